@@ -20,7 +20,7 @@ interface CellParts {
 export class CellWriter {
   readonly #table: Table;
   readonly #durability: Durability | undefined;
-  readonly #renameFamilies: Readonly<Record<string, string>>;
+  readonly #renameFamilies: ReadonlyMap<string, string>;
   readonly #view = new PackedCell();
   puts = 0;
   deletes = 0;
@@ -36,7 +36,7 @@ export class CellWriter {
   ) {
     this.#table = table;
     this.#durability = options.durability;
-    this.#renameFamilies = options.renameFamilies ?? {};
+    this.#renameFamilies = new Map(Object.entries(options.renameFamilies ?? {}));
   }
 
   /**
@@ -61,6 +61,8 @@ export class CellWriter {
         values.push(parts.input);
         this.puts++;
       } else {
+        // With NEW_VERSION_BEHAVIOR a marker hides only what was written before it.
+        endRow();
         mutations.push({ delete: parts.row, spec: this.#deleteOf(parts) });
         this.deletes++;
       }
@@ -86,7 +88,7 @@ export class CellWriter {
       row: cell.subarray(view.rowAt, view.rowAt + view.rowLength),
       type: cell[view.timestampAt + 8]!,
       input: {
-        family: this.#renameFamilies[name] ?? name,
+        family: this.#renameFamilies.get(name) ?? name,
         qualifier: cell.subarray(view.qualifierAt, view.timestampAt),
         value: cell.subarray(view.valueAt, view.valueAt + view.valueLength),
         ts: u64(cell, view.timestampAt),

@@ -5,8 +5,12 @@
  * no harm, as every cell has its timestamp.
  *
  *     setting                       value
- *     import.<id of export>.<table> <file>:<cells of it that are written>:<id of the table, of which another of its name has none>
+ *     import.<id of export>.<table> <file>:<cells of it that are written>:<id of the table, of which another of its name has none>:<choice>
+ *
+ * `choice` is a digest of what is taken and how it is renamed: a run that takes other cells begins anew.
  */
+import { createHash } from 'node:crypto';
+import { inspect } from 'node:util';
 import { EmbeddedConnection } from '../engine/index.ts';
 import { filterMaker, isIncluded } from '../filter/index.ts';
 import type { CellFilter } from '../filter/index.ts';
@@ -17,8 +21,9 @@ import {
   IllegalArgumentException,
   TableNotFoundException,
   canonicalTableName,
+  parseTableName,
 } from '../model/index.ts';
-import type { Connection, Durability, FilterInput } from '../model/index.ts';
+import type { Connection, Durability, FilterInput, TableSchema } from '../model/index.ts';
 import { PackedCell } from '../region/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { entryFault } from './checked_file.ts';
@@ -32,7 +37,7 @@ import type { WorkOptions } from './work.ts';
 export interface ImportOptions extends WorkOptions {
   /** Of a folder that says what tables it has: only these. */
   readonly tables?: readonly string[];
-  /** Other names for tables. Of a folder that names none the only one, under ''. */
+  /** Other names for tables. Under '': that of the only one that is imported, whatever it was. */
   readonly rename?: Readonly<Record<string, string>>;
   /** Tables written side by side; default 2. */
   readonly parallel?: number;
@@ -40,7 +45,7 @@ export interface ImportOptions extends WorkOptions {
   readonly renameFamilies?: Readonly<Record<string, string>>;
   /** Rows and cells to take, as HBase's Import filters: by row key, then cell by cell. */
   readonly filter?: FilterInput;
-  /** Makes tables that are not there, as the export describes them. */
+  /** Makes tables and namespaces that are not there, as the export describes them. */
   readonly create?: boolean;
   readonly durability?: Durability;
   /** Cells written at once; default 2000. */
@@ -78,8 +83,9 @@ export async function importTables(
   const work = new Work(env, options);
   const source = await openSource(env, dir);
   const chosen = chooseTables(source, options);
-  await prepareTables(store, chosen, options);
+  const missing = await missingTables(store, chosen, options);
   if (options.skipVerify !== true) await checkFiles(work, dir, source);
+  for (const [name, schema] of missing) await createTable(store, { ...schema, name }, options);
   const done: ImportedTable[] = [];
   await sideBySide([...chosen.entries()], options.parallel ?? 2, async ([i, { table, target }]) => {
     work.begin(target);
@@ -95,7 +101,6 @@ interface Chosen {
 
 function chooseTables(source: ImportSource, options: ImportOptions): Chosen[] {
   const { tables } = options;
-  // '' is the table of a folder that does not name it.
   const rename = new Map(
     Object.entries(options.rename ?? {}).map(([from, to]) => [
       from === '' ? '' : canonicalTableName(from),
@@ -112,42 +117,61 @@ function chooseTables(source: ImportSource, options: ImportOptions): Chosen[] {
       `the export has no table ${stranger}; it has ${known.join(', ')}`,
     );
   }
-  return source.tables
-    .filter(({ name }) => name === null || wanted === undefined || wanted.includes(name))
-    .map((table) => {
-      const target = rename.get(table.name ?? '') ?? table.name ?? wanted?.[0] ?? null;
-      if (target === null) {
-        throw new IllegalArgumentException(
-          `${table.dir} does not say of which table it is: name one`,
-        );
-      }
-      return { table, target: canonicalTableName(target) };
-    });
+  const taken = source.tables.filter(
+    ({ name }) => name === null || wanted === undefined || wanted.includes(name),
+  );
+  if (rename.has('') && taken.length > 1) {
+    throw new IllegalArgumentException(
+      `the export has tables ${known.join(', ')}: choose the one for ${rename.get('')}, or rename each`,
+    );
+  }
+  return taken.map((table) => {
+    const target =
+      rename.get(table.name ?? '') ?? rename.get('') ?? table.name ?? wanted?.[0] ?? null;
+    if (target === null) {
+      throw new IllegalArgumentException(
+        `${table.dir} does not say of which table it is: name one`,
+      );
+    }
+    return { table, target: canonicalTableName(target) };
+  });
 }
 
-async function prepareTables(
+/** The tables to make, by name. Throws TableNotFoundException for one that may not be made. */
+async function missingTables(
   store: Connection,
   chosen: readonly Chosen[],
   options: ImportOptions,
-): Promise<void> {
+): Promise<Map<string, TableSchema>> {
+  const missing = new Map<string, TableSchema>();
   for (const { table, target } of chosen) {
     if (await store.admin.tableExists(target)) continue;
     if (options.create !== true || table.schema === null) {
       throw new TableNotFoundException(`Table '${target}' was not found: create it first`);
     }
-    const families = options.renameFamilies ?? {};
-    const spec = {
-      ...table.schema.attributes,
-      name: target,
-      configuration: table.schema.configuration,
-      families: table.schema.families.map(({ name, attributes, configuration }) => ({
-        ...attributes,
-        name: families[name] ?? name,
-        configuration,
-      })),
-    };
-    await store.admin.createTable(spec);
+    if (!missing.has(target)) missing.set(target, table.schema);
   }
+  return missing;
+}
+
+async function createTable(
+  { admin }: Connection,
+  schema: TableSchema,
+  options: ImportOptions,
+): Promise<void> {
+  const { namespace } = parseTableName(schema.name);
+  if (!(await admin.listNamespaces()).includes(namespace)) await admin.createNamespace(namespace);
+  const families = new Map(Object.entries(options.renameFamilies ?? {}));
+  await admin.createTable({
+    ...schema.attributes,
+    name: schema.name,
+    configuration: schema.configuration,
+    families: schema.families.map(({ name, attributes, configuration }) => ({
+      ...attributes,
+      name: families.get(name) ?? name,
+      configuration,
+    })),
+  });
 }
 
 async function checkFiles(work: Work, dir: string, source: ImportSource): Promise<void> {
@@ -276,14 +300,28 @@ class TableImport {
     return `import.${this.#source.id}.${this.#target}`;
   }
 
+  get #choice(): string {
+    const { filter, renameFamilies = {} } = this.#options;
+    const whole = {
+      depth: null,
+      maxArrayLength: null,
+      maxStringLength: null,
+      sorted: true,
+      customInspect: false,
+    };
+    const text = inspect([this.#from.name, filter, renameFamilies], whole);
+    return createHash('sha256').update(text).digest('hex').slice(0, 16);
+  }
+
   /** Where an earlier run stopped. */
   #progress(): { readonly file: number; readonly cells: number } {
     const none = { file: 0, cells: 0 };
     if (!(this.#store instanceof EmbeddedConnection)) return none;
     const value = this.#store.server.manifest.get('setting', this.#setting)?.value;
-    const match = /^(\d+):(\d+):(\d+)$/.exec(value ?? '');
+    const match = /^(\d+):(\d+):(\d+):(\w+)$/.exec(value ?? '');
     // Of a table that was dropped or truncated since, nothing is written.
     if (match === null || Number(match[3]) !== this.#tableId(this.#store)) return none;
+    if (match[4] !== this.#choice) return none;
     return { file: Number(match[1]), cells: Number(match[2]) };
   }
 
@@ -295,7 +333,7 @@ class TableImport {
     if (!(this.#store instanceof EmbeddedConnection)) return;
     // What it says is written must be on the disk.
     await this.#store.sync();
-    const value = `${file}:${cells}:${this.#tableId(this.#store)}`;
+    const value = `${file}:${cells}:${this.#tableId(this.#store)}:${this.#choice}`;
     const edit = put('setting', { name: this.#setting, value });
     await this.#store.server.manifest.commit([edit]);
   }

@@ -11,7 +11,7 @@ import type { TableSchema } from '../model/index.ts';
 import { chunksOf, requireFolder } from './checked_file.ts';
 import type { FileEntry } from './checked_file.ts';
 import { ExportFormatException } from './errors.ts';
-import { readExportManifest } from './export_manifest.ts';
+import { EXPORT_MARKER, readExportManifest } from './export_manifest.ts';
 import type { ExportFormat, ExportManifest } from './export_manifest.ts';
 import { MessageFault, readResult } from './result_message.ts';
 import { readSequenceFile } from './sequence_file.ts';
@@ -55,6 +55,9 @@ export async function openSource(env: Env, dir: string): Promise<ImportSource> {
         files: table.files.map(({ path }) => `${dir}/${path}`),
       })),
     };
+  }
+  if ((await env.fs.stat(`${dir}/${EXPORT_MARKER}`)) !== null) {
+    throw new ExportFormatException(`${dir} holds an export that was not finished`);
   }
   const files = await filesBelow(env, dir);
   if (files.length === 0) throw new ExportFormatException(`${dir} holds no files to import`);
