@@ -67,6 +67,8 @@ export interface ExportOptions extends WorkOptions {
 }
 
 const VERSIONS_ALL = 0x7fffffff;
+/** The moment is held until the export ends, which may take far longer than a snapshot's usual hour. */
+const LEASE_MS: number = 365 * 86_400_000;
 const BATCH_ROWS = 500;
 /** Cells of a row that are held at once; not with filters, which may want the row whole. */
 const BATCH_CELLS = 10_000;
@@ -95,7 +97,7 @@ export async function exportTables(
 ): Promise<ExportManifest> {
   const work = new Work(env, options);
   const names = await namesOf(store, tables);
-  const snapshot = await store.snapshot({ owner: 'export' });
+  const snapshot = await store.snapshot({ owner: 'export', leaseMs: LEASE_MS });
   try {
     // What leaves for another place is on the disk here.
     await store.sync();
@@ -153,6 +155,9 @@ function planOf(options: ExportOptions, tso: bigint, nowMs: number): Plan {
   const versions = options.versions ?? (raw ? VERSIONS_ALL : 1);
   if (!raw) notes.push('delete markers are not exported (raw exports have them)');
   const { columns, prefix, start, stop, filter } = options;
+  if (prefix !== undefined && (start !== undefined || stop !== undefined)) {
+    throw new IllegalArgumentException('prefix and start or stop exclude each other');
+  }
   const scan: ScanOptions = {
     versions,
     cacheBlocks: false,
@@ -329,12 +334,27 @@ async function exportAll(
     compress: plan.compress,
     options: plan.options,
     tables: exported,
-    notes: plan.raw ? [...plan.notes, `${deletes} delete markers are included`] : plan.notes,
+    notes: plan.raw
+      ? [...plan.notes, `${deletes} delete markers are included`, ...orderNotes(exported)]
+      : plan.notes,
   };
   await writeExportManifest(env, out, manifest);
   await env.fs.remove(`${out}/${EXPORT_MARKER}`);
   await env.fs.syncFolder(out);
   return { format: 'cellar-export', version: 1, ...manifest };
+}
+
+/** No format has write numbers, which NEW_VERSION_BEHAVIOR goes by. */
+function orderNotes(tables: readonly ExportedTable[]): string[] {
+  return tables
+    .filter(
+      ({ deletes, schema }) =>
+        deletes > 0 && schema.families.some((family) => familySettings(family).newVersionBehavior),
+    )
+    .map(
+      ({ name }) =>
+        `${name} has NEW_VERSION_BEHAVIOR: deleted cells will be visible after an import; export it without raw, or take a backup`,
+    );
 }
 
 /** The rows of one region. */

@@ -1,0 +1,38 @@
+/** Exports that take long, or cannot give what is asked for. */
+import { expect, test } from 'vitest';
+import { onStore } from '../txn/support.ts';
+
+test('an export holds its moment for longer than an hour', () =>
+  onStore(1, async (store, env) => {
+    const t = store.table('t');
+    await t.put('a', { 'f:q': 'x'.repeat(8_500) });
+    await t.put('z', { 'f:q': '' });
+    const exporting = store.backups.export(['t'], '/out', { parallel: 1, bytesPerSecondMax: 1 });
+    for (let i = 0; i < 4; i++) {
+      await env.timers.sleep(2_000_000);
+      await t.delete('z');
+      await store.admin.flush('t');
+    }
+    expect((await exporting).tables[0]!.rows).toBe(2);
+  }));
+
+test('a prefix does not silently win over borders', () =>
+  onStore(1, async (store) => {
+    await expect(store.backups.export(['t'], '/out', { prefix: 'a', start: 'a2' })).rejects.toThrow(
+      'exclude each other',
+    );
+  }));
+
+test('a raw export says that markers of NEW_VERSION_BEHAVIOR lose their meaning', () =>
+  onStore(1, async (store) => {
+    await store.admin.createTable({
+      name: 'v',
+      families: [{ name: 'f', NEW_VERSION_BEHAVIOR: true }],
+    });
+    await store.table('v').delete('r');
+    const { notes } = await store.backups.export(null, '/out', { raw: true });
+    expect(notes).toEqual([
+      '1 delete markers are included',
+      expect.stringMatching(/^v has NEW_VERSION_BEHAVIOR/),
+    ]);
+  }));
