@@ -13,7 +13,15 @@ import {
   writeBackup,
 } from './backup_format.ts';
 import type { Backup, BackupPart, PreparedName } from './backup_format.ts';
-import { chainOf, dependentsOf, findBackup, firstTso, listBackups, partialsIn } from './chains.ts';
+import {
+  chainOf,
+  dependentsOf,
+  findBackup,
+  firstTso,
+  hasTables,
+  listBackups,
+  partialsIn,
+} from './chains.ts';
 import type { BackupSet } from './chains.ts';
 import { copyChecked, entryFault, syncFolders } from './checked_file.ts';
 import { BackupException } from './errors.ts';
@@ -284,15 +292,8 @@ export async function deleteBackups(
 ): Promise<string[]> {
   await sweepAdmin(env, dest);
   const set = await listBackups(env, dest);
-  const gone = new Set<Backup>();
-  for (const id of ids) {
-    const broken = set.broken.find((backup) => backup.id === id);
-    if (broken !== undefined) {
-      await env.fs.remove(`${dest}/${id}`);
-      continue;
-    }
-    gone.add(findBackup(set, id));
-  }
+  const broken = set.broken.map(({ id }) => id).filter((id) => ids.includes(id));
+  const gone = new Set(ids.filter((id) => !broken.includes(id)).map((id) => findBackup(set, id)));
   for (const backup of [...gone]) {
     const dependents = dependentsOf(set, backup).filter((other) => !gone.has(other));
     if (dependents.length > 0 && !cascade) {
@@ -303,14 +304,18 @@ export async function deleteBackups(
     for (const other of dependents) gone.add(other);
   }
   const ordered = [...gone].sort((a, b) => (a.toTso > b.toTso ? -1 : 1));
-  for (const { id } of ordered) await removeFolder(env, dest, id);
-  return ordered.map(({ id }) => id);
+  const all = [...ordered.map(({ id }) => id), ...broken];
+  for (const id of all) await removeFolder(env, dest, id);
+  return all;
 }
 
 /** What `prune` keeps: so many of the newest chains, or those that reach into so many milliseconds before now. */
 export type PruneRule = { readonly chains: number } | { readonly ageMs: number };
 
-/** Deletes whole chains that the rule does not keep; the newest chain always stays. */
+/**
+ * Deletes whole chains that the rule does not keep. Against a chain count only newer ones of the same store that have all its
+ * tables: the last backup of a table always stays.
+ */
 export async function pruneBackups(env: Env, dest: string, rule: PruneRule): Promise<string[]> {
   const set = await listBackups(env, dest);
   const fulls = set.backups.filter(({ kind }) => kind === 'full').reverse();
@@ -319,12 +324,16 @@ export async function pruneBackups(env: Env, dest: string, rule: PruneRule): Pro
   for (const [i, full] of fulls.entries()) {
     const members = [full, ...dependentsOf(set, full)];
     const newestMs = Math.max(...members.map(({ createdMs }) => createdMs));
+    const newer = fulls.slice(0, i).filter((other) => standsFor(other, full)).length;
     const isKept =
-      'chains' in rule ? i < Math.max(1, rule.chains) : i === 0 || newestMs >= oldestMs;
+      'chains' in rule ? newer < Math.max(1, rule.chains) : newer === 0 || newestMs >= oldestMs;
     if (!isKept) gone.push(...(await deleteBackups(env, dest, [full.id], true)));
   }
   return gone;
 }
+
+const standsFor = (newer: Backup, older: Backup): boolean =>
+  newer.storeId === older.storeId && (older.all ? newer.all : hasTables(newer, older.tables));
 
 /** A backup in figures. */
 export interface BackupSummary {

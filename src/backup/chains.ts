@@ -20,6 +20,9 @@ export interface BackupSet {
   readonly broken: readonly BrokenBackup[];
 }
 
+/** Ids begin with their time, and so sort by it. Folders of other names, such as `lost+found`, are somebody else's. */
+const BACKUP_ID = /^\d{8}T\d{9}Z-/;
+
 /** Reads the manifests of all backups in a folder. Throws FileNotFoundException. */
 export async function listBackups(env: Env, dir: string): Promise<BackupSet> {
   await requireFolder(env, dir);
@@ -29,7 +32,8 @@ export async function listBackups(env: Env, dir: string): Promise<BackupSet> {
     if (id.startsWith('.')) continue;
     if ((await env.fs.stat(`${dir}/${id}/${BACKUP_MANIFEST}`)) === null) {
       const isFolder = (await env.fs.stat(`${dir}/${id}`))?.isDirectory === true;
-      if (isFolder) broken.push({ id, what: `${BACKUP_MANIFEST} is missing` });
+      if (isFolder && BACKUP_ID.test(id))
+        broken.push({ id, what: `${BACKUP_MANIFEST} is missing` });
       continue;
     }
     try {
@@ -129,7 +133,10 @@ export function chooseChain(
         : `no backup in ${set.dir} has tables ${(options.tables ?? []).join(', ')}`,
     );
   }
-  if (asOf === null) return { chain: chainOf(set, newest), tso: newest.toTso };
+  if (asOf === null) {
+    if (options.id === null) refuseNewerBroken(set, newest);
+    return { chain: chainOf(set, newest), tso: newest.toTso };
+  }
   const tso = typeof asOf === 'bigint' ? asOf : tsoAsOf(asOf.getTime());
   const reasons: string[] = [];
   for (const backup of fitting) {
@@ -150,6 +157,15 @@ export function chooseChain(
   const wanted = `${tso} (${new Date(physicalMsOf(tso)).toISOString()})`;
   throw new BackupException(
     `no backup in ${set.dir} covers ${wanted}; ${reasons.join('; ')}${brokenText(set)}`,
+  );
+}
+
+/** Who asks for the newest state must not get an older one unawares. */
+function refuseNewerBroken({ broken, dir }: BackupSet, newest: Backup): void {
+  const newer = broken.findLast(({ id }) => id > newest.id);
+  if (newer === undefined) return;
+  throw new BackupException(
+    `the newest backup in ${dir}, ${newer.id}, is damaged: ${newer.what}; for the state before it name backup ${newest.id}`,
   );
 }
 
