@@ -97,13 +97,18 @@ function restoreNew(
   );
 }
 
-/** Makes a new store in `dir`, which is absent or an empty folder: built beside its place, it gets its name last. */
+/** Makes a new store in `place`, which is absent or an empty folder: built beside its place, it gets its name last. */
 export async function buildStore<T>(
   env: Env,
-  dir: string,
+  place: string,
   options: RestoreOptions,
   fill: (server: RegionServer) => Promise<T>,
 ): Promise<T> {
+  // Beside `new/`, `.` or a link is not beside the folder that they name.
+  const dir =
+    (await env.fs.stat(place)) === null
+      ? place.replace(/(?:\/\.?)+$/, '')
+      : await env.fs.realPath(place);
   const at = dir.lastIndexOf('/');
   const parent = at < 0 ? '.' : dir.slice(0, at) || '/';
   const building = `${dir}.restoring`;
@@ -118,7 +123,10 @@ export async function buildStore<T>(
     } finally {
       await server.close();
     }
-    await env.fs.remove(dir); // An empty folder.
+    if ((await env.fs.stat(dir)) !== null && (await env.fs.list(dir)).length > 0) {
+      throw new IoException(`${dir} is no longer empty`, dir);
+    }
+    await env.fs.remove(dir);
     await env.fs.rename(building, dir);
     await env.fs.syncFolder(parent);
     return filled;

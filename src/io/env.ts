@@ -50,6 +50,8 @@ export interface FileSystem {
   list(path: string): Promise<string[]>;
   /** Null when nothing is there. */
   stat(path: string): Promise<FileStat | null>;
+  /** The path of something that is there, without symbolic links, `.` and a slash at its end. */
+  realPath(path: string): Promise<string>;
   /** Makes the folder and its parents; the new entries are on the disk only after `syncFolder` of each parent. */
   ensureFolder(path: string): Promise<void>;
   /** Replaces `to` atomically if it exists; durable after `syncFolder` of the folder. */

@@ -141,6 +141,11 @@ export class RealFs implements FileSystem {
     });
   }
 
+  async realPath(given: string): Promise<string> {
+    const real = await guard('resolve', given, () => fs.promises.realpath(given));
+    return real.replaceAll(path.sep, '/');
+  }
+
   remove(path: string): Promise<void> {
     return guard('remove', path, () => fs.promises.rm(path, { recursive: true, force: true }));
   }

@@ -104,6 +104,10 @@ export class SimFs implements FileSystem, SimDisk {
     return this.#later('list', path, () => [...this.#folder('list', path).entries.keys()].sort());
   }
 
+  realPath(path: string): Promise<string> {
+    return Promise.resolve(`${path.startsWith('/') ? '/' : ''}${partsOf(path).join('/')}`);
+  }
+
   stat(path: string): Promise<FileStat | null> {
     return this.#later('stat', path, () => {
       const node = this.#tree.find(path);

@@ -65,6 +65,10 @@ export class ViewFs implements FileSystem {
     return this.#isOwn(path) ? this.#memory.list(path) : this.#base.list(path);
   }
 
+  realPath(path: string): Promise<string> {
+    return (this.#isOwn(path) ? this.#memory : this.#base).realPath(path);
+  }
+
   stat(path: string): Promise<FileStat | null> {
     if (!this.#isOwn(path)) return this.#base.stat(path);
     const link = this.#links.get(path);
