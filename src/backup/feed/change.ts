@@ -33,7 +33,7 @@ export interface CommitChange {
   readonly isLast: boolean;
 }
 
-/** Commits in [first, last] that the log does not hold: their cells are in the store, not in the feed. */
+/** Commits in [first, last] that the log does not hold: what they brought or took shows in the store, not in the feed. */
 export interface GapChange {
   readonly kind: 'gap';
   readonly first: bigint;

@@ -4,7 +4,12 @@
  */
 import { joinHalves } from '../../engine/index.ts';
 import type { RegionServer } from '../../engine/index.ts';
-import { IllegalArgumentException, SnapshotTooOld } from '../../model/index.ts';
+import {
+  IllegalArgumentException,
+  SnapshotTooOld,
+  TableNotFoundException,
+  canonicalTableName,
+} from '../../model/index.ts';
 import { BEFORE_GROUP, KIND_COMMIT, KIND_CONTROL, LogReader } from '../../wal/index.ts';
 import type { LogRecord } from '../../wal/index.ts';
 import { changeCell } from './change_cell.ts';
@@ -15,11 +20,14 @@ import { stagedChanges } from './staged_changes.ts';
 /** How long a feed that follows rests when there is nothing new. */
 const REST_MS = 20;
 /** Names of control commits that bring cells without logging them. */
-export const UNLOGGED: RegExp = /^(?:bulk load|clone snapshot|restore snapshot) /;
+export const UNLOGGED: RegExp = /^(?:bulk load|clone snapshot|restore snapshot|restore as of) /;
+/** Names of control commits that take a table's cells without markers. */
+const EMPTIED = /^(?:truncate|drop) table (.+)$/;
 
 /**
  * The changes, one commit after the other. Leaving the loop closes it. Throws SnapshotTooOld when the log does not reach
- * back to `from`, IllegalArgumentException, CorruptionException, IoException.
+ * back to `from`; unless it follows, SnapshotInFuture for `to` and TableNotFoundException;
+ * IllegalArgumentException, CorruptionException, IoException.
  */
 export async function* changesOf(
   server: RegionServer,
@@ -29,8 +37,8 @@ export async function* changesOf(
   if (server.log === null) {
     throw new IllegalArgumentException('a store in memory keeps no log: it has no change feed');
   }
-  const hold = server.archive.hold(options.from ?? 0n, 'change feed');
   const feed = new Feed(server, options);
+  const hold = server.archive.hold(options.from ?? 0n, 'change feed');
   try {
     await feed.start();
     yield* feed.run((tso) => hold.advance(tso));
@@ -50,16 +58,19 @@ class Feed {
   #next: bigint;
   /** Given up to here, exclusive. */
   #to: bigint;
+  /** More may be committed below `#to`. */
+  #isFollowing = true;
   #hasRecord = false;
   #saidAtMs = 0;
 
   constructor(server: RegionServer, options: ChangesOptions) {
     this.#server = server;
     this.#options = options;
-    this.#tables = options.tables === undefined ? null : new Set(options.tables);
+    this.#tables =
+      options.tables === undefined ? null : new Set(options.tables.map(canonicalTableName));
     this.#names = new FeedNames(server.manifest);
     this.#next = options.from ?? 0n;
-    this.#to = options.to ?? 0n;
+    this.#to = options.to ?? 2n ** 63n;
     const { archivedWal, wal } = server.layout;
     this.#reader = new LogReader(server.env, [archivedWal, wal], {
       fromHigh: Number(BigInt.asUintN(64, this.#next) >> 32n),
@@ -74,12 +85,29 @@ class Feed {
   /** Everything so far is brought to the disk, and the log must reach back. */
   async start(): Promise<void> {
     await this.#checkReach();
-    await this.#server.sync();
-    const durable = this.#durable();
-    const { to, follow } = this.#options;
-    if (to === undefined) this.#to = follow === true ? 2n ** 63n : durable + 1n;
-    else if (follow !== true && to > durable + 1n) this.#to = durable + 1n;
+    if (this.#options.follow === true) await this.#server.sync();
+    else {
+      this.#checkTables();
+      await this.#closeWindow();
+    }
     this.#saidAtMs = this.#server.env.clock.monotonicMs();
+  }
+
+  /** Afterwards all that the window will ever hold is on the disk. Throws SnapshotInFuture, SnapshotNotVisible. */
+  async #closeWindow(): Promise<void> {
+    const { to } = this.#options;
+    if (to !== undefined && to > 0n) await this.#server.reads.reached(to - 1n);
+    await this.#server.sync();
+    this.#to = this.#ended();
+    this.#isFollowing = false;
+  }
+
+  /** A misspelt name would look like a table without changes. Who follows may wait for a table to be made. */
+  #checkTables(): void {
+    const known = new Set([...this.#server.manifest.all('table')].map(({ name }) => name));
+    for (const name of this.#tables ?? []) {
+      if (!known.has(name)) throw new TableNotFoundException(`the log has no table ${name}`);
+    }
   }
 
   /** Throws SnapshotTooOld. */
@@ -111,23 +139,24 @@ class Feed {
     while (!this.#isStopped && this.#next < this.#to) {
       const durable = this.#durable();
       if (!(await this.#fetch())) {
-        if (this.#options.follow !== true) break;
+        if (!this.#isFollowing) break;
         yield* this.#heartbeat(durable);
         await this.#rest();
         continue;
       }
       const { record } = this.#reader;
-      if (record.tso >= this.#to) break;
+      if (record.tso >= this.#to) {
+        yield* this.#gapBefore(record);
+        break;
+      }
       if (record.tso > durable) {
-        if (this.#options.follow !== true) break;
+        if (!this.#isFollowing) break;
         yield* this.#heartbeat(durable);
         await this.#rest();
         continue;
       }
       this.#hasRecord = false;
-      if (record.hasSkipped && record.skippedLast >= this.#next) {
-        yield { kind: 'gap', first: record.skippedFirst, last: record.skippedLast };
-      }
+      yield* this.#gapBefore(record);
       if (record.tso < this.#next) continue;
       const { tso } = record;
       yield* this.#changesOf(record);
@@ -135,6 +164,13 @@ class Feed {
       advanced(tso);
     }
     if (!this.#isStopped) yield { kind: 'watermark', tso: this.#ended() };
+  }
+
+  /** Commits that skipped the log are named by the next record, which may lie beyond the window. */
+  *#gapBefore(record: LogRecord): Generator<Change> {
+    if (record.hasSkipped && record.skippedLast >= this.#next && record.skippedFirst < this.#to) {
+      yield { kind: 'gap', first: record.skippedFirst, last: record.skippedLast };
+    }
   }
 
   /** All below was given. */
@@ -156,6 +192,11 @@ class Feed {
   async #rest(): Promise<void> {
     this.#server.checkOpen();
     await this.#server.env.timers.sleep(REST_MS);
+    if (this.#options.to === undefined) return;
+    // In an idle store no record tells that the window's end has passed.
+    const { oracle } = this.#server;
+    oracle.follow();
+    if (oracle.cursor() >= this.#to) await this.#closeWindow();
   }
 
   *#heartbeat(durable: bigint): Generator<Change> {
@@ -171,7 +212,10 @@ class Feed {
     this.#saidAtMs = this.#server.env.clock.monotonicMs();
     if (record.kind === KIND_CONTROL) {
       const text = Buffer.from(record.body).toString('utf8');
-      if (UNLOGGED.test(text)) yield { kind: 'gap', first: record.tso, last: record.tso };
+      const emptied = EMPTIED.exec(text)?.[1];
+      const isEmptied = emptied !== undefined && (this.#tables?.has(emptied) ?? true);
+      if (isEmptied || UNLOGGED.test(text))
+        yield { kind: 'gap', first: record.tso, last: record.tso };
       return;
     }
     if (record.kind !== KIND_COMMIT) return;
