@@ -5,12 +5,12 @@
  *     cell         one cell a line: tso, seq, table, row, family, qualifier, type, ts, value, label, ttl; old cells as `before`
  *     debezium     one row a line: op c, u (always with before) or d; before, after, source, transaction, ts_ms
  *     doris        the row's columns, and __DORIS_BINLOG_OP__ (0 insert, 1 delete, 2 before an update, 3 after it), _TSO__, _LSN__
- *     cloudevents  any of them as `data` of a CloudEvent; its id is `tso-seq`
+ *     cloudevents  any of them as `data` of a CloudEvent; its id is `tso-seq`, of old values `tso-seq-before-n`
  */
 import { isUtf8 } from 'node:buffer';
 import type { Change, ChangeCell, CommitChange } from './change.ts';
 import { rowEventsOf } from './row_events.ts';
-import type { ColumnName, RowEvent } from './row_events.ts';
+import type { ColumnName, Columns, RowEvent } from './row_events.ts';
 
 export const FEED_FORMATS = ['cell', 'debezium', 'doris', 'cloudevents'] as const;
 export type FeedFormat = (typeof FEED_FORMATS)[number];
@@ -77,9 +77,9 @@ export class FeedFormatter {
         isAppendOnly && cell.type !== 'Put' ? [] : [this.#cellLine(commit, cell, commit.seq + i)],
       );
       if (commit.before === null || isAppendOnly) return lines;
-      return [...commit.before.map((cell) => this.#beforeLine(commit, cell)), ...lines];
+      return [...commit.before.map((cell, i) => this.#beforeLine(commit, cell, i)), ...lines];
     }
-    const events = rowEventsOf(commit).filter(({ op }) => !isAppendOnly || op === 'c');
+    const events = rowEventsOf(commit).filter((event) => !isAppendOnly || isAppended(event));
     return events.flatMap((event, i) => this.#eventLines(event, format, i, events.length));
   }
 
@@ -92,7 +92,13 @@ export class FeedFormatter {
     const { tso, seq, table } = event;
     const texts =
       format === 'debezium' ? [this.#debezium(event, index, count)] : this.#doris(event);
-    return texts.map((text) => ({ tso, seq, table, text }));
+    return texts.map((text, i) => ({
+      tso,
+      seq,
+      table,
+      text,
+      ...(i < texts.length - 1 ? { beforeIndex: i } : {}),
+    }));
   }
 
   #cellLine(commit: CommitChange, cell: ChangeCell, seq: number): Line {
@@ -101,9 +107,15 @@ export class FeedFormatter {
     return { tso, seq, table, text: this.#cellText(commit, cell, seq, false) };
   }
 
-  #beforeLine(commit: CommitChange, cell: ChangeCell): Line {
+  #beforeLine(commit: CommitChange, cell: ChangeCell, beforeIndex: number): Line {
     const { tso, seq } = commit;
-    return { tso, seq, table: cell.table, text: this.#cellText(commit, cell, seq, true) };
+    return {
+      tso,
+      seq,
+      beforeIndex,
+      table: cell.table,
+      text: this.#cellText(commit, cell, seq, true),
+    };
   }
 
   #cellText(commit: CommitChange, cell: ChangeCell, seq: number, isBefore: boolean): string {
@@ -132,10 +144,12 @@ export class FeedFormatter {
     return JSON.stringify(isUtf8(buf) ? buf.toString('utf8') : `base64:${buf.toString('base64')}`);
   }
 
-  #columns(row: Uint8Array, columns: ReadonlyMap<ColumnName, Uint8Array> | null): string {
+  #columns(row: Uint8Array, columns: Columns | null): string {
     const members = [`"row":${this.#bytes(row)}`];
     for (const [column, value] of columns ?? []) {
-      members.push(`${JSON.stringify(this.#columnText(column))}:${this.#bytes(value)}`);
+      members.push(
+        `${JSON.stringify(this.#columnText(column))}:${value === null ? 'null' : this.#bytes(value)}`,
+      );
     }
     return `{${members.join(',')}}`;
   }
@@ -172,7 +186,7 @@ export class FeedFormatter {
   }
 
   #doris({ tso, seq, row, op, before, after }: RowEvent): string[] {
-    const line = (columns: ReadonlyMap<ColumnName, Uint8Array> | null, code: number): string =>
+    const line = (columns: Columns | null, code: number): string =>
       `${this.#columns(row, columns).slice(0, -1)},"__DORIS_BINLOG_OP__":${code},"_TSO__":"${tso}","_LSN__":"${tso}-${seq}"}`;
     switch (op) {
       case 'c':
@@ -184,10 +198,12 @@ export class FeedFormatter {
     }
   }
 
-  #cloudEvent({ tso, seq, table, text }: Line, format: string): string {
+  #cloudEvent({ tso, seq, beforeIndex, table, text }: Line, format: string): string {
+    // Readers drop an event whose id they have seen.
+    const id = `${tso}-${seq}${beforeIndex === undefined ? '' : `-before-${beforeIndex}`}`;
     const time = new Date(Number(tso >> 18n)).toISOString();
     return (
-      `{"specversion":"1.0","id":"${tso}-${seq}","source":${JSON.stringify(`/cellar/${this.#options.serverId}/${table}`)},` +
+      `{"specversion":"1.0","id":"${id}","source":${JSON.stringify(`/cellar/${this.#options.serverId}/${table}`)},` +
       `"type":"cellar.change.${format}","time":"${time}","datacontenttype":"application/json","data":${text}}`
     );
   }
@@ -231,15 +247,17 @@ export class FeedFormatter {
 interface Line {
   readonly tso: bigint;
   readonly seq: number;
+  /** Of old values, which share their `seq` with the change. */
+  readonly beforeIndex?: number;
   readonly table: string;
   readonly text: string;
 }
 
+const isAppended = ({ op, after }: RowEvent): boolean =>
+  op === 'c' && [...(after?.values() ?? [])].some((value) => value !== null);
+
 /** Without old values a later event tells of its own columns only: the earlier ones stay. */
-function mergedAfter(
-  earlier: RowEvent,
-  later: RowEvent,
-): ReadonlyMap<ColumnName, Uint8Array> | null {
+function mergedAfter(earlier: RowEvent, later: RowEvent): Columns | null {
   if (later.after === null) return null;
   if (later.op === 'u' || earlier.after === null) return later.after;
   return new Map([...earlier.after, ...later.after]);

@@ -7,6 +7,9 @@ export type RowOp = 'c' | 'u' | 'd';
 /** A column as `family:qualifier` in latin1, so that no byte is lost. */
 export type ColumnName = string;
 
+/** Values by column; null: deleted, in a row of which the rest is not known. */
+export type Columns = ReadonlyMap<ColumnName, Uint8Array | null>;
+
 export interface RowEvent {
   readonly tso: bigint;
   /** Number of the row's first cell within the commit. */
@@ -16,8 +19,8 @@ export interface RowEvent {
   readonly row: Uint8Array;
   readonly op: RowOp;
   /** Null: not kept, or there was nothing. */
-  readonly before: ReadonlyMap<ColumnName, Uint8Array> | null;
-  readonly after: ReadonlyMap<ColumnName, Uint8Array> | null;
+  readonly before: Columns | null;
+  readonly after: Columns | null;
 }
 
 interface RowParts {
@@ -58,16 +61,22 @@ function eventOf(commit: CommitChange, { table, row, seq, cells, before }: RowPa
   const head = { tso, seq, label, table, row };
   const old = new Map(before.map((cell) => [columnOf(cell), cell.value]));
   const kept = commit.before !== null && old.size > 0;
-  const after = kept ? new Map(old) : new Map<ColumnName, Uint8Array>();
+  const after = new Map<ColumnName, Uint8Array | null>(old);
   // Markers first: in one commit they are older than the puts that survive, or hide what was there before.
   for (const cell of cells) if (cell.type !== 'Put') remove(after, cell);
+  // Without old values nothing says that the row went with some of its columns or versions.
+  const mayRemain = commit.before === null && !cells.some(({ type }) => type === 'DeleteFamily');
+  if (mayRemain) {
+    for (const cell of cells) if (cell.type === 'DeleteColumn') after.set(columnOf(cell), null);
+  }
   for (const cell of cells) if (cell.type === 'Put') after.set(columnOf(cell), cell.value);
-  if (after.size === 0) return { ...head, op: 'd', before: kept ? old : null, after: null };
+  if (after.size === 0 && !mayRemain)
+    return { ...head, op: 'd', before: kept ? old : null, after: null };
   if (kept) return { ...head, op: 'u', before: old, after };
   return { ...head, op: 'c', before: null, after };
 }
 
-function remove(columns: Map<ColumnName, Uint8Array>, cell: ChangeCell): void {
+function remove(columns: Map<ColumnName, Uint8Array | null>, cell: ChangeCell): void {
   if (cell.type === 'DeleteColumn') columns.delete(columnOf(cell));
   if (cell.type !== 'DeleteFamily') return;
   const prefix = `${cell.family}:`;

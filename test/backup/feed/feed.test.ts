@@ -205,3 +205,44 @@ describe('the change feed', () => {
     }
   });
 });
+
+test('without old values a deleted column is no deleted row', () =>
+  onStore(5, async (connection) => {
+    const t = connection.table('t');
+    const from = await t.put('r', { 'f:a': '1', 'f:b': '2' });
+    await t.delete('r', { columns: ['f:a'] });
+    const changes = await changesOf(connection, from);
+    expect(linesOf(changes, 'debezium')[1]).toMatchObject({
+      op: 'c',
+      after: { row: 'r', 'f:a': null },
+    });
+    expect(linesOf(changes, 'debezium', 'MIN_DELTA')).toMatchObject([
+      { op: 'c', after: { 'f:a': null, 'f:b': '2' } },
+    ]);
+    expect(linesOf(changes, 'debezium', 'APPEND_ONLY')).toHaveLength(1);
+  }));
+
+test('cloud events of old values have ids of their own', () =>
+  onStore(6, async (connection) => {
+    await connection.admin.createTable({ name: 'b', families: ['f'], CHANGE_BEFORE: 'true' });
+    await connection.table('b').put('r', { 'f:a': '1', 'f:b': '2' });
+    const tso = await connection.table('b').put('r', { 'f:a': '3' });
+    const ids = linesOf(await changesOf(connection, tso), 'cloudevents').map(({ id }) => id);
+    expect(ids).toEqual([`${tso}-0-before-0`, `${tso}-0-before-1`, `${tso}-0`]);
+  }));
+
+test('with old values a column deleted of no row makes none', () =>
+  onStore(7, async (connection) => {
+    await connection.admin.createTable({ name: 'b', families: ['f'], CHANGE_BEFORE: 'true' });
+    const operations = [{ delete: 'r', spec: { columns: ['f:a'] } }];
+    await connection.table('b').batch(operations);
+    const txn = connection.transaction({ label: 'l' });
+    await txn.begin();
+    await txn.load(operations, { table: 'b' });
+    await txn.prepare();
+    await txn.commit();
+    expect(linesOf(await changesOf(connection, 0n), 'debezium').map(({ op }) => op)).toEqual([
+      'd',
+      'd',
+    ]);
+  }));
