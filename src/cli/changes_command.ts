@@ -9,8 +9,11 @@ import { FolderLockedException } from '../io/index.ts';
 import { addTargetOptions, apiClientOf, withFolder } from './api_target.ts';
 import type { TargetOptions } from './api_target.ts';
 import { parseInteger } from './arguments.ts';
+import { UsageError } from './context.ts';
 import type { CliContext } from './context.ts';
 import type { Printer } from './output.ts';
+
+const HEARTBEAT_MS = 1_000;
 
 interface ChangesFlags extends TargetOptions {
   readonly from?: bigint;
@@ -49,6 +52,9 @@ export function addChangesCommand(program: Command, context: CliContext): void {
 }
 
 async function changes(flags: ChangesFlags, context: CliContext): Promise<void> {
+  if (flags.mode === 'MIN_DELTA' && flags.follow === true) {
+    throw new UsageError('MIN_DELTA is of a window: it cannot follow');
+  }
   const printer = context.printer(flags);
   const stop = new AbortController();
   const release = context.io.onInterrupt(() => stop.abort());
@@ -90,7 +96,10 @@ async function changesOfServer(
 ): Promise<void> {
   const { from, to, table, format, mode, encoding, follow } = flags;
   const query = { from_tso: from, to_tso: to, table, format, mode, encoding, follow };
-  for await (const line of client.lines('/api/changes', query, signal)) {
+  // `fetch` gives up an answer that is silent for five minutes.
+  const heartbeat = follow === true ? HEARTBEAT_MS : undefined;
+  for await (const line of client.lines('/api/changes', { ...query, heartbeat }, signal)) {
+    if (format !== 'cell' && line.startsWith('{"watermark":')) continue;
     printer.line(line);
     if (!(await out(printer, follow))) return;
   }

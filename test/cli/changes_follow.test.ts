@@ -201,3 +201,8 @@ describe.each(['folder', 'server'])('changes --follow on a %s', (where) => {
     expect(await dump(connection, 'copy')).toEqual(await dump(connection, 't'));
   });
 });
+
+test('MIN_DELTA, which prints at the end of its window, cannot follow', async () => {
+  await using connection = await open('/data', { env: memoryEnv() });
+  expect(await new Follower(['--data', 'any', '--mode', 'MIN_DELTA'], connection).status).toBe(2);
+});
