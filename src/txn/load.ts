@@ -41,11 +41,13 @@ export class LoadBuffers {
  */
 export function encodeLoad(
   server: RegionServer,
-  operations: readonly LoadOperation[],
+  given: readonly LoadOperation[] | (() => readonly LoadOperation[]),
   options: LoadOptions,
   limits: LoadLimits,
   buffers: LoadBuffers,
 ): BatchBuilder {
+  // A body is parsed in here, so that a bad line fails the load as any other fault does, and may abort its transaction.
+  const operations = typeof given === 'function' ? given() : given;
   requireList(operations);
   if (operations.length > limits.rowsMax) {
     throw new TransactionException(

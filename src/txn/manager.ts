@@ -240,7 +240,7 @@ export class TransactionManager implements Transactions {
   load(
     name: TransactionName,
     seq: number,
-    operations: readonly LoadOperation[],
+    operations: readonly LoadOperation[] | (() => readonly LoadOperation[]),
     options: LoadOptions = {},
   ): Promise<LoadResult> {
     return this.#load(name, seq, options, (limits) =>

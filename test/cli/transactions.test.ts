@@ -71,10 +71,10 @@ describe.each(['folder', 'server'])('on a %s', (where) => {
     const dir = folder();
     const audits: object[] = [];
     const silent = (): void => undefined;
-    const info = (facts: object): void => {
+    const warn = (facts: object): void => {
       if ('audit' in facts) audits.push(facts);
     };
-    const logger = { debug: silent, info, warn: silent, error: silent };
+    const logger = { debug: silent, info: silent, warn, error: silent };
     const connection = await open(dir, { logger });
     await fill(connection);
     let target: string[];

@@ -1,4 +1,5 @@
 /** What loads, decisions and the feed take and say over HTTP beside the plain way: binary cells, load times, errors that abort, many items, pages, packed and followed feeds. */
+import { randomBytes } from 'node:crypto';
 import { request } from 'node:http';
 import { gunzipSync } from 'node:zlib';
 import { afterEach, expect, test } from 'vitest';
@@ -284,3 +285,51 @@ test('the feed in pages, packed, followed with its progress, and as far back as 
     'SNAPSHOT_TOO_OLD',
   ]);
 });
+
+test('a value of megabytes is taken; bytes that are no UTF-8 are not; a bad line aborts where asked', async () => {
+  const { post } = await serve();
+  await post('begin', { label: 'a' });
+  const load = 'load?label=a&table=t&seq=';
+  const large = { row: 'cjE=', put: { 'f:q': Buffer.alloc(8_000_000).toString('base64') } };
+  expect(await post(`${load}0`, large)).toMatchObject({ code: 200, cells: 1 });
+  const latin = body(Buffer.from(`${PUT}\n{"row":"\xe4","delete":true}\n${PUT}`, 'latin1'));
+  expect(await post(`${load}1&encoding=utf8`, latin)).toMatchObject({
+    error: 'BAD_LINE',
+    line: 2,
+    state: 'OPEN',
+  });
+  expect(await post(`${load}1&abort_on_error=true`, '{')).toMatchObject({
+    error: 'BAD_LINE',
+    state: 'ABORTED',
+  });
+});
+
+test('a page that begins with a gap says where to go on, and MIN_DELTA loses no row to one', async () => {
+  const { connection, url } = await serve();
+  const t = connection.table('t');
+  await t.put('a', { 'f:q': '' });
+  const skipped = await t.put('b', { 'f:q': '' }, { durability: 'SKIP_WAL' });
+  const last = await t.put('c', { 'f:q': '' });
+  const where = `${url}/api/changes?limit=1&encoding=utf8&format=doris`;
+  expect((await raw(`${where}&from_tso=${skipped}`)).next).toBe(String(last + 1n));
+  const { bytes } = await raw(`${where}&mode=MIN_DELTA`);
+  expect(bytes.toString().match(/(?<="row":")\w/g)).toEqual(['a', 'c']);
+});
+
+test.each(['gzip', 'identity'])(
+  'a followed feed answers before its first line, and frees the log when its reader goes: %s',
+  async (encoding) => {
+    const { connection, url } = await serve();
+    const stop = new AbortController();
+    const response = await fetch(`${url}/api/changes?follow=true&format=debezium`, {
+      signal: stop.signal,
+      headers: { 'accept-encoding': encoding },
+    });
+    expect(response.headers.get('content-type')).toContain('ndjson');
+    for (let i = 0; i < 40; i++)
+      await connection.table('t').put(`r${i}`, { 'f:q': randomBytes(100_000) });
+    await response.body!.getReader().read();
+    stop.abort();
+    await expect.poll(() => connection.server.archive.needs(), { timeout: 5_000 }).toEqual([]);
+  },
+);

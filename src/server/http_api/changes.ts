@@ -40,7 +40,9 @@ async function send(
   const { server } = parts.connection;
   const formatter = new FeedFormatter(formatOptionsOf(query, server.manifest.store.serverId));
   const page: Page = { next: null, tells: formatter.tellsProgress };
-  const pieces = piecesOf(parts, options, formatter, numberOf(query, 'limit'), page);
+  // MIN_DELTA has its lines only at the window's end.
+  const limit = query['mode'] === 'MIN_DELTA' ? undefined : numberOf(query, 'limit');
+  const pieces = piecesOf(parts, options, formatter, limit, page);
   // What is wrong with the request shows at the first step, while a status can still be sent.
   const first = await pieces.next();
   reply.header('content-type', 'application/x-ndjson; charset=utf-8');
@@ -50,11 +52,15 @@ async function send(
     done(null, page.next === null ? '' : String(page.next));
   });
   const lines = Readable.from(withFirst(first, pieces), { objectMode: false });
+  // The first line may be long in coming.
+  if (options.follow === true) reply.raw.once('pipe', () => reply.raw.flushHeaders());
   const takesGzip = /\bgzip\b/.test(request.headers['accept-encoding'] ?? '');
   if (!takesGzip) return reply.send(lines);
   reply.header('content-encoding', 'gzip');
   const gzip = createGzip({ flush: constants.Z_SYNC_FLUSH });
   lines.once('error', (error) => gzip.destroy(error));
+  // A feed that is left open holds the log.
+  gzip.once('close', () => lines.destroy());
   return reply.send(lines.pipe(gzip));
 }
 
@@ -118,17 +124,15 @@ async function* piecesOf(
 ): AsyncGenerator<string, void, void> {
   let text = '';
   let count = 0;
-  let isWhole = true;
   for await (const change of changesOf(parts.connection.server, options)) {
     const lines = formatter.lines(change);
     for (const line of lines) text += `${line}\n`;
     count += lines.length;
-    if (change.kind === 'commit') {
-      isWhole = change.isLast;
-      if (isWhole) page.next = change.tso + 1n;
-    } else if (change.kind === 'watermark') page.next = change.tso;
+    const isWhole = change.kind === 'commit' && change.isLast;
+    if (isWhole) page.next = change.tso + 1n;
+    else if (change.kind === 'watermark') page.next = change.tso;
     const isFull = isWhole && limit !== undefined && count >= limit;
-    if (text.length >= PIECE_LENGTH || (options.follow === true && text !== '') || isFull) {
+    if (text.length >= PIECE_LENGTH || options.follow === true || isFull) {
       yield text;
       text = '';
     }

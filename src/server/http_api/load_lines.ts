@@ -4,12 +4,14 @@
  *     {"row":"cjM=","delete":true}   {"row":"cjM=","delete":["d:name","e:"]}
  * Rows and values are base64, or text where asked for. `table` and `ttl` (milliseconds) may stand in a line, too.
  */
+import { isUtf8 } from 'node:buffer';
 import { TransactionException } from '../../model/index.ts';
 import type { Column, DeleteSpec, LoadOperation } from '../../model/index.ts';
 
 export type LineEncoding = 'base64' | 'utf8';
 
-const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
+/** Without a repeated group, which takes stack for each round: values have megabytes. */
+const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 const MEMBERS: ReadonlySet<string> = new Set(['row', 'table', 'put', 'delete', 'ts', 'ttl']);
 
 /** Operations that a transaction does not take. */
@@ -17,6 +19,7 @@ const READING: ReadonlySet<string> = new Set(['increment', 'append', 'check']);
 
 /** The operations of a body. Throws BAD_LINE and UNSUPPORTED_IN_TRANSACTION with line and column, both from 1. */
 export function parseLines(body: Uint8Array, encoding: LineEncoding): LoadOperation[] {
+  requireUtf8(body);
   const text = Buffer.from(body.buffer, body.byteOffset, body.length).toString('utf8');
   const operations: LoadOperation[] = [];
   let line = 0;
@@ -29,6 +32,19 @@ export function parseLines(body: Uint8Array, encoding: LineEncoding): LoadOperat
     at = stop + 1;
   }
   return operations;
+}
+
+/** Decoding would put U+FFFD for each stray byte, and so make one row of several. */
+function requireUtf8(body: Uint8Array): void {
+  if (isUtf8(body)) return;
+  for (let at = 0, line = 1; ; line++) {
+    const end = body.indexOf(0x0a, at);
+    if (end < 0 || !isUtf8(body.subarray(at, end))) {
+      const message = `line ${line}: it is no UTF-8; send such bytes as base64`;
+      throw new TransactionException('BAD_LINE', message, { line, column: 1 });
+    }
+    at = end + 1;
+  }
 }
 
 function parseLine(text: string, line: number, encoding: LineEncoding): LoadOperation {
@@ -60,7 +76,8 @@ function parseLine(text: string, line: number, encoding: LineEncoding): LoadOper
   const bytes = (what: string, given: unknown): Uint8Array => {
     if (typeof given !== 'string') return bad(`${what} must be text`, placeOf(text, given));
     if (encoding === 'utf8') return Buffer.from(given, 'utf8');
-    if (!BASE64.test(given)) return bad(`${what} is no base64`, placeOf(text, given));
+    if (given.length % 4 !== 0 || !BASE64.test(given))
+      return bad(`${what} is no base64`, placeOf(text, given));
     return Buffer.from(given, 'base64');
   };
   const row = bytes('row', members['row']);

@@ -86,7 +86,7 @@ export function addTransactionRoutes(app: FastifyInstance, parts: ApiParts): voi
   addQuestions(app, parts);
 }
 
-/** A decision by hand leaves a line in the server's log; those of programs are many. */
+/** A decision by hand leaves a line in the server's log, at a level that is on by default; those of programs are many. */
 function audit(
   { connection, env }: ApiParts,
   what: 'commit' | 'rollback',
@@ -100,7 +100,7 @@ function audit(
     txnId: null,
     tso: null,
   };
-  connection.server.logger.info(
+  connection.server.logger.warn(
     {
       audit: what,
       who: caller.name,
@@ -272,7 +272,7 @@ async function loadBody(
   const body = await bodyBytes(request, bytesMax);
   const isCells = request.headers['content-type']?.startsWith(CELLS_TYPE) === true;
   if (isCells) return transactions.loadCells(name, seq, body, options);
-  return transactions.load(name, seq, parseLines(body, encoding), options);
+  return transactions.load(name, seq, () => parseLines(body, encoding), options);
 }
 
 /** A refused load says how the transaction stands. */
