@@ -36,6 +36,7 @@ type Row = readonly [unit: string, changeable: boolean, what: string];
 const TSO_ROWS: Readonly<Record<keyof TsoKnobs, Row>> = {
   enable_feature_binlog: ['', false, 'keep archived log for the change feed'],
   binlog_ttl_seconds: ['s', true, 'how long archived log is kept for the feed'],
+  binlog_max_bytes: ['bytes', true, 'archived log that is kept for the feed; 0: no bound'],
   tso_service_update_interval_ms: ['ms', false, 'between two ticks of the oracle'],
   tso_max_update_retry_count: ['', true, 'tries of one save of the oracle’s state'],
   tso_max_get_retry_count: ['', true, 'tries of one allocation that finds no room'],

@@ -12,9 +12,9 @@ import { remove } from '../manifest/index.ts';
 import type { BackupRecord, DataLayout, FileRecord, Manifest } from '../manifest/index.ts';
 import { tsoFrom } from '../tso/index.ts';
 import type { Oracle } from '../tso/index.ts';
-import { pruneArchive } from '../wal/index.ts';
+import { listSegments, pruneArchive } from '../wal/index.ts';
 import type { LogWriter } from '../wal/index.ts';
-import { highOf, lowOf } from './read_point.ts';
+import { highOf, joinHalves, lowOf } from './read_point.ts';
 import type { StoreFiles } from './store_files.ts';
 
 /** Name of the setting that keeps the log whoever needs it. */
@@ -47,6 +47,8 @@ export class LogArchive {
   readonly underWay: Set<string> = new Set();
   readonly #holds = new Set<{ tso: bigint; owner: string }>();
   #pruning: Promise<number> = Promise.resolve(0);
+  /** Below this TSO the archive did not fit into `binlog_max_bytes` at the last pass. */
+  #feedFloor = 0n;
 
   constructor(parts: {
     readonly env: Env;
@@ -85,7 +87,8 @@ export class LogArchive {
     const setting = this.#manifest.get('setting', ARCHIVE_SETTING);
     const { enable_feature_binlog: isFed, binlog_ttl_seconds: seconds } = this.#oracle.knobs;
     if (isFed) {
-      needs.push({ tso: tsoFrom(Math.max(0, nowMs - seconds * 1000)), owner: 'change feed' });
+      const byAge = tsoFrom(Math.max(0, nowMs - seconds * 1000));
+      needs.push({ tso: byAge > this.#feedFloor ? byAge : this.#feedFloor, owner: 'change feed' });
     }
     if (setting !== undefined) needs.push({ tso: BigInt(setting.value), owner: 'wal archive' });
     return needs;
@@ -126,6 +129,8 @@ export class LogArchive {
   }
 
   async #prune(): Promise<number> {
+    const { enable_feature_binlog: isFed, binlog_max_bytes: bytesMax } = this.#oracle.knobs;
+    this.#feedFloor = isFed && bytesMax > 0 ? await this.#firstWithin(bytesMax) : 0n;
     const needed = this.neededAbove();
     const first = this.#log?.segments[0] ?? null;
     const above = needed === null ? null : { high: highOf(needed), low: lowOf(needed) };
@@ -145,6 +150,19 @@ export class LogArchive {
       }
     }
     return removed;
+  }
+
+  /** The first TSO of the newest segments that fit into so many bytes; 0 if all do. */
+  async #firstWithin(bytesMax: number): Promise<bigint> {
+    const archived = await listSegments(this.#env, this.#layout.archivedWal);
+    let bytes = 0;
+    for (let i = archived.length - 1; i >= 0; i--) {
+      bytes += archived[i]!.sizeBytes;
+      if (bytes <= bytesMax) continue;
+      const kept = archived[i + 1] ?? this.#log?.segments[0] ?? archived[i]!;
+      return joinHalves(kept.firstHigh, kept.firstLow);
+    }
+    return 0n;
   }
 }
 

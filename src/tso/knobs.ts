@@ -6,6 +6,8 @@ export interface TsoKnobs {
   readonly enable_feature_binlog: boolean;
   /** How long archived log is kept for the feed, if it is kept. */
   readonly binlog_ttl_seconds: number;
+  /** Bytes of archived log that are kept for the feed at most; 0: no bound. */
+  readonly binlog_max_bytes: number;
   /** Not changeable while open. */
   readonly tso_service_update_interval_ms: number;
   /** Tries of one save; below 1 acts as 1. */
@@ -25,6 +27,7 @@ export interface TsoKnobs {
 export const TSO_KNOB_DEFAULTS: TsoKnobs = {
   enable_feature_binlog: false,
   binlog_ttl_seconds: 86_400,
+  binlog_max_bytes: 0,
   tso_service_update_interval_ms: 50,
   tso_max_update_retry_count: 3,
   tso_max_get_retry_count: 10,
@@ -46,6 +49,7 @@ const SIGNED: ReadonlySet<string> = new Set([
   'tso_time_offset_debug_mode',
 ]);
 const ZERO_ALLOWED: ReadonlySet<string> = new Set([
+  'binlog_max_bytes',
   'tso_clock_backward_startup_threshold_ms',
   'change_visible_timeout_ms',
 ]);
@@ -74,9 +78,10 @@ function checkKnob(name: string, value: unknown): void {
   if (typeof value !== wanted) throw new IllegalArgumentException(`${name} must be a ${wanted}`);
   if (typeof value !== 'number') return;
   const least = SIGNED.has(name) ? -INT_LIMIT : ZERO_ALLOWED.has(name) ? 0 : 1;
-  if (!Number.isInteger(value) || value < least || value >= INT_LIMIT) {
+  const most = name.endsWith('_bytes') ? Number.MAX_SAFE_INTEGER : INT_LIMIT - 1;
+  if (!Number.isInteger(value) || value < least || value > most) {
     throw new IllegalArgumentException(
-      `${name} must be an integer from ${least} to ${INT_LIMIT - 1}, not ${value}`,
+      `${name} must be an integer from ${least} to ${most}, not ${value}`,
     );
   }
 }

@@ -233,8 +233,8 @@ const SPECIFIED: Readonly<Record<string, readonly [string, boolean | number, boo
   txn_spill_bytes: ['bytes', 256 * 1024, true],
   txn_intent_wait_ms: ['ms', 5000, true],
 };
-/** Not of the specification: how long the feed's log is kept, and snapshot transactions' own time-out of 600 s. */
-const ADDED = ['binlog_ttl_seconds', 'txn_snapshot_prepared_timeout_second'];
+/** Not of the specification: how long and how much of the feed's log is kept, and snapshot transactions' own time-out of 600 s. */
+const ADDED = ['binlog_ttl_seconds', 'binlog_max_bytes', 'txn_snapshot_prepared_timeout_second'];
 
 test('config lists every knob of the specification with type, unit, default, changeable', async () => {
   const dir = folder();
