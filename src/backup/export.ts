@@ -3,6 +3,7 @@
  * their region's part; the manifest is written last: a folder without it is no export.
  */
 import { afterPrefix, compareBytes, toStringBinary } from '../cell/index.ts';
+import { EmbeddedConnection } from '../engine/index.ts';
 import { compressionNamed } from '../hfile/index.ts';
 import type { Env, FolderLock } from '../io/index.ts';
 import { FolderLockedException, IoException } from '../io/index.ts';
@@ -98,10 +99,15 @@ export async function exportTables(
   const work = new Work(env, options);
   const names = await namesOf(store, tables);
   const snapshot = await store.snapshot({ owner: 'export', leaseMs: LEASE_MS });
+  let past: { release(): void } | null = null;
   try {
     // What leaves for another place is on the disk here.
     await store.sync();
     const tso = tsoOf(options.asOf, momentOf(store) ?? snapshot.tso);
+    // An earlier moment would leave the retention meanwhile.
+    if (tso < snapshot.tso && store instanceof EmbeddedConnection) {
+      past = store.server.pins.hold(tso, 'export', LEASE_MS);
+    }
     const plan = planOf(options, tso, env.clock.nowMs());
     const described: TableDescription[] = [];
     for (const name of names) described.push(await store.admin.describeTable(name));
@@ -109,7 +115,9 @@ export async function exportTables(
     const lock = await lockOut(work, out);
     try {
       await prepareOut(env, out);
-      const run = { store, work, out, plan, tso, asOf: options.asOf ?? snapshot.tso };
+      // 'now' would be another moment for each region.
+      const asOf = options.asOf === 'now' ? snapshot.tso : (options.asOf ?? snapshot.tso);
+      const run = { store, work, out, plan, tso, asOf };
       try {
         return await exportAll(run, described, options.parallel ?? 2);
       } catch (error) {
@@ -120,6 +128,7 @@ export async function exportTables(
       await lock.release();
     }
   } finally {
+    past?.release();
     await snapshot.release();
   }
 }

@@ -2,19 +2,27 @@
 import { expect, test } from 'vitest';
 import { onStore } from '../txn/support.ts';
 
-test('an export holds its moment for longer than an hour', () =>
+test.each(['now', 'before'])('an export holds its moment for longer than an hour: %s', (when) =>
   onStore(1, async (store, env) => {
     const t = store.table('t');
     await t.put('a', { 'f:q': 'x'.repeat(8_500) });
-    await t.put('z', { 'f:q': '' });
-    const exporting = store.backups.export(['t'], '/out', { parallel: 1, bytesPerSecondMax: 1 });
+    const before = await t.put('z', { 'f:q': '' });
+    await t.put('z', { 'f:q': 'later' });
+    await store.admin.flush('t');
+    const asOf = when === 'now' ? when : before;
+    const exporting = store.backups.export(['t'], '/out', {
+      asOf,
+      parallel: 1,
+      bytesPerSecondMax: 1,
+    });
     for (let i = 0; i < 4; i++) {
       await env.timers.sleep(2_000_000);
       await t.delete('z');
       await store.admin.flush('t');
     }
     expect((await exporting).tables[0]!.rows).toBe(2);
-  }));
+  }),
+);
 
 test('a prefix does not silently win over borders', () =>
   onStore(1, async (store) => {
