@@ -37,6 +37,9 @@ export async function* changesOf(
   if (server.log === null) {
     throw new IllegalArgumentException('a store in memory keeps no log: it has no change feed');
   }
+  if ((options.from ?? 0n) < 0n || (options.to ?? 0n) < 0n) {
+    throw new IllegalArgumentException('a TSO is not below 0');
+  }
   const feed = new Feed(server, options);
   const hold = server.archive.hold(options.from ?? 0n, 'change feed');
   try {

@@ -47,3 +47,6 @@ test('an end in the future is refused, or waited for, in an idle store too', () 
     await store.table('t').put('r', { 'f:q': '' });
     expect(await following).toEqual(['commit']);
   }));
+
+test('a start below 0 is refused', () =>
+  onStore(1, (store) => expect(kindsOf(store, { from: -1n })).rejects.toThrow('below 0')));
