@@ -22,7 +22,9 @@ import { KIND_COMMIT, KIND_CONTROL, LogReader } from '../wal/index.ts';
 import type { LogRecord } from '../wal/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { holdsBackups } from './backup_admin.ts';
-import { listBackups } from './chains.ts';
+import { chainOf, listBackups } from './chains.ts';
+import type { BackupSet } from './chains.ts';
+import { BackupException } from './errors.ts';
 import { syncFolders } from './checked_file.ts';
 import { tableDir } from './export_manifest.ts';
 import { UNLOGGED } from './feed/index.ts';
@@ -71,12 +73,24 @@ export function logOfServer(server: RegionServer): LogSource {
   return { env, logs: [{ dirs, toTso }], tables: [...manifest.all('table')] };
 }
 
-/** The logs of all backups in a folder. Throws FileNotFoundException. */
+/** A replay over a hole would look whole, and numbers of tables mean something in one store only. */
+function requireWhole(set: BackupSet): void {
+  const [broken] = set.broken;
+  if (broken !== undefined)
+    throw new BackupException(`backup ${broken.id} in ${set.dir} is damaged: ${broken.what}`);
+  if (new Set(set.backups.map(({ storeId }) => storeId)).size > 1) {
+    throw new BackupException(`${set.dir} holds backups of several stores: their logs are not one`);
+  }
+  for (const backup of set.backups) chainOf(set, backup);
+}
+
+/** The logs of all backups in a folder. Throws FileNotFoundException, BackupException. */
 export async function logOfBackups(env: Env, dest: string): Promise<LogSource> {
-  const { backups } = await listBackups(env, dest);
+  const set = await listBackups(env, dest);
+  requireWhole(set);
   const tables = new Map<number, TableRecord>();
   const logs: { dirs: string[]; toTso: bigint }[] = [];
-  for (const { id, parts } of backups) {
+  for (const { id, parts } of set.backups) {
     for (const part of parts) {
       for (const { record } of part.catalog.tables) tables.set(record.id, record);
       const first = part.log[0]?.path;
@@ -190,7 +204,10 @@ class Replay {
     this.#to = options.to ?? MAX_TSO;
     const wanted = options.tables?.map(canonicalTableName) ?? null;
     const names = new Set(source.tables.map(({ name }) => name));
-    for (const name of wanted ?? []) {
+    for (const name of [
+      ...(wanted ?? []),
+      ...Object.keys(options.rename ?? {}).map(canonicalTableName),
+    ]) {
       if (!names.has(name)) throw new TableNotFoundException(`the log has no table ${name}`);
     }
     const rename = new Map(

@@ -71,3 +71,20 @@ test('a replay keeps the order of puts and markers, which NEW_VERSION_BEHAVIOR g
     );
     expect(await contentOf(store, 'w')).toEqual(['r f:stays=2']);
   }));
+
+test('a replay refuses a misspelt renaming, and backups with a damaged or missing link', () =>
+  onStore(1, async (store, env) => {
+    const ids: string[] = [];
+    for (const incremental of [false, true, true]) {
+      await store.table('t').put('r', { 'f:q': '' });
+      ids.push((await store.backups.create('/b', { incremental })).id);
+    }
+    const replay = (rename: Record<string, string>): Promise<unknown> =>
+      withLogSource(env, '/b', null, (log) => replayInto(log, store, { rename }));
+    expect(await replay({})).toMatchObject({ commits: 2 });
+    await expect(replay({ tt: 'u' })).rejects.toThrow('has no table tt');
+    await env.fs.remove(`/b/${ids[1]}/backup.json`);
+    await expect(replay({})).rejects.toThrow('is damaged');
+    await env.fs.remove(`/b/${ids[1]}`);
+    await expect(replay({})).rejects.toThrow(`${ids[1]}, which is missing`);
+  }));
