@@ -63,10 +63,13 @@ export class HttpServer implements Door {
       await app.close();
       throw error;
     }
+    // Node watches the times of headers and requests from this event on, which a server that is handed its sockets never has.
+    app.server.emit('listening');
     return new HttpServer({ app, watch, sockets }, options);
   }
 
   accept(socket: Socket): void {
+    if (socket.destroyed) return; // Its 'close' may be past, and would be waited for in vain.
     this.#app.server.emit('connection', socket);
     socket.resume();
   }
@@ -74,13 +77,9 @@ export class HttpServer implements Door {
   /** Takes no more requests, lets running ones finish for a bounded time, closes the other connections. */
   async close(): Promise<void> {
     this.#watch.close();
-    const closed = this.#app.close();
-    this.#sockets.closeQuiet();
     const { env, limits } = this.#options;
-    const timer = env.timers.after(limits.closeTimeoutMs, () => {
-      this.#app.server.closeAllConnections();
-    });
-    await closed;
+    const timer = env.timers.after(limits.closeTimeoutMs, () => this.#sockets.destroy());
+    await Promise.all([this.#app.close(), this.#sockets.close()]);
     timer.cancel();
   }
 }
@@ -94,7 +93,9 @@ interface HttpServerParts {
 /** The open connections, and which of them a request runs on: Node takes one that never sent any for busy. */
 class Sockets {
   readonly #open = new Set<Socket>();
-  readonly #busy = new Set<Socket>();
+  /** Requests that are not answered yet: a client may send several ahead. */
+  readonly #running = new WeakMap<Socket, number>();
+  #isClosing = false;
 
   constructor(server: Server) {
     server.on('connection', (socket) => {
@@ -103,14 +104,31 @@ class Sockets {
     });
     server.on('request', (request, response) => {
       const { socket } = request;
-      this.#busy.add(socket);
-      response.once('close', () => this.#busy.delete(socket));
+      this.#running.set(socket, this.#runningOn(socket) + 1);
+      response.once('close', () => {
+        this.#running.set(socket, this.#runningOn(socket) - 1);
+        if (this.#isClosing && this.#runningOn(socket) === 0) socket.destroySoon();
+      });
     });
   }
 
-  /** Closes those on which nothing runs. */
-  closeQuiet(): void {
-    for (const socket of this.#open) if (!this.#busy.has(socket)) socket.destroy();
+  #runningOn(socket: Socket): number {
+    return this.#running.get(socket) ?? 0;
+  }
+
+  /** Closes each as soon as nothing runs on it; settles when all are closed. */
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    const ends = [...this.#open].map(
+      (socket) => new Promise((resolve) => socket.once('close', resolve)),
+    );
+    for (const socket of this.#open) if (this.#runningOn(socket) === 0) socket.destroy();
+    await Promise.all(ends);
+  }
+
+  /** Closes all at once. */
+  destroy(): void {
+    for (const socket of this.#open) socket.destroy();
   }
 }
 
@@ -121,7 +139,11 @@ async function makeApp({ limits, logger }: HttpServerOptions): Promise<FastifyIn
     bodyLimit: limits.bodyBytesMax,
     requestTimeout: limits.requestTimeoutMs,
     keepAliveTimeout: limits.keepAliveTimeoutMs,
-    http: { maxHeaderSize: limits.headerBytesMax, headersTimeout: limits.headersTimeoutMs },
+    http: {
+      maxHeaderSize: limits.headerBytesMax,
+      headersTimeout: limits.headersTimeoutMs,
+      connectionsCheckingInterval: Math.ceil(limits.headersTimeoutMs / 2),
+    },
     forceCloseConnections: 'idle',
     logController: new LogController({ disableRequestLogging: true }),
     ...(logger === undefined ? { logger: false } : { loggerInstance: logger }),

@@ -23,6 +23,8 @@ export class LazyHttpDoor implements Door {
     }
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
+    // Until the framework has the socket nobody else hears of a reset, and an error unheard ends the process.
+    socket.on('error', () => socket.destroy());
     this.#server ??= this.#start();
     this.#server.then(
       (server) => server.accept(socket),

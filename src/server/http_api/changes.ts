@@ -15,9 +15,19 @@ const PIECE_LENGTH: number = 64 * 1024;
 const HEARTBEAT_MS = 1_000;
 
 export function addChangesRoute(app: FastifyInstance, parts: ApiParts): void {
+  // A followed feed never ends by itself, so a server that closes does not wait for it.
+  const followers = new Set<FastifyReply>();
+  app.addHook('preClose', (done) => {
+    for (const reply of followers) reply.raw.destroy();
+    done();
+  });
   app.get('/api/changes', async (request, reply) => {
     try {
       parts.callerOf(request, false);
+      if (flagOf(request.query as Parameters, 'follow')) {
+        followers.add(reply);
+        reply.raw.once('close', () => followers.delete(reply));
+      }
       return await send(parts, request, reply);
     } catch (error) {
       const answer = shownError(error);
