@@ -14,15 +14,28 @@ export interface TargetOptions extends GlobalOptions {
 
 /** Adds --server and who calls it. */
 export function addTargetOptions(command: Command): Command {
+  return addCallerOptions(
+    command.option('--server <URL>', 'a running server, instead of a folder'),
+  );
+}
+
+/** Adds --user and --token. */
+export function addCallerOptions(command: Command): Command {
   return command
-    .option('--server <URL>', 'a running server, instead of a folder')
     .addOption(new Option('--user <NAME:PASSWORD>', 'of the server').env('CELLAR_USER'))
     .addOption(new Option('--token <TOKEN>', 'of the server').env('CELLAR_TOKEN'));
 }
 
 export function apiClientOf(options: TargetOptions, context: CliContext): ApiClient | null {
-  const { server, user, token } = options;
-  if (server === undefined) return null;
+  return options.server === undefined ? null : apiClientAt(options.server, options, context);
+}
+
+/** A client of the server at this URL. Throws UsageError. */
+export function apiClientAt(
+  server: string,
+  { user, token }: TargetOptions,
+  context: CliContext,
+): ApiClient {
   if (!/^https?:\/\//.test(server))
     throw new UsageError(`'${server}' is no URL such as http://host:16030`);
   const colon = user?.indexOf(':') ?? -1;

@@ -3,9 +3,13 @@
  *
  *     GET /advertise    {"address": "host:port" or null}
  *     PUT /advertise    the same; null: each client is told the address at which it has arrived
+ *
+ * Whoever sets it leads all clients where they like: where users are configured, only administrators may.
  */
 import type { FastifyInstance } from 'fastify';
-import { DoNotRetryIOException, IllegalArgumentException } from '../model/index.ts';
+import type { ApiClient } from '../client/txn/index.ts';
+import { IllegalArgumentException } from '../model/index.ts';
+import type { Authenticator } from './http_api/index.ts';
 import { hostPortText, parseHostPort } from './place.ts';
 import type { HostPort } from './place.ts';
 
@@ -14,12 +18,27 @@ export interface Advertiser {
   advertised: HostPort | null;
 }
 
-export function addAdvertiseRoutes(app: FastifyInstance, advertiser: Advertiser): void {
+export function addAdvertiseRoutes(
+  app: FastifyInstance,
+  advertiser: Advertiser,
+  authenticator: Authenticator,
+): void {
   const shown = (): { address: string | null } => ({
     address: advertiser.advertised === null ? null : hostPortText(advertiser.advertised),
   });
   app.get('/advertise', () => shown());
   app.put('/advertise', (request, reply) => {
+    const caller = authenticator.callerOf(request.headers.authorization);
+    if (caller === null) {
+      return reply.code(401).header('www-authenticate', 'Basic realm="cellar"').send({
+        error: 'UNAUTHORIZED',
+        message: 'user and password, or a token, are missing or wrong',
+      });
+    }
+    if (!caller.isAdmin) {
+      const message = `${caller.name} is no administrator`;
+      return reply.code(403).send({ error: 'FORBIDDEN', message });
+    }
     const { address } = (request.body ?? {}) as { address?: unknown };
     const parsed = typeof address === 'string' ? parseHostPort(address) : null;
     if (parsed === null && address !== null) {
@@ -34,19 +53,12 @@ export function addAdvertiseRoutes(app: FastifyInstance, advertiser: Advertiser)
 }
 
 /**
- * Tells the server whose HTTP door is at `url`; with null that it shall tell each client where it has arrived. Throws
- * IllegalArgumentException, or DoNotRetryIOException for what the server answers.
+ * Tells the server that `client` calls; with null that it shall tell each client where it has arrived. Throws
+ * IllegalArgumentException, NoAnswerException, or ApiException for what the server answers.
  */
-export async function advertiseAt(url: string, address: string | null): Promise<void> {
+export async function advertiseAt(client: ApiClient, address: string | null): Promise<void> {
   if (address !== null && parseHostPort(address) === null) {
     throw new IllegalArgumentException(`'${address}' is not host:port`);
   }
-  const response = await fetch(new URL('/advertise', url), {
-    method: 'PUT',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ address }),
-  });
-  if (!response.ok) {
-    throw new DoNotRetryIOException(`${url} answered ${response.status}: ${await response.text()}`);
-  }
+  await client.put('/advertise', { address });
 }

@@ -50,12 +50,14 @@ export class HttpServer implements Door {
     const watch = new ProcessWatch(options.env.clock);
     const app = await makeApp(options);
     const sockets = new Sockets(app.server);
-    if (new Authenticator(options.api?.auth).isOpen) refuseForeignPages(app, options.advertiser);
+    const authenticator = new Authenticator(options.api?.auth);
+    if (authenticator.isOpen) refuseForeignPages(app, options.advertiser);
     addRoutes(app, options.connection, watch);
     const { connection } = options;
     if (connection instanceof StoreConnection)
       addApi(app, connection, options.env, options.api ?? {});
-    if (options.advertiser !== undefined) addAdvertiseRoutes(app, options.advertiser);
+    if (options.advertiser !== undefined)
+      addAdvertiseRoutes(app, options.advertiser, authenticator);
     try {
       await app.ready();
     } catch (error) {

@@ -46,7 +46,7 @@ export function uuidOf(hex: string): string {
 
 /** `host:port`, an IPv6 address in brackets; null for anything else. */
 export function parseHostPort(text: string): HostPort | null {
-  const found = /^(?:\[([0-9a-fA-F:]+)\]|([A-Za-z0-9_.-]+)):(\d{1,5})$/.exec(text);
+  const found = /^(?:\[([0-9a-fA-F:]{2,39})\]|([A-Za-z0-9_.-]{1,253})):(\d{1,5})$/.exec(text);
   const port = Number(found?.[3]);
   const host = found?.[1] ?? found?.[2];
   return host === undefined || port < 1 || port > 65_535 ? null : { host, port };

@@ -65,6 +65,10 @@ export class ApiClient {
     return this.#call('POST', path, {}, JSON.stringify(body), 'application/json');
   }
 
+  put(path: string, body: ApiJson): Promise<ApiJson> {
+    return this.#call('PUT', path, {}, JSON.stringify(body), 'application/json');
+  }
+
   /** A body that is no JSON object, such as the lines of a load. */
   send(path: string, query: ApiJson, body: string): Promise<ApiJson> {
     return this.#call('POST', path, query, body, 'application/x-ndjson');
