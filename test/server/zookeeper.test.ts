@@ -1,7 +1,13 @@
 /** The ZooKeeper door, byte by byte (protocol/bootstrap.md section 3). */
+import type { Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { realEnv } from '../../src/io/index.ts';
 import { startServer } from '../../src/server/index.ts';
 import type { RunningServer } from '../../src/server/index.ts';
+import type { Cluster } from '../../src/server/meta/index.ts';
+import { ZooKeeperDoor } from '../../src/server/zookeeper/index.ts';
 import { Fields, JuteWriter, decodeServerName } from '../../src/wire/index.ts';
 import { RpcTestClient } from './rpc_client.ts';
 
@@ -68,6 +74,28 @@ describe('sessions', () => {
     await client.frame();
     expect((await client.frame()).readInt32BE(0)).toBe(1);
     client.close();
+  });
+
+  test('a client that takes no answers is not read until it does', async () => {
+    let answers = 0;
+    const socket = new Duplex({
+      read: () => undefined,
+      write: (_chunk, _encoding, done) => {
+        answers++;
+        done();
+      },
+    });
+    socket.cork();
+    const door = new ZooKeeperDoor({} as Cluster, realEnv());
+    door.accept(Object.assign(socket, { setNoDelay: () => socket }) as unknown as Socket);
+    socket.push(connectPacket(true));
+    const ping = new JuteWriter().int(-2).int(11).packet();
+    for (let i = 0; i < 10_000; i++) socket.push(ping);
+    await setImmediate();
+    expect(socket.writableLength).toBeLessThan(socket.writableHighWaterMark + 100);
+    socket.uncork();
+    await expect.poll(() => answers, { timeout: 30_000 }).toBe(10_001);
+    await door.close();
   });
 
   test('four letters', async () => {

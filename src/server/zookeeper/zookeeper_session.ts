@@ -69,6 +69,7 @@ export class ZooKeeperSession {
     socket.setNoDelay(true);
     socket.on('error', () => socket.destroy());
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));
+    socket.on('drain', () => socket.resume());
     socket.once('end', () => socket.end());
     socket.once('close', () => this.#timer.cancel());
     this.#wait();
@@ -91,6 +92,8 @@ export class ZooKeeperSession {
       if (!(error instanceof StoreException)) throw error;
       this.#socket.destroy();
     }
+    // A client that takes no answers is not heard either, so its session runs out.
+    if (this.#socket.writableNeedDrain) this.#socket.pause();
   }
 
   /** Four letters ask how the server is, before any session. */
