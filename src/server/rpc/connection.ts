@@ -298,10 +298,15 @@ export class RpcConnection {
       return this.#refuseFrame(length, 'RequestTooBigException', frameBytesMax);
     }
     if (this.#input.size < 4 + length) {
+      if (length <= SMALL_FRAME_MAX) return false;
       const { callBytes, inputBytes } = this.#context;
-      const isTooMuch = callBytes + inputBytes > callBytesMax && length > SMALL_FRAME_MAX;
-      return isTooMuch && this.#refuseFrame(length, 'CallQueueTooBigException', callBytesMax);
+      if (callBytes + inputBytes > callBytesMax) {
+        return this.#refuseFrame(length, 'CallQueueTooBigException', callBytesMax);
+      }
+      if (this.#timer === null) this.#watchArrival(this.#input.size);
+      return false;
     }
+    if (length > SMALL_FRAME_MAX) this.#stopTimer();
     this.#input.take(4);
     this.#call(this.#input.take(length));
     return true;
@@ -518,6 +523,15 @@ export class RpcConnection {
     this.#timer = timers.after(this.#context.limits.stalledTimeoutMs, () => {
       const left = this.#output.pendingBytes;
       if (left < bytes) this.#watchStall(left);
+      else this.#drop();
+    });
+  }
+
+  /** A client that stops within a large frame is let go: what it has sent takes room from all others. */
+  #watchArrival(bytes: number): void {
+    const { env, limits } = this.#context;
+    this.#timer = env.timers.after(limits.stalledTimeoutMs, () => {
+      if (this.#input.size > bytes) this.#watchArrival(this.#input.size);
       else this.#drop();
     });
   }

@@ -21,7 +21,7 @@ export interface RpcLimits {
   readonly scanBytesMax: number;
   /** Milliseconds in which preamble and header must arrive. */
   readonly setupTimeoutMs: number;
-  /** Milliseconds in which a client that has too much to take must take some of it. */
+  /** Milliseconds in which a client that has too much to take must take some of it, and one within a large frame send more. */
   readonly stalledTimeoutMs: number;
   /** Milliseconds that running calls get to finish when the server closes. */
   readonly closeTimeoutMs: number;

@@ -291,6 +291,17 @@ describe('bounds', () => {
     expect([callId, error.className]).toEqual([3, 'CallQueueTooBigException']);
   });
 
+  test('a client that stops within a large frame is let go, one that has finished it is not', async () => {
+    const values = { 'f:q': 'v'.repeat(200_000) };
+    const put = mutateRequest(region, { type: PUT, row: 'large', values });
+    const finished = await client(setUp(), { stalledTimeoutMs: 500 });
+    await finished.call('Mutate', put);
+    const stalled = await client(setUp(), { stalledTimeoutMs: 500 });
+    stalled.socket.write(requestFrame(3, 'Mutate', put).subarray(0, 190_000));
+    await stalled.closed;
+    await expect(finished.call('Get', getRequest(region, { row: 'r' }))).resolves.toBeDefined();
+  });
+
   test('more connections than allowed are not taken', async () => {
     const own = await startServer({ connection, rpc: { port: 0, limits: { connectionsMax: 1 } } });
     servers.push(own);
