@@ -387,3 +387,8 @@ describe('replicas', () => {
     client.close();
   });
 });
+
+test.each(['AddColumn', 'ModifyColumn'])('%s without a family says so', async (method) => {
+  await master.call('CreateTable', createRequest(method, ['f']));
+  await expect(master.call(method, tableRequest(method))).rejects.toThrow('no column family');
+});

@@ -3,7 +3,7 @@
  * are those of messages/Master.md). A change is a procedure whose number is field 1 of the answer.
  */
 import { DoNotRetryIOException, IllegalArgumentException } from '../../model/index.ts';
-import type { TableSchema } from '../../model/index.ts';
+import type { FamilySchema, TableSchema } from '../../model/index.ts';
 import { TableNotDisabledException, parseTableName } from '../../model/index.ts';
 import {
   MessageWriter,
@@ -145,18 +145,24 @@ function changers(master: Master): Handlers {
   };
 }
 
+function familyOf(request: Fields): FamilySchema {
+  const family = request.message(2);
+  if (family === null) throw new DoNotRetryIOException('the request has no column family');
+  return decodeFamily(family);
+}
+
 function familyChangers(master: Master): Handlers {
   const { schema } = master.engine;
   return {
     AddColumn: (request, call) =>
       master.procedure({ request, call, nonceAt: 3, kind: 'ModifyTableProcedure' }, async () => {
         const table = changeable(master, request);
-        await schema.addFamily(table.name, familySpecOf(decodeFamily(request.messages(2)[0]!)));
+        await schema.addFamily(table.name, familySpecOf(familyOf(request)));
       }),
     ModifyColumn: (request, call) =>
       master.procedure({ request, call, nonceAt: 3, kind: 'ModifyTableProcedure' }, async () => {
         const table = changeable(master, request);
-        const family = decodeFamily(request.messages(2)[0]!);
+        const family = familyOf(request);
         const old = table.schema.families.find(({ name }) => name === family.name);
         await schema.modifyFamily(table.name, familyChangeOf(old ?? null, family));
       }),
