@@ -5,6 +5,7 @@ import { pino } from 'pino';
 import type { Logger } from 'pino';
 import { measureSync } from '../io/index.ts';
 import type { Env, SyncMeasure } from '../io/index.ts';
+import { IllegalArgumentException } from '../model/index.ts';
 import type { Connection, Durability } from '../model/index.ts';
 import {
   HTTP_HOST,
@@ -127,9 +128,9 @@ export function processHost(env: Env, open: OpenStore): ServeHost {
 }
 
 /** `cellar` or whatever it is installed as; from a source tree there is no such command, but the file that was started. */
-function programName(script: string): string {
+export function programName(script: string): string {
   const name = path.basename(script);
-  return name === 'main.js' ? `node ${path.relative(process.cwd(), script)}` : name;
+  return /^main\.c?js$/.test(name) ? `node ${path.relative(process.cwd(), script)}` : name;
 }
 
 /** The command for the command line; `done` gets the exit status when the server has stopped. */
@@ -225,6 +226,7 @@ interface Stop {
 }
 
 async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): Promise<void> {
+  const doors = doorsOf(options);
   const logger = pino(
     { level: options.logLevel },
     { write: (line: string) => void host.stderr.write(line) },
@@ -250,7 +252,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       connection,
       env: host.env,
       host: options.host,
-      ...withApi(doorsOf(options), config.api),
+      ...withApi(doors, config.api),
       ...(options.advertise === undefined ? {} : { advertise: options.advertise }),
       logger,
     });
@@ -281,6 +283,9 @@ function doorsOf({
   httpPort,
 }: ServeOptions): Pick<ServerOptions, 'port' | 'rpc' | 'zookeeper' | 'http'> {
   if (port !== undefined) return { port };
+  if (rpcPort === 'off' && zookeeperPort === 'off' && httpPort === 'off') {
+    throw new IllegalArgumentException('every port is off: there is nothing to serve');
+  }
   return {
     ...(rpcPort === 'off' ? {} : { rpc: { port: rpcPort } }),
     ...(zookeeperPort === 'off' ? {} : { zookeeper: { port: zookeeperPort } }),

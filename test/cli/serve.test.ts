@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { runServe } from '../../src/cli/serve.ts';
+import { programName, runServe } from '../../src/cli/serve.ts';
 import type { ServeHost, ServeOptions } from '../../src/cli/serve.ts';
 import { open } from '../../src/engine/index.ts';
 import { FolderLockedException, realEnv } from '../../src/io/index.ts';
@@ -176,4 +176,15 @@ test('a folder in use: the error names the holder and its address', async () => 
   });
   first.stop();
   await first.status;
+});
+
+test('with every port off none is opened', async () => {
+  const run = new Run({ rpcPort: 'off', zookeeperPort: 'off', httpPort: 'off' });
+  await expect(run.ready()).rejects.toThrow('every port is off');
+});
+
+test('the banner names the program so that it can be typed', () => {
+  const script = path.join('dist', 'cli', 'main.cjs');
+  expect(programName(path.resolve(script))).toBe(`node ${script}`);
+  expect(programName('/usr/local/bin/cellar')).toBe('cellar');
 });
