@@ -9,7 +9,8 @@ import type { Column, DeleteSpec, LoadOperation } from '../../model/index.ts';
 
 export type LineEncoding = 'base64' | 'utf8';
 
-const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
+/** The length is checked apart: a repeated group of four would take stack for each, too much for some megabytes. */
+const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 const MEMBERS: ReadonlySet<string> = new Set(['row', 'table', 'put', 'delete', 'ts', 'ttl']);
 
 /** Operations that a transaction does not take. */
@@ -60,7 +61,9 @@ function parseLine(text: string, line: number, encoding: LineEncoding): LoadOper
   const bytes = (what: string, given: unknown): Uint8Array => {
     if (typeof given !== 'string') return bad(`${what} must be text`, placeOf(text, given));
     if (encoding === 'utf8') return Buffer.from(given, 'utf8');
-    if (!BASE64.test(given)) return bad(`${what} is no base64`, placeOf(text, given));
+    if (given.length % 4 !== 0 || !BASE64.test(given)) {
+      return bad(`${what} is no base64`, placeOf(text, given));
+    }
     return Buffer.from(given, 'base64');
   };
   const row = bytes('row', members['row']);
