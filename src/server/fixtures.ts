@@ -2,6 +2,7 @@
  * Bringing a store back between tests: to nothing, or to what it held when a fixture was named. A fixture is a snapshot of all
  * tables, so nothing is copied, and naming it or returning to it takes milliseconds.
  */
+import { StoreConnection } from '../embedded/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
 import type { Connection } from '../model/index.ts';
 
@@ -13,6 +14,8 @@ interface Fixture {
   readonly tables: readonly string[];
   readonly disabled: ReadonlySet<string>;
   readonly namespaces: readonly string[];
+  /** The snapshots that were there before it. */
+  readonly snapshots: readonly string[];
 }
 
 /** Not safe against others who create or drop tables meanwhile. */
@@ -27,15 +30,17 @@ export class Fixtures {
   /** Names what the store holds now; the name may be used again. */
   async keep(name: string): Promise<void> {
     const { admin } = this.#connection;
-    const old = this.#byName.get(name);
-    if (old !== undefined && old.snapshot !== null) await admin.deleteSnapshot(old.snapshot);
+    const snapshotName = snapshotNameOf(name);
+    const snapshots = (await admin.listSnapshots()).map((one) => one.name);
+    // In a folder it may be that of an earlier server.
+    if (snapshots.includes(snapshotName)) await admin.deleteSnapshot(snapshotName);
     const tables = await admin.listTables();
-    const snapshot = tables.length === 0 ? null : `fixture.${name}`;
+    const snapshot = tables.length === 0 ? null : snapshotName;
     if (snapshot !== null) await admin.snapshot(snapshot, tables);
     const disabled = new Set<string>();
     for (const table of tables) if (!(await admin.isEnabled(table))) disabled.add(table);
     const namespaces = await admin.listNamespaces();
-    this.#byName.set(name, { snapshot, tables, disabled, namespaces });
+    this.#byName.set(name, { snapshot, tables, disabled, namespaces, snapshots });
   }
 
   /** Returns to the fixture or, without a name, to an empty store: then fixtures and snapshots go, too. */
@@ -46,6 +51,7 @@ export class Fixtures {
       throw new IllegalArgumentException(`there is no fixture '${name}': name it by keepFixture`);
     }
     const { admin } = this.#connection;
+    await this.#rollBackUndecided();
     const kept = new Set(fixture.tables);
     for (const table of await admin.listTables()) {
       await this.#disable(table);
@@ -61,18 +67,41 @@ export class Fixtures {
       if (fixture.disabled.has(table)) await this.#disable(table);
       else if (!isEnabled) await admin.enableTable(table);
     }
+    const ofFixtures = [...this.#byName.keys()].map(snapshotNameOf);
+    await this.#deleteSnapshots(new Set([...fixture.snapshots, ...ofFixtures]));
     await this.#dropNamespaces(new Set(fixture.namespaces));
   }
 
   async #empty(): Promise<void> {
+    await this.#rollBackUndecided();
     const { admin } = this.#connection;
     for (const table of await admin.listTables()) {
       await this.#disable(table);
       await admin.dropTable(table);
     }
-    for (const { name } of await admin.listSnapshots()) await admin.deleteSnapshot(name);
+    await this.#deleteSnapshots(new Set());
     this.#byName.clear();
     await this.#dropNamespaces(RESERVED);
+  }
+
+  /** What a test left prepared would keep its tables from being dropped or restored. */
+  async #rollBackUndecided(): Promise<void> {
+    if (!(this.#connection instanceof StoreConnection)) return;
+    const { transactions } = this.#connection;
+    for (const state of ['OPEN', 'PREPARED'] as const) {
+      for (;;) {
+        const page = await transactions.list({ state });
+        if (page.length === 0) break;
+        for (const { namespace, txnId } of page) await transactions.rollback({ namespace, txnId });
+      }
+    }
+  }
+
+  async #deleteSnapshots(kept: ReadonlySet<string>): Promise<void> {
+    const { admin } = this.#connection;
+    for (const { name } of await admin.listSnapshots()) {
+      if (!kept.has(name)) await admin.deleteSnapshot(name);
+    }
   }
 
   async #disable(table: string): Promise<void> {
@@ -86,4 +115,9 @@ export class Fixtures {
       if (!kept.has(name) && !RESERVED.has(name)) await admin.dropNamespace(name);
     }
   }
+}
+
+/** A fixture's name is any text, a snapshot's is not: other characters stand as their code between dots. */
+function snapshotNameOf(fixture: string): string {
+  return `fixture.${fixture.replace(/[^\w-]/g, (other) => `.${other.charCodeAt(0).toString(16)}.`)}`;
 }

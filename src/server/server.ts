@@ -77,8 +77,8 @@ export interface RunningServer extends AsyncDisposable {
   keepFixture(name: string): Promise<void>;
   /**
    * Returns to what the store held when the fixture was named or, without a name, to nothing: no tables, namespaces and
-   * snapshots. Takes milliseconds; for use between tests, while nobody else works on the store. Throws
-   * IllegalArgumentException.
+   * snapshots. Undecided transactions are rolled back. Takes milliseconds; for use between tests, while nobody else works on
+   * the store. Throws IllegalArgumentException.
    */
   reset(fixture?: string): Promise<void>;
   /** Lets running requests finish and stops listening. Idempotent; a store that was given stays open. */

@@ -1,5 +1,6 @@
 /** A server between tests: back to nothing, or to a fixture. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { StoreConnection } from '../../src/embedded/index.ts';
 import { startServer } from '../../src/server/index.ts';
 import type { RunningServer } from '../../src/server/index.ts';
 
@@ -68,4 +69,45 @@ test('a fixture may be empty, and must be named before', async () => {
   await server.reset('empty');
   expect(await holdings()).toEqual({});
   await expect(server.reset('unknown')).rejects.toThrow(/no fixture 'unknown'/);
+});
+
+test('snapshots that a test took go; earlier ones and other fixtures stay', async () => {
+  const { admin } = server.connection;
+  await fill('t', 1);
+  await admin.snapshot('before', 't');
+  await server.keepFixture('start');
+  await server.keepFixture('later');
+  await admin.snapshot('after', 't');
+  await server.reset('start');
+  const names = (await admin.listSnapshots()).map(({ name }) => name);
+  expect(names.sort()).toEqual(['before', 'fixture.later', 'fixture.start']);
+});
+
+test('a name is any text, and the next server of the store may use it again', async () => {
+  await fill('t', 1);
+  await server.keepFixture('one order');
+  const next = await startServer({ port: 0, connection: server.connection });
+  try {
+    await next.keepFixture('one order');
+    await next.reset('one order');
+  } finally {
+    await next.close();
+  }
+  expect(await holdings()).toEqual({ t: 1 });
+});
+
+test('transactions that a test left undecided are rolled back', async () => {
+  const connection = server.connection as StoreConnection;
+  await connection.admin.createNamespace('ns');
+  await fill('ns:t', 1);
+  await server.keepFixture('start');
+  for (const fixture of ['start', undefined]) {
+    await connection.transactions.begin({ label: 'open' });
+    const prepared = connection.transaction({ label: 'prepared', namespace: 'ns' });
+    await prepared.begin();
+    await prepared.load([{ table: 'ns:t', put: 'more', values: { 'f:q': 'v' } }]);
+    await prepared.prepare();
+    await server.reset(fixture);
+    expect(await holdings()).toEqual(fixture === undefined ? {} : { 'ns:t': 1 });
+  }
 });
