@@ -51,13 +51,16 @@ export {
 } from './client/txn/index.ts';
 export type { ApiClientOptions, ApiCredentials } from './client/txn/index.ts';
 export { realEnv } from './io/index.ts';
-export { BindException, startServer } from './server/index.ts';
+export { BindException, serverFixture, startServer } from './server/index.ts';
 export type {
   DoorOptions,
   HostPort,
   RunningServer,
   ServerAddresses,
+  ServerFixture,
+  ServerFixtureOptions,
   ServerOptions,
+  TestHooks,
 } from './server/index.ts';
 export {
   diffMoments,

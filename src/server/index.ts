@@ -15,3 +15,5 @@ export type {
   ServerOptions,
 } from './server.ts';
 export type { ApiAuth, ApiOptions, ApiToken, ApiUser } from './http_api/index.ts';
+export { serverFixture } from './server_fixture.ts';
+export type { ServerFixture, ServerFixtureOptions, TestHooks } from './server_fixture.ts';

@@ -1,0 +1,40 @@
+/** A server for the tests of one file, under any runner that has hooks. */
+import { IllegalArgumentException } from '../model/index.ts';
+import type { Connection } from '../model/index.ts';
+import { startServer } from './server.ts';
+import type { RunningServer, ServerOptions } from './server.ts';
+
+/** The hooks of Vitest or Jest. */
+export type TestHooks = Readonly<
+  Record<'beforeAll' | 'beforeEach' | 'afterAll', (task: () => Promise<void>) => unknown>
+>;
+
+export interface ServerFixtureOptions extends ServerOptions {
+  /** Runs once, and makes what every test begins with. */
+  readonly setUp?: (connection: Connection) => Promise<unknown>;
+}
+
+export interface ServerFixture {
+  /** Throws IllegalArgumentException before `beforeAll` has run. */
+  readonly server: RunningServer;
+}
+
+const FIXTURE = 'setUp';
+
+/** Starts a server before all tests, returns it to what `setUp` left before each, and closes it after all. Not for concurrent tests. */
+export function serverFixture(hooks: TestHooks, options: ServerFixtureOptions = {}): ServerFixture {
+  let server: RunningServer | null = null;
+  hooks.beforeAll(async () => {
+    server = await startServer(options);
+    await options.setUp?.(server.connection);
+    await server.keepFixture(FIXTURE);
+  });
+  hooks.beforeEach(async () => server?.reset(FIXTURE));
+  hooks.afterAll(async () => server?.close());
+  return {
+    get server(): RunningServer {
+      if (server !== null) return server;
+      throw new IllegalArgumentException('the server has not started yet: use it within a test');
+    },
+  };
+}
