@@ -1,7 +1,8 @@
 /**
  * Reads a growing file of lines exactly once into a table, through any number of kills of itself and of the server.
  *
- *     cellar serve DIR --http-port 16030 &            # with a table: cellar create lines l
+ *     cellar create lines l --data DIR
+ *     cellar serve DIR &
  *     node examples/exactly_once_file.mjs FILE STATE [http://127.0.0.1:16030] [seconds]
  *
  * STATE is where its checkpoints are kept: the offset in FILE, and what names the transaction that holds the lines up to
@@ -48,11 +49,15 @@ async function readLines(offset) {
   const handle = await open(file, 'r');
   try {
     const { size } = await handle.stat();
-    const buffer = Buffer.alloc(Math.min(size - offset, 1 << 20));
-    await handle.read(buffer, 0, buffer.length, offset);
-    const end = buffer.lastIndexOf(10) + 1;
-    const lines = end === 0 ? [] : buffer.toString('utf8', 0, end - 1).split('\n');
-    return { lines, offset: offset + end };
+    // A line may be longer than what is read at first.
+    for (let length = 1 << 20; ; length *= 2) {
+      const buffer = Buffer.alloc(Math.min(size - offset, length));
+      await handle.read(buffer, 0, buffer.length, offset);
+      const end = buffer.lastIndexOf(10) + 1;
+      if (end === 0 && offset + length < size) continue;
+      const lines = end === 0 ? [] : buffer.toString('utf8', 0, end - 1).split('\n');
+      return { lines, offset: offset + end, isAtEnd: offset + length >= size };
+    }
   } finally {
     await handle.close();
   }
@@ -69,7 +74,8 @@ const writer = await ExactlyOnceWriter.open({
 let { offset, lines: count, checkpointId } = saved;
 const endAt = seconds === undefined ? Infinity : Date.now() + Number(seconds) * 1000;
 for (;;) {
-  const isLast = Date.now() >= endAt;
+  const isTimeUp = Date.now() >= endAt;
+  let isLast;
   const until = Date.now() + CHECKPOINT_MS;
   do {
     const read = await readLines(offset);
@@ -78,6 +84,7 @@ for (;;) {
       await writer.write({ table: 'lines', put, values: { 'l:text': text } });
     }
     offset = read.offset;
+    isLast = isTimeUp && read.isAtEnd;
     if (read.lines.length === 0) await env.timers.sleep(50);
   } while (Date.now() < until && !isLast);
   checkpointId++;
