@@ -93,6 +93,13 @@ test('it runs without rights, over a folder that is its own, and one port is nam
   expect(check).toContain(`http://127.0.0.1:${port}/`);
 });
 
+test('stores that were made under data/ stay out of the image', () => {
+  const rules = text('.dockerignore')
+    .split('\n')
+    .filter((rule) => rule.includes('data/'));
+  expect(rules).toEqual(['data/*', '!data/earthquakes.json.gz', '!data/README.md']);
+});
+
 async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
