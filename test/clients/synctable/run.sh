@@ -1,16 +1,27 @@
 #!/bin/sh
 # HashTable and SyncTable between Apache HBase and the server, in both directions. HBASE_ZOOKEEPER is the host:port of the former's
-# ZooKeeper; without it there is nothing to do.
+# ZooKeeper; without it one is started by the suite's harness, a folder beside the project or at HBASE_SUITE.
 . "$(dirname "$0")/../lib.sh"
-if [ -z "${HBASE_ZOOKEEPER:-}" ]; then
-  echo 'HBASE_ZOOKEEPER names no Apache HBase'
+reference=${HBASE_SUITE:-$root/../shared/hbase-suite}/serve-reference
+if [ -z "${HBASE_ZOOKEEPER:-}" ] && [ ! -x "$reference" ]; then
+  echo "no Apache HBase: set HBASE_ZOOKEEPER, or HBASE_SUITE (there is no $reference)"
   echo '0 passed, 0 failed, 1 skipped'
   exit 0
 fi
 lib=$(mapreduce_jars)
 start_server --table from_hbase:info0
 work=$(mktemp -d)
-trap 'kill $server_pid 2>/dev/null || :; rm -rf "$work" "$server_out"' EXIT
+reference_pid=
+trap 'kill $server_pid $reference_pid 2>/dev/null || :; wait; rm -rf "$work" "$server_out"' EXIT
+if [ -z "${HBASE_ZOOKEEPER:-}" ]; then
+  "$reference" > "$work/reference.out" 2> "$work/reference.log" &
+  reference_pid=$!
+  until grep -qs '^ready ' "$work/reference.out"; do
+    kill -0 "$reference_pid" 2>/dev/null || { tail -25 "$work/reference.log" >&2; exit 1; }
+    sleep 0.5
+  done
+  HBASE_ZOOKEEPER=$(sed -n 's/^zookeeper //p' "$work/reference.out")
+fi
 hadoop_conf "$work/cellar" "$zookeeper"
 hadoop_conf "$work/hbase" "$HBASE_ZOOKEEPER"
 passed=0
