@@ -1,7 +1,7 @@
 // Compiles src to dist. Run by `prepare`, so that workers and the command line always start from
 // built output. dist is emptied first: a renamed module must not live on there. Then the command line is put into one file
 // and runs once, which leaves its compiled code beside it.
-import { rmSync, chmodSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { rmSync, chmodSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { spawn, spawnSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { createInterface } from 'node:readline';
@@ -22,6 +22,8 @@ if (result.status !== 0) process.exit(result.status ?? 1);
 const entry = path.join(dist, 'cli', 'main.js');
 chmodSync(entry, 0o755);
 writeFileSync(main, "#!/usr/bin/env node\nimport('./main.js');\n", { mode: 0o755 });
+mkdirSync(path.join(dist, 'bundle'));
+writeFileSync(path.join(dist, 'bundle', 'library.js'), "export * from '../index.js';\n");
 try {
   const { bundle } = await import('./bundle.mjs');
   await bundle(dist);

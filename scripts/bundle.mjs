@@ -1,7 +1,11 @@
 // Puts the command line, with the packages that it needs at its start, into one file, dist/bundle/cellar.cjs, and all jobs of
 // workers into another, dist/bundle/jobs.cjs. Loading some 600 files one by one takes Node half a second of processor
-// time. Nothing is renamed or shortened, comments are left out. dist/cli/main.cjs and dist/io/worker_main.js run them;
-// the library and debuggers use the modules in dist.
+// time. Nothing is renamed or shortened, comments are left out. dist/cli/main.cjs and dist/io/worker_main.js run them.
+// The library is a third, dist/bundle/library.js. Debuggers use the modules in dist.
+//
+// All modules of a bundle stand in one function. There V8 compiles constants and functions of other modules into the code that uses
+// them, where it loads and checks what is imported at each use. A module that is imported later, by import(), would undo that for
+// all that it needs: `checkScope` refuses such a bundle.
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -97,12 +101,19 @@ async function asProgram(dist, code) {
   return `${PROGRAM_HEAD}${code}${PROGRAM_TAIL}`;
 }
 
-/** Answers the modules inside. */
-async function write(dist, name, input, plugins = []) {
+/** The bundler makes variables of classes; V8 relies on constants only. */
+const constantClasses = (code) => code.replaceAll(/^var (?=[\w$]+ = class\b)/gm, 'const ');
+
+function checkScope(code, input) {
+  if (code.includes('__esm')) throw new Error(`${input} imports a module of ours by import()`);
+}
+
+/** A module with all that it imports, but for `external`, as one of CommonJS. */
+async function joined(dist, input, external, plugins = []) {
   const build = await rolldown({
     input,
     platform: 'node',
-    external: LATER,
+    external,
     plugins: [...plugins, moduleUrls(dist), zstdApart],
   });
   const { output } = await build.generate({
@@ -115,8 +126,30 @@ async function write(dist, name, input, plugins = []) {
     comments: false,
   });
   await build.close();
-  const [{ code, moduleIds }, more] = output;
-  if (more !== undefined) throw new Error(`${name} has a second part, ${more.fileName}`);
+  const [{ code, moduleIds, exports }, more] = output;
+  if (more !== undefined) throw new Error(`${input} has a second part, ${more.fileName}`);
+  checkScope(code, input);
+  return { code: constantClasses(code), moduleIds, exports };
+}
+
+/** What `import … from 'cellardb'` loads: a module like any other, whose packages are the installed ones. */
+async function writeLibrary(dist) {
+  const isPackage = (id) => !id.startsWith('.') && !path.isAbsolute(id);
+  const { code, exports } = await joined(dist, path.join(dist, 'index.js'), isPackage);
+  const lines = [
+    "import { createRequire } from 'node:module';",
+    "import { fileURLToPath } from 'node:url';",
+    `export const { ${exports.join(', ')} } = (function (exports, require, __filename) {`,
+    escaped(code),
+    'return exports;',
+    '})({}, createRequire(import.meta.url), fileURLToPath(import.meta.url));',
+  ];
+  writeFileSync(path.join(dist, 'bundle', 'library.js'), `${lines.join('\n')}\n`);
+}
+
+/** Answers the modules inside. */
+async function write(dist, name, input, plugins = []) {
+  const { code, moduleIds } = await joined(dist, input, LATER, plugins);
   const text = await asProgram(dist, importing(escaped(code)));
   const id = createHash('sha256').update(text).digest('hex').slice(0, 12);
   writeFileSync(path.join(dist, 'bundle', name), `/*${id}*/${text}`, 'latin1');
@@ -164,5 +197,6 @@ export async function bundle(dist) {
     path.join(folder, 'LICENCES.txt'),
     licences(inside).join(`\n${'-'.repeat(80)}\n\n`),
   );
+  await writeLibrary(dist);
   await writeEntry(dist);
 }

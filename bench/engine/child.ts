@@ -60,7 +60,7 @@ async function loadDataset({ subject: name, id, settings }: StoreRequest): Promi
 
 /** The code of the store is loaded before its opening is timed. */
 async function loadCode(name: string): Promise<void> {
-  if (name === 'cellar') await builtModule('index.js');
+  if (name === 'cellar') await builtModule('bundle/library.js');
   else if (peerVersion(name) !== null) loadPeer(name);
 }
 

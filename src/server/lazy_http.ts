@@ -1,10 +1,11 @@
 /**
- * The HTTP door as long as nobody has come: the framework and all routes are loaded for the first connection, which costs
+ * The HTTP door as long as nobody has come: the framework is loaded for the first connection, which costs
  * it some 100 ms, and costs nothing those who only speak HBase's protocol and wait for the server to start.
  */
 import type { Socket } from 'node:net';
 import type { Door } from './door.ts';
-import type { HttpServer, HttpServerOptions } from './http.ts';
+import { HttpServer } from './http.ts';
+import type { HttpServerOptions } from './http.ts';
 
 export class LazyHttpDoor implements Door {
   readonly #options: HttpServerOptions;
@@ -23,7 +24,7 @@ export class LazyHttpDoor implements Door {
     }
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
-    this.#server ??= this.#start();
+    this.#server ??= HttpServer.start(this.#options);
     this.#server.then(
       (server) => server.accept(socket),
       (error: unknown) => {
@@ -31,11 +32,6 @@ export class LazyHttpDoor implements Door {
         socket.destroy();
       },
     );
-  }
-
-  async #start(): Promise<HttpServer> {
-    const { HttpServer: Loaded } = await import('./http.ts');
-    return Loaded.start(this.#options);
   }
 
   async close(): Promise<void> {

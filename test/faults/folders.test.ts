@@ -26,7 +26,7 @@ import type { Env, FileSystem } from '../../src/io/index.ts';
 import { expectFault, faultOf } from './support.ts';
 
 const HOLDER = path.join(import.meta.dirname, '../process/fixtures/hold_store.mjs');
-const DIST = path.resolve(import.meta.dirname, '../../dist/index.js');
+const DIST = path.resolve(import.meta.dirname, '../../dist/bundle/library.js');
 const SMALL: OpenOptions = { logSegmentBytes: 65_536 };
 
 let top: string;

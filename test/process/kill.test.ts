@@ -14,7 +14,7 @@ import type { EmbeddedConnection } from '../../src/engine/index.ts';
 
 const KILLS = Number(process.env['CELLAR_KILLS'] ?? 8);
 const WRITER = path.join(import.meta.dirname, 'fixtures/writer.mjs');
-const DIST = path.resolve(import.meta.dirname, '../../dist/index.js');
+const DIST = path.resolve(import.meta.dirname, '../../dist/bundle/library.js');
 
 let top: string;
 let dir: string;

@@ -14,7 +14,7 @@ import type { StoreConnection } from '../../src/embedded/index.ts';
 import { realEnv } from '../../src/io/index.ts';
 
 const KILLS = Number(process.env['CELLAR_KILLS'] ?? 2);
-const DIST = path.resolve(import.meta.dirname, '../../dist/index.js');
+const DIST = path.resolve(import.meta.dirname, '../../dist/bundle/library.js');
 const RESTORER = path.join(import.meta.dirname, 'fixtures/restorer.mjs');
 const OPTIONS = { transactions: { txn_spill_bytes: 500 } };
 /** Rows of each transaction, by label: `job-0` and `job-2` are in memory, the others in files. */

@@ -30,7 +30,7 @@ export async function builtModule<T>(file: string): Promise<T> {
 }
 
 export const openCellar: OpenSubject = async (request) => {
-  const { open } = await builtModule<CellarModule>('index.js');
+  const { open } = await builtModule<CellarModule>('bundle/library.js');
   const connection = await open(`${request.dir}/cellar`, {
     memstoreBytes: request.writeBufferBytes,
     blockCacheBytes: request.cacheBytes,

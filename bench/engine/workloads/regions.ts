@@ -55,7 +55,7 @@ const IDLE_REGION: Workload = {
   stores: ['cellar'],
   supports: () => true,
   run: async (_, { dir }) => {
-    const { open } = await builtModule<CellarModule>('index.js');
+    const { open } = await builtModule<CellarModule>('bundle/library.js');
     const connection = await open(`${dir}/idle`, {
       memstoreBytes: SHIPPED_MEMORY.writeBufferBytes,
       blockCacheBytes: SHIPPED_MEMORY.cacheBytes,
