@@ -15,6 +15,7 @@ import type { EmbeddedConnection } from '../../src/engine/index.ts';
 const KILLS = Number(process.env['CELLAR_KILLS'] ?? 8);
 const WRITER = path.join(import.meta.dirname, 'fixtures/writer.mjs');
 const DIST = path.resolve(import.meta.dirname, '../../dist/bundle/library.js');
+const ACKNOWLEDGED = [/^put F?SYNC_WAL.*\n/gm, /^count .*\n/gm];
 
 let top: string;
 let dir: string;
@@ -63,7 +64,7 @@ class Told {
   }
 }
 
-/** Runs a writer, kills it some milliseconds after it is ready, and gives its whole lines. */
+/** Runs a writer, kills it some milliseconds after it had puts and counts acknowledged, and gives its whole lines. */
 async function runAndKill(run: number, afterMs: number): Promise<string[]> {
   const child = spawn(process.execPath, [WRITER, DIST, dir, String(run)], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -72,7 +73,7 @@ async function runAndKill(run: number, afterMs: number): Promise<string[]> {
   const isReady = new Promise<void>((resolve) => {
     child.stdout.on('data', (data: Buffer) => {
       text += data.toString();
-      if (text.includes('\n')) resolve();
+      if (ACKNOWLEDGED.every((lines) => (text.match(lines)?.length ?? 0) >= 2)) resolve();
     });
   });
   const ended = once(child, 'close');
