@@ -102,6 +102,7 @@ export class ExactlyOnceWriter {
   #checkpointId: number;
   #current: Current | null = null;
   #buffer: LoadOperation[] = [];
+  #unsent: (readonly LoadOperation[])[] = [];
   #begun = 0;
   #working: Promise<unknown> = Promise.resolve();
 
@@ -118,11 +119,17 @@ export class ExactlyOnceWriter {
    */
   static async open(options: ExactlyOnceOptions): Promise<ExactlyOnceWriter> {
     if (options.servers.length === 0) throw new IllegalArgumentException('name a server');
+    const { subtask = 0, parallelism = 1 } = options;
+    if (!Number.isInteger(subtask) || subtask < 0 || subtask >= parallelism) {
+      throw new IllegalArgumentException(
+        `a job of parallelism ${parallelism} has no subtask ${subtask}`,
+      );
+    }
     const writer = new ExactlyOnceWriter(options);
     await writer.commit(options.restored?.committables ?? []);
     for (const address of options.servers) {
       try {
-        await writer.#prepareServer(address);
+        await writer.#takeOver(address, await options.connect(address));
       } catch (error) {
         // Away now: it is fenced and cleaned before its first use.
         if (!(error instanceof StoreException) || !error.retryable) throw error;
@@ -141,8 +148,35 @@ export class ExactlyOnceWriter {
     const known = this.#ready.get(address);
     if (known !== undefined) return known;
     const transactions = await this.#options.connect(address);
-    const { epoch } = await this.#retry(() => transactions.fence(this.producer));
-    await this.#cleanUp(transactions);
+    for (const server of this.#ready.values()) await this.#refuseIfFenced(server);
+    return this.#takeOver(address, transactions);
+  }
+
+  /**
+   * A zombie that came late to a server would fence its successor there, and roll back what that one's checkpoints hold. A begin
+   * on the other servers tells whether this is one.
+   */
+  async #refuseIfFenced({ transactions, epoch }: Pinned): Promise<void> {
+    const label = `${this.producer}-probe-${this.#randomId()}`;
+    try {
+      await transactions.begin({ label, producer: this.producer, epoch });
+      await transactions.rollback({ label });
+    } catch (error) {
+      if (!(error instanceof StoreException) || error.code === 'FENCED') throw error;
+    }
+  }
+
+  #randomId(): string {
+    return Buffer.from(this.#options.env.random.bytes(8)).toString('hex');
+  }
+
+  async #takeOver(address: string, transactions: Transactions): Promise<Pinned> {
+    // Under a second address the writer would fence itself, and roll back its own.
+    const same = [...this.#ready.values()].find(
+      (one) => one.transactions.serverId === transactions.serverId,
+    );
+    const { epoch } = same ?? (await this.#retry(() => transactions.fence(this.producer)));
+    if (same === undefined) await this.#cleanUp(transactions);
     const pinned = { address, transactions, epoch };
     this.#ready.set(address, pinned);
     return pinned;
@@ -150,18 +184,19 @@ export class ExactlyOnceWriter {
 
   /** Rolls back what was prepared behind the restored checkpoint; lower ids belong to whoever commits. */
   async #cleanUp(transactions: Transactions): Promise<void> {
+    const restoredId = this.#options.restored?.checkpointId ?? 0;
     const mine = new Set((this.#options.restored?.committables ?? []).map(({ label }) => label));
     for (const state of ['PREPARED', 'COMMITTED'] as const) {
       for await (const { label, txnId } of this.#listed(transactions, state)) {
         const parts = partsOf(label, this.#options.prefix);
         if (parts === null || mine.has(label)) continue;
         if (parts.subtask % this.#parallelism !== this.#subtask) continue;
-        if (parts.checkpointId <= this.#checkpointId) continue;
+        if (parts.checkpointId <= restoredId) continue;
         if (state === 'PREPARED') {
           await this.#retry(() => transactions.rollback(this.#nameOf(label, txnId)));
         } else if (this.#options.allowsReplay !== true) {
           throw new ExactlyOnceException(
-            `${label} is committed, but the checkpoint restored is ${this.#checkpointId}: the job went back past its own output`,
+            `${label} is committed, but the checkpoint restored is ${restoredId}: the job went back past its own output`,
           );
         }
       }
@@ -172,7 +207,7 @@ export class ExactlyOnceWriter {
     transactions: Transactions,
     state: 'PREPARED' | 'COMMITTED',
   ): AsyncGenerator<{ label: string; txnId: bigint }> {
-    let after = this.#oldestOfInterest(state);
+    let after = state === 'PREPARED' ? 0n : this.#oldestOfInterest(transactions.serverId);
     for (;;) {
       const from = after;
       const page = await this.#retry(() =>
@@ -191,13 +226,12 @@ export class ExactlyOnceWriter {
     }
   }
 
-  /** Transactions behind the checkpoint have greater ids than its own. */
-  #oldestOfInterest(state: 'PREPARED' | 'COMMITTED'): bigint {
-    if (state === 'PREPARED') return 0n;
-    const ids = (this.#options.restored?.committables ?? []).map(({ txnId }) => BigInt(txnId));
-    return ids.length < this.#options.servers.length
-      ? 0n
-      : ids.reduce((least, id) => (id < least ? id : least));
+  /** Transactions behind the checkpoint have greater ids than its own of the same server: each has its clock. */
+  #oldestOfInterest(serverId: string): bigint {
+    const ids = (this.#options.restored?.committables ?? [])
+      .filter((committable) => committable.serverId === serverId)
+      .map(({ txnId }) => BigInt(txnId));
+    return ids.reduce((least, id) => (id < least ? id : least), ids[0] ?? 0n);
   }
 
   #nameOf(label: string, txnId: bigint): TransactionName {
@@ -215,19 +249,22 @@ export class ExactlyOnceWriter {
 
   /** Sends what has gathered. Rejects when the server is gone for too long: go back to the last checkpoint. */
   flush(): Promise<void> {
-    return this.#inOrder(() => this.#send());
+    const operations = this.#buffer.splice(0);
+    return this.#inOrder(() => this.#send(operations));
   }
 
-  async #send(): Promise<void> {
-    const operations = this.#buffer;
-    if (operations.length === 0) return;
-    const current = (this.#current ??= await this.#begin());
-    const seq = current.seq;
-    const { epoch, transactions } = current.server;
-    await this.#retry(() => transactions.load(current.name, seq, operations, { epoch }));
-    current.seq++;
-    current.rows += operations.length;
-    this.#buffer = this.#buffer.slice(operations.length);
+  /** A batch whose load failed may have arrived: it is sent again just as it was, before the next. */
+  async #send(operations: readonly LoadOperation[]): Promise<void> {
+    if (operations.length > 0) this.#unsent.push(operations);
+    while (this.#unsent.length > 0) {
+      const batch = this.#unsent[0]!;
+      const current = (this.#current ??= await this.#begin());
+      const { epoch, transactions } = current.server;
+      await this.#retry(() => transactions.load(current.name, current.seq, batch, { epoch }));
+      current.seq++;
+      current.rows += batch.length;
+      this.#unsent.shift();
+    }
   }
 
   /** On the first server, in the order of the write mode, that answers. */
@@ -250,7 +287,7 @@ export class ExactlyOnceWriter {
   async #beginOn(server: Pinned): Promise<Current> {
     const label = `${this.producer}-${this.#checkpointId + 1}-${server.epoch}`;
     const { namespace, timeoutMs, preparedTimeoutMs, env, servers } = this.#options;
-    const requestId = Buffer.from(env.random.bytes(8)).toString('hex');
+    const requestId = this.#randomId();
     const retryForMs = this.#options.retryForMs ?? RETRY_MS;
     const forMs = servers.length === 1 ? retryForMs : Math.min(retryForMs, NEXT_SERVER_MS);
     const begun = await retrying(env, forMs, () =>
@@ -284,13 +321,15 @@ export class ExactlyOnceWriter {
    * grow. Rejects when that fails: go back to the last checkpoint.
    */
   prepareCommit(checkpointId: number): Promise<Committable[]> {
+    // What is written from this call on is of the next checkpoint.
+    const operations = this.#buffer.splice(0);
     return this.#inOrder(async () => {
+      await this.#send(operations);
       if (!Number.isSafeInteger(checkpointId) || checkpointId <= this.#checkpointId) {
         throw new IllegalArgumentException(
           `checkpoint ${checkpointId} does not come after ${this.#checkpointId}`,
         );
       }
-      await this.#send();
       const current = this.#current;
       if (current === null) {
         this.#checkpointId = checkpointId;
@@ -324,19 +363,28 @@ export class ExactlyOnceWriter {
    * ExactlyOnceException when a transaction is gone: its rows are in no place.
    */
   async commit(committables: readonly Committable[]): Promise<void> {
-    for (const committable of committables) await this.#commitOne(committable);
+    // In order on each server; one that is away holds no other back.
+    const lastOn = new Map<string, Promise<void>>();
+    for (const committable of committables) {
+      const before = lastOn.get(committable.serverId) ?? Promise.resolve();
+      lastOn.set(
+        committable.serverId,
+        before.then(() => this.#commitOne(committable)),
+      );
+    }
+    await Promise.allSettled(lastOn.values());
+    await Promise.all(lastOn.values());
   }
 
   async #commitOne(committable: Committable): Promise<void> {
-    const { label, txnId, namespace } = committable;
+    const { label } = committable;
     const { commitForMs, preparedTimeoutMs, env } = this.#options;
     try {
-      await retrying(env, commitForMs ?? preparedTimeoutMs ?? COMMIT_MS, async () => {
-        const transactions = await this.#serverOf(committable);
-        await transactions.commit({ label, namespace, txnId: BigInt(txnId) });
-      });
+      await retrying(env, commitForMs ?? preparedTimeoutMs ?? COMMIT_MS, () =>
+        this.#commitAnywhere(committable),
+      );
     } catch (error) {
-      if (!(error instanceof TransactionException)) throw error;
+      if (!(error instanceof TransactionException) || error.retryable) throw error;
       throw new ExactlyOnceException(
         `${label} of checkpoint ${committable.checkpointId} cannot be committed: ${error.message}`,
         { cause: error },
@@ -345,19 +393,29 @@ export class ExactlyOnceWriter {
   }
 
   /** Only the server that prepared it may commit it, wherever that is now. */
-  async #serverOf({ serverId, addresses }: Committable): Promise<Transactions> {
-    let failure: unknown = null;
+  async #commitAnywhere({
+    serverId,
+    addresses,
+    label,
+    namespace,
+    txnId,
+  }: Committable): Promise<void> {
+    let failure: StoreException = new ServerAway(serverId);
     for (const address of new Set([...addresses, ...this.#options.servers])) {
       try {
+        const known = this.#ready.get(address)?.transactions;
         const transactions =
-          this.#ready.get(address)?.transactions ?? (await this.#options.connect(address));
-        if (transactions.serverId === serverId) return transactions;
+          known?.serverId === serverId ? known : await this.#options.connect(address);
+        if (transactions.serverId !== serverId) continue;
+        await transactions.commit({ label, namespace, txnId: BigInt(txnId) });
+        return;
       } catch (error) {
-        if (!(error instanceof StoreException) || !error.retryable) throw error;
-        failure = error;
+        if (!(error instanceof StoreException)) throw error;
+        if (error.retryable) failure = error;
+        else if (error.code !== 'WRONG_SERVER') throw error;
       }
     }
-    throw failure instanceof Error ? failure : new ServerAway(serverId);
+    throw failure;
   }
 
   /** Rolls back what was not handed over. What was stays: the checkpoint holds it. */
@@ -366,6 +424,7 @@ export class ExactlyOnceWriter {
     const current = this.#current;
     this.#current = null;
     this.#buffer = [];
+    this.#unsent = [];
     if (current === null) return;
     try {
       await current.server.transactions.rollback(current.name);

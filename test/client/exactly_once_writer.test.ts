@@ -307,3 +307,103 @@ describe('ExactlyOnceWriter', () => {
     });
   });
 });
+
+describe('ExactlyOnceWriter at its edges', () => {
+  const writerOn = (cluster: Cluster, options: Partial<ExactlyOnceOptions> = {}) =>
+    ExactlyOnceWriter.open({
+      servers: [...cluster.connections.keys()],
+      connect: cluster.connect,
+      prefix: 'job',
+      writeMode: 'hash',
+      retryForMs: 0,
+      commitForMs: 1000,
+      env: cluster.env,
+      ...options,
+    });
+  const put = (writer: ExactlyOnceWriter, row: string) =>
+    writer.write({ table: 't', put: row, values: { 'f:n': '' } });
+  const prepare = (writer: ExactlyOnceWriter, row: string, id: number) =>
+    put(writer, row).then(() => writer.prepareCommit(id));
+  const rowsOf = async (cluster: Cluster) => (await cluster.outcome()).rows;
+
+  test('what is written while a checkpoint is prepared is of the next', () =>
+    withCluster(1, ['s1'], async (cluster) => {
+      const writer = await writerOn(cluster);
+      await put(writer, 'a');
+      const first = writer.prepareCommit(1);
+      await put(writer, 'b');
+      await writer.commit(await first);
+      expect(await rowsOf(cluster)).toEqual(['a']);
+      await writer.commit(await writer.prepareCommit(2));
+      expect(await rowsOf(cluster)).toEqual(['a', 'b']);
+    }));
+
+  test('a batch without an answer is repeated without what came since', () =>
+    withCluster(1, ['s1'], async (cluster) => {
+      const writer = await writerOn(cluster, { batchRows: 1 });
+      await put(writer, 'a');
+      cluster.loss = 1;
+      await expect(put(writer, 'b')).rejects.toThrow(NoAnswerException);
+      cluster.loss = 0;
+      await writer.commit(await prepare(writer, 'c', 1));
+      expect(await rowsOf(cluster)).toEqual(['a', 'b', 'c']);
+    }));
+
+  test('a server that comes late is cleaned from the restored checkpoint on', () =>
+    withCluster(1, ['s1', 's2'], async (cluster) => {
+      const [left] = await prepare(await writerOn(cluster), 'a', 1);
+      cluster.away.add('s1');
+      const writer = await writerOn(cluster);
+      await prepare(writer, 'a', 1);
+      cluster.away.clear();
+      await prepare(writer, 'b', 2);
+      const { transactions } = cluster.connections.get('s1')!;
+      expect((await transactions.status({ label: left!.label })).state).toBe('ABORTED');
+    }));
+
+  test("a zombie that comes late to a server leaves its successor's checkpoint alone", () =>
+    withCluster(1, ['s1', 's2'], async (cluster) => {
+      cluster.away.add('s1');
+      const zombie = await writerOn(cluster);
+      cluster.away.clear();
+      const writer = await writerOn(cluster);
+      const held = await prepare(writer, 'a', 1);
+      await expect(prepare(zombie, 'z', 1)).rejects.toMatchObject({ code: 'FENCED' });
+      await writer.commit(held);
+      expect(await rowsOf(cluster)).toEqual(['a']);
+    }));
+
+  test('a server that is away holds no commit on another back', () =>
+    withCluster(1, ['s1', 's2'], async (cluster) => {
+      const writer = await writerOn(cluster, { writeMode: 'round_robin' });
+      const held = [...(await prepare(writer, 'a', 1)), ...(await prepare(writer, 'b', 2))];
+      cluster.away.add('s1');
+      await expect(writer.commit(held)).rejects.toThrow(NoAnswerException);
+      expect(await rowsOf(cluster)).toEqual(['b']);
+    }));
+
+  test('a server is found at its new address, and not taken over twice', () =>
+    withCluster(1, ['s1'], async (cluster) => {
+      const writer = await writerOn(cluster, { servers: ['s1', 'new'] });
+      const first = await prepare(writer, 'a', 1);
+      cluster.connections.set('new', cluster.connections.get('s1')!).delete('s1');
+      await writer.commit([...first, ...(await prepare(writer, 'b', 2))]);
+      expect(await rowsOf(cluster)).toEqual(['a', 'b']);
+    }));
+
+  test('a commit whose outcome stays unknown is not said to be lost', () =>
+    withCluster(1, ['s1'], async (cluster) => {
+      const commit = () => Promise.reject(new TransactionException('OUTCOME_UNKNOWN', 'no sync'));
+      const writer = await writerOn(cluster, {
+        connect: async (address) => ({ ...(await cluster.connect(address)), commit }),
+      });
+      await expect(writer.commit(await prepare(writer, 'a', 1))).rejects.toMatchObject({
+        retryable: true,
+      });
+    }));
+
+  test('a subtask beyond the parallelism, whose leavings subtask 0 would clean, is refused', () =>
+    withCluster(1, ['s1'], (cluster) =>
+      expect(writerOn(cluster, { subtask: 1 })).rejects.toThrow('has no subtask 1'),
+    ));
+});
