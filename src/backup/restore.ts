@@ -7,16 +7,16 @@
  */
 import { openServer } from '../engine/index.ts';
 import type { RegionServer } from '../engine/index.ts';
-import { FolderLockedException, IoException } from '../io/index.ts';
+import { IoException } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { canonicalTableName } from '../model/index.ts';
 import { TransactionManager } from '../txn/index.ts';
 import type { Backup } from './backup_format.ts';
 import { chooseChain, listBackups } from './chains.ts';
 import type { AsOfMoment, ChosenChain } from './chains.ts';
-import { ensureDurableFolder } from './checked_file.ts';
 import { Restore } from './restore_run.ts';
 import type { RestoreOptions, RestoreReport, RestoreTarget } from './restore_run.ts';
+import { buildAside, isVacant } from './store_place.ts';
 import { Work } from './work.ts';
 
 /**
@@ -33,7 +33,7 @@ export async function restoreBackup(
   const chosen = await chooseForRestore(env, dest, options);
   const stat = await env.fs.stat(dir);
   if (stat !== null && !stat.isDirectory) throw new IoException(`${dir} is a file`, dir);
-  if (stat !== null && (await env.fs.list(dir)).length > 0) {
+  if (!(await isVacant(env, dir))) {
     const server = await openServer(dir, openOptions(env, options, true));
     try {
       return await withManager(server, (manager) =>
@@ -97,55 +97,21 @@ function restoreNew(
   );
 }
 
-/** Makes a new store in `place`, which is absent or an empty folder: built beside its place, it gets its name last. */
-export async function buildStore<T>(
+/** Makes a new store in `place`, which is vacant and holds it only when it is whole. */
+export function buildStore<T>(
   env: Env,
   place: string,
   options: RestoreOptions,
   fill: (server: RegionServer) => Promise<T>,
 ): Promise<T> {
-  // Beside `new/`, `.` or a link is not beside the folder that they name.
-  const dir =
-    (await env.fs.stat(place)) === null
-      ? place.replace(/(?:\/\.?)+$/, '')
-      : await env.fs.realPath(place);
-  const at = dir.lastIndexOf('/');
-  const parent = at < 0 ? '.' : dir.slice(0, at) || '/';
-  const building = `${dir}.restoring`;
-  await refuseWhileBuilt(env, building);
-  await env.fs.remove(building); // What a crash left.
-  await ensureDurableFolder(env, parent);
-  try {
+  return buildAside(env, place, async (building) => {
     const server = await openServer(building, openOptions(env, options, false));
-    let filled: T;
     try {
-      filled = await fill(server);
+      return await fill(server);
     } finally {
       await server.close();
     }
-    if ((await env.fs.stat(dir)) !== null && (await env.fs.list(dir)).length > 0) {
-      throw new IoException(`${dir} is no longer empty`, dir);
-    }
-    await env.fs.remove(dir);
-    await env.fs.rename(building, dir);
-    await env.fs.syncFolder(parent);
-    return filled;
-  } catch (error) {
-    await env.fs.remove(building);
-    throw error;
-  }
-}
-
-/** Somebody alive may be at the same work. */
-async function refuseWhileBuilt(env: Env, building: string): Promise<void> {
-  if ((await env.fs.stat(building)) === null) return;
-  const holder = await env.fs.lockHolder(building);
-  if (holder === null) return;
-  throw new FolderLockedException(
-    `${building} is being written by process ${holder.pid}`,
-    building,
-    holder,
-  );
+  });
 }
 
 /** As `restoreBackup`, into a store that is open, under its other work; `manager` is that of its transactions. */
