@@ -2,19 +2,12 @@
 import type { Command } from 'commander';
 import { replayToHFiles, withLogSource } from '../backup/index.ts';
 import type { LogKeeping, ReplayOptions, ReplayReport } from '../backup/index.ts';
-import { CorruptionException, FileNotFoundException, FolderLockedException } from '../io/index.ts';
-import type { Env } from '../io/index.ts';
+import { FileNotFoundException, FolderLockedException } from '../io/index.ts';
 import { DataLayout } from '../manifest/index.ts';
 import type { AsOf } from '../model/index.ts';
 import { tsoAsOf, tsoFrom } from '../tso/index.ts';
-import {
-  LogReader,
-  checkSegment,
-  describeRecord,
-  listSegments,
-  summarizeRecord,
-} from '../wal/index.ts';
-import type { LogRecord, SegmentCheck } from '../wal/index.ts';
+import { LogReader, describeRecord, summarizeRecord, verifyLog } from '../wal/index.ts';
+import type { LogRecord, SegmentVerdict } from '../wal/index.ts';
 import { addTargetOptions } from './api_target.ts';
 import type { TargetOptions } from './api_target.ts';
 import { parseAsOf, parseCount } from './arguments.ts';
@@ -56,8 +49,11 @@ function rangeOptions(command: Command): Command {
     .option('--to <TIME>', 'up to this TSO or time', parseAsOf);
 }
 
-const firstTso = (from: AsOf | undefined): bigint =>
-  from === undefined || from === 'now' ? 0n : from instanceof Date ? tsoFrom(from.getTime()) : from;
+function firstTso(from: AsOf = 0n): bigint {
+  if (from === 'now')
+    throw new UsageError('--from is a TSO or a time: the log has nothing after now');
+  return from instanceof Date ? tsoFrom(from.getTime()) : from;
+}
 
 const lastTso = (to: AsOf | undefined): bigint | null =>
   to === undefined || to === 'now' ? null : to instanceof Date ? tsoAsOf(to.getTime()) : to;
@@ -129,51 +125,21 @@ function addVerify(group: Command, context: CliContext): void {
     .description('check every record of the log and its archive, and that no segment is missing')
     .action(async (_: unknown, command: Command) => {
       const flags = command.optsWithGlobals<GlobalOptions>();
-      const { archivedWal, wal } = await layoutOf(flags, context);
+      const verdicts = await verifyLog(context.io.env, await layoutOf(flags, context));
       const printer = context.printer(flags);
-      const faults = await verify(context.io.env, [archivedWal, wal], printer);
+      for (const verdict of verdicts) printVerdict(verdict, printer);
+      const faults = verdicts.filter(({ fault }) => fault !== null).length;
       if (faults > 0) context.exitStatus = EXIT_FAILED;
       if (!printer.json) printer.line(faults === 0 ? 'The log is whole' : `${faults} fault(s)`);
       await printer.flush();
     });
 }
 
-/** Prints a line a segment; gives the count of faults. */
-async function verify(env: Env, dirs: readonly string[], printer: Printer): Promise<number> {
-  const segments = (await Promise.all(dirs.map((dir) => listSegments(env, dir)))).flat();
-  let faults = 0;
-  let before: number | null = null;
-  for (const [i, segment] of segments.entries()) {
-    const isLast = i === segments.length - 1;
-    const isLinked = before === null || segment.previous === before;
-    const { check, fault } = await checkOne(env, segment.path, isLast);
-    const what = isLinked ? fault : `segment ${segment.previous} before it is missing`;
-    if (what !== null) faults++;
-    printer.either(
-      { path: segment.path, number: segment.number, ...check, fault: what },
-      `${segment.path}: ${check?.records ?? 0} record(s), ${check?.bytes ?? 0} bytes${what === null ? '' : `: ${what}`}`,
-    );
-    before = segment.number;
-  }
-  return faults;
-}
-
-async function checkOne(
-  env: Env,
-  path: string,
-  isLast: boolean,
-): Promise<{ readonly check: SegmentCheck | null; readonly fault: string | null }> {
-  try {
-    const check = await checkSegment(env, path);
-    if (check.behindAt >= 0) {
-      return { check, fault: `damaged from offset ${check.endAt} to ${check.behindAt}` };
-    }
-    const isCut = !isLast && !check.isEnded && check.records > 0;
-    return { check, fault: isCut ? `damaged at offset ${check.endAt}` : null };
-  } catch (error) {
-    if (!(error instanceof CorruptionException)) throw error;
-    return { check: null, fault: error.message };
-  }
+function printVerdict({ path, number, check, fault }: SegmentVerdict, printer: Printer): void {
+  printer.either(
+    { path, number, ...check, fault },
+    `${path}: ${check?.records ?? 0} record(s), ${check?.bytes ?? 0} bytes${fault === null ? '' : `: ${fault}`}`,
+  );
 }
 
 // ---- archive --------------------------------------------------------------------------------------------------------------

@@ -11,3 +11,4 @@ export * from './recover.ts';
 export * from './reader.ts';
 export * from './describe.ts';
 export * from './writer.ts';
+export * from './verify.ts';

@@ -1,0 +1,78 @@
+/** Checks the files of a log and its archive, also beside a writer that appends to them, archives and reuses them. */
+import { CorruptionException, FileNotFoundException } from '../io/index.ts';
+import type { Env } from '../io/index.ts';
+import { checkSegment, listSegments } from './archive.ts';
+import type { SegmentCheck } from './archive.ts';
+import { segmentPath } from './segment.ts';
+
+/** What was found of one segment. */
+export interface SegmentVerdict {
+  readonly path: string;
+  readonly number: number;
+  /** Null: its header is damaged. */
+  readonly check: SegmentCheck | null;
+  readonly fault: string | null;
+}
+
+/** A verdict a segment, the oldest first; none for those released meanwhile. Throws as `listSegments`. */
+export async function verifyLog(
+  env: Env,
+  folders: { readonly wal: string; readonly archivedWal: string },
+): Promise<SegmentVerdict[]> {
+  // In the order in which segments move, so that none slips between two looks.
+  const dirs = [folders.wal, folders.archivedWal];
+  const previousOf = new Map<number, number>();
+  for (const dir of dirs) {
+    for (const { number, previous } of await listSegments(env, dir))
+      previousOf.set(number, previous);
+  }
+  // The newest first: segments are made ahead, so only records behind it prove that a segment must have its end.
+  const found = new Map<number, SegmentVerdict>();
+  let oldestWritten = Infinity;
+  for (const number of [...previousOf.keys()].sort((a, b) => b - a)) {
+    const verdict = await steady(() => verdictOf(env, dirs, number, oldestWritten < Infinity));
+    if (verdict === null) continue;
+    found.set(number, verdict);
+    if (verdict.check !== null && verdict.check.records > 0) oldestWritten = number;
+  }
+  return [...found.values()].reverse().map((verdict) => {
+    const previous = previousOf.get(verdict.number)!;
+    if (previous < oldestWritten || found.has(previous)) return verdict;
+    return { ...verdict, fault: `segment ${previous} before it is missing` };
+  });
+}
+
+/** A writer that overtakes the reader looks like damage, but not twice in one place. */
+async function steady(look: () => Promise<SegmentVerdict | null>): Promise<SegmentVerdict | null> {
+  for (let before: string | null = null; ;) {
+    const verdict = await look();
+    if (verdict === null || verdict.fault === null || verdict.fault === before) return verdict;
+    before = verdict.fault;
+  }
+}
+
+async function verdictOf(
+  env: Env,
+  dirs: readonly string[],
+  number: number,
+  isFollowed: boolean,
+): Promise<SegmentVerdict | null> {
+  for (const dir of dirs) {
+    const path = segmentPath(dir, number);
+    try {
+      const check = await checkSegment(env, path);
+      return { path, number, check, fault: faultOf(check, isFollowed) };
+    } catch (error) {
+      if (error instanceof CorruptionException)
+        return { path, number, check: null, fault: error.message };
+      if (!(error instanceof FileNotFoundException)) throw error;
+    }
+  }
+  return null;
+}
+
+function faultOf(check: SegmentCheck, isFollowed: boolean): string | null {
+  if (check.behindAt >= 0) return `damaged from offset ${check.endAt} to ${check.behindAt}`;
+  const isCut = isFollowed && !check.isEnded && check.records > 0;
+  return isCut ? `damaged at offset ${check.endAt}` : null;
+}
