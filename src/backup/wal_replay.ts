@@ -7,6 +7,7 @@ import path from 'node:path';
 import type { RegionServer } from '../engine/index.ts';
 import { highOf, joinHalves, lowOf } from '../engine/index.ts';
 import { END, READY, WAIT, compareBytes } from '../cell/index.ts';
+import { IoException } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { HFileWriter, encodingNamed, compressionNamed } from '../hfile/index.ts';
 import type { TableRecord } from '../manifest/index.ts';
@@ -22,6 +23,7 @@ import { KIND_COMMIT, KIND_CONTROL, LogReader } from '../wal/index.ts';
 import type { LogRecord } from '../wal/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { holdsBackups } from './backup_admin.ts';
+import type { SkippedRange } from './backup_format.ts';
 import { chainOf, listBackups } from './chains.ts';
 import type { BackupSet } from './chains.ts';
 import { BackupException } from './errors.ts';
@@ -29,6 +31,7 @@ import { syncFolders } from './checked_file.ts';
 import { tableDir } from './export_manifest.ts';
 import { UNLOGGED } from './feed/index.ts';
 import { openReadOnly } from './read_only.ts';
+import { isVacant } from './store_place.ts';
 import { Work } from './work.ts';
 import type { WorkOptions } from './work.ts';
 
@@ -43,10 +46,12 @@ export interface LogSource {
   /** Folders of segments, the older first; each group is a log of its own. */
   readonly logs: readonly { readonly dirs: readonly string[]; readonly toTso: bigint }[];
   readonly tables: readonly TableRecord[];
+  /** The commits that it does not hold, the older first. Those before its beginning have `first` 0. */
+  holes(): Promise<readonly SkippedRange[]>;
 }
 
 export interface ReplayOptions extends WorkOptions {
-  /** Commits from here on, and up to here, both inclusive. */
+  /** Commits from here on, and up to here, both inclusive. Default, and 0: from the oldest that the log holds. */
   readonly from?: bigint;
   readonly to?: bigint;
   readonly tables?: readonly string[];
@@ -70,7 +75,33 @@ export function logOfServer(server: RegionServer): LogSource {
   const { layout, env, manifest, readPoint } = server;
   const dirs = [layout.archivedWal, layout.wal];
   const toTso = joinHalves(readPoint.durableHigh, readPoint.durableLow);
-  return { env, logs: [{ dirs, toTso }], tables: [...manifest.all('table')] };
+  return {
+    env,
+    logs: [{ dirs, toTso }],
+    tables: [...manifest.all('table')],
+    holes: () => releasedOf(env, dirs),
+  };
+}
+
+async function releasedOf(env: Env, dirs: readonly string[]): Promise<SkippedRange[]> {
+  await using oldest = new LogReader(env, dirs);
+  if (!(await oldest.nextBatch()) || !oldest.next()) return [];
+  const { segment, tso } = oldest.record;
+  return segment === 1 ? [] : [{ first: 0n, last: tso - 1n }];
+}
+
+/** A full backup has a state, not the commits that led to it. */
+function holesOf({ backups }: BackupSet): SkippedRange[] {
+  const parts = backups.flatMap(({ parts }) => parts);
+  const logged = parts.filter(({ kind }) => kind === 'log');
+  const holes: SkippedRange[] = [];
+  let first = 0n;
+  for (const { fromTso, toTso } of logged.sort((a, b) => Number(a.fromTso - b.fromTso))) {
+    if (fromTso >= first) holes.push({ first, last: fromTso });
+    if (toTso >= first) first = toTso + 1n;
+  }
+  const last = parts.reduce((most, { toTso }) => (toTso > most ? toTso : most), 0n);
+  return last < first ? holes : [...holes, { first, last }];
 }
 
 /** A replay over a hole would look whole, and numbers of tables mean something in one store only. */
@@ -99,7 +130,7 @@ export async function logOfBackups(env: Env, dest: string): Promise<LogSource> {
       logs.push({ dirs: [dir], toTso: part.toTso });
     }
   }
-  return { env, logs, tables: [...tables.values()] };
+  return { env, logs, tables: [...tables.values()], holes: () => Promise.resolve(holesOf(set)) };
 }
 
 /**
@@ -156,13 +187,14 @@ export function replayInto(
   });
 }
 
-/** Replays into HFiles `out`/<namespace>/<table>/<family>/…, for a bulk load. */
-export function replayToHFiles(
+/** Replays into HFiles `out`/<namespace>/<table>/<family>/…, for a bulk load, which takes all that it finds: `out` must be absent or empty. */
+export async function replayToHFiles(
   source: LogSource,
   env: Env,
   out: string,
   options: ReplayOptions = {},
 ): Promise<ReplayReport> {
+  if (!(await isVacant(env, out))) throw new IoException(`${out} is not empty`, out);
   return replay(source, new HFileTarget(new Work(env, options), out), options, () =>
     Promise.resolve(),
   );
@@ -176,7 +208,22 @@ async function replay(
 ): Promise<ReplayReport> {
   const run = new Replay(source, target, options);
   for (const table of run.targets()) await check(table);
+  await requireHeld(source, options);
   return run.run();
+}
+
+async function requireHeld(
+  source: LogSource,
+  { from = 0n, to = MAX_TSO }: ReplayOptions,
+): Promise<void> {
+  for (const { first, last } of await source.holes()) {
+    if (last < from || first > to || (first === 0n && from === 0n)) continue;
+    throw new BackupException(
+      first === 0n
+        ? `the log reaches back to ${last + 1n}, not to ${from}`
+        : `the log lacks the commits before a full backup: replay up to ${first - 1n}, or from ${last + 1n}`,
+    );
+  }
 }
 
 class Replay {

@@ -1,6 +1,7 @@
 /** `cellar backup`: create, list, describe, verify, merge, delete and prune backups; and `cellar restore`. */
 import type { Command } from 'commander';
 import {
+  BackupException,
   deleteBackups,
   findBackup,
   listBackups,
@@ -172,6 +173,9 @@ function addVerify(group: Command, context: CliContext): void {
     .option('--quick', 'lengths and checksums only, cells are not read')
     .action(async (dest: string, ids: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<GlobalOptions & { quick?: boolean }>();
+      const { backups, broken } = await listBackups(context.io.env, dest);
+      if (backups.length + broken.length === 0)
+        throw new BackupException(`${dest} holds no backup`);
       const progress = workProgress(context, 'verifying');
       const options = { quick: flags.quick === true, ...progress.options };
       const report = await guarded(context, progress, () =>

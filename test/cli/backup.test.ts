@@ -122,3 +122,47 @@ test('time travel, forks and the log', async () => {
   );
   expect((await ok(cli, 'wal dump --limit 2')).split('\n')).toHaveLength(3);
 });
+
+async function refusal(cli: CliHarness, command: string): Promise<string> {
+  const { status, stderr } = await cli.run(words(command));
+  return `${status} ${stderr}`;
+}
+
+test('a folder without backups is not whole', async () => {
+  const cli = new CliHarness();
+  await cli.env.fs.ensureFolder('empty');
+  expect(await refusal(cli, 'backup verify empty')).toBe(
+    '1 BackupException: empty holds no backup\n',
+  );
+});
+
+test('a replay does not mix its files with others, nor take now for the beginning', async () => {
+  const cli = await filled();
+  await ok(cli, 'wal replay store --hfiles out');
+  expect(await refusal(cli, 'wal replay store --hfiles out')).toBe(
+    '1 IoException: out is not empty\n',
+  );
+  expect(await refusal(cli, 'wal replay store --from now')).toMatch(/^2 .*nothing after now/);
+});
+
+test('a replay from before what a store has kept is refused', async () => {
+  const cli = new CliHarness();
+  await ok(cli, 'create t f');
+  for (let i = 0; i < 4; i++) await ok(cli, `put t r f:q ${'x'.repeat(40_000)}`);
+  await ok(cli, 'flush t');
+  expect(await refusal(cli, 'wal replay store --from 1')).toMatch(
+    /^1 .*reaches back to \d+, not to 262144/,
+  );
+});
+
+test('a replay of backups does not pass over what only a full one holds', async () => {
+  const cli = await filled();
+  for (const [i, kind] of ['', '--incremental', '', '--incremental'].entries()) {
+    await ok(cli, `put people r${i} info:name N`);
+    await ok(cli, `backup create b ${kind}`);
+  }
+  expect(await refusal(cli, 'wal replay b --from 1')).toMatch(/^1 .*reaches back/);
+  const [, to, from] = /^1 .*up to (\d+), or from (\d+)/.exec(await refusal(cli, 'wal replay b'))!;
+  expect(await ok(cli, `wal replay b --to ${to}`)).toMatch(/^Replayed 1 commit/);
+  expect(await ok(cli, `wal replay b --from ${from}`)).toMatch(/^Replayed 1 commit/);
+});
