@@ -17,7 +17,7 @@ const OPERATIONS = Number(process.argv[2] ?? 1000);
 /** Lines of the feed of a random history, and the table at its end. */
 async function history(spillBytes) {
   const random = seeded(9);
-  // With the log's archive on, the files of staged transactions are kept for the feed; else it tells gaps, which no reader takes.
+  // With the log's archive on, the files of staged transactions are kept for the feed.
   const store = await open('store', {
     env: memoryEnv(),
     oracle: { enable_feature_binlog: true },
@@ -55,6 +55,9 @@ async function history(spillBytes) {
       await txn.commit();
     }
   }
+  // A gap, for which the format has no line.
+  await table.delete('never there', { durability: 'SKIP_WAL' });
+  await table.put('last', valuesOf(0));
   const formatter = new FeedFormatter({
     format: 'debezium',
     encoding: 'utf8',

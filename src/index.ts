@@ -31,6 +31,7 @@ export type {
   Change,
   ChangeCell,
   ChangesOptions,
+  ChangedTable,
   CommitChange,
   GapChange,
   WatermarkChange,

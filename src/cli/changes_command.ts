@@ -14,6 +14,10 @@ import type { CliContext } from './context.ts';
 import type { Printer } from './output.ts';
 
 const HEARTBEAT_MS = 1_000;
+const PROGRESS = /^\{"(?:watermark|next_from_tso)":/;
+
+/** Takes a line of the feed. False: nobody reads any more. */
+type Sink = (line: string) => Promise<boolean>;
 
 interface ChangesFlags extends TargetOptions {
   readonly from?: bigint;
@@ -47,7 +51,10 @@ export function addChangesCommand(program: Command, context: CliContext): void {
         .default('utf8'),
     );
   addTargetOptions(command).action(async (_: unknown, self: Command) => {
-    await changes(self.optsWithGlobals<ChangesFlags>(), context);
+    const flags = self.optsWithGlobals<ChangesFlags>();
+    const wantsRows =
+      flags.mode === 'MIN_DELTA' && self.getOptionValueSource('format') === 'default';
+    await changes(wantsRows ? { ...flags, format: 'debezium' } : flags, context);
   });
 }
 
@@ -59,7 +66,7 @@ async function changes(flags: ChangesFlags, context: CliContext): Promise<void> 
   const stop = new AbortController();
   const release = context.io.onInterrupt(() => stop.abort());
   try {
-    await changesFrom(flags, context, printer, stop.signal);
+    await changesFrom(flags, context, (line) => show(line, flags, context, printer), stop.signal);
   } catch (error) {
     if (!stop.signal.aborted) throw error;
   } finally {
@@ -72,48 +79,46 @@ async function changes(flags: ChangesFlags, context: CliContext): Promise<void> 
 async function changesFrom(
   flags: ChangesFlags,
   context: CliContext,
-  printer: Printer,
+  sink: Sink,
   signal: AbortSignal,
 ): Promise<void> {
   const client = apiClientOf(flags, context);
-  if (client !== null) return changesOfServer(client, flags, printer, signal);
+  if (client !== null) return changesOfServer(client, flags, sink, signal);
   try {
     await withFolder(flags, context, (connection) =>
-      changesOfFolder(connection, flags, printer, signal),
+      changesOfFolder(connection, flags, sink, signal),
     );
   } catch (error) {
     if (!(error instanceof FolderLockedException) || error.holderAddress === null) throw error;
     const holder = apiClientOf({ ...flags, server: error.holderAddress }, context);
-    await changesOfServer(holder!, flags, printer, signal);
+    await changesOfServer(holder!, flags, sink, signal);
   }
 }
 
 async function changesOfServer(
   client: ApiClient,
   flags: ChangesFlags,
-  printer: Printer,
+  sink: Sink,
   signal: AbortSignal,
 ): Promise<void> {
   const { from, to, table, format, mode, encoding, follow } = flags;
   const query = { from_tso: from, to_tso: to, table, format, mode, encoding, follow };
   // `fetch` gives up an answer that is silent for five minutes.
-  const heartbeat = follow === true ? HEARTBEAT_MS : undefined;
+  const heartbeat = follow === true ? HEARTBEAT_MS : 0;
   for await (const line of client.lines('/api/changes', { ...query, heartbeat }, signal)) {
-    if (format !== 'cell' && line.startsWith('{"watermark":')) continue;
-    printer.line(line);
-    if (!(await out(printer, follow))) return;
+    if (!(await sink(line))) return;
   }
 }
 
 async function changesOfFolder(
   connection: StoreConnection,
   flags: ChangesFlags,
-  printer: Printer,
+  sink: Sink,
   signal: AbortSignal,
 ): Promise<void> {
   const { from, to, table, format, mode, encoding, follow } = flags;
   const { serverId } = connection.transactions;
-  const formatter = new FeedFormatter({ format, mode, encoding, heartbeats: false, serverId });
+  const formatter = new FeedFormatter({ format, mode, encoding, heartbeats: true, serverId });
   const options = {
     ...(from === undefined ? {} : { from }),
     ...(to === undefined ? {} : { to }),
@@ -122,11 +127,19 @@ async function changesOfFolder(
     signal,
   };
   for await (const change of connection.changes(options)) {
-    for (const line of formatter.lines(change)) printer.line(line);
-    if (!(await out(printer, follow))) return;
+    for (const line of formatter.lines(change)) if (!(await sink(line))) return;
   }
 }
 
-/** What follows is shown at once. False: nobody reads any more. */
-const out = (printer: Printer, follow: boolean | undefined): Promise<boolean> =>
-  follow === true ? printer.flush() : printer.flushIfFull();
+/** What follows is shown at once. */
+async function show(
+  line: string,
+  { format, follow }: ChangesFlags,
+  context: CliContext,
+  printer: Printer,
+): Promise<boolean> {
+  if (format === 'debezium' && line.startsWith('{"gap":'))
+    await context.io.stderr.write(`${line}\n`);
+  else if (format === 'cell' || !PROGRESS.test(line)) printer.line(line);
+  return follow === true ? printer.flush() : printer.flushIfFull();
+}

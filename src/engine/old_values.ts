@@ -1,21 +1,32 @@
 /** Reads what is visible of rows before a commit, for tables with CHANGE_BEFORE. The caller holds the rows' locks. */
-import { WAIT, writeKeyValue, keyValueSize, TYPE_PUT, toBytes } from '../cell/index.ts';
+import {
+  WAIT,
+  writeKeyValue,
+  keyValueSize,
+  TYPE_DELETE,
+  TYPE_DELETE_FAMILY_VERSION,
+  TYPE_PUT,
+  timestampAt,
+  toBytes,
+} from '../cell/index.ts';
 import { READ_DEFAULT } from '../model/index.ts';
 import { PointReader } from '../region/index.ts';
-import type { OldCells, Region } from '../region/index.ts';
+import type { MutationBuffer, OldCells, Region } from '../region/index.ts';
 import { POINTS_NOW } from './row_readers.ts';
 import type { TableState } from './table_state.ts';
 
 const NEWEST = 0xffffffff;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** The newest visible cell of every column of these rows of a region, as applied now. */
+/** The newest visible cell of every column of these rows of a region, as applied now, and those that `mutation` may uncover. */
 export async function readOld(
   table: TableState,
   region: Region,
   rows: readonly Uint8Array[],
+  mutation: MutationBuffer,
   nowMs: number,
 ): Promise<OldCells> {
+  const spec = { ...READ_DEFAULT, versions: 1 + versionMarkersOf(mutation) };
   const found: { readonly family: number; readonly cell: Uint8Array }[] = [];
   for (const row of rows) {
     const reader = new PointReader(
@@ -25,7 +36,7 @@ export async function readOld(
       })),
     );
     try {
-      while (reader.read(row, READ_DEFAULT, NEWEST, NEWEST, nowMs) === WAIT) await reader.load();
+      while (reader.read(row, spec, NEWEST, NEWEST, nowMs) === WAIT) await reader.load();
       for (const { family, qualifier, ts, value } of reader.result?.cells ?? []) {
         const cell = keyValueOf(row, toBytes(family), qualifier, ts, value);
         found.push({ family: table.familyIndex(family), cell });
@@ -40,6 +51,15 @@ export async function readOld(
     cells: found.map(({ cell }) => cell),
     bytes: found.reduce((sum, { cell }) => sum + cell.length, 0),
   };
+}
+
+function versionMarkersOf({ buf, at, count }: MutationBuffer): number {
+  let markers = 0;
+  for (let i = 0; i < count; i++) {
+    const type = buf[timestampAt(buf, at[i]!) + 8];
+    if (type === TYPE_DELETE || type === TYPE_DELETE_FAMILY_VERSION) markers++;
+  }
+  return markers;
 }
 
 function keyValueOf(

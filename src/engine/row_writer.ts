@@ -166,7 +166,7 @@ export class RowWriter {
           held++;
         }
         if (table.settings.changeBefore) {
-          mutation.old = await readOld(table, region, distinct, this.#queue.nowMs);
+          mutation.old = await readOld(table, region, distinct, mutation, this.#queue.nowMs);
         }
         const prepared = { writes: true };
         for (let wait = this.#obstacle(table, region, mutation, prepared); wait !== null;) {
@@ -216,7 +216,7 @@ export class RowWriter {
         if (isCurrent(table, version, region)) {
           const prepared = await drive(operation.prepare(table, region, mutation));
           if (prepared.writes && table.settings.changeBefore) {
-            mutation.old = await readOld(table, region, distinct, this.#queue.nowMs);
+            mutation.old = await readOld(table, region, distinct, mutation, this.#queue.nowMs);
           }
           for (let wait = this.#obstacle(table, region, mutation, prepared); wait !== null;) {
             await wait;
@@ -400,7 +400,13 @@ export class RowWriter {
         if (isCurrent(table, version, region)) {
           const prepared = await drive(operation.prepare(table, region, mutation));
           if (prepared.writes && table.settings.changeBefore) {
-            mutation.old = await readOld(table, region, [operation.row], this.#queue.nowMs);
+            mutation.old = await readOld(
+              table,
+              region,
+              [operation.row],
+              mutation,
+              this.#queue.nowMs,
+            );
           }
           for (let wait = this.#obstacle(table, region, mutation, prepared); wait !== null;) {
             await wait;

@@ -293,7 +293,7 @@ class Attempt implements WideTransaction {
     for (const { table, region, mutation } of parts) {
       if (!table.settings.changeBefore) continue;
       const own = rows.filter((row) => row.region === region).map(({ row }) => row);
-      mutation.old = await readOld(table, region, own, this.#parts.server.queue.nowMs);
+      mutation.old = await readOld(table, region, own, mutation, this.#parts.server.queue.nowMs);
     }
   }
 

@@ -85,7 +85,7 @@ async function tryCommit(
     for (const { table, region, mutation } of parts) {
       if (!table.settings.changeBefore) continue;
       const rows = plan.rows.filter((one) => one.region === region).map(({ row }) => row);
-      mutation.old = await readOld(table, region, rows, server.queue.nowMs);
+      mutation.old = await readOld(table, region, rows, mutation, server.queue.nowMs);
     }
     for (let wait = obstacle(server, parts, commit); wait !== null;) {
       await wait;

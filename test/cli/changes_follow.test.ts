@@ -206,3 +206,24 @@ test('MIN_DELTA, which prints at the end of its window, cannot follow', async ()
   await using connection = await open('/data', { env: memoryEnv() });
   expect(await new Follower(['--data', 'any', '--mode', 'MIN_DELTA'], connection).status).toBe(2);
 });
+
+test.each(['folder', 'server'])('a gap in debezium goes to standard error: %s', async (place) => {
+  const connection = await open('/data', { env: memoryEnv() });
+  closers.push(() => connection.close());
+  await connection.admin.createTable({ name: 't', families: ['f'] });
+  const skipped = await connection.table('t').put('a', { 'f:q': '' }, { durability: 'SKIP_WAL' });
+  const last = await connection.table('t').put('b', { 'f:q': '' });
+  const server = place === 'folder' ? null : await startServer({ connection, http: { port: 0 } });
+  closers.push(async () => server?.close());
+  const where = server === null ? ['--data', 'any'] : ['--server', server.addresses.http!];
+  const follower = new Follower(
+    [...where, '--format', 'debezium', '--to', `${last + 1n}`],
+    connection,
+  );
+  expect(await follower.status).toBe(0);
+  expect(follower.text.split('\n')).toEqual([
+    `stderr: {"gap":["${skipped}","${skipped}"]}`,
+    expect.stringContaining('"op":"c"'),
+    '',
+  ]);
+});

@@ -15,6 +15,14 @@ export interface ChangeCell {
   readonly ttl: number | null;
 }
 
+/** A table as a commit met it. */
+export interface ChangedTable {
+  /** A row is deleted by a marker for each of them. */
+  readonly families: readonly string[];
+  /** The commit has the old cells of this table's rows. */
+  readonly hasBefore: boolean;
+}
+
 /**
  * Cells of one commit, in its order; all of it, or, of a large transaction, a piece. `isLast`: the commit is complete. A
  * consumer that has taken it goes on from `tso + 1`.
@@ -28,7 +36,12 @@ export interface CommitChange {
   readonly label: string | null;
   readonly txnId: bigint | null;
   readonly cells: readonly ChangeCell[];
-  /** Old cells of the rows, where their table has CHANGE_BEFORE: what was visible of each row before. Null: not kept. */
+  /** Those of the cells, by name. */
+  readonly tables: ReadonlyMap<string, ChangedTable>;
+  /**
+   * Old cells of the rows, where their table has CHANGE_BEFORE: what was visible of each row before; where single versions are
+   * deleted, older versions follow the newest. Null: not kept.
+   */
   readonly before: readonly ChangeCell[] | null;
   readonly isLast: boolean;
 }

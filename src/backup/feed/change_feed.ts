@@ -13,7 +13,7 @@ import {
 import { BEFORE_GROUP, KIND_COMMIT, KIND_CONTROL, LogReader } from '../../wal/index.ts';
 import type { LogRecord } from '../../wal/index.ts';
 import { changeCell } from './change_cell.ts';
-import type { Change, ChangeCell, ChangesOptions, CommitChange } from './change.ts';
+import type { Change, ChangeCell, ChangedTable, ChangesOptions, CommitChange } from './change.ts';
 import { FeedNames } from './names.ts';
 import { stagedChanges } from './staged_changes.ts';
 
@@ -223,23 +223,25 @@ class Feed {
     }
     if (record.kind !== KIND_COMMIT) return;
     const { tso, label, transaction } = record;
-    const { cells, before, hasOwn } = this.#cellsOf(record);
+    const { cells, tables, before, hasOwn } = this.#cellsOf(record);
     const commit = { kind: 'commit', tso, label, txnId: transaction } as const;
     if (transaction !== null && !hasOwn) {
       // Its cells are in files: the log has the decision alone.
-      yield* stagedChanges(this.#server, commit, (id, family) => this.#wanted(id, family));
+      yield* stagedChanges(this.#server, commit, this.#names, this.#tables);
     } else if (cells.length > 0) {
-      yield { ...commit, seq: 0, cells, before, isLast: true } satisfies CommitChange;
+      yield { ...commit, seq: 0, cells, tables, before, isLast: true } satisfies CommitChange;
     }
   }
 
   #cellsOf(record: LogRecord): {
     cells: ChangeCell[];
     before: ChangeCell[] | null;
+    tables: Map<string, ChangedTable>;
     hasOwn: boolean;
   } {
     const cells: ChangeCell[] = [];
     let before: ChangeCell[] | null = null;
+    const tables = new Map<string, ChangedTable>();
     let hasOwn = false;
     while (record.nextGroup(true)) {
       const isBefore = record.familyId >= BEFORE_GROUP;
@@ -249,6 +251,12 @@ class Feed {
       if (isBefore) before ??= [];
       const isWanted = !isHidden && (this.#tables === null || this.#tables.has(name));
       const family = families.get(familyId) ?? `#${familyId}`;
+      if (isWanted && (isBefore || !tables.has(name))) {
+        tables.set(name, {
+          families: this.#names.familiesAt(record.tableId, record.tso),
+          hasBefore: isBefore,
+        });
+      }
       while (record.nextCell()) {
         if (!isWanted) continue;
         const cell = changeCell(record.buf, record.cellAt, record.cellLength, name, family);
@@ -256,13 +264,6 @@ class Feed {
         else cells.push(cell);
       }
     }
-    return { cells, before, hasOwn };
-  }
-
-  /** Names of a table and family; null: not asked for. */
-  #wanted(tableId: number, familyId: number): { table: string; family: string } | null {
-    const { name, families } = this.#names.table(tableId, familyId);
-    if (this.#tables !== null && !this.#tables.has(name)) return null;
-    return { table: name, family: families.get(familyId) ?? `#${familyId}` };
+    return { cells, tables, before, hasOwn };
   }
 }

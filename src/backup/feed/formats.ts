@@ -8,7 +8,9 @@
  *     cloudevents  any of them as `data` of a CloudEvent; its id is `tso-seq`, of old values `tso-seq-before-n`
  */
 import { isUtf8 } from 'node:buffer';
+import { IllegalArgumentException } from '../../model/index.ts';
 import type { Change, ChangeCell, CommitChange } from './change.ts';
+import { MinDelta } from './min_delta.ts';
 import { rowEventsOf } from './row_events.ts';
 import type { ColumnName, Columns, RowEvent } from './row_events.ts';
 
@@ -23,9 +25,9 @@ export interface FormatOptions {
   readonly format: FeedFormat;
   readonly encoding: FeedEncoding;
   readonly mode: FeedMode;
-  /** What a cloud event carries. Default `cell`. */
+  /** What a cloud event carries. Default `cell`, with MIN_DELTA `debezium`. */
   readonly wrapped?: Exclude<FeedFormat, 'cloudevents'>;
-  /** Watermarks in formats other than `cell`. */
+  /** Watermarks in formats other than `cell`, and gaps in `debezium`. */
   readonly heartbeats: boolean;
   readonly serverId: string;
 }
@@ -35,10 +37,14 @@ const NAME = 'cellar';
 /** The lines of one change, without line feeds. */
 export class FeedFormatter {
   readonly #options: FormatOptions;
-  /** MIN_DELTA: the last event of each row, and the first `before`. */
-  readonly #rows = new Map<string, RowEvent>();
+  readonly #delta: MinDelta = new MinDelta();
 
+  /** Throws IllegalArgumentException. */
   constructor(options: FormatOptions) {
+    const { format, wrapped, mode } = options;
+    if (mode === 'MIN_DELTA' && (format === 'cloudevents' ? wrapped : format) === 'cell') {
+      throw new IllegalArgumentException('MIN_DELTA is of rows: ask for debezium or doris');
+    }
     this.#options = options;
   }
 
@@ -51,7 +57,9 @@ export class FeedFormatter {
     const { format, heartbeats, mode } = this.#options;
     switch (change.kind) {
       case 'gap':
-        return [`{"gap":["${change.first}","${change.last}"]}`];
+        // Readers of Debezium's format fail on any other line.
+        if (format === 'debezium' && !heartbeats) return [];
+        return [...this.#flush(), `{"gap":["${change.first}","${change.last}"]}`];
       case 'watermark': {
         const rest = mode === 'MIN_DELTA' ? this.#flush() : [];
         const isTold = format === 'cell' || heartbeats;
@@ -59,8 +67,8 @@ export class FeedFormatter {
       }
       case 'commit':
         if (mode !== 'MIN_DELTA') return this.#commitLines(change);
-        for (const event of rowEventsOf(change)) this.#fold(event);
-        return [];
+        for (const event of rowEventsOf(change)) this.#delta.add(event);
+        return this.#delta.isFull ? this.#flush() : [];
     }
   }
 
@@ -208,31 +216,8 @@ export class FeedFormatter {
     );
   }
 
-  /** MIN_DELTA: what is known of the row so far, and this. */
-  #fold(event: RowEvent): void {
-    const key = `${event.table}\0${Buffer.from(event.row).toString('latin1')}`;
-    const earlier = this.#rows.get(key);
-    if (earlier === undefined) {
-      this.#rows.set(key, event);
-      return;
-    }
-    const before = earlier.op === 'c' ? null : earlier.before;
-    const after = mergedAfter(earlier, event);
-    this.#rows.delete(key);
-    if (earlier.op === 'c' && event.op === 'd') {
-      // Only where it is known that there was nothing before does it leave nothing.
-      this.#rows.set(key, { ...event, before: null });
-      return;
-    }
-    const op = after === null ? 'd' : before === null ? 'c' : 'u';
-    this.#rows.set(key, { ...event, op, before, after });
-  }
-
   #flush(): string[] {
-    const events = [...this.#rows.values()].sort((a, b) =>
-      a.tso === b.tso ? a.seq - b.seq : a.tso < b.tso ? -1 : 1,
-    );
-    this.#rows.clear();
+    const events = this.#delta.take();
     const { format, wrapped = 'debezium' } = this.#options;
     const plain = format === 'cloudevents' ? wrapped : format;
     const lines = events.flatMap((event, i) =>
@@ -255,10 +240,3 @@ interface Line {
 
 const isAppended = ({ op, after }: RowEvent): boolean =>
   op === 'c' && [...(after?.values() ?? [])].some((value) => value !== null);
-
-/** Without old values a later event tells of its own columns only: the earlier ones stay. */
-function mergedAfter(earlier: RowEvent, later: RowEvent): Columns | null {
-  if (later.after === null) return null;
-  if (later.op === 'u' || earlier.after === null) return later.after;
-  return new Map([...earlier.after, ...later.after]);
-}

@@ -3,6 +3,7 @@ export type {
   Change,
   ChangeCell,
   ChangeType,
+  ChangedTable,
   ChangesOptions,
   CommitChange,
   GapChange,

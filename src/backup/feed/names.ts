@@ -17,6 +17,13 @@ export class FeedNames {
     this.#manifest = manifest;
   }
 
+  /** The families that a table had at a commit; none if it is forgotten. */
+  familiesAt(id: number, tso: bigint): string[] {
+    const schemas = this.#manifest.get('table', id)?.schemas ?? [];
+    const schema = schemas.findLast((version) => version.tso <= tso) ?? schemas[0];
+    return Object.keys(schema?.familyIds ?? {});
+  }
+
   table(id: number, familyId: number): NamedTable {
     const known = this.#known.get(id);
     // A family may have been added since.

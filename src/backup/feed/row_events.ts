@@ -4,7 +4,7 @@ import type { ChangeCell, CommitChange } from './change.ts';
 /** `c` created, `u` updated (only with what was there before), `d` deleted. */
 export type RowOp = 'c' | 'u' | 'd';
 
-/** A column as `family:qualifier` in latin1, so that no byte is lost. */
+/** A column as `family:qualifier` in latin1, so that no byte is lost. `family` alone: all its columns, where they are deleted. */
 export type ColumnName = string;
 
 /** Values by column; null: deleted, in a row of which the rest is not known. */
@@ -56,29 +56,63 @@ export function rowEventsOf(commit: CommitChange): RowEvent[] {
   return events;
 }
 
+type RowChange = Pick<RowEvent, 'op' | 'before' | 'after'>;
+
 function eventOf(commit: CommitChange, { table, row, seq, cells, before }: RowParts): RowEvent {
   const { tso, label } = commit;
-  const head = { tso, seq, label, table, row };
-  const old = new Map(before.map((cell) => [columnOf(cell), cell.value]));
-  const kept = commit.before !== null && old.size > 0;
-  const after = new Map<ColumnName, Uint8Array | null>(old);
-  // Markers first: in one commit they are older than the puts that survive, or hide what was there before.
-  for (const cell of cells) if (cell.type !== 'Put') remove(after, cell);
-  // Without old values nothing says that the row went with some of its columns or versions.
-  const mayRemain = commit.before === null && !cells.some(({ type }) => type === 'DeleteFamily');
-  if (mayRemain) {
-    for (const cell of cells) if (cell.type === 'DeleteColumn') after.set(columnOf(cell), null);
-  }
-  for (const cell of cells) if (cell.type === 'Put') after.set(columnOf(cell), cell.value);
-  if (after.size === 0 && !mayRemain)
-    return { ...head, op: 'd', before: kept ? old : null, after: null };
-  if (kept) return { ...head, op: 'u', before: old, after };
-  return { ...head, op: 'c', before: null, after };
+  const { families, hasBefore } = commit.tables.get(table)!;
+  const puts = cells.filter(({ type }) => type === 'Put');
+  const markers = cells.filter(({ type }) => type !== 'Put');
+  const change = hasBefore
+    ? wholeChange(puts, markers, before)
+    : partialChange(puts, markers, families);
+  return { tso, seq, label, table, row, ...change };
 }
 
-function remove(columns: Map<ColumnName, Uint8Array | null>, cell: ChangeCell): void {
-  if (cell.type === 'DeleteColumn') columns.delete(columnOf(cell));
-  if (cell.type !== 'DeleteFamily') return;
-  const prefix = `${cell.family}:`;
-  for (const column of columns.keys()) if (column.startsWith(prefix)) columns.delete(column);
+/** Markers count against the old cells alone: in a transaction they are older than the puts that survive. */
+function wholeChange(
+  puts: readonly ChangeCell[],
+  markers: readonly ChangeCell[],
+  old: readonly ChangeCell[],
+): RowChange {
+  const left = old.filter((cell) => !markers.some((marker) => hides(marker, cell)));
+  const before = old.length === 0 ? null : newestOf(old);
+  const after = newestOf([...left, ...puts]);
+  if (after.size === 0) return { op: 'd', before, after: null };
+  return { op: before === null ? 'c' : 'u', before, after };
+}
+
+/** Without old values only markers for all its families say that a row went. */
+function partialChange(
+  puts: readonly ChangeCell[],
+  markers: readonly ChangeCell[],
+  families: readonly string[],
+): RowChange {
+  const gone = new Map<ColumnName, null>();
+  for (const marker of markers) {
+    if (marker.type === 'DeleteFamily') gone.set(marker.family, null);
+    if (marker.type === 'DeleteColumn') gone.set(columnOf(marker), null);
+  }
+  if (puts.length === 0 && families.length > 0 && families.every((family) => gone.has(family))) {
+    return { op: 'd', before: null, after: null };
+  }
+  return { op: 'c', before: null, after: new Map([...gone, ...newestOf(puts)]) };
+}
+
+function hides(marker: ChangeCell, cell: ChangeCell): boolean {
+  const { type, family, qualifier, ts } = marker;
+  const isOfVersion = type === 'Delete' || type === 'DeleteFamilyVersion';
+  if (family !== cell.family || (isOfVersion ? ts !== cell.ts : ts < cell.ts)) return false;
+  const isOfFamily = type === 'DeleteFamily' || type === 'DeleteFamilyVersion';
+  return isOfFamily || Buffer.compare(qualifier, cell.qualifier) === 0;
+}
+
+/** Of equal timestamps the later wins. */
+function newestOf(cells: readonly ChangeCell[]): Columns {
+  const newest = new Map<ColumnName, ChangeCell>();
+  for (const cell of cells) {
+    const column = columnOf(cell);
+    if (cell.ts >= (newest.get(column)?.ts ?? cell.ts)) newest.set(column, cell);
+  }
+  return new Map([...newest].map(([column, { value }]) => [column, value]));
 }

@@ -49,7 +49,7 @@ async function send(
   const options = changesOptionsOf(query, stop.signal);
   const { server } = parts.connection;
   const formatter = new FeedFormatter(formatOptionsOf(query, server.manifest.store.serverId));
-  const page: Page = { next: null, tells: formatter.tellsProgress };
+  const page: Page = { next: null, gaps: 0, tells: formatter.tellsProgress };
   // MIN_DELTA has its lines only at the window's end.
   const limit = query['mode'] === 'MIN_DELTA' ? undefined : numberOf(query, 'limit');
   const pieces = piecesOf(parts, options, formatter, limit, page);
@@ -61,6 +61,7 @@ async function send(
   reply.trailer('x-next-from-tso', (_reply, _payload, done) => {
     done(null, page.next === null ? '' : String(page.next));
   });
+  reply.trailer('x-gaps', (_reply, _payload, done) => done(null, String(page.gaps)));
   const lines = Readable.from(withFirst(first, pieces), { objectMode: false });
   // The first line may be long in coming.
   if (options.follow === true) reply.raw.once('pipe', () => reply.raw.flushHeaders());
@@ -91,10 +92,11 @@ export function changesOptionsOf(query: Parameters, signal: AbortSignal): Change
 }
 
 function formatOptionsOf(query: Parameters, serverId: string): FormatOptions {
-  const format = textOf(query, 'format') ?? 'cell';
   const mode = textOf(query, 'mode') ?? 'DETAIL';
+  const plain = mode === 'MIN_DELTA' ? 'debezium' : 'cell';
+  const format = textOf(query, 'format') ?? plain;
   const encoding = textOf(query, 'encoding') ?? 'base64';
-  const wrapped = textOf(query, 'wrap') ?? 'cell';
+  const wrapped = textOf(query, 'wrap') ?? plain;
   const knownFormat = FEED_FORMATS.find((one) => one === format);
   const knownMode = FEED_MODES.find((one) => one === mode);
   const knownWrapped = FEED_FORMATS.find((one) => one === wrapped);
@@ -120,6 +122,7 @@ function formatOptionsOf(query: Parameters, serverId: string): FormatOptions {
 /** How far a page came. */
 interface Page {
   next: bigint | null;
+  gaps: number;
   /** Lines that are no changes may stand in it. */
   readonly tells: boolean;
 }
@@ -138,6 +141,13 @@ async function* piecesOf(
     const lines = formatter.lines(change);
     for (const line of lines) text += `${line}\n`;
     count += lines.length;
+    // Once a request: a followed feed has no trailers, and its reader would never know.
+    if (change.kind === 'gap' && ++page.gaps === 1 && lines.length === 0) {
+      parts.connection.server.logger.warn(
+        { first: String(change.first), last: String(change.last) },
+        'a feed passed a gap that its format cannot tell',
+      );
+    }
     const isWhole = change.kind === 'commit' && change.isLast;
     if (isWhole) page.next = change.tso + 1n;
     else if (change.kind === 'watermark') page.next = change.tso;

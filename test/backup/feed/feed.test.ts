@@ -246,3 +246,130 @@ test('with old values a column deleted of no row makes none', () =>
       'd',
     ]);
   }));
+
+async function eventsOf(
+  connection: StoreConnection,
+  from: bigint,
+  mode?: FeedMode,
+): Promise<unknown[][]> {
+  return linesOf(await changesOf(connection, from), 'debezium', mode).map(({ op, after }) => [
+    op,
+    after,
+  ]);
+}
+
+test('a row is deleted with all the families that it had then, not with one', () =>
+  onStore(8, async (connection) => {
+    const t = connection.table('t');
+    const from = await t.put('r', { 'f:a': '1', 'g:b': '2' });
+    const deleted = await t.delete('r', { families: ['f'] });
+    expect(await eventsOf(connection, from, 'MIN_DELTA')).toEqual([
+      ['c', { row: 'r', f: null, 'g:b': '2' }],
+    ]);
+    await t.delete('r');
+    await connection.admin.addFamily('t', { name: 'h' });
+    expect(await eventsOf(connection, deleted)).toEqual([
+      ['c', { row: 'r', f: null }],
+      ['d', null],
+    ]);
+    await t.put('r', { 'h:c': '3' });
+    expect(await eventsOf(connection, from, 'MIN_DELTA')).toEqual([
+      ['d', null],
+      ['c', { row: 'r', 'h:c': '3' }],
+    ]);
+  }));
+
+test('with old values `after` is what a get sees, whatever the timestamps', () =>
+  onStore(9, async (connection) => {
+    await connection.admin.createTable({
+      name: 'b',
+      families: [{ name: 'f', versions: 9 }],
+      CHANGE_BEFORE: 'true',
+    });
+    const b = connection.table('b');
+    for (const ts of [20, 30, 40]) await b.put('r', { 'f:a': `${ts}` }, { ts });
+    const steps = [
+      [() => b.put('r', { 'f:a': '10' }, { ts: 10 }), '40'],
+      [() => b.delete('r', { ts: 15 }), '40'],
+      [() => b.delete('r', { versions: ['f:a'] }), '30'],
+      [() => b.delete('r', { familyVersions: ['f'], ts: 30 }), '20'],
+    ] as const;
+    for (const [step, value] of steps) {
+      expect(await eventsOf(connection, await step())).toEqual([['u', { row: 'r', 'f:a': value }]]);
+      expect((await b.get('r'))?.text('f:a')).toBe(value);
+    }
+    expect(await eventsOf(connection, await b.delete('r', { versions: ['f:a'], ts: 20 }))).toEqual([
+      ['d', null],
+    ]);
+  }));
+
+test("old values of one table say nothing of another's rows in the commit", () =>
+  onStore(10, async (connection) => {
+    await connection.admin.createTable({ name: 'b', families: ['f'], CHANGE_BEFORE: 'true' });
+    await connection.transact(async (tx) => {
+      tx.table('b').put('x', { 'f:a': '' });
+      tx.table('t').delete('r', { columns: ['f:a'] });
+    });
+    expect(await eventsOf(connection, 0n)).toContainEqual(['c', { row: 'r', 'f:a': null }]);
+  }));
+
+test('a row of a staged transaction is one event, though its families lie in several files', () =>
+  onStore(
+    11,
+    async (connection) => {
+      const rows = Array.from({ length: 2000 }, (_, i) => `${i < 900 ? 'a' : 'r'}${1000 + i}`);
+      const txn = connection.transaction({ label: 'l' });
+      await txn.begin();
+      await txn.load(
+        rows.flatMap((row) => [{ delete: row }, { put: row, values: { 'f:a': 'v' } }]),
+        { table: 't' },
+      );
+      await txn.load([{ delete: 'z' }], { table: 't' });
+      await txn.prepare();
+      await txn.commit();
+      expect(await changesOf(connection, 0n)).toMatchObject([
+        { isLast: false },
+        { isLast: true },
+        { kind: 'watermark' },
+      ]);
+      expect(await eventsOf(connection, 0n)).toEqual([
+        ...rows.map((row) => ['c', { row, f: null, g: null, 'f:a': 'v' }]),
+        ['d', null],
+      ]);
+    },
+    { transactions: { txn_spill_bytes: 1000 } },
+  ));
+
+test('MIN_DELTA gives its rows out when they are too many to hold, and has no cells', () => {
+  const value = Buffer.alloc(1 << 20, 'x');
+  const commitOf = (tso: number, row: number): Change => ({
+    kind: 'commit',
+    tso: BigInt(tso),
+    seq: 0,
+    label: null,
+    txnId: null,
+    before: null,
+    isLast: true,
+    tables: new Map([['t', { families: ['f'], hasBefore: false }]]),
+    cells: [
+      {
+        table: 't',
+        row: Uint8Array.of(row),
+        family: 'f',
+        qualifier: Uint8Array.of(),
+        type: 'Put',
+        ts: 1n,
+        value,
+        ttl: null,
+      },
+    ],
+  });
+  const early = (rows: number): number =>
+    linesOf(
+      Array.from({ length: 40 }, (_, i) => commitOf(i, i % rows)),
+      'doris',
+      'MIN_DELTA',
+    ).length;
+  expect([early(2), early(40)]).toEqual([0, 32]);
+  expect(() => linesOf([], 'cell', 'MIN_DELTA')).toThrow('MIN_DELTA is of rows');
+});
