@@ -10,7 +10,6 @@ import type { RegionServer } from '../engine/index.ts';
 import { StoreException } from '../io/index.ts';
 import { TransactionException } from '../model/index.ts';
 import type {
-  AbortReason,
   CommitRequestOptions,
   FenceAnswer,
   LoadOperation,
@@ -29,6 +28,7 @@ import type {
 } from '../model/index.ts';
 import { Adopter } from './adoption.ts';
 import type { AdoptedName, Adoption } from './adoption.ts';
+import { answerOf, isEmpty, statusOf } from './answers.ts';
 import { digestOf } from './cells.ts';
 import { clockMs } from './commit_step.ts';
 import { Decider } from './decider.ts';
@@ -41,7 +41,6 @@ import { changeTransactionKnob, checkTransactionKnobs } from './knobs.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import { LEDGER_TABLE, Ledger } from './ledger.ts';
 import { LedgerDamage } from './ledger_damage.ts';
-import type { LedgerRecord } from './ledger.ts';
 import { LoadBuffers, encodeCells, encodeLoad } from './load.ts';
 import { TransactionMetrics } from './metrics.ts';
 import { Registry, keyOf } from './registry.ts';
@@ -237,9 +236,10 @@ export class TransactionManager implements Transactions {
 
   // ---- load ---------------------------------------------------------------------------------------------------------
 
+  /** A `seq` of null is the one after the greatest so far. */
   load(
     name: TransactionName,
-    seq: number,
+    seq: number | null,
     operations: readonly LoadOperation[] | (() => readonly LoadOperation[]),
     options: LoadOptions = {},
   ): Promise<LoadResult> {
@@ -251,7 +251,7 @@ export class TransactionManager implements Transactions {
   /** As `load`, of KeyValues each behind its u32 length, all of `options.table`. */
   loadCells(
     name: TransactionName,
-    seq: number,
+    seq: number | null,
     block: Uint8Array,
     options: LoadOptions,
   ): Promise<LoadResult> {
@@ -264,18 +264,18 @@ export class TransactionManager implements Transactions {
 
   #load(
     name: TransactionName,
-    seq: number,
+    seq: number | null,
     options: LoadOptions,
     encode: (limits: { bytesMax: number; rowsMax: number }) => BatchBuilder,
   ): Promise<LoadResult> {
     return this.#named(name, async () => {
-      checkSeq(seq);
+      if (seq !== null) checkSeq(seq);
       const txn = await this.#find(name);
       if (!(txn instanceof Txn)) throw alreadyDecided(txn);
       if (txn.state !== 'OPEN' || txn.isEnded) throw this.#sealed(txn);
       await this.#fences.check(txn.facts.producer, options.epoch ?? txn.facts.epoch);
       try {
-        return await this.#append(txn, seq, encode);
+        return await this.#append(txn, seq ?? checkSeq(txn.nextSeq), encode);
       } catch (error) {
         if (options.abortOnError === true) await this.decider.abort(txn, 'USER');
         throw error;
@@ -325,6 +325,7 @@ export class TransactionManager implements Transactions {
       throw error;
     }
     txn.requests.set(seq, loaded);
+    txn.nextSeq = Math.max(txn.nextSeq, seq + 1);
     txn.rows += loaded.rows;
     txn.cells += loaded.cells;
     txn.bytes += loaded.bytes;
@@ -587,14 +588,4 @@ export class TransactionManager implements Transactions {
       { recordsSince: await this.registry.recordsSince() },
     );
   }
-}
-
-const isEmpty = ({ state, reason }: TransactionStatus): boolean =>
-  state === 'ABORTED' && reason === ('EMPTY' satisfies AbortReason);
-
-const statusOf = (record: LedgerRecord | null): TransactionStatus | null =>
-  record === null ? null : statusOfRecord(record);
-
-function answerOf(status: TransactionStatus, already: boolean = false): TransactionAnswer {
-  return { ...status, already, empty: isEmpty(status) };
 }

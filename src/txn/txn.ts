@@ -57,6 +57,8 @@ export class Txn {
   batches: LoadBatch[] = [];
   batchBytes = 0;
   readonly requests: Map<number, LoadedRequest> = new Map();
+  /** Above those of all requests. */
+  nextSeq = 0;
   /** OPEN or PREPARED: what lies in files. */
   staged: StagedFiles | null = null;
   /** PREPARED: what it will commit, unless staged. */

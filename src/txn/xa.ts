@@ -2,7 +2,7 @@
  * XA's verbs on the same transactions: an xid is the label `xa:<format>:<gtrid>:<bqual>`. ACTIVE and IDLE are both OPEN; IDLE
  * takes no more loads.
  */
-import { StoreException } from '../io/index.ts';
+import { CorruptionException, IoException, StoreException } from '../io/index.ts';
 import { TransactionException, XaException } from '../model/index.ts';
 import type {
   LoadOperation,
@@ -44,8 +44,8 @@ export function labelOfXid(xid: Xid): string {
 
 /** Null: no label of an xid. */
 export function xidOfLabel(label: string): Xid | null {
-  const match = /^xa:(\d+):([0-9a-f]*):([0-9a-f]*)$/.exec(label);
-  if (match === null) return null;
+  const match = /^xa:(0|[1-9]\d*):((?:[0-9a-f]{2}){1,64}):((?:[0-9a-f]{2}){0,64})$/.exec(label);
+  if (match === null || Number(match[1]) >= 2 ** 31) return null;
   return { format: Number(match[1]), gtrid: match[2]!, bqual: match[3]! };
 }
 
@@ -112,7 +112,7 @@ export class XaVerbs implements XaResource {
   recover(
     options: { readonly prefix?: string; readonly limit?: number; readonly after?: bigint } = {},
   ): Promise<readonly { readonly xid: Xid; readonly txnId: bigint }[]> {
-    const { prefix = '', limit = 10_000, after } = options;
+    const { prefix = '', limit = Infinity, after } = options;
     const gtridPrefix = prefix.toLowerCase();
     return asXa(async () => {
       const found: { readonly xid: Xid; readonly txnId: bigint }[] = [];
@@ -157,7 +157,9 @@ export function xaExceptionOf(error: unknown): XaException {
 function codeOf(error: unknown): XaCode {
   if (!(error instanceof TransactionException)) {
     if (!(error instanceof StoreException)) return 'XAER_RMERR';
-    return error.retryable ? 'XAER_RMFAIL' : 'XAER_INVAL';
+    if (error.retryable) return 'XAER_RMFAIL';
+    const isOfDisk = error instanceof IoException || error instanceof CorruptionException;
+    return isOfDisk ? 'XAER_RMERR' : 'XAER_INVAL';
   }
   switch (error.code) {
     case 'LABEL_ALREADY_EXISTS':

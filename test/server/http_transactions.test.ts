@@ -198,6 +198,7 @@ function raw(
   bytes: Buffer;
   encoding: string | undefined;
   next: string | undefined;
+  gaps: string | undefined;
 }> {
   return new Promise((resolve, reject) => {
     request(url, { headers: { te: 'trailers', ...headers } }, (response) => {
@@ -208,6 +209,7 @@ function raw(
           status: response.statusCode ?? 0,
           bytes: Buffer.concat(parts),
           encoding: response.headers['content-encoding'],
+          gaps: response.trailers['x-gaps'],
           next: response.trailers['x-next-from-tso'],
         }),
       );
@@ -333,3 +335,48 @@ test.each(['gzip', 'identity'])(
     await expect.poll(() => connection.server.archive.needs(), { timeout: 5_000 }).toEqual([]);
   },
 );
+
+test('debezium has a line for a gap only on request; a trailer counts them', async () => {
+  const { connection, url } = await serve();
+  await connection.table('t').put('a', { 'f:q': '' }, { durability: 'SKIP_WAL' });
+  await connection.table('t').put('b', { 'f:q': '' });
+  const { bytes, gaps } = await raw(`${url}/api/changes?format=debezium`);
+  expect([JSON.parse(bytes.toString()), gaps]).toMatchObject([{ op: 'c' }, '1']);
+  expect((await raw(`${url}/api/changes?format=debezium&heartbeat=0`)).bytes.toString()).toMatch(
+    /^\{"gap":/,
+  );
+  expect((await raw(`${url}/api/changes?format=cell&mode=MIN_DELTA`)).status).toBe(400);
+});
+
+test('loads without seq follow each other', async () => {
+  const { post, connection } = await serve();
+  await post('begin', { label: 'a' });
+  const load = 'load?label=a&table=t&encoding=utf8';
+  expect(await post(load, PUT)).toMatchObject({ seq: 0 });
+  expect(await post(`${load}&seq=7`, PUT.replace('1', '2'))).toMatchObject({ seq: 7 });
+  expect(await post(load, PUT)).toMatchObject({ seq: 8, duplicate: false });
+  await post('commit', { label: 'a', one_phase: true });
+  expect((await connection.table('t').get('r'))?.text('f:q')).toBe('1');
+});
+
+test('XA names its server, loads as the other door does, and recovers only what it can decide', async () => {
+  const { post, connection } = await serve();
+  const { serverId } = connection.transactions;
+  expect(await post('../xa/start', { format: null, gtrid: 'aa' })).toMatchObject({
+    error: 'XAER_INVAL',
+  });
+  expect(await post('../xa/start', { format: 1, gtrid: 'aa' })).toMatchObject({
+    server_id: serverId,
+  });
+  const load = '../xa/load?format=1&gtrid=aa&table=t&encoding=';
+  expect(await post(`${load}utf-8`, '{"row":"abcd","delete":true}')).toMatchObject({
+    error: 'XAER_INVAL',
+  });
+  for (const seq of [0, 1]) expect(await post(`${load}utf8`, PUT)).toMatchObject({ seq });
+  for (const label of ['xa:01:bb:', 'xa:1:b:', 'xa:1:cc:']) {
+    await post('begin', { label });
+    await post(`load?label=${label}&table=t&encoding=utf8`, PUT);
+    await post('prepare', { label });
+  }
+  expect(await connection.xa.recover()).toMatchObject([{ xid: { gtrid: 'cc' } }]);
+});

@@ -10,6 +10,7 @@ import type { Answer } from './answers.ts';
 import { Authenticator } from './auth.ts';
 import { addChangesRoute } from './changes.ts';
 import { addConfigRoutes } from './config.ts';
+import { LoadBodies } from './load_bodies.ts';
 import { sendAnswer } from './parts.ts';
 import type { ApiOptions, ApiParts } from './parts.ts';
 import { addTaskRoute } from './tasks.ts';
@@ -30,6 +31,7 @@ export function addApi(
     env,
     options,
     authenticator,
+    loadBodies: new LoadBodies(),
     callerOf: (request, needsAdmin) => {
       const caller = authenticator.callerOf(request.headers.authorization);
       if (caller === null) {

@@ -4,6 +4,7 @@ import type { StoreConnection } from '../../embedded/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Answer } from './answers.ts';
 import type { ApiAuth, Authenticator, Caller } from './auth.ts';
+import type { LoadBodies } from './load_bodies.ts';
 
 export interface ApiOptions {
   readonly auth?: ApiAuth;
@@ -19,6 +20,7 @@ export interface ApiParts {
   readonly env: Pick<Env, 'clock' | 'timers'>;
   readonly options: ApiOptions;
   readonly authenticator: Authenticator;
+  readonly loadBodies: LoadBodies;
   /** The caller. Throws HttpRefusal 401; 403 where an administrator is asked for and he is none. */
   callerOf(request: FastifyRequest, needsAdmin: boolean): Caller;
   /** Adds a route that takes POST and PUT, or GET, and answers JSON. */

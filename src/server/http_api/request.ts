@@ -28,10 +28,14 @@ export function headerParameters(request: FastifyRequest): Parameters {
 }
 
 /**
- * Reads the whole body. Rejects with REQUEST_TOO_LARGE, and with the connection's error if it ends in between. (By events: an
+ * Reads the whole body. Rejects with REQUEST_TOO_LARGE, with what `admit` has against a piece, and with the connection's error if it ends in between. (By events: an
  * iterator over the stream costs a small request a tenth of its time.)
  */
-export function bodyBytes(request: FastifyRequest, bytesMax: number): Promise<Uint8Array> {
+export function bodyBytes(
+  request: Pick<FastifyRequest, 'body'>,
+  bytesMax: number,
+  admit?: (bytes: number) => Error | null,
+): Promise<Uint8Array> {
   const stream = request.body as IncomingMessage | undefined;
   if (stream === undefined || stream === null) return Promise.resolve(new Uint8Array(0));
   return new Promise((resolve, reject) => {
@@ -45,19 +49,25 @@ export function bodyBytes(request: FastifyRequest, bytesMax: number): Promise<Ui
     let size = 0;
     const take = (part: Uint8Array): void => {
       size += part.length;
-      if (size <= bytesMax) {
+      const refusal =
+        size > bytesMax
+          ? new TransactionException(
+              'REQUEST_TOO_LARGE',
+              `the body is larger than ${bytesMax} bytes`,
+            )
+          : (admit?.(part.length) ?? null);
+      if (refusal === null) {
         parts.push(part);
         return;
       }
       // The rest is thrown away: whoever sends it is to read the answer.
       parts.length = 0;
       stream.off('data', take).resume();
-      const message = `the body is larger than ${bytesMax} bytes`;
-      reject(new TransactionException('REQUEST_TOO_LARGE', message));
+      reject(refusal);
     };
     stream
       .on('data', take)
-      .once('end', () => resolve(parts.length === 1 ? parts[0]! : Buffer.concat(parts, size)))
+      .once('end', () => resolve(parts.length === 1 ? parts[0]! : Buffer.concat(parts.splice(0))))
       .once('error', reject)
       // Behind each whole request, too: an error made there for nothing would cost as much as the request.
       .once('close', () => {

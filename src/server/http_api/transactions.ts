@@ -16,7 +16,6 @@ import { parseLines } from './load_lines.ts';
 import {
   badRequest,
   bigintOf,
-  bodyBytes,
   checkServer,
   flagOf,
   headerParameters,
@@ -250,7 +249,8 @@ async function load(parts: ApiParts, request: FastifyRequest): Promise<Answer> {
   return isStarRocks ? starrocksAnswer(withState, parameters) : withState;
 }
 
-async function loadBody(
+/** Loads the body of a request into the transaction that the parameters name. */
+export async function loadBody(
   parts: ApiParts,
   request: FastifyRequest,
   parameters: Parameters,
@@ -258,7 +258,7 @@ async function loadBody(
   const { transactions } = parts.connection;
   const encoding = textOf(parameters, 'encoding') ?? 'base64';
   if (encoding !== 'base64' && encoding !== 'utf8') throw badRequest('encoding is base64 or utf8');
-  const seq = numberOf(parameters, 'seq') ?? 0;
+  const seq = numberOf(parameters, 'seq') ?? null;
   const table = textOf(parameters, 'table');
   const epoch = numberOf(parameters, 'epoch');
   const options = {
@@ -269,10 +269,12 @@ async function loadBody(
   const name = nameOf(parameters);
   // Base64 and the names of members take about as much again as the cells.
   const bytesMax = transactions.knobs.txn_max_request_bytes * 2 + 1024;
-  const body = await bodyBytes(request, bytesMax);
   const isCells = request.headers['content-type']?.startsWith(CELLS_TYPE) === true;
-  if (isCells) return transactions.loadCells(name, seq, body, options);
-  return transactions.load(name, seq, () => parseLines(body, encoding), options);
+  return parts.loadBodies.use(request, bytesMax, (body) =>
+    isCells
+      ? transactions.loadCells(name, seq, body, options)
+      : transactions.load(name, seq, () => parseLines(body, encoding), options),
+  );
 }
 
 /** A refused load says how the transaction stands. */

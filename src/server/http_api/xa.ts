@@ -2,14 +2,13 @@
 import type { FastifyInstance } from 'fastify';
 import { TransactionException } from '../../model/index.ts';
 import type { XaCode, Xid } from '../../model/index.ts';
-import { XaVerbs, xaExceptionOf } from '../../txn/index.ts';
+import { XaVerbs, labelOfXid, xaExceptionOf } from '../../txn/index.ts';
 import { shownError, shownStatus } from './answers.ts';
 import type { Answer } from './answers.ts';
 import type { ApiParts } from './parts.ts';
-import { parseLines } from './load_lines.ts';
-import { bigintOf, bodyBytes, checkServer, flagOf, jsonBody, numberOf, textOf } from './request.ts';
+import { bigintOf, checkServer, flagOf, jsonBody, numberOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
-import { beginOf } from './transactions.ts';
+import { beginOf, loadBody } from './transactions.ts';
 
 const BODY_BYTES_MAX: number = 1024 * 1024;
 
@@ -40,7 +39,13 @@ export function addXaRoutes(app: FastifyInstance, parts: ApiParts): void {
   };
   verb('start', async (xid, parameters) => {
     const options = beginOf({ ...parameters, label: 'xa' });
-    return { xa: 'XA_OK', state: 'ACTIVE', txn_id: String((await xa.start(xid, options)).txnId) };
+    const { txnId } = await xa.start(xid, options);
+    return {
+      xa: 'XA_OK',
+      state: 'ACTIVE',
+      txn_id: String(txnId),
+      server_id: transactions.serverId,
+    };
   });
   verb('end', async (xid, parameters) => {
     const resume = flagOf(parameters, 'resume');
@@ -64,13 +69,8 @@ export function addXaRoutes(app: FastifyInstance, parts: ApiParts): void {
     const query = request.query as Parameters;
     return answerOf(async () => {
       checkServer(query, transactions.serverId);
-      const encoding = textOf(query, 'encoding') === 'utf8' ? 'utf8' : 'base64';
-      const table = textOf(query, 'table');
-      const body = await bodyBytes(request, transactions.knobs.txn_max_request_bytes * 2 + 1024);
-      const xid = xidOf({ format: numberOf(query, 'format'), ...query });
-      const operations = parseLines(body, encoding);
-      const options = table === undefined ? {} : { table };
-      const result = await xa.load(xid, numberOf(query, 'seq') ?? 0, operations, options);
+      const name = { label: labelOfXid(xidOf(query)), namespace: 'default' };
+      const result = await loadBody(parts, request, { ...query, ...name });
       return { xa: 'XA_OK', ...result };
     });
   });
@@ -97,7 +97,7 @@ export function addXaRoutes(app: FastifyInstance, parts: ApiParts): void {
 
 function xidOf(parameters: Parameters): Xid {
   const given = (parameters['xid'] ?? parameters) as Parameters;
-  const format = Number(given['format']);
+  const format = numberOf(given, 'format') ?? NaN;
   const gtrid = (textOf(given, 'gtrid') ?? '').toLowerCase();
   const bqual = (textOf(given, 'bqual') ?? '').toLowerCase();
   return { format, gtrid, bqual };
