@@ -14,6 +14,7 @@ import { runOrAsk } from './task.ts';
 import { guarded, workProgress } from './work_progress.ts';
 
 const FORK_HELP = `
+One folder alone is NEWDIR: the store is then that of --data or --server.
 Store files are linked where the file system can, so a fork takes no longer and hardly more space for a large store than for
 a small one. Each is a store of its own from then on. It has the tables as they are now, and no past.`;
 
@@ -39,13 +40,16 @@ type Runner = (argv: readonly string[], io: CliIo) => Promise<number>;
 
 /** Adds the commands to the program. `run` runs another command line. */
 export function addForkCommands(program: Command, context: CliContext, run: Runner): void {
-  addTargetOptions(program.command('fork <NEWDIR>'))
+  addTargetOptions(program.command('fork <DIR> [NEWDIR]'))
+    .usage('[options] [DIR] <NEWDIR>')
     .description('make a writable copy of the store, in a time that does not depend on its size')
     .option('--tables <TABLE,...>', 'only these tables')
     .option('--without-transactions', 'leave out what was prepared and not decided')
     .addHelpText('after', FORK_HELP)
-    .action(async (dir: string, _: unknown, command: Command) => {
-      const flags = command.optsWithGlobals<ForkFlags>();
+    .action(async (first: string, second: string | undefined, _: unknown, command: Command) => {
+      const given = command.optsWithGlobals<ForkFlags>();
+      const flags = second === undefined ? given : { ...given, data: first };
+      const dir = second ?? first;
       const { tables, withoutTransactions } = flags;
       const options: ForkOptions = {
         transactions: withoutTransactions === true ? 'leave' : 'restore',

@@ -108,6 +108,8 @@ test('time travel, forks and the log', async () => {
     /^Forked 2 table\(s\) as of \d+ into copy: 3 file\(s\)\n/,
   );
   await ok(cli, 'put people dave info:name Dave --data copy');
+  await ok(cli, 'fork copy second');
+  expect(await ok(cli, 'count people --data second')).toBe('3 row(s)\n');
   expect(await ok(cli, 'count people')).toBe('2 row(s)\n');
   expect(await ok(cli, 'wal verify')).toContain('The log is whole\n');
   expect(await ok(cli, 'wal archive --on')).toMatch(/needed {4}above \d+ by wal archive/);
