@@ -24,6 +24,7 @@ interface Crashed {
 }
 
 const ROWS = 24;
+const FED: StoreOptions = { oracle: { enable_feature_binlog: true } };
 /** CELLAR_CRASHES=1000 tries them all. */
 const CRASHES_MAX = Number(process.env['CELLAR_CRASHES'] ?? 25);
 const wantedLines = (): string[] =>
@@ -144,8 +145,26 @@ async function judge({ env, progress }: Crashed, options: StoreOptions): Promise
     expect((await statusOf(connection))?.tso).toBe(tso);
   }
   expect((await contentOf(connection)).sort()).toEqual(wantedLines());
+  const tso = (await statusOf(connection))!.tso!;
+  expect(await contentOf(connection, 't', tso - 1n)).toEqual([]);
+  expect((await contentOf(connection, 't', tso)).sort()).toEqual(wantedLines());
+  if (options.oracle?.enable_feature_binlog === true)
+    expect(await fedLines(connection)).toEqual(wantedLines());
   await connection.close();
   return state;
+}
+
+async function fedLines(connection: StoreConnection): Promise<string[]> {
+  const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
+  const lines: string[] = [];
+  for await (const change of connection.changes({ from: 0n })) {
+    if (change.kind === 'gap') lines.push('gap');
+    if (change.kind !== 'commit') continue;
+    for (const { row, family, qualifier, value } of change.cells) {
+      lines.push(`${text(row)} ${family}:${text(qualifier)}=${text(value)}`);
+    }
+  }
+  return lines.sort();
 }
 
 const work = {
@@ -195,12 +214,18 @@ function besideTheDecision(): typeof work.splits {
 describe('a crash at each step of a transaction', () => {
   test.each([
     ['in memory', 1, {}, work.nothing],
-    ['in memory, with flushes', 2, {}, work.flushes],
+    ['in memory, with flushes', 2, FED, work.flushes],
     ['staged', 3, { transactions: { txn_spill_bytes: 100 } }, work.nothing],
     [
       'staged, with splits and compactions',
       4,
       { transactions: { txn_spill_bytes: 100 } },
+      work.splits,
+    ],
+    [
+      'staged, kept for the feed',
+      7,
+      { ...FED, transactions: { txn_spill_bytes: 100 } },
       work.splits,
     ],
     ['in memory, beside backups, flushes and compactions', 5, {}, besideTheDecision()],
