@@ -129,8 +129,9 @@ class Inspector {
     if (fault !== null) return this.#fault(cell, fault);
     this.#cellCount++;
     this.#part!.cellCount++;
+    if (type === TYPE_DELETE_COLUMN || type === TYPE_DELETE_FAMILY) this.#reachesToZero = true;
     if (isLatest) this.#hasLatest = true;
-    else this.#note(high, low, type);
+    else this.#note(high, low);
     this.#keep(cell);
     return null;
   }
@@ -200,9 +201,8 @@ class Inspector {
     this.#part = null;
   }
 
-  #note(high: number, low: number, type: number): void {
+  #note(high: number, low: number): void {
     this.#ownTimestamps++;
-    if (type === TYPE_DELETE_COLUMN || type === TYPE_DELETE_FAMILY) this.#reachesToZero = true;
     if (high < this.#minHigh || (high === this.#minHigh && low < this.#minLow)) {
       this.#minHigh = high;
       this.#minLow = low;
@@ -230,7 +230,7 @@ class Inspector {
     const min = this.#reachesToZero ? 0n : join(this.#minHigh, this.#minLow);
     return {
       cellCount: this.#cellCount,
-      minTimestamp: has ? min : null,
+      minTimestamp: has || this.#reachesToZero ? min : null,
       maxTimestamp: has ? join(this.#maxHigh, this.#maxLow) : null,
       hasLatest: this.#hasLatest,
       parts: this.#parts,

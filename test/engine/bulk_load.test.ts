@@ -309,3 +309,25 @@ async function crashLoads(env: SimEnv, move: boolean): Promise<Set<string>> {
   await connection.close();
   return found;
 }
+
+test.each([
+  { type: DELETE_COLUMN, qualifier: 'q', ts: LATEST },
+  { type: DELETE_COLUMN, qualifier: 'q', ts: 500n },
+  { type: 14, qualifier: '', ts: LATEST },
+  { type: 14, qualifier: '', ts: 500n },
+])(
+  'a loaded marker of type $type at $ts hides cells from a read of earlier times',
+  async (marker) => {
+    const env = memoryEnv();
+    await writeHFile(env, 'in/f/markers', [
+      cell('r', marker.qualifier, marker.ts, '', marker.type),
+    ]);
+    const connection = await open('/data', { env });
+    await connection.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 5 }] });
+    const table = connection.table('t');
+    await table.put('r', { 'f:q': 'old' }, { ts: 100 });
+    await connection.admin.bulkLoad('t', 'in');
+    expect(await resultsOf(table.scan({ timeRange: { max: 200 } }))).toEqual([]);
+    await connection.close();
+  },
+);
