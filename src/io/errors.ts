@@ -25,9 +25,13 @@ export function invariant(
   a?: number | string,
   b?: number | string,
 ): asserts holds {
-  if (holds) return;
+  if (!holds) throw broken(what, a, b);
+}
+
+/** Apart, so that `invariant` is small enough to be compiled into every caller. */
+function broken(what: string, a?: number | string, b?: number | string): InvariantError {
   const detail = [a, b].filter((value) => value !== undefined).join(', ');
-  throw new InvariantError(detail === '' ? what : `${what} (${detail})`);
+  return new InvariantError(detail === '' ? what : `${what} (${detail})`);
 }
 
 /** A file operation failed; `cause` is the system's error. */

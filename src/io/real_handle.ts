@@ -5,6 +5,7 @@
 import * as fs from 'node:fs';
 import type { FileHandle } from './env.ts';
 import { IoException } from './errors.ts';
+import { ReadPace } from './read_pace.ts';
 import { toIoException } from './real_errors.ts';
 
 const CLOSED = -1;
@@ -15,6 +16,7 @@ export class RealFileHandle implements FileHandle {
   /** Operations handed to the system and not answered: closing waits for them, or a reused number would get them. */
   #inFlight = 0;
   #whenIdle: (() => void) | null = null;
+  readonly #readPace: ReadPace = new ReadPace();
 
   constructor(path: string, fd: number) {
     this.path = path;
@@ -24,6 +26,11 @@ export class RealFileHandle implements FileHandle {
   read(buf: Uint8Array, at: number): Promise<number> {
     return new Promise((resolve, reject) => {
       if (this.#fd === CLOSED) return reject(this.#closed());
+      if (this.#readPace.take(buf.length)) {
+        const startMs = performance.now();
+        resolve(this.readSync(buf, at));
+        return this.#readPace.note(performance.now() - startMs);
+      }
       this.#inFlight++;
       this.#readRest(buf, 0, at, resolve, reject);
     });

@@ -1,0 +1,41 @@
+/**
+ * Whether a small read of a file is made in the calling thread. What the system has in its page cache it hands over in some 10
+ * microseconds, a tenth of the way through Node's pool of threads and back; what it has to fetch would hold up everybody. Nobody
+ * can ask which it will be, so the reads before tell: after a slow one the pool takes over, for longer each time that it happens again.
+ */
+
+/** A block of a store file, not a run of them. */
+const BYTES_MAX = 160 * 1024;
+const SLOW_MS = 0.25;
+/** So many reads in a row at most: the next goes through the event loop, so that others have their turn. */
+const RUN_MAX = 32;
+/** Reads that go to the pool at the start and after a slow one. */
+const REST_MIN = 8;
+const REST_MAX = 8192;
+
+/** One a file. */
+export class ReadPace {
+  #restLeft = REST_MIN;
+  #nextRest = REST_MIN;
+  #run = 0;
+
+  /** Whether this read is made in the thread; then its time is `note`d. */
+  take(bytes: number): boolean {
+    if (bytes > BYTES_MAX) return false;
+    if (this.#restLeft === 0) return true;
+    this.#restLeft--;
+    return false;
+  }
+
+  note(elapsedMs: number): void {
+    if (elapsedMs > SLOW_MS) {
+      this.#restLeft = this.#nextRest;
+      this.#nextRest = Math.min(4 * this.#nextRest, REST_MAX);
+      this.#run = 0;
+    } else if (++this.#run === RUN_MAX) {
+      this.#restLeft = 1;
+      this.#nextRest = Math.max(this.#nextRest / 2, REST_MIN);
+      this.#run = 0;
+    }
+  }
+}
