@@ -106,14 +106,14 @@ export class EmbeddedScanner implements Scanner {
         const scanner = this.#current ?? this.#nextRegion(this.#moment);
         if (scanner === null || this.#isClosed) break;
         const state = scanner.next(batch, limits);
-        // What the region gave counts against the limit before the next one is opened.
         const isFull = batch.size >= count || batch.bytes >= limits.bytesMax;
         if (state === WAIT) await scanner.load();
         else if (state === END) {
           this.#isFilteredOut = batch.size === 0 && scanner.isFilterDone();
           this.#endRegion();
         } else if (isFull && this.#spec.filter !== null) this.#lookOn(scanner);
-        if (isFull || (state === END && batch.size > 0)) break;
+        // Whether a filter has let anything through is told region by region.
+        if (isFull || (state === END && batch.size > 0 && this.#spec.filter !== null)) break;
         if (state !== WAIT && batch.size === 0) await this.#server.env.timers.sleep(0);
       }
     } catch (error) {
@@ -142,14 +142,15 @@ export class EmbeddedScanner implements Scanner {
 
   #nextRegion(moment: ReadMoment): RegionScanner | null {
     const table = this.#table!;
-    while (this.#rowsLeft > 0 && !this.#isFilteredOut) {
+    const limit = this.#rowsLeft - this.#batch.rows;
+    while (limit > 0 && !this.#isFilteredOut) {
       const step = this.#walk!.next();
       if (step === null) return null;
       this.#server.reads.goOn(table, this.#hold!);
       const { region, from, to } = step;
       const whole = this.#spec;
-      const isWhole = from === whole.from && to === whole.to && this.#rowsLeft === whole.limit;
-      const spec = isWhole ? whole : { ...whole, from, to, limit: this.#rowsLeft };
+      const isWhole = from === whole.from && to === whole.to && limit === whole.limit;
+      const spec = isWhole ? whole : { ...whole, from, to, limit };
       this.#current = this.#server.reads.openRegion(table, region, spec, moment);
       if (this.#current !== null) return this.#current;
     }
