@@ -122,11 +122,26 @@ function historyMetrics(history: HistoryStatus): Metric[] {
   ];
 }
 
+/** Among the store's counters these go down, too. */
+const LEVELS: readonly string[] = [
+  'block_cache_bytes',
+  'compactions_waiting',
+  'nonces',
+  'row_cache_bytes',
+];
+
 /** `rowsRead` becomes `cellar_rows_read_total`. */
 function counterMetrics(status: StoreStatus): Metric[] {
   return Object.entries(status.counters)
     .map(([name, value]) =>
-      one(`cellar_${counterName(name)}`, `Counter ${name} since the opening.`, 'counter', value),
+      LEVELS.includes(name)
+        ? one(`cellar_${name}`, `Level of ${name} now.`, 'gauge', value)
+        : one(
+            `cellar_${counterName(name)}`,
+            `Counter ${name} since the opening.`,
+            'counter',
+            value,
+          ),
     )
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -10,6 +10,7 @@ import {
   rmSync,
   symlinkSync,
   writeFileSync,
+  statSync,
 } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -178,5 +179,15 @@ describe('the lock', () => {
 /** How many files below the test's folder this process has open. */
 function openFiles(): number {
   if (process.platform !== 'linux') return 0;
-  return readdirSync('/proc/self/fd').length;
+  // Not all descriptors: workers of earlier tests open and close theirs meanwhile. Those below the folder are found by inode.
+  const identityOf = (file: string): string | undefined => {
+    const found = statSync(file, { throwIfNoEntry: false });
+    return found && `${found.dev} ${found.ino}`;
+  };
+  const names = ['.', ...readdirSync(dir, { recursive: true, encoding: 'utf8' })];
+  const own = new Set(names.map((name) => identityOf(path.join(dir, name))));
+  return readdirSync('/proc/self/fd').filter((fd) => {
+    const isUnlinked = statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false })?.nlink === 0;
+    return isUnlinked || own.has(identityOf(`/proc/self/fd/${fd}`));
+  }).length;
 }

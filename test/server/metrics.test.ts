@@ -38,3 +38,8 @@ test('values, labels and counter names', () => {
   expect(text).toContain('cellar_writable 1\n');
   expect(metricsText({ ...STATUS, fatal: 'log' }, FIGURES)).toContain('cellar_writable 0\n');
 });
+
+test('what goes down, too, is a gauge', () => {
+  const text = metricsText({ ...STATUS, counters: { row_cache_bytes: 5 } }, FIGURES);
+  expect(text).toContain('# TYPE cellar_row_cache_bytes gauge\ncellar_row_cache_bytes 5\n');
+});
