@@ -44,6 +44,8 @@ export interface NewestTimestamp {
  */
 export interface CellView {
   block: Uint8Array;
+  /** The words of `block` (words.ts), where its owner keeps them. */
+  words?: DataView | null;
   /** Offset of the KeyValue (its key length field) in `block`. */
   at: number;
   /** Whole length of the KeyValue, tags included. */
@@ -67,6 +69,7 @@ export interface CellView {
 /** A view as a plain object, on no cell yet: what cursors move and others stand on a cell of their own. */
 export class CellFields implements CellView {
   block: Uint8Array = NO_BYTES;
+  words: DataView | null = null;
   at = 0;
   length = 0;
   rowAt = 0;
@@ -103,6 +106,8 @@ export interface CellSource {
   endsRow?(): boolean;
   /** The same of another column or row. */
   endsColumn?(): boolean;
+  /** True only if it is known to have no marker that reaches below its own timestamp: versions may be passed unseen. */
+  hidesNothingOlder?(): boolean;
   /**
    * For reversed scans: moves to the first cell of the greatest row that is smaller than the given row; END if none.
    */

@@ -49,3 +49,22 @@ export function crc32c(buf: Uint8Array, at: number, length: number, seed: number
   for (; i < end; i++) crc = (crc >>> 8) ^ T[(crc ^ buf[i]!) & 0xff]!;
   return ~crc >>> 0;
 }
+
+/** As `crc32c`, of a multiple of 8 bytes whose words (words.ts) are at hand: two loads for eight. */
+export function crc32cOfWords(words: DataView, at: number, length: number, seed: number): number {
+  let crc = ~seed;
+  for (let i = at; i < at + length; i += 8) {
+    const first = crc ^ words.getInt32(i, true);
+    const second = words.getInt32(i + 4, true);
+    crc =
+      T[768 + (second & 0xff)]! ^
+      T[512 + ((second >>> 8) & 0xff)]! ^
+      T[256 + ((second >>> 16) & 0xff)]! ^
+      T[second >>> 24]! ^
+      T[1792 + (first & 0xff)]! ^
+      T[1536 + ((first >>> 8) & 0xff)]! ^
+      T[1280 + ((first >>> 16) & 0xff)]! ^
+      T[1024 + (first >>> 24)]!;
+  }
+  return ~crc >>> 0;
+}

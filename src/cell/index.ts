@@ -2,3 +2,4 @@ export * from './bytes.ts';
 export * from './crc32c.ts';
 export * from './key_value.ts';
 export * from './cell_source.ts';
+export * from './words.ts';

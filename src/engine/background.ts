@@ -36,7 +36,10 @@ const COMPACTIONS_MAX = 1;
 const COMPACTION_CHECK_MS = 10_000;
 /** A region is not flushed for memory while it holds less than this share of the limit, others being flushed already. */
 const SHARE_MIN = 1 / 16;
-/** Regions that hold less are flushed together: so many at most, until they give this share of the limit free. */
+/** Nor while it holds less than this, as long as all memstores hold less than that: the flush under way may be enough. */
+const BESIDE_SHARE_MIN = 1 / 4;
+const URGENT_SHARE = 0.65;
+/** Regions that hold less than SHARE_MIN are flushed together: so many at most, until they give this share of the limit free. */
 const TOGETHER_MAX = 128;
 const TOGETHER_SHARE = 1 / 8;
 
@@ -83,6 +86,7 @@ export class Background {
       fileSwitch,
       logger,
       nowMs,
+      isAutomatic: settings.autoCompact,
       concurrencyMax: COMPACTIONS_MAX,
       rules: rulesOf(settings),
       bytesPerSecondMax: settings.compactionBytesPerSecond,
@@ -132,9 +136,15 @@ export class Background {
     if (this.flusher.runningCount >= FLUSHES_MAX) return;
     const largest = this.#largest();
     if (largest === null) return;
-    const share = activeHeapBytes(largest.region) / this.#parts.settings.memstoreBytes;
+    const { queue, settings } = this.#parts;
+    const share = activeHeapBytes(largest.region) / settings.memstoreBytes;
+    if (this.flusher.runningCount > 0) {
+      const isUrgent = queue.memstoreHeapBytes > URGENT_SHARE * settings.memstoreBytes;
+      if (share < (isUrgent ? SHARE_MIN : BESIDE_SHARE_MIN)) return;
+    }
+    this.compactor.memoryFilled();
     if (share >= SHARE_MIN) this.flusher.request(largest.table, largest.region);
-    else if (this.flusher.runningCount === 0) this.#flushSmall();
+    else this.#flushSmall();
   }
 
   /** No region holds much: the fullest are flushed together, until that gives a fair share of the memory free. */

@@ -4,19 +4,10 @@
  * it would alone.
  */
 import type { Operation, OperationOutcome, Result } from '../model/index.ts';
-import type { EncodeRow } from './row_writer.ts';
-
-/** A blind write, ready to be encoded. */
-export interface BlindWrite {
-  readonly row: Uint8Array;
-  readonly encode: EncodeRow;
-}
 
 export interface BatchParts {
-  /** The operation as a blind write without nonce; null if it is none. Throws what is wrong with it. */
-  readonly asBlind: (operation: Operation) => BlindWrite | null;
-  /** Commits it now and gives its TSO, or null if it has to wait for something. */
-  readonly writeNow: (write: BlindWrite, operation: Operation) => bigint | null;
+  /** Commits a blind write without nonce now and gives its TSO; null if it is none, or has to wait. Throws what is wrong with it. */
+  readonly writeNow: (operation: Operation) => bigint | null;
   /** Runs an operation alone. */
   readonly run: (operation: Operation) => Promise<{
     tso: bigint | null;
@@ -51,12 +42,12 @@ export async function runBatch(
     }
     await Promise.all(waiting);
   };
-  for (const [index, operation] of operations.entries()) {
+  for (let index = 0; index < operations.length; index++) {
+    const operation = operations[index]!;
     // A get sees what the operations before it wrote.
     if (typeof operation === 'object' && operation !== null && 'get' in operation) await settle();
     try {
-      const write = parts.asBlind(operation);
-      const tso = write === null ? null : parts.writeNow(write, operation);
+      const tso = parts.writeNow(operation);
       if (tso !== null) {
         lastTso = tso;
         committed.push(index);

@@ -25,7 +25,7 @@ export interface CommitLog {
   makeRoom(bytes: number): Promise<void>;
   begin(header: RecordHead): void;
   group(tableId: number, familyId: number): void;
-  cell(buf: Uint8Array, at: number, length: number): void;
+  cell(buf: Uint8Array, at: number, length: number, words?: DataView): void;
   end(): void;
   skipped(tsoHigh: number, tsoLow: number): void;
   appendControl(
@@ -117,6 +117,8 @@ class StepFailedException extends StoreException {
 
 /** Flushes begin when memstores hold this share of their limit: the rest takes what comes while they run. */
 const PRESSURE_SHARE = 0.4;
+/** While memory stays short, that is told after so many commits, or when it has changed by one in so many of its limit. */
+const TELL_STEPS = 256;
 
 /** Bytes of memory at which one region is flushed: what HBase calls its flush size. */
 export const flushSizeOf = (limits: Pick<MemstoreLimits, 'serverBytes' | 'regionBytes'>): number =>
@@ -143,12 +145,15 @@ export class CommitQueue {
   /** What keeps memory from being freed: why the last flush failed; null once one succeeds. Set by the flusher. */
   flushFailure: Error | null = null;
   /** Told of each commit that has a nonce. */
-  onNonce: ((nonce: Uint8Array, high: number, low: number) => void) | null = null;
+  onNonce: ((nonce: Uint8Array, tso: bigint) => void) | null = null;
   /** Told when a promise of our own code was broken in a step: nothing may be written any more. */
   onBroken: ((error: StoreException) => void) | null = null;
   /** Bytes of all memstores, or of one region's, from which on it is asked. */
   readonly #pressureBytes: number;
   readonly #regionPressureBytes: number;
+  /** Bytes of all memstores when it was last asked, and commits since. */
+  #toldBytes = 0;
+  #untold = TELL_STEPS;
   readonly #header: { -readonly [K in keyof RecordHead]: RecordHead[K] } = {
     kind: KIND_COMMIT,
     tsoHigh: 0,
@@ -247,8 +252,17 @@ export class CommitQueue {
   #hasMemory(region: Region, bytes: number): boolean {
     const heapBytes = this.memstoreHeapBytes + bytes;
     const regionBytes = region.memstoreHeapBytes + bytes;
-    if (heapBytes <= this.#pressureBytes && regionBytes <= this.#regionPressureBytes) return true;
-    this.onPressure?.();
+    if (heapBytes <= this.#pressureBytes && regionBytes <= this.#regionPressureBytes) {
+      this.#untold = TELL_STEPS;
+      return true;
+    }
+    // Who is told looks through all regions, which is too much for each commit while a flush runs.
+    const isNews = Math.abs(heapBytes - this.#toldBytes) > this.#limits.serverBytes / TELL_STEPS;
+    if (isNews || ++this.#untold >= TELL_STEPS) {
+      this.#toldBytes = heapBytes;
+      this.#untold = 0;
+      this.onPressure?.();
+    }
     return heapBytes <= this.#limits.serverBytes && regionBytes <= this.#limits.regionBytes;
   }
 
@@ -413,7 +427,7 @@ export class CommitQueue {
   #end(high: number, low: number, options: CommitOptions): void {
     this.commits++;
     this.#readPoint.applied(high, low);
-    if (options.nonce !== null) this.onNonce?.(options.nonce, high, low);
+    if (options.nonce !== null) this.onNonce?.(options.nonce, this.#readPoint.appliedTso);
     if (options.durability === SKIP_WAL) this.#log.skipped(high, low);
     else this.#log.end();
   }
@@ -425,7 +439,7 @@ export class CommitQueue {
     mutation: MutationBuffer,
     logged: boolean,
   ): void {
-    const { count } = mutation;
+    const { count, buf, words } = mutation;
     const { high, low } = this.#clock;
     let familyIndex = -1;
     let memstore = region.stores[0]!.memstore;
@@ -438,9 +452,10 @@ export class CommitQueue {
         heapBefore = memstore.heapBytes;
         if (logged) this.#log.group(tableId, families[familyIndex]!.id);
       }
-      const cell = mutation.cell(i);
-      if (logged) this.#log.cell(cell, 0, cell.length);
-      memstore.insert(cell, 0, cell.length, high, low);
+      const at = mutation.at[i]!;
+      const length = mutation.length[i]!;
+      if (logged) this.#log.cell(buf, at, length, words);
+      memstore.insert(buf, at, length, high, low, words);
     }
     if (familyIndex >= 0) this.memstoreHeapBytes += memstore.heapBytes - heapBefore;
     if (logged && mutation.old !== null) this.#writeOld(tableId, families, mutation.old);

@@ -4,9 +4,10 @@
  * starve the others. The work is done on a worker; the switch is a commit (file_switch.ts).
  */
 import { isLess } from './read_point.ts';
-import type { Env } from '../io/index.ts';
+import type { Env, Timer } from '../io/index.ts';
 import {
   COMPACTION_RULES,
+  LOAD_RULES,
   OFF_PEAK_RATIO,
   isOffPeak,
   rewriteJob,
@@ -21,6 +22,9 @@ import type { TableState } from './table_state.ts';
 
 /** More files than this in a store, and the newest are merged whatever their sizes (HBase: blockingStoreFiles is 16). */
 const FILES_FORCED = 12;
+const FILES_FORCED_IN_LOAD = 24;
+/** Memory that fills up again within this time is taken for a load, which is over when it has not for as long. */
+const LOAD_MS = 2000;
 const NEWEST = 0xffffffff;
 
 export interface CompactorParts {
@@ -29,6 +33,8 @@ export interface CompactorParts {
   readonly fileSwitch: FileSwitch;
   readonly logger: Logger;
   readonly nowMs: () => number;
+  /** False: only what is asked for is compacted. */
+  readonly isAutomatic: boolean;
   readonly concurrencyMax: number;
   /** 0: as fast as it goes. */
   readonly bytesPerSecondMax: number;
@@ -44,6 +50,11 @@ export class Compactor {
   /** Stores that wait for their turn. */
   readonly #waiting = new Map<Store, FilePlace>();
   readonly #running = new Map<Store, Promise<void>>();
+  /** Runs out LOAD_MS after memory was last full. */
+  #loadTimer: Timer | null = null;
+  #isLoading = false;
+  /** Regions that the usual rules are asked about after the load. */
+  readonly #putOff = new Map<Region, TableState>();
   #isStopped = false;
   compactions = 0;
   failures = 0;
@@ -61,21 +72,43 @@ export class Compactor {
     return this.#waiting.size;
   }
 
+  /** A flush begins because memory is full. */
+  memoryFilled(): void {
+    this.#isLoading = this.#loadTimer !== null;
+    this.#loadTimer?.cancel();
+    this.#loadTimer = this.#parts.env.timers.after(LOAD_MS, () => {
+      this.#loadTimer = null;
+      this.#isLoading = false;
+      for (const [region, table] of this.#putOff) this.consider(table, region);
+      this.#putOff.clear();
+    });
+  }
+
   /** Asks the rules about the region's stores and lines up what they choose. */
   consider(table: TableState, region: Region): void {
     for (const store of region.stores) {
-      if (this.#choose(table, store) !== null) this.#waiting.set(store, { table, region, store });
+      const place = { table, region, store };
+      if (this.#chooseUnasked(place) !== null) this.#waiting.set(store, place);
     }
     this.#startWaiting();
   }
 
-  #choose(table: TableState, store: Store): readonly StoreFile[] | null {
+  #chooseUnasked({ table, region, store }: FilePlace): readonly StoreFile[] | null {
+    if (this.#isLoading) this.#putOff.set(region, table);
+    return this.#choose(table, store, this.#isLoading);
+  }
+
+  #choose(table: TableState, store: Store, isLoading = false): readonly StoreFile[] | null {
     // What a split left is rewritten first of all, with everything else.
     if (store.files.some(({ info }) => info.isReference)) return store.files;
     const oldestFirst = store.files.toReversed();
     const sizes = oldestFirst.map((file) => file.info);
-    const rules = compactionRulesOf(table.schema, store.settings.name, this.#rulesNow());
-    const forced = Math.max(FILES_FORCED, rules.filesMin);
+    const rules = compactionRulesOf(
+      table.schema,
+      store.settings.name,
+      isLoading ? LOAD_RULES : this.#rulesNow(),
+    );
+    const forced = Math.max(isLoading ? FILES_FORCED_IN_LOAD : FILES_FORCED, rules.filesMin);
     const chosen = selectCompaction(sizes, rules, oldestFirst.length >= forced);
     return chosen === null ? null : oldestFirst.slice(chosen.from, chosen.to).toReversed();
   }
@@ -96,7 +129,7 @@ export class Compactor {
       const place = this.#next();
       if (place === null) return;
       this.#waiting.delete(place.store);
-      const files = this.#choose(place.table, place.store);
+      const files = this.#chooseUnasked(place);
       if (files === null || !place.table.holds(place.region, place.store)) continue;
       void this.#start(place, files, false).catch((error: unknown) => {
         this.failures++;
@@ -197,12 +230,16 @@ export class Compactor {
     };
     if ((await fileSwitch.perform(what, [change], () => undefined)) === 0) return;
     this.compactions++;
+    // One compaction may not take all that a load has left.
+    if (!isMajor && this.#parts.isAutomatic && chosen.length >= this.#rules.filesMax)
+      this.consider(table, region);
     this.#parts.compacted?.(table, region);
   }
 
   /** Starts no more; waits for those under way. */
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#loadTimer?.cancel();
     this.#waiting.clear();
     await Promise.allSettled(this.#running.values());
   }

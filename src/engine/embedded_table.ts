@@ -42,7 +42,6 @@ import { FSYNC_WAL } from '../wal/index.ts';
 import type { MutationBuffer, Region } from '../region/index.ts';
 import { CellEncoder, RowScratch, encodeDelete, encodePut, needsNewest } from './encode.ts';
 import { runBatch } from './batch.ts';
-import type { BlindWrite } from './batch.ts';
 import { commitOptionsOf } from './commit_options.ts';
 import type { CommitOptions } from './commit_queue.ts';
 import { nonceBytes } from './nonces.ts';
@@ -420,13 +419,23 @@ export class EmbeddedTable implements Table {
     const batchMs = reads.clock.followedMs();
     // Only stamps that do not lie in synced records have to be published.
     let weakest: number = FSYNC_WAL;
+    // One pair of functions serves all operations.
+    let current: BlindWrite;
+    const encode: EncodeRow = (mutation, table, row) => {
+      if ('put' in current)
+        return encodePut(this.#encoder, mutation, table, row, current.values, current.options);
+      encodeDelete(this.#encoder, mutation, table, row, current.spec, () => null);
+      return false;
+    };
+    const optionsOf = (table: TableState, mutation: MutationBuffer): CommitOptions =>
+      this.#commitOptions(table, mutation, { durability: durabilityOf(current), batchMs });
     return runBatch(operations, {
-      asBlind: (operation) => this.#asBlind(operation),
-      writeNow: ({ row, encode }, operation) => {
-        const durability = durabilityOf(operation);
-        const options = rows.writeNow(this.name, row, encode, (table, mutation) =>
-          this.#commitOptions(table, mutation, { durability, batchMs }),
-        );
+      writeNow: (operation) => {
+        checkOperation(operation);
+        if (!isBlind(operation)) return null;
+        current = operation;
+        const row = this.#rows.of('put' in operation ? operation.put : operation.delete);
+        const options = rows.writeNow(this.name, row, encode, optionsOf);
         if (options === null) return null;
         weakest = Math.min(weakest, options.durability);
         return readPoint.appliedTso;
@@ -437,25 +446,6 @@ export class EmbeddedTable implements Table {
           ? readPoint.whenPassed(highOf(tso), lowOf(tso), undefined)
           : rows.acknowledged(tso),
     });
-  }
-
-  /** A put or a delete that needs no reading and has no nonce. */
-  #asBlind(operation: Operation): BlindWrite | null {
-    checkOperation(operation);
-    if ('put' in operation && operation.options?.nonce === undefined) {
-      const { values, options } = operation;
-      const encode: EncodeRow = (mutation, table, bytes) =>
-        encodePut(this.#encoder, mutation, table, bytes, values, options);
-      return { row: this.#rows.of(operation.put), encode };
-    }
-    if (!('delete' in operation)) return null;
-    const { spec } = operation;
-    if (spec?.nonce !== undefined || needsNewest(spec)) return null;
-    const encode: EncodeRow = (mutation, table, bytes) => {
-      encodeDelete(this.#encoder, mutation, table, bytes, spec, () => null);
-      return false;
-    };
-    return { row: this.#rows.of(operation.delete), encode };
   }
 
   async #operation(
@@ -556,9 +546,18 @@ function wishedDurability(word: Durability | undefined): number {
   return durabilityNumber(word);
 }
 
-function durabilityOf(operation: Operation): Durability | undefined {
-  if ('put' in operation) return operation.options?.durability;
-  return 'delete' in operation ? operation.spec?.durability : undefined;
+type BlindWrite = Extract<Operation, { put: Bytes } | { delete: Bytes }>;
+
+/** A put or a delete that needs no reading and has no nonce. */
+function isBlind(operation: Operation): operation is BlindWrite {
+  if ('put' in operation) return operation.options?.nonce === undefined;
+  return (
+    'delete' in operation && operation.spec?.nonce === undefined && !needsNewest(operation.spec)
+  );
+}
+
+function durabilityOf(write: BlindWrite): Durability | undefined {
+  return 'put' in write ? write.options?.durability : write.spec?.durability;
 }
 
 /** The strongest durability that any of the mutations asks for; undefined if none does. */

@@ -4,9 +4,10 @@
  * Whatever is not plain (options, tags, a value that is no counter, a busy row) is left to the general way, which also
  * gives the errors. The rules are the same: protocol/semantics.md section 8.
  */
-import { TYPE_PUT, WAIT, equalBytes, putU32, timestampAt, u32 } from '../cell/index.ts';
-import { ALL_TIME, PACKED_CELL_HEADER, Result, TTL_FOREVER } from '../model/index.ts';
-import type { MutationResult } from '../model/index.ts';
+import { CellFields, TYPE_PUT, WAIT, equalBytes, putU32, timestampAt, u32 } from '../cell/index.ts';
+import { ALL_TIME, TTL_FOREVER } from '../model/index.ts';
+import type { MutationResult, Result } from '../model/index.ts';
+import { CellBatch } from '../region/index.ts';
 import type { MutationBuffer, Region } from '../region/index.ts';
 import type { Catalog } from './catalog.ts';
 import type { CommitOptions, CommitQueue } from './commit_queue.ts';
@@ -18,6 +19,8 @@ import type { ResolvedColumn, TableState } from './table_state.ts';
 
 const TWO_32 = 0x100000000;
 const COUNTER_SIZE = 8;
+/** Small, since an answer that is kept keeps its chunk. */
+const ANSWERS_CHUNK_SIZE = 8 * 1024;
 
 /** Serves one table handle; holds scratch space and what it knows of the counter it served last. */
 export class IncrementNow {
@@ -29,6 +32,8 @@ export class IncrementNow {
   readonly #encoder: CellEncoder = new CellEncoder();
   readonly #value: Uint8Array = new Uint8Array(COUNTER_SIZE);
   readonly #last: LastCounter = new LastCounter();
+  readonly #answers: CellBatch = new CellBatch(ANSWERS_CHUNK_SIZE);
+  readonly #written: CellFields = new CellFields();
   /** The old cell: its value, and the least timestamp of a newer one. */
   #old = 0;
   #floorHigh = 0;
@@ -75,12 +80,24 @@ export class IncrementNow {
       const options = optionsOf(table, mutation);
       this.#queue.commit(table, region, mutation, options, true);
       if (mayKnow) this.#last.note(table, region, column, row, this.#old + amount, mutation);
-      const { appliedHigh, appliedLow, appliedTso: tso } = this.#readPoint;
-      const result = resultOf(mutation, appliedHigh, appliedLow);
+      const tso = this.#readPoint.appliedTso;
+      const result = this.#resultOf(mutation);
       return this.#rows.answered(options, { tso, result });
     } finally {
       this.#rows.release(mutation);
     }
+  }
+
+  /** The one cell, without tags, that has just been committed. */
+  #resultOf(mutation: MutationBuffer): Result {
+    const cell = this.#written;
+    cell.block = mutation.buf;
+    cell.at = mutation.at[0]!;
+    cell.length = mutation.length[0]!;
+    cell.writeHigh = this.#readPoint.appliedHigh;
+    cell.writeLow = this.#readPoint.appliedLow;
+    this.#answers.append(cell, mutation.words);
+    return this.#answers.takeRow();
   }
 
   /** Reads the old cell; false if that is not plain. */
@@ -180,16 +197,4 @@ class LastCounter {
     this.#column = column;
     this.#row = Uint8Array.from(row);
   }
-}
-
-function resultOf(mutation: MutationBuffer, high: number, low: number): Result {
-  const length = mutation.length[0]!;
-  const at = mutation.at[0]!;
-  const size = PACKED_CELL_HEADER + length;
-  const packed = Buffer.allocUnsafe(size);
-  putU32(packed, 0, length);
-  putU32(packed, 4, high);
-  putU32(packed, 8, low);
-  for (let i = 0; i < length; i++) packed[PACKED_CELL_HEADER + i] = mutation.buf[at + i]!;
-  return new Result(packed, 0, size, 1, false);
 }

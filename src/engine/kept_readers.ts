@@ -1,6 +1,6 @@
 /**
- * Readers that live on from read to read, one a region or store, as long as its memstores and files stay what they are. While
- * one waits in the middle of a read, others make their own for the time being.
+ * Readers that live on from read to read, one a region or store, as long as its memstores and files stay what they are. One
+ * that waits in the middle of a read is replaced for those who come meanwhile.
  */
 export interface KeptReader<Reader> {
   readonly reader: Reader;
@@ -13,21 +13,17 @@ export interface KeptReader<Reader> {
 
 export class KeptReaders<Key extends object, Reader extends { close(): void }> {
   readonly #known = new WeakMap<Key, KeptReader<Reader>>();
-  readonly #make: (key: Key, isKept: boolean) => Reader;
+  readonly #make: (key: Key) => Reader;
 
-  /** `make` gets a reader that is kept, or serves one read only. */
-  constructor(make: (key: Key, isKept: boolean) => Reader) {
+  constructor(make: (key: Key) => Reader) {
     this.#make = make;
   }
 
   /** The reader of the layout as it is now. Behind each read: `done`. */
   of(key: Key, layoutVersion: number): KeptReader<Reader> {
     const known = this.#known.get(key);
-    if (known?.layoutVersion === layoutVersion) {
-      if (!known.isBusy) return known;
-      return { reader: this.#make(key, false), layoutVersion, isBusy: false, isKept: false };
-    }
-    const made = { reader: this.#make(key, true), layoutVersion, isBusy: false, isKept: true };
+    if (known?.layoutVersion === layoutVersion && !known.isBusy) return known;
+    const made = { reader: this.#make(key), layoutVersion, isBusy: false, isKept: true };
     if (known !== undefined) letGo(known);
     this.#known.set(key, made);
     return made;

@@ -23,7 +23,8 @@ export const lowOf = (tso: bigint): number => Number(tso & 0xffffffffn);
 interface Waiter {
   readonly high: number;
   readonly low: number;
-  readonly passed: () => void;
+  readonly value: unknown;
+  passed(value: unknown): void;
   readonly failed: (error: Error) => void;
 }
 
@@ -118,7 +119,7 @@ export class ReadPoint {
     if (this.hasPassed(high, low)) return Promise.resolve(value);
     if (this.#failure !== null) return Promise.reject(this.#failure);
     return new Promise<T>((resolve, failed) => {
-      this.#waiters.push({ high, low, passed: () => resolve(value), failed });
+      this.#waiters.push({ high, low, value, passed: resolve, failed });
     });
   }
 
@@ -158,7 +159,7 @@ export class ReadPoint {
       const waiter = waiters[head]!;
       if (isLess(this.high, this.low, waiter.high, waiter.low)) break;
       head++;
-      waiter.passed();
+      waiter.passed(waiter.value);
     }
     // The array is cut only when half of it is spent, so that a wake costs what it wakes.
     if (head === waiters.length) {

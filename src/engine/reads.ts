@@ -28,7 +28,7 @@ import type {
   ReadMoment,
   ReadableStore,
   Region,
-  RowPlaces,
+  RowCache,
   Store,
   StoreTally,
 } from '../region/index.ts';
@@ -107,8 +107,7 @@ export class Reads {
     readonly sleep: (ms: number) => Promise<void>;
     /** Chance for filters: a number in [0, below). */
     readonly random: (below: number) => number;
-    /** Where rows were found in store files. */
-    readonly places: RowPlaces;
+    readonly rowCache: RowCache;
   }) {
     this.#catalog = parts.catalog;
     this.#past = parts.past;
@@ -119,7 +118,7 @@ export class Reads {
     this.#visibleTimeoutMs = parts.visibleTimeoutMs;
     this.#sleep = parts.sleep;
     this.#random = parts.random;
-    this.#readers = new RowReaders(parts.places);
+    this.#readers = new RowReaders(parts.rowCache);
   }
 
   /** Throws NotInMemoryException; as-of reads that would have to wait throw SnapshotNotVisible. */

@@ -145,7 +145,7 @@ export class RegionServer {
       visibleTimeoutMs: () => this.oracle.knobs.change_visible_timeout_ms,
       sleep: (ms) => this.env.timers.sleep(ms),
       random: (below) => this.env.random.int(below),
-      places: this.files.places,
+      rowCache: this.files.rowCache,
     });
     this.schema = new SchemaChanges({
       catalog: this.catalog,
@@ -174,7 +174,7 @@ export class RegionServer {
 
   #listen(): void {
     const { queue, nonces, logger } = this;
-    queue.onNonce = (nonce, high, low) => nonces.committed(nonce, joinHalves(high, low));
+    queue.onNonce = (nonce, tso) => nonces.committed(nonce, tso);
     queue.onBroken = (error) => this.logFailed(error);
     queue.pacer.onSlow = () => {
       const { memstoreHeapBytes } = queue;
@@ -287,6 +287,8 @@ export class RegionServer {
         split_failures: this.splitter.failures,
         transact_conflicts: this.transactConflicts,
         block_cache_bytes: this.files.cache.sizeBytes,
+        row_cache_hits: this.files.rowCache.hits,
+        row_cache_bytes: this.files.rowCache.sizeBytes,
         block_cache_hits: cache.hits,
         block_cache_misses: cache.misses,
       },

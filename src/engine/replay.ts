@@ -37,7 +37,7 @@ export class LogReplay {
     const nonce = record.nonce;
     if (nonce !== null) {
       const tso = joinHalves(record.tsoHigh, record.tsoLow);
-      this.#nonces.recovered(nonce, tso, Number(tso >> 18n));
+      this.#nonces.recovered(nonce, tso);
     }
     while (record.nextGroup()) {
       const table = this.#tableOf(record);

@@ -1,7 +1,8 @@
-/** The readers of single rows: a region's own makes nothing for a get, and remembers where it found rows. */
+/** The readers of single rows: a region's own makes nothing for a get, and goes by the row cache. */
+import { KeyHash } from '../hfile/index.ts';
 import type { ReadSpec } from '../model/index.ts';
-import { FileWindow, PointReader, RowSeek, Store } from '../region/index.ts';
-import type { PointStoreParts, Region, RowPlaces, SourceWishes } from '../region/index.ts';
+import { FileRows, FileWindow, PointReader, Store } from '../region/index.ts';
+import type { PointStoreParts, Region, RowCache, SourceWishes } from '../region/index.ts';
 import { KeptReaders } from './kept_readers.ts';
 import type { KeptReader } from './kept_readers.ts';
 import type { ReadableFamily, ReadableRegion } from './past_tables.ts';
@@ -21,15 +22,18 @@ export type RowReader = KeptReader<PointReader>;
 
 export class RowReaders {
   readonly #kept: KeptReaders<ReadableRegion, PointReader>;
+  readonly #cache: RowCache;
+  readonly #rows = new WeakMap<Store, FileRows>();
 
-  constructor(places: RowPlaces) {
-    this.#kept = new KeptReaders((region, isKept) =>
-      makeReader(region, POINTS_NOW, isKept ? places : null),
+  constructor(cache: RowCache) {
+    this.#cache = cache;
+    this.#kept = new KeptReaders(
+      (region) => new PointReader(region.stores.map((store) => this.#cachedStoreOf(store))),
     );
   }
 
   /**
-   * The region's reader, or one for this read alone: while that is in the middle of another row, for reads of the past,
+   * The region's reader, or one for this read alone: for reads of the past,
    * and for reads that shall leave the cache alone. Behind each read: `done`.
    */
   of(region: ReadableRegion, spec: ReadSpec, high: number, low: number): RowReader {
@@ -37,7 +41,8 @@ export class RowReaders {
     if (cacheBlocks && !region.needsHistory(high, low)) {
       return this.#kept.of(region, region.layoutVersion);
     }
-    const reader = makeReader(region, { high, low, points: true, cacheBlocks }, null);
+    const wishes = { high, low, points: true, cacheBlocks };
+    const reader = new PointReader(region.stores.map((store) => pointStoreOf(store, wishes)));
     return { reader, layoutVersion: region.layoutVersion, isBusy: false, isKept: false };
   }
 
@@ -49,33 +54,34 @@ export class RowReaders {
   /** See KeptReaders. */
   forget(region: Region): void {
     this.#kept.forget(region);
+    for (const store of region.stores) {
+      this.#rows.get(store)?.forget();
+      this.#rows.delete(store);
+    }
   }
-}
 
-/** `places` for a reader that lives on: it learns where rows are. */
-function makeReader(
-  region: ReadableRegion,
-  wishes: SourceWishes,
-  places: RowPlaces | null,
-): PointReader {
-  return new PointReader(
-    region.stores.map((store, index) => {
-      const hasFiles = store instanceof Store && store.files.length > 0;
-      const seek = places !== null && hasFiles ? new RowSeek(places, index) : null;
-      return pointStoreOf(store, { ...wishes, seek });
-    }),
-  );
+  #cachedStoreOf(store: ReadableFamily): PointStoreParts {
+    const hasFiles = store instanceof Store && store.files.length > 0;
+    if (!hasFiles) return pointStoreOf(store, POINTS_NOW);
+    let rows = this.#rows.get(store);
+    if (rows?.files !== store.files) {
+      rows?.forget();
+      rows = new FileRows(store.files, store.familyId, this.#cache);
+      this.#rows.set(store, rows);
+    }
+    const hash = new KeyHash();
+    return { ...pointStoreOf(store, { ...POINTS_NOW, hash }), known: { rows, hash } };
+  }
 }
 
 /** What a point reader reads of a family: its sources, made with a window that the reader sets. */
 export function pointStoreOf(store: ReadableFamily, wishes: SourceWishes): PointStoreParts {
   const window = new FileWindow();
-  const { seek = null, tally = null } = wishes;
+  const { tally = null } = wishes;
   return {
     settings: store.settings,
     sources: store.sources({ ...wishes, window }),
     window,
-    seek,
     tally: tally === null ? null : tally.cells,
   };
 }

@@ -9,13 +9,10 @@ import { BlockCache, Codecs, javascriptChecksums, loadChecksums } from '../hfile
 import type { HFileSummary } from '../hfile/index.ts';
 import type { DataLayout, FileRecord, Manifest } from '../manifest/index.ts';
 import type { FileDescription } from '../model/index.ts';
-import { RowPlaces, StoreFile } from '../region/index.ts';
+import { RowCache, StoreFile } from '../region/index.ts';
 import type { FileContext, Region, Store } from '../region/index.ts';
 import type { Logger } from './logger.ts';
 import type { TableState } from './table_state.ts';
-
-/** The part of the cache's budget that remembers where rows are: one in so many bytes. */
-const PLACES_SHARE = 16;
 
 const NO_KEY: Uint8Array = new Uint8Array(0);
 
@@ -37,8 +34,7 @@ export interface FilePlace {
 
 export class StoreFiles {
   readonly cache: BlockCache;
-  /** Where gets have found rows. */
-  readonly places: RowPlaces;
+  readonly rowCache: RowCache;
   readonly #env: Env;
   readonly #layout: DataLayout;
   readonly #manifest: Manifest;
@@ -58,7 +54,6 @@ export class StoreFiles {
     readonly manifest: Manifest;
     readonly logger: Logger;
     readonly context: FileContext;
-    readonly places: RowPlaces;
   }) {
     this.#env = parts.env;
     this.#layout = parts.layout;
@@ -66,7 +61,7 @@ export class StoreFiles {
     this.#logger = parts.logger;
     this.#context = parts.context;
     this.cache = parts.context.cache;
-    this.places = parts.places;
+    this.rowCache = new RowCache(this.cache);
   }
 
   static async create(parts: {
@@ -78,16 +73,15 @@ export class StoreFiles {
     /** Load the machine's own checksums; not in a simulation, where nothing may wait for the real world. */
     readonly nativeChecksums: boolean;
   }): Promise<StoreFiles> {
-    const placeBytes = Math.floor(parts.cacheBytes / PLACES_SHARE);
     const context: FileContext = {
       fs: parts.env.fs,
-      cache: new BlockCache(parts.cacheBytes - placeBytes),
+      cache: new BlockCache(parts.cacheBytes),
       readerOptions: {
         checksums: parts.nativeChecksums ? await loadChecksums() : javascriptChecksums,
         codecs: new Codecs(),
       },
     };
-    return new StoreFiles({ ...parts, context, places: new RowPlaces(placeBytes) });
+    return new StoreFiles({ ...parts, context });
   }
 
   /** Files are checked with the machine's own checksums. */

@@ -116,7 +116,6 @@ class List {
 /** What looks for blocks of one file. */
 export interface BlockLookup {
   get(offset: number): CachedBlock | undefined;
-  peek(offset: number): CachedBlock | undefined;
   has(offset: number): boolean;
 }
 
@@ -136,13 +135,7 @@ export class CacheFile {
     return entry === undefined ? this.#cache.countMiss() : this.#cache.touch(entry);
   }
 
-  /** As `get`, for a caller that has another way: a block that is not there counts as nothing. */
-  peek(offset: number): CachedBlock | undefined {
-    const entry = this.#entries.get(offset);
-    return entry === undefined ? undefined : this.#cache.touch(entry);
-  }
-
-  /** The block's place, as `peek`. */
+  /** The block's place, for a caller that has another way: a block that is not there counts as nothing. */
   handle(offset: number): BlockHandle | undefined {
     const entry = this.#entries.get(offset);
     if (entry !== undefined) this.#cache.touch(entry);
@@ -189,6 +182,7 @@ export class BlockCache {
   readonly #protected: List = new List();
   readonly #inMemory: List = new List();
   readonly #index: List = new List();
+  #lentBytes = 0;
   #tick = 0;
   #hits = 0;
   #misses = 0;
@@ -212,6 +206,17 @@ export class BlockCache {
       this.#inMemory.sizeBytes +
       this.#index.sizeBytes
     );
+  }
+
+  /** Leaves so many bytes more of the budget, or fewer if negative, to the row cache. Blocks go as that asks for it. */
+  lend(bytes: number): void {
+    this.#lentBytes += bytes;
+    invariant(
+      this.#lentBytes >= 0 && this.#lentBytes <= this.#budgetBytes,
+      'a part is lent',
+      bytes,
+    );
+    this.#makeRoom();
   }
 
   metrics(): BlockCacheMetrics {
@@ -247,7 +252,7 @@ export class BlockCache {
     const list = this.#listFor(priority);
     this.#tick++;
     const entry = new Entry(file, block, list, this.#tick);
-    if (entry.sizeBytes > this.#budgetBytes) return null;
+    if (entry.sizeBytes + this.#lentBytes > this.#budgetBytes) return null;
     list.addFirst(entry);
     this.#blockCount++;
     this.#makeRoom();
@@ -281,7 +286,7 @@ export class BlockCache {
   }
 
   #makeRoom(): void {
-    while (this.sizeBytes > this.#budgetBytes) {
+    while (this.sizeBytes + this.#lentBytes > this.#budgetBytes) {
       const victim = this.#victim();
       invariant(victim !== null, 'a cache over its budget has a block');
       this.drop(victim);

@@ -2,7 +2,16 @@
  * Building data blocks cell by cell, plain or encoded; the formats are in block_decoding.ts. The bytes are those that
  * HBase's encoders write for the same cells.
  */
-import { putU16, putU32, rangeOf, u16, u32 } from '../cell/index.ts';
+import {
+  WORD_COPY_MAX,
+  copyBytes,
+  copyWords,
+  putU16,
+  putU32,
+  u16,
+  u32,
+  wordsOf,
+} from '../cell/index.ts';
 import type { CellView } from '../cell/index.ts';
 import type { CellsShape, EncodingName } from './block_decoding.ts';
 import {
@@ -48,15 +57,6 @@ class PreviousCell {
   }
 }
 
-function copyBytes(from: Uint8Array, at: number, to: Buffer, toAt: number, length: number): void {
-  // Measured: a loop wins below some 48 bytes, a call into `set` above.
-  if (length >= 48) {
-    to.set(rangeOf(from, at, length), toAt);
-    return;
-  }
-  for (let i = 0; i < length; i++) to[toAt + i] = from[at + i]!;
-}
-
 /** The data block being built. `bytes` up to `length` are its plain data, valid until the next `append`. */
 export class DataBlockBuilder {
   readonly #encoding: EncodingName;
@@ -65,6 +65,7 @@ export class DataBlockBuilder {
   /** Offsets of the rows' first cells, for ROW_INDEX_V1. */
   readonly #rowsAt: number[] = [];
   bytes: Buffer;
+  #words: DataView;
   length = 0;
   cellCount = 0;
   /** Size of the cells had they not been encoded, tags and write numbers included. */
@@ -74,6 +75,7 @@ export class DataBlockBuilder {
     this.#encoding = encoding;
     this.#shape = shape;
     this.bytes = Buffer.allocUnsafeSlow(2 * blockSizeBytes + 4096);
+    this.#words = wordsOf(this.bytes);
     this.reset();
   }
 
@@ -150,13 +152,16 @@ export class DataBlockBuilder {
     const grown = Buffer.allocUnsafeSlow(Math.max(2 * this.bytes.length, this.length + size));
     this.bytes.copy(grown, 0, 0, this.length);
     this.bytes = grown;
+    this.#words = wordsOf(grown);
   }
 
   #plain(cell: CellView, keyLength: number): void {
     const buf = this.bytes;
     const at = this.length;
     const length = 8 + keyLength + cell.valueLength;
-    copyBytes(cell.block, cell.at, buf, at, length);
+    const { words } = cell;
+    if (words && length < WORD_COPY_MAX) copyWords(words, cell.at, this.#words, at, length);
+    else copyBytes(cell.block, cell.at, buf, at, length);
     let end = at + length;
     if (this.#shape.hasTags) {
       putU16(buf, end, cell.tagsLength);

@@ -8,7 +8,7 @@
  * Blocks that `load` brought are in `#held` until the move they were for has been made, whatever the cache does with them
  * meanwhile: so every load is progress. Blocks read ahead are in `#ahead` until the scan has passed them.
  */
-import { CellFields, END, NO_BYTES, READY, WAIT, compareRanges, u16, u32 } from '../cell/index.ts';
+import { CellFields, END, NO_BYTES, READY, WAIT, u16, u32 } from '../cell/index.ts';
 import type { CellSource, SeekKey, SourceState } from '../cell/index.ts';
 import { CorruptionException, invariant } from '../io/index.ts';
 import type { BlockKind, BlockLookup, BlockRequest, CachedBlock } from './block_cache.ts';
@@ -22,6 +22,9 @@ export const READ_AHEAD_DEFAULT: number = 256 * 1024;
 
 /** Blocks passed one after the other before a scan counts as sequential and reads ahead. */
 const SEQUENTIAL_MIN = 2;
+
+/** First byte of a vlong that eight follow, as those of every TSO since 1978 do. */
+const VLONG_OF_EIGHT = 0x88;
 
 /** What a cursor needs of its reader. */
 export interface BlockSource {
@@ -73,8 +76,6 @@ export class HFileCursor implements CellSource {
   readonly #nextPath: IndexChunk[];
   readonly #nextPathAt: number[];
   #block: DataBlock | null = null;
-  /** `#path` leads to the block; not so after `standAt`. */
-  #isOnPath = false;
   /** Offset after the current cell in `#block`. */
   #nextAt = 0;
   #wanted: BlockRequest | null = null;
@@ -110,35 +111,6 @@ export class HFileCursor implements CellSource {
       return this.#place(at);
     }
     return this.#enterAfter(block);
-  }
-
-  /**
-   * Stands on a cell as found before, of the block at an offset of the file; false if that block is not in memory. Only the
-   * cells of that block can be read from there.
-   */
-  standAt(offset: number, at: number): boolean {
-    let block: CachedBlock | null | undefined = this.#block;
-    if (block === null || block.offset !== offset) {
-      block = this.#reader.cached.peek(offset);
-      if (block?.kind !== 'data') return false;
-      this.#useBlock(block);
-      this.#isOnPath = false;
-      this.#sequentialBlocks = this.#sequentialFrom;
-    }
-    this.#place(at);
-    return true;
-  }
-
-  /** Offset of the block that has the rest of the current row; -1 if the row may go on in the next block. */
-  get rowBlock(): number {
-    const block = this.#block;
-    if (block === null) return -1;
-    const { bytes, lastCellAt } = block;
-    const length = u16(bytes, lastCellAt + 8);
-    const { rowAt, rowLength } = this.cell;
-    return compareRanges(bytes, lastCellAt + 10, length, bytes, rowAt, rowLength) === 0
-      ? -1
-      : block.offset;
   }
 
   seekToFirst(): SourceState {
@@ -245,18 +217,18 @@ export class HFileCursor implements CellSource {
     this.#held = null;
     this.#ahead = null;
     this.cell.block = NO_BYTES;
+    this.cell.words = null;
   }
 
   /** The current cell becomes that at `at` of the current block. */
   #place(at: number): SourceState {
     const block = this.#block!;
-    const bytes = block.bytes;
+    const { bytes, words } = block;
     const cell = this.cell;
-    const keyEnd = at + 8 + u32(bytes, at);
-    const valueLength = u32(bytes, at + 4);
-    const rowLength = u16(bytes, at + 8);
+    const keyEnd = at + 8 + words.getInt32(at);
+    const valueLength = words.getInt32(at + 4);
+    const rowLength = words.getUint16(at + 8);
     const qualifierAt = at + 11 + rowLength + bytes[at + 10 + rowLength]!;
-    cell.block = bytes;
     cell.at = at;
     cell.rowAt = at + 10;
     cell.rowLength = rowLength;
@@ -282,8 +254,9 @@ export class HFileCursor implements CellSource {
     if (block.hasWriteNumbers) {
       const first = bytes[end]!;
       if (!this.#hasStamp) {
-        cell.writeHigh = vlongHigh(bytes, end);
-        cell.writeLow = vlongLow(bytes, end);
+        const isFull = first === VLONG_OF_EIGHT;
+        cell.writeHigh = isFull ? words.getUint32(end + 1) : vlongHigh(bytes, end);
+        cell.writeLow = isFull ? words.getUint32(end + 5) : vlongLow(bytes, end);
       }
       end += first <= 0x7f ? 1 : 0x91 - first;
     }
@@ -299,12 +272,9 @@ export class HFileCursor implements CellSource {
       this.#path[level] = this.#nextPath[level]!;
       this.#pathAt[level] = this.#nextPathAt[level]!;
     }
-    this.#useBlock(block);
-    this.#isOnPath = true;
-  }
-
-  #useBlock(block: DataBlock): void {
     this.#block = block;
+    this.cell.block = block.bytes;
+    this.cell.words = block.words;
     if (this.#hasStamp) {
       this.cell.writeHigh = this.#reader.stamp!.writeHigh;
       this.cell.writeLow = this.#reader.stamp!.writeLow;
@@ -379,7 +349,6 @@ export class HFileCursor implements CellSource {
 
   /** Enters the block after the current one. */
   #stepBlock(): SourceState {
-    invariant(this.#isOnPath, 'a cursor that was put somewhere stays in its block');
     for (let level = 0; level < this.#levels; level++) {
       this.#nextPath[level] = this.#path[level]!;
       this.#nextPathAt[level] = this.#pathAt[level]!;

@@ -17,6 +17,7 @@ import {
   putU32,
   u16,
   u32,
+  wordsOf,
 } from '../cell/index.ts';
 import type { SeekKey } from '../cell/index.ts';
 import { check } from './fault.ts';
@@ -131,6 +132,7 @@ export class DataBlock {
   /** Offset in the file. */
   readonly offset: number;
   readonly bytes: Uint8Array;
+  readonly words: DataView;
   readonly end: number;
   readonly cellCount: number;
   readonly lastCellAt: number;
@@ -156,10 +158,11 @@ export class DataBlock {
   ) {
     this.offset = offset;
     this.bytes = cells.bytes;
+    this.words = wordsOf(cells.bytes);
     this.end = cells.end;
     this.hasTags = shape.hasTags;
     this.hasWriteNumbers = shape.hasWriteNumbers;
-    this.cellCount = checkCells(cells, shape, scratch);
+    this.cellCount = checkCells(cells, this.words, shape, scratch);
     check(this.cellCount > 0, 'a data block is empty');
     this.lastCellAt = scratch.items[this.cellCount - 1]!;
     if (stamp !== null && stamp.timestamp !== null) {
@@ -349,15 +352,20 @@ function everyNth(list: OffsetList, shift: number): Uint32Array {
 }
 
 /** Fills `list` with the offsets of the cells and gives their count. Throws FormatFault on the first that is not well formed. */
-function checkCells(cells: PlainCells, shape: CellsShape, list: OffsetList): number {
+function checkCells(
+  cells: PlainCells,
+  words: DataView,
+  shape: CellsShape,
+  list: OffsetList,
+): number {
   const { bytes, end } = cells;
   const { hasTags, hasWriteNumbers } = shape;
   list.count = 0;
   let at = 0;
   while (at < end) {
     check(end - at >= 8 + KEY_OVERHEAD, 'a cell is cut off');
-    const keyLength = u32(bytes, at);
-    const valueLength = u32(bytes, at + 4);
+    const keyLength = words.getUint32(at);
+    const valueLength = words.getUint32(at + 4);
     check(keyLength + valueLength <= end - at - 8, 'a cell reaches past its block');
     const rowLength = u16(bytes, at + 8);
     check(rowLength > 0 && rowLength < 0x8000, 'a cell has no row');

@@ -35,3 +35,4 @@ export { BLOCK_SIZE_DEFAULT, HFileWriter } from './writer.ts';
 export type { HFileSummary, HFileWriterOptions } from './writer.ts';
 export { describeHFile, hfileText } from './describe.ts';
 export type { BlockDescription, BloomDescription, HFileDescription } from './describe.ts';
+export { compareCellToKey } from './data_block.ts';

@@ -40,7 +40,6 @@ export class WatchedFile implements BlockSource {
     this.cached = {
       has: (offset) => cached.has(offset),
       get: (offset) => watched(cached.get(offset)),
-      peek: (offset) => watched(cached.peek(offset)),
     };
     const { properties, bloom, deleteFamilyBloom } = reader;
     this.probe = new BloomProbe({

@@ -63,7 +63,18 @@ function columnOfPair(pair: readonly [family: string, qualifier: Bytes]): {
  */
 export const PACKED_CELL_HEADER = 12;
 
+/**
+ * What Node itself makes views of a Buffer with. Called with the memory at hand it takes less than half the time of `subarray`, which
+ * was a sixth of a scan.
+ */
+const BufferView = (Reflect.get(Buffer, Symbol.species) ?? Uint8Array) as new (
+  memory: ArrayBufferLike,
+  at: number,
+  length: number,
+) => Uint8Array;
+
 export class Result {
+  readonly #memory: ArrayBufferLike | null;
   readonly #buf: Uint8Array;
   readonly #from: number;
   readonly #to: number;
@@ -72,8 +83,16 @@ export class Result {
   /** True when more cells of the same row follow in the next result (scan with `batch`). */
   readonly partial: boolean;
 
-  /** `buf[from, to)` holds `size` >= 1 packed cells and now belongs to the result. */
-  constructor(buf: Uint8Array, from: number, to: number, size: number, partial: boolean) {
+  /** `buf[from, to)` holds `size` >= 1 packed cells and now belongs to the result. `memory`: that of `buf`, if it begins with it. */
+  constructor(
+    buf: Uint8Array,
+    from: number,
+    to: number,
+    size: number,
+    partial: boolean,
+    memory: ArrayBufferLike | null = null,
+  ) {
+    this.#memory = memory;
     this.#buf = buf;
     this.#from = from;
     this.#to = to;
@@ -83,7 +102,7 @@ export class Result {
 
   get row(): Uint8Array {
     const at = this.#from + PACKED_CELL_HEADER;
-    return this.#buf.subarray(at + 10, at + 10 + u16(this.#buf, at + 8));
+    return this.#range(at + 10, u16(this.#buf, at + 8));
   }
 
   /** The row as UTF-8 text. */
@@ -105,7 +124,7 @@ export class Result {
     const at = this.#find(column);
     if (at < 0) return null;
     const valueAt = at + 8 + u32(this.#buf, at);
-    return this.#buf.subarray(valueAt, valueAt + u32(this.#buf, at + 4));
+    return this.#range(valueAt, u32(this.#buf, at + 4));
   }
 
   /** The value as UTF-8. */
@@ -148,15 +167,22 @@ export class Result {
 
   /** Bytes of the cells as packed: for consumers that read bytes rather than objects. Read only. */
   get packed(): Uint8Array {
-    return this.#buf.subarray(this.#from, this.#to);
+    return this.#range(this.#from, this.#to - this.#from);
+  }
+
+  #range(at: number, length: number): Uint8Array {
+    const memory = this.#memory;
+    return memory === null
+      ? this.#buf.subarray(at, at + length)
+      : new BufferView(memory, at, length);
   }
 
   /** Offset of the first KeyValue of the column, or -1. Text of plain ASCII is compared as it is, without encoding it. */
   #find(column: Column): number {
-    const colon = typeof column === 'string' ? column.indexOf(':') : -1;
-    if (typeof column !== 'string' || !isAscii(column)) return this.#findBytes(column);
-    const familyLength = colon < 0 ? column.length : colon;
-    const qualifierFrom = colon < 0 ? column.length : colon + 1;
+    if (typeof column !== 'string') return this.#findBytes(column);
+    const familyLength = asciiFamilyLength(column);
+    if (familyLength < 0) return this.#findBytes(column);
+    const qualifierFrom = Math.min(familyLength + 1, column.length);
     const buf = this.#buf;
     for (let at = this.#from; at < this.#to; at += PACKED_CELL_HEADER + u32(buf, at)) {
       const cellAt = at + PACKED_CELL_HEADER;
@@ -199,9 +225,15 @@ function sameText(buf: Uint8Array, at: number, text: string, from: number, to: n
   return true;
 }
 
-function isAscii(text: string): boolean {
-  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) > 0x7f) return false;
-  return true;
+/** Characters before the first ':', all of them without one; -1 unless the whole text is ASCII. */
+function asciiFamilyLength(column: string): number {
+  let length = column.length;
+  for (let i = length - 1; i >= 0; i--) {
+    const code = column.charCodeAt(i);
+    if (code > 0x7f) return -1;
+    if (code === 0x3a) length = i;
+  }
+  return length;
 }
 
 function requireEightBytes(value: Uint8Array, column: Column): void {

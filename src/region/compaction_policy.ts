@@ -27,6 +27,18 @@ export const COMPACTION_RULES: CompactionRules = {
   sizeMax: Number.MAX_SAFE_INTEGER,
 };
 
+/**
+ * While a load goes on, what is merged now is merged again a moment later. So only many files of about one size are: a cell is
+ * rewritten once each time its store grows some fourfold, where the usual rules do it at less than twofold.
+ */
+export const LOAD_RULES: CompactionRules = {
+  ...COMPACTION_RULES,
+  filesMin: 8,
+  filesMax: 16,
+  ratio: 0.3,
+  sizeMin: 0,
+};
+
 /** HBase: hbase.hstore.compaction.ratio.offpeak. */
 export const OFF_PEAK_RATIO = 5;
 

@@ -44,6 +44,12 @@ export class FileWindow {
     this.#readLow = readLow;
   }
 
+  /** Whether the rows that are read lie within those that count of a file. */
+  liesWithin({ fromRow, toRow }: StoreFileInfo): boolean {
+    if (compare(this.#from, fromRow) < 0) return false;
+    return toRow.length === 0 || (this.#to.length > 0 && compare(this.#to, toRow) <= 0);
+  }
+
   /** Not null only if no cell of the file has a time that the read shows. */
   refusesTimes(file: StoreFileInfo): SourceRuledOut | null {
     const { maxTimestampHigh: maxHigh, maxTimestampLow: maxLow } = file;

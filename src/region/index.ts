@@ -5,9 +5,8 @@ export { Store } from './store.ts';
 export type { HistoryFile, SourceWishes } from './store.ts';
 export { StoreTally } from './explain_sources.ts';
 export { FileWindow } from './file_window.ts';
-export { RowPlaces } from './row_places.ts';
-export type { PlacedSource } from './row_places.ts';
-export { RowSeek } from './row_seek.ts';
+export { FileRows } from './file_rows.ts';
+export { RowCache } from './row_cache.ts';
 export { StoreFile } from './store_file.ts';
 export type { FileContext } from './store_file.ts';
 export type { StoreFileInfo } from './store_file_info.ts';
@@ -19,6 +18,7 @@ export { DroppedAfter, TAG_DROP_TSO } from './drop_tag.ts';
 export { rowRangeOf } from './row_range_source.ts';
 export {
   COMPACTION_RULES,
+  LOAD_RULES,
   OFF_PEAK_RATIO,
   isOffPeak,
   selectCompaction,

@@ -17,12 +17,13 @@ import {
   TAG_TTL,
   TYPE_PUT,
   compareRanges,
+  copyBytes,
   putU16,
   putU32,
-  rangeOf,
   timestampAt,
   u16,
   u32,
+  wordsOf,
 } from '../cell/index.ts';
 
 const INITIAL_SIZE = 1024;
@@ -39,6 +40,7 @@ export interface OldCells {
 
 export class MutationBuffer {
   buf: Uint8Array = Buffer.allocUnsafeSlow(INITIAL_SIZE);
+  words: DataView = wordsOf(this.buf);
   /** Bytes used. */
   size = 0;
   /** Cells. Entry i of the arrays below belongs to cell i; entries past `count` are stale. */
@@ -57,9 +59,6 @@ export class MutationBuffer {
   /** Old values that go into the log with the commit; null: the table does not keep them. */
   old: OldCells | null = null;
   #ordered = true;
-  /** What `cell` gave last, and the offset that it is a view of; -1: of a buffer that is no more. */
-  #view: Uint8Array = new Uint8Array(0);
-  #viewAt = -1;
 
   clear(): void {
     this.size = 0;
@@ -92,16 +91,16 @@ export class MutationBuffer {
     const keyLength = KEY_OVERHEAD + row.length + family.length + qualifier.length;
     const length = KEY_AT + keyLength + valueLength + (ttlMs > 0 ? TTL_TAG_SIZE : 0);
     const at = this.#begin(cell.familyIndex, length, cell.floorHigh, cell.floorLow);
-    const buf = this.buf;
-    putU32(buf, at, keyLength);
-    putU32(buf, at + 4, valueLength);
-    putU16(buf, at + KEY_AT, row.length);
+    const { buf, words } = this;
+    words.setUint32(at, keyLength);
+    words.setUint32(at + 4, valueLength);
+    words.setUint16(at + KEY_AT, row.length);
     let end = copySmall(row, buf, at + ROW_AT);
     buf[end] = family.length;
     end = copySmall(family, buf, end + 1);
     end = copySmall(qualifier, buf, end);
-    putU32(buf, end, cell.timestampHigh);
-    putU32(buf, end + 4, cell.timestampLow);
+    words.setUint32(end, cell.timestampHigh);
+    words.setUint32(end + 4, cell.timestampLow);
     buf[end + 8] = cell.type;
     if (cell.timestampHigh === LATEST_HIGH && cell.timestampLow === LATEST_LOW) {
       if (cell.type === TYPE_PUT) this.latestPut = true;
@@ -125,7 +124,7 @@ export class MutationBuffer {
     floorLow = 0,
   ): void {
     const at = this.#begin(familyIndex, length, floorHigh, floorLow);
-    this.buf.set(source.subarray(sourceAt, sourceAt + length), at);
+    copyBytes(source, sourceAt, this.buf, at, length);
     const stampAt = timestampAt(this.buf, at);
     if (u32(this.buf, stampAt) !== LATEST_HIGH || u32(this.buf, stampAt + 4) !== LATEST_LOW) return;
     if (this.buf[stampAt + 8] === TYPE_PUT) this.latestPut = true;
@@ -162,35 +161,23 @@ export class MutationBuffer {
     const grown = Buffer.allocUnsafeSlow(Math.max(size, this.buf.length * 2));
     grown.set(this.buf.subarray(0, this.size));
     this.buf = grown;
-    this.#viewAt = -1;
-  }
-
-  /**
-   * The bytes of cell `index`, for those who copy them. The view is kept: commits of one cell, which lie where the one before lay
-   * and are often as long, share it.
-   */
-  cell(index: number): Uint8Array {
-    const at = this.at[index]!;
-    const length = this.length[index]!;
-    if (this.#viewAt === at && this.#view.length === length) return this.#view;
-    this.#viewAt = at;
-    this.#view = rangeOf(this.buf, at, length);
-    return this.#view;
+    this.words = wordsOf(grown);
   }
 
   /** Gives every LATEST cell the commit's millisecond, or its floor if that is later. Costs one look a cell. */
   stamp(millisHigh: number, millisLow: number): void {
     if (this.hasBefore) this.#stampBefore(millisHigh, millisLow);
     if (!this.latestPut && !this.latestMarker) return;
-    const buf = this.buf;
+    const { buf, words } = this;
     for (let i = 0; i < this.count; i++) {
       const stampAt = timestampAt(buf, this.at[i]!);
-      if (u32(buf, stampAt) !== LATEST_HIGH || u32(buf, stampAt + 4) !== LATEST_LOW) continue;
+      if (words.getUint32(stampAt) !== LATEST_HIGH || words.getUint32(stampAt + 4) !== LATEST_LOW)
+        continue;
       const floorHigh = this.#floorHigh[i]!;
       const floorLow = this.#floorLow[i]!;
       const floored = floorHigh > millisHigh || (floorHigh === millisHigh && floorLow > millisLow);
-      putU32(buf, stampAt, floored ? floorHigh : millisHigh);
-      putU32(buf, stampAt + 4, floored ? floorLow : millisLow);
+      words.setUint32(stampAt, floored ? floorHigh : millisHigh);
+      words.setUint32(stampAt + 4, floored ? floorLow : millisLow);
     }
   }
 

@@ -4,12 +4,12 @@
  * reads as of before that switch look at.
  */
 import type { CellSource } from '../cell/index.ts';
+import type { KeyHash } from '../hfile/index.ts';
 import type { FamilySettings } from '../model/index.ts';
 import { DroppedAfter } from './drop_tag.ts';
 import { Memstore } from './memstore/index.ts';
 import type { SourceTally, StoreTally } from './explain_sources.ts';
 import type { FileWindow } from './file_window.ts';
-import type { RowSeek } from './row_seek.ts';
 import type { StoreFile } from './store_file.ts';
 
 /** Cells that left the live files at `drop`. */
@@ -34,8 +34,8 @@ export interface SourceWishes {
   readonly window?: FileWindow;
   /** Told what is used, for explanations. */
   readonly tally?: StoreTally | null;
-  /** For points: what the files share, begun before each seek. */
-  readonly seek?: RowSeek | null;
+  /** For points: the row's hashes, set before each seek, for the filters of all files. */
+  readonly hash?: KeyHash | null;
 }
 
 export class Store {
@@ -58,7 +58,7 @@ export class Store {
 
   /** Fresh cursors, the newest first. The caller closes them. */
   sources(wishes: SourceWishes): CellSource[] {
-    const { points, cacheBlocks, window, seek = null, tally = null } = wishes;
+    const { points, cacheBlocks, window, hash = null, tally = null } = wishes;
     const sources: CellSource[] = [this.memstore.cursor()];
     for (const memstore of this.frozen) sources.push(memstore.cursor());
     if (tally !== null) {
@@ -70,9 +70,9 @@ export class Store {
     const options = { cacheBlocks };
     const open = (file: StoreFile, kind: 'store' | 'history'): CellSource | null => {
       const told = tally === null ? null : tally.file(file.info, kind);
-      if (points) return counted(file.pointCursor(options, window, seek, told), told);
+      if (points) return counted(file.pointCursor(options, window, hash, told), told);
       const refused = window === undefined ? null : window.refuses(file.info);
-      if (refused === null) return counted(file.cursor(options, told), told);
+      if (refused === null) return counted(file.cursor(options, told, window), told);
       if (told !== null) told.ruledOut = refused;
       return null;
     };

@@ -13,15 +13,13 @@ import type {
   CursorOptions,
   HFileCursor,
   HFileReaderOptions,
+  KeyHash,
 } from '../hfile/index.ts';
 import { ColumnFilter } from './column_filter.ts';
 import type { SourceTally } from './explain_sources.ts';
 import type { FileWindow } from './file_window.ts';
 import type { SourceRuledOut } from '../model/index.ts';
-import type { PlacedSource } from './row_places.ts';
 import { rowRangeOf } from './row_range_source.ts';
-import type { RowSeek } from './row_seek.ts';
-import { sameRowAs } from './scan/keys.ts';
 import type { StoreFileInfo } from './store_file_info.ts';
 
 /** What files of one engine share. */
@@ -54,25 +52,30 @@ export class StoreFile {
     return this.#reader !== null;
   }
 
-  /** A cursor over the file's rows of this region. It holds the file until it is closed. */
-  cursor(options: CursorOptions = {}, tally: SourceTally | null = null): CellSource {
+  /** A cursor over the file's rows of this region. It holds the file until it is closed. Who names a `window` keeps to its rows. */
+  cursor(
+    options: CursorOptions = {},
+    tally: SourceTally | null = null,
+    window?: FileWindow,
+  ): CellSource {
     this.#holders++;
     const source = new LazySource(this, options, tally);
+    if (window?.liesWithin(this.info) === true) return source;
     return rowRangeOf(source, this.info.fromRow, this.info.toRow);
   }
 
   /**
    * A cursor for reads of single rows: a seek to a row that the file cannot hold, or for times that it does not have
-   * (`window`, set before each seek), answers END without reading. `seek` is shared by the files of one store.
+   * (`window`, set before each seek), answers END without reading. `hash` is that of the row sought.
    */
   pointCursor(
     options: CursorOptions = {},
     window: FileWindow | null = null,
-    seek: RowSeek | null = null,
+    hash: KeyHash | null = null,
     tally: SourceTally | null = null,
   ): CellSource {
     this.#holders++;
-    return new PointSource(this, options, window, seek, tally);
+    return new PointSource(this, options, window, hash, tally);
   }
 
   /** The open reader, or null: `open` first. */
@@ -136,7 +139,7 @@ class LazySource implements CellSource {
   readonly file: StoreFile;
   readonly newest: NewestTimestamp;
   readonly #options: CursorOptions;
-  readonly #noCell: CellView = new CellFields();
+  cell: CellView;
   cursor: HFileCursor | null = null;
   probe: BloomProbe | null = null;
   /** Told what is used of the file, for explanations. */
@@ -148,11 +151,7 @@ class LazySource implements CellSource {
     this.newest = { high: file.info.maxTimestampHigh, low: file.info.maxTimestampLow };
     this.#options = options;
     this.tally = tally;
-    this.attach();
-  }
-
-  get cell(): CellView {
-    return this.cursor === null ? this.#noCell : this.cursor.cell;
+    this.cell = this.attach() ? this.cursor!.cell : new CellFields();
   }
 
   /** True once the file is open. */
@@ -162,6 +161,7 @@ class LazySource implements CellSource {
     if (reader === null) return false;
     const used = this.tally === null ? reader : new WatchedFile(reader, this.tally);
     this.cursor = used.cursor(this.#options);
+    this.cell = this.cursor.cell;
     this.probe = used.probe;
     return true;
   }
@@ -175,7 +175,7 @@ class LazySource implements CellSource {
   }
 
   next(): SourceState {
-    return this.attach() ? this.cursor!.next() : WAIT;
+    return this.cursor!.next();
   }
 
   reseek(key: SeekKey): SourceState {
@@ -188,6 +188,11 @@ class LazySource implements CellSource {
 
   endsColumn(): boolean {
     return this.cursor !== null && this.cursor.endsColumn();
+  }
+
+  hidesNothingOlder(): boolean {
+    const { minTimestampHigh, minTimestampLow } = this.file.info;
+    return minTimestampHigh > 0 || minTimestampLow > 0;
   }
 
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
@@ -214,11 +219,9 @@ class LazySource implements CellSource {
   }
 }
 
-/** Answers seeks to rows; asks key range and Bloom filter before the index, or goes where the row is known to be. */
-class PointSource extends LazySource implements PlacedSource {
-  readonly owner: RowSeek | null;
-  readonly numbers: Map<number, number> = new Map();
-  generation = 0;
+/** Answers seeks to rows; asks key range and Bloom filter before the index. */
+class PointSource extends LazySource {
+  readonly #hash: KeyHash | null;
   readonly #window: FileWindow | null;
   #waitsForBloom = false;
   #waitsForColumns = false;
@@ -229,35 +232,23 @@ class PointSource extends LazySource implements PlacedSource {
     file: StoreFile,
     options: CursorOptions,
     window: FileWindow | null,
-    seek: RowSeek | null,
+    hash: KeyHash | null,
     tally: SourceTally | null,
   ) {
     super(file, options, tally);
     this.#window = window;
-    this.owner = seek;
-    seek?.join(file);
+    this.#hash = hash;
   }
 
   override seek(key: SeekKey): SourceState {
-    const { owner } = this;
-    if (owner !== null && owner.isNowhere) return END;
-    if (owner !== null && owner.known !== null) {
-      if (owner.known !== this) return END;
-      const refused = this.#window === null ? null : this.#window.refusesTimes(this.file.info);
-      return refused === null ? READY : END;
-    }
     this.#waitsForBloom = false;
     this.#waitsForColumns = false;
     const { row, rowAt, rowLength } = key;
     if (!this.file.mayHoldRow(row, rowAt, rowLength)) return this.#refuse('key range');
     const refused = this.#window === null ? null : this.#window.refusesTimes(this.file.info);
-    if (refused !== null) {
-      owner?.leaveOut();
-      return this.#refuse(refused);
-    }
+    if (refused !== null) return this.#refuse(refused);
     if (!this.attach()) return WAIT;
-    const hash = owner === null ? null : owner.hash;
-    const answer = this.probe!.mightContainRow(row, rowAt, rowLength, hash);
+    const answer = this.probe!.mightContainRow(row, rowAt, rowLength, this.#hash);
     if (answer === PROBE_ABSENT) return this.#refuse('row Bloom filter');
     if (answer === PROBE_WAIT) {
       this.#waitsForBloom = true;
@@ -268,19 +259,7 @@ class PointSource extends LazySource implements PlacedSource {
       const refusedColumns = this.#askColumns(this.#window, key);
       if (refusedColumns !== READY) return refusedColumns;
     }
-    const state = this.cursor!.seek(key);
-    if (owner !== null && state === READY && sameRowAs(this.cell, row, rowAt, rowLength)) {
-      owner.found(this);
-    }
-    return state;
-  }
-
-  standAt(offset: number, place: number): boolean {
-    return this.cursor !== null && this.cursor.standAt(offset, place);
-  }
-
-  get rowBlock(): number {
-    return this.cursor === null ? -1 : this.cursor.rowBlock;
+    return this.cursor!.seek(key);
   }
 
   /** READY: go on. */
@@ -294,8 +273,6 @@ class PointSource extends LazySource implements PlacedSource {
       return WAIT;
     }
     if (answer !== PROBE_ABSENT) return READY;
-    // The file may hold the row all the same.
-    this.owner?.leaveOut();
     return this.#refuse('column Bloom filter');
   }
 
@@ -312,10 +289,5 @@ class PointSource extends LazySource implements PlacedSource {
   #refuse(why: SourceRuledOut): SourceState {
     if (this.tally !== null) this.tally.ruledOut = why;
     return END;
-  }
-
-  override close(): void {
-    this.owner?.forget(this);
-    super.close();
   }
 }

@@ -43,7 +43,7 @@
  * behind the place included. At or beyond S the log ends there; before S it is damaged (CorruptionException).
  * A segment that is followed by another ends with a record of kind 250.
  */
-import { crc32c, putU32, u16, u32 } from '../cell/index.ts';
+import { crc32c, crc32cOfWords, wordsOf, putU32, u16, u32 } from '../cell/index.ts';
 import { CorruptionException } from '../io/index.ts';
 import { LogVersionException } from './errors.ts';
 
@@ -194,12 +194,13 @@ export function sealRecords(
   syncedSegment: number,
   syncedOffset: number,
 ): void {
+  const words = wordsOf(buf);
   let at = from;
   while (at < to) {
-    const size = align8(u32(buf, at + LENGTH_AT));
-    putU32(buf, at + SYNCED_TO_AT, syncedSegment);
-    putU32(buf, at + SYNCED_TO_AT + 4, syncedOffset);
-    putU32(buf, at + CRC_AT, crc32c(buf, at + 8, size - 8, seed));
+    const size = align8(words.getUint32(at + LENGTH_AT));
+    words.setUint32(at + SYNCED_TO_AT, syncedSegment);
+    words.setUint32(at + SYNCED_TO_AT + 4, syncedOffset);
+    words.setUint32(at + CRC_AT, crc32cOfWords(words, at + 8, size - 8, seed));
     at += size;
   }
 }

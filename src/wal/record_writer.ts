@@ -1,5 +1,5 @@
 /** Encodes records into a batch, without allocation: `begin`, then `group` and `cell`, then `end`. */
-import { putU16, putU32, putU64, rangeOf } from '../cell/index.ts';
+import { NO_WORDS, WORD_COPY_MAX, copyBytes, copyWords, putU64, wordsOf } from '../cell/index.ts';
 import { invariant } from '../io/index.ts';
 import type { Batch } from './batch.ts';
 import {
@@ -39,12 +39,6 @@ export interface RecordHead {
   readonly durability: number;
 }
 
-/**
- * Up to here a byte loop is faster than the native copy and its short-lived view. A record of one cell of 90 bytes takes 375 ns
- * by the one and 254 by the other; they meet at 60.
- */
-const LOOP_COPY_MAX = 48;
-
 export class RecordWriter {
   /** TSOs of the commits that skipped the log since the last record; 0 for none. */
   skippedFirstHigh = 0;
@@ -52,6 +46,7 @@ export class RecordWriter {
   skippedLastHigh = 0;
   skippedLastLow = 0;
   #buf: Uint8Array = new Uint8Array(0);
+  #words: DataView = NO_WORDS;
   #startAt = 0;
   #at = 0;
   #limit = 0;
@@ -72,6 +67,8 @@ export class RecordWriter {
       'no room for a log record',
       limit,
     );
+    if (buf !== this.#buf) this.#words = wordsOf(buf);
+    const words = this.#words;
     this.#buf = buf;
     this.#startAt = at;
     this.#limit = limit;
@@ -95,18 +92,18 @@ export class RecordWriter {
       labelLength = this.#putLabel(head.label, end);
       end += labelLength;
     }
-    putU32(buf, at, RECORD_MAGIC);
+    words.setUint32(at, RECORD_MAGIC);
     buf[at + KIND_AT] = head.kind;
     buf[at + FLAGS_AT] = flags;
-    putU16(buf, at + LABEL_LENGTH_AT, labelLength);
-    putU32(buf, at + SYNCED_TO_AT, 0);
-    putU32(buf, at + SYNCED_TO_AT + 4, 0);
-    putU32(buf, at + TSO_AT, head.tsoHigh);
-    putU32(buf, at + TSO_AT + 4, head.tsoLow);
-    putU32(buf, at + SKIPPED_AT, this.skippedFirstHigh);
-    putU32(buf, at + SKIPPED_AT + 4, this.skippedFirstLow);
-    putU32(buf, at + SKIPPED_AT + 8, this.skippedLastHigh);
-    putU32(buf, at + SKIPPED_AT + 12, this.skippedLastLow);
+    words.setUint16(at + LABEL_LENGTH_AT, labelLength);
+    words.setUint32(at + SYNCED_TO_AT, 0);
+    words.setUint32(at + SYNCED_TO_AT + 4, 0);
+    words.setUint32(at + TSO_AT, head.tsoHigh);
+    words.setUint32(at + TSO_AT + 4, head.tsoLow);
+    words.setUint32(at + SKIPPED_AT, this.skippedFirstHigh);
+    words.setUint32(at + SKIPPED_AT + 4, this.skippedFirstLow);
+    words.setUint32(at + SKIPPED_AT + 8, this.skippedLastHigh);
+    words.setUint32(at + SKIPPED_AT + 12, this.skippedLastLow);
     this.#at = end;
     this.#open = true;
   }
@@ -124,27 +121,26 @@ export class RecordWriter {
     this.#endGroup();
     const at = this.#at;
     invariant(this.#open && at + GROUP_HEADER_SIZE <= this.#limit, 'no room for a group', at);
-    putU32(this.#buf, at, tableId);
-    putU32(this.#buf, at + 4, familyId);
+    this.#words.setUint32(at, tableId);
+    this.#words.setUint32(at + 4, familyId);
     this.#groupAt = at;
     this.#at = at + GROUP_HEADER_SIZE;
   }
 
   /** Copies the KeyValue of `length` bytes at `at` of `source` into the current group. */
-  cell(source: Uint8Array, at: number, length: number): void {
+  cell(source: Uint8Array, at: number, length: number, words?: DataView): void {
     invariant(this.#groupAt >= 0, 'a cell outside a group');
-    putU32(this.#buf, this.#at, length);
+    this.#words.setUint32(this.#at, length);
     this.#at += CELL_HEADER_SIZE;
-    this.bytes(source, at, length);
+    this.bytes(source, at, length, words);
   }
 
-  /** Copies bytes into an opaque body. */
-  bytes(source: Uint8Array, at: number, length: number): void {
+  /** Copies bytes into an opaque body. `words`: those of `source`, for a KeyValue. */
+  bytes(source: Uint8Array, at: number, length: number, words?: DataView): void {
     const to = this.#at;
-    const buf = this.#buf;
     invariant(to + length <= this.#limit, 'no room for the bytes of a record', length);
-    if (length <= LOOP_COPY_MAX) for (let i = 0; i < length; i++) buf[to + i] = source[at + i]!;
-    else buf.set(rangeOf(source, at, length), to);
+    if (words && length < WORD_COPY_MAX) copyWords(words, at, this.#words, to, length);
+    else copyBytes(source, at, this.#buf, to, length);
     this.#at = to + length;
   }
 
@@ -155,7 +151,7 @@ export class RecordWriter {
     const length = this.#at - this.#startAt;
     const size = align8(length);
     invariant(this.#startAt + size <= this.#limit, 'no room for the padding', this.#limit);
-    putU32(this.#buf, this.#startAt + LENGTH_AT, length);
+    this.#words.setUint32(this.#startAt + LENGTH_AT, length);
     for (let i = length; i < size; i++) this.#buf[this.#startAt + i] = 0;
     this.#open = false;
     this.skippedFirstHigh = this.skippedFirstLow = 0;
@@ -179,7 +175,7 @@ export class RecordWriter {
 
   #endGroup(): void {
     if (this.#groupAt < 0) return;
-    putU32(this.#buf, this.#groupAt + 8, this.#at - this.#groupAt - GROUP_HEADER_SIZE);
+    this.#words.setUint32(this.#groupAt + 8, this.#at - this.#groupAt - GROUP_HEADER_SIZE);
     this.#groupAt = -1;
   }
 }

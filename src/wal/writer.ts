@@ -166,9 +166,9 @@ export class LogWriter {
     this.#encoder.group(tableId, familyId);
   }
 
-  /** Adds the KeyValue of `length` bytes at `at` of `buf` to the group. Copied. */
-  cell(buf: Uint8Array, at: number, length: number): void {
-    this.#encoder.cell(buf, at, length);
+  /** Adds the KeyValue of `length` bytes at `at` of `buf` to the group. Copied. `words`: those of `buf`. */
+  cell(buf: Uint8Array, at: number, length: number, words?: DataView): void {
+    this.#encoder.cell(buf, at, length, words);
   }
 
   /** Adds `length` bytes at `at` of `buf` to the body of a record that is no commit. Copied. */

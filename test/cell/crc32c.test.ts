@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { crc32c } from '../../src/cell/crc32c.ts';
+import { crc32c, crc32cOfWords } from '../../src/cell/crc32c.ts';
 
 const of = (bytes: Uint8Array): number => crc32c(bytes, 0, bytes.length);
 
@@ -34,5 +34,17 @@ test('every length and offset agrees with the definition, and so does every spli
   const whole = of(bytes);
   for (let cut = 0; cut <= bytes.length; cut++) {
     expect(crc32c(bytes, cut, bytes.length - cut, crc32c(bytes, 0, cut))).toBe(whole);
+  }
+});
+
+test('by words it is the same, at any alignment and behind any bytes', () => {
+  const bytes = Uint8Array.from({ length: 200 }, (_, i) => i * 151 + 7);
+  for (let at = 0; at < 9; at++) {
+    for (let length = 0; length < 190; length += 8) {
+      const seed = slowCrc32c(bytes.subarray(0, at));
+      expect(crc32cOfWords(new DataView(bytes.buffer), at, length, seed)).toBe(
+        slowCrc32c(bytes.subarray(0, at + length)),
+      );
+    }
   }
 });

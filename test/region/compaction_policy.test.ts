@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   COMPACTION_RULES,
+  LOAD_RULES,
   OFF_PEAK_RATIO,
   isOffPeak,
   selectCompaction,
@@ -61,4 +62,22 @@ test.each([
 ])('off-peak hours %o', (hours, expected) => {
   const all = Array.from({ length: 24 }, (_, hour) => hour);
   expect(all.filter((hour) => isOffPeak(hours, hour))).toEqual(expected);
+});
+
+test('by the rules of a load a byte is rewritten once at most while its store grows fourfold', () => {
+  const files = filesOf();
+  let rewritten = 0;
+  for (let flushes = 1; flushes <= 1024; flushes++) {
+    files.push({ sizeBytes: 16 * MIB });
+    const chosen = selectCompaction(files, LOAD_RULES, false);
+    if (chosen === null) continue;
+    const sizeBytes = files
+      .slice(chosen.from, chosen.to)
+      .reduce((sum, file) => sum + file.sizeBytes, 0);
+    files.splice(chosen.from, chosen.to - chosen.from, { sizeBytes });
+    rewritten += sizeBytes;
+    expect(rewritten / (flushes * 16 * MIB)).toBeLessThanOrEqual(Math.log(flushes) / Math.log(4));
+    expect(files.length).toBeLessThan(24);
+  }
+  expect(rewritten).toBeGreaterThan(0);
 });

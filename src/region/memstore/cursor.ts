@@ -9,7 +9,9 @@ import { invariant } from '../../io/index.ts';
 import type { Run } from './run.ts';
 import { SlabCell, sameQualifier, sameRow } from './slab_cell.ts';
 import { NO_REF, TOUCH_COUNT, touchCells } from './slabs.ts';
+import type { Slabs } from './slabs.ts';
 import type { SortedIndex } from './sorted_index.ts';
+import type { MemstoreStats } from './stats.ts';
 
 const FRESH = 0;
 const ON_CELL = 1;
@@ -17,10 +19,11 @@ const AT_END = 2;
 
 /** Reads a memstore in key order. Never answers WAIT. Any number may be open while cells are inserted. */
 export class MemstoreCursor implements CellSource {
-  readonly cell: SlabCell = new SlabCell();
+  readonly cell: SlabCell;
   readonly seeksNear = true;
   readonly #index: SortedIndex;
   readonly #blocks: readonly Uint8Array[];
+  readonly #stats: MemstoreStats;
   #leaf: Run;
   #at = 0;
   #version = 0;
@@ -30,7 +33,9 @@ export class MemstoreCursor implements CellSource {
   #touched = 0;
 
   /** Made by `Memstore#cursor`. */
-  constructor(index: SortedIndex, blocks: readonly Uint8Array[]) {
+  constructor(index: SortedIndex, { blocks, words }: Slabs, stats: MemstoreStats) {
+    this.cell = new SlabCell(blocks, words);
+    this.#stats = stats;
     this.#index = index;
     this.#blocks = blocks;
     this.#leaf = index.firstLeaf;
@@ -62,7 +67,7 @@ export class MemstoreCursor implements CellSource {
       const touched = touchCells(this.#blocks, leaf.refs, at, leaf.count);
       this.#touched = (this.#touched + touched) & 0xff;
     }
-    this.cell.load(this.#blocks, ref);
+    this.cell.load(ref);
     return READY;
   }
 
@@ -100,6 +105,10 @@ export class MemstoreCursor implements CellSource {
       !sameQualifier(this.#blocks, this.cell, ref) ||
       !sameRow(this.#blocks, this.#ref, ref)
     );
+  }
+
+  hidesNothingOlder(): boolean {
+    return this.#stats.deleteCount === 0;
   }
 
   #refBehind(leaf: Run): number {
@@ -165,7 +174,7 @@ export class MemstoreCursor implements CellSource {
     this.#version = leaf.version;
     this.#ref = ref;
     this.#place = ON_CELL;
-    this.cell.load(this.#blocks, ref);
+    this.cell.load(ref);
     return READY;
   }
 

@@ -22,8 +22,9 @@ export function imageCursor(image: MemstoreImage): CellSource {
 }
 
 class ImageCursor implements CellSource {
-  readonly cell: SlabCell = new SlabCell();
   readonly #blocks: Uint8Array[] = [];
+  readonly #words: DataView[] = [];
+  readonly cell: SlabCell = new SlabCell(this.#blocks, this.#words);
   /** As the owner has them: a worker has a collector of its own. */
   readonly #weights: (ArrayBuffer | null)[] = [];
   readonly #refs: Int32Array;
@@ -33,7 +34,7 @@ class ImageCursor implements CellSource {
   #touched = 0;
 
   constructor(image: MemstoreImage) {
-    for (const slab of image.slabs) addBlocks(this.#blocks, slab);
+    for (const slab of image.slabs) addBlocks(this.#blocks, this.#words, slab);
     this.#weights.push(...image.slabs.map(weightOf));
     this.#refs = new Int32Array(image.refs);
     invariant(this.#refs.length === image.stats.cellCount, 'image has not as many refs as cells');
@@ -97,7 +98,7 @@ class ImageCursor implements CellSource {
       return END;
     }
     this.#at = at;
-    this.cell.load(this.#blocks, refs[at]!);
+    this.cell.load(refs[at]!);
     return READY;
   }
 

@@ -2,7 +2,7 @@
  * The cells of one store (a region's family) that are not in a store file yet: slabs of bytes (slabs.ts) under an ordered
  * index of refs (sorted_index.ts), about 28 bytes a cell beyond its own.
  */
-import { KEY_AT, TYPE_PUT, putU32, rangeOf, u32 } from '../../cell/index.ts';
+import { KEY_AT, TYPE_PUT, WORD_COPY_MAX, copyBytes, copyWords, u32 } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import { MemstoreCursor } from './cursor.ts';
 import type { MemstoreImage } from './image.ts';
@@ -12,6 +12,7 @@ import { KEY_VALUE_LENGTH_MIN, storedLength } from './slab_cell.ts';
 import {
   CELL_HEADER_SIZE,
   NO_REF,
+  REF_OFFSET_BITS,
   Slabs,
   TAGS_FLAG,
   blockOf,
@@ -22,8 +23,6 @@ import { SortedIndex } from './sorted_index.ts';
 import { countCell, emptyStats } from './stats.ts';
 import type { MemstoreStats } from './stats.ts';
 
-/** Up to this length a loop copies faster than a call of `set` with a fresh view (about 100 ns for that alone). */
-const LOOP_COPY_MAX = 40;
 /** Room that a reservation takes for each cell beside its KeyValue: the write number and alignment. */
 const RESERVE_OVERHEAD = 11;
 
@@ -85,9 +84,16 @@ export class Memstore {
   /**
    * Copies the KeyValue of `length` bytes at `at` with its write number (upper half below 2^31) and indexes it. There are
    * tags if `length` exceeds the key and the value. The bytes must be well formed (`keyValueFault`): checked where they
-   * came from. An equal full key with the same write number, as when a log is replayed, is replaced.
+   * came from. An equal full key with the same write number, as when a log is replayed, is replaced. `words`: those of `buf`.
    */
-  insert(buf: Uint8Array, at: number, length: number, writeHigh: number, writeLow: number): void {
+  insert(
+    buf: Uint8Array,
+    at: number,
+    length: number,
+    writeHigh: number,
+    writeLow: number,
+    words?: DataView,
+  ): void {
     invariant(!this.#frozen, 'insert into a frozen memstore');
     invariant(writeHigh >= 0 && writeHigh < TAGS_FLAG, 'write number out of range', writeHigh);
     invariant(length >= KEY_VALUE_LENGTH_MIN && at + length <= buf.length, 'cell out of range');
@@ -99,16 +105,15 @@ export class Memstore {
     invariant(withoutTags === length || withoutTags + 2 < length, 'cell’s lengths differ', length);
     const slabs = this.#slabs;
     const ref = slabs.place(slabSizeOf(length));
-    const block = blockOf(slabs.blocks, ref);
+    const slab = slabs.words[ref >>> REF_OFFSET_BITS]!;
     const to = keyValueAt(ref);
-    putU32(
-      block,
+    slab.setUint32(
       to - CELL_HEADER_SIZE,
       length === withoutTags ? writeHigh : writeHigh + TAGS_FLAG,
     );
-    putU32(block, to - CELL_HEADER_SIZE + 4, writeLow);
-    if (length <= LOOP_COPY_MAX) for (let i = 0; i < length; i++) block[to + i] = buf[at + i]!;
-    else block.set(rangeOf(buf, at, length), to);
+    slab.setUint32(to - CELL_HEADER_SIZE + 4, writeLow);
+    if (words && length < WORD_COPY_MAX) copyWords(words, at, slab, to, length);
+    else copyBytes(buf, at, blockOf(slabs.blocks, ref), to, length);
     countCell(this.#stats, probe, length);
     if (length !== withoutTags) this.#stats.tagCount++;
     const replaced = index.insert(ref);
@@ -117,7 +122,7 @@ export class Memstore {
 
   /** Opens a cursor that stands on no cell yet. */
   cursor(): MemstoreCursor {
-    return new MemstoreCursor(this.#index, this.#slabs.blocks);
+    return new MemstoreCursor(this.#index, this.#slabs, this.#stats);
   }
 
   /** Makes the memstore read-only for good. Idempotent. */

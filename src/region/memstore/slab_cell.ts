@@ -1,40 +1,43 @@
 /** The view of a cell in a slab: what cursors over a memstore and over its image show. */
-import { KEY_AT, KEY_OVERHEAD, KEY_VALUE_OVERHEAD, ROW_AT, u16, u32 } from '../../cell/index.ts';
-import type { CellView } from '../../cell/index.ts';
-import { TAGS_FLAG, blockOf, keyValueAt } from './slabs.ts';
+import {
+  CellFields,
+  KEY_AT,
+  KEY_OVERHEAD,
+  KEY_VALUE_OVERHEAD,
+  ROW_AT,
+  u16,
+  u32,
+} from '../../cell/index.ts';
+import { REF_OFFSET_BITS, TAGS_FLAG, blockOf, keyValueAt } from './slabs.ts';
 
 /** A reused view; `load` points it at another cell. */
-export class SlabCell implements CellView {
-  block: Uint8Array = new Uint8Array(0);
-  at = 0;
-  length = 0;
-  rowAt = 0;
-  rowLength = 0;
-  qualifierAt = 0;
-  qualifierLength = 0;
-  timestampAt = 0;
-  valueAt = 0;
-  valueLength = 0;
-  tagsAt = 0;
-  tagsLength = 0;
-  // Start above 2^31, so that the engine keeps these two as unboxed doubles from the start.
-  writeHigh = 0xffffffff;
-  writeLow = 0xffffffff;
+export class SlabCell extends CellFields {
+  readonly #blocks: readonly Uint8Array[];
+  readonly #blockWords: readonly DataView[];
+
+  /** Both by slab number. */
+  constructor(blocks: readonly Uint8Array[], words: readonly DataView[]) {
+    super();
+    this.#blocks = blocks;
+    this.#blockWords = words;
+  }
 
   /** Points the view at the cell of `ref`. */
-  load(blocks: readonly Uint8Array[], ref: number): void {
-    const block = blockOf(blocks, ref);
+  load(ref: number): void {
+    const block = blockOf(this.#blocks, ref);
+    const words = this.#blockWords[ref >>> REF_OFFSET_BITS]!;
     const at = keyValueAt(ref);
-    const keyLength = u32(block, at);
-    const valueLength = u32(block, at + 4);
-    const rowLength = u16(block, at + KEY_AT);
+    const keyLength = words.getInt32(at);
+    const valueLength = words.getInt32(at + 4);
+    const rowLength = words.getUint16(at + KEY_AT);
     const familyLength = block[at + ROW_AT + rowLength]!;
     const qualifierLength = keyLength - KEY_OVERHEAD - rowLength - familyLength;
     const qualifierAt = at + ROW_AT + 1 + rowLength + familyLength;
     const valueAt = at + KEY_AT + keyLength;
     const end = valueAt + valueLength;
-    const header = u32(block, at - 8);
+    const header = words.getUint32(at - 8);
     this.block = block;
+    this.words = words;
     this.at = at;
     this.rowAt = at + ROW_AT;
     this.rowLength = rowLength;
@@ -43,7 +46,7 @@ export class SlabCell implements CellView {
     this.timestampAt = qualifierAt + qualifierLength;
     this.valueAt = valueAt;
     this.valueLength = valueLength;
-    this.writeLow = u32(block, at - 4);
+    this.writeLow = words.getUint32(at - 4);
     if (header < TAGS_FLAG) {
       this.writeHigh = header;
       this.tagsAt = end;

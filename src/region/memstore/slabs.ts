@@ -14,6 +14,7 @@
  *
  * Limit: 8,192 numbers, that is 16 GiB in cells below 512 KiB and never less than 4 GiB.
  */
+import { wordsOf } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 
 export const REF_OFFSET_BITS = 19;
@@ -41,7 +42,7 @@ export function slabSizeOf(length: number): number {
 }
 
 /** Smaller slabs are too few bytes to weigh, and may be very many. */
-const WEIGHED_SIZE_MIN = 262144;
+const WEIGHED_SIZE_MIN = 65536;
 
 /**
  * Has the collector feel the bytes of a slab, of which V8 takes no account since they are shared: without it a load of 1 GB was seen to
@@ -55,8 +56,12 @@ export function weightOf(slab: SharedArrayBuffer): ArrayBuffer | null {
 }
 
 /** The views by slab number over slabs in the order they were made; used by the owner and by readers of an image. */
-export function addBlocks(blocks: Uint8Array[], slab: SharedArrayBuffer): void {
-  for (let at = 0; at < slab.byteLength; at += SLAB_SIZE) blocks.push(new Uint8Array(slab, at));
+export function addBlocks(blocks: Uint8Array[], words: DataView[], slab: SharedArrayBuffer): void {
+  for (let at = 0; at < slab.byteLength; at += SLAB_SIZE) {
+    const block = new Uint8Array(slab, at);
+    blocks.push(block);
+    words.push(wordsOf(block));
+  }
 }
 
 /** A slab that still has room. */
@@ -70,6 +75,7 @@ interface OpenSlab {
 export class Slabs {
   /** By slab number. The array grows in place: holders of it see new slabs. */
   readonly blocks: Uint8Array[] = [];
+  readonly words: DataView[] = [];
   readonly buffers: SharedArrayBuffer[] = [];
   readonly #weights: (ArrayBuffer | null)[] = [];
   /** Bytes of all slabs. */
@@ -116,14 +122,15 @@ export class Slabs {
     if (slabSize < LARGE_SIZE) {
       while (nextSize < slabSize) nextSize *= 2;
       slabSize = nextSize;
-      nextSize = Math.min(nextSize * 2, SLAB_SIZE);
+      // The free end counts against the limit: with slabs that double, flushes came when a third of the memory was unused.
+      if (this.bytes >= 4 * nextSize) nextSize = Math.min(nextSize * 2, SLAB_SIZE);
     }
     const number = this.blocks.length;
     const count = Math.ceil(slabSize / SLAB_SIZE);
     invariant(number + count <= SLAB_COUNT_MAX, 'memstore has no slab numbers left', number, count);
     const buffer = new SharedArrayBuffer(slabSize);
     this.#weights.push(weightOf(buffer));
-    addBlocks(this.blocks, buffer);
+    addBlocks(this.blocks, this.words, buffer);
     this.buffers.push(buffer);
     this.bytes += slabSize;
     this.#nextSize = nextSize;

@@ -5,16 +5,23 @@
  *
  * The last row may be open: its cells are still being collected. `clear` forgets the finished results and keeps it.
  */
-import { CellFields, NO_BYTES, putU32, u16, u32 } from '../../cell/index.ts';
+import {
+  CellFields,
+  NO_BYTES,
+  NO_WORDS,
+  WORD_COPY_MAX,
+  copyBytes,
+  copyWords,
+  u16,
+  u32,
+  wordsOf,
+} from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
 import type { RowCells } from '../../filter/index.ts';
 import { PACKED_CELL_HEADER, Result } from '../../model/index.ts';
-import { BlockViews, VIEW_COPY_MAX, copyViewed, viewOf } from './block_views.ts';
 
 const CHUNK_SIZE_MIN = 4 * 1024;
 const CHUNK_SIZE_DEFAULT = 64 * 1024;
-/** Below this a loop copies faster than a native call. */
-const NATIVE_COPY_MIN = 40;
 const NO_LIMIT: number = Infinity;
 const SPAN_FIELDS = 5;
 const NO_SPANS: Int32Array = new Int32Array(0);
@@ -49,6 +56,15 @@ export type CellLayout = 'packed' | 'block' | 'taggedBlock';
 /** Bytes before a cell of a block: its length. */
 const BLOCK_CELL_HEADER = 4;
 
+/** Three views of the same bytes, since it costs to make one of another. */
+interface Chunk {
+  readonly bytes: Uint8Array;
+  readonly words: DataView;
+  readonly memory: ArrayBufferLike;
+}
+
+const NO_CHUNK: Chunk = { bytes: NO_BYTES, words: NO_WORDS, memory: NO_BYTES.buffer };
+
 export class CellBatch {
   /** Finished results. */
   size = 0;
@@ -63,14 +79,12 @@ export class CellBatch {
   readonly #chunkSizeMax: number;
   readonly #header: number;
   readonly #dropsTags: boolean;
-  #chunk: Uint8Array = NO_BYTES;
-  /** Made when it is needed. */
-  #chunkView: DataView | null = null;
-  #views: BlockViews | null = null;
+  #chunk: Chunk = NO_CHUNK;
+  #chunkSize = 0;
   #at = 0;
   #openFrom = 0;
   /** The chunks that finished results lie in. */
-  #chunks: Uint8Array[] = [];
+  #chunks: Chunk[] = [];
   /** SPAN_FIELDS numbers a result: index of its chunk, from, to, cells, partial. */
   #spans: Int32Array = NO_SPANS;
   #resultsMax = NO_LIMIT;
@@ -118,35 +132,27 @@ export class CellBatch {
     return this.examined >= this.#examinedMax;
   }
 
-  /** Copies a cell to the open row. True when that finished a part before it which makes the batch full. */
-  append(cell: CellView): boolean {
+  /** Copies a cell to the open row. True when that finished a part before it which makes the batch full. `words`: null if the cell's may not be its block's. */
+  append(cell: CellView, words: DataView | null | undefined = cell.words): boolean {
     const cut = this.openCells > 0 && this.#mustCut();
     if (cut) this.closeRow(true);
     const header = this.#header;
     const hidden = this.#dropsTags && cell.tagsLength > 0 ? 2 + cell.tagsLength : 0;
     const length = cell.length - hidden;
     const need = header + length;
-    if (this.#at + need > this.#chunk.length) this.#grow(need);
-    const chunk = this.#chunk;
+    if (this.#at + need > this.#chunkSize) this.#grow(need);
+    const to = this.#chunk.words;
     const at = this.#at;
-    putU32(chunk, at, length);
+    to.setUint32(at, length);
     if (header === PACKED_CELL_HEADER) {
-      putU32(chunk, at + 4, cell.writeHigh);
-      putU32(chunk, at + 8, cell.writeLow);
+      to.setUint32(at + 4, cell.writeHigh);
+      to.setUint32(at + 8, cell.writeLow);
     }
-    this.#copy(cell, at + header, length);
+    if (words && length < WORD_COPY_MAX) copyWords(words, cell.at, to, at + header, length);
+    else copyBytes(cell.block, cell.at, this.#chunk.bytes, at + header, length);
     this.#at = at + need;
     this.openCells++;
     return cut && this.isFull;
-  }
-
-  #copy(cell: CellView, at: number, length: number): void {
-    const { block } = cell;
-    // The only cell of a batch is not worth it.
-    const isViewed = length < VIEW_COPY_MAX && this.size + this.openCells > 0;
-    const from = isViewed ? (this.#views ??= new BlockViews()).of(block) : null;
-    if (from === null) copyBytes(block, cell.at, this.#chunk, at, length);
-    else copyViewed(from, cell.at, (this.#chunkView ??= viewOf(this.#chunk)), at, length);
   }
 
   /** The open row goes on: cuts it if it must be. True when that makes the batch full. */
@@ -187,6 +193,25 @@ export class CellBatch {
     this.openCells = 0;
   }
 
+  /** Hands out the open row, which has cells, without making it one of the finished results. */
+  takeRow(): Result {
+    const { bytes, memory } = this.#chunk;
+    const result = new Result(bytes, this.#openFrom, this.#at, this.openCells, false, memory);
+    this.#openFrom = this.#at;
+    this.openCells = 0;
+    return result;
+  }
+
+  /** Bytes of the open row's cells. */
+  get openBytes(): number {
+    return this.#at - this.#openFrom;
+  }
+
+  /** The open row's cells: a view, valid until it is dropped. */
+  openPiece(): Uint8Array {
+    return this.#chunk.bytes.subarray(this.#openFrom, this.#at);
+  }
+
   /** Forgets the open row. */
   dropRow(): void {
     this.#at = this.#openFrom;
@@ -197,9 +222,9 @@ export class CellBatch {
   result(index: number): Result {
     const spans = this.#spans;
     const at = index * SPAN_FIELDS;
-    const chunk = this.#chunks[spans[at]!]!;
+    const { bytes, memory } = this.#chunks[spans[at]!]!;
     const partial = spans[at + 4] === 1;
-    return new Result(chunk, spans[at + 1]!, spans[at + 2]!, spans[at + 3]!, partial);
+    return new Result(bytes, spans[at + 1]!, spans[at + 2]!, spans[at + 3]!, partial, memory);
   }
 
   /** Cells of the finished result at `index`. */
@@ -215,7 +240,7 @@ export class CellBatch {
   /** The row of the finished result at `index`: a view. */
   rowAt(index: number): Uint8Array {
     const spans = this.#spans;
-    const buf = this.#chunks[spans[index * SPAN_FIELDS]!]!;
+    const buf = this.#chunks[spans[index * SPAN_FIELDS]!]!.bytes;
     const at = spans[index * SPAN_FIELDS + 1]! + this.#header;
     return buf.subarray(at + 10, at + 10 + u16(buf, at + 8));
   }
@@ -233,20 +258,18 @@ export class CellBatch {
         to = spans[at + 2]!;
         at += SPAN_FIELDS;
       }
-      pieces.push(this.#chunks[chunk]!.subarray(from, to));
+      pieces.push(this.#chunks[chunk]!.bytes.subarray(from, to));
     }
     return pieces;
   }
 
   /** Sets `view` on the first cell of the open row. */
   viewOpen(view: PackedCell): void {
-    view.set(this.#chunk, this.#openFrom);
+    view.set(this.#chunk.bytes, this.#openFrom);
   }
 
   /** Forgets the finished results, not the open row. */
   clear(): void {
-    // Who rests between two steps keeps no block in memory.
-    this.#views?.clear();
     if (this.size === 0) return;
     this.size = 0;
     this.bytes = 0;
@@ -264,7 +287,7 @@ export class CellBatch {
   /** The open row for `filterRowCells`. The packed cells are this batch's. */
   openRow(): RowCells {
     const { openCells } = this;
-    return new OpenRow(this.#chunk, this.#openFrom, openCells, this.#header, (end, count) => {
+    return new OpenRow(this.#chunk.bytes, this.#openFrom, openCells, this.#header, (end, count) => {
       this.#at = end;
       this.openCells = count;
     });
@@ -280,14 +303,14 @@ export class CellBatch {
       const { block, rowAt, rowLength, qualifierAt, length } = row.cellAt(i);
       const familyAt = rowAt + rowLength + 1;
       const family = Buffer.from(block.subarray(familyAt, qualifierAt)).toString('latin1');
-      const bytes = Uint8Array.prototype.slice.call(this.#chunk, at, at + header + length);
+      const bytes = Uint8Array.prototype.slice.call(this.#chunk.bytes, at, at + header + length);
       cells.push({ family, bytes });
       at += header + length;
     }
     cells.sort((a, b) => (a.family < b.family ? -1 : Number(a.family > b.family)));
     at = this.#openFrom;
     for (const { bytes } of cells) {
-      this.#chunk.set(bytes, at);
+      this.#chunk.bytes.set(bytes, at);
       at += bytes.length;
     }
   }
@@ -304,48 +327,38 @@ export class CellBatch {
   /** A new chunk, to which the open row moves. */
   #grow(need: number): void {
     const open = this.#at - this.#openFrom;
-    const doubled = Math.max(CHUNK_SIZE_MIN, this.#chunk.length * 2);
+    // A step that says how many results it wants mostly gets them, each about as large as this one.
+    const expected = this.#resultsMax === NO_LIMIT ? 0 : need * (this.#resultsMax - this.size);
+    const doubled = Math.max(CHUNK_SIZE_MIN, this.#chunkSize * 2, expected);
     // A row that outgrows its chunk gets twice the room each time.
     const size = Math.max(
       Math.min(doubled, this.#chunkSizeMax),
       (open + need) * (open > 0 ? 2 : 1),
     );
-    const chunk = Buffer.allocUnsafeSlow(size);
-    if (open > 0) chunk.set(this.#chunk.subarray(this.#openFrom, this.#at));
-    this.#chunk = chunk;
-    this.#chunkView = null;
+    const bytes = Buffer.allocUnsafeSlow(size);
+    if (open > 0) bytes.set(this.openPiece());
+    this.#chunk = { bytes, words: wordsOf(bytes), memory: bytes.buffer };
+    this.#chunkSize = size;
     this.#openFrom = 0;
     this.#at = open;
   }
 }
 
-export function copyBytes(
-  from: Uint8Array,
-  fromAt: number,
-  to: Uint8Array,
-  toAt: number,
-  length: number,
-): void {
-  if (length >= NATIVE_COPY_MIN) {
-    to.set(new Uint8Array(from.buffer, from.byteOffset + fromAt, length), toAt);
-    return;
-  }
-  for (let i = 0; i < length; i++) to[toAt + i] = from[fromAt + i]!;
-}
-
 /** A view of a packed cell. */
 export class PackedCell extends CellFields {
   /** Stands on the packed cell at `packedAt`. */
-  set(buf: Uint8Array, packedAt: number): void {
+  set(buf: Uint8Array, packedAt: number, words: DataView | null = null): void {
     this.writeHigh = u32(buf, packedAt + 4);
     this.writeLow = u32(buf, packedAt + 8);
     this.setKeyValue(buf, packedAt + PACKED_CELL_HEADER, u32(buf, packedAt));
+    this.words = words;
   }
 
   /** Stands on a KeyValue of `length` bytes; the write number is set apart. */
   setKeyValue(buf: Uint8Array, at: number, length: number): void {
     const keyEnd = at + 8 + u32(buf, at);
     this.block = buf;
+    this.words = null;
     this.at = at;
     this.length = length;
     this.rowAt = at + 10;

@@ -159,6 +159,13 @@ export class SeekTarget implements SeekKey {
     this.type = TYPE_MINIMUM;
   }
 
+  /** Behind the cells of a column of the row set before that have this timestamp, in halves, or a later one. */
+  afterVersion(qualifier: Uint8Array, length: number, high: number, low: number): void {
+    this.afterColumn(qualifier, length);
+    this.timestampHigh = high;
+    this.timestampLow = low;
+  }
+
   #newest(): void {
     this.timestampHigh = LATEST_HIGH;
     this.timestampLow = LATEST_LOW;

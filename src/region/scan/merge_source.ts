@@ -15,11 +15,11 @@ import {
   END,
   LATEST_HIGH,
   LATEST_LOW,
-  NO_BYTES,
   READY,
   TYPE_MAXIMUM,
   WAIT,
   compareRanges,
+  copyBytes,
   putU32,
 } from '../../cell/index.ts';
 import type {
@@ -30,7 +30,6 @@ import type {
   SourceState,
 } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
-import { copyBytes } from './cell_batch.ts';
 import type { CellTally } from './explain_cells.ts';
 import {
   KeptBytes,
@@ -113,7 +112,7 @@ export class MergeSource implements CellSource {
     this.#order = [...this.#slots];
     this.#reversed = reversed;
     this.#tally = tally;
-    this.cell = sources.length > 0 ? sources[0]!.cell : NO_CELL;
+    this.cell = sources.length > 0 ? sources[0]!.cell : new CellFields();
   }
 
   seek(key: SeekKey): SourceState {
@@ -220,6 +219,10 @@ export class MergeSource implements CellSource {
       }
     }
     return source.endsColumn?.() === true;
+  }
+
+  hidesNothingOlder(): boolean {
+    return this.#slots.every(({ source }) => source.hidesNothingOlder?.() === true);
   }
 
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
@@ -455,21 +458,3 @@ class BoundCell extends CellFields {
 function compareRows(a: CellView, b: CellView): number {
   return compareRanges(a.block, a.rowAt, a.rowLength, b.block, b.rowAt, b.rowLength);
 }
-
-/** What a merge of nothing stands on. */
-const NO_CELL: CellView = {
-  block: NO_BYTES,
-  at: 0,
-  length: 0,
-  rowAt: 0,
-  rowLength: 0,
-  qualifierAt: 0,
-  qualifierLength: 0,
-  timestampAt: 0,
-  valueAt: 0,
-  valueLength: 0,
-  tagsAt: 0,
-  tagsLength: 0,
-  writeHigh: 0,
-  writeLow: 0,
-};

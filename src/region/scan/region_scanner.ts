@@ -239,7 +239,7 @@ export class RegionScanner {
     let count = 0;
     let state: SourceState = READY;
     while (store.state === READY && !this.#isPastEnd(source.cell)) {
-      if (!store.takeAlone(batch, source)) break;
+      if (!store.takeAlone(batch)) break;
       count++;
       batch.examined++;
       batch.closeRow(false);

@@ -52,7 +52,10 @@ export const MATCH_NEXT_ROW = 5;
 export const MATCH_HINT = 6;
 /** The filter wants nothing more: the scan ends. */
 export const MATCH_DONE = 7;
+/** As MATCH_SKIP, and so will the column's puts be down to the end of the time range. */
+export const MATCH_TOO_NEW = 8;
 export type Match =
+  | typeof MATCH_TOO_NEW
   | typeof MATCH_INCLUDE
   | typeof MATCH_INCLUDE_NEXT_COLUMN
   | typeof MATCH_INCLUDE_NEXT_ROW
@@ -177,6 +180,11 @@ export class StoreMatcher {
     return this.#qualifiers === null ? null : this.#qualifiers[this.#wanted]!;
   }
 
+  /** The times that are read. */
+  get timeRange(): TimeRangeSpec {
+    return this.#range;
+  }
+
   /** The decision about a cell of the current row. Cells come in key order. */
   match(cell: CellView): Match {
     const { block, timestampAt } = cell;
@@ -222,7 +230,9 @@ export class StoreMatcher {
       const order = compareToRange(this.#range, high, low);
       if (order !== 0) {
         this.#tally?.hide(HIDDEN_TIME_RANGE);
-        return order > 0 ? MATCH_SKIP : this.#leaveColumn(cell);
+        if (order < 0) return this.#leaveColumn(cell);
+        // With NEW_VERSION_BEHAVIOR each version counts, whatever its time.
+        return this.#newVersions === null ? MATCH_TOO_NEW : MATCH_SKIP;
       }
     }
     return this.#matchVersions(cell, type, high, low);

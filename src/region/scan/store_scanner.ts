@@ -4,7 +4,7 @@
  * A move that meets WAIT is remembered and made again by the next call; its target is kept in bytes of our own, since the
  * cell that named it may be gone by then. HBase: StoreScanner.
  */
-import { END, READY, WAIT, compareRanges } from '../../cell/index.ts';
+import { END, LATEST_HIGH, READY, WAIT, compareRanges } from '../../cell/index.ts';
 import type { CellSource, CellView, SeekKey, SourceState } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import type { CellBatch } from './cell_batch.ts';
@@ -21,6 +21,7 @@ import {
   MATCH_NEXT_COLUMN,
   MATCH_NEXT_ROW,
   MATCH_SKIP,
+  MATCH_TOO_NEW,
   StoreMatcher,
 } from './store_matcher.ts';
 import type { MatchSpec } from './store_matcher.ts';
@@ -61,8 +62,8 @@ export type RowOrder = 'forward' | 'reversed' | 'point';
 export class StoreScanner {
   /** READY: the source stands on a cell of the row being read or of one still to come. */
   state: SourceState = END;
-  readonly source: CellSource;
-  readonly #merge: MergeSource | null;
+  source: CellSource;
+  #merge: MergeSource | null;
   readonly #matcher: StoreMatcher = new StoreMatcher();
   readonly #order: RowOrder;
   #filter: CellFilter | null = null;
@@ -97,6 +98,13 @@ export class StoreScanner {
     this.#order = order;
   }
 
+  /** Between two rows: reads the next from another source. */
+  readFrom(source: CellSource): void {
+    if (source === this.source) return;
+    this.source = source;
+    this.#merge = source instanceof MergeSource ? source : null;
+  }
+
   /** Sets what to read. May be called again. Cells with a write number above (readHigh, readLow) are not seen. */
   begin(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
     this.#matcher.begin(spec, nowMs);
@@ -116,10 +124,11 @@ export class StoreScanner {
 
   /**
    * Instead of `startRow` and `readRow`: copies the row, if it is a single put that is seen and asks for no decision, into
-   * `batch`. False: nothing was done. `source` stands on the row's first cell, and no other source has one.
+   * `batch`. False: nothing was done. The source stands on the row's first cell.
    */
-  takeAlone(batch: CellBatch, source: Pick<CellSource, 'cell' | 'endsRow'>): boolean {
+  takeAlone(batch: CellBatch): boolean {
     if (!this.#isPlain) return false;
+    const { source } = this;
     const { cell } = source;
     if (!this.#isSeen(cell) || !this.#matcher.takesAlone(cell)) return false;
     if (source.endsRow?.() !== true) return false;
@@ -264,7 +273,10 @@ export class StoreScanner {
   }
 
   #keep(cell: CellView, batch: CellBatch): boolean {
-    return batch.append(this.#filter === null ? cell : this.#filter.transformCell(cell));
+    if (this.#filter === null) return batch.append(cell);
+    // A user's filter may make a cell of other bytes out of this one's fields.
+    const shown = this.#filter.transformCell(cell);
+    return batch.append(shown, shown === cell ? cell.words : null);
   }
 
   #isInRow(cell: CellView): boolean {
@@ -303,7 +315,26 @@ export class StoreScanner {
       case MATCH_HINT:
         this.#followHint(cell);
         return;
+      case MATCH_TOO_NEW:
+        this.#passNewer(cell);
+        return;
     }
+  }
+
+  /** One seek passes the versions above the time range, unless a marker among them could hide those within. */
+  #passNewer(cell: CellView): void {
+    const { maxHigh, maxLow } = this.#matcher.timeRange;
+    // To a merge a place at LATEST is the start of its column.
+    if (maxHigh === LATEST_HIGH || this.source.hidesNothingOlder?.() !== true) {
+      this.#move = NEXT;
+      return;
+    }
+    const kept = this.#targetQualifier;
+    kept.set(cell.block, cell.qualifierAt, cell.qualifierLength);
+    this.#target.toRow(this.#row.buf, 0, this.#row.length);
+    this.#target.afterVersion(kept.buf, kept.length, maxHigh, maxLow);
+    this.#move = TO_TARGET;
+    this.#steps = STEPS_MAX;
   }
 
   #leaveColumn(cell: CellView): void {

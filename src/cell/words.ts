@@ -1,0 +1,53 @@
+/**
+ * Copies of short ranges. For a cell of 20 to 250 bytes, four bytes at a time through DataViews take a third of the time of a loop
+ * over bytes and half of that of `set` with a view of the source, and leave no garbage. A DataView is too dear to make for one
+ * copy, so whoever owns a block keeps one beside it, called its *words*.
+ */
+import { rangeOf } from './bytes.ts';
+
+/** From here on a native copy is faster than one by words. */
+export const WORD_COPY_MAX = 384;
+/** From here on it is faster than a loop over bytes. */
+const NATIVE_COPY_MIN = 48;
+
+/** The words of a block: offsets are the same in both. */
+export function wordsOf(block: Uint8Array): DataView {
+  return new DataView(block.buffer, block.byteOffset, block.length);
+}
+
+/** The words of NO_BYTES. */
+export const NO_WORDS: DataView = new DataView(new ArrayBuffer(0));
+
+/** Copies `length` bytes, at least 16, as every KeyValue has. The ranges do not overlap. */
+export function copyWords(
+  from: DataView,
+  fromAt: number,
+  to: DataView,
+  toAt: number,
+  length: number,
+): void {
+  const last = length - 16;
+  for (let i = 0; ; i += 16) {
+    // The last step goes over some bytes again, so that no tail is left.
+    if (i > last) i = last;
+    const source = (fromAt + i) | 0;
+    const target = (toAt + i) | 0;
+    to.setInt32(target, from.getInt32(source, true), true);
+    to.setInt32(target + 4, from.getInt32(source + 4, true), true);
+    to.setInt32(target + 8, from.getInt32(source + 8, true), true);
+    to.setInt32(target + 12, from.getInt32(source + 12, true), true);
+    if (i === last) return;
+  }
+}
+
+/** Copies `length` bytes where no words are at hand. The ranges do not overlap. */
+export function copyBytes(
+  from: Uint8Array,
+  fromAt: number,
+  to: Uint8Array,
+  toAt: number,
+  length: number,
+): void {
+  if (length >= NATIVE_COPY_MIN) to.set(rangeOf(from, fromAt, length), toAt);
+  else for (let i = 0; i < length; i++) to[toAt + i] = from[fromAt + i]!;
+}

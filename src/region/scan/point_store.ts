@@ -1,0 +1,136 @@
+/** One family as a point reader keeps it: finds a row in the fewest sources that can have cells of it. */
+import { END, READY } from '../../cell/index.ts';
+import type { CellSource, SeekKey, SourceState } from '../../cell/index.ts';
+import type { KeyHash } from '../../hfile/index.ts';
+import { invariant } from '../../io/index.ts';
+import { ALL_TIME } from '../../model/index.ts';
+import type { FamilySettings } from '../../model/index.ts';
+import { CachedRow } from '../cached_row.ts';
+import type { FileRows } from '../file_rows.ts';
+import type { FileWindow } from '../file_window.ts';
+import { MemstoreCursor } from '../memstore/index.ts';
+import type { CellTally } from './explain_cells.ts';
+import { sameRowAs } from './keys.ts';
+import type { KeptBytes } from './keys.ts';
+import { MergeSource, mergeOf } from './merge_source.ts';
+import { StoreScanner } from './store_scanner.ts';
+import type { StoreScanSpec } from './store_scanner.ts';
+
+/** What a point reader reads of a family. */
+export interface PointStoreParts {
+  readonly settings: FamilySettings;
+  /** Newest first. */
+  readonly sources: readonly CellSource[];
+  /** What the sources were made with: set for each read. */
+  readonly window?: FileWindow;
+  readonly tally?: CellTally | null;
+  /** Where the sources are the memstores and then just these files, made with this hash. */
+  readonly known?: KnownRows | null;
+}
+
+interface KnownRows {
+  readonly rows: FileRows;
+  readonly hash: KeyHash;
+}
+
+export class PointStore {
+  readonly settings: FamilySettings;
+  readonly scanner: StoreScanner;
+  readonly tally: CellTally | null;
+  /** What the current spec reads of it; null for nothing. */
+  spec: StoreScanSpec | null = null;
+  readonly #row: KeptBytes;
+  readonly #start: SeekKey;
+  readonly #window: FileWindow | null;
+  readonly #known: KnownRows | null;
+  readonly #all: CellSource;
+  readonly #memory: readonly MemstoreCursor[];
+  readonly #fileSources: readonly CellSource[];
+  readonly #cached: CachedRow = new CachedRow();
+  /** Other merges of the same cursors, made when they are first needed. */
+  #memoryAndCached: MergeSource | null = null;
+  #files: MergeSource | null = null;
+
+  /** `row` and its `start` are the reader's, set for each read. */
+  constructor(parts: PointStoreParts, row: KeptBytes, start: SeekKey) {
+    const { settings, sources, window = null, known = null, tally = null } = parts;
+    this.settings = settings;
+    this.tally = tally;
+    this.#row = row;
+    this.#start = start;
+    this.#window = window;
+    this.#known = known;
+    this.#memory = sources.filter((source) => source instanceof MemstoreCursor);
+    this.#fileSources = sources.slice(this.#memory.length);
+    invariant(
+      known === null || known.rows.files.length === this.#fileSources.length,
+      'cached rows stand for all files that are read',
+    );
+    this.#all = mergeOf(sources, false, tally);
+    this.scanner = new StoreScanner(this.#all, row, 'point');
+  }
+
+  /** Brings the scanner's source to the row's first cell; END if it has none. After WAIT: `load`, then `seek`. */
+  find(spec: StoreScanSpec, nowMs: number): SourceState {
+    const known = this.#known;
+    if (known !== null) {
+      const row = this.#row;
+      known.hash.set(row.buf, 0, row.length);
+      if (known.rows.find(row, known.hash, this.#cached)) return this.#findBesideCached();
+    }
+    if (this.#window !== null) {
+      this.#window.setTimes(this.settings, spec.timeRange, false, nowMs);
+      this.#window.qualifiers = spec.qualifiers;
+    }
+    this.scanner.readFrom(this.#all);
+    return this.seek();
+  }
+
+  /** Goes on with `find`. */
+  seek(): SourceState {
+    const { source } = this.scanner;
+    const state = source.seek(this.#start);
+    const row = this.#row;
+    return state === READY && !sameRowAs(source.cell, row.buf, 0, row.length) ? END : state;
+  }
+
+  /** The row is read. If the files were searched for it, and not for the first time, what they have goes to the row cache. */
+  finish(): void {
+    const known = this.#known;
+    if (known === null || this.scanner.source !== this.#all) return;
+    if (!known.rows.searched(known.hash)) return;
+    if (this.#window !== null) {
+      this.#window.setTimes(this.settings, ALL_TIME, true, 0);
+      this.#window.qualifiers = null;
+    }
+    this.#files ??= new MergeSource(this.#fileSources);
+    known.rows.keep(this.#row, known.hash, this.#files, this.#start);
+    this.#files.reset();
+  }
+
+  /** Fetches what the last WAIT wanted. */
+  load(): Promise<void> {
+    return this.#all.load();
+  }
+
+  /** Gives up a move that met WAIT. */
+  abandon(): void {
+    if (this.#all instanceof MergeSource) this.#all.reset();
+  }
+
+  close(): void {
+    this.#all.close();
+    this.#cached.close();
+  }
+
+  #findBesideCached(): SourceState {
+    const memory = this.#memory;
+    const cached = this.#cached;
+    if (memory.length === 1 && memory[0]!.isEmpty) {
+      this.scanner.readFrom(cached);
+      return cached.seekToFirst();
+    }
+    this.scanner.readFrom((this.#memoryAndCached ??= new MergeSource([...memory, cached])));
+    return this.seek();
+  }
+}
