@@ -1,27 +1,16 @@
 /**
  * Nonces make a repeated request harmless: the first with a nonce runs, a repeat waits for it and answers as a read as
  * of its commit (HBase: ServerNonceManager). Kept for 30 minutes, also over a restart: they stand in the log's records.
+ * Of more than one and a half million within that time the oldest may go sooner (nonce_table.ts).
  */
 import type { Clock } from '../io/index.ts';
 import { putU64, u64 } from '../cell/index.ts';
 import type { Nonce } from '../model/index.ts';
 import { IllegalArgumentException, requireObject } from '../model/index.ts';
+import { NONCE_RECORD_SIZE, NONCE_SIZE, NonceTable } from './nonce_table.ts';
 
 export const NONCE_KEPT_MS: number = 30 * 60 * 1000;
-/** How many entries are looked at for age when one is added: enough to keep up, never a pause. */
-const SWEEP_STEP = 4;
-
-const NONCE_SIZE = 16;
-const PACKED_SIZE: number = NONCE_SIZE + 8;
 const TSO_LOGICAL_BITS = 18n;
-
-interface Entry {
-  /** Null until the first request has committed. */
-  tso: bigint | null;
-  readonly addedMs: number;
-  /** Repeats that wait for the first request's end; null for none. */
-  waiting: (() => void)[] | null;
-}
 
 /** Group and nonce as 16 bytes, as the log keeps them. */
 export function nonceBytes(nonce: Nonce): Uint8Array {
@@ -42,21 +31,23 @@ const keyOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1
 
 export class Nonces {
   readonly #clock: Clock;
-  /** In the order of adding, so that the oldest come first. */
-  readonly #entries = new Map<string, Entry>();
+  readonly #committed: NonceTable;
+  /** First requests that had not committed when they gave up control; each settles when it has its answer. */
+  readonly #running = new Map<string, Promise<unknown>>();
+  #newestTso = 0n;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.#committed = new NonceTable(clock.nowMs() >>> 0);
   }
 
   get size(): number {
-    return this.#entries.size;
+    return this.#committed.count;
   }
 
-  /** Found in the log by recovery: committed with `tso`, at about `atMs`. */
-  recovered(nonce: Uint8Array, tso: bigint, atMs: number): void {
-    if (this.#clock.nowMs() - atMs > NONCE_KEPT_MS) return;
-    this.#entries.set(keyOf(nonce), { tso, addedMs: atMs, waiting: null });
+  /** Found in the log by recovery, which may go back behind the checkpoint: committed with `tso`. */
+  recovered(nonce: Uint8Array, tso: bigint): void {
+    if (tso > this.#newestTso && tso >= this.#oldestKept()) this.committed(nonce, tso);
   }
 
   /**
@@ -65,27 +56,23 @@ export class Nonces {
    * and nothing would be written.
    */
   pack(upTo: bigint): Uint8Array {
-    const finished = [...this.#entries].filter(([, { tso }]) => tso !== null && tso <= upTo);
-    const body = Buffer.alloc(finished.length * PACKED_SIZE);
-    finished.forEach(([key, entry], i) => {
-      body.write(key, i * PACKED_SIZE, 'latin1');
-      putU64(body, i * PACKED_SIZE + NONCE_SIZE, entry.tso ?? 0n);
-    });
-    return body;
+    return this.#committed.between(this.#oldestKept(), upTo);
   }
 
-  /** Takes what `pack` gave. */
+  /** Takes what `pack` gave, before the log is replayed. */
   unpack(body: Uint8Array): void {
-    for (let at = 0; at + PACKED_SIZE <= body.length; at += PACKED_SIZE) {
+    const oldest = this.#oldestKept();
+    for (let at = 0; at + NONCE_RECORD_SIZE <= body.length; at += NONCE_RECORD_SIZE) {
       const tso = u64(body, at + NONCE_SIZE);
-      this.recovered(body.subarray(at, at + NONCE_SIZE), tso, Number(tso >> TSO_LOGICAL_BITS));
+      if (tso >= oldest) this.committed(body.subarray(at, at + NONCE_SIZE), tso);
     }
   }
 
   /** The commit with this nonce was made, at this TSO: told in the commit's step, whatever becomes of its answer. */
   committed(nonce: Uint8Array, tso: bigint): void {
-    const entry = this.#entries.get(keyOf(nonce));
-    if (entry !== undefined) entry.tso = tso;
+    if (this.#committed.isFull) this.#committed.makeRoom(this.#oldestKept());
+    this.#committed.add(nonce, tso);
+    if (tso > this.#newestTso) this.#newestTso = tso;
   }
 
   /**
@@ -97,52 +84,30 @@ export class Nonces {
     first: () => Promise<T>,
     repeat: (tso: bigint) => Promise<T>,
   ): Promise<T> {
-    const key = keyOf(nonce);
-    return this.#entries.has(key)
-      ? this.#afterFirst(key, first, repeat)
-      : this.#runFirst(key, first);
-  }
-
-  async #afterFirst<T>(
-    key: string,
-    first: () => Promise<T>,
-    repeat: (tso: bigint) => Promise<T>,
-  ): Promise<T> {
-    for (;;) {
-      const known = this.#entries.get(key);
-      if (known === undefined) return this.#runFirst(key, first);
-      if (known.tso !== null) return repeat(known.tso);
-      await new Promise<void>((resolve) => (known.waiting ??= []).push(resolve));
-    }
-  }
-
-  #runFirst<T>(key: string, first: () => Promise<T>): Promise<T> {
-    const entry: Entry = { tso: null, addedMs: this.#clock.nowMs(), waiting: null };
-    this.#sweep();
-    this.#entries.set(key, entry);
-    let answer: Promise<T>;
     try {
-      answer = first();
+      const tso = this.#committed.get(nonce);
+      if (tso !== null) return repeat(tso);
+      const running = this.#running.size === 0 ? undefined : this.#running.get(keyOf(nonce));
+      if (running === undefined) return this.#runFirst(nonce, first);
+      // The first's own caller hears of its failure.
+      const again = (): Promise<T> => this.once(nonce, first, repeat);
+      return running.then(again, again);
     } catch (error) {
-      this.#ended(key, entry);
       return Promise.reject(error instanceof Error ? error : new Error(String(error)));
     }
+  }
+
+  #runFirst<T>(nonce: Uint8Array, first: () => Promise<T>): Promise<T> {
+    const answer = first();
     // Most have committed by now, and nobody has to wait for the answer.
-    return entry.tso === null ? answer.finally(() => this.#ended(key, entry)) : answer;
+    if (this.#committed.get(nonce) !== null) return answer;
+    const key = keyOf(nonce);
+    const ended = answer.finally(() => this.#running.delete(key));
+    this.#running.set(key, ended);
+    return ended;
   }
 
-  /** The first request has an answer, or failed: without a commit the nonce is as good as new. */
-  #ended(key: string, entry: Entry): void {
-    if (entry.tso === null) this.#entries.delete(key);
-    for (const wake of entry.waiting ?? []) wake();
-  }
-
-  #sweep(): void {
-    const oldest = this.#clock.nowMs() - NONCE_KEPT_MS;
-    let looked = 0;
-    for (const [key, entry] of this.#entries) {
-      if (looked++ === SWEEP_STEP || entry.addedMs > oldest) return;
-      if (entry.tso !== null) this.#entries.delete(key);
-    }
+  #oldestKept(): bigint {
+    return BigInt(Math.floor(this.#clock.nowMs()) - NONCE_KEPT_MS) << TSO_LOGICAL_BITS;
   }
 }
