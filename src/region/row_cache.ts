@@ -18,7 +18,8 @@
  *    13+r+2n        packed cells (model/result.ts)
  *
  * The table has buckets of five slots, the newest first, each three words: hash, number of a chunk, offset in it. Chunk 0 says that
- * the row was only asked for, and the third word how often. Nothing is believed of a hash: owner and row are compared.
+ * the row was only asked for, and the third word how often. A bucket whose rows all have cells spills into those behind it; its
+ * last word says how far. Nothing is believed of a hash: owner and row are compared.
  */
 import { TYPE_PUT, copyBytes, timestampAt, u32, wordsOf } from '../cell/index.ts';
 import type { BlockCache } from '../hfile/index.ts';
@@ -38,6 +39,9 @@ const SLOTS = 5;
 /** A line of the processor's cache. */
 const BUCKET_WORDS = 16;
 const BUCKET_BYTES = 4 * BUCKET_WORDS;
+const SPILL_AT = SLOTS * SLOT_WORDS;
+/** With three rows a bucket, one in twenty would find no slot without spilling, and each of those costs a hundred hits. */
+const SPILL_MAX = 7;
 const ASKED = 0;
 
 /** Shares of the block cache's budget at most. What they leave is about what it prefers indexes and filters for. */
@@ -164,25 +168,48 @@ export class RowCache {
   /** Index of the first word of the slot with this hash; -1 if there is none. */
   #slotOf(hash: number): number {
     const table = this.#table;
-    const from = (hash & this.#bucketMask) * BUCKET_WORDS;
-    for (let slot = from; slot < from + SLOTS * SLOT_WORDS; slot += SLOT_WORDS) {
-      if (table[slot] === hash) return slot;
+    const spill = table[this.#bucketAt(hash, 0) + SPILL_AT]!;
+    for (let step = 0; step <= spill; step++) {
+      const from = this.#bucketAt(hash, step);
+      for (let slot = from; slot < from + SPILL_AT; slot += SLOT_WORDS) {
+        if (table[slot] === hash) return slot;
+      }
     }
     return -1;
   }
 
-  /** As `#slotOf`; a new one takes the place of its bucket's oldest that has no cells, else of the oldest. */
+  /** Index of the first word of the bucket so many behind the hash's own. */
+  #bucketAt(hash: number, step: number): number {
+    return ((hash + step) & this.#bucketMask) * BUCKET_WORDS;
+  }
+
+  /** As `#slotOf`, or a new slot. */
   #claim(hash: number): number {
     const known = this.#slotOf(hash);
     if (known >= 0) return known;
-    // At one and a half slots used of five, few buckets overflow.
+    // At one and a half slots used of five, few buckets spill.
     if (++this.#slotsUsed > 1.5 * (this.#bucketMask + 1)) this.#growTable();
+    return this.#newSlot(hash);
+  }
+
+  /** Takes the place of the oldest slot without cells in the nearest bucket that has one, else of its own bucket's oldest. */
+  #newSlot(hash: number): number {
     const table = this.#table;
-    const from = (hash & this.#bucketMask) * BUCKET_WORDS;
-    const oldest = from + (SLOTS - 1) * SLOT_WORDS;
-    let leaving = oldest;
-    while (leaving >= from && this.#isLive(table[leaving + 1]!)) leaving -= SLOT_WORDS;
-    table.copyWithin(from + SLOT_WORDS, from, leaving < from ? oldest : leaving);
+    const own = this.#bucketAt(hash, 0);
+    for (let step = 0; step <= SPILL_MAX; step++) {
+      const from = this.#bucketAt(hash, step);
+      for (let slot = from + SPILL_AT - SLOT_WORDS; slot >= from; slot -= SLOT_WORDS) {
+        if (this.#isLive(table[slot + 1]!)) continue;
+        table[own + SPILL_AT] = Math.max(table[own + SPILL_AT]!, step);
+        return this.#pushOut(from, slot, hash);
+      }
+    }
+    return this.#pushOut(own, own + SPILL_AT - SLOT_WORDS, hash);
+  }
+
+  #pushOut(from: number, leaving: number, hash: number): number {
+    const table = this.#table;
+    table.copyWithin(from + SLOT_WORDS, from, leaving);
     table[from] = hash;
     table[from + 1] = ASKED;
     table[from + 2] = 0;
@@ -193,22 +220,22 @@ export class RowCache {
     return this.#chunks[number % this.#chunks.length]?.number === number;
   }
 
-  /** Doubles the table, if it may: each bucket falls into two, by one more bit of the hashes. */
+  /** Doubles the table, if it may. */
   #growTable(): void {
     const old = this.#table;
     const buckets = this.#bucketMask + 1;
     if (2 * buckets * BUCKET_BYTES > this.#tableBytesMax) return;
     const table = new Int32Array(2 * old.length);
-    for (let from = 0; from < old.length; from += BUCKET_WORDS) {
-      let lower = from;
-      let upper = from + old.length;
-      for (let slot = from; slot < from + SLOTS * SLOT_WORDS; slot += SLOT_WORDS) {
-        const isLower = (old[slot]! & buckets) === 0;
-        for (let i = 0; i < SLOT_WORDS; i++) table[isLower ? lower++ : upper++] = old[slot + i]!;
-      }
-    }
     this.#table = table;
     this.#bucketMask = 2 * buckets - 1;
+    for (let from = 0; from < old.length; from += BUCKET_WORDS) {
+      for (let slot = from + SPILL_AT - SLOT_WORDS; slot >= from; slot -= SLOT_WORDS) {
+        if (old[slot + 1] === ASKED && old[slot + 2] === 0) continue;
+        const moved = this.#newSlot(old[slot]!);
+        table[moved + 1] = old[slot + 1]!;
+        table[moved + 2] = old[slot + 2]!;
+      }
+    }
     this.#borrow(old.byteLength);
   }
 

@@ -73,6 +73,16 @@ describe('the cache', () => {
     expect(cache.sizeBytes).toBeLessThanOrEqual(budget / 16);
   });
 
+  test('forty rows of one bucket are all kept, while the table grows', () => {
+    const cache = new RowCache(new BlockCache(1 << 20));
+    const owner = cache.newOwner();
+    const hashes = Array.from({ length: 40 }, (_, i) => (i << 20) - 1);
+    for (const hash of hashes) put(cache, owner, hash, `row${hash}`, `${hash}`);
+    expect(hashes.map((hash) => valueOf(cache, owner, hash, `row${hash}`))).toEqual(
+      hashes.map(String),
+    );
+  });
+
   test('a row is worth keeping at its second, fourth, eighth miss', () => {
     const cache = new RowCache(new BlockCache(1 << 20));
     const misses = Array.from({ length: 20 }, (_, i) => i + 1);
