@@ -174,6 +174,17 @@ export function toTimeRange(range: TimeRange | undefined, what: string): TimeRan
   if (range === undefined) return ALL_TIME;
   requireObject(range, what);
   checkOptionNames(range, RANGE_NAMES, what);
+  const { min: from = 0, max: to } = range;
+  // The way through bigints makes a dozen objects.
+  if (isPlainTime(from) && isPlainTime(to) && from <= to) {
+    return {
+      minHigh: Math.floor(from / 2 ** 32),
+      minLow: from >>> 0,
+      maxHigh: Math.floor(to / 2 ** 32),
+      maxLow: to >>> 0,
+      isAllTime: false,
+    };
+  }
   const min = range.min === undefined ? 0n : toTimestamp(range.min, `${what}.min`);
   const max = range.max === undefined ? LATEST : toTimestamp(range.max, `${what}.max`);
   if (max < min) {
@@ -183,6 +194,9 @@ export function toTimeRange(range: TimeRange | undefined, what: string): TimeRan
   }
   return rangeOf(min, max);
 }
+
+const isPlainTime = (value: unknown): value is number =>
+  typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 
 const RANGE_NAMES: ReadonlySet<string> = new Set(['min', 'max']);
 
@@ -342,7 +356,7 @@ function boundary(row: Bytes, what: string): Uint8Array {
       `Row length ${bytes.length} is > ${ROW_LENGTH_MAX} (option ${what})`,
     );
   }
-  return Uint8Array.from(bytes);
+  return new Uint8Array(bytes);
 }
 
 /** The least row after `row`; an empty one is an open end and stays. */

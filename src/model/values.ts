@@ -98,11 +98,16 @@ export function requireArray(value: unknown, what: string): asserts value is rea
 
 /** Refuses what is no plain object, e.g. null or a list. `what` names the argument. */
 export function requireObject(value: unknown, what: string): asserts value is object {
-  const isPlain = typeof value === 'object' && value !== null && !Array.isArray(value);
-  if (!isPlain || value instanceof Uint8Array) {
+  if (!isObject(value)) {
     throw new IllegalArgumentException(`${what} must be an object, not ${shown(value)}`);
   }
 }
+
+const isObject = (value: unknown): boolean =>
+  typeof value === 'object' &&
+  value !== null &&
+  !Array.isArray(value) &&
+  !ArrayBuffer.isView(value);
 
 /** Refuses an option whose name nobody reads: a misspelt option must not be ignored. */
 export function checkOptionNames(
@@ -110,7 +115,8 @@ export function checkOptionNames(
   known: ReadonlySet<string>,
   operation: string,
 ): void {
-  requireObject(options, `Options of ${operation}`);
+  // The text is put together only when it is needed.
+  if (!isObject(options)) requireObject(options, `Options of ${operation}`);
   for (const name of Object.keys(options)) {
     if (known.has(name)) continue;
     const hint = closest(name, known);

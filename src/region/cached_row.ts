@@ -1,10 +1,13 @@
 /** One row of the row cache (row_cache.ts has its bytes) as a source: it stands for all files of its store. Never answers WAIT. */
-import { END, NO_BYTES, NO_WORDS, READY } from '../cell/index.ts';
+import { END, NO_BYTES, NO_WORDS, READY, timestampAt } from '../cell/index.ts';
 import type { CellSource, SeekKey, SourceState } from '../cell/index.ts';
 import { compareCellToKey } from '../hfile/index.ts';
 import { InvariantError } from '../io/index.ts';
 import { PACKED_CELL_HEADER } from '../model/index.ts';
 import { PackedCell } from './scan/cell_batch.ts';
+
+/** Steps of a search that go by timestamps, before it goes by halves. */
+const GUESSES = 2;
 
 export class CachedRow implements CellSource {
   readonly cell: PackedCell = new PackedCell();
@@ -51,8 +54,8 @@ export class CachedRow implements CellSource {
     // Most seeks go to the row's start or behind its last column.
     if (low > high || !this.#isBefore(low, key)) return this.#stand(low);
     if (this.#isBefore(high, key)) return this.#stand(this.count);
-    while (low + 1 < high) {
-      const middle = (low + high) >>> 1;
+    for (let step = 0; low + 1 < high; step++) {
+      const middle = step < GUESSES ? this.#guess(low, high, key) : (low + high) >>> 1;
       if (this.#isBefore(middle, key)) low = middle;
       else high = middle;
     }
@@ -86,6 +89,20 @@ export class CachedRow implements CellSource {
   #packedAt(index: number): number {
     const offsetsAt = this.#offsetsAt;
     return offsetsAt + 2 * this.count + this.#words.getUint16(offsetsAt + 2 * index);
+  }
+
+  /** A cell between two others: where the key would be among versions that came at an even pace. Each look costs a cache miss. */
+  #guess(low: number, high: number, key: SeekKey): number {
+    const newest = this.#timeOf(low);
+    const wanted = key.timestampHigh * 2 ** 32 + key.timestampLow;
+    const share = (newest - wanted) / (newest - this.#timeOf(high));
+    if (!(share >= 0 && share <= 1)) return (low + high) >>> 1;
+    return Math.min(low + 1 + Math.floor(share * (high - low)), high - 1);
+  }
+
+  #timeOf(index: number): number {
+    const at = timestampAt(this.#bytes, this.#packedAt(index) + PACKED_CELL_HEADER);
+    return this.#words.getUint32(at) * 2 ** 32 + this.#words.getUint32(at + 4);
   }
 
   #isBefore(index: number, key: SeekKey): boolean {
