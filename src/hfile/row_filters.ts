@@ -25,7 +25,7 @@ export interface FilteredFile {
 }
 
 /** Segments times files; above it the table would not be small beside the filters. */
-const PLACES_MAX = 16_384;
+const PLACES_MAX = 65_536;
 /** The cache is told of every so manieth use: it only has to know that chunks are hot. A power of two. */
 const USES_TOLD = 16;
 

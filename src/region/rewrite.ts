@@ -23,6 +23,9 @@ import { CompactionMatcher, mergeOf } from './scan/index.ts';
 import type { CompactionKind } from './scan/index.ts';
 import { rowRangeOf } from './row_range_source.ts';
 
+/** A quarter of HBase's: a cold get reads a chunk of each file, and each hot range of rows keeps them in the cache. */
+const BLOOM_CHUNK_BYTES = 32 * 1024;
+
 /** A file to read. */
 export interface RewriteFile {
   readonly path: string;
@@ -188,6 +191,7 @@ class Output {
       encoding: encodingNamed(settings.dataBlockEncoding) ?? 'NONE',
       compression: compressionNamed(settings.compression) ?? 'NONE',
       bloomType: settings.bloomFilter,
+      bloomChunkBytes: BLOOM_CHUNK_BYTES,
       bloomPrefixLength: settings.bloomPrefixLength,
       hasTags,
       isSynced,
