@@ -47,7 +47,7 @@ import {
 import { highOf, joinHalves, lowOf } from './read_point.ts';
 import type { ReadPoint } from './read_point.ts';
 import { KeptReaders } from './kept_readers.ts';
-import { POINTS_NOW, RowReaders } from './row_readers.ts';
+import { RowReaders } from './row_readers.ts';
 import type { RowReader } from './row_readers.ts';
 import { RegionWalk } from './region_walk.ts';
 import type { Steps } from './steps.ts';
@@ -94,7 +94,7 @@ export class Reads {
   readonly #readers: RowReaders;
   /** One reader a store serves read-modify-write. */
   readonly #newestReaders = new KeptReaders<Store, NewestReader>(
-    (store) => new NewestReader(store.settings, store.sources(POINTS_NOW)),
+    (store) => new NewestReader(this.#readers.wholeStoreOf(store)),
   );
 
   constructor(parts: {

@@ -60,17 +60,31 @@ export class RowReaders {
     }
   }
 
+  /** What read-modify-write reads of a family. Without a window: it has to meet every marker. */
+  wholeStoreOf(store: Store): PointStoreParts {
+    const hash = new KeyHash();
+    const known = store.files.length > 0 ? { rows: this.#rowsOf(store), hash } : null;
+    return { settings: store.settings, sources: store.sources({ ...POINTS_NOW, hash }), known };
+  }
+
   #cachedStoreOf(store: ReadableFamily): PointStoreParts {
     const hasFiles = store instanceof Store && store.files.length > 0;
     if (!hasFiles) return pointStoreOf(store, POINTS_NOW);
+    const hash = new KeyHash();
+    return {
+      ...pointStoreOf(store, { ...POINTS_NOW, hash }),
+      known: { rows: this.#rowsOf(store), hash },
+    };
+  }
+
+  #rowsOf(store: Store): FileRows {
     let rows = this.#rows.get(store);
     if (rows?.files !== store.files) {
       rows?.forget();
       rows = new FileRows(store.files, store.familyId, this.#cache);
       this.#rows.set(store, rows);
     }
-    const hash = new KeyHash();
-    return { ...pointStoreOf(store, { ...POINTS_NOW, hash }), known: { rows, hash } };
+    return rows;
   }
 }
 

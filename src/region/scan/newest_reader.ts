@@ -3,13 +3,14 @@
  * expired cell counts as absent (protocol/semantics.md sections 8 and 9).
  */
 import { END, READY, WAIT } from '../../cell/index.ts';
-import type { CellSource, CellView, SourceState } from '../../cell/index.ts';
+import type { CellView, SourceState } from '../../cell/index.ts';
 import { STORE_LIMIT_NONE } from '../../model/index.ts';
-import type { FamilySettings, TimeRangeSpec } from '../../model/index.ts';
+import type { TimeRangeSpec } from '../../model/index.ts';
 import { CellBatch, PackedCell } from './cell_batch.ts';
-import { KeptBytes, SeekTarget, sameRowAs } from './keys.ts';
-import { MergeSource, mergeOf } from './merge_source.ts';
-import { ROW_WAIT, StoreScanner } from './store_scanner.ts';
+import { KeptBytes, SeekTarget } from './keys.ts';
+import { PointStore } from './point_store.ts';
+import type { PointStoreParts } from './point_store.ts';
+import { ROW_WAIT } from './store_scanner.ts';
 import type { StoreScanSpec } from './store_scanner.ts';
 
 const NO_LIMITS = { resultsMax: Infinity, bytesMax: Infinity };
@@ -19,9 +20,7 @@ export class NewestReader {
   /** After READY: a copy of the cell, valid until the next read. */
   readonly cell: CellView;
   readonly #view: PackedCell = new PackedCell();
-  readonly #settings: FamilySettings;
-  readonly #source: CellSource;
-  readonly #scanner: StoreScanner;
+  readonly #store: PointStore;
   readonly #batch: CellBatch = new CellBatch();
   readonly #row: KeptBytes = new KeptBytes();
   readonly #target: SeekTarget = new SeekTarget();
@@ -29,12 +28,10 @@ export class NewestReader {
   #isInRow = false;
   #spec: StoreScanSpec | null = null;
 
-  /** `sources` newest first, closed by this reader. A new one is needed when the store gets other settings or sources. */
-  constructor(settings: FamilySettings, sources: readonly CellSource[]) {
+  /** The sources are closed by this reader. A new one is needed when the store gets other settings or sources. */
+  constructor(parts: PointStoreParts) {
     this.cell = this.#view;
-    this.#settings = settings;
-    this.#source = mergeOf(sources, false);
-    this.#scanner = new StoreScanner(this.#source, this.#row, 'point');
+    this.#store = new PointStore(parts, this.#row, this.#target);
     this.#batch.begin(NO_LIMITS, Infinity);
   }
 
@@ -51,20 +48,21 @@ export class NewestReader {
     readLow: number,
     nowMs: number,
   ): SourceState {
-    if (!this.#isReading) this.#begin(row);
-    const source = this.#source;
+    const store = this.#store;
+    const isFresh = !this.#isReading;
+    if (isFresh) this.#begin(row);
     if (!this.#isInRow) {
-      const state = source.seek(this.#target);
+      const spec = this.#specOf(qualifier, timeRange);
+      const state = isFresh ? store.find(spec, nowMs) : store.seek();
       if (state === WAIT) return WAIT;
-      if (state === END || !sameRowAs(source.cell, this.#row.buf, 0, row.length)) {
-        this.#isReading = false;
-        return END;
+      if (state === READY) {
+        store.scanner.begin(spec, readHigh, readLow, nowMs);
+        store.scanner.startRow();
+        this.#isInRow = true;
       }
-      this.#scanner.begin(this.#specOf(qualifier, timeRange), readHigh, readLow, nowMs);
-      this.#scanner.startRow();
-      this.#isInRow = true;
     }
-    if (this.#scanner.readRow(this.#batch) === ROW_WAIT) return WAIT;
+    if (this.#isInRow && store.scanner.readRow(this.#batch) === ROW_WAIT) return WAIT;
+    store.finish();
     this.#isReading = false;
     const batch = this.#batch;
     if (batch.openCells === 0) return END;
@@ -74,22 +72,22 @@ export class NewestReader {
 
   /** After READY: the read met no delete marker, so none stands at or above the cell's timestamp. */
   get isUnmarked(): boolean {
-    return !this.#scanner.metMarker;
+    return !this.#store.scanner.metMarker;
   }
 
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
   async load(): Promise<void> {
-    await this.#source.load();
+    await this.#store.load();
   }
 
   /** Gives up a read that met WAIT. */
   abandon(): void {
     this.#isReading = false;
-    if (this.#source instanceof MergeSource) this.#source.reset();
+    this.#store.abandon();
   }
 
   close(): void {
-    this.#source.close();
+    this.#store.close();
   }
 
   /** What to read; that of a counter hit again and again is made once. `qualifier` is never changed by its owner. */
@@ -99,7 +97,7 @@ export class NewestReader {
       return known;
     }
     this.#spec = {
-      settings: this.#settings,
+      settings: this.#store.settings,
       qualifiers: [qualifier],
       timeRange,
       versions: 1,

@@ -103,7 +103,7 @@ describe('point reads', () => {
       const { stores } = randomCase(seed);
       const store = stores[0]!;
       Object.assign(store, { waits: random, chance: 0.2 });
-      const reader = new NewestReader(store.settings, store.sources());
+      const reader = new NewestReader({ settings: store.settings, sources: store.sources() });
       const columns = [
         ...new Set(store.all().map((cell) => `${cell.row}/${cell.qualifier}`)),
         'a/none',
