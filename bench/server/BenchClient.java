@@ -21,6 +21,8 @@ public class BenchClient {
   static final TableName TABLE = TableName.valueOf("bench");
   static final byte[] F = Bytes.toBytes("f"), Q = Bytes.toBytes("q"), N = Bytes.toBytes("n");
   static final byte[] VALUE = new byte[100];
+  /** Puts through one BufferedMutator: its default buffer fills about five times. */
+  static final int BUFFERED = 20_000;
   static Connection connection;
   static int rows;
 
@@ -103,12 +105,26 @@ public class BenchClient {
     int go(Table table, SplittableRandom random) throws Exception;
   }
 
+  /** Of every byte of the row and of its values. */
+  static long sumOf(Result result) {
+    long sum = 0;
+    for (byte one : result.getRow()) sum += one;
+    for (Cell cell : result.rawCells()) {
+      byte[] bytes = cell.getValueArray();
+      for (int at = cell.getValueOffset(), end = at + cell.getValueLength(); at < end; at++) sum += bytes[at];
+    }
+    return sum;
+  }
+
+  static void consume(Result result) {
+    if (result.isEmpty() || sumOf(result) == 0) throw new IllegalStateException("a row is missing");
+  }
+
   static int drain(ResultScanner scanner) {
     int count = 0;
     long sum = 0;
     for (Result result : scanner) {
-      Cell cell = result.rawCells()[0];
-      sum += cell.getValueArray()[cell.getValueOffset()] + cell.getValueLength();
+      sum += sumOf(result);
       count++;
     }
     scanner.close();
@@ -119,10 +135,7 @@ public class BenchClient {
   static Step stepOf(String work) {
     switch (work) {
       case "put": return (t, r) -> { t.put(new Put(key(r.nextInt(rows))).addColumn(F, Q, VALUE)); return 1; };
-      case "get": return (t, r) -> {
-        if (t.get(new Get(key(r.nextInt(rows)))).isEmpty()) throw new IllegalStateException("a row is missing");
-        return 1;
-      };
+      case "get": return (t, r) -> { consume(t.get(new Get(key(r.nextInt(rows))))); return 1; };
       case "increment": return (t, r) -> { t.incrementColumnValue(key(r.nextInt(rows)), F, N, 1); return 1; };
       case "checkAndPut": return (t, r) -> {
         byte[] row = key(r.nextInt(rows));
@@ -132,14 +145,15 @@ public class BenchClient {
       case "multiGet": return (t, r) -> {
         List<Get> gets = new ArrayList<>();
         for (int i = 0; i < 100; i++) gets.add(new Get(key(r.nextInt(rows))));
-        return t.get(gets).length;
+        for (Result result : t.get(gets)) consume(result);
+        return gets.size();
       };
       case "scan": return (t, r) -> drain(t.getScanner(new Scan().setCaching(1000)));
       case "bufferedPut": return (t, r) -> {
-        List<Put> puts = new ArrayList<>();
-        for (int i = 0; i < 1000; i++) puts.add(new Put(key(r.nextInt(rows))).addColumn(F, Q, VALUE));
-        t.put(puts);
-        return puts.size();
+        try (BufferedMutator mutator = connection.getBufferedMutator(TABLE)) {
+          for (int i = 0; i < BUFFERED; i++) mutator.mutate(new Put(key(r.nextInt(rows))).addColumn(F, Q, VALUE));
+        }
+        return BUFFERED;
       };
       case "ycsbA": {
         Step put = stepOf("put"), get = stepOf("get");

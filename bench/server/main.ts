@@ -112,7 +112,9 @@ interface Sample {
 
 interface KindResult {
   readonly name: string;
+  /** The median of the rounds' `firstAnswersMs`. */
   firstAnswerMs: number;
+  readonly firstAnswersMs: number[];
   idleRssBytes: number;
   rssBytes: number;
   readonly works: Map<string, Sample[]>;
@@ -143,7 +145,7 @@ function install(): string {
 async function measure(server: RunningServer, client: BenchClient, work: Work): Promise<Sample> {
   const ms = Number(values.seconds) * 1000;
   // With many threads: what one alone asks for in this time does not get compiled, in neither process.
-  await client.send(`run ${work.name} 8 ${Math.round(ms / 4)}`);
+  await client.send(`run ${work.name} 8 ${Math.round(ms / 2)}`);
   const before = cpuSecondsOf(server.pid);
   const { operations, seconds, p99Us } = await client.send(
     `run ${work.name} ${work.threads} ${ms}`,
@@ -154,7 +156,14 @@ async function measure(server: RunningServer, client: BenchClient, work: Work): 
 
 /** Lets the client compile what it runs, on a server that is not measured: or the one measured first would pay for it. */
 async function warmClient(kind: Kind, client: BenchClient): Promise<void> {
-  const unused = { name: '', firstAnswerMs: 0, idleRssBytes: 0, rssBytes: 0, works: new Map() };
+  const unused = {
+    name: '',
+    firstAnswerMs: 0,
+    firstAnswersMs: [],
+    idleRssBytes: 0,
+    rssBytes: 0,
+    works: new Map(),
+  };
   await live(kind, client, unused);
 }
 
@@ -166,7 +175,8 @@ async function live(kind: Kind, client: BenchClient, result: KindResult): Promis
     const server = await kind.start(dir);
     try {
       const { atMs } = await client.send(`connect ${server.address}`);
-      result.firstAnswerMs = Math.min(result.firstAnswerMs, atMs! - startMs);
+      result.firstAnswersMs.push(atMs! - startMs);
+      result.firstAnswerMs = spreadOf(result.firstAnswersMs).median;
       result.idleRssBytes = rssBytesOf(server.pid);
       await client.send(`prepare ${rows}`);
       const warmMs = Number(values.warm) * 1000;
@@ -215,7 +225,7 @@ function table(results: readonly KindResult[]): string {
     const cells = [
       ...results.map(({ name }) => whole(rate(name))),
       whole(rate('cellar') / rate('hbase')),
-      whole(rate('cellar') / rate('null')),
+      (rate('cellar') / rate('null')).toFixed(2),
       `${whole(cpu('cellar'))} us`,
       Number.isNaN(cpu('hbase')) ? '' : `${whole(cpu('hbase'))} us`,
       (cpu('cellar') / cpu('hbase')).toFixed(2).replace('NaN', ''),
@@ -241,6 +251,7 @@ const client = new BenchClient(classPath);
 const results = KINDS.map(({ name }): KindResult => ({
   name,
   firstAnswerMs: Infinity,
+  firstAnswersMs: [],
   idleRssBytes: 0,
   rssBytes: 0,
   works: new Map(),

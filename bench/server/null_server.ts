@@ -60,11 +60,7 @@ process.stdin.on('data', () => {
 });
 
 function canned(name: string, method: RpcMethod): RpcMethod {
-  return async (call) => {
-    if (!isNull) return method(call);
-    const shape = shapeOf(name, call);
-    const known = answers.get(shape);
-    if (known !== undefined) return known;
+  const learn = async (shape: string, call: RpcCall): Promise<RpcAnswer> => {
     const { message, cells } = await method(call);
     const kept: RpcAnswer = {
       message: Uint8Array.from(message),
@@ -72,6 +68,11 @@ function canned(name: string, method: RpcMethod): RpcMethod {
     };
     answers.set(shape, kept);
     return kept;
+  };
+  return (call) => {
+    if (!isNull) return method(call);
+    const shape = shapeOf(name, call);
+    return answers.get(shape) ?? learn(shape, call);
   };
 }
 

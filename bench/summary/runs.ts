@@ -45,24 +45,25 @@ export interface Runs {
   readonly backup: BackupGoals | null;
 }
 
+/** The engine's whole run takes hours. Workloads that it lacks are taken from runs that were saved under these names. */
+const RUNS_APART: readonly string[] = ['load', 'growth', 'further'];
+
 /** Reads NAME.json of each bench; `engine` is the name of the engine's results. */
 export function readRuns(results: string, engine: string): Runs {
   return {
-    engine: withGrowth(
-      read<RunResult>(path.join(results, `${engine}.json`)),
-      read<RunResult>(path.join(results, 'growth.json')),
-    ),
+    engine: [engine, ...RUNS_APART]
+      .map((name) => read<RunResult>(path.join(results, `${name}.json`)))
+      .reduce(joined),
     server: read<ServerRun>(path.join(results, 'server.json')),
     txn: read<TxnRun>(path.join(results, 'txn', 'txn.json')),
     backup: read<BackupGoals>(path.join(results, 'backup.json')),
   };
 }
 
-/** Stores of 50 million rows take an hour: without them in the engine's run those of a run with `--save growth` count. */
-function withGrowth(engine: RunResult | null, growth: RunResult | null): RunResult | null {
-  if (engine === null || growth === null) return engine ?? growth;
+function joined(engine: RunResult | null, apart: RunResult | null): RunResult | null {
+  if (engine === null || apart === null) return engine ?? apart;
   const known = new Set(engine.workloads.map(({ id }) => id));
-  const workloads = [...engine.workloads, ...growth.workloads.filter(({ id }) => !known.has(id))];
+  const workloads = [...engine.workloads, ...apart.workloads.filter(({ id }) => !known.has(id))];
   return { ...engine, workloads };
 }
 

@@ -11,10 +11,5 @@ export interface Product {
 }
 
 export async function product(): Promise<Product> {
-  const load = async (file: string): Promise<Partial<Product>> =>
-    (await import(pathToFileURL(path.join(ROOT, 'dist', file)).href)) as Partial<Product>;
-  const { open } = await load('embedded/index.js');
-  const { startServer } = await load('server/index.js');
-  if (open === undefined || startServer === undefined) throw new Error('build the project first');
-  return { open, startServer };
+  return (await import(pathToFileURL(path.join(ROOT, 'dist/bundle/library.js')).href)) as Product;
 }

@@ -35,7 +35,8 @@ async function run(
   settings: RunSettings,
 ): Promise<Measure> {
   const hot = settings.growthHotRows;
-  await heat(subject, hot);
+  // To a cache a row is hot from its second read on.
+  for (let pass = 0; pass < 2; pass++) await heat(subject, hot);
   const rss = new RssWatch();
   const random = new Random(83);
   const sum = new ByteSum();

@@ -44,10 +44,10 @@ const missingKeys = (rows: number): Uint8Array[] =>
     Buffer.concat([keyOf((i * 7919) % rows).subarray(0, 15), Buffer.from(':')]),
   );
 
-/** Asks for every key once, so that the block cache has what the measured reads need. */
+/** Asks for every key twice, so that the caches have what the measured reads need. */
 async function heat(subject: Subject, keys: readonly Uint8Array[]): Promise<void> {
   if (subject.get === undefined) return;
-  for (const key of keys) await subject.get(key);
+  for (const key of [...keys, ...keys]) await subject.get(key);
 }
 
 /** Synchronous reads; what is not in memory after all is read with a promise, within the time that is measured. */
