@@ -43,13 +43,15 @@ interface Work {
   readonly threads: number;
 }
 const WORKS: readonly Work[] = [
-  ...['put', 'get', 'increment', 'checkAndPut'].flatMap((name) =>
-    [1, 32].map((threads) => ({ id: `${name}-${threads}`, name, threads })),
-  ),
-  { id: 'bufferedPut-1', name: 'bufferedPut', threads: 1 },
+  // Reads come first, when all servers hold the same cells: the faster one writes, the more old versions it has to pass later.
   { id: 'multiGet-1', name: 'multiGet', threads: 1 },
   { id: 'scan-1', name: 'scan', threads: 1 },
+  ...['get', 'put', 'increment', 'checkAndPut'].flatMap((name) =>
+    [32, 1].map((threads) => ({ id: `${name}-${threads}`, name, threads })),
+  ),
   { id: 'ycsbA-32', name: 'ycsbA', threads: 32 },
+  { id: 'bufferedPut-1', name: 'bufferedPut', threads: 1 },
+  { id: 'scanAfterWrites-1', name: 'scan', threads: 1 },
 ].filter(
   ({ id }) => values.only === '' || values.only.split(',').some((one) => id.startsWith(one)),
 );
@@ -116,7 +118,9 @@ interface KindResult {
   firstAnswerMs: number;
   readonly firstAnswersMs: number[];
   idleRssBytes: number;
+  /** The most of all rounds: behind the mixed load, and behind any work. */
   rssBytes: number;
+  peakRssBytes: number;
   readonly works: Map<string, Sample[]>;
 }
 
@@ -162,6 +166,7 @@ async function warmClient(kind: Kind, client: BenchClient): Promise<void> {
     firstAnswersMs: [],
     idleRssBytes: 0,
     rssBytes: 0,
+    peakRssBytes: 0,
     works: new Map(),
   };
   await live(kind, client, unused);
@@ -180,7 +185,7 @@ async function live(kind: Kind, client: BenchClient, result: KindResult): Promis
       result.idleRssBytes = rssBytesOf(server.pid);
       await client.send(`prepare ${rows}`);
       const warmMs = Number(values.warm) * 1000;
-      for (const name of ['put', 'get', 'scan'])
+      for (const name of ['multiGet', 'get', 'scan'])
         await client.send(`run ${name} 8 ${Math.round(warmMs / 3)}`);
       for (const work of WORKS) {
         server.tell(work.id);
@@ -189,8 +194,10 @@ async function live(kind: Kind, client: BenchClient, result: KindResult): Promis
           `${kind.name} ${work.id}: ${Math.round(sample.rate)}/s, ${sample.cpuUs.toFixed(1)} us`,
         );
         result.works.set(work.id, [...(result.works.get(work.id) ?? []), sample]);
+        const rssBytes = rssBytesOf(server.pid);
+        result.peakRssBytes = Math.max(result.peakRssBytes, rssBytes);
+        if (work.name === 'ycsbA') result.rssBytes = Math.max(result.rssBytes, rssBytes);
       }
-      result.rssBytes = Math.max(result.rssBytes, rssBytesOf(server.pid));
       await client.send('disconnect');
     } finally {
       await server.stop();
@@ -234,13 +241,13 @@ function table(results: readonly KindResult[]): string {
   }
   lines.push(
     '',
-    '| server | first answer to a client, from its start | memory idle | under load |',
-    '| --- | --- | --- | --- |',
+    '| server | first answer to a client, from its start | memory idle | under the mixed load | at most |',
+    '| --- | --- | --- | --- | --- |',
   );
   const mib = (bytes: number): string => `${Math.round(bytes / 1024 / 1024)} MiB`;
-  for (const { name, firstAnswerMs, idleRssBytes, rssBytes } of results) {
+  for (const { name, firstAnswerMs, idleRssBytes, rssBytes, peakRssBytes } of results) {
     lines.push(
-      `| ${name} | ${Math.round(firstAnswerMs)} ms | ${mib(idleRssBytes)} | ${mib(rssBytes)} |`,
+      `| ${name} | ${Math.round(firstAnswerMs)} ms | ${mib(idleRssBytes)} | ${mib(rssBytes)} | ${mib(peakRssBytes)} |`,
     );
   }
   return lines.join('\n');
@@ -254,6 +261,7 @@ const results = KINDS.map(({ name }): KindResult => ({
   firstAnswersMs: [],
   idleRssBytes: 0,
   rssBytes: 0,
+  peakRssBytes: 0,
   works: new Map(),
 }));
 const loadBefore = load();
