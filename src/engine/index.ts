@@ -51,3 +51,4 @@ export { transactOverAll } from './transact.ts';
 export { commitOptions } from './embedded_table.ts';
 export { hiddenName } from './catalog.ts';
 export { readOld } from './old_values.ts';
+export { TransactView } from './transact_view.ts';

@@ -235,7 +235,7 @@ export class RegionServer {
   }
 
   async setAddress(address: string | null): Promise<void> {
-    await this.#lock?.setAddress(address);
+    if (this.#closing === null) await this.#lock?.setAddress(address);
   }
 
   status(): StoreStatus {

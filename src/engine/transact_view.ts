@@ -78,12 +78,18 @@ export class TransactView implements GroupTransaction, TransactTable {
   readonly #floors = new Map<string, bigint>();
   durability: Durability | undefined;
 
-  constructor(moment: TransactMoment, table: TableState, only: Region | null) {
+  /** `own`: what was written before, by index of the family. */
+  constructor(
+    moment: TransactMoment,
+    table: TableState,
+    only: Region | null,
+    own: (Memstore | null)[] = table.families.map(() => null),
+  ) {
     this.#moment = moment;
     this.table = table;
     this.version = table.version;
     this.#only = only;
-    this.#own = table.families.map(() => null);
+    this.#own = own;
     if (only !== null) this.#reads.set(only, []);
   }
 
@@ -176,7 +182,9 @@ export class TransactView implements GroupTransaction, TransactTable {
     for (const region of regions) {
       const rest = spec.limit - results.length;
       if (rest <= 0) break;
-      results.push(...(await this.#scanRegion(region, { ...spec, limit: rest })));
+      // Not as arguments of one push: a region may have more rows than the stack has room for.
+      for (const result of await this.#scanRegion(region, { ...spec, limit: rest }))
+        results.push(result);
     }
     return results.slice(0, spec.limit);
   }

@@ -36,3 +36,4 @@ export type { HFileSummary, HFileWriterOptions } from './writer.ts';
 export { describeHFile, hfileText } from './describe.ts';
 export type { BlockDescription, BloomDescription, HFileDescription } from './describe.ts';
 export { compareCellToKey } from './data_block.ts';
+export { replaceLatest } from './data_block.ts';

@@ -205,6 +205,10 @@ export interface Transaction {
     operations: readonly LoadOperation[],
     options?: LoadOptions & { readonly seq?: number },
   ): Promise<LoadResult>;
+  /** With isolation `snapshot`, while OPEN: the row as of the start, under what was loaded. Its own timestamps are provisional. */
+  get(table: string, row: Bytes, options?: ReadOptions): Promise<Result | null>;
+  /** As `get`: the rows within these bounds, all at once. */
+  scan(table: string, options?: ScanOptions): Promise<Result[]>;
   prepare(options?: PrepareOptions): Promise<TransactionAnswer>;
   commit(options?: CommitRequestOptions): Promise<TransactionAnswer>;
   rollback(options?: RollbackOptions): Promise<RollbackAnswer>;

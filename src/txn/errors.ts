@@ -35,6 +35,12 @@ export function alreadyDecided(status: TransactionStatus): TransactionException 
   );
 }
 
+/** What asks for an active transaction and finds it prepared or, in XA's sense, ended. */
+export function sealed(status: TransactionStatus, isEnded: boolean): TransactionException {
+  const message = `transaction ${status.label} is already ${isEnded ? 'ended' : 'PREPARED'}`;
+  return new TransactionException('TXN_SEALED', message, { status });
+}
+
 /** A failed log makes the outcome of a verb unknown; other errors stay what they are. */
 export function refusalOf(error: unknown): unknown {
   if (error instanceof TransactionException || error instanceof DiskFullException) return error;

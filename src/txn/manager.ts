@@ -32,7 +32,7 @@ import { answerOf, isEmpty, statusOf } from './answers.ts';
 import { digestOf } from './cells.ts';
 import { clockMs } from './commit_step.ts';
 import { Decider } from './decider.ts';
-import { alreadyDecided, labelExists, refusalOf } from './errors.ts';
+import { alreadyDecided, labelExists, refusalOf, sealed } from './errors.ts';
 import { Expiry } from './expiry.ts';
 import { Fences } from './fences.ts';
 import { foldBatches } from './fold.ts';
@@ -46,6 +46,8 @@ import { TransactionMetrics } from './metrics.ts';
 import { Registry, keyOf } from './registry.ts';
 import { asBadRequest, badRequest, checkBegin, checkLabel, checkSeq } from './requests.ts';
 import type { CheckedBegin } from './requests.ts';
+import { readSnapshot } from './snapshot_reads.ts';
+import type { SnapshotRead } from './snapshot_reads.ts';
 import { SharedMemory, crcOfBatch } from './staging.ts';
 import type { BatchBuilder } from './staging.ts';
 import { Stager } from './stager.ts';
@@ -272,7 +274,7 @@ export class TransactionManager implements Transactions {
       if (seq !== null) checkSeq(seq);
       const txn = await this.#find(name);
       if (!(txn instanceof Txn)) throw alreadyDecided(txn);
-      if (txn.state !== 'OPEN' || txn.isEnded) throw this.#sealed(txn);
+      if (txn.state !== 'OPEN' || txn.isEnded) throw sealed(txn.status(), txn.isEnded);
       await this.#fences.check(txn.facts.producer, options.epoch ?? txn.facts.epoch);
       try {
         return await this.#append(txn, seq ?? checkSeq(txn.nextSeq), encode);
@@ -325,6 +327,7 @@ export class TransactionManager implements Transactions {
       throw error;
     }
     txn.requests.set(seq, loaded);
+    txn.readable = null;
     txn.nextSeq = Math.max(txn.nextSeq, seq + 1);
     txn.rows += loaded.rows;
     txn.cells += loaded.cells;
@@ -351,17 +354,6 @@ export class TransactionManager implements Transactions {
         `undecided transactions hold ${this.registry.stagedBytes} of txn_max_staged_bytes = ${all} bytes`,
       );
     }
-  }
-
-  #sealed(txn: Txn): TransactionException {
-    const { label } = txn.facts;
-    return new TransactionException(
-      'TXN_SEALED',
-      `transaction ${label} is already ${txn.isEnded ? 'ended' : 'PREPARED'}`,
-      {
-        status: txn.status(),
-      },
-    );
   }
 
   // ---- prepare ------------------------------------------------------------------------------------------------------
@@ -414,6 +406,7 @@ export class TransactionManager implements Transactions {
 
   /** Folds what was loaded into what will be committed, in memory or in files. */
   async #seal(txn: Txn): Promise<void> {
+    txn.readable = null;
     if (txn.staged !== null || this.#stager.isLarge(txn)) {
       await this.#stager.seal(txn);
       return;
@@ -498,7 +491,7 @@ export class TransactionManager implements Transactions {
     await this.#named(name, async () => {
       const txn = await this.#find(name);
       if (!(txn instanceof Txn)) throw alreadyDecided(txn);
-      if (txn.state !== 'OPEN' || txn.isEnded === isEnded) throw this.#sealed(txn);
+      if (txn.state !== 'OPEN' || txn.isEnded === isEnded) throw sealed(txn.status(), txn.isEnded);
       txn.isEnded = isEnded;
     });
   }
@@ -532,6 +525,16 @@ export class TransactionManager implements Transactions {
     return this.#named(name, async () => {
       const found = await this.#find(name);
       return found instanceof Txn ? found.status() : found;
+    });
+  }
+
+  /** Reads a table as an OPEN snapshot transaction sees it. Throws as `load` and `readSnapshot` do. */
+  read<T>(name: TransactionName, table: string, read: SnapshotRead<T>): Promise<T> {
+    return this.#named(name, async () => {
+      const txn = await this.#find(name);
+      if (!(txn instanceof Txn)) throw alreadyDecided(txn);
+      if (txn.state !== 'OPEN') throw sealed(txn.status(), txn.isEnded);
+      return readSnapshot(this.server, txn, table, read);
     });
   }
 

@@ -1,29 +1,33 @@
 /** A two-phase transaction in the hand of its writer: the verbs with the name filled in. */
 import { requireObject, requireText } from '../model/index.ts';
 import type {
+  Bytes,
   CommitRequestOptions,
   LoadOperation,
   LoadOptions,
   LoadResult,
   PrepareOptions,
+  ReadOptions,
+  Result,
   RollbackAnswer,
   RollbackOptions,
+  ScanOptions,
   Transaction,
   TransactionAnswer,
   TransactionName,
   TransactionOptions,
   TransactionStatus,
-  Transactions,
 } from '../model/index.ts';
+import type { TransactionManager } from './manager.ts';
 
 export class TransactionHandle implements Transaction {
   readonly label: string;
-  readonly #transactions: Transactions;
+  readonly #transactions: TransactionManager;
   readonly #options: TransactionOptions;
   #txnId = 0n;
   #nextSeq = 0;
 
-  constructor(transactions: Transactions, options: TransactionOptions) {
+  constructor(transactions: TransactionManager, options: TransactionOptions) {
     requireObject(options, 'Options of transaction');
     requireText('label', options.label);
     this.#transactions = transactions;
@@ -57,6 +61,14 @@ export class TransactionHandle implements Transaction {
     const number = seq ?? this.#nextSeq;
     this.#nextSeq = Math.max(this.#nextSeq, number + 1);
     return this.#transactions.load(this.#name, number, operations, options);
+  }
+
+  get(table: string, row: Bytes, options?: ReadOptions): Promise<Result | null> {
+    return this.#transactions.read(this.#name, table, (view) => view.get(row, options));
+  }
+
+  scan(table: string, options?: ScanOptions): Promise<Result[]> {
+    return this.#transactions.read(this.#name, table, (view) => view.scan(options));
   }
 
   prepare(options?: PrepareOptions): Promise<TransactionAnswer> {

@@ -7,6 +7,7 @@ import type {
   TransactionStatus,
   TransactionTimestamps,
 } from '../model/index.ts';
+import type { Memstore } from '../region/index.ts';
 import type { CellGroup } from './cells.ts';
 import type { LedgerRecord } from './ledger.ts';
 import type { FamilyOrigin } from './origins.ts';
@@ -56,6 +57,8 @@ export class Txn {
   /** OPEN: what was loaded and not spilled. */
   batches: LoadBatch[] = [];
   batchBytes = 0;
+  /** OPEN: the batches as its own reads see them (snapshot_reads.ts); null from a load to the next read. */
+  readable: ReadonlyMap<string, Memstore> | null = null;
   readonly requests: Map<number, LoadedRequest> = new Map();
   /** Above those of all requests. */
   nextSeq = 0;

@@ -273,6 +273,7 @@ describe('who may call', () => {
     ['POST', '/api/transaction/rollback', false],
     ['GET', '/api/transaction/status?label=a', false],
     ['GET', '/api/transaction/list', false],
+    ['GET', '/api/transaction/get?label=a', false],
     ['POST', '/api/xa/start', false],
     ['POST', '/api/xa/load?format=1&gtrid=aa&bqual=', false],
     ['POST', '/api/xa/end', false],

@@ -380,3 +380,37 @@ test('XA names its server, loads as the other door does, and recovers only what 
   }
   expect(await connection.xa.recover()).toMatchObject([{ xid: { gtrid: 'cc' } }]);
 });
+
+test('a snapshot transaction reads its own writes over HTTP', async () => {
+  const { connection, url, post } = await serve();
+  await connection.table('t').put('r', { 'f:a': 'old' }, { ts: 5 });
+  await connection.table('t').put('bytes', { 'f:a': Uint8Array.of(0xff) });
+  const { txn_id } = await post('begin', { label: 's', isolation: 'snapshot' });
+  await post('load?label=s&table=t&encoding=utf8', '{"row":"r","put":{"g:b":"own"}}');
+  const get = async (query: string): Promise<unknown> => {
+    const response = await fetch(`${url}/api/transaction/get?txn_id=${String(txn_id)}&${query}`);
+    const { cells } = (await response.json()) as Json;
+    return cells ?? response.status;
+  };
+  expect(await get('table=t&row=r&encoding=utf8')).toMatchObject([
+    { family: 'f', qualifier: 'a', ts: '5', value: 'old' },
+    { family: 'g', qualifier: 'b', value: 'own' },
+  ]);
+  expect(await get('table=t&row=Ynl0ZXM=')).toMatchObject([{ qualifier: 'YQ==', value: '/w==' }]);
+  expect(await get('table=t&row=none&encoding=utf8')).toEqual([]);
+  for (const bad of [
+    'row=cg==',
+    'table=t',
+    'table=t&row=',
+    'table=t&row=r',
+    'table=t&row=bytes&encoding=utf8',
+  ])
+    expect(await get(bad), bad).toBe(400);
+});
+
+test('a server is closed in order after its store', async () => {
+  const connection = await open('/data', { env: memoryEnv() });
+  const server = await startServer({ connection, port: 0 });
+  await connection.close();
+  await expect(server.close()).resolves.toBeUndefined();
+});

@@ -47,6 +47,8 @@ function inTwoSteps(connection: StoreConnection, options: TransactionOptions): T
       return txn.txnId;
     },
     begin: () => txn.begin(),
+    get: (table, row, how) => txn.get(table, row, how),
+    scan: (table, how) => txn.scan(table, how),
     load: (operations, to) => {
       if (++loads < 3) return txn.load(operations, to);
       const last = connection.transaction({ label: `${options.label}-late` });

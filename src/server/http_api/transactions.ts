@@ -1,4 +1,5 @@
 /** `/api/transaction/*` (transactions.md section 4). */
+import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { TransactionException } from '../../model/index.ts';
 import type {
@@ -124,6 +125,9 @@ function addQuestions(app: FastifyInstance, parts: ApiParts): void {
       body: { status: 'OK', ...shownStatus(status), server_id: transactions.serverId },
     };
   });
+  parts.add(app, ['GET'], '/api/transaction/get', (request) =>
+    getRow(parts, request.query as Parameters),
+  );
   parts.add(app, ['GET'], '/api/transaction/list', async (request) => {
     const query = request.query as Parameters;
     checkServer(query, transactions.serverId);
@@ -141,6 +145,37 @@ function addQuestions(app: FastifyInstance, parts: ApiParts): void {
       },
     };
   });
+}
+
+/** The newest cells of a row as a snapshot transaction sees them. Row, qualifiers and values are in the request's encoding. */
+async function getRow(parts: ApiParts, query: Parameters): Promise<Answer> {
+  const { transactions } = parts.connection;
+  checkServer(query, transactions.serverId);
+  const encoding = encodingOf(query);
+  const table = textOf(query, 'table');
+  const rowText = textOf(query, 'row');
+  if (table === undefined || rowText === undefined) throw badRequest('a get names table and row');
+  const row = Buffer.from(rowText, encoding);
+  if (row.toString(encoding) !== rowText) throw badRequest(`row is not in ${encoding}`);
+  const result = await transactions.read(nameOf(query), table, (view) => view.get(row));
+  const shown = (bytes: Uint8Array): string => {
+    if (encoding === 'utf8' && !isUtf8(bytes))
+      throw badRequest('the row has bytes that are no UTF-8: ask for base64');
+    return Buffer.from(bytes).toString(encoding);
+  };
+  const cells = (result?.cells ?? []).map(({ family, qualifier, ts, value }) => ({
+    family,
+    qualifier: shown(qualifier),
+    ts: String(ts),
+    value: shown(value),
+  }));
+  return { status: 200, body: { status: 'OK', cells } };
+}
+
+function encodingOf(parameters: Parameters): 'base64' | 'utf8' {
+  const encoding = textOf(parameters, 'encoding') ?? 'base64';
+  if (encoding !== 'base64' && encoding !== 'utf8') throw badRequest('encoding is base64 or utf8');
+  return encoding;
 }
 
 async function answerOf(run: () => Promise<Answer>): Promise<Answer> {
@@ -256,8 +291,7 @@ export async function loadBody(
   parameters: Parameters,
 ): Promise<LoadResult> {
   const { transactions } = parts.connection;
-  const encoding = textOf(parameters, 'encoding') ?? 'base64';
-  if (encoding !== 'base64' && encoding !== 'utf8') throw badRequest('encoding is base64 or utf8');
+  const encoding = encodingOf(parameters);
   const seq = numberOf(parameters, 'seq') ?? null;
   const table = textOf(parameters, 'table');
   const epoch = numberOf(parameters, 'epoch');

@@ -1,0 +1,84 @@
+/** Reads of an OPEN snapshot transaction: the store as of its start, under what it has loaded (transactions.md section 3). */
+import { timestampAt } from '../cell/index.ts';
+import { TransactView } from '../engine/index.ts';
+import type { RegionServer } from '../engine/index.ts';
+import { replaceLatest } from '../hfile/index.ts';
+import { TransactionException } from '../model/index.ts';
+import type { TransactTable } from '../model/index.ts';
+import { Memstore } from '../region/index.ts';
+import { foldBatches } from './fold.ts';
+import type { Txn } from './txn.ts';
+
+export type SnapshotRead<T> = (table: Pick<TransactTable, 'get' | 'scan'>) => Promise<T>;
+
+interface Start {
+  readonly high: number;
+  readonly low: number;
+  readonly nowMs: number;
+}
+
+const TSO_LOGICAL_BITS = 18n;
+
+/**
+ * Runs `read`, again if a region was split or merged under it. The first read after a load folds all that was loaded. Throws
+ * UNSUPPORTED_IN_TRANSACTION without snapshot isolation, TXN_CONFLICT if the table was altered since the start, SnapshotTooOld.
+ */
+export async function readSnapshot<T>(
+  server: RegionServer,
+  txn: Txn,
+  tableName: string,
+  read: SnapshotRead<T>,
+): Promise<T> {
+  const { startTso, label, id } = txn.facts;
+  if (startTso === null || txn.hold === null) {
+    throw new TransactionException(
+      'UNSUPPORTED_IN_TRANSACTION',
+      `transaction ${label} cannot read: begin it with isolation snapshot`,
+      { status: txn.status() },
+    );
+  }
+  // The id was taken at the begin; the start is the last commit before it, which may be old.
+  const nowMs = Number((id > startTso ? id : startTso) >> TSO_LOGICAL_BITS);
+  const start = { high: Number(startTso >> 32n), low: Number(startTso & 0xffffffffn), nowMs };
+  const loaded = (txn.readable ??= memstoresOf(txn, start));
+  for (;;) {
+    const table = server.catalog.enabled(tableName);
+    if (table.describedTso > startTso || table.createdTso > startTso) {
+      throw new TransactionException(
+        'TXN_CONFLICT',
+        `table ${table.name} was made or altered after the start of ${label}`,
+        { status: txn.status() },
+      );
+    }
+    server.reads.goOn(table, txn.hold);
+    const own = table.regions[0]!.stores.map(
+      ({ familyId }) => loaded.get(keyOf(table.id, familyId)) ?? null,
+    );
+    const view = new TransactView({ server, ...start, isOver: () => false }, table, null, own);
+    try {
+      const answer = await read(view);
+      if (view.isCurrent()) return answer;
+    } catch (error) {
+      if (view.isCurrent()) throw error;
+    }
+    await server.env.timers.sleep(0);
+  }
+}
+
+/** What would be committed now, with timestamps that stand in for the commit's. */
+function memstoresOf(txn: Txn, { high, low, nowMs }: Start): Map<string, Memstore> {
+  // Markers may stand a millisecond before it, and still cover all that the snapshot has.
+  const ms = nowMs + 2;
+  const memstores = new Map<string, Memstore>();
+  for (const group of foldBatches(txn.batches, txn.facts.timestamps).groups) {
+    const memstore = new Memstore();
+    for (const [i, at] of group.at.entries()) {
+      replaceLatest(group.buf, timestampAt(group.buf, at), Math.floor(ms / 2 ** 32), ms >>> 0);
+      memstore.insert(group.buf, at, group.length[i]!, high, low);
+    }
+    memstores.set(keyOf(group.tableId, group.familyId), memstore);
+  }
+  return memstores;
+}
+
+const keyOf = (tableId: number, familyId: number): string => `${tableId} ${familyId}`;
