@@ -150,17 +150,9 @@ export class ByteChangeNow {
     const { block, valueAt, timestampAt: oldStampAt } = old;
     const high = u32(block, oldStampAt);
     const low = u32(block, oldStampAt + 4);
-    // Newer than the old cell, as row_operations.ts says.
-    const carries = low === 0xffffffff;
-    const floorHigh = high + (carries ? 1 : 0);
-    buffer.addKeyValue(
-      column.familyIndex,
-      cells,
-      cellAt,
-      to - cellAt,
-      floorHigh,
-      carries ? 0 : low + 1,
-    );
+    const floorLow = low + this.#reads.clock.stepAbove(table, column, high, low);
+    const floorHigh = high + (floorLow > 0xffffffff ? 1 : 0);
+    buffer.addKeyValue(column.familyIndex, cells, cellAt, to - cellAt, floorHigh, floorLow >>> 0);
     const sumAt = buffer.at[buffer.count - 1]! + 8 + keyLength;
     addU64(buffer.buf, sumAt, block, valueAt);
     return true;

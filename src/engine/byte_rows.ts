@@ -326,7 +326,7 @@ function* prepareColumns(context: RowContext, mutation: ByteMutation): Steps<voi
     const stampAt = timestampAt(cells, cellAt);
     encoder.limit(table.settings.maxCellSizeBytes);
     encoder.begin(row, old === null ? u64(cells, stampAt) : null, ttlMs || (old?.ttlMs ?? 0));
-    setFloor(context, old);
+    setFloor(context, column, old);
     encoder.add(buffer, column, TYPE_PUT, value);
     const last = buffer.count - 1;
     const { familyIndex } = column;

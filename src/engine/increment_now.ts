@@ -34,10 +34,10 @@ export class IncrementNow {
   readonly #last: LastCounter = new LastCounter();
   readonly #answers: CellBatch = new CellBatch(ANSWERS_CHUNK_SIZE);
   readonly #written: CellFields = new CellFields();
-  /** The old cell: its value, and the least timestamp of a newer one. */
+  /** The old cell: its value and its timestamp. */
   #old = 0;
-  #floorHigh = 0;
-  #floorLow = 0;
+  #oldHigh = 0;
+  #oldLow = 0;
 
   constructor(parts: {
     readonly catalog: Catalog;
@@ -75,7 +75,7 @@ export class IncrementNow {
     const mayKnow = isKnown || this.#reads.isNewestUnmarked;
     const mutation = this.#rows.take();
     try {
-      this.#encode(mutation, row, column);
+      this.#encode(mutation, table, row, column);
       if (!this.#queue.canAdmit(region, mutation)) return null;
       const options = optionsOf(table, mutation);
       this.#queue.commit(table, region, mutation, options, true);
@@ -105,7 +105,7 @@ export class IncrementNow {
     const old = this.#reads.newestNow(region, row, column, ALL_TIME);
     if (old === WAIT) return false;
     if (old === null) {
-      this.#old = this.#floorHigh = this.#floorLow = 0;
+      this.#old = this.#oldHigh = this.#oldLow = 0;
       return true;
     }
     const { block, valueAt, timestampAt: at } = old;
@@ -115,11 +115,10 @@ export class IncrementNow {
     return true;
   }
 
-  /** The new cell is newer than the old, as row_operations.ts says. */
   #takeOld(value: number, high: number, low: number): void {
     this.#old = value;
-    this.#floorHigh = low === 0xffffffff ? high + 1 : high;
-    this.#floorLow = (low + 1) >>> 0;
+    this.#oldHigh = high;
+    this.#oldLow = low;
   }
 
   /** Puts the sum into `#value`. False unless both are exact as a double. */
@@ -132,10 +131,17 @@ export class IncrementNow {
     return true;
   }
 
-  #encode(mutation: MutationBuffer, row: Uint8Array, column: ResolvedColumn): void {
+  #encode(
+    mutation: MutationBuffer,
+    table: TableState,
+    row: Uint8Array,
+    column: ResolvedColumn,
+  ): void {
     const encoder = this.#encoder;
     encoder.begin(row, null, 0);
-    encoder.floor(this.#floorHigh, this.#floorLow);
+    const low =
+      this.#oldLow + this.#reads.clock.stepAbove(table, column, this.#oldHigh, this.#oldLow);
+    encoder.floor(this.#oldHigh + (low > 0xffffffff ? 1 : 0), low >>> 0);
     encoder.add(mutation, column, TYPE_PUT, this.#value);
   }
 }
@@ -144,7 +150,7 @@ export class IncrementNow {
  * The cell that an increment has just written. It need not be read for the next one while nothing else was committed to its
  * region and no files were changed: the stamp of the region's newest commit and its layout tell. It is only kept if it is
  * certain to be visible: the cell it was made from was seen without meeting a delete marker, so none stands at or above
- * that cell's timestamp, where it could hide the new one; and it does not expire. Each new cell is newer, so this holds on.
+ * that cell's timestamp, where it could hide the new one; and it does not expire. No new cell is older, so this holds on.
  */
 class LastCounter {
   sum = 0;

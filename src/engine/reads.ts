@@ -51,7 +51,7 @@ import { RowReaders } from './row_readers.ts';
 import type { RowReader } from './row_readers.ts';
 import { RegionWalk } from './region_walk.ts';
 import type { Steps } from './steps.ts';
-import type { ResolvedColumn } from './table_state.ts';
+import type { ResolvedColumn, TableState } from './table_state.ts';
 
 /** All ones: sees every applied cell. */
 const NEWEST = 0xffffffff;
@@ -73,6 +73,16 @@ export class ReadClock {
   followedMs(): number {
     this.#oracle.follow();
     return this.#oracle.physicalMs;
+  }
+
+  /**
+   * Milliseconds that the cell of an increment or append lies at least above the one of this timestamp, which it is made from. In
+   * HBase always 1 (HRegion#reckonDelta, seen with 2.6.3): a counter that is hit more than once a millisecond runs ahead of the
+   * clock, and hides later puts and deletes. Where one version is kept nothing needs that: the write number decides.
+   */
+  stepAbove(table: TableState, column: ResolvedColumn, high: number, low: number): 0 | 1 {
+    const { versions } = table.families[column.familyIndex]!.settings;
+    return versions === 1 && high * 2 ** 32 + low <= this.#oracle.physicalMs ? 0 : 1;
   }
 }
 

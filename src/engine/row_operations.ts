@@ -59,7 +59,7 @@ import { highOf, lowOf } from './read_point.ts';
 import type { NewestCell, Reads } from './reads.ts';
 import type { Prepared } from './row_writer.ts';
 import type { Steps } from './steps.ts';
-import type { TableState } from './table_state.ts';
+import type { ResolvedColumn, TableState } from './table_state.ts';
 
 const OPERATION_OPTIONS: ReadonlySet<string> = new Set([
   'ts',
@@ -244,7 +244,7 @@ function* prepareColumns<V>(
     const value = change(old === null ? null : old.value, by);
     encoder.limit(context.table.settings.maxCellSizeBytes);
     encoder.begin(row, ts, ttlMs > 0 ? ttlMs : (old?.ttlMs ?? 0));
-    setFloor(context, old);
+    setFloor(context, column, old);
     encoder.add(buffer, column, TYPE_PUT, value);
     const last = buffer.count - 1;
     const { familyIndex } = column;
@@ -255,17 +255,19 @@ function* prepareColumns<V>(
   context.returned.push(...cells);
 }
 
-/**
- * The new cell is newer than the one it was made from, also when that lies ahead of the clock (HBase: HRegion#reckonDelta,
- * `Math.max(currentCell.getTimestamp() + 1, now)`, seen with 2.6.3).
- */
-export function setFloor(context: RowContext, old: NewestCell | null): void {
+/** The new cell comes before the one it was made from, also when that lies ahead of the clock: see `ReadClock#stepAbove`. */
+export function setFloor(
+  context: RowContext,
+  column: ResolvedColumn,
+  old: NewestCell | null,
+): void {
   if (old === null) {
     context.encoder.floor(0, 0);
     return;
   }
-  const carries = old.tsLow === 0xffffffff;
-  context.encoder.floor(old.tsHigh + (carries ? 1 : 0), carries ? 0 : old.tsLow + 1);
+  const low =
+    old.tsLow + context.reads.clock.stepAbove(context.table, column, old.tsHigh, old.tsLow);
+  context.encoder.floor(old.tsHigh + (low > 0xffffffff ? 1 : 0), low >>> 0);
 }
 
 function toAmount(amount: bigint | number): bigint {

@@ -195,3 +195,42 @@ test('sums go over the words and around the end, as in Java', async () => {
   ]);
   await env.drive(connection.close());
 });
+
+test.each(['plain', 'with options', 'from the wire'] as const)(
+  'a hot counter stays with the clock, unless its versions are kept: %s',
+  async (way) => {
+    const env = simEnv({ seed: 1 });
+    const connection = await env.drive(start(env));
+    await env.drive(
+      connection.admin.createTable({ name: 't', families: ['f', { name: 'v', VERSIONS: 1000 }] }),
+    );
+    const table = connection.table('t');
+    const rows = new ByteRows(connection.server);
+    const increment = (column: string): Promise<unknown> =>
+      way === 'from the wire'
+        ? rows.mutateRow(
+            connection.server.catalog.writable('t'),
+            [mutationOf(MUTATE_INCREMENT, 'r', column, counter(1n))],
+            null,
+          )
+        : table.increment(
+            'r',
+            { [column]: 1 },
+            way === 'plain' ? undefined : { timeRange: { min: 1 } },
+          );
+    const heat = (column: string): Promise<unknown> =>
+      env.drive(Promise.all(Array.from({ length: 300 }, () => increment(column))));
+    await heat('f:c');
+    await env.drive(connection.admin.flush('t'));
+    expect((await env.drive(table.get('r')))?.int64('f:c')).toBe(300n);
+    await heat('f:c');
+    await env.drive(table.put('r', { 'f:c': 0n }));
+    expect((await env.drive(table.get('r')))?.int64('f:c')).toBe(0n);
+    await heat('f:c');
+    await env.drive(table.delete('r'));
+    expect(await env.drive(table.get('r'))).toBeNull();
+    await heat('v:c');
+    expect((await env.drive(table.get('r', { versions: 1000 })))?.cells).toHaveLength(300);
+    await env.drive(connection.close());
+  },
+);

@@ -239,11 +239,16 @@ class Composer {
     const { family, qualifier } = columnOf(column);
     const old = newest(this.#place, row, column, options?.timeRange);
     const value = change(old === null ? null : old.value);
+    const { version, stampMs, nowMs } = this.#place;
+    const keepsOne = version.families.some(
+      ({ rules }) => rules.name === family && rules.versions === 1,
+    );
+    const mayShare = old !== null && keepsOne && old.ts <= Math.max(stampMs, nowMs);
     const cell = this.#add(row, [family, qualifier ?? ''], options?.ts, {
       type: PUT,
       value,
       ttlMs: options?.ttl ?? old?.ttlMs ?? 0,
-      floor: old === null ? 0 : old.ts + 1,
+      floor: old === null ? 0 : old.ts + (mayShare ? 0 : 1),
     });
     if (options?.returnResults !== false) this.#returned.push(cell);
   }
