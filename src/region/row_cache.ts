@@ -18,7 +18,7 @@
  *    13+r+2n        packed cells (model/result.ts)
  *
  * The table has buckets of five slots, the newest first, each three words: hash, number of a chunk, offset in it. Chunk 0 says that
- * the row was only asked for, and the third word how often. A bucket whose rows all have cells spills into those behind it; its
+ * the row was only asked for, and the third word how often. A full bucket spills into those behind it; its
  * last word says how far. Nothing is believed of a hash: owner and row are compared.
  */
 import { TYPE_PUT, copyBytes, timestampAt, u32, wordsOf } from '../cell/index.ts';
@@ -39,6 +39,7 @@ const SLOTS = 5;
 /** A line of the processor's cache. */
 const BUCKET_WORDS = 16;
 const BUCKET_BYTES = 4 * BUCKET_WORDS;
+const OLDEST_AT = (SLOTS - 1) * SLOT_WORDS;
 const SPILL_AT = SLOTS * SLOT_WORDS;
 /** With three rows a bucket, one in twenty would find no slot without spilling, and each of those costs a hundred hits. */
 const SPILL_MAX = 7;
@@ -192,23 +193,27 @@ export class RowCache {
     return this.#newSlot(hash);
   }
 
-  /** Takes the place of the oldest slot without cells in the nearest bucket that has one, else of its own bucket's oldest. */
+  /** Takes the nearest unused slot, else the oldest without cells of the nearest bucket that has one, else its own bucket's oldest. */
   #newSlot(hash: number): number {
     const table = this.#table;
-    const own = this.#bucketAt(hash, 0);
+    for (let step = 0; step <= SPILL_MAX; step++) {
+      const oldest = this.#bucketAt(hash, step) + OLDEST_AT;
+      if (isUnused(table, oldest)) return this.#pushOut(hash, step, oldest);
+    }
     for (let step = 0; step <= SPILL_MAX; step++) {
       const from = this.#bucketAt(hash, step);
-      for (let slot = from + SPILL_AT - SLOT_WORDS; slot >= from; slot -= SLOT_WORDS) {
-        if (this.#isLive(table[slot + 1]!)) continue;
-        table[own + SPILL_AT] = Math.max(table[own + SPILL_AT]!, step);
-        return this.#pushOut(from, slot, hash);
+      for (let slot = from + OLDEST_AT; slot >= from; slot -= SLOT_WORDS) {
+        if (!this.#isLive(table[slot + 1]!)) return this.#pushOut(hash, step, slot);
       }
     }
-    return this.#pushOut(own, own + SPILL_AT - SLOT_WORDS, hash);
+    return this.#pushOut(hash, 0, this.#bucketAt(hash, 0) + OLDEST_AT);
   }
 
-  #pushOut(from: number, leaving: number, hash: number): number {
+  #pushOut(hash: number, step: number, leaving: number): number {
     const table = this.#table;
+    const spillAt = this.#bucketAt(hash, 0) + SPILL_AT;
+    const from = this.#bucketAt(hash, step);
+    table[spillAt] = Math.max(table[spillAt]!, step);
     table.copyWithin(from + SLOT_WORDS, from, leaving);
     table[from] = hash;
     table[from + 1] = ASKED;
@@ -229,8 +234,8 @@ export class RowCache {
     this.#table = table;
     this.#bucketMask = 2 * buckets - 1;
     for (let from = 0; from < old.length; from += BUCKET_WORDS) {
-      for (let slot = from + SPILL_AT - SLOT_WORDS; slot >= from; slot -= SLOT_WORDS) {
-        if (old[slot + 1] === ASKED && old[slot + 2] === 0) continue;
+      for (let slot = from + OLDEST_AT; slot >= from; slot -= SLOT_WORDS) {
+        if (isUnused(old, slot)) continue;
         const moved = this.#newSlot(old[slot]!);
         table[moved + 1] = old[slot + 1]!;
         table[moved + 2] = old[slot + 2]!;
@@ -260,4 +265,8 @@ export class RowCache {
 
 function sizeOf(row: KeptBytes, count: number, cellBytes: number): number {
   return ROW_AT + row.length + 2 * count + cellBytes;
+}
+
+function isUnused(table: Int32Array, slot: number): boolean {
+  return table[slot + 1] === ASKED && table[slot + 2] === 0;
 }

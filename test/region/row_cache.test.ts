@@ -77,6 +77,8 @@ describe('the cache', () => {
     const cache = new RowCache(new BlockCache(1 << 20));
     const owner = cache.newOwner();
     const hashes = Array.from({ length: 40 }, (_, i) => (i << 20) - 1);
+    expect(hashes.filter((hash) => cache.missed(hash))).toEqual([]);
+    expect(hashes.filter((hash) => cache.missed(hash))).toEqual(hashes);
     for (const hash of hashes) put(cache, owner, hash, `row${hash}`, `${hash}`);
     expect(hashes.map((hash) => valueOf(cache, owner, hash, `row${hash}`))).toEqual(
       hashes.map(String),
