@@ -16,7 +16,8 @@ import type { Connection } from '../../src/model/index.ts';
 
 const KILLS = Number(process.env['CELLAR_KILLS'] ?? 2);
 const WRITER = path.join(import.meta.dirname, 'fixtures/backup_writer.mjs');
-const DIST = process.env['CELLAR_DIST'] ?? path.resolve(import.meta.dirname, '../../dist/bundle/library.js');
+const DIST =
+  process.env['CELLAR_DIST'] ?? path.resolve(import.meta.dirname, '../../dist/bundle/library.js');
 const TABLES = ['a', 'b', 'c'];
 const SUM = 800;
 

@@ -133,7 +133,9 @@ interface Hfile {
 
 /** Blocks at random places of Cellar's files, read, checked and decoded, and not kept. */
 async function bareBlocks(settings: RunSettings): Promise<Measure> {
-  const { open } = await builtModule<{ open: (dir: string) => Promise<Connection> }>('bundle/library.js');
+  const { open } = await builtModule<{ open: (dir: string) => Promise<Connection> }>(
+    'bundle/library.js',
+  );
   const dir = `${settings.cellarDir}/cellar`;
   const connection = await open(dir);
   const files = await connection.files();
