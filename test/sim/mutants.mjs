@@ -39,7 +39,7 @@ export const MUTANTS = [
   {
     name: 'nonces are forgotten at replay',
     file: 'src/engine/replay.ts',
-    from: 'this.#nonces.recovered(nonce, tso, Number(tso >> 18n));',
+    from: 'this.#nonces.recovered(nonce, tso);',
     to: '',
   },
   {
@@ -101,7 +101,7 @@ export const MUTANTS = [
   {
     name: 'an increment forgets the timestamp it read',
     file: 'src/engine/row_operations.ts',
-    from: 'context.encoder.floor(old.tsHigh + (carries ? 1 : 0), carries ? 0 : old.tsLow + 1);',
+    from: 'context.encoder.floor(old.tsHigh + (low > 0xffffffff ? 1 : 0), low >>> 0);',
     to: 'context.encoder.floor(0, 0);',
   },
   // Store files, compaction, history.
