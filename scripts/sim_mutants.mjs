@@ -1,6 +1,6 @@
 // npm run sim:mutants: makes one-line faults in a scratch copy of the sources, one at a time, and lets the simulator
 // look for each. Prints caught or missed; fails if one is missed, or if a text to replace is not there exactly once.
-//   --seeds N: seeds tried a mutant (default 40);  --steps K: operations a seed (default 500);  --only WORD: by name;  --rare: also those that forty seeds do not find
+//   --seeds N: seeds tried a mutant (default 80);  --steps K: operations a seed (default 500);  --only WORD: by name;  --rare: also those that these seeds do not find
 //   --from WORD: the first of this name and those behind it;  --quick: the sources as they are need not pass first
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { newFolder, readSource, sources, transpile, writeBuilt } from './sim_build.mjs';
 import { MUTANTS } from '../test/sim/mutants.mjs';
 
-const TIMEOUT_MS = 240_000;
+const TIMEOUT_MS = 600_000;
 const RUNNER = fileURLToPath(new URL('./sim_mutant_run.mjs', import.meta.url));
 
 function option(name, otherwise) {
@@ -81,7 +81,7 @@ async function work(label) {
       const { mutant, text } = next;
       const startMs = performance.now();
       writeBuilt(folder, mutant.file, transpile(text, mutant.file));
-      const output = await run(folder, option('--seeds', '40'), option('--steps', '500'));
+      const output = await run(folder, option('--seeds', '80'), option('--steps', '500'));
       writeBuilt(folder, mutant.file, originals.get(mutant.file));
       const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
       if (output === null) missed++;
@@ -98,7 +98,7 @@ async function checkUnchanged() {
   const folder = newFolder('unchanged');
   try {
     for (const [name, javascript] of originals) writeBuilt(folder, name, javascript);
-    const output = await run(folder, option('--seeds', '40'), option('--steps', '500'));
+    const output = await run(folder, option('--seeds', '80'), option('--steps', '500'));
     if (output === null) return true;
     console.log(`the sources as they are fail: ${summary(output)}\n${output.slice(-2000)}`);
     return false;

@@ -74,21 +74,22 @@ export class HistoryFloor {
     return need !== null && need.tso < readPoint ? need.tso : readPoint;
   }
 
-  #floor(tableId: number | null): bigint {
+  /** The table's floor, or with null the store's; also one whose commit is under way. */
+  of(tableId: number | null): bigint {
     return this.#floors.get(floorSetting(tableId)) ?? 0n;
   }
 
   /** The earliest TSO that the table (null: any table that was dropped) can be read at. */
   earliest(tableId: number | null): bigint {
     const disposable = this.disposable();
-    const floor = this.#floor(tableId);
+    const floor = this.of(tableId);
     return floor > disposable ? floor : disposable;
   }
 
   /** Throws SnapshotTooOld if a read as of `tso` would miss something. */
   check(tableId: number | null, tso: bigint, tableName: string): void {
     // The store's floor is about tables that are gone with their records: a table that is there has its own.
-    if (tso >= this.#promised() && tso >= this.#floor(tableId)) return;
+    if (tso >= this.#promised() && tso >= this.of(tableId)) return;
     const earliest = this.earliest(tableId);
     if (tso >= earliest) return;
     throw new SnapshotTooOld(

@@ -184,12 +184,10 @@ export class ReadingLife extends LifeCore {
 
   /** Whether the engine may refuse this moment: by its retention, or below a floor that it has raised (the ledger judges those). */
   isForgotten(tableId: number | null, tso: bigint): boolean {
-    const { manifest, settings, oracle } = this.server;
+    const { past, settings, oracle } = this.server;
     const promised = BigInt(Math.max(0, oracle.physicalMs - settings.historyRetentionMs)) << 18n;
     if (tso < promised) return true;
-    return ['history.floor', `history.floor/${tableId}`].some(
-      (name) => tso < BigInt(manifest.get('setting', name)?.value ?? 0),
-    );
+    return tso < past.floors.of(null) || tso < past.floors.of(tableId);
   }
 
   /** History goes sooner than nonces do. */

@@ -1,4 +1,4 @@
-// One-line faults of the engine that the simulator must find; `rare`: not within forty seeds, tried with --rare only. `from` must be in the file exactly once (blanks apart).
+// One-line faults of the engine that the simulator must find; `rare`: may take more seeds, tried with --rare only. `from` must be in the file exactly once (blanks apart).
 export const MUTANTS = [
   {
     name: 'acknowledged before the sync',
