@@ -125,7 +125,7 @@ export class IncrementNow {
   #add(amount: number): boolean {
     const sum = this.#old + amount;
     // Not rounded: a sum of doubles below 2^53 is exact, and one that was rounded is not below it.
-    if (!Number.isSafeInteger(sum)) return false;
+    if (!Number.isSafeInteger(this.#old) || !Number.isSafeInteger(sum)) return false;
     putU32(this.#value, 0, Math.floor(sum / TWO_32) >>> 0);
     putU32(this.#value, 4, sum >>> 0);
     return true;

@@ -234,3 +234,19 @@ test.each(['plain', 'with options', 'from the wire'] as const)(
     await env.drive(connection.close());
   },
 );
+
+test('sums are exact on both sides of what a double holds', async () => {
+  const env = simEnv({ seed: 1 });
+  const connection = await env.drive(start(env));
+  await env.drive(connection.admin.createTable({ name: 't', families: ['f'] }));
+  const table = connection.table('t');
+  const edges = [2n ** 53n - 1n, 2n ** 53n + 1n, 2n ** 54n - 3n, 2n ** 63n - 1n];
+  for (const old of edges.flatMap((edge) => [edge, -edge])) {
+    for (const amount of [10, -10, Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER]) {
+      await env.drive(table.put('r', { 'f:c': old }));
+      const { result } = await env.drive(table.increment('r', { 'f:c': amount }));
+      expect(result?.int64('f:c')).toBe(BigInt.asIntN(64, old + BigInt(amount)));
+    }
+  }
+  await env.drive(connection.close());
+});
