@@ -45,7 +45,7 @@ export interface TransactionOptions {
   readonly namespace?: string;
   /** From begin to prepare; default `stream_load_default_timeout_second`. */
   readonly timeoutMs?: number;
-  /** Since the last load; 0: none. Default `idle_transaction_timeout`. */
+  /** Since the last load or read; 0: none. Default `idle_transaction_timeout`. */
   readonly idleTimeoutMs?: number;
   /** From prepare to the decision; default `prepared_transaction_default_timeout_second`. */
   readonly preparedTimeoutMs?: number;

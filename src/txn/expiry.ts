@@ -187,5 +187,5 @@ export function dueReason(txn: Txn, nowMs: number): AbortReason | null {
   if (txn.state !== 'OPEN') return null;
   if (nowMs >= txn.expiresMs) return 'TIMEOUT';
   const { idleTimeoutMs } = txn.facts;
-  return idleTimeoutMs > 0 && nowMs - txn.lastLoadMs >= idleTimeoutMs ? 'IDLE_TIMEOUT' : null;
+  return idleTimeoutMs > 0 && nowMs - txn.lastUsedMs >= idleTimeoutMs ? 'IDLE_TIMEOUT' : null;
 }

@@ -332,7 +332,7 @@ export class TransactionManager implements Transactions {
     txn.rows += loaded.rows;
     txn.cells += loaded.cells;
     txn.bytes += loaded.bytes;
-    txn.lastLoadMs = clockMs(this.server);
+    txn.lastUsedMs = clockMs(this.server);
     return { seq, ...counts, duplicate: false };
   }
 
@@ -534,6 +534,7 @@ export class TransactionManager implements Transactions {
       const txn = await this.#find(name);
       if (!(txn instanceof Txn)) throw alreadyDecided(txn);
       if (txn.state !== 'OPEN') throw sealed(txn.status(), txn.isEnded);
+      txn.lastUsedMs = clockMs(this.server);
       return readSnapshot(this.server, txn, table, read);
     });
   }

@@ -1,10 +1,27 @@
-/** What callers give, checked. All throw TransactionException BAD_REQUEST. */
-import { IllegalArgumentException, TransactionException, shown } from '../model/index.ts';
+/** What callers give, checked. All throw TransactionException BAD_REQUEST, or what `asBadRequest` makes one of. */
+import {
+  IllegalArgumentException,
+  TransactionException,
+  checkOptionNames,
+  shown,
+} from '../model/index.ts';
 import type { TransactionOptions } from '../model/index.ts';
 import type { TransactionKnobs } from './knobs.ts';
 
 const LABEL = /^[A-Za-z0-9_.:-]{1,300}$/;
 const ISOLATIONS: ReadonlySet<string> = new Set(['blind', 'serializable', 'snapshot']);
+const BEGIN_NAMES: ReadonlySet<keyof TransactionOptions> = new Set([
+  'label',
+  'namespace',
+  'timeoutMs',
+  'idleTimeoutMs',
+  'preparedTimeoutMs',
+  'isolation',
+  'timestamps',
+  'producer',
+  'epoch',
+  'requestId',
+]);
 
 export function badRequest(message: string): TransactionException {
   return new TransactionException('BAD_REQUEST', message);
@@ -45,6 +62,7 @@ export interface CheckedBegin {
 }
 
 export function checkBegin(options: TransactionOptions, knobs: TransactionKnobs): CheckedBegin {
+  checkOptionNames(options, BEGIN_NAMES, 'a transaction');
   const isolation = options.isolation ?? 'blind';
   if (!ISOLATIONS.has(isolation)) {
     throw badRequest(`isolation is blind, serializable or snapshot, not ${shown(isolation)}`);

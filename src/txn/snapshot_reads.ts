@@ -40,7 +40,10 @@ export async function readSnapshot<T>(
   // The id was taken at the begin; the start is the last commit before it, which may be old.
   const nowMs = Number((id > startTso ? id : startTso) >> TSO_LOGICAL_BITS);
   const start = { high: Number(startTso >> 32n), low: Number(startTso & 0xffffffffn), nowMs };
-  const loaded = (txn.readable ??= memstoresOf(txn, start));
+  const loaded = (txn.readable ??= memstoresOf(txn, {
+    ...start,
+    nowMs: server.reads.clock.followedMs(),
+  }));
   for (;;) {
     const table = server.catalog.enabled(tableName);
     if (table.describedTso > startTso || table.createdTso > startTso) {

@@ -50,7 +50,7 @@ export class Txn {
   finishedMs: number | null = null;
   /** Wall time of its time-out. */
   expiresMs: number;
-  lastLoadMs: number;
+  lastUsedMs: number;
   warnedAtHalf = false;
   /** OPEN, and takes no more loads (XA: IDLE). */
   isEnded = false;
@@ -83,7 +83,7 @@ export class Txn {
   constructor(facts: TxnFacts) {
     this.facts = facts;
     this.expiresMs = facts.createdMs + facts.timeoutMs;
-    this.lastLoadMs = facts.createdMs;
+    this.lastUsedMs = facts.createdMs;
   }
 
   get isDecided(): boolean {

@@ -91,3 +91,37 @@ test('a scan of a transaction may have more rows than a call may have arguments'
   expect(value.length).toBe(puts.length);
   await connection.close();
 });
+
+test('its own cells stand above timestamps between its start and now, and reading is not idling', () =>
+  onStore(6, async (connection, env) => {
+    const txn = connection.transaction({ label: 's', isolation: 'snapshot', idleTimeoutMs: 3000 });
+    await txn.begin();
+    await env.timers.sleep(100);
+    const ts = env.clock.nowMs() - 20;
+    await txn.load(
+      [
+        { put: 'a', values: { 'f:q': 'first' }, options: { ts } },
+        { delete: 'a' },
+        { put: 'b', values: { 'f:q': 'first' }, options: { ts } },
+        { put: 'b', values: { 'f:q': 'last' } },
+        { delete: 'c', spec: { ts } },
+        { put: 'c', values: { 'f:q': 'last' } },
+      ],
+      { table: 't' },
+    );
+    const wanted = ['b f:q=last', 'c f:q=last'];
+    for (let i = 0; i < 10; i++) {
+      expect((await txn.scan('t')).map(lineOf)).toEqual(wanted);
+      await env.timers.sleep(1000);
+    }
+    await txn.commit({ onePhase: true });
+    expect(await contentOf(connection)).toEqual(wanted);
+  }));
+
+test('a misspelt isolation does not make a blind transaction', () =>
+  onStore(7, async (connection) => {
+    const options = { label: 's', isolaton: 'snapshot' };
+    await expect(connection.transaction(options).begin()).rejects.toThrow(
+      "did you mean 'isolation'",
+    );
+  }));
