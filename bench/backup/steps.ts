@@ -19,6 +19,7 @@ import type * as BackupModule from '../../src/backup/index.ts';
 import type * as EngineModule from '../../src/engine/index.ts';
 import type * as IoModule from '../../src/io/index.ts';
 import { ROOT } from '../engine/peers.ts';
+import { product } from '../txn/product.ts';
 
 const VALUE_BYTES = 900;
 /** Row and column beside the value, as they lie in a store file. */
@@ -124,6 +125,7 @@ interface Tools {
 async function steps(config: StepConfig, tools: Tools): Promise<void> {
   const { backup, env, at, times, openStore } = tools;
   const [name, format] = config.step.split(' ');
+  if (name === 'hbase-rows') return hbaseRows(config, tools);
   if (await onBackups(String(name), tools)) return;
   const store = await openStore(name === 'import' ? 'imported' : 'store');
   try {
@@ -139,8 +141,7 @@ async function steps(config: StepConfig, tools: Tools): Promise<void> {
       await timed(times, config.step, () =>
         backup.importTables(store, env, from, { create: true, skipVerify: true }),
       );
-    } else if (name === 'hbase-rows') await hbaseRows(store, config, tools);
-    else throw new Error(`no step ${config.step}`);
+    } else throw new Error(`no step ${config.step}`);
   } finally {
     await store.close();
   }
@@ -246,19 +247,17 @@ async function exported(
 }
 
 /** Brings in what HBase's Export wrote, and exports it again. */
-async function hbaseRows(
-  store: Connection,
-  { rounds }: StepConfig,
-  { backup, env, at, times }: Tools,
-): Promise<void> {
+async function hbaseRows({ rounds }: StepConfig, { at, times }: Tools): Promise<void> {
+  const store = await (await product()).open(at('store'), { autoCompact: false });
   await store.admin.createTable({ name: 'h', families: ['f'] });
-  await backup.importTables(store, env, at('hbase-1'), { rename: { '': 'h' } });
+  await store.backups.import(at('hbase-1'), { rename: { '': 'h' } });
   await store.admin.flush();
   for (let round = 1; round <= rounds + 1; round++) {
     const out = at(`ours-${round}`);
-    await timed(times, 'export', () => backup.exportTables(store, env, ['h'], out));
+    await timed(times, 'export', () => store.backups.export(['h'], out));
     rmSync(out, { recursive: true });
   }
+  await store.close();
 }
 
 export function sizeOf(folder: string): number {

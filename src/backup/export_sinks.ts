@@ -6,7 +6,7 @@ import type { CompressionName } from '../hfile/index.ts';
 import { PACKED_CELL_HEADER, familySettings } from '../model/index.ts';
 import type { FamilySettings, Result, TableSchema } from '../model/index.ts';
 import { PackedCell } from '../region/index.ts';
-import { CheckedWriter, readEntry } from './checked_file.ts';
+import { CheckedWriter, SYNC_OFTEN, readEntry } from './checked_file.ts';
 import type { ExportedFile, ExportFormat } from './export_manifest.ts';
 import { ResultWriter } from './result_message.ts';
 import { SequenceFileWriter, sequenceCodec } from './sequence_file.ts';
@@ -46,7 +46,7 @@ export async function openSink(options: SinkOptions): Promise<ExportSink> {
   await work.env.fs.ensureFolder(`${out}/${dir}`);
   if (format === 'sequencefile') {
     const path = `${dir}/part-m-${number}`;
-    const writer = await CheckedWriter.create(work, `${out}/${path}`);
+    const writer = await CheckedWriter.create(work, `${out}/${path}`, SYNC_OFTEN);
     const codec = await sequenceCodec(compress as SequenceCompression);
     return new SequenceSink(writer, path, codec, work);
   }
@@ -60,30 +60,48 @@ class SequenceSink implements ExportSink {
   readonly #file: SequenceFileWriter;
   readonly #path: string;
   readonly #results = new ResultWriter();
+  /** The chunk before is written while this one fills. */
+  #behind: Promise<readonly [PromiseSettledResult<void>]> | null = null;
+  readonly #handed: Uint8Array[] = [];
   #rows = 0;
   #cells = 0;
 
   constructor(writer: CheckedWriter, path: string, codec: SequenceCodec | null, work: Work) {
     this.#writer = writer;
     this.#path = path;
-    this.#file = new SequenceFileWriter(writer, codec, work.env.random.bytes(16));
+    const out = { add: (bytes: Uint8Array): boolean => this.#handed.push(bytes) > 0 };
+    this.#file = new SequenceFileWriter(out, codec, work.env.random.bytes(16));
   }
 
   add(result: Result): Promise<void> | null {
     if (!result.partial) this.#rows++;
     this.#cells += result.size;
     const isFull = this.#file.append(result.row, this.#results.delimited(result));
-    return isFull ? this.#writer.drain() : null;
+    return isFull ? this.#writeBehind() : null;
+  }
+
+  async #writeBehind(): Promise<void> {
+    await this.#catchUp();
+    this.#behind = Promise.allSettled([this.#writer.drain()]);
+  }
+
+  /** Waits for the write under way, throws what it threw, and gives the writer what came since. */
+  async #catchUp(): Promise<void> {
+    const outcome = (await this.#behind)?.[0];
+    if (outcome?.status === 'rejected') throw outcome.reason;
+    for (const bytes of this.#handed.splice(0)) this.#writer.add(bytes);
   }
 
   async finish(): Promise<ExportedFile[]> {
     this.#file.finish();
+    await this.#catchUp();
     const entry = await this.#writer.finish(this.#path);
     return [{ ...entry, rows: this.#rows, cells: this.#cells }];
   }
 
-  abort(): Promise<void> {
-    return this.#writer.abort();
+  async abort(): Promise<void> {
+    await this.#behind;
+    await this.#writer.abort();
   }
 }
 

@@ -7,7 +7,17 @@
  */
 import { PACKED_CELL_HEADER } from '../model/index.ts';
 import type { Result } from '../model/index.ts';
-import { u16, u32, writeKeyValue, keyValueSize } from '../cell/index.ts';
+import {
+  NO_WORDS,
+  WORD_COPY_MAX,
+  copyBytes,
+  copyWords,
+  keyValueSize,
+  u16,
+  u32,
+  wordsOf,
+  writeKeyValue,
+} from '../cell/index.ts';
 
 const TAG_CELL = 0x0a;
 const TAG_STALE = 0x20;
@@ -20,26 +30,45 @@ const CELL_TYPE = 0x28;
 const CELL_VALUE = 0x32;
 const CELL_TAGS = 0x3a;
 const SEVEN_BITS = 128;
-/** Up to this length a loop copies faster than a call of `set` with a fresh view. */
-const LOOP_COPY_MAX = 128;
+/** What `copyWords` needs. */
+const WORD_COPY_MIN = 16;
 
+/** Of an unsigned 32-bit number. */
 function varintSize(value: number): number {
-  if (value < SEVEN_BITS) return 1;
-  let size = 1;
-  for (let rest = value; rest >= SEVEN_BITS; rest = Math.floor(rest / SEVEN_BITS)) size++;
-  return size;
+  return value < SEVEN_BITS ? 1 : ((38 - Math.clz32(value)) / 7) | 0;
 }
 
 function varint64Size(high: number, low: number): number {
-  if (high === 0) return varintSize(low);
-  // 28 bits of the low half fill four groups; its last 4 bits and the high half make the others.
-  return 4 + varintSize(high * 16 + (low >>> 28));
+  return high === 0 ? varintSize(low) : ((70 - Math.clz32(high)) / 7) | 0;
+}
+
+/** Gives the offset behind it, as the next does. */
+function putVarint(buf: Uint8Array, from: number, value: number): number {
+  let at = from;
+  let rest = value;
+  for (; rest >= SEVEN_BITS; rest >>>= 7) buf[at++] = rest | 0x80;
+  buf[at] = rest;
+  return at + 1;
+}
+
+function putVarint64(buf: Uint8Array, from: number, high: number, low: number): number {
+  let at = from;
+  let lower = low;
+  for (let upper = high; upper !== 0; upper >>>= 7) {
+    buf[at++] = lower | 0x80;
+    lower = (lower >>> 7) | (upper << 25);
+  }
+  return putVarint(buf, at, lower >>> 0);
 }
 
 /** Writes results into one buffer that grows. */
 export class ResultWriter {
   #buf: Buffer = Buffer.allocUnsafeSlow(64 * 1024);
-  #at = 0;
+  #words: DataView = wordsOf(this.#buf);
+  /** The memory of the last result, which those of a batch share; its words, and where the result lies in them. */
+  #memory: ArrayBufferLike | null = null;
+  #source: DataView = NO_WORDS;
+  #sourceAt = 0;
 
   /** The message of a result with its length before it: a view, valid until the next call. */
   delimited(result: Result): Uint8Array {
@@ -49,20 +78,29 @@ export class ResultWriter {
       const cell = cellSize(packed, at);
       size += 1 + varintSize(cell) + cell;
     }
-    if (this.#buf.length < size + 10) this.#buf = Buffer.allocUnsafeSlow(2 * size + 10);
-    this.#at = 0;
-    this.#varint(size);
-    for (let at = 0; at < packed.length; at += PACKED_CELL_HEADER + u32(packed, at)) {
-      this.#cell(packed, at);
+    if (this.#buf.length < size + 10) {
+      this.#buf = Buffer.allocUnsafeSlow(2 * size + 10);
+      this.#words = wordsOf(this.#buf);
     }
-    this.#byte(TAG_STALE);
-    this.#byte(0);
-    this.#byte(TAG_PARTIAL);
-    this.#byte(result.partial ? 1 : 0);
-    return this.#buf.subarray(0, this.#at);
+    if (packed.buffer !== this.#memory) {
+      this.#memory = packed.buffer;
+      this.#source = new DataView(packed.buffer);
+    }
+    this.#sourceAt = packed.byteOffset;
+    const buf = this.#buf;
+    let to = putVarint(buf, 0, size);
+    for (let at = 0; at < packed.length; at += PACKED_CELL_HEADER + u32(packed, at)) {
+      to = this.#cell(to, packed, at);
+    }
+    buf[to++] = TAG_STALE;
+    buf[to++] = 0;
+    buf[to++] = TAG_PARTIAL;
+    buf[to++] = result.partial ? 1 : 0;
+    return buf.subarray(0, to);
   }
 
-  #cell(packed: Uint8Array, packedAt: number): void {
+  /** Writes at `start`; gives the offset behind it, as `#field` does. */
+  #cell(start: number, packed: Uint8Array, packedAt: number): number {
     const at = packedAt + PACKED_CELL_HEADER;
     const keyEnd = at + 8 + u32(packed, at);
     const rowLength = u16(packed, at + 8);
@@ -72,45 +110,27 @@ export class ResultWriter {
     const valueLength = u32(packed, at + 4);
     const tagsAt = keyEnd + valueLength + 2;
     const end = at + u32(packed, packedAt);
-    this.#byte(TAG_CELL);
-    this.#varint(cellSize(packed, packedAt));
-    this.#bytes(CELL_ROW, packed, at + 10, rowLength);
-    this.#bytes(CELL_FAMILY, packed, familyAt, familyLength);
-    this.#bytes(CELL_QUALIFIER, packed, qualifierAt, keyEnd - 9 - qualifierAt);
-    this.#byte(CELL_TIMESTAMP);
-    this.#varint64(u32(packed, keyEnd - 9), u32(packed, keyEnd - 5));
-    this.#byte(CELL_TYPE);
-    this.#byte(packed[keyEnd - 1]!);
-    this.#bytes(CELL_VALUE, packed, keyEnd, valueLength);
-    if (end > tagsAt) this.#bytes(CELL_TAGS, packed, tagsAt, end - tagsAt);
-  }
-
-  #byte(value: number): void {
-    this.#buf[this.#at++] = value;
-  }
-
-  #varint(value: number): void {
-    let rest = value;
-    for (; rest >= SEVEN_BITS; rest = Math.floor(rest / SEVEN_BITS)) {
-      this.#buf[this.#at++] = (rest % SEVEN_BITS) | 0x80;
-    }
-    this.#buf[this.#at++] = rest;
-  }
-
-  #varint64(high: number, low: number): void {
-    if (high === 0) return this.#varint(low);
-    for (let i = 0; i < 4; i++) this.#byte(((low >>> (7 * i)) & 0x7f) | 0x80);
-    this.#varint(high * 16 + (low >>> 28));
-  }
-
-  #bytes(tag: number, from: Uint8Array, at: number, length: number): void {
-    this.#byte(tag);
-    this.#varint(length);
     const buf = this.#buf;
-    const to = this.#at;
-    if (length <= LOOP_COPY_MAX) for (let i = 0; i < length; i++) buf[to + i] = from[at + i]!;
-    else buf.set(from.subarray(at, at + length), to);
-    this.#at = to + length;
+    buf[start] = TAG_CELL;
+    let to = putVarint(buf, start + 1, cellSize(packed, packedAt));
+    to = this.#field(to, CELL_ROW, packed, at + 10, rowLength);
+    to = this.#field(to, CELL_FAMILY, packed, familyAt, familyLength);
+    to = this.#field(to, CELL_QUALIFIER, packed, qualifierAt, keyEnd - 9 - qualifierAt);
+    buf[to] = CELL_TIMESTAMP;
+    to = putVarint64(buf, to + 1, u32(packed, keyEnd - 9), u32(packed, keyEnd - 5));
+    buf[to++] = CELL_TYPE;
+    buf[to++] = packed[keyEnd - 1]!;
+    to = this.#field(to, CELL_VALUE, packed, keyEnd, valueLength);
+    return end > tagsAt ? this.#field(to, CELL_TAGS, packed, tagsAt, end - tagsAt) : to;
+  }
+
+  #field(start: number, tag: number, packed: Uint8Array, at: number, length: number): number {
+    const buf = this.#buf;
+    buf[start] = tag;
+    const to = putVarint(buf, start + 1, length);
+    if (length < WORD_COPY_MIN || length >= WORD_COPY_MAX) copyBytes(packed, at, buf, to, length);
+    else copyWords(this.#source, this.#sourceAt + at, this.#words, to, length);
+    return to + length;
   }
 }
 

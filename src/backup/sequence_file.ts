@@ -66,7 +66,7 @@ const textOf = (text: string): Uint8Array => {
 
 /** Where bytes go. */
 export interface ByteSink {
-  /** Copies nothing: the bytes stay as they are until the sink is drained. */
+  /** Copies nothing: the bytes stay as they are until the add after the next. */
   add(bytes: Uint8Array): boolean;
 }
 
@@ -76,9 +76,9 @@ export class SequenceFileWriter {
   readonly #codec: SequenceCodec | null;
   readonly #sync: Uint8Array;
   #sinceSync = 0;
-  /** Records gather in one chunk while the sink has the other. */
+  /** Records gather in one chunk while the sink has the two before it, the older first. */
   #chunk: Uint8Array = NO_BYTES;
-  #other: Uint8Array = NO_BYTES;
+  readonly #others: Uint8Array[] = [NO_BYTES, NO_BYTES];
   #at = 0;
   #keyLengths: Uint8Array[] = [];
   #keys: Uint8Array[] = [];
@@ -132,12 +132,12 @@ export class SequenceFileWriter {
     return isHanded;
   }
 
-  /** Gives the chunk to the sink and takes the other, with room for `size` bytes. False: there was nothing to give. */
+  /** Gives the chunk to the sink and takes the oldest, with room for `size` bytes. False: there was nothing to give. */
   #hand(size: number): boolean {
     const given = this.#at > 0;
     if (given) this.#out.add(this.#chunk.subarray(0, this.#at));
-    const next = this.#other;
-    this.#other = this.#chunk;
+    const next = this.#others.shift()!;
+    this.#others.push(this.#chunk);
     this.#chunk = next.length >= size ? next : new Uint8Array(Math.max(size, CHUNK_BYTES));
     this.#at = 0;
     return given;
