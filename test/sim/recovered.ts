@@ -77,7 +77,9 @@ export function isMade({ manifest }: RegionServer, { edits }: FileEvent): boolea
   });
   if (puts.length > 0) return puts.includes(true);
   const floors = floorsPut(edits);
-  if (floors.length > 0) {
+  // A floor may have been as high before: files that were to go with it are the surer sign.
+  const removesFiles = edits.some((edit) => 'key' in edit && edit.collection === 'file');
+  if (floors.length > 0 && !removesFiles) {
     return floors.every(
       ({ name, tso }) => BigInt(manifest.get('setting', name)?.value ?? 0) >= tso,
     );
