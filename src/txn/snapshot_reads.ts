@@ -1,11 +1,12 @@
 /** Reads of an OPEN snapshot transaction: the store as of its start, under what it has loaded (transactions.md section 3). */
 import { timestampAt } from '../cell/index.ts';
-import { TransactView } from '../engine/index.ts';
+import { TransactView, highOf, lowOf } from '../engine/index.ts';
 import type { RegionServer } from '../engine/index.ts';
 import { replaceLatest } from '../hfile/index.ts';
 import { TransactionException } from '../model/index.ts';
 import type { TransactTable } from '../model/index.ts';
 import { Memstore } from '../region/index.ts';
+import { physicalMsOf } from '../tso/index.ts';
 import { foldBatches } from './fold.ts';
 import type { Txn } from './txn.ts';
 
@@ -16,8 +17,6 @@ interface Start {
   readonly low: number;
   readonly nowMs: number;
 }
-
-const TSO_LOGICAL_BITS = 18n;
 
 /**
  * Runs `read`, again if a region was split or merged under it. The first read after a load folds all that was loaded. Throws
@@ -38,8 +37,8 @@ export async function readSnapshot<T>(
     );
   }
   // The id was taken at the begin; the start is the last commit before it, which may be old.
-  const nowMs = Number((id > startTso ? id : startTso) >> TSO_LOGICAL_BITS);
-  const start = { high: Number(startTso >> 32n), low: Number(startTso & 0xffffffffn), nowMs };
+  const nowMs = physicalMsOf(id > startTso ? id : startTso);
+  const start = { high: highOf(startTso), low: lowOf(startTso), nowMs };
   const loaded = (txn.readable ??= memstoresOf(txn, {
     ...start,
     nowMs: server.reads.clock.followedMs(),
