@@ -21,6 +21,7 @@ import type { Catalog } from './catalog.ts';
 import type { LogArchive } from './log_archive.ts';
 import type { Logger } from './logger.ts';
 import type { ReadPoint } from './read_point.ts';
+import { highOf, lowOf } from './read_point.ts';
 import type { Reads } from './reads.ts';
 import type { SchemaChanges } from './schema_changes.ts';
 import { PART_FLAG } from './store_files.ts';
@@ -315,6 +316,7 @@ export class BulkLoad {
       const region = table.regions.find(({ id }) => id === record.regionId)!;
       const store = region.stores.find(({ familyId }) => familyId === record.familyId)!;
       store.files = [files.make(record, store, region), ...store.files];
+      region.loadedAt(highOf(record.addedTso), lowOf(record.addedTso));
       region.layoutVersion++;
       reads.forget(region);
       background.consider(table, region);

@@ -46,7 +46,7 @@ export type { TableToPlace } from './schema_changes.ts';
 export { takeTableIds } from './table_ids.ts';
 export type { TableIds } from './table_ids.ts';
 export { MERGED_FLAG, PART_FLAG } from './store_files.ts';
-export { isRowWrittenInMemory, isRowWrittenSince } from './written_since.ts';
+export { isRowWrittenInMemory, isRowWrittenSince, mayBeWrittenInFiles } from './written_since.ts';
 export { transactOverAll } from './transact.ts';
 export { commitOptions } from './embedded_table.ts';
 export { hiddenName } from './catalog.ts';

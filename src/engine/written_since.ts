@@ -5,8 +5,6 @@ import type { Memstore, Region, Store, StoreFile } from '../region/index.ts';
 import { highOf, isLess, lowOf } from './read_point.ts';
 import type { TableState } from './table_state.ts';
 
-const NEWEST = 0xffffffff;
-
 /** Rows in [from, to); an empty `to` has no end. */
 export interface RowRange {
   readonly from: Uint8Array;
@@ -115,18 +113,32 @@ export async function isRowWrittenSince(
   row: Uint8Array,
   since: bigint,
 ): Promise<boolean> {
-  const wishes = { high: NEWEST, low: NEWEST, points: true, cacheBlocks: true };
-  for (const store of table.regionOf(row).stores) {
-    const sources = store.sources(wishes);
-    // A cell that another replaced was written, too: a flush has put it into history.
-    for (const { file } of store.history) sources.push(file.pointCursor({ cacheBlocks: true }));
-    try {
-      for (const source of sources) if (await hasNewer(source, row, since)) return true;
-    } finally {
-      for (const source of sources) source.close();
-    }
+  if (isRowWrittenInMemory(table, row, since)) return true;
+  // Held from this step on: the region may be replaced while they are read.
+  const sources = newerFiles(table, row, since).map((file) =>
+    file.pointCursor({ cacheBlocks: true }),
+  );
+  try {
+    for (const source of sources) if (await hasNewer(source, row, since)) return true;
+    return false;
+  } finally {
+    for (const source of sources) source.close();
   }
-  return false;
+}
+
+/** Whether files would have to be read to rule out a write of the row after `since`. In one step. */
+export const mayBeWrittenInFiles = (table: TableState, row: Uint8Array, since: bigint): boolean =>
+  newerFiles(table, row, since).length > 0;
+
+/** A cell that another replaced was written, too: a flush has put it into history. */
+function newerFiles(table: TableState, row: Uint8Array, since: bigint): StoreFile[] {
+  const range = rangeOfRow(row);
+  const high = highOf(since);
+  const low = lowOf(since);
+  return table
+    .regionOf(row)
+    .stores.flatMap(({ files, history }) => [...files, ...history.map(({ file }) => file)])
+    .filter((file) => mayBeNewer(file, range, high, low));
 }
 
 async function hasNewer(source: CellSource, row: Uint8Array, since: bigint): Promise<boolean> {

@@ -58,6 +58,13 @@ export class Region {
     this.newestDropLow = low;
   }
 
+  /** Cells came with this TSO otherwise than through memory, where later ones may be already. */
+  loadedAt(high: number, low: number): void {
+    if (high < this.newestHigh || (high === this.newestHigh && low < this.newestLow)) return;
+    this.newestHigh = high;
+    this.newestLow = low;
+  }
+
   contains(row: Uint8Array): boolean {
     return (
       compareBytes(row, this.startKey) >= 0 &&

@@ -3,19 +3,12 @@
  * answered waits for the disk.
  */
 import type { RegionServer, TableState } from '../engine/index.ts';
-import {
-  RowIntents,
-  isIntended,
-  isRowWrittenInMemory,
-  isRowWrittenSince,
-  joinHalves,
-} from '../engine/index.ts';
-import { ROW_AT, compareBytes, compareRanges, u16 } from '../cell/index.ts';
+import { RowIntents, joinHalves } from '../engine/index.ts';
 import { TableHasPreparedTransactions, TransactionException } from '../model/index.ts';
 import type { AbortReason } from '../model/index.ts';
 import { decodeGroups, digestOf } from './cells.ts';
-import type { CellGroup } from './cells.ts';
 import { clockMs, commitTransaction } from './commit_step.ts';
+import { Conflict, ConflictCheck, LookAgain, rowsOfGroup } from './conflicts.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import { preparedPuts, recordBytes, recordPuts, slotRow } from './ledger.ts';
 import type { Ledger, LedgerPut, LedgerRecord, LedgerSlot } from './ledger.ts';
@@ -40,15 +33,6 @@ export interface DeciderParts {
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** A table is being changed: look again behind its gate. */
-class GateClosed extends Error {
-  readonly gate: Promise<void>;
-  constructor(gate: Promise<void>) {
-    super('a table is being changed');
-    this.gate = gate;
-  }
-}
-
 export class Decider {
   readonly #parts: DeciderParts;
 
@@ -63,11 +47,12 @@ export class Decider {
     noteTouched(txn);
     const nowMs = clockMs(this.#parts.server);
     const change = { state: 'PREPARED', preparedMs: nowMs, expiresMs: nowMs + timeoutMs } as const;
+    const conflicts = new ConflictCheck(this.#parts, txn);
     try {
       for (;;) {
-        await this.#checkConflicts(txn);
+        await conflicts.look();
         try {
-          await this.#writePrepared(txn, recordOfTxn(txn, change), () => {
+          await this.#writePrepared(txn, recordOfTxn(txn, change), conflicts, () => {
             txn.state = 'PREPARED';
             txn.preparedMs = nowMs;
             txn.expiresMs = nowMs + timeoutMs;
@@ -77,25 +62,23 @@ export class Decider {
           return;
         } catch (error) {
           this.#release(txn);
-          if (!(error instanceof GateClosed)) throw error;
+          if (!(error instanceof LookAgain)) throw error;
           await error.gate;
         }
       }
     } catch (error) {
-      if (error instanceof Conflict) {
-        await this.abort(txn, 'CONFLICT');
-        throw error.refusal;
-      }
-      if (error instanceof TableGone) {
-        await this.abort(txn, 'TABLE_DROPPED');
-        throw error.refusal;
-      }
+      await this.#abortIfRefused(txn, error);
       if (txn.state === 'OPEN') txn.touched.clear();
       throw error;
     }
   }
 
-  async #writePrepared(txn: Txn, record: LedgerRecord, applied: () => void): Promise<void> {
+  async #writePrepared(
+    txn: Txn,
+    record: LedgerRecord,
+    conflicts: ConflictCheck,
+    applied: () => void,
+  ): Promise<void> {
     const { server, ledger, registry } = this.#parts;
     const { id } = txn.facts;
     const slot = registry.takeSlot(txn);
@@ -108,7 +91,8 @@ export class Decider {
       isDistinct: true,
       check: () => {
         this.#checkTables(txn);
-        this.#putIntents(txn);
+        conflicts.confirm();
+        if (txn.facts.isolation === 'snapshot') this.#takeIntents(txn);
       },
       applied,
     });
@@ -119,102 +103,31 @@ export class Decider {
     for (const [tableId, familyIds] of txn.touched) {
       const table = this.#parts.server.catalog.byId(tableId);
       if (table === undefined) throw new TableGone(txn);
-      if (table.gate !== null) throw new GateClosed(table.gate);
+      if (table.gate !== null) throw new LookAgain(table.gate);
       const known = new Set(table.families.map(({ id }) => id));
       for (const id of familyIds) if (!known.has(id)) throw new TableGone(txn);
     }
   }
 
-  /** Waits for intents on the rows; of a snapshot transaction looks for commits since its start. */
-  async #checkConflicts(txn: Txn): Promise<void> {
-    await this.#awaitIntents(txn);
-    const isSnapshot = txn.facts.isolation === 'snapshot';
-    for (const { table, rows } of this.#rowsOf(txn)) {
-      for (const row of rows) {
-        if (isIntended(table, row)) {
-          if (isSnapshot) throw new Conflict(txn, `a row of ${table.name} is prepared by another`);
-          await table.intents!.free(row);
-        }
-        if (!isSnapshot) continue;
-        if (this.#isPreparedByAnother(txn, table.id, row)) {
-          throw new Conflict(txn, `a row of ${table.name} is prepared by another`);
-        }
-        if (await isRowWrittenSince(table, row, txn.facts.startTso ?? 0n)) {
-          throw new Conflict(txn, `a row of ${table.name} was written since its start`);
-        }
-      }
-    }
-  }
-
-  /** Files of a blind transaction meet rows that a snapshot transaction has: it waits for these. */
-  async #awaitIntents(txn: Txn): Promise<void> {
-    for (const { tableId, firstRow, lastRow } of txn.staged?.files ?? []) {
-      const intents = this.#parts.server.catalog.byId(tableId)?.intents ?? null;
-      if (intents === null || firstRow === null || lastRow === null) continue;
-      for (const row of intents.within(firstRow, lastRow)) await intents.free(row);
-    }
-  }
-
-  /** Another's cells wait for their commit; files are judged by their first and last rows. */
-  #isPreparedByAnother(txn: Txn, tableId: number, row: Uint8Array): boolean {
-    for (const other of this.#parts.registry.all()) {
-      if (other === txn || other.state !== 'PREPARED' || !other.touched.has(tableId)) continue;
-      const inFiles = (other.staged?.files ?? []).some(
-        ({ tableId: id, firstRow, lastRow }) =>
-          id === tableId &&
-          firstRow !== null &&
-          lastRow !== null &&
-          compareBytes(row, firstRow) >= 0 &&
-          compareBytes(row, lastRow) <= 0,
-      );
-      if (inFiles) return true;
-      const groups = other.groups.filter((group) => group.tableId === tableId);
-      if (groups.some((group) => holdsRow(group, row))) return true;
-    }
-    return false;
-  }
-
-  *#rowsOf(txn: Txn): Generator<{ table: TableState; rows: Uint8Array[] }> {
-    if (txn.facts.isolation !== 'snapshot' && !this.#hasIntents(txn)) return;
-    for (const group of txn.groups) {
-      const table = this.#parts.server.catalog.byId(group.tableId);
-      if (table !== undefined) yield { table, rows: rowsOfGroup(group) };
-    }
-  }
-
-  #hasIntents(txn: Txn): boolean {
-    return [...txn.touched.keys()].some(
-      (id) => (this.#parts.server.catalog.byId(id)?.intents?.size ?? 0) > 0,
-    );
-  }
-
-  /** In the step: takes the rows of a snapshot transaction, unless somebody was quicker. */
-  #putIntents(txn: Txn): void {
-    if (txn.facts.isolation !== 'snapshot') return;
+  #takeIntents(txn: Txn): void {
     const { server, knobs } = this.#parts;
     const intents: IntentRows[] = [];
-    for (const { table, rows } of this.#rowsOf(txn)) {
+    for (const group of txn.groups) {
+      const table = server.catalog.byId(group.tableId);
+      if (table === undefined) continue;
       table.intents ??= new RowIntents({
         timers: server.env.timers,
         waitMs: () => knobs().txn_intent_wait_ms,
       });
+      const rows = rowsOfGroup(group);
       for (const row of rows) {
-        const other = table.intents.of(row);
-        if (other !== null && other.txnId !== txn.facts.id) {
-          throw new Conflict(txn, `a row of ${table.name} is prepared by ${other.label}`);
+        if (table.intents.of(row) === null) {
+          table.intents.put(row, { label: txn.facts.label, txnId: txn.facts.id });
         }
-        const since = isRowWrittenInMemory(table, row, txn.facts.startTso ?? 0n);
-        if (since) throw new Conflict(txn, `a row of ${table.name} was written since its start`);
       }
       intents.push({ tableId: table.id, rows });
     }
     txn.intents = intents;
-    for (const { tableId, rows } of intents) {
-      const held = server.catalog.byId(tableId)?.intents;
-      for (const row of rows) {
-        if (held?.of(row) === null) held.put(row, { label: txn.facts.label, txnId: txn.facts.id });
-      }
-    }
   }
 
   #dropIntents(txn: Txn): void {
@@ -236,61 +149,61 @@ export class Decider {
 
   /** Commits a PREPARED transaction, or a folded OPEN one in one phase. */
   async commit(txn: Txn): Promise<void> {
-    const { server, ledger, stager } = this.#parts;
     if (txn.corrupt !== null) {
       throw new TransactionException('TXN_DATA_CORRUPT', txn.corrupt, { status: txn.status() });
     }
-    const isOnePhase = txn.state === 'OPEN';
-    if (isOnePhase) {
-      noteTouched(txn);
-      await this.#checkOnePhase(txn);
-    }
+    if (txn.state === 'OPEN') noteTouched(txn);
+    const conflicts = txn.state === 'OPEN' ? new ConflictCheck(this.#parts, txn) : null;
     const from = txn.state;
+    for (;;) {
+      try {
+        if (conflicts !== null) await conflicts.look();
+        await this.#writeCommitted(txn, () => {
+          if (txn.state !== from) throw overtaken(txn);
+          if (conflicts === null) return;
+          this.#checkTables(txn);
+          conflicts.confirm();
+        });
+        break;
+      } catch (error) {
+        if (error instanceof CorruptData) {
+          throw new TransactionException('TXN_DATA_CORRUPT', error.message, {
+            status: txn.status(),
+          });
+        }
+        await this.#abortIfRefused(txn, error);
+        if (!(error instanceof LookAgain)) throw error;
+        await error.gate;
+      }
+    }
+    this.#parts.metrics.commits++;
+    this.#finished(txn);
+  }
+
+  async #writeCommitted(txn: Txn, check: () => void): Promise<void> {
+    const { server, ledger, stager } = this.#parts;
     const commit = {
       txnId: txn.facts.id,
       label: txn.facts.label,
       isFresh: txn.isFresh,
       isDistinct: txn.facts.timestamps === 'commit',
-      check: () => {
-        if (txn.state !== from) throw overtaken(txn);
-        if (isOnePhase) this.#checkTables(txn);
-      },
+      check,
       applied: (tso: bigint) => this.#decided(txn, 'COMMITTED', null, tso),
       gone: () => new TableGone(txn),
     };
     const nowMs = clockMs(server);
     const record = recordOfTxn(txn, { state: 'COMMITTED', finishedMs: nowMs, expiresMs: null });
     txn.finishedMs = nowMs;
-    try {
-      if (txn.staged !== null) await stager.link(txn, { ...commit, puts: endPuts(txn, record) });
-      else {
-        const puts = endPuts(txn, record);
-        await commitTransaction(server, ledger, { ...commit, groups: txn.groups, puts });
-      }
-    } catch (error) {
-      if (error instanceof GateClosed) {
-        await error.gate;
-        return this.commit(txn);
-      }
-      if (error instanceof CorruptData) {
-        throw new TransactionException('TXN_DATA_CORRUPT', error.message, { status: txn.status() });
-      }
-      if (!(error instanceof TableGone)) throw error;
-      await this.abort(txn, 'TABLE_DROPPED');
-      throw error.refusal;
-    }
-    this.#parts.metrics.commits++;
-    this.#finished(txn);
+    const puts = endPuts(txn, record);
+    if (txn.staged !== null) await stager.link(txn, { ...commit, puts });
+    else await commitTransaction(server, ledger, { ...commit, groups: txn.groups, puts });
   }
 
-  async #checkOnePhase(txn: Txn): Promise<void> {
-    try {
-      await this.#checkConflicts(txn);
-    } catch (error) {
-      if (!(error instanceof Conflict)) throw error;
-      await this.abort(txn, 'CONFLICT');
-      throw error.refusal;
-    }
+  /** Where the error ends the transaction: aborts it, and throws what its caller is to hear. */
+  async #abortIfRefused(txn: Txn, error: unknown): Promise<void> {
+    if (!(error instanceof Conflict || error instanceof TableGone)) return;
+    await this.abort(txn, error instanceof Conflict ? 'CONFLICT' : 'TABLE_DROPPED');
+    throw error.refusal;
   }
 
   /** Aborts what is not decided. Throws TXN_COMMITTED if a commit was quicker. */
@@ -411,7 +324,7 @@ export class Decider {
     noteTouched(txn);
     if (txn.corrupt !== null) {
       this.#parts.server.logger.error({ label: txn.facts.label }, txn.corrupt);
-    } else if (txn.facts.isolation === 'snapshot') this.#retakeIntents(txn);
+    } else if (txn.facts.isolation === 'snapshot') this.#takeIntents(txn);
   }
 
   /**
@@ -450,27 +363,6 @@ export class Decider {
     return txn;
   }
 
-  #retakeIntents(txn: Txn): void {
-    const { server, knobs } = this.#parts;
-    const intents: IntentRows[] = [];
-    for (const group of txn.groups) {
-      const table = server.catalog.byId(group.tableId);
-      if (table === undefined) continue;
-      table.intents ??= new RowIntents({
-        timers: server.env.timers,
-        waitMs: () => knobs().txn_intent_wait_ms,
-      });
-      const rows = rowsOfGroup(group);
-      for (const row of rows) {
-        if (table.intents.of(row) === null) {
-          table.intents.put(row, { label: txn.facts.label, txnId: txn.facts.id });
-        }
-      }
-      intents.push({ tableId: table.id, rows });
-    }
-    txn.intents = intents;
-  }
-
   /** Kept with the state, so that the next opening counts from here. */
   async #moveDeadlines(prepared: readonly Txn[]): Promise<void> {
     const { server, ledger } = this.#parts;
@@ -503,34 +395,6 @@ function noteTouched(txn: Txn): void {
   }
 }
 
-/** Whether the group, which is sorted, has a cell of the row. */
-function holdsRow({ buf, at }: CellGroup, row: Uint8Array): boolean {
-  let low = 0;
-  let high = at.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    const cellAt = at[middle]!;
-    const length = u16(buf, cellAt + 8);
-    const order = compareRanges(buf, cellAt + ROW_AT, length, row, 0, row.length);
-    if (order === 0) return true;
-    if (order < 0) low = middle + 1;
-    else high = middle;
-  }
-  return false;
-}
-
-function rowsOfGroup({ buf, at }: CellGroup): Uint8Array[] {
-  const rows: Uint8Array[] = [];
-  let last: Uint8Array = NOTHING;
-  for (const cellAt of at) {
-    const row = buf.subarray(cellAt + ROW_AT, cellAt + ROW_AT + u16(buf, cellAt + 8));
-    if (rows.length > 0 && Buffer.compare(row, last) === 0) continue;
-    rows.push(row);
-    last = row;
-  }
-  return rows;
-}
-
 /** The rows of a decision or an abort. */
 function endPuts(txn: Txn, record: LedgerRecord): LedgerPut[] {
   const puts = recordPuts(record);
@@ -546,15 +410,6 @@ function overtaken(txn: Txn): TransactionException {
     `transaction ${label} is already ${txn.state}`,
     { status: txn.status() },
   );
-}
-
-class Conflict extends Error {
-  readonly refusal: TransactionException;
-  constructor(txn: Txn, why: string) {
-    super(why);
-    const text = `transaction ${txn.facts.label} conflicts: ${why}`;
-    this.refusal = new TransactionException('TXN_CONFLICT', text, { status: txn.status() });
-  }
 }
 
 class TableGone extends Error {

@@ -375,8 +375,7 @@ export class Stager {
         addedTso: tso,
       };
       store.files = [files.make(record, store, region), ...store.files];
-      region.newestHigh = Number(tso >> 32n);
-      region.newestLow = Number(tso & 0xffffffffn);
+      region.loadedAt(Number(tso >> 32n), Number(tso & 0xffffffffn));
       region.layoutVersion++;
       reads.forget(region);
       background.consider(table, region);

@@ -1,5 +1,6 @@
 /** Bulk load, seen from the API: files of HBase's tools and of our writer, whole or not at all. */
 import { describe, expect, test } from 'vitest';
+import { open as openStore } from '../../src/embedded/index.ts';
 import { open } from '../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../src/engine/index.ts';
 import { HFileWriter } from '../../src/hfile/index.ts';
@@ -331,3 +332,18 @@ test.each([
     await connection.close();
   },
 );
+
+test('a transaction that began before a load does not write over what was loaded', async () => {
+  const env = memoryEnv();
+  await writeHFile(env, 'in/f/one', [cell('r', 'q', LATEST, 'loaded')]);
+  const connection = await openStore('/data', { env });
+  await connection.admin.createTable({ name: 't', families: ['f'] });
+  let loaded: Promise<unknown> | null = null;
+  await connection.transact(async (tx) => {
+    await (loaded ??= connection.admin.bulkLoad('t', 'in'));
+    const old = await tx.table('t').get('r');
+    tx.table('t').put('r', { 'f:q': `${old?.text('f:q')}, changed` });
+  });
+  expect((await connection.table('t').get('r'))?.text('f:q')).toBe('loaded, changed');
+  await connection.close();
+});

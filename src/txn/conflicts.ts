@@ -1,0 +1,166 @@
+/**
+ * What stands between a transaction and its prepare, or its commit in one phase (transactions.md, isolation): for a snapshot
+ * transaction commits to its rows since its start, and others that are prepared for them; for a blind one intents.
+ *
+ * Files cannot be read in the step of a commit. So `look` comes before and may wait; `confirm`, in the step, judges what has
+ * happened since, and sends the caller back to `look` where memory does not tell.
+ */
+import { ROW_AT, compareBytes, compareRanges, u16 } from '../cell/index.ts';
+import type { RegionServer, TableState } from '../engine/index.ts';
+import {
+  isIntended,
+  isRowWrittenInMemory,
+  isRowWrittenSince,
+  joinHalves,
+  mayBeWrittenInFiles,
+} from '../engine/index.ts';
+import { TransactionException } from '../model/index.ts';
+import type { CellGroup } from './cells.ts';
+import type { Registry } from './registry.ts';
+import type { Txn } from './txn.ts';
+
+/** Where new files come quicker than they are read, their key range stands for their rows in the end. */
+const LOOKS_MAX = 16;
+
+export class Conflict extends Error {
+  readonly refusal: TransactionException;
+  constructor(txn: Txn, why: string) {
+    super(why);
+    const text = `transaction ${txn.facts.label} conflicts: ${why}`;
+    this.refusal = new TransactionException('TXN_CONFLICT', text, { status: txn.status() });
+  }
+}
+
+/** Thrown in the step of a commit: not now. Start over, behind `gate` if there is one. */
+export class LookAgain extends Error {
+  readonly gate: Promise<void> | null;
+  constructor(gate: Promise<void> | null = null) {
+    super('things have changed since the last look');
+    this.gate = gate;
+  }
+}
+
+interface TableRow {
+  readonly table: TableState;
+  readonly row: Uint8Array;
+}
+
+/** Of one prepare or commit. */
+export class ConflictCheck {
+  readonly #server: RegionServer;
+  readonly #registry: Registry;
+  readonly #txn: Txn;
+  /** No commit up to here is in the way: a further look reads only the files that have newer ones. */
+  #clearTo: bigint;
+  #looks = 0;
+
+  constructor(parts: { readonly server: RegionServer; readonly registry: Registry }, txn: Txn) {
+    this.#server = parts.server;
+    this.#registry = parts.registry;
+    this.#txn = txn;
+    this.#clearTo = txn.facts.startTso ?? 0n;
+  }
+
+  /** Throws Conflict and RowLockedByTransaction. */
+  async look(): Promise<void> {
+    if (this.#txn.facts.isolation !== 'snapshot') {
+      for (const { table, row } of this.#intendedRows()) await table.intents!.free(row);
+      return;
+    }
+    // Not what is applied: a bulk load has its TSO before the regions have its files.
+    const { high, low } = this.#server.readPoint;
+    for (const { table, row } of this.#rows()) {
+      if (await isRowWrittenSince(table, row, this.#clearTo)) throw this.#written(table);
+    }
+    this.#clearTo = joinHalves(high, low);
+    this.#looks++;
+  }
+
+  /** In the step. Throws Conflict and LookAgain. */
+  confirm(): void {
+    if (this.#txn.facts.isolation !== 'snapshot') {
+      if (this.#intendedRows().next().done !== true) throw new LookAgain();
+      return;
+    }
+    const prepared = [...this.#registry.all()].filter(({ state }) => state === 'PREPARED');
+    for (const { table, row } of this.#rows()) {
+      const other = prepared.find((one) => mayWrite(one, table.id, row));
+      if (other !== undefined) {
+        throw new Conflict(this.#txn, `a row of ${table.name} is prepared by ${other.facts.label}`);
+      }
+      if (isRowWrittenInMemory(table, row, this.#clearTo)) throw this.#written(table);
+      if (mayBeWrittenInFiles(table, row, this.#clearTo)) {
+        if (this.#looks >= LOOKS_MAX) throw this.#written(table);
+        throw new LookAgain(this.#server.readPoint.whenAllApplied());
+      }
+    }
+  }
+
+  #written(table: TableState): Conflict {
+    return new Conflict(this.#txn, `a row of ${table.name} was written since its start`);
+  }
+
+  *#rows(): Generator<TableRow> {
+    for (const group of this.#txn.groups) {
+      const table = this.#server.catalog.byId(group.tableId);
+      if (table === undefined) continue;
+      for (const row of rowsOfGroup(group)) yield { table, row };
+    }
+  }
+
+  /** Rows that snapshot transactions have; staged files are judged by their first and last rows. */
+  *#intendedRows(): Generator<TableRow> {
+    const { catalog } = this.#server;
+    const { touched, staged } = this.#txn;
+    if (![...touched.keys()].some((id) => (catalog.byId(id)?.intents?.size ?? 0) > 0)) return;
+    for (const { tableId, firstRow, lastRow } of staged?.files ?? []) {
+      const table = catalog.byId(tableId);
+      if (table === undefined || firstRow === null || lastRow === null) continue;
+      for (const row of table.intents?.within(firstRow, lastRow) ?? []) yield { table, row };
+    }
+    for (const one of this.#rows()) if (isIntended(one.table, one.row)) yield one;
+  }
+}
+
+/** Staged files are judged by their first and last rows. */
+function mayWrite(txn: Txn, tableId: number, row: Uint8Array): boolean {
+  if (!txn.touched.has(tableId)) return false;
+  const inFiles = (txn.staged?.files ?? []).some(
+    ({ tableId: id, firstRow, lastRow }) =>
+      id === tableId &&
+      firstRow !== null &&
+      lastRow !== null &&
+      compareBytes(row, firstRow) >= 0 &&
+      compareBytes(row, lastRow) <= 0,
+  );
+  return inFiles || txn.groups.some((group) => group.tableId === tableId && holdsRow(group, row));
+}
+
+/** Whether the group, which is sorted, has a cell of the row. */
+function holdsRow({ buf, at }: CellGroup, row: Uint8Array): boolean {
+  let low = 0;
+  let high = at.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    const cellAt = at[middle]!;
+    const length = u16(buf, cellAt + 8);
+    const order = compareRanges(buf, cellAt + ROW_AT, length, row, 0, row.length);
+    if (order === 0) return true;
+    if (order < 0) low = middle + 1;
+    else high = middle;
+  }
+  return false;
+}
+
+/** Each row of a sorted group once, as views. */
+export function rowsOfGroup({ buf, at }: CellGroup): Uint8Array[] {
+  const rows: Uint8Array[] = [];
+  let last: Uint8Array = new Uint8Array(0);
+  for (const cellAt of at) {
+    const row = buf.subarray(cellAt + ROW_AT, cellAt + ROW_AT + u16(buf, cellAt + 8));
+    if (rows.length > 0 && Buffer.compare(row, last) === 0) continue;
+    rows.push(row);
+    last = row;
+  }
+  return rows;
+}
