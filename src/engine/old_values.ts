@@ -29,6 +29,8 @@ export async function readOld(
   const spec = { ...READ_DEFAULT, versions: 1 + versionMarkersOf(mutation) };
   const found: { readonly family: number; readonly cell: Uint8Array }[] = [];
   for (const row of rows) {
+    // Its files may be gone; the commit starts over anyway.
+    if (!table.holdsRegion(region)) break;
     const reader = new PointReader(
       region.stores.map((store) => ({
         settings: store.settings,

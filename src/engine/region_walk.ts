@@ -5,17 +5,17 @@
 import { compareBytes } from '../cell/index.ts';
 import type { ScanSpec } from '../model/index.ts';
 import { regionIndexOf } from '../region/index.ts';
-import type { ReadableRegion, ReadableTable } from './past_tables.ts';
+import type { ReadableRegion } from './past_tables.ts';
 
 /** The next region and the rows that are to be read of it, or of what lies around it: not yet cut to its borders. */
-export interface WalkStep {
-  readonly region: ReadableRegion;
+export interface WalkStep<R = ReadableRegion> {
+  readonly region: R;
   readonly from: Uint8Array;
   readonly to: Uint8Array;
 }
 
-export class RegionWalk {
-  readonly #table: ReadableTable;
+export class RegionWalk<R extends ReadableRegion = ReadableRegion> {
+  readonly #table: { readonly regions: readonly R[] };
   readonly #reversed: boolean;
   readonly #from: Uint8Array;
   readonly #to: Uint8Array;
@@ -23,7 +23,10 @@ export class RegionWalk {
   #at: Uint8Array;
   #isDone = false;
 
-  constructor(table: ReadableTable, spec: Pick<ScanSpec, 'from' | 'to' | 'reversed'>) {
+  constructor(
+    table: { readonly regions: readonly R[] },
+    spec: Pick<ScanSpec, 'from' | 'to' | 'reversed'>,
+  ) {
     this.#table = table;
     this.#reversed = spec.reversed;
     this.#from = spec.from;
@@ -36,12 +39,12 @@ export class RegionWalk {
   }
 
   /** Null at the end. */
-  next(): WalkStep | null {
+  next(): WalkStep<R> | null {
     if (this.#isDone) return null;
     return this.#reversed ? this.#nextBackward() : this.#nextForward();
   }
 
-  #nextForward(): WalkStep {
+  #nextForward(): WalkStep<R> {
     const { regions } = this.#table;
     const region = regions[regionIndexOf(regions, this.#at)]!;
     const step = { region, from: this.#at, to: this.#to };
@@ -50,7 +53,7 @@ export class RegionWalk {
     return step;
   }
 
-  #nextBackward(): WalkStep {
+  #nextBackward(): WalkStep<R> {
     const { regions } = this.#table;
     const region = regions[lastBefore(regions, this.#at)]!;
     const step = { region, from: this.#from, to: this.#at };

@@ -12,7 +12,7 @@ import type { Catalog } from './catalog.ts';
 import { highOf, lowOf } from './read_point.ts';
 import type { ReadPoint } from './read_point.ts';
 import { compareBytes, equalBytes } from '../cell/index.ts';
-import { MutationBuffer, POOLED_SIZE_MAX } from '../region/index.ts';
+import { MutationBuffer, POOLED_SIZE_MAX, RetiredFileException } from '../region/index.ts';
 import type { Region } from '../region/index.ts';
 import { FSYNC_WAL } from '../wal/index.ts';
 import { readOld } from './old_values.ts';
@@ -233,7 +233,7 @@ export class RowWriter {
           }
         }
       } catch (error) {
-        answer = this.#failedOnData(error);
+        if (!cameTooLate(error, table, region)) answer = this.#failedOnData(error);
       } finally {
         for (let i = 0; i < held; i++) region.locks.release(distinct[i]!);
         this.release(mutation);
@@ -368,7 +368,7 @@ export class RowWriter {
         answer = this.#finish(table, region, mutation, operation, prepared);
       }
     } catch (error) {
-      answer = this.#failedOnData(error);
+      if (!cameTooLate(error, table, region)) answer = this.#failedOnData(error);
     } finally {
       region.locks.release(operation.row);
       this.release(mutation);
@@ -423,7 +423,7 @@ export class RowWriter {
           }
         }
       } catch (error) {
-        answer = this.#failedOnData(error);
+        if (!cameTooLate(error, table, region)) answer = this.#failedOnData(error);
       } finally {
         region.locks.release(operation.row);
         this.release(mutation);
@@ -438,6 +438,10 @@ function distinctRows(rows: readonly Uint8Array[]): Uint8Array[] {
   const sorted = [...rows].sort(compareBytes);
   return sorted.filter((row, i) => i === 0 || !equalBytes(row, sorted[i - 1]!));
 }
+
+/** The region was replaced between two reads of an operation, which starts over. */
+const cameTooLate = (error: unknown, table: TableState, region: Region): boolean =>
+  error instanceof RetiredFileException && !table.holdsRegion(region);
 
 class Failure {
   readonly error: unknown;

@@ -10,14 +10,18 @@ const BLOCKS_MIN = 4;
 export async function middleRow(region: Region): Promise<Uint8Array | null> {
   const largest = largestFile(region);
   if (largest === null || largest.info.firstRow === null) return null;
-  const reader = await largest.open();
-  const root = reader.root.entries;
-  if (root.count >= BLOCKS_MIN) {
-    const at = root.count >> 1;
-    const row = rowOfKey(root.keys, root.keysAt[at]!);
-    if (Buffer.compare(row, largest.info.firstRow) !== 0 && region.contains(row)) return row;
+  // The cursor holds the file: a compaction may replace it meanwhile.
+  const cursor = largest.cursor({ cacheBlocks: false });
+  try {
+    const root = (await largest.open()).root.entries;
+    if (root.count >= BLOCKS_MIN) {
+      const row = rowOfKey(root.keys, root.keysAt[root.count >> 1]!);
+      if (Buffer.compare(row, largest.info.firstRow) !== 0 && region.contains(row)) return row;
+    }
+    return await scanForMiddle(cursor, largest.info.cellCount / 2);
+  } finally {
+    cursor.close();
   }
-  return scanForMiddle(largest);
 }
 
 function largestFile(region: Region): StoreFile | null {
@@ -31,31 +35,21 @@ function largestFile(region: Region): StoreFile | null {
 }
 
 /** The first row that begins in the second half of the file's cells. */
-async function scanForMiddle(file: StoreFile): Promise<Uint8Array | null> {
-  const cursor = file.cursor({ cacheBlocks: false });
-  try {
-    const half = file.info.cellCount / 2;
-    let seen = 0;
-    let first: Uint8Array | null = null;
-    let last: Uint8Array | null = null;
-    for (
-      let state = await moved(cursor, true);
-      state === READY;
-      state = await moved(cursor, false)
-    ) {
-      const { block, rowAt, rowLength } = cursor.cell;
-      seen++;
-      if (last !== null && compareRanges(block, rowAt, rowLength, last, 0, last.length) === 0) {
-        continue;
-      }
-      last = Uint8Array.prototype.slice.call(block, rowAt, rowAt + rowLength);
-      first ??= last;
-      if (last !== first && seen > half) return last;
+async function scanForMiddle(cursor: CellSource, half: number): Promise<Uint8Array | null> {
+  let seen = 0;
+  let first: Uint8Array | null = null;
+  let last: Uint8Array | null = null;
+  for (let state = await moved(cursor, true); state === READY; state = await moved(cursor, false)) {
+    const { block, rowAt, rowLength } = cursor.cell;
+    seen++;
+    if (last !== null && compareRanges(block, rowAt, rowLength, last, 0, last.length) === 0) {
+      continue;
     }
-    return last === first ? null : last;
-  } finally {
-    cursor.close();
+    last = Uint8Array.prototype.slice.call(block, rowAt, rowAt + rowLength);
+    first ??= last;
+    if (last !== first && seen > half) return last;
   }
+  return last === first ? null : last;
 }
 
 async function moved(cursor: CellSource, first: boolean): Promise<typeof READY | typeof END> {

@@ -32,6 +32,7 @@ import { CellBatch, Memstore, PointReader, RegionScanner, openStores } from '../
 import type { MutationBuffer, Region, SourceWishes, Store } from '../region/index.ts';
 import { CellEncoder, encodeDelete, encodePut, needsNewest } from './encode.ts';
 import type { RegionServer } from './region_server.ts';
+import { RegionWalk } from './region_walk.ts';
 import { newFilter, oneRowOf, prepareFilter, prepareScan } from './read_filter.ts';
 import { conditionHolds, incremented } from './row_operations.ts';
 import type { TableState } from './table_state.ts';
@@ -176,14 +177,15 @@ export class TransactView implements GroupTransaction, TransactTable {
     const spec = prepareScan(normalizeScan(options));
     checkReadable(spec);
     for (const { family } of spec.families ?? []) this.table.familyIndex(family);
-    const regions = this.#only === null ? [...this.table.regions] : [this.#only];
-    if (spec.reversed) regions.reverse();
+    if (this.#only !== null) return (await this.#scanRegion(this.#only, spec)).slice(0, spec.limit);
     const results: Result[] = [];
-    for (const region of regions) {
+    const walk = new RegionWalk(this.table, spec);
+    for (let step = walk.next(); step !== null; step = walk.next()) {
+      const { region, from, to } = step;
       const rest = spec.limit - results.length;
       if (rest <= 0) break;
       // Not as arguments of one push: a region may have more rows than the stack has room for.
-      for (const result of await this.#scanRegion(region, { ...spec, limit: rest }))
+      for (const result of await this.#scanRegion(region, { ...spec, from, to, limit: rest }))
         results.push(result);
     }
     return results.slice(0, spec.limit);

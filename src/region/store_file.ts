@@ -4,7 +4,7 @@
  */
 import { CellFields, END, READY, WAIT, compareRanges } from '../cell/index.ts';
 import type { CellSource, CellView, NewestTimestamp, SeekKey, SourceState } from '../cell/index.ts';
-import { invariant } from '../io/index.ts';
+import { IoException, invariant } from '../io/index.ts';
 import type { FileSystem } from '../io/index.ts';
 import { HFileReader, PROBE_ABSENT, PROBE_WAIT, WatchedFile } from '../hfile/index.ts';
 import type {
@@ -29,6 +29,12 @@ export interface FileContext {
   readonly readerOptions: HFileReaderOptions;
 }
 
+/** A read came to a file of a region that was replaced, or a table that was dropped, while the reader waited. */
+export class RetiredFileException extends IoException {
+  override readonly code: string = 'RetiredFileException';
+  override readonly retryable: boolean = true;
+}
+
 export class StoreFile {
   readonly info: StoreFileInfo;
   readonly #context: FileContext;
@@ -37,6 +43,8 @@ export class StoreFile {
   #holders = 0;
   /** Set when the file has left its store: what to do once nobody holds it. */
   #retire: (() => void) | null = null;
+  /** That was done: it may be off the disk, and is not read again. */
+  #isGone = false;
 
   constructor(info: StoreFileInfo, context: FileContext) {
     this.info = info;
@@ -83,7 +91,14 @@ export class StoreFile {
     return this.#reader;
   }
 
+  /** For who holds a cursor. Rejects with RetiredFileException if that came too late. */
   open(): Promise<HFileReader> {
+    if (this.#isGone) {
+      const { path } = this.info;
+      return Promise.reject(
+        new RetiredFileException(`${path} has left its region: try again`, path),
+      );
+    }
     this.#opening ??= this.#open();
     return this.#opening;
   }
@@ -104,13 +119,20 @@ export class StoreFile {
   released(): void {
     this.#holders--;
     invariant(this.#holders >= 0, 'a store file is released as often as it is held', this.info.id);
-    if (this.#holders === 0) this.#retire?.();
+    this.#goIfFree();
   }
 
-  /** The file has left its store: `done` runs when nobody holds it any more, perhaps at once. */
+  /** The file has left its store: `done` runs once, when nobody holds it any more, perhaps at once. */
   retire(done: () => void): void {
     this.#retire = done;
-    if (this.#holders === 0) done();
+    this.#goIfFree();
+  }
+
+  #goIfFree(): void {
+    if (this.#holders > 0 || this.#retire === null || this.#isGone) return;
+    this.#isGone = true;
+    this.#reader = null;
+    this.#retire();
   }
 
   async close(): Promise<void> {
