@@ -116,6 +116,8 @@ export class Restore {
   readonly #families = new Map<string, FamilyTarget>();
   readonly #transactions: RestoredTransactions | null;
   #namespaces: readonly NamespaceRecord[] = [];
+  /** Files that were read, and so checked. */
+  readonly #read = new Set<BackedFile>();
   #files = 0;
   #commits = 0;
 
@@ -181,6 +183,23 @@ export class Restore {
     }
   }
 
+  /**
+   * A restore of everything vouches for the whole chain, also for files that its moment does not need. One of a part does
+   * not: that is how to save what can be saved.
+   */
+  async #checkUnread(): Promise<void> {
+    const { tables, asOf, transactions, link } = this.#options;
+    if (tables !== undefined || asOf !== undefined || transactions === 'leave' || link === true)
+      return;
+    for (const backup of this.#chain) {
+      for (const file of backup.parts.flatMap(({ files }) => files)) {
+        if (this.#read.has(file)) continue;
+        const fault = await entryFault(this.#work, this.#dirOf(backup), file);
+        if (fault !== null) throw this.#damaged(backup, file.path, fault);
+      }
+    }
+  }
+
   #damaged(backup: Backup, path: string, fault: string): CorruptionException {
     return new CorruptionException(
       `backup ${backup.id} is damaged: ${fault};`,
@@ -199,6 +218,7 @@ export class Restore {
         }
       }
       await this.#transactions?.plan();
+      await this.#checkUnread();
       await this.#builder.spill();
       return this.#report(await this.#place());
     } catch (error) {
@@ -373,6 +393,7 @@ export class Restore {
     else if (!(await tryLink(env, from, to))) {
       await copyChecked(this.#work, from, to, file.crc32 === '' ? null : file);
     }
+    this.#read.add(file);
     this.#files++;
   }
 
@@ -398,6 +419,7 @@ export class Restore {
     const path = `${dir}/${file.path}`;
     const fault = file.crc32 === '' ? null : await entryFault(this.#work, dir, file);
     if (fault !== null) throw new CorruptionException(`a backup is damaged: ${fault};`, path, 0);
+    this.#read.add(file);
     const { table, family } = this.#familyOf(record)!;
     const { from, to } = rowsOf(record, part);
     const reader = await HFileReader.open(env.fs, path, new BlockCache(1 << 20));

@@ -156,3 +156,16 @@ test('a chain that an older program began goes on without transactions, and says
     await again.close();
   });
 });
+
+test('a file that a restore does not need is checked, unless a part was asked for', async () => {
+  await onLife(56, async (life, env) => {
+    const dir = await backedUp(life);
+    await life.decide('job-1', false);
+    await life.connection.backups.create('/backups', { incremental: true });
+    const staged = (await filesOf(env, dir)).find(({ records }) => records[0]!.role === 'staged');
+    env.fs.flip(`${dir}/${staged!.path}`, 60);
+    await expectRefused(env, `${dir}/${staged!.path}`);
+    const report = await restoreBackup(env, '/backups', '/restored', { tables: ['a', 'b'] });
+    expect(report.tables).toEqual(['a', 'b']);
+  });
+});
