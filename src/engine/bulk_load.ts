@@ -238,6 +238,7 @@ export class BulkLoad {
     return inspection;
   }
 
+  /** Waits for prepared snapshot transactions as single writes do; throws RowLockedByTransaction. */
   async #commit(
     tableName: string,
     seen: {
@@ -250,7 +251,9 @@ export class BulkLoad {
     const { schema, catalog } = this.#parts;
     const { table } = seen;
     let tso = 0n;
+    for (const row of intendedRows(table, brought)) await table.intents!.free(row);
     await schema.inOrder(async () => {
+      if (intendedRows(table, brought).length > 0) return;
       const isAsSeen = table.families === seen.families && table.regions === seen.regions;
       if (catalog.writable(tableName) !== table || !isAsSeen) {
         throw new DoNotRetryIOException(
@@ -269,7 +272,7 @@ export class BulkLoad {
         };
       });
     });
-    return tso;
+    return tso === 0n ? this.#commit(tableName, seen, brought) : tso;
   }
 
   /** One record for each region that has rows of the file. */
@@ -368,3 +371,10 @@ const visible = (names: readonly string[]): string[] =>
   names.filter((name) => !name.startsWith('_') && !name.startsWith('.'));
 
 const folderOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
+
+/** Rows with intents within the key ranges of the files. */
+function intendedRows({ intents }: TableState, brought: readonly Brought[]): Uint8Array[] {
+  return brought
+    .flatMap(({ inspection }) => inspection.parts)
+    .flatMap(({ firstRow, lastRow }) => intents?.within(firstRow, lastRow) ?? []);
+}

@@ -64,6 +64,11 @@ export class Catalog {
     return [...this.#tables.values()].filter(({ name }) => !isHiddenTable(name));
   }
 
+  /** Waits until the manifest names the files of every transaction that was decided so far. */
+  async linked(): Promise<void> {
+    await Promise.all([...this.#tables.values()].map((table) => table.linked()));
+  }
+
   byId(id: number): TableState | undefined {
     return this.#byId.get(id);
   }

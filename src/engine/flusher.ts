@@ -189,13 +189,14 @@ export class Flusher {
     const { appliedHigh, appliedLow } = this.#parts.readPoint;
     const flushedTso = joinHalves(appliedHigh, appliedLow);
     const before = places.flatMap(({ region }) => this.#running.get(region) ?? []);
-    for (const { table, region } of places) this.#freeze(table, region);
-    return this.#flushTogether({ what, places, before, flushedTso, further, switched });
+    const frozen = places.flatMap(({ table, region }) => this.#freeze(table, region));
+    return this.#flushTogether({ what, places, frozen, before, flushedTso, further, switched });
   }
 
   async #flushTogether(flush: {
     readonly what: string;
     readonly places: readonly RegionPlace[];
+    readonly frozen: readonly Frozen[];
     readonly before: readonly Promise<void>[];
     readonly flushedTso: bigint;
     readonly further: (flushedTso: bigint, files: readonly FileRecord[]) => readonly Edit[];
@@ -203,16 +204,13 @@ export class Flusher {
   }): Promise<void> {
     const { what, places, flushedTso } = flush;
     const { syncLog, fileSwitch, queue } = this.#parts;
-    // What they froze earlier is either in files then, or still frozen and in ours.
+    // What they froze earlier is either in files then, or still frozen and in ours. What others freeze meanwhile is theirs.
     await Promise.allSettled(flush.before);
     await syncLog();
-    const written: Frozen[] = [];
-    for (const { table, region } of places) {
-      for (const store of region.stores) {
-        if (store.frozen.length > 0)
-          written.push({ table, region, store, memstores: store.frozen });
-      }
-    }
+    const written = flush.frozen.flatMap((part) => {
+      const memstores = part.memstores.filter((memstore) => part.store.frozen.includes(memstore));
+      return memstores.length === 0 ? [] : [{ ...part, memstores }];
+    });
     const switches = await this.#writeAll(written, flushedTso);
     const applied = (): void => {
       for (const frozen of written) if (isLive(frozen)) release(queue, frozen);

@@ -245,7 +245,11 @@ export class History {
     const { filesMax } = this.#parts;
     for (const region of table.regions) {
       for (const store of [...region.stores, ...region.formerStores]) {
-        while (!this.#isStopped && store.history.length > filesMax) {
+        while (
+          !this.#isStopped &&
+          table.regions.includes(region) &&
+          store.history.length > filesMax
+        ) {
           if (!(await this.#mergeStore({ table, region, store }))) break;
         }
       }

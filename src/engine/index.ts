@@ -52,3 +52,4 @@ export { commitOptions } from './embedded_table.ts';
 export { hiddenName } from './catalog.ts';
 export { readOld } from './old_values.ts';
 export { TransactView } from './transact_view.ts';
+export { REGION_TRUNCATED } from './region_changes.ts';

@@ -31,6 +31,8 @@ export async function readOld(
   for (const row of rows) {
     // Its files may be gone; the commit starts over anyway.
     if (!table.holdsRegion(region)) break;
+    // As they are in this step: one may be dropped while the row is read.
+    const families = region.stores.map(({ settings }) => settings.name);
     const reader = new PointReader(
       region.stores.map((store) => ({
         settings: store.settings,
@@ -41,7 +43,7 @@ export async function readOld(
       while (reader.read(row, spec, NEWEST, NEWEST, nowMs) === WAIT) await reader.load();
       for (const { family, qualifier, ts, value } of reader.result?.cells ?? []) {
         const cell = keyValueOf(row, toBytes(family), qualifier, ts, value);
-        found.push({ family: table.familyIndex(family), cell });
+        found.push({ family: families.indexOf(family), cell });
       }
     } finally {
       reader.close();

@@ -13,7 +13,7 @@ import {
   TableNotFoundException,
   canonicalTableName,
 } from '../model/index.ts';
-import type { FamilySettings } from '../model/index.ts';
+import type { FamilySettings, TableDescription } from '../model/index.ts';
 import { Region, Store } from '../region/index.ts';
 import type { SourceWishes, StoreFile } from '../region/index.ts';
 import { familiesOf, openTable } from './catalog.ts';
@@ -123,6 +123,23 @@ export class PastTables {
     throw new TableNotFoundException(`Table '${name}' was not found as of TSO ${tsoText(tso)}`);
   }
 
+  /** Names of the tables that there were at `tso`, the store's own among them, sorted. Throws SnapshotTooOld. */
+  namesAt(tso: bigint): string[] {
+    this.floors.check(null, tso, '*');
+    const dropped = this.#dropped.filter(({ droppedTso }) => droppedTso > tso);
+    return [...this.#catalog.tables(), ...dropped.map(({ table }) => table)]
+      .filter(({ createdTso }) => createdTso <= tso)
+      .map(({ name }) => name)
+      .sort();
+  }
+
+  /** The table's descriptor at `tso`, with the regions that it has now, or had last. Throws as `at` does. */
+  describeAt(name: string, tso: bigint): TableDescription {
+    const table = this.at(name, tso);
+    const splits = table.regions.map(({ startKey }) => startKey);
+    return { ...this.#descriptor(table, tso).schema, enabled: true, splits };
+  }
+
   /** The table with the descriptor that a reader at `tso` sees. */
   asOf(table: TableState, tso: bigint): ReadableTable {
     if (tso >= table.describedTso) return table;
@@ -151,7 +168,7 @@ export class PastTables {
   }
 
   /** The first one for a reader that saw the table come to be. */
-  #descriptor(table: TableState, tso: bigint): SchemaVersion {
+  #descriptor(table: ReadableTable, tso: bigint): SchemaVersion {
     const record = this.#manifest.get('table', table.id);
     invariant(record !== undefined, `table ${table.name} has a record`);
     const version = record.schemas.findLast((candidate) => candidate.tso <= tso);

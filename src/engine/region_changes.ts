@@ -52,6 +52,9 @@ interface Borders {
   readonly endKey: Uint8Array;
 }
 
+/** The text of a control record, before the name of the table. */
+export const REGION_TRUNCATED = 'truncate region of table ';
+
 export class RegionChanges {
   readonly #parts: RegionChangeParts;
   splits = 0;
@@ -113,7 +116,7 @@ export class RegionChanges {
       if (!table.holdsRegion(left)) throw changedMeanwhile(table, left);
       if (!table.holdsRegion(right)) throw changedMeanwhile(table, right);
       const borders = [{ startKey: left.startKey, endKey: right.endKey }];
-      const open = attempt === FLUSHES_MAX ? closeGate(table) : null;
+      const open = attempt === FLUSHES_MAX ? table.closeGate() : null;
       try {
         if (!areEvenlyFlushed(left, right)) {
           const what = `flush ${table.name} ${left.encodedName} ${right.encodedName}`;
@@ -136,7 +139,7 @@ export class RegionChanges {
    * snapshot pins a moment of the table.
    */
   async truncate(table: TableState, region: Region): Promise<void> {
-    const open = closeGate(table);
+    const open = table.closeGate();
     try {
       // What is in files is known to replay as such, so the log does not bring it back.
       await this.#parts.background.flusher.flush(table, region);
@@ -171,6 +174,7 @@ export class RegionChanges {
       if (!table.enabled || !old.every((region) => table.holdsRegion(region))) return null;
       if (old.length > 1 && !areEvenlyFlushed(old[0]!, old[1]!)) return null;
       await this.#parts.lateSyncs.settled(table);
+      if (empty) await this.#logTruncation(table);
       const made = borders.map((border) => this.#recordOf(table, old, border));
       let regions: readonly Region[] = [];
       const edits = empty ? this.#emptyingEdits(table, old, made) : this.#editsOf(table, old, made);
@@ -180,6 +184,14 @@ export class RegionChanges {
       return regions;
     };
     return schema.inOrder(() => table.layout.alone(change));
+  }
+
+  /** Rows go without markers: whoever follows the log is told before, durably. */
+  async #logTruncation(table: TableState): Promise<void> {
+    const { past, schema } = this.#parts;
+    past.floors.checkNotPinned(table);
+    const plan = { edits: [], apply: (): void => undefined };
+    await schema.perform(REGION_TRUNCATED + table.name, null, () => plan);
   }
 
   #recordOf(
@@ -295,20 +307,11 @@ export function checkSplitRow(region: Region, row: Uint8Array): void {
   }
 }
 
-function changedMeanwhile(table: TableState, region: Region): DoNotRetryIOException {
+/** The refusal of a change whose region was replaced while it waited. */
+export function changedMeanwhile(table: TableState, region: Region): DoNotRetryIOException {
   return new DoNotRetryIOException(
     `Region ${region.encodedName} of table ${table.name} was changed meanwhile, or the table disabled`,
   );
-}
-
-/** Operations on the table wait until the answer is called. */
-function closeGate(table: TableState): () => void {
-  let open: () => void = () => undefined;
-  table.gate = new Promise((resolve) => (open = resolve));
-  return () => {
-    table.gate = null;
-    open();
-  };
 }
 
 /**

@@ -120,8 +120,7 @@ export class SchemaChanges {
     plan: (tso: bigint) => Plan,
     before: () => Promise<void> = () => Promise.resolve(),
   ): Promise<void> {
-    let open: () => void = () => undefined;
-    if (table !== null) table.gate = new Promise((resolve) => (open = resolve));
+    const open = table?.closeGate();
     try {
       await table?.linked();
       await before();
@@ -135,8 +134,7 @@ export class SchemaChanges {
       // Who is told of the change reads with it from then on.
       await this.#parts.readPoint.whenAllApplied();
     } finally {
-      if (table !== null) table.gate = null;
-      open();
+      open?.();
     }
   }
 
@@ -196,11 +194,11 @@ export class SchemaChanges {
         if (replaces !== null && (await this.#keepPast(replaces))) kept.add(replaces);
       }
     };
-    const open = closeGates(places.map(({ replaces }) => replaces));
+    const openers = places.map(({ replaces }) => replaces?.closeGate());
     try {
       await this.#change(what, null, plan, before);
     } finally {
-      open();
+      for (const open of openers) open?.();
     }
   }
 
@@ -568,15 +566,3 @@ export class SchemaChanges {
 
 const toKey = (key: Uint8Array | string): Uint8Array =>
   typeof key === 'string' ? Buffer.from(key, 'latin1') : key;
-
-/** Operations on these tables wait until the answer is called. */
-function closeGates(tables: readonly (TableState | null)[]): () => void {
-  const closed = tables.filter((table) => table !== null);
-  let open: () => void = () => undefined;
-  const gate = new Promise<void>((resolve) => (open = resolve));
-  for (const table of closed) table.gate = gate;
-  return () => {
-    for (const table of closed) table.gate = null;
-    open();
-  };
-}

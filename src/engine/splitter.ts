@@ -13,7 +13,7 @@ import type { Background } from './background.ts';
 import type { Catalog } from './catalog.ts';
 import type { Logger } from './logger.ts';
 import { normalizationOf } from './normalizer.ts';
-import { checkSplitRow } from './region_changes.ts';
+import { changedMeanwhile, checkSplitRow } from './region_changes.ts';
 import type { RegionChanges } from './region_changes.ts';
 import { middleRow } from './split_point.ts';
 import { splitPolicyOf } from './split_policy.ts';
@@ -71,6 +71,7 @@ export class Splitter {
     const policy = policyOf(table);
     await this.#rewriteReferences(table, region);
     if (row === null) await this.#parts.background.flusher.flush(table, region);
+    if (!table.holdsRegion(region)) throw changedMeanwhile(table, region);
     const middle = row ?? (await middleRow(region));
     if (middle === null) throw noSplitPoint(region);
     const at = policy.splitRow(middle);

@@ -68,6 +68,8 @@ export class TableState {
   capturing: Promise<void> | null = null;
   /** Files that readers see and whose records are on their way into the manifest. */
   readonly #links = new Set<Promise<void>>();
+  #gateClosers = 0;
+  #openGate: () => void = () => undefined;
   #indexByName: Map<string, number> = new Map();
   #columns: Map<string, ResolvedColumn> = new Map();
 
@@ -115,6 +117,16 @@ export class TableState {
       const own = durabilityNumber(settings.durability);
       return own === 0 ? durabilityNumber(this.settings.durability) : own;
     });
+  }
+
+  /** Operations on the table wait until the answer is called, once, and those of all others who have closed the gate. */
+  closeGate(): () => void {
+    if (this.#gateClosers++ === 0) this.gate = new Promise((open) => (this.#openGate = open));
+    return () => {
+      if (--this.#gateClosers > 0) return;
+      this.gate = null;
+      this.#openGate();
+    };
   }
 
   /** Files are being linked until this settles: who changes records of files waits for it (`linked`). */

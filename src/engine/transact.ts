@@ -28,6 +28,7 @@ import type {
 import type { MutationBuffer, Region } from '../region/index.ts';
 import type { CommitOptions, CommitPart } from './commit_queue.ts';
 import { readOld } from './old_values.ts';
+import type { PastHold } from './pins.ts';
 import { joinHalves } from './read_point.ts';
 import type { RegionServer } from './region_server.ts';
 import { isIntended } from './row_writer.ts';
@@ -184,9 +185,11 @@ class Attempt implements WideTransaction {
   readonly #low: number;
   readonly #nowMs: number;
   readonly #views = new Map<TableState, TransactView>();
-  readonly #hold: { release(): void };
+  readonly #hold: PastHold;
   /** A table was changed between the moment and its first use. */
   #isStale = false;
+  /** Made while their table was being changed, perhaps by a commit at or below the moment. */
+  readonly #early: TransactView[] = [];
   #isOver = false;
 
   constructor(parts: TransactParts, isSnapshot: boolean, label: string | null) {
@@ -227,6 +230,7 @@ class Attempt implements WideTransaction {
     if (table.describedTso > at || table.createdTso > at) this.#isStale = true;
     const view = new TransactView(moment, table, only);
     this.#views.set(table, view);
+    if (table.gate !== null) this.#early.push(view);
     return view;
   }
 
@@ -236,8 +240,18 @@ class Attempt implements WideTransaction {
     return !this.#isCurrent() || this.#isReadOvertaken();
   }
 
-  #isCurrent(): boolean {
+  /** Whether its reads have shown the state of its moment, whatever came later. */
+  #hasSeenItsMoment(): boolean {
     if (this.#isStale) return false;
+    if (this.#early.some(({ table, version }) => table.replaced || table.version !== version))
+      return false;
+    const { floors } = this.#parts.server.past;
+    for (const { id } of this.#views.keys()) if (floors.of(id) > this.#hold.tso) return false;
+    return true;
+  }
+
+  #isCurrent(): boolean {
+    if (!this.#hasSeenItsMoment()) return false;
     for (const view of this.#views.values()) if (!view.isCurrent()) return false;
     return true;
   }
@@ -260,10 +274,14 @@ class Attempt implements WideTransaction {
     if (writers.length === 0) {
       // All of it was read as of one moment.
       await server.readPoint.whenPassed(this.#high, this.#low, undefined);
-      return this.#isStale ? undefined : null;
+      return this.#hasSeenItsMoment() ? null : undefined;
     }
+    for (const { table, rows } of writers.filter((view) => view.table.intents !== null)) {
+      for (const row of rows) if (isIntended(table, row)) await table.intents!.free(row);
+    }
+    if (!this.#isCurrent()) return undefined;
+    // In one step, so that both are of the same regions.
     const rows = lockedRows(writers);
-    for (const { table, row } of rows) if (isIntended(table, row)) await table.intents!.free(row);
     const parts = partsOf(server, writers);
     let held = 0;
     try {

@@ -51,7 +51,7 @@ export function isOvertaken(
       ranges.some(
         (range) =>
           isWrittenInMemory(store, range, high, low) ||
-          store.files.some((file) => mayBeNewer(file, range, high, low)),
+          filesOf(store).some((file) => mayBeNewer(file, range, high, low)),
       ),
   );
 }
@@ -130,14 +130,19 @@ export async function isRowWrittenSince(
 export const mayBeWrittenInFiles = (table: TableState, row: Uint8Array, since: bigint): boolean =>
   newerFiles(table, row, since).length > 0;
 
-/** A cell that another replaced was written, too: a flush has put it into history. */
+/** What a flush or compaction has dropped was written, too. */
+const filesOf = ({ files, history }: Store): StoreFile[] => [
+  ...files,
+  ...history.map(({ file }) => file),
+];
+
 function newerFiles(table: TableState, row: Uint8Array, since: bigint): StoreFile[] {
   const range = rangeOfRow(row);
   const high = highOf(since);
   const low = lowOf(since);
   return table
     .regionOf(row)
-    .stores.flatMap(({ files, history }) => [...files, ...history.map(({ file }) => file)])
+    .stores.flatMap(filesOf)
     .filter((file) => mayBeNewer(file, range, high, low));
 }
 

@@ -22,8 +22,6 @@ export interface TransactionCommit {
   readonly label: string | null;
   readonly isFresh: boolean;
   readonly isDistinct: boolean;
-  /** Tables beside those of the groups whose changes the commit waits for. */
-  readonly gates?: readonly TableState[];
   /** Runs in the step, right before the commit. Throws why it must not be made. */
   readonly check?: () => void;
   /** Runs in the step, right after the commit. */
@@ -53,7 +51,7 @@ export async function commitTransaction(
 ): Promise<bigint> {
   const state = await ledger.ensure();
   for (;;) {
-    const plan = await planOf(server, commit);
+    const plan = planOf(server, commit);
     const own = new MutationBuffer();
     const tsoAt = ledger.encode(own, state, commit.puts);
     const region = state.regionOf(commit.puts[0]!.row);
@@ -117,7 +115,6 @@ function obstacle(
   commit: TransactionCommit,
 ): Promise<void> | null {
   for (const { table } of parts) if (table.gate !== null) return table.gate;
-  for (const table of commit.gates ?? []) if (table.gate !== null) return table.gate;
   const admission = server.queue.admitParts(parts);
   if (admission !== null) return admission;
   if (!commit.isFresh) return null;
@@ -138,7 +135,7 @@ function isCurrent(plan: Plan, parts: readonly CommitPart[]): boolean {
 }
 
 /** The parts of the tables as they are now: a buffer a region, rows in the order in which they are locked. */
-async function planOf(server: RegionServer, commit: TransactionCommit): Promise<Plan> {
+function planOf(server: RegionServer, commit: TransactionCommit): Plan {
   const plan: Plan = { parts: [], rows: [], seen: [] };
   const buffers = new Map<Region, MutationBuffer>();
   for (const group of commit.groups) {
@@ -147,7 +144,6 @@ async function planOf(server: RegionServer, commit: TransactionCommit): Promise<
     if (table === undefined || familyIndex < 0) {
       throw commit.gone?.(group.tableId) ?? new Error(`table ${group.tableId} is gone`);
     }
-    if (table.gate !== null) await table.gate;
     if (!plan.seen.some((seen) => seen.table === table)) {
       plan.seen.push({ table, version: table.version });
     }

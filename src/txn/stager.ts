@@ -16,6 +16,7 @@ import { digestText } from './cells.ts';
 import { originOf } from './origins.ts';
 import { clockMs, commitTransaction } from './commit_step.ts';
 import type { TransactionCommit } from './commit_step.ts';
+import { LookAgain } from './conflicts.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import type { Ledger, LedgerRecord } from './ledger.ts';
 import { archivedStaged, pathsOfRecord, recordOfStaged } from './staged_files.ts';
@@ -247,12 +248,13 @@ export class Stager {
       await commitTransaction(server, this.#ledger, {
         ...commit,
         groups: [],
-        gates: tables,
         // Its rows are not looked at: markers of the same millisecond would hide its puts.
         isFresh: true,
         check: () => {
           commit.check?.();
           for (const table of tables) if (table.replaced) throw commit.gone!(table.id);
+          // Not waited for in here: who has closed it may be waiting for the layout.
+          for (const { gate } of tables) if (gate !== null) throw new LookAgain(gate);
         },
         applied: (tso) => {
           commit.applied?.(tso);

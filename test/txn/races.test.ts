@@ -38,12 +38,7 @@ async function holdSteps(store: StoreConnection): Promise<() => void> {
   await store.transactions.prepare({ label: 'first' });
   await store.transactions.rollback({ label: 'first' });
   const ledger = [...store.server.catalog.tables()].find(({ name }) => name === LEDGER_TABLE)!;
-  let open = (): void => undefined;
-  ledger.gate = new Promise((resolve) => (open = resolve));
-  return () => {
-    ledger.gate = null;
-    open();
-  };
+  return ledger.closeGate();
 }
 
 /** A commit locks its rows before its step: gives ours one more, ahead of the others, and holds that. */
