@@ -237,7 +237,8 @@ export async function follow(walk, from) {
     for (let i = 0; i < 2; i++) {
       const ran = await runCli(
         ['changes', '--from', next, '--follow', '--table', 'a,d', '--data', walk.dir],
-        { when: ({ out: text }) => text.split('\n').length > 12 },
+        // A closed folder may have fewer: its writers were slow.
+        { when: ({ out: text }) => text.split('\n').length > 12, afterMs: 20_000 },
       );
       need(ran.status === 0, `status ${ran.status}: ${ran.err}`);
       const lines = ran.out.split('\n').slice(0, -1);

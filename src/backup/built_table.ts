@@ -370,6 +370,8 @@ export class TableBuilder {
   async discard(): Promise<void> {
     // Whether its last commit is on the disk only the next opening knows: it sweeps what no record names.
     if (this.server.manifest.hasFailed) return;
-    for (const path of [...this.#made]) await this.unmake(path);
+    // The log may have failed behind the commit that placed them.
+    const named = new Set([...this.server.manifest.all('file')].map(({ path }) => path));
+    for (const path of [...this.#made]) if (!named.has(path)) await this.unmake(path);
   }
 }

@@ -3,18 +3,16 @@
  * the backup before, with the files that the log does not carry. Everything is written below `.partial-<id>`, synced, and
  * gets its name last: a folder `<id>` is whole. The store's manifest keeps a record of it, which keeps the log from there on.
  */
-import { captureTables, joinHalves, locationKey, packBackupDetail } from '../engine/index.ts';
+import { locationKey, packBackupDetail } from '../engine/index.ts';
 import type { Capture, CapturedTable, RegionServer } from '../engine/index.ts';
 import { IoException } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { put, remove } from '../manifest/index.ts';
-import type { BackupRecord, Edit, FileRecord } from '../manifest/index.ts';
+import type { BackupRecord, Edit } from '../manifest/index.ts';
 import {
   IllegalArgumentException,
-  SYSTEM_NAMESPACE,
   TableNotFoundException,
   canonicalTableName,
-  parseTableName,
 } from '../model/index.ts';
 import { requireWholeLedger } from '../txn/index.ts';
 import type { LogPlace } from '../wal/index.ts';
@@ -48,8 +46,10 @@ import {
   syncFolders,
 } from './checked_file.ts';
 import { BackupException } from './errors.ts';
-import { incrementalCatalog, loadedFiles } from './increments.ts';
+import { coveringRecords, incrementalCatalog, loadedFiles } from './increments.ts';
 import { copyLog } from './log_copy.ts';
+import { holdHistory, tableNames, withState } from './store_state.ts';
+import type { StoreState } from './store_state.ts';
 import { sideBySide, Work } from './work.ts';
 import type { WorkOptions } from './work.ts';
 
@@ -169,15 +169,6 @@ async function destKey(env: Env, dest: string): Promise<string | null> {
   return Buffer.from(await env.fs.readFile(path)).toString('latin1');
 }
 
-/** Whose tables, in the order of their names: system tables are the server's own. */
-function tableNames(server: RegionServer, wanted: readonly string[] | null): string[] {
-  if (wanted !== null) return wanted.map((name) => server.catalog.get(name).name);
-  return [...server.catalog.tables()]
-    .map(({ name }) => name)
-    .filter((name) => parseTableName(name).namespace !== SYSTEM_NAMESPACE)
-    .sort();
-}
-
 function recordOf({ location, options }: Target, backup: BackupBody): BackupRecord {
   const { id, kind, parentId, fromTso, toTso, createdMs } = backup;
   return {
@@ -270,11 +261,10 @@ const isUnderWay = ({ archive }: RegionServer, id: string): boolean =>
 async function fullBackup(target: Target): Promise<BackupBody> {
   const { server, work, id, options } = target;
   const all = options.tables === undefined;
-  const names = tableNames(server, options.tables ?? null);
   const createdMs = server.env.clock.nowMs();
   work.begin('flushing');
   const common = { id, kind: 'full', parentId: null, fromTso: 0n, createdMs } as const;
-  const shell = (toTso: bigint): BackupBody => ({
+  const shell = (toTso: bigint, names: readonly string[]): BackupBody => ({
     ...common,
     storeId: server.manifest.store.storeId,
     toTso,
@@ -286,38 +276,27 @@ async function fullBackup(target: Target): Promise<BackupBody> {
   });
   // A stamp of now: the moments since the last commit, which may be long ago, are covered, too.
   const { logAt } = await mark(server, id);
-  // What goes away between the capture's moment and the backup's record is kept for it, too.
-  const { appliedHigh, appliedLow } = server.readPoint;
-  const hold = server.archive.hold(joinHalves(appliedHigh, appliedLow), `backup ${id}`);
-  try {
-    const capture = await captureTables(
-      server,
-      () => [...names, ...ledgerNames(server)],
-      (tso) =>
-        options.standalone === true
-          ? []
-          : [put('backup', { ...recordOf(target, shell(tso)), state: 'running' })],
-    );
-    try {
-      return { ...shell(capture.tso), ...(await captured(target, capture, logAt)) };
-    } finally {
-      await capture.release();
-    }
-  } finally {
-    hold.release();
-  }
+  const further = (tso: bigint, names: readonly string[]): Edit[] =>
+    options.standalone === true
+      ? []
+      : [put('backup', { ...recordOf(target, shell(tso, names)), state: 'running' })];
+  const wishes = { owner: `backup ${id}`, tables: options.tables ?? null, further };
+  return withState(server, wishes, async (state) => {
+    const { tso, tables } = state.capture;
+    const names = splitLedger(tables).own.map(({ record }) => record.name);
+    return { ...shell(tso, names), ...(await captured(target, state, logAt)) };
+  });
 }
 
 /** The base part, with the transactions that are prepared. */
 async function captured(
   target: Target,
-  capture: Capture,
+  { capture, prepared }: StoreState,
   logAt: LogPlace | null,
 ): Promise<Pick<Backup, 'parts' | 'prepared'>> {
   const { server, options } = target;
   const { tso } = capture;
   const { own, ledger } = splitLedger(capture.tables);
-  const prepared = ledger === null ? [] : await preparedAsOf(server, tso);
   const tableIds =
     options.tables === undefined ? null : new Set(own.map(({ record }) => record.id));
   const staged = stagedRecords(server, prepared, { from: tso, to: tso }, tableIds);
@@ -406,8 +385,10 @@ async function incrementalBackup(target: Target, set: BackupSet | null): Promise
   }
   const { parent, chain } = parentOf(target, set ?? { dir: target.dest, backups: [], broken: [] });
   const hold = server.archive.hold(parent.toTso, `backup ${id}`);
+  const history = holdHistory(server, `backup ${id}`);
   try {
     const { to, logAt } = await mark(server, id);
+    await server.catalog.linked();
     const names = parent.all ? null : parent.tables;
     const catalog = incrementalCatalog(server, names, parent.toTso);
     const { part, prepared } = await incrementalPart(target, {
@@ -433,6 +414,7 @@ async function incrementalBackup(target: Target, set: BackupSet | null): Promise
       parts: [part],
     };
   } finally {
+    history.release();
     hold.release();
   }
 }
@@ -476,7 +458,7 @@ async function incrementalPart(
     const fresh = staged.records.filter(({ record }) => !known.has(record.path));
     const loaded = loadedFiles(server, tableIds, from, to);
     const files = await backUpFiles(target, [...loaded, ...(ledger === null ? [] : fresh)]);
-    const covering = await coveringFiles(target, copied.skipped, names);
+    const covering = await coveringFiles(target, copied.skipped, tableIds);
     const part: BackupPart = {
       kind: 'log',
       fromTso: from,
@@ -551,26 +533,21 @@ async function mark(
 async function coveringFiles(
   target: Target,
   skipped: readonly SkippedRange[],
-  wanted: readonly string[] | null,
+  tableIds: ReadonlySet<number>,
 ): Promise<BackedFile[]> {
   if (skipped.length === 0) return [];
   const { server } = target;
-  const names = tableNames(server, null).filter((name) => wanted?.includes(name) ?? true);
-  const capture = await captureTables(server, () => names);
+  for (const id of tableIds) {
+    const table = server.catalog.byId(id);
+    if (table !== undefined) await server.background.flushTable(table);
+  }
+  const backed = coveringRecords(server, tableIds, skipped);
+  const release = server.files.hold(backed.map(({ record }) => record.path));
   try {
-    const covers = (record: FileRecord): boolean =>
-      record.stamp === null &&
-      skipped.some(
-        ({ first, last }) => record.maxWriteNumber >= first && record.minWriteNumber <= last,
-      );
-    const records = capture.tables.flatMap(({ files }) =>
-      files.filter(({ record }) => covers(record)).map(({ record }) => record),
-    );
-    const backed = records.map((record): BackedRecord => ({ role: 'covering', record }));
     // A file that was loaded and covers, too, has its place already.
     const files = await backUpFiles({ ...target, partial: `${target.partial}/skipped` }, backed);
     return files.map((file) => ({ ...file, path: `skipped/${file.path}` }));
   } finally {
-    await capture.release();
+    await release();
   }
 }

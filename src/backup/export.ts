@@ -97,7 +97,7 @@ export async function exportTables(
   options: ExportOptions = {},
 ): Promise<ExportManifest> {
   const work = new Work(env, options);
-  const names = await namesOf(store, tables);
+  if (tables?.length === 0) throw new IllegalArgumentException('name a table to export, or all');
   const snapshot = await store.snapshot({ owner: 'export', leaseMs: LEASE_MS });
   let past: { release(): void } | null = null;
   try {
@@ -109,8 +109,7 @@ export async function exportTables(
       past = store.server.pins.hold(tso, 'export', LEASE_MS);
     }
     const plan = planOf(options, tso, env.clock.nowMs());
-    const described: TableDescription[] = [];
-    for (const name of names) described.push(await store.admin.describeTable(name));
+    const described = await tablesAt(store, tables, tso);
     for (const table of described) refuseRawHFile(table, plan);
     const lock = await lockOut(work, out);
     try {
@@ -133,13 +132,23 @@ export async function exportTables(
   }
 }
 
-async function namesOf(store: Connection, tables: readonly string[] | null): Promise<string[]> {
-  if (tables === null) {
-    const names = await store.admin.listTables();
-    return names.filter((name) => parseTableName(name).namespace !== SYSTEM_NAMESPACE);
+/** The tables (null: all) as they were at the export's moment, where the store can tell. */
+async function tablesAt(
+  store: Connection,
+  tables: readonly string[] | null,
+  tso: bigint,
+): Promise<TableDescription[]> {
+  const past =
+    store instanceof EmbeddedConnection && momentOf(store) === null ? store.server.past : null;
+  const isOwn = (name: string): boolean => parseTableName(name).namespace !== SYSTEM_NAMESPACE;
+  const names =
+    tables?.map(canonicalTableName) ??
+    (past?.namesAt(tso) ?? (await store.admin.listTables())).filter(isOwn);
+  const described: TableDescription[] = [];
+  for (const name of new Set(names)) {
+    described.push(past?.describeAt(name, tso) ?? (await store.admin.describeTable(name)));
   }
-  if (tables.length === 0) throw new IllegalArgumentException('name a table to export, or all');
-  return [...new Set(tables.map(canonicalTableName))];
+  return described;
 }
 
 /** What backups show is as of then, whenever they were opened. */
@@ -323,7 +332,7 @@ async function exportAll(
   const { env } = work;
   const id = Buffer.from(env.random.bytes(8)).toString('hex');
   const parts: Part[] = [];
-  for (const table of tables) parts.push(...(await partsOf(run, table, id)));
+  for (const table of tables) parts.push(...partsOf(table, id));
   await sideBySide(parts, parallel, (part) => exportPart(run, part));
   const exported = tables.map((table) =>
     tableOf(
@@ -380,14 +389,13 @@ interface Part {
   files: readonly ExportedFile[];
 }
 
-async function partsOf(run: Run, table: TableDescription, id: string): Promise<Part[]> {
-  const regions = await run.store.regions(table.name);
-  return regions.map(({ startKey, endKey }, number) => ({
+function partsOf(table: TableDescription, id: string): Part[] {
+  return table.splits.map((startKey, number) => ({
     table,
     id,
     number,
     from: startKey,
-    to: endKey,
+    to: table.splits[number + 1] ?? new Uint8Array(0),
     rows: 0,
     cells: 0,
     puts: 0,

@@ -3,14 +3,14 @@
  * memory is flushed; store files, which never change, are linked where the file system can, and copied where not. The copy is a
  * store of its own: new ids, no past, no snapshots, no backups.
  */
-import { captureTables, joinHalves } from '../engine/index.ts';
-import type { Capture, Logger, RegionServer } from '../engine/index.ts';
+import type { Logger, RegionServer } from '../engine/index.ts';
 import { IoException } from '../io/index.ts';
-import { SYSTEM_NAMESPACE, parseTableName } from '../model/index.ts';
 import { requireWholeLedger } from '../txn/index.ts';
 import type { BackedFile, BackedRecord, Backup } from './backup_format.ts';
-import { ledgerNames, preparedAsOf, splitLedger, stagedRecords } from './backup_transactions.ts';
+import { splitLedger, stagedRecords } from './backup_transactions.ts';
 import { buildStore, restoreFrom, withManager } from './restore.ts';
+import { withState } from './store_state.ts';
+import type { StoreState } from './store_state.ts';
 import type { WorkOptions } from './work.ts';
 
 export interface ForkOptions extends WorkOptions {
@@ -36,42 +36,25 @@ export async function forkStore(
   dir: string,
   options: ForkOptions = {},
 ): Promise<ForkReport> {
-  const { env, catalog } = server;
+  const { env } = server;
   const stat = await env.fs.stat(dir);
   if (stat !== null && (!stat.isDirectory || (await env.fs.list(dir)).length > 0)) {
     throw new IoException(`${dir} is not empty`, dir);
   }
   requireWholeLedger(server);
-  const names =
-    options.tables ??
-    [...catalog.tables()]
-      .map(({ name }) => name)
-      .filter((name) => parseTableName(name).namespace !== SYSTEM_NAMESPACE);
-  // The staged files of who aborts between the capture's moment and its switch stay for it.
-  const { appliedHigh, appliedLow } = server.readPoint;
-  const hold = server.archive.hold(joinHalves(appliedHigh, appliedLow), 'fork');
-  try {
-    const capture = await captureTables(server, () => [...names, ...ledgerNames(server)]);
-    try {
-      return await forkOf(server, dir, options, capture);
-    } finally {
-      await capture.release();
-    }
-  } finally {
-    hold.release();
-  }
+  const wishes = { owner: 'fork', tables: options.tables ?? null };
+  return withState(server, wishes, (state) => forkOf(server, dir, options, state));
 }
 
 async function forkOf(
   server: RegionServer,
   dir: string,
   options: ForkOptions,
-  capture: Capture,
+  { capture, prepared }: StoreState,
 ): Promise<ForkReport> {
   const { env, layout } = server;
   const { tso } = capture;
   const { own, ledger } = splitLedger(capture.tables);
-  const prepared = ledger === null ? [] : await preparedAsOf(server, tso);
   const staged = stagedRecords(server, prepared, { from: tso, to: tso }, null);
   try {
     const records = capture.tables.flatMap(({ files }) =>

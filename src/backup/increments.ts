@@ -4,7 +4,7 @@ import type { RegionServer } from '../engine/index.ts';
 import type { RegionRecord } from '../manifest/index.ts';
 import { SYSTEM_NAMESPACE, parseTableName } from '../model/index.ts';
 import { archivedFor } from '../txn/index.ts';
-import type { BackedRecord, BackupCatalog } from './backup_format.ts';
+import type { BackedRecord, BackupCatalog, SkippedRange } from './backup_format.ts';
 
 /** Tables that are there, or were since `from`. */
 export function incrementalCatalog(
@@ -49,4 +49,22 @@ export function loadedFiles(
         addedTso <= to,
     )
     .map((record): BackedRecord => ({ role: 'loaded', record }));
+}
+
+/** Files with commits of these ranges; of history and of dropped tables, too, where their cells may be by now. */
+export function coveringRecords(
+  { manifest }: RegionServer,
+  tableIds: ReadonlySet<number>,
+  skipped: readonly SkippedRange[],
+): BackedRecord[] {
+  return [...manifest.all('file')]
+    .filter(
+      ({ kind, tableId, stamp, removedTso, minWriteNumber, maxWriteNumber }) =>
+        (kind === 'store' || kind === 'history') &&
+        tableIds.has(tableId) &&
+        stamp === null &&
+        removedTso === null &&
+        skipped.some(({ first, last }) => maxWriteNumber >= first && minWriteNumber <= last),
+    )
+    .map((record): BackedRecord => ({ role: 'covering', record }));
 }

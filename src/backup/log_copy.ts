@@ -3,10 +3,11 @@
  * as they were, so that LogReader reads them and every CRC still fits.
  */
 import type { RegionServer } from '../engine/index.ts';
-import { isLess, highOf, joinHalves, lowOf } from '../engine/index.ts';
+import { REGION_TRUNCATED, isLess, highOf, joinHalves, lowOf } from '../engine/index.ts';
 import { CorruptionException } from '../io/index.ts';
 import {
   KIND_COMMIT,
+  KIND_CONTROL,
   KIND_LOST,
   KIND_OWN_MIN,
   LogReader,
@@ -182,6 +183,7 @@ class Copy {
         `the log has lost records at ${record.path} offset ${record.offset} (salvage): take a full backup`,
       );
     }
+    if (record.kind === KIND_CONTROL && isAbove) this.#refuseTruncation(record);
     if (record.hasSkipped) this.#noteSkipped(record);
     // The log's own records repeat a TSO: they are kept where records before them were.
     if (!isAbove && this.#segment !== record.segment) return null;
@@ -189,6 +191,19 @@ class Copy {
     if (this.#segment !== record.segment) return this.#begin(record);
     this.#take(record);
     return null;
+  }
+
+  /** The rows of a truncated region would come back with a restore. */
+  #refuseTruncation({ body, tso }: LogRecord): void {
+    const text = Buffer.from(body).toString('utf8');
+    if (!text.startsWith(REGION_TRUNCATED)) return;
+    const name = text.slice(REGION_TRUNCATED.length);
+    const { server, tableIds } = this.#options;
+    const isIt = (id: number): boolean => server.manifest.get('table', id)?.name === name;
+    if (tableIds !== null && ![...tableIds].some(isIt)) return;
+    throw new BackupException(
+      `a region of table ${name} was truncated at ${tso}, which leaves no markers in the log: take a full backup`,
+    );
   }
 
   #take(record: LogRecord): void {

@@ -425,10 +425,10 @@ export class Restore {
     const reader = await HFileReader.open(env.fs, path, new BlockCache(1 << 20));
     try {
       const cursor = reader.cursor({ cacheBlocks: false, sequential: true });
-      const drop = part.toTso;
-      const source: CellSource = isCovering
-        ? cursor
-        : new DroppedAfter(cursor, highOf(drop), lowOf(drop));
+      const drop = isCovering ? 0n : part.toTso;
+      const source: CellSource = record.flags.includes(MERGED_FLAG)
+        ? new DroppedAfter(cursor, highOf(drop), lowOf(drop))
+        : cursor;
       let state = source.seekToFirst();
       for (; state === WAIT; state = source.seekToFirst()) await source.load();
       while (state === READY) {

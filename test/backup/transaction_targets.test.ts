@@ -184,7 +184,7 @@ describe('a store that is there', () => {
       const all = await brokenOff(env, 'full', 1_000_000, life, tso);
       // Files are copied first; states are written and tables placed at the end.
       for (const [i, what] of (['kill', 'power', 'full'] as const).entries()) {
-        for (let n = i; n < all; n += n < 0.6 * all ? 9 : 3) {
+        for (let n = i; n < all; n += n < 0.6 * all ? 9 : n < 0.85 * all ? 3 : 1) {
           await brokenOff(env, what, n, life, tso);
         }
       }

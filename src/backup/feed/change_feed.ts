@@ -22,7 +22,7 @@ const REST_MS = 20;
 /** Names of control commits that bring cells without logging them. */
 export const UNLOGGED: RegExp = /^(?:bulk load|clone snapshot|restore snapshot|restore as of) /;
 /** Names of control commits that take a table's cells without markers. */
-const EMPTIED = /^(?:truncate|drop) table (.+)$/;
+const EMPTIED = /^(?:truncate|drop|truncate region of) table (.+)$/;
 
 /**
  * The changes, one commit after the other. Leaving the loop closes it. Throws SnapshotTooOld when the log does not reach

@@ -27,8 +27,9 @@ export async function* stagedChanges(
   wanted: ReadonlySet<string> | null,
 ): AsyncGenerator<Change> {
   const { tso } = commit;
-  const files = filesOf(server, tso);
+  await server.catalog.linked();
   const record = await recordedFiles(server, commit.txnId);
+  const files = filesOf(server, tso);
   const found = new Set(files.map(({ path }) => path));
   if (record === null || record.some((path) => !found.has(path))) {
     yield { kind: 'gap', first: tso, last: tso };
