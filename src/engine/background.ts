@@ -105,6 +105,7 @@ export class Background {
       logger,
       nowMs,
       syncLog: async () => log?.sync(),
+      syncFiles: (table) => late.settled(table),
       flushed: (table, region) => this.#flushed(table, region),
     });
     const { catalog, past, pins, schema, archive } = parts;

@@ -47,8 +47,13 @@ export interface BulkLoadParts {
 /** A file to load. */
 interface Source {
   readonly path: string;
-  readonly familyIndex: number;
+  readonly family: string;
 }
+
+/** A load starts over so often when the table gets other regions or families before its commit. */
+const ATTEMPTS_MAX = 5;
+
+class TableChanged extends DoNotRetryIOException {}
 
 export interface LoadOptions {
   /** The files leave the place they were in. */
@@ -82,14 +87,25 @@ export class BulkLoad {
     options: LoadOptions,
   ): Promise<BulkLoadResult> {
     const table = this.#parts.catalog.writable(tableName);
-    const sources = files.map(({ family, path }) => ({
-      path,
-      familyIndex: table.familyIndex(family),
-    }));
-    return this.#load(tableName, sources, options);
+    for (const { family } of files) table.familyIndex(family);
+    return this.#load(tableName, files, options);
   }
 
   async #load(
+    tableName: string,
+    sources: readonly Source[],
+    options: LoadOptions,
+  ): Promise<BulkLoadResult> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#attempt(tableName, sources, options);
+      } catch (error) {
+        if (!(error instanceof TableChanged) || attempt === ATTEMPTS_MAX) throw error;
+      }
+    }
+  }
+
+  async #attempt(
     tableName: string,
     sources: readonly Source[],
     { move, within }: LoadOptions,
@@ -142,13 +158,13 @@ export class BulkLoad {
           `${folder} is no family folder: files to load are in ${dir}/<family>/`,
         );
       }
-      const familyIndex = table.familyIndex(family);
+      table.familyIndex(family);
       for (const name of visible(await fs.list(folder))) {
         const path = `${folder}/${name}`;
         if ((await fs.stat(path))?.isDirectory === true) {
           throw new IllegalArgumentException(`${path} is a folder, not an HFile`);
         }
-        sources.push({ path, familyIndex });
+        sources.push({ path, family });
       }
     }
     return sources;
@@ -165,7 +181,7 @@ export class BulkLoad {
     const row = await this.#firstRow(source.path);
     if (row === null) return null;
     const region = table.regions[regionAt(startKeysOf(table), row)]!;
-    const store = region.stores[source.familyIndex]!;
+    const store = region.stores[table.familyIndex(source.family)]!;
     const { path } = await files.place({ table, region, store });
     targets.push(path);
     if (!move || !(await this.#link(source.path, path))) await this.#copy(source.path, path);
@@ -226,7 +242,7 @@ export class BulkLoad {
     const inspection = await env.executor.run(
       inspectJob({
         path: target,
-        family: table.families[source.familyIndex]!.settings.nameBytes,
+        family: table.families[table.familyIndex(source.family)]!.settings.nameBytes,
         startKeys: startKeysOf(table),
         nowHigh: Math.floor(nowMs / 0x100000000),
         nowLow: nowMs >>> 0,
@@ -256,7 +272,7 @@ export class BulkLoad {
       if (intendedRows(table, brought).length > 0) return;
       const isAsSeen = table.families === seen.families && table.regions === seen.regions;
       if (catalog.writable(tableName) !== table || !isAsSeen) {
-        throw new DoNotRetryIOException(
+        throw new TableChanged(
           `Table ${table.name} was changed while files were loaded into it: load them again`,
         );
       }
@@ -290,7 +306,7 @@ export class BulkLoad {
       id: manifest.takeId('file'),
       tableId: table.id,
       regionId: table.regions[part.regionIndex]!.id,
-      familyId: table.families[file.familyIndex]!.id,
+      familyId: table.families[table.familyIndex(file.family)]!.id,
       path: layout.relative(file.target),
       kind: 'store',
       // Of a part its share, so that compactions judge it by what they would read.

@@ -68,33 +68,33 @@ export function captureTables(
     };
     // A switch without edits would be none: removing what is not there is one.
     const edits = (tso: bigint): readonly Edit[] => [...further(tso), remove('setting', 'capture')];
-    await linked(tables);
-    const open = keepLinked(tables);
-    try {
-      await background.flusher.flushTogether('capture', places, edits, switched);
-    } finally {
-      open();
-    }
+    await keepingLinked(tables, () =>
+      background.flusher.flushTogether('capture', places, edits, switched),
+    );
     invariant(taken.capture !== null, 'a capture is taken in its switch');
     return taken.capture;
   });
 }
 
-/** Until no file is live whose record is still on its way to the manifest. */
-async function linked(tables: readonly TableState[]): Promise<void> {
+/**
+ * Starts `flush` in a step in which the manifest names every live file. Files that are linked until it settles stay as they
+ * are, so that `isLater` tells them from the others.
+ */
+export async function keepingLinked(
+  tables: readonly TableState[],
+  flush: () => Promise<void>,
+): Promise<void> {
   let one = tables.find(({ isLinking }) => isLinking);
   for (; one !== undefined; one = tables.find(({ isLinking }) => isLinking)) await one.linked();
-}
-
-/** Files that are linked from now on stay as they are, so that they can be told from the capture's, until the answer is called. */
-function keepLinked(tables: readonly TableState[]): () => void {
   let open: () => void = () => undefined;
   const capturing = new Promise<void>((resolve) => (open = resolve));
   for (const table of tables) table.capturing = capturing;
-  return () => {
+  try {
+    await flush();
+  } finally {
     for (const table of tables) table.capturing = null;
     open();
-  };
+  }
 }
 
 function captureTable(parts: CaptureParts, table: TableState, tso: bigint): CapturedTable {
@@ -123,5 +123,5 @@ function captureTable(parts: CaptureParts, table: TableState, tso: bigint): Capt
 }
 
 /** The files of a transaction that was decided after the capture's moment, and linked before its switch. */
-const isLater = (stamp: FileStamp | null, tso: bigint): boolean =>
+export const isLater = (stamp: FileStamp | null, tso: bigint): boolean =>
   stamp !== null && joinHalves(stamp.writeHigh, stamp.writeLow) > tso;

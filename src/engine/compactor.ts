@@ -175,7 +175,8 @@ export class Compactor {
   }
 
   #start(place: FilePlace, files: readonly StoreFile[], isMajor: boolean): Promise<void> {
-    const compaction = this.#compact(place, files, isMajor).finally(() => {
+    const work = (): Promise<void> => this.#compact(place, files, isMajor);
+    const compaction = this.#parts.files.reading(files, work).finally(() => {
       this.#running.delete(place.store);
       this.#startWaiting();
     });

@@ -31,6 +31,8 @@ export interface FlusherParts {
   readonly nowMs: () => number;
   /** Waits until everything logged so far is on the disk. */
   readonly syncLog: () => Promise<void>;
+  /** Waits until the table's live files are on the disk. */
+  readonly syncFiles: (table: TableState) => Promise<void>;
   /** A region has new files: the log may go, files may want compacting. */
   readonly flushed: (table: TableState, region: Region) => void;
 }
@@ -207,6 +209,9 @@ export class Flusher {
     // What they froze earlier is either in files then, or still frozen and in ours. What others freeze meanwhile is theirs.
     await Promise.allSettled(flush.before);
     await syncLog();
+    // The further edits may name files of a table that has nothing to flush.
+    for (const table of new Set(places.map(({ table }) => table)))
+      await this.#parts.syncFiles(table);
     const written = flush.frozen.flatMap((part) => {
       const memstores = part.memstores.filter((memstore) => part.store.frozen.includes(memstore));
       return memstores.length === 0 ? [] : [{ ...part, memstores }];

@@ -242,7 +242,7 @@ export class History {
   }
 
   async #mergeTable(table: TableState): Promise<void> {
-    const { filesMax } = this.#parts;
+    const { files, filesMax } = this.#parts;
     for (const region of table.regions) {
       for (const store of [...region.stores, ...region.formerStores]) {
         while (
@@ -250,7 +250,14 @@ export class History {
           table.regions.includes(region) &&
           store.history.length > filesMax
         ) {
-          if (!(await this.#mergeStore({ table, region, store }))) break;
+          const merge = (): Promise<boolean> => this.#mergeStore({ table, region, store });
+          if (
+            !(await files.reading(
+              store.history.map(({ file }) => file),
+              merge,
+            ))
+          )
+            break;
         }
       }
     }

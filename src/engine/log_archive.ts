@@ -135,11 +135,13 @@ export class LogArchive {
     const first = this.#log?.segments[0] ?? null;
     const above = needed === null ? null : { high: highOf(needed), low: lowOf(needed) };
     const removed = await pruneArchive(this.#env, this.#layout.archivedWal, above, first);
+    // A chain of backups may have begun meanwhile.
+    const neededNow = this.neededAbove();
     const gone = [...this.#manifest.all('file')].filter(
       ({ kind, flags, addedTso }) =>
         kind === 'reference' &&
         flags.includes(ARCHIVED_FLAG) &&
-        (needed === null || addedTso <= needed),
+        (neededNow === null || addedTso <= neededNow),
     );
     if (gone.length > 0) {
       const release = this.#files.hold(gone.map(({ path }) => path));

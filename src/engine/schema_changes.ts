@@ -185,6 +185,7 @@ export class SchemaChanges {
     const before = async (): Promise<void> => {
       for (const { replaces } of places) {
         if (replaces !== null) {
+          await replaces.linked();
           await this.dropGuard(
             replaces,
             replaces.families.map(({ id }) => id),

@@ -221,6 +221,16 @@ export class StoreFiles {
     };
   }
 
+  /** Keeps these live files on the disk while `work` reads them by their paths: their region may go meanwhile. */
+  async reading<T>(files: readonly StoreFile[], work: () => Promise<T>): Promise<T> {
+    const release = this.hold(files.map(({ info }) => this.#layout.relative(info.path)));
+    try {
+      return await work();
+    } finally {
+      await release();
+    }
+  }
+
   /** Paths of a new store file and of the history file beside it; their folder is made, durably. */
   async place(where: FilePlace): Promise<{ path: string; historyPath: string }> {
     const { table, region, store } = where;

@@ -27,6 +27,7 @@ import {
 } from '../model/index.ts';
 import type { SnapshotDescription, TableSchema } from '../model/index.ts';
 import type { Background } from './background.ts';
+import { isLater, keepingLinked } from './capture.ts';
 import type { Catalog } from './catalog.ts';
 import type { LogArchive } from './log_archive.ts';
 import type { SchemaChanges, TableToPlace } from './schema_changes.ts';
@@ -67,14 +68,16 @@ export class TableSnapshots {
     const tables = names.map((table) => catalog.get(table));
     const places = tables.flatMap((table) => table.regions.map((region) => ({ table, region })));
     let release = async (): Promise<void> => undefined;
-    try {
-      await background.flusher.flushTogether(`snapshot ${name}`, places, (tso, flushed) => {
+    const flush = (): Promise<void> =>
+      background.flusher.flushTogether(`snapshot ${name}`, places, (tso, flushed) => {
         checkFree(); // A pin may have taken the name meanwhile.
         const { record, named } = this.#name(name, tables, tso, flushed);
         // A compaction whose switch is already on its way may let go of them before ours arrives.
         release = files.hold(named.map(({ path }) => path));
         return [put('snapshot', record), ...named.map((file) => put('file', file))];
       });
+    try {
+      await keepingLinked(tables, flush);
     } finally {
       await release();
     }
@@ -93,7 +96,7 @@ export class TableSnapshots {
       const id = manifest.takeId('table');
       const regions = table.regions.map((region) => {
         const regionId = manifest.takeId('region');
-        for (const file of [...this.#liveFiles(table, region.id), ...flushed]) {
+        for (const file of [...this.#liveFiles(table, region.id, tso), ...flushed]) {
           if (file.regionId !== region.id) continue;
           named.push({ ...file, id: manifest.takeId('file'), tableId: id, regionId });
         }
@@ -119,12 +122,12 @@ export class TableSnapshots {
     return { record, named };
   }
 
-  #liveFiles(table: TableState, regionId: number): FileRecord[] {
+  #liveFiles(table: TableState, regionId: number, tso: bigint): FileRecord[] {
     const region = table.regions.find(({ id }) => id === regionId);
     return (region?.stores ?? []).flatMap((store) =>
       store.files.flatMap(({ info }) => {
         const record = this.#parts.manifest.get('file', info.id);
-        return record === undefined ? [] : [record];
+        return record === undefined || isLater(info.stamp, tso) ? [] : [record];
       }),
     );
   }
