@@ -25,6 +25,7 @@ import {
 import type { BackupSet } from './chains.ts';
 import { copyChecked, entryFault, syncFolders } from './checked_file.ts';
 import { BackupException } from './errors.ts';
+import { changingBackups } from './folder_lock.ts';
 import type { Fault, VerifyOptions, VerifyReport } from './verify.ts';
 import { transactionFaults } from './verify_transactions.ts';
 import { Work } from './work.ts';
@@ -172,6 +173,11 @@ export async function mergeBackups(
   options: WorkOptions = {},
 ): Promise<Backup> {
   const work = new Work(env, options);
+  return changingBackups(work, dest, () => merge(work, dest, ids));
+}
+
+async function merge(work: Work, dest: string, ids: readonly string[]): Promise<Backup> {
+  const { env } = work;
   const set = await listBackups(env, dest);
   const row = rowOf(set, ids);
   const first = row[0]!;
@@ -290,6 +296,15 @@ export async function deleteBackups(
   ids: readonly string[],
   cascade: boolean,
 ): Promise<string[]> {
+  return changingBackups(new Work(env, {}), dest, () => remove(env, dest, ids, cascade));
+}
+
+async function remove(
+  env: Env,
+  dest: string,
+  ids: readonly string[],
+  cascade: boolean,
+): Promise<string[]> {
   await sweepAdmin(env, dest);
   const set = await listBackups(env, dest);
   const broken = set.broken.map(({ id }) => id).filter((id) => ids.includes(id));
@@ -317,6 +332,10 @@ export type PruneRule = { readonly chains: number } | { readonly ageMs: number }
  * tables: the last backup of a table always stays.
  */
 export async function pruneBackups(env: Env, dest: string, rule: PruneRule): Promise<string[]> {
+  return changingBackups(new Work(env, {}), dest, () => prune(env, dest, rule));
+}
+
+async function prune(env: Env, dest: string, rule: PruneRule): Promise<string[]> {
   const set = await listBackups(env, dest);
   const fulls = set.backups.filter(({ kind }) => kind === 'full').reverse();
   const oldestMs = 'ageMs' in rule ? env.clock.nowMs() - rule.ageMs : 0;
@@ -327,7 +346,7 @@ export async function pruneBackups(env: Env, dest: string, rule: PruneRule): Pro
     const newer = fulls.slice(0, i).filter((other) => standsFor(other, full)).length;
     const isKept =
       'chains' in rule ? newer < Math.max(1, rule.chains) : newer === 0 || newestMs >= oldestMs;
-    if (!isKept) gone.push(...(await deleteBackups(env, dest, [full.id], true)));
+    if (!isKept) gone.push(...(await remove(env, dest, [full.id], true)));
   }
   return gone;
 }

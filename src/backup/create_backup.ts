@@ -46,6 +46,7 @@ import {
   syncFolders,
 } from './checked_file.ts';
 import { BackupException } from './errors.ts';
+import { changingBackups } from './folder_lock.ts';
 import { coveringRecords, incrementalCatalog, loadedFiles } from './increments.ts';
 import { copyLog } from './log_copy.ts';
 import { holdHistory, tableNames, withState } from './store_state.ts';
@@ -93,19 +94,23 @@ export async function createBackup(
     throw new IllegalArgumentException('link and standalone are for full backups');
   }
   requireWholeLedger(server);
-  const key = await prepareDest(server, dest);
+  const work = new Work(env, options);
+  const key = await prepareDest(server, work, dest);
   const set = await reconcile(server, dest);
   const id = idOf(env.clock.nowMs(), env.random.bytes(2));
   const partial = `${dest}/${partialPrefix(server)}${id}`;
   const location = `${dest}#${key}`;
-  const work = new Work(env, options);
   const target = { server, work, dest, location, id, partial, options };
   server.archive.underWay.add(partial);
   try {
     await env.fs.ensureFolder(partial);
     const backup = incremental ? await incrementalBackup(target, set) : await fullBackup(target);
     await writeBackup(env, partial, backup);
-    await env.fs.rename(partial, `${dest}/${id}`);
+    await changingBackups(work, dest, async () => {
+      // Throws if what it hangs on was deleted meanwhile.
+      if (incremental) chainOf(await listBackups(env, dest), sealedOf(backup));
+      await env.fs.rename(partial, `${dest}/${id}`);
+    });
     await env.fs.syncFolder(dest);
     if (!standalone) await server.manifest.commit([put('backup', recordOf(target, backup))]);
     // What only older backups needed of the log goes.
@@ -136,7 +141,11 @@ function idOf(nowMs: number, chance: Uint8Array): string {
 const DEST_KEY = '.cellar-id';
 
 /** Makes the folder; answers its key. */
-async function prepareDest({ env, layout }: RegionServer, dest: string): Promise<string> {
+async function prepareDest(
+  { env, layout }: RegionServer,
+  work: Work,
+  dest: string,
+): Promise<string> {
   const stat = await env.fs.stat(dest);
   if (stat !== null && !stat.isDirectory) throw new IoException(`${dest} is a file`, dest);
   if (dest === layout.dir || dest.startsWith(`${layout.dir}/`)) {
@@ -145,6 +154,10 @@ async function prepareDest({ env, layout }: RegionServer, dest: string): Promise
     );
   }
   await ensureDurableFolder(env, dest);
+  return (await destKey(env, dest)) ?? changingBackups(work, dest, () => makeKey(env, dest));
+}
+
+async function makeKey(env: Env, dest: string): Promise<string> {
   const known = await destKey(env, dest);
   if (known !== null) return known;
   const key = Buffer.from(env.random.bytes(8)).toString('hex');
@@ -217,13 +230,14 @@ export async function reconcile(server: RegionServer, dest: string): Promise<Bac
       }
       continue;
     }
+    // Asked before the wait, in which it may end.
+    if (isUnderWay(server, record.id)) continue;
     const isThere =
       backups.some(({ id }) => id === record.id) ||
       (await env.fs.stat(`${dest}/${record.id}/${BACKUP_MANIFEST}`)) !== null;
     if (isThere && record.state === 'running')
       edits.push(put('backup', { ...record, state: 'complete' }));
-    if (isThere || isUnderWay(server, record.id)) continue;
-    edits.push(remove('backup', record.id));
+    if (!isThere) edits.push(remove('backup', record.id));
   }
   for (const name of await partialsIn(env, dest)) {
     const path = `${dest}/${name}`;
@@ -275,7 +289,7 @@ async function fullBackup(target: Target): Promise<BackupBody> {
     parts: [],
   });
   // A stamp of now: the moments since the last commit, which may be long ago, are covered, too.
-  const { logAt } = await mark(server, id);
+  const { logAt } = await mark(server, id, () => null);
   const further = (tso: bigint, names: readonly string[]): Edit[] =>
     options.standalone === true
       ? []
@@ -387,10 +401,13 @@ async function incrementalBackup(target: Target, set: BackupSet | null): Promise
   const hold = server.archive.hold(parent.toTso, `backup ${id}`);
   const history = holdHistory(server, `backup ${id}`);
   try {
-    const { to, logAt } = await mark(server, id);
-    await server.catalog.linked();
     const names = parent.all ? null : parent.tables;
-    const catalog = incrementalCatalog(server, names, parent.toTso);
+    const { to, logAt, seen } = await mark(server, id, () => ({
+      catalog: incrementalCatalog(server, names, parent.toTso),
+      tables: names ?? tableNames(server, null),
+    }));
+    const { catalog, tables } = seen;
+    await server.catalog.linked();
     const { part, prepared } = await incrementalPart(target, {
       parent,
       chain,
@@ -407,7 +424,7 @@ async function incrementalBackup(target: Target, set: BackupSet | null): Promise
       fromTso: parent.toTso,
       toTso: to,
       all: parent.all,
-      tables: names ?? tableNames(server, null),
+      tables,
       linked: false,
       replaces: [],
       ...(prepared === null ? {} : { prepared }),
@@ -458,7 +475,7 @@ async function incrementalPart(
     const fresh = staged.records.filter(({ record }) => !known.has(record.path));
     const loaded = loadedFiles(server, tableIds, from, to);
     const files = await backUpFiles(target, [...loaded, ...(ledger === null ? [] : fresh)]);
-    const covering = await coveringFiles(target, copied.skipped, tableIds);
+    const covering = await coveringFiles(target, copied.skipped, tableIds, to);
     const part: BackupPart = {
       kind: 'log',
       fromTso: from,
@@ -511,22 +528,24 @@ function parentOf(
   throw new BackupException(`${why}: take a full backup first`);
 }
 
-/** A control record of its own marks where the backup ends; everything up to it is on the disk then. */
-async function mark(
+/** A control record of its own marks where the backup ends; everything up to it is on the disk then. `look` sees the tables as of it. */
+async function mark<T>(
   server: RegionServer,
   id: string,
-): Promise<{ readonly to: bigint; readonly logAt: LogPlace | null }> {
+  look: () => T,
+): Promise<{ readonly to: bigint; readonly logAt: LogPlace | null; readonly seen: T }> {
   let to = 0n;
   // Before the record: whatever is committed after it comes behind.
   const logAt = server.log?.endPlace ?? null;
-  await server.schema.inOrder(() =>
-    server.schema.perform(`backup ${id}`, null, (tso) => {
+  const seen = await server.schema.inOrder(async () => {
+    await server.schema.perform(`backup ${id}`, null, (tso) => {
       to = tso;
       return { edits: [], apply: () => undefined };
-    }),
-  );
+    });
+    return look();
+  });
   await server.sync();
-  return { to, logAt };
+  return { to, logAt, seen };
 }
 
 /** The files that hold the commits of these ranges, which are flushed for that. */
@@ -534,12 +553,18 @@ async function coveringFiles(
   target: Target,
   skipped: readonly SkippedRange[],
   tableIds: ReadonlySet<number>,
+  to: bigint,
 ): Promise<BackedFile[]> {
   if (skipped.length === 0) return [];
   const { server } = target;
   for (const id of tableIds) {
     const table = server.catalog.byId(id);
     if (table !== undefined) await server.background.flushTable(table);
+  }
+  if ([null, ...tableIds].some((id) => server.past.floors.of(id) > to)) {
+    throw new BackupException(
+      'commits that skipped the log were given up meanwhile, with their region or table: take a full backup',
+    );
   }
   const backed = coveringRecords(server, tableIds, skipped);
   const release = server.files.hold(backed.map(({ record }) => record.path));

@@ -6,7 +6,7 @@ import { afterPrefix, compareBytes, toStringBinary } from '../cell/index.ts';
 import { EmbeddedConnection } from '../engine/index.ts';
 import { compressionNamed } from '../hfile/index.ts';
 import type { Env, FolderLock } from '../io/index.ts';
-import { FolderLockedException, IoException } from '../io/index.ts';
+import { IoException } from '../io/index.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
@@ -40,6 +40,7 @@ import type {
   ExportManifest,
 } from './export_manifest.ts';
 import { countPuts, openSink } from './export_sinks.ts';
+import { lockWithin } from './folder_lock.ts';
 import { ReadOnlyConnection } from './read_only.ts';
 import { SEQUENCE_COMPRESSIONS } from './sequence_file.ts';
 import { scanFor, sideBySide, Work } from './work.ts';
@@ -261,7 +262,6 @@ function refuseRawHFile(table: TableDescription, plan: Plan): void {
 
 /** How long an export waits for one into the same folder, which may have been stopped and not be at its end. */
 const LOCK_WAIT_MS = 3_000;
-const LOCK_REST_MS = 50;
 
 /** The folder is made, and is this export's alone until the lock is released. Throws FolderLockedException, and IoException if it holds anything else. */
 async function lockOut(work: Work, out: string): Promise<FolderLock> {
@@ -270,17 +270,7 @@ async function lockOut(work: Work, out: string): Promise<FolderLock> {
   if (stat !== null && !stat.isDirectory) throw new IoException(`${out} is a file`, out);
   if (stat !== null) await refuseUnlessOurs(env, out);
   await ensureDurableFolder(env, out);
-  const untilMs = env.clock.monotonicMs() + LOCK_WAIT_MS;
-  for (;;) {
-    try {
-      return await env.fs.lockFolder(out, { address: null });
-    } catch (error) {
-      const isLate = env.clock.monotonicMs() >= untilMs;
-      if (!(error instanceof FolderLockedException) || isLate) throw error;
-      await env.timers.sleep(LOCK_REST_MS);
-      work.check();
-    }
-  }
+  return lockWithin(work, out, LOCK_WAIT_MS);
 }
 
 const namesIn = async (env: Env, out: string): Promise<string[]> =>

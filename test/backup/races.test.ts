@@ -1,77 +1,22 @@
 /** Backups, exports, the feed and transactions, each stopped at the worst place while the store changes under it. */
 import { describe, expect, test, vi } from 'vitest';
-import { createBackup, exportTables, forkStore, restoreBackup } from '../../src/backup/index.ts';
+import { createBackup, exportTables, forkStore } from '../../src/backup/index.ts';
 import type { Change } from '../../src/backup/feed/change.ts';
 import { changesOf } from '../../src/backup/feed/change_feed.ts';
-import { LATEST, TYPE_PUT } from '../../src/cell/index.ts';
-import { open } from '../../src/embedded/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
-import { HFileWriter } from '../../src/hfile/index.ts';
-import type { SimEnv } from '../../src/io/index.ts';
 import { RowLockedByTransaction } from '../../src/model/index.ts';
-import { viewOf } from '../hfile/support.ts';
-import { SMALL, contentOf, onStore } from '../txn/support.ts';
-
-const STAGED = { transactions: { txn_spill_bytes: 0 } };
-const INCREMENTAL = { incremental: true };
-const X = { label: 'x' };
-
-/** The next call of a method, of those whose first argument fits, waits until `go`. */
-function hold<T extends object>(
-  owner: T,
-  name: keyof T,
-  fits: (first: unknown) => boolean = () => true,
-): { readonly reached: Promise<void>; readonly go: () => void } {
-  const real = owner[name] as (...args: unknown[]) => Promise<unknown>;
-  let go = (): void => undefined;
-  const held = new Promise<void>((resolve) => (go = resolve));
-  const reached = new Promise<void>((resolve) => {
-    Reflect.set(owner, name, (...args: unknown[]) => {
-      if (!fits(args[0])) return real.apply(owner, args);
-      Reflect.set(owner, name, real);
-      resolve();
-      return held.then(() => real.apply(owner, args));
-    });
-  });
-  return { reached, go };
-}
-
-/** For two seconds no edit gets into the manifest. */
-function stallManifest({ server: { manifest, env } }: StoreConnection): void {
-  const commit = manifest.commit.bind(manifest);
-  const until = env.timers.sleep(2000);
-  manifest.commit = (edits, options) =>
-    edits.length === 0 ? commit(edits, options) : until.then(() => commit(edits, options));
-}
-
-/** Transaction X, which puts `v` into row `r`. */
-async function prepare(
-  { transactions }: StoreConnection,
-  { table = 't', column = 'f:q', isSnapshot = false } = {},
-): Promise<void> {
-  await transactions.begin(isSnapshot ? { ...X, isolation: 'snapshot' } : X);
-  await transactions.load(X, 0, [{ put: 'r', values: { [column]: 'v' } }], { table });
-  await transactions.prepare(X);
-}
-
-async function restored(env: SimEnv, table = 't'): Promise<string[]> {
-  await restoreBackup(env, '/backups', '/restored');
-  await using store = await open('/restored', { ...SMALL, env });
-  return await contentOf(store, table);
-}
-
-async function writeToLoad(env: SimEnv, rows: readonly string[]): Promise<void> {
-  await env.fs.ensureFolder('/in/f');
-  const writer = await HFileWriter.create(env.fs, '/in/f/one', { createdMs: 1 });
-  const cell = { family: 'f', qualifier: 'q', timestamp: LATEST, type: TYPE_PUT, value: 'loaded' };
-  for (const row of rows) writer.append(viewOf({ ...cell, row, write: 0n, tags: '' }));
-  await writer.finish();
-}
-
-function truncateFirstRegion({ server }: StoreConnection): Promise<void> {
-  const table = server.catalog.get('t');
-  return server.regionChanges.truncate(table, table.regions[0]!);
-}
+import { contentOf, onStore } from '../txn/support.ts';
+import {
+  INCREMENTAL,
+  STAGED,
+  X,
+  hold,
+  prepare,
+  restored,
+  stallManifest,
+  truncateFirstRegion,
+  writeToLoad,
+} from './race_support.ts';
 
 async function feedOf({ server }: StoreConnection, from: bigint): Promise<Change[]> {
   const changes: Change[] = [];
