@@ -23,8 +23,11 @@ import type { TableState } from './table_state.ts';
 /** More files than this in a store, and the newest are merged whatever their sizes (HBase: blockingStoreFiles is 16). */
 const FILES_FORCED = 12;
 const FILES_FORCED_IN_LOAD = 24;
-/** Memory that fills up again within this time is taken for a load, which is over when it has not for as long. */
-const LOAD_MS = 2000;
+/**
+ * Memory that fills up is taken for a load, which is over when it has not for so long. Long enough for writers that compactions
+ * have slowed to a third: else they would never be taken for a load, and stay slowed.
+ */
+const LOAD_MS = 5000;
 const NEWEST = 0xffffffff;
 
 export interface CompactorParts {
@@ -52,7 +55,6 @@ export class Compactor {
   readonly #running = new Map<Store, Promise<void>>();
   /** Runs out LOAD_MS after memory was last full. */
   #loadTimer: Timer | null = null;
-  #isLoading = false;
   /** Regions that the usual rules are asked about after the load. */
   readonly #putOff = new Map<Region, TableState>();
   #isStopped = false;
@@ -74,11 +76,9 @@ export class Compactor {
 
   /** A flush begins because memory is full. */
   memoryFilled(): void {
-    this.#isLoading = this.#loadTimer !== null;
     this.#loadTimer?.cancel();
     this.#loadTimer = this.#parts.env.timers.after(LOAD_MS, () => {
       this.#loadTimer = null;
-      this.#isLoading = false;
       for (const [region, table] of this.#putOff) this.consider(table, region);
       this.#putOff.clear();
     });
@@ -94,8 +94,9 @@ export class Compactor {
   }
 
   #chooseUnasked({ table, region, store }: FilePlace): readonly StoreFile[] | null {
-    if (this.#isLoading) this.#putOff.set(region, table);
-    return this.#choose(table, store, this.#isLoading);
+    const isLoading = this.#loadTimer !== null;
+    if (isLoading) this.#putOff.set(region, table);
+    return this.#choose(table, store, isLoading);
   }
 
   #choose(table: TableState, store: Store, isLoading = false): readonly StoreFile[] | null {
@@ -106,18 +107,20 @@ export class Compactor {
     const rules = compactionRulesOf(
       table.schema,
       store.settings.name,
-      isLoading ? LOAD_RULES : this.#rulesNow(),
+      isLoading ? LOAD_RULES : this.#rulesNow(table),
     );
     const forced = Math.max(isLoading ? FILES_FORCED_IN_LOAD : FILES_FORCED, rules.filesMin);
     const chosen = selectCompaction(sizes, rules, oldestFirst.length >= forced);
     return chosen === null ? null : oldestFirst.slice(chosen.from, chosen.to).toReversed();
   }
 
-  #rulesNow(): CompactionRules {
+  #rulesNow({ regions }: TableState): CompactionRules {
     const { offPeakHours, nowMs } = this.#parts;
-    if (offPeakHours === null) return this.#rules;
+    // Regions share the memory, so the more there are, the smaller is what counts as a fresh flush.
+    const rules = { ...this.#rules, sizeMin: this.#rules.sizeMin / regions.length };
+    if (offPeakHours === null) return rules;
     const hour = new Date(nowMs()).getHours();
-    return isOffPeak(offPeakHours, hour) ? { ...this.#rules, ratio: OFF_PEAK_RATIO } : this.#rules;
+    return isOffPeak(offPeakHours, hour) ? { ...rules, ratio: OFF_PEAK_RATIO } : rules;
   }
 
   #startWaiting(): void {
