@@ -12,12 +12,30 @@ export interface WorkerOptions {
   readonly onAnswered?: () => void;
 }
 
+/** Shared memory of finished jobs that is worth a collection. */
+const SHARED_BYTES_MAX = 8 * 1024 * 1024;
+/** More than V8 lets memory outside its heap grow between two collections. */
+const WEIGHT_BYTES = 70 * 1024 * 1024;
+
+/**
+ * Has V8 start a collection, without a flag for the whole process. The system gives a resizable buffer no memory until it is
+ * written to. Where this does nothing, or there are no addresses for it, the memory goes later.
+ */
+function urgeCollection(): void {
+  try {
+    for (let i = 0; i < 2; i++) new ArrayBuffer(WEIGHT_BYTES, { maxByteLength: WEIGHT_BYTES });
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+  }
+}
+
 /** Serves the thread's parent from now on. Throws on the main thread. */
 export function serveJobs({ modules, onAnswered }: WorkerOptions = {}): void {
   const port = parentPort;
   invariant(port !== null, 'jobs are served by worker threads only');
   // Jobs that a job starts run in the same worker: a pool in a pool would multiply threads.
   const env = realEnv({ workersMax: 0 });
+  let sharedBytes = 0;
 
   async function answer(order: JobOrder): Promise<JobAnswer> {
     try {
@@ -45,6 +63,11 @@ export function serveJobs({ modules, onAnswered }: WorkerOptions = {}): void {
       port?.postMessage({ id: order.id, error: errorToData(error) } satisfies JobAnswer);
     }
     onAnswered?.();
+    sharedBytes += order.sharedBytes;
+    if (sharedBytes < SHARED_BYTES_MAX) return;
+    sharedBytes = 0;
+    // When nothing refers to the order any more.
+    setImmediate(urgeCollection);
   }
 
   port.on('message', (order: JobOrder) => void serve(order));

@@ -12,6 +12,7 @@ export interface JobOrder {
   readonly module: string;
   readonly name: string;
   readonly input: unknown;
+  readonly sharedBytes: number;
 }
 
 /** What comes back: an output or an error. */
@@ -102,6 +103,7 @@ export class WorkerPool implements Executor {
       module: builtModule(job.module),
       name: job.run.name,
       input: job.input,
+      sharedBytes: job.sharedBytes ?? 0,
     };
     const output = await new Promise((resolve, reject) => {
       this.#queue.push({ order, errors: job.errors ?? [], resolve, reject });

@@ -78,7 +78,9 @@ export function rewriteJob(input: RewriteInput): Job<RewriteInput, RewriteOutput
 export function rewriteEachJob(
   inputs: readonly RewriteInput[],
 ): Job<readonly RewriteInput[], RewriteOutput[]> {
-  return { module: import.meta.url, run: rewriteEach, input: inputs };
+  const slabs = inputs.flatMap(({ memstores }) => memstores).flatMap((image) => image.slabs);
+  const sharedBytes = slabs.reduce((sum, { byteLength }) => sum + byteLength, 0);
+  return { module: import.meta.url, run: rewriteEach, input: inputs, sharedBytes };
 }
 
 /** One after the other. Removes what it wrote when one fails. */

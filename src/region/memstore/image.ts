@@ -26,7 +26,7 @@ class ImageCursor implements CellSource {
   readonly #words: DataView[] = [];
   readonly cell: SlabCell = new SlabCell(this.#blocks, this.#words);
   /** As the owner has them: a worker has a collector of its own. */
-  readonly #weights: (ArrayBuffer | null)[] = [];
+  readonly #weights: ArrayBuffer[] = [];
   readonly #refs: Int32Array;
   readonly #probe: Probe = new Probe();
   #at = -1;
@@ -35,7 +35,7 @@ class ImageCursor implements CellSource {
 
   constructor(image: MemstoreImage) {
     for (const slab of image.slabs) addBlocks(this.#blocks, this.#words, slab);
-    this.#weights.push(...image.slabs.map(weightOf));
+    this.#weights.push(...image.slabs.map(({ byteLength }) => weightOf(byteLength)));
     this.#refs = new Int32Array(image.refs);
     invariant(this.#refs.length === image.stats.cellCount, 'image has not as many refs as cells');
   }

@@ -41,17 +41,15 @@ export function slabSizeOf(length: number): number {
   return (CELL_HEADER_SIZE + length + ALIGNMENT - 1) & -ALIGNMENT;
 }
 
-/** Smaller slabs are too few bytes to weigh, and may be very many. */
+/** Smaller slabs, which may be very many, are weighed together. */
 const WEIGHED_SIZE_MIN = 65536;
 
 /**
- * Has the collector feel the bytes of a slab, of which V8 takes no account since they are shared: without it a load of 1 GB was seen to
+ * Has the collector feel the bytes of slabs, of which V8 takes no account since they are shared: without it a load of 1 GB was seen to
  * hold 900 MB of memstores that had long been flushed. A resizable buffer counts in full, and the system gives it memory only
- * when somebody writes to it. Whoever refers to the slab keeps its weight; null: none is needed.
+ * when somebody writes to it. Whoever refers to the slabs keeps their weight.
  */
-export function weightOf(slab: SharedArrayBuffer): ArrayBuffer | null {
-  const { byteLength } = slab;
-  if (byteLength < WEIGHED_SIZE_MIN) return null;
+export function weightOf(byteLength: number): ArrayBuffer {
   return new ArrayBuffer(byteLength, { maxByteLength: byteLength });
 }
 
@@ -77,7 +75,8 @@ export class Slabs {
   readonly blocks: Uint8Array[] = [];
   readonly words: DataView[] = [];
   readonly buffers: SharedArrayBuffer[] = [];
-  readonly #weights: (ArrayBuffer | null)[] = [];
+  readonly #weights: ArrayBuffer[] = [];
+  #unweighedBytes = 0;
   /** Bytes of all slabs. */
   bytes = 0;
   #older: OpenSlab = { number: 0, used: 0, size: 0 };
@@ -129,7 +128,9 @@ export class Slabs {
     const count = Math.ceil(slabSize / SLAB_SIZE);
     invariant(number + count <= SLAB_COUNT_MAX, 'memstore has no slab numbers left', number, count);
     const buffer = new SharedArrayBuffer(slabSize);
-    this.#weights.push(weightOf(buffer));
+    const unweighed = this.#unweighedBytes + slabSize;
+    if (unweighed >= WEIGHED_SIZE_MIN) this.#weights.push(weightOf(unweighed));
+    this.#unweighedBytes = unweighed < WEIGHED_SIZE_MIN ? unweighed : 0;
     addBlocks(this.blocks, this.words, buffer);
     this.buffers.push(buffer);
     this.bytes += slabSize;
