@@ -2,7 +2,7 @@
 import { END, WAIT } from '../cell/index.ts';
 import { filterMaker } from '../filter/index.ts';
 import type { CellFilter } from '../filter/index.ts';
-import { STORE_LIMIT_NONE } from '../model/index.ts';
+import { STORE_LIMIT_NONE, scanSpecOf } from '../model/index.ts';
 import type { ReadSpec, Result, ScanSpec } from '../model/index.ts';
 import { CellBatch, checkBatch } from '../region/index.ts';
 import type { RegionScanner } from '../region/index.ts';
@@ -36,8 +36,7 @@ export function newFilter(spec: ScanSpec, random: (below: number) => number): Ce
 export function oneRowOf(spec: ReadSpec, row: Uint8Array): ScanSpec {
   const to = new Uint8Array(row.length + 1);
   to.set(row);
-  return {
-    ...spec,
+  return scanSpecOf(spec, {
     from: row,
     to,
     reversed: false,
@@ -45,7 +44,7 @@ export function oneRowOf(spec: ReadSpec, row: Uint8Array): ScanSpec {
     batch: STORE_LIMIT_NONE,
     maxResultSizeBytes: ONE_ROW.bytesMax,
     raw: false,
-  };
+  });
 }
 
 /** The scanner's one row, or null. Closes the scanner. */

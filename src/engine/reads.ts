@@ -491,14 +491,15 @@ function readableStores(
   tally: ScanTally | null,
 ): ReadableStore[] {
   const { high, low } = moment;
-  const wishes = { high, low, points: false, cacheBlocks: spec.cacheBlocks };
+  const { cacheBlocks } = spec;
   return region.stores.map((store) => {
     const { settings } = store;
     const told = tally?.store(settings.name) ?? null;
     return {
       settings,
       tally: told?.cells ?? null,
-      sources: (window) => store.sources({ ...wishes, window, tally: told }),
+      sources: (window) =>
+        store.sources({ high, low, points: false, cacheBlocks, window, tally: told }),
     };
   });
 }

@@ -141,19 +141,7 @@ export function normalizeScan(options: ScanOptions | undefined): ScanSpec {
     throw new DoNotRetryIOException('Cannot specify any column for a raw scan');
   }
   const { from, to } = rowsOf(given);
-  // Every field by its name: a scan of a few rows would spend more on spread objects than on its rows.
-  return {
-    families: read.families,
-    timeRange: read.timeRange,
-    familyTimeRanges: read.familyTimeRanges,
-    versions: read.versions,
-    storeLimit: read.storeLimit,
-    storeOffset: read.storeOffset,
-    readUncommitted: read.readUncommitted,
-    asOf: read.asOf,
-    cacheBlocks: read.cacheBlocks,
-    loadColumnFamiliesOnDemand: read.loadColumnFamiliesOnDemand,
-    filter: read.filter,
+  return scanSpecOf(read, {
     from,
     to,
     reversed: flag(given.reversed, 'reversed', false),
@@ -166,6 +154,33 @@ export function normalizeScan(options: ScanOptions | undefined): ScanSpec {
       MAX_RESULT_SIZE_DEFAULT,
     ),
     raw,
+  });
+}
+
+/**
+ * A read over rows. Every field by its name: V8 gives each object that is spread and added to a shape of its own, which costs a
+ * short scan more than its rows, and a long one a search for every field that it reads.
+ */
+export function scanSpecOf(read: ReadSpec, rows: Omit<ScanSpec, keyof ReadSpec>): ScanSpec {
+  return {
+    families: read.families,
+    timeRange: read.timeRange,
+    familyTimeRanges: read.familyTimeRanges,
+    versions: read.versions,
+    storeLimit: read.storeLimit,
+    storeOffset: read.storeOffset,
+    readUncommitted: read.readUncommitted,
+    asOf: read.asOf,
+    cacheBlocks: read.cacheBlocks,
+    loadColumnFamiliesOnDemand: read.loadColumnFamiliesOnDemand,
+    filter: read.filter,
+    from: rows.from,
+    to: rows.to,
+    reversed: rows.reversed,
+    limit: rows.limit,
+    batch: rows.batch,
+    maxResultSizeBytes: rows.maxResultSizeBytes,
+    raw: rows.raw,
   };
 }
 

@@ -10,7 +10,13 @@ import {
   equalBytes,
 } from '../cell/index.ts';
 import { filterMaker } from '../filter/index.ts';
-import { ALL_TIME, DoNotRetryIOException, READ_DEFAULT, STORE_LIMIT_NONE } from '../model/index.ts';
+import {
+  ALL_TIME,
+  DoNotRetryIOException,
+  READ_DEFAULT,
+  STORE_LIMIT_NONE,
+  scanSpecOf,
+} from '../model/index.ts';
 import type {
   FamilyReadSpec,
   FilterMaker,
@@ -308,18 +314,20 @@ export function readScan(reader: ProtoReader): ScanMessage {
   }
   const first = includeStartRow === reversed ? justAfter(startRow) : startRow;
   const last = includeStopRow !== reversed ? justAfter(stopRow) : stopRow;
+  const loadColumnFamiliesOnDemand = fields.loadFamiliesOnDemand ?? true;
   return {
-    spec: {
-      ...spec,
-      from: reversed ? last : first,
-      to: reversed ? first : last,
-      reversed,
-      limit: Infinity,
-      batch: fields.batch === 0 || fields.batch > 0x7fffffff ? STORE_LIMIT_NONE : fields.batch,
-      maxResultSizeBytes: fields.maxResultSize > 0 ? fields.maxResultSize : Infinity,
-      raw: read.raw,
-      loadColumnFamiliesOnDemand: fields.loadFamiliesOnDemand ?? true,
-    },
+    spec: scanSpecOf(
+      { ...spec, loadColumnFamiliesOnDemand },
+      {
+        from: reversed ? last : first,
+        to: reversed ? first : last,
+        reversed,
+        limit: Infinity,
+        batch: fields.batch === 0 || fields.batch > 0x7fffffff ? STORE_LIMIT_NONE : fields.batch,
+        maxResultSizeBytes: fields.maxResultSize > 0 ? fields.maxResultSize : Infinity,
+        raw: read.raw,
+      },
+    ),
     startRow,
     includeStartRow,
     needCursor: fields.needCursor,

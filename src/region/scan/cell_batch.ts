@@ -1,7 +1,7 @@
 /**
  * What a scanner hands out in one step: cells copied as packed cells (model/result.ts) into chunks, row after row.
  * A row's cells lie in one chunk. Chunks belong to the results made from them; the batch goes on in the same chunk behind
- * them, so bytes handed out never change.
+ * them, so bytes handed out never change, unless their taker calls `rewind`.
  *
  * The last row may be open: its cells are still being collected. `clear` forgets the finished results and keeps it.
  */
@@ -22,6 +22,8 @@ import { PACKED_CELL_HEADER, Result } from '../../model/index.ts';
 
 const CHUNK_SIZE_MIN = 4 * 1024;
 const CHUNK_SIZE_DEFAULT = 64 * 1024;
+/** A chunk that is used again may grow until a whole page fits. */
+const CHUNK_SIZE_REUSED = 256 * 1024;
 const NO_LIMIT: number = Infinity;
 const SPAN_FIELDS = 5;
 const NO_SPANS: Int32Array = new Int32Array(0);
@@ -76,7 +78,7 @@ export class CellBatch {
   openCells = 0;
   /** Rows among the finished results; a row in parts counts with its last. */
   rows = 0;
-  readonly #chunkSizeMax: number;
+  #chunkSizeMax: number;
   readonly #header: number;
   readonly #dropsTags: boolean;
   #chunk: Chunk = NO_CHUNK;
@@ -275,6 +277,12 @@ export class CellBatch {
     this.bytes = 0;
     this.rows = 0;
     this.#chunks.length = 0;
+  }
+
+  /** Nobody refers to what was handed out any more: its room is used again, unless cells have come since. */
+  rewind(): void {
+    this.#chunkSizeMax = CHUNK_SIZE_REUSED;
+    if (this.size === 0 && this.openCells === 0) this.#at = this.#openFrom = 0;
   }
 
   /** Drops everything: the batch may serve another scanner. */

@@ -462,7 +462,7 @@ export class RpcConnection {
     else this.#flushSoon();
   }
 
-  #answered(callId: number, { message, cells }: RpcAnswer): void {
+  #answered(callId: number, { message, cells, sent }: RpcAnswer): void {
     if (this.#socket.destroyed) return;
     if (cells === undefined || cells.length === 0) {
       this.#output.answer(callId, message, undefined);
@@ -471,6 +471,7 @@ export class RpcConnection {
     let pieces = this.#codec === null ? cells : this.#codec.encode(cells);
     if (this.#compressor !== null) pieces = [this.#compressor.compress(Buffer.concat(pieces))];
     this.#output.answer(callId, message, pieces);
+    if (sent !== undefined) this.#output.whenSent(sent);
   }
 
   #failed(callId: number, error: unknown): void {

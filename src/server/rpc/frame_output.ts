@@ -21,6 +21,7 @@ export class FrameOutput {
   #from = 0;
   #pieces: Uint8Array[] = [];
   #pieceBytes = 0;
+  readonly #whenSent: (() => void)[] = [];
 
   constructor(direct: DirectSocket) {
     this.#direct = direct;
@@ -59,6 +60,12 @@ export class FrameOutput {
     this.#pieceBytes += bytes.length;
   }
 
+  /** Calls `sent` once the pieces just added are not referred to any more, perhaps at once. */
+  whenSent(sent: () => void): void {
+    if (this.#pieces.length === 0) sent();
+    else this.#whenSent.push(sent);
+  }
+
   #cut(): void {
     const writer = this.#writer;
     if (writer.at === this.#from) return;
@@ -94,13 +101,12 @@ export class FrameOutput {
     const pieces = this.#pieces;
     this.#pieces = [];
     this.#pieceBytes = 0;
+    const waiting = this.#whenSent.splice(0);
     if (socket.destroyed || !socket.writable) return;
-    if (pieces.length === 1) {
-      socket.write(pieces[0]!);
-      return;
-    }
+    const last = pieces.pop()!;
     socket.cork();
     for (const piece of pieces) socket.write(piece);
+    socket.write(last, () => waiting.forEach((sent) => sent()));
     socket.uncork();
   }
 }

@@ -48,6 +48,8 @@ export interface RpcAnswer {
   readonly message: Uint8Array;
   /** Cells beside the message, KeyValues each behind its 4-byte length, in pieces that are sent one after another. */
   readonly cells?: readonly Uint8Array[];
+  /** Called once the system has taken the bytes of `cells`, if there are any; perhaps never. */
+  readonly sent?: () => void;
 }
 
 /** Errors it throws are sent as HBase's exceptions (`exceptions.ts` beside this file). */

@@ -287,3 +287,26 @@ test.each([1, 2, 3, 4])(
     }
   },
 );
+
+test.each(['each after the last', 'all at once', 'without reading'])(
+  'pages asked for %s keep their bytes, though their room is used again',
+  async (how) => {
+    const valueOf = (i: number): string => `${i}.`.repeat(20_000);
+    const count = 100;
+    for (let i = 0; i < count; i++)
+      await connection.table(table).put(`b${100 + i}`, { 'f:q': valueOf(i) }, { ts: 1 });
+    const { id } = await scan(openScan(first, {}, { rows: 1 }));
+    if (how === 'without reading') client.socket.pause();
+    const pages: Promise<Page>[] = [];
+    for (let i = 0; i < count; i++) {
+      pages.push(next(id, { rows: 1, nextCallSeq: i }));
+      if (how === 'each after the last') await pages[i];
+      if (how === 'without reading') await new Promise((resolve) => setTimeout(resolve, 1));
+    }
+    client.socket.resume();
+    const wrong = (await Promise.all(pages)).findIndex(
+      ({ cells }, i) => cells[0] !== `b${100 + i}/f:q@1=${valueOf(i)}`,
+    );
+    expect(wrong).toBe(-1);
+  },
+);

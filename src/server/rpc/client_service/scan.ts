@@ -118,6 +118,7 @@ export class Scans {
       needCursor: message.needCursor,
       nextCallSeq: 0,
       isBusy: false,
+      unsent: 0,
       rowsScannedTold: 0,
       rowsFilteredTold: 0,
       untilMs: 0,
@@ -310,7 +311,12 @@ export class Scans {
     const cells = fetched === EMPTY_FETCH || !cellBlocks ? [] : batch.pieces();
     batch.clear();
     if (!moreResults || !moreResultsInRegion || request.closeScanner) this.#scanners.close(client);
-    return { message, cells };
+    if (cells.length > 0) client.unsent++;
+    // Fresh memory for each page would keep the collector as busy as the scan itself.
+    const sent = (): void => {
+      if (--client.unsent === 0) batch.rewind();
+    };
+    return { message, cells, sent };
   }
 }
 

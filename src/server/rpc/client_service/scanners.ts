@@ -21,6 +21,8 @@ export interface ClientScanner {
   nextCallSeq: number;
   /** A call is running. */
   isBusy: boolean;
+  /** Answers that still refer to the bytes of `batch`. */
+  unsent: number;
   /** Figures of the scanner that clients were told. */
   rowsScannedTold: number;
   rowsFilteredTold: number;
