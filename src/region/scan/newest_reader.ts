@@ -24,8 +24,10 @@ export class NewestReader {
   readonly #batch: CellBatch = new CellBatch();
   readonly #row: KeptBytes = new KeptBytes();
   readonly #target: SeekTarget = new SeekTarget();
+  readonly #column: SeekTarget = new SeekTarget();
   #isReading = false;
   #isInRow = false;
+  #isOfMemory = false;
   #spec: StoreScanSpec | null = null;
 
   /** The sources are closed by this reader. A new one is needed when the store gets other settings or sources. */
@@ -51,6 +53,8 @@ export class NewestReader {
     const store = this.#store;
     const isFresh = !this.#isReading;
     if (isFresh) this.#begin(row);
+    this.#isOfMemory = isFresh && timeRange.isAllTime && this.#takeOfMemory(qualifier, readHigh);
+    if (this.#isOfMemory) return READY;
     if (!this.#isInRow) {
       const spec = this.#specOf(qualifier, timeRange);
       const state = isFresh ? store.find(spec, readHigh, readLow, nowMs) : store.seek();
@@ -70,9 +74,23 @@ export class NewestReader {
     return READY;
   }
 
+  /** What was written lately, as counters are, needs no file. False: nothing was done. */
+  #takeOfMemory(qualifier: Uint8Array, readHigh: number): boolean {
+    const column = this.#column;
+    column.toRow(this.#row.buf, 0, this.#row.length);
+    column.toColumn(qualifier, qualifier.length);
+    const cell = this.#store.newestInMemory(column);
+    // The upper half tells for a reader of everything applied; others go the long way.
+    if (cell === null || cell.writeHigh >= readHigh) return false;
+    this.#batch.append(cell);
+    this.#batch.viewOpen(this.#view);
+    this.#isReading = false;
+    return true;
+  }
+
   /** After READY: the read met no delete marker, so none stands at or above the cell's timestamp. */
   get isUnmarked(): boolean {
-    return !this.#store.scanner.metMarker;
+    return this.#isOfMemory || !this.#store.scanner.metMarker;
   }
 
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */

@@ -1,16 +1,22 @@
 /** One family as a point reader keeps it: finds a row in the fewest sources that can have cells of it. */
-import { END, READY } from '../../cell/index.ts';
-import type { CellSource, SeekKey, SourceState } from '../../cell/index.ts';
+import { END, READY, u32 } from '../../cell/index.ts';
+import type {
+  CellSource,
+  CellView,
+  NewestTimestamp,
+  SeekKey,
+  SourceState,
+} from '../../cell/index.ts';
 import type { KeyHash } from '../../hfile/index.ts';
 import { invariant } from '../../io/index.ts';
-import { ALL_TIME } from '../../model/index.ts';
+import { ALL_TIME, TTL_FOREVER } from '../../model/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
 import { CachedRow } from '../cached_row.ts';
 import type { FileRows } from '../file_rows.ts';
 import type { FileWindow } from '../file_window.ts';
 import { MemstoreCursor } from '../memstore/index.ts';
 import type { CellTally } from './explain_cells.ts';
-import { sameRowAs } from './keys.ts';
+import { sameBytes, sameRowAs } from './keys.ts';
 import type { KeptBytes } from './keys.ts';
 import { MergeSource, mergeOf } from './merge_source.ts';
 import { StoreScanner } from './store_scanner.ts';
@@ -91,6 +97,27 @@ export class PointStore {
     return this.seek();
   }
 
+  /**
+   * The newest applied cell of a column of the row, if memory alone tells: a put that never expires, with no marker in memory,
+   * above every timestamp in the files. Null says nothing. `column` is the place before its versions.
+   */
+  newestInMemory(column: SeekKey): CellView | null {
+    const cursor = this.#memory[0];
+    const { newVersionBehavior, ttlSeconds } = this.settings;
+    if (cursor === undefined || this.#memory.length > 1 || cursor.hasMarkers) return null;
+    if (newVersionBehavior || ttlSeconds !== TTL_FOREVER || cursor.seek(column) !== READY)
+      return null;
+    const { cell } = cursor;
+    const { block, qualifierAt, qualifierLength } = cell;
+    const isOfColumn =
+      qualifierLength === column.qualifierLength &&
+      sameBytes(block, qualifierAt, column.qualifier!, column.qualifierAt, qualifierLength) &&
+      sameRowAs(cell, this.#row.buf, 0, this.#row.length);
+    if (!isOfColumn || cell.tagsLength > 0) return null;
+    for (const { newest } of this.#fileSources) if (!newest || !isAbove(cell, newest)) return null;
+    return cell;
+  }
+
   /** Goes on with `find`. */
   seek(): SourceState {
     const { source } = this.scanner;
@@ -145,4 +172,9 @@ export class PointStore {
     this.scanner.readFrom((this.#memoryAndCached ??= new MergeSource([...memory, cached])));
     return this.seek();
   }
+}
+
+function isAbove({ block, timestampAt }: CellView, { high, low }: NewestTimestamp): boolean {
+  const own = u32(block, timestampAt);
+  return own > high || (own === high && u32(block, timestampAt + 4) > low);
 }
