@@ -1,31 +1,53 @@
 /**
- * Readers that live on from read to read, one a region or store, as long as its memstores and files stay what they are. One
- * that waits in the middle of a read is replaced for those who come meanwhile.
+ * Readers that live on from read to read, a few a region or store, as long as its memstores and files stay what they are. While
+ * one waits in the middle of a read, those who come meanwhile get another, which is kept, too.
  */
 export interface KeptReader<Reader> {
   readonly reader: Reader;
-  readonly layoutVersion: number;
   /** In the middle of a read. Set by whoever waits for it. */
   isBusy: boolean;
   /** False: it serves one read only, or has been replaced. */
   isKept: boolean;
 }
 
+interface Pool<Reader> {
+  readonly layoutVersion: number;
+  readonly readers: KeptReader<Reader>[];
+}
+
+/** Beyond the first of each key, of all keys together: each holds on to a block of every file, outside the cache's budget. */
+const SPARES_MAX = 64;
+
 export class KeptReaders<Key extends object, Reader extends { close(): void }> {
-  readonly #known = new WeakMap<Key, KeptReader<Reader>>();
+  readonly #pools = new WeakMap<Key, Pool<Reader>>();
+  /** The pool of each spare one, the oldest first. */
+  readonly #spares: Pool<Reader>[] = [];
   readonly #make: (key: Key) => Reader;
 
   constructor(make: (key: Key) => Reader) {
     this.#make = make;
   }
 
-  /** The reader of the layout as it is now. Behind each read: `done`. */
+  /** A reader of the layout as it is now. Behind each read: `done`. */
   of(key: Key, layoutVersion: number): KeptReader<Reader> {
-    const known = this.#known.get(key);
-    if (known?.layoutVersion === layoutVersion && !known.isBusy) return known;
-    const made = { reader: this.#make(key), layoutVersion, isBusy: false, isKept: true };
-    if (known !== undefined) letGo(known);
-    this.#known.set(key, made);
+    let pool = this.#pools.get(key);
+    if (pool?.layoutVersion !== layoutVersion) {
+      this.forget(key);
+      pool = { layoutVersion, readers: [] };
+      this.#pools.set(key, pool);
+    }
+    const { readers } = pool;
+    for (let i = 0; i < readers.length; i++) if (!readers[i]!.isBusy) return readers[i]!;
+    return this.#add(key, pool);
+  }
+
+  #add(key: Key, pool: Pool<Reader>): KeptReader<Reader> {
+    if (pool.readers.length > 0 && this.#spares.push(pool) > SPARES_MAX) {
+      const oldest = this.#spares.shift()!.readers.pop();
+      if (oldest !== undefined) letGo(oldest);
+    }
+    const made = { reader: this.#make(key), isBusy: false, isKept: true };
+    pool.readers.push(made);
     return made;
   }
 
@@ -34,11 +56,10 @@ export class KeptReaders<Key extends object, Reader extends { close(): void }> {
     if (!used.isKept) used.reader.close();
   }
 
-  /** The layout has changed: lets go of the files that the reader holds. */
+  /** The layout has changed: lets go of the files that the readers hold. */
   forget(key: Key): void {
-    const known = this.#known.get(key);
-    this.#known.delete(key);
-    if (known !== undefined) letGo(known);
+    for (const reader of this.#pools.get(key)?.readers.splice(0) ?? []) letGo(reader);
+    this.#pools.delete(key);
   }
 }
 

@@ -43,7 +43,7 @@ export class RowReaders {
     }
     const wishes = { high, low, points: true, cacheBlocks };
     const reader = new PointReader(region.stores.map((store) => pointStoreOf(store, wishes)));
-    return { reader, layoutVersion: region.layoutVersion, isBusy: false, isKept: false };
+    return { reader, isBusy: false, isKept: false };
   }
 
   /** See KeptReaders. */
@@ -91,10 +91,10 @@ export class RowReaders {
 /** What a point reader reads of a family: its sources, made with a window that the reader sets. */
 export function pointStoreOf(store: ReadableFamily, wishes: SourceWishes): PointStoreParts {
   const window = new FileWindow();
-  const { tally = null } = wishes;
+  const { high, low, points, cacheBlocks, hash = null, tally = null } = wishes;
   return {
     settings: store.settings,
-    sources: store.sources({ ...wishes, window }),
+    sources: store.sources({ high, low, points, cacheBlocks, window, tally, hash }),
     window,
     tally: tally === null ? null : tally.cells,
   };

@@ -7,7 +7,8 @@
  *               keys of the block share, as an exact number. Shorter keys count as padded with zeros: order is kept, equal
  *               numbers need the bytes.
  *
- * Prefixes are made at the first search: a scan never needs them. The bytes are never changed after construction.
+ * Prefixes are made when searches recur: a scan never needs them, nor a block that is read for one row.
+ * The bytes are never changed after construction.
  */
 import {
   BEFORE_LOW,
@@ -37,6 +38,9 @@ export interface FileStamp {
 
 /** Cells smaller than this on average are indexed every second or fourth. */
 const SPARSE_BELOW_BYTES = 64;
+
+/** Searches by bytes alone. Making the prefixes takes about as long as so many of them. */
+const PLAIN_SEARCHES = 8;
 
 /** Fixed overhead of a cached block beside its arrays, roughly: objects and map entry. */
 const OBJECT_BYTES = 400;
@@ -144,6 +148,7 @@ export class DataBlock {
   /** Count of shared leading bytes of rows, or of qualifiers when all cells are of one row. */
   #skip = 0;
   #isOneRow = false;
+  #searches = 0;
 
   /**
    * Takes over the bytes of `cells`. Checks that every cell is whole and well formed, so that cursors need not; throws
@@ -172,13 +177,14 @@ export class DataBlock {
     this.#entries = everyNth(scratch, this.#shift);
   }
 
-  /** Bytes this block occupies, with the prefixes that the first search will make. */
+  /** Bytes this block occupies, with the prefixes that searches will make. */
   get sizeBytes(): number {
     return OBJECT_BYTES + this.bytes.length + 12 * this.#entries.length;
   }
 
   /** Offset of the first cell at or after `key`, not before the cell at `from`; `end` if there is none. */
   search(key: SeekKey, from: number): number {
+    if (this.#searches < PLAIN_SEARCHES) return this.#refine(key, this.#searchBytes(key), from);
     const prefixes = this.#prefixes ?? this.#makePrefixes();
     const wanted = this.#prefixOf(key);
     let low = wanted === AFTER ? prefixes.length : 0;
@@ -195,6 +201,19 @@ export class DataBlock {
       }
     }
     return this.#refine(key, low, from);
+  }
+
+  /** First entry that is at or after the key. */
+  #searchBytes(key: SeekKey): number {
+    this.#searches++;
+    let low = 0;
+    let high = this.#entries.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#isBefore(middle, key)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   #isBefore(index: number, key: SeekKey): boolean {
