@@ -136,7 +136,7 @@ public class BenchClient {
     switch (work) {
       case "put": return (t, r) -> { t.put(new Put(key(r.nextInt(rows))).addColumn(F, Q, VALUE)); return 1; };
       case "get": return (t, r) -> { consume(t.get(new Get(key(r.nextInt(rows))))); return 1; };
-      case "increment": return (t, r) -> { t.incrementColumnValue(key(r.nextInt(rows)), F, N, 1); return 1; };
+      case "increment": return (t, r) -> { t.incrementColumnValue(key(r.nextInt(rows)), F, N, 1, Durability.USE_DEFAULT); return 1; };
       case "checkAndPut": return (t, r) -> {
         byte[] row = key(r.nextInt(rows));
         t.checkAndMutate(CheckAndMutate.newBuilder(row).ifEquals(F, Q, VALUE).build(new Put(row).addColumn(F, Q, VALUE)));

@@ -82,7 +82,9 @@ export async function startServer(
   args: readonly string[],
   options: { readonly cwd: string; readonly program: string; readonly ready: RegExp },
 ): Promise<RunningServer> {
-  const child = spawn(command, args, { cwd: options.cwd, stdio: ['pipe', 'pipe', 'inherit'] });
+  // Node parses these certificates before it runs any program, for 100 ms; no server here speaks TLS.
+  const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined };
+  const child = spawn(command, args, { cwd: options.cwd, env, stdio: ['pipe', 'pipe', 'inherit'] });
   const address = await new Promise<string>((resolve, reject) => {
     child.once('error', reject);
     child.once('exit', () => reject(new Error(`${command} ended before it was ready`)));
