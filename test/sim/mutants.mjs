@@ -175,8 +175,8 @@ export const MUTANTS = [
   {
     name: 'a file is closed while readers hold it',
     file: 'src/region/store_file.ts',
-    from: 'if (this.#holders === 0) done();',
-    to: 'done();',
+    from: 'if (this.#holders > 0 || this.#retire === null',
+    to: 'if (this.#retire === null',
   },
   {
     name: 'history goes and the floor stays',
@@ -224,7 +224,7 @@ export const MUTANTS = [
   {
     name: 'a snapshot names only what was flushed for it',
     file: 'src/engine/table_snapshots.ts',
-    from: 'for (const file of [...this.#liveFiles(table, region.id), ...flushed]) {',
+    from: 'for (const file of [...this.#liveFiles(table, region.id, tso), ...flushed]) {',
     to: 'for (const file of flushed) {',
   },
   {
