@@ -91,6 +91,11 @@ export class MaintainedLife extends ReadingLife {
     await this.connection.admin.flush(table);
     if (this.isOver || id === undefined || catalog.find(table)?.id !== id) return;
     this.parts.watch.claimFlushed(id, tso, step);
+    // By chance alone few gets ask for what a flush has just dropped.
+    const asOf = this.entries[this.entries.length >> 1]?.tso;
+    if (asOf === undefined || !this.isLive) return;
+    const rows = ['a', 'b', 'c', 'm'].map((row) => rowOf(table, row));
+    await this.read(table, { kind: 'getMany', rows, options: { asOf, versions: 100 } });
   }
 
   async #merge(table: string, index: number): Promise<void> {
