@@ -153,7 +153,7 @@ const SERVER: readonly Goal[] = [
   {
     id: 'server-cpu',
     issue: 10,
-    work: 'server CPU of every operation, of HBase’s',
+    work: 'server CPU of the worst operation, of HBase’s',
     measure: { kind: 'serverCpu' },
     unit: '×',
     bound: { most: 0.333 },
@@ -161,7 +161,7 @@ const SERVER: readonly Goal[] = [
   {
     id: 'server-throughput',
     issue: 10,
-    work: 'throughput of every operation, over its goal',
+    work: 'worst throughput, over its goal (3 × HBase or 0.8 × null)',
     measure: { kind: 'serverThroughput' },
     unit: '×',
     bound: { least: 1 },
