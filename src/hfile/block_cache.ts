@@ -1,23 +1,28 @@
 /**
  * Blocks of store files in memory, within a budget of bytes.
  *
- * Four lists, each with the most recently used in front:
+ * Five lists, each with the most recently used in front:
  *     probation   data blocks read once. A scan passes through here and leaves the rest alone.
  *     protected   data blocks read again; at most PROTECTED_SHARE of the budget, what falls out goes back to probation.
  *     inMemory    data blocks of IN_MEMORY families; at most IN_MEMORY_SHARE are preferred (HBase: LruBlockCache).
  *     index       index blocks and Bloom chunks; at most INDEX_SHARE are preferred.
- * Room is made from index or inMemory if over its share, else from probation while it is over its own, else from protected,
- * inMemory, index, probation, in this order.
+ *     outlines    of data blocks that were read for one row while the cache was full; at most OUTLINE_SHARE are preferred.
+ * Room is made from index, inMemory or outlines if over its share, else from probation while it is over its own, else from
+ * protected, inMemory, outlines, index, probation, in this order.
  *
  * A block taken out stays alive while a cursor refers to it: cursors need no pins. A hit looks in one map by number and
  * allocates nothing; it moves the block in its list only when something was added since its last move.
  */
 import { invariant } from '../io/index.ts';
+import { cellsOffsetOf } from './block_outline.ts';
+import type { BlockOutline } from './block_outline.ts';
 import type { DataBlock } from './data_block.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';
 
 export type CachedBlock = DataBlock | IndexChunk | BloomChunk;
+
+type CacheItem = CachedBlock | BlockOutline;
 
 /** What kind of block stands at a place that an index names. */
 export type BlockKind = CachedBlock['kind'];
@@ -30,7 +35,7 @@ export interface BlockRequest {
   readonly sizeOnDisk: number;
 }
 
-export type CachePriority = 'normal' | 'inMemory' | 'index';
+export type CachePriority = 'normal' | 'inMemory' | 'index' | 'outline';
 
 export const CACHE_SIZE_DEFAULT: number = 64 * 1024 * 1024;
 const PROTECTED_SHARE = 0.6;
@@ -43,6 +48,7 @@ const PROBATION_SHARE = 0.1;
 const STALE_FACTOR = 16;
 const IN_MEMORY_SHARE = 0.25;
 const INDEX_SHARE = 1 / 3;
+const OUTLINE_SHARE = 1 / 3;
 
 export interface BlockCacheMetrics {
   readonly hits: number;
@@ -57,7 +63,7 @@ export interface BlockCacheMetrics {
 /** A block's place in the cache, for who asks for it again and again. */
 export interface BlockHandle {
   /** Null once it has left the cache. */
-  readonly block: CachedBlock | null;
+  readonly block: CacheItem | null;
   /** Counts as a use. */
   touch(): void;
 }
@@ -65,14 +71,14 @@ export interface BlockHandle {
 class Entry implements BlockHandle {
   readonly file: CacheFile;
   readonly offset: number;
-  block: CachedBlock | null;
+  block: CacheItem | null;
   readonly sizeBytes: number;
   list: List;
   movedAt: number;
   before: Entry | null = null;
   after: Entry | null = null;
 
-  constructor(file: CacheFile, block: CachedBlock, list: List, tick: number) {
+  constructor(file: CacheFile, block: CacheItem, list: List, tick: number) {
     this.file = file;
     this.offset = block.offset;
     this.block = block;
@@ -132,7 +138,27 @@ export class CacheFile {
   /** The block at an offset of the file; undefined counts as a miss. */
   get(offset: number): CachedBlock | undefined {
     const entry = this.#entries.get(offset);
-    return entry === undefined ? this.#cache.countMiss() : this.#cache.touch(entry);
+    if (entry === undefined) return this.#cache.countMiss();
+    const item = this.#cache.touch(entry);
+    return item?.kind === 'outline' ? undefined : item;
+  }
+
+  /** The outline of the data block at an offset; null if none is kept. */
+  outlineOf(offset: number): BlockOutline | null {
+    const entry = this.#entries.get(cellsOffsetOf(offset));
+    if (entry?.block?.kind !== 'outline') return null;
+    this.#cache.moveUp(entry);
+    return entry.block;
+  }
+
+  /** Whether a data block of this size can be kept only in the place of others. */
+  lacksRoom(sizeBytes: number): boolean {
+    return this.#cache.lacksRoom(sizeBytes);
+  }
+
+  /** A piece of a block of this size is needed. True: the block is better read whole, and kept. */
+  wantsWhole(outline: BlockOutline, sizeBytes: number): boolean {
+    return this.#cache.wantsWhole(outline, sizeBytes);
   }
 
   /** The block's place, for a caller that has another way: a block that is not there counts as nothing. */
@@ -153,7 +179,7 @@ export class CacheFile {
   }
 
   /** Adds a block just read. A block already there, or a closed file, is left as it is. */
-  add(block: CachedBlock, priority: CachePriority): void {
+  add(block: CacheItem, priority: CachePriority): void {
     if (this.#isClosed || this.#entries.has(block.offset)) return;
     const entry = this.#cache.insert(this, block, priority);
     if (entry !== null) this.#entries.set(block.offset, entry);
@@ -182,6 +208,7 @@ export class BlockCache {
   readonly #protected: List = new List();
   readonly #inMemory: List = new List();
   readonly #index: List = new List();
+  readonly #outlines: List = new List();
   #lentBytes = 0;
   #tick = 0;
   #hits = 0;
@@ -204,7 +231,8 @@ export class BlockCache {
       this.#probation.sizeBytes +
       this.#protected.sizeBytes +
       this.#inMemory.sizeBytes +
-      this.#index.sizeBytes
+      this.#index.sizeBytes +
+      this.#outlines.sizeBytes
     );
   }
 
@@ -237,18 +265,32 @@ export class BlockCache {
     return undefined;
   }
 
-  touch(entry: Entry): CachedBlock | undefined {
+  touch(entry: Entry): CacheItem | undefined {
     this.#hits++;
     if (entry.list === this.#probation) this.#promote(entry);
-    else if (entry.movedAt !== this.#tick) {
-      entry.list.remove(entry);
-      entry.list.addFirst(entry);
-      entry.movedAt = this.#tick;
-    }
+    else this.moveUp(entry);
     return entry.block ?? undefined;
   }
 
-  insert(file: CacheFile, block: CachedBlock, priority: CachePriority): Entry | null {
+  moveUp(entry: Entry): void {
+    if (entry.movedAt === this.#tick) return;
+    entry.list.remove(entry);
+    entry.list.addFirst(entry);
+    entry.movedAt = this.#tick;
+  }
+
+  lacksRoom(sizeBytes: number): boolean {
+    // What has just gone may have left up to its own size free.
+    return this.sizeBytes + this.#lentBytes + 2 * sizeBytes > this.#budgetBytes;
+  }
+
+  wantsWhole(outline: BlockOutline, sizeBytes: number): boolean {
+    if (!this.lacksRoom(sizeBytes)) return true;
+    const dataBytes = this.#probation.sizeBytes + this.#protected.sizeBytes;
+    return outline.isOftenRead(this.#misses, dataBytes / sizeBytes);
+  }
+
+  insert(file: CacheFile, block: CacheItem, priority: CachePriority): Entry | null {
     const list = this.#listFor(priority);
     this.#tick++;
     const entry = new Entry(file, block, list, this.#tick);
@@ -269,6 +311,7 @@ export class BlockCache {
 
   #listFor(priority: CachePriority): List {
     if (priority === 'index') return this.#index;
+    if (priority === 'outline') return this.#outlines;
     return priority === 'inMemory' ? this.#inMemory : this.#probation;
   }
 
@@ -298,11 +341,18 @@ export class BlockCache {
   #victim(): Entry | null {
     if (this.#index.sizeBytes > INDEX_SHARE * this.#budgetBytes) return this.#index.last;
     if (this.#inMemory.sizeBytes > IN_MEMORY_SHARE * this.#budgetBytes) return this.#inMemory.last;
+    if (this.#outlines.sizeBytes > OUTLINE_SHARE * this.#budgetBytes) return this.#outlines.last;
     const stale = this.#protected.last;
     if (stale !== null && this.#tick - stale.movedAt > STALE_FACTOR * this.#blockCount)
       return stale;
     const isProbationLarge = this.#probation.sizeBytes > PROBATION_SHARE * this.#budgetBytes;
     if (isProbationLarge && this.#probation.last !== null) return this.#probation.last;
-    return this.#protected.last ?? this.#inMemory.last ?? this.#index.last ?? this.#probation.last;
+    return (
+      this.#protected.last ??
+      this.#inMemory.last ??
+      this.#outlines.last ??
+      this.#index.last ??
+      this.#probation.last
+    );
   }
 }

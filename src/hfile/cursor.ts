@@ -16,6 +16,8 @@ import type { BlockKind, BlockLookup, BlockRequest, CachedBlock } from './block_
 import { compareCellToKey } from './data_block.ts';
 import type { DataBlock, FileStamp } from './data_block.ts';
 import type { IndexChunk } from './index_chunk.ts';
+import { PieceFinder } from './piece_finder.ts';
+import type { PieceSource } from './piece_finder.ts';
 import { vlongHigh, vlongLow } from './varlen.ts';
 
 /** Bytes read at once when a scan runs through a file whose blocks are not in memory. */
@@ -31,7 +33,7 @@ const LONG_MIN = 16;
 const VLONG_OF_EIGHT = 0x88;
 
 /** What a cursor needs of its reader. */
-export interface BlockSource {
+export interface BlockSource extends PieceSource {
   readonly path: string;
   readonly root: IndexChunk;
   readonly indexLevels: number;
@@ -49,6 +51,8 @@ export interface CursorOptions {
   readonly readAheadBytes?: number;
   /** Reads ahead from the first block on: for compactions. */
   readonly sequential?: boolean;
+  /** It moves forward within the row of its last `seek` only, and may answer END behind that: so pieces of blocks will do. */
+  readonly singleRows?: boolean;
 }
 
 /** The start of a row, as a place to seek to. */
@@ -96,10 +100,13 @@ export class HFileCursor implements CellSource {
   #sequentialBlocks: number;
   readonly #sequentialFrom: number;
   #rowKey: RowKey | null = null;
+  #pieces: PieceFinder | null;
 
   constructor(reader: BlockSource, options: CursorOptions) {
     this.#reader = reader;
     this.#cacheBlocks = options.cacheBlocks ?? true;
+    this.#pieces =
+      options.singleRows === true && this.#cacheBlocks ? new PieceFinder(reader) : null;
     this.#readAheadBytes = options.readAheadBytes ?? READ_AHEAD_DEFAULT;
     this.#sequentialFrom = options.sequential === true ? SEQUENTIAL_MIN : 0;
     this.#sequentialBlocks = this.#sequentialFrom;
@@ -121,7 +128,7 @@ export class HFileCursor implements CellSource {
       this.#enter(block);
       return this.#place(at);
     }
-    return this.#enterAfter(block);
+    return block.form === 'cut' ? this.#end() : this.#enterAfter(block);
   }
 
   seekToFirst(): SourceState {
@@ -138,6 +145,7 @@ export class HFileCursor implements CellSource {
     const block = this.#block;
     invariant(block !== null, 'a cursor moves on only from a cell');
     if (this.#nextAt < block.end) return this.#place(this.#nextAt);
+    if (block.form === 'cut') return END;
     const answer = this.#stepBlock();
     if (answer !== READY) return answer;
     if (this.#sequentialBlocks < LONG_MIN) this.#sequentialBlocks++;
@@ -164,8 +172,8 @@ export class HFileCursor implements CellSource {
   endsRow(): boolean {
     const at = this.#nextAt;
     const block = this.#block;
-    // Behind the last cell of a block nobody knows.
-    if (block === null || at >= block.end) return false;
+    // Behind the last cell of a whole block nobody knows.
+    if (block === null || at >= block.end) return block?.form === 'cut';
     const { bytes } = block;
     const { rowAt, rowLength } = this.cell;
     return u16(bytes, at + 8) !== rowLength || !sameShort(bytes, at + 10, rowAt, rowLength);
@@ -174,7 +182,7 @@ export class HFileCursor implements CellSource {
   endsColumn(): boolean {
     const at = this.#nextAt;
     const block = this.#block;
-    if (block === null || at >= block.end) return false;
+    if (block === null || at >= block.end) return block?.form === 'cut';
     const { bytes } = block;
     const { rowLength, qualifierAt, qualifierLength } = this.cell;
     if (u16(bytes, at + 8) !== rowLength) return true;
@@ -208,10 +216,13 @@ export class HFileCursor implements CellSource {
   async load(): Promise<void> {
     const wanted = this.#wanted;
     if (wanted === null) return;
+    const pieces = this.#pieces;
     const run = wanted.kind === 'data' ? this.#runFrom(wanted) : null;
-    if (run === null) {
-      this.#held ??= new Map();
-      this.#held.set(wanted.offset, await this.#reader.load(wanted, this.#cacheBlocks));
+    if (pieces?.wantsPiece === true) await pieces.load();
+    else if (run === null) {
+      const block = await this.#reader.load(wanted, this.#cacheBlocks);
+      if (pieces !== null && block.kind === 'data') this.#reader.outline(block);
+      (this.#held ??= new Map()).set(wanted.offset, block);
     } else {
       const blocks = await this.#loadRun(run);
       this.#ahead ??= new Map();
@@ -243,6 +254,7 @@ export class HFileCursor implements CellSource {
 
   close(): void {
     this.#coming = null;
+    this.#pieces = null;
     this.#block = null;
     this.#held = null;
     this.#ahead = null;
@@ -347,7 +359,7 @@ export class HFileCursor implements CellSource {
       const index = Math.max(chunk.search(key), 0);
       this.#nextPath[level] = chunk;
       this.#nextPathAt[level] = index;
-      if (level === this.#levels - 1) return this.#dataBlock(chunk, index);
+      if (level === this.#levels - 1) return this.#dataBlock(chunk, index, key);
       const child = this.#indexChunk(chunk, index);
       if (child === null) return null;
       chunk = child;
@@ -426,21 +438,28 @@ export class HFileCursor implements CellSource {
     return this.#descendLast(level + 1);
   }
 
-  #dataBlock(chunk: IndexChunk, index: number): DataBlock | null {
-    const block = this.#get('data', chunk, index);
+  /** Or, for single rows, its piece with the key's row; without a key, its first. */
+  #dataBlock(chunk: IndexChunk, index: number, key: SeekKey | null = null): DataBlock | null {
+    const piece = this.#pieces?.held(chunk.entries.offsets[index]!, key);
+    const block = piece ?? this.#get('data', chunk, index, key);
     if (block === NEED_LOAD) return null;
     invariant(block.kind === 'data', 'a leaf entry names a data block');
     return block;
   }
 
   #indexChunk(chunk: IndexChunk, index: number): IndexChunk | null {
-    const block = this.#get('index', chunk, index);
+    const block = this.#get('index', chunk, index, null);
     if (block === NEED_LOAD) return null;
     invariant(block.kind === 'index', 'an upper entry names an index block');
     return block;
   }
 
-  #get(kind: BlockKind, chunk: IndexChunk, index: number): CachedBlock | typeof NEED_LOAD {
+  #get(
+    kind: BlockKind,
+    chunk: IndexChunk,
+    index: number,
+    key: SeekKey | null,
+  ): CachedBlock | typeof NEED_LOAD {
     const offset = chunk.entries.offsets[index]!;
     const current = this.#block;
     if (current !== null && current.offset === offset && kind === 'data') return current;
@@ -451,6 +470,7 @@ export class HFileCursor implements CellSource {
     const block = own ?? this.#reader.cached.get(offset);
     if (block !== undefined && block.kind === kind) return block;
     this.#wanted = { kind, offset, sizeOnDisk: chunk.entries.sizes[index]! };
+    this.#pieces?.want(this.#wanted, key);
     return NEED_LOAD;
   }
 

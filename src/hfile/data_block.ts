@@ -131,6 +131,12 @@ export class OffsetList {
   }
 }
 
+/**
+ * `plain`: a block whose cells are in the file as they are here. `decoded`: any other block. `cut`: a piece of a plain block
+ * (block_outline.ts) that ends with a row, and other rows come behind it. `last`: the piece that ends with its block.
+ */
+export type BlockForm = 'plain' | 'decoded' | 'cut' | 'last';
+
 export class DataBlock {
   readonly kind = 'data';
   /** Offset in the file. */
@@ -142,6 +148,8 @@ export class DataBlock {
   readonly lastCellAt: number;
   readonly hasTags: boolean;
   readonly hasWriteNumbers: boolean;
+  /** What it is of the file. */
+  readonly form: BlockForm;
   readonly #entries: Uint32Array;
   readonly #shift: number;
   #prefixes: Float64Array | null = null;
@@ -160,8 +168,10 @@ export class DataBlock {
     shape: CellsShape,
     stamp: FileStamp | null,
     scratch: OffsetList,
+    form: BlockForm,
   ) {
     this.offset = offset;
+    this.form = form;
     this.bytes = cells.bytes;
     this.words = wordsOf(cells.bytes);
     this.end = cells.end;

@@ -31,6 +31,8 @@ import {
 import type { BlockContext, PlainBlock } from './block.ts';
 import { decodeCells } from './block_decoding.ts';
 import type { CellsShape } from './block_decoding.ts';
+import { BlockOutline } from './block_outline.ts';
+import type { PieceRequest } from './block_outline.ts';
 import { BloomChunk, decodeBloomMeta } from './bloom.ts';
 import type { BloomMeta } from './bloom.ts';
 import { BloomProbe } from './bloom_probe.ts';
@@ -97,6 +99,7 @@ export class HFileReader implements BlockSource {
   readonly deleteFamilyBloom: BloomMeta | null;
   readonly probe: BloomProbe;
   readonly cached: CacheFile;
+  readonly outlines: CacheFile;
   readonly #handle: FileHandle;
   readonly #context: BlockContext;
   readonly #shape: CellsShape;
@@ -117,6 +120,7 @@ export class HFileReader implements BlockSource {
     this.bloom = bloomOf(parts, MAGIC_BLOOM_META);
     this.deleteFamilyBloom = bloomOf(parts, MAGIC_DELETE_FAMILY_BLOOM_META);
     this.cached = cache.file();
+    this.outlines = this.cached;
     this.#handle = parts.handle;
     this.#context = parts.context;
     this.#shape = {
@@ -212,6 +216,23 @@ export class HFileReader implements BlockSource {
     return blocks;
   }
 
+  async loadPiece({ offset, size, crc, isCut }: PieceRequest): Promise<DataBlock> {
+    const bytes = await readFully(this.#handle, offset, size);
+    if (this.#context.checksums.crc32c(bytes, 0, size) !== crc) {
+      throw new CorruptionException('a block has changed since it was checked', this.path, offset);
+    }
+    const cells = { bytes, end: size };
+    return new DataBlock(offset, cells, this.#shape, null, this.#scratch, isCut ? 'cut' : 'last');
+  }
+
+  outline(block: DataBlock): void {
+    const { cached } = this;
+    if (block.form !== 'plain' || this.#isInMemory || !cached.lacksRoom(block.end)) return;
+    if (cached.outlineOf(block.offset) !== null) return;
+    const outline = BlockOutline.of(block, this.#context.checksums);
+    if (outline !== null) cached.add(outline, 'outline');
+  }
+
   /** Adds a block that `loadRun` gave to the cache. */
   keep(block: CachedBlock): void {
     this.cached.add(block, this.#priority(block));
@@ -231,6 +252,11 @@ export class HFileReader implements BlockSource {
   async #read(request: BlockRequest): Promise<CachedBlock> {
     const buf = await readFully(this.#handle, request.offset, request.sizeOnDisk);
     return this.#parse(request, buf);
+  }
+
+  #isPlain({ magic }: PlainBlock): boolean {
+    const isStamped = this.stamp !== null && this.stamp.timestamp !== null;
+    return magic === MAGIC_DATA && this.#context.codec === null && !isStamped;
   }
 
   #parse(request: BlockRequest, buf: Uint8Array): CachedBlock {
@@ -254,6 +280,7 @@ export class HFileReader implements BlockSource {
             this.#shape,
             this.stamp,
             this.#scratch,
+            this.#isPlain(block) ? 'plain' : 'decoded',
           );
         case 'index':
           expectMagic(context, block, MAGIC_LEAF_INDEX, MAGIC_INTERMEDIATE_INDEX);

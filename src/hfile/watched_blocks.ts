@@ -1,10 +1,11 @@
 /** A file's blocks as its cursors and Bloom filters see them, each use told to whoever watches: for explanations of reads. */
 import type { BlockLookup, BlockRequest, CachedBlock } from './block_cache.ts';
+import type { PieceRequest } from './block_outline.ts';
 import { BloomProbe } from './bloom_probe.ts';
 import { HFileCursor } from './cursor.ts';
 import type { BlockSource, CursorOptions } from './cursor.ts';
 import type { IndexChunk } from './index_chunk.ts';
-import type { FileStamp } from './data_block.ts';
+import type { DataBlock, FileStamp } from './data_block.ts';
 import type { HFileReader } from './reader.ts';
 
 /** Told of blocks. A move that is made again after a wait tells of the same blocks again. */
@@ -21,6 +22,7 @@ export class WatchedFile implements BlockSource {
   readonly indexLevels: number;
   readonly stamp: FileStamp | null;
   readonly cached: BlockLookup;
+  readonly outlines: BlockSource['outlines'];
   readonly probe: BloomProbe;
   readonly #reader: HFileReader;
   readonly #watch: BlockWatch;
@@ -30,6 +32,7 @@ export class WatchedFile implements BlockSource {
     this.root = reader.root;
     this.indexLevels = reader.indexLevels;
     this.stamp = reader.stamp;
+    this.outlines = reader.outlines;
     this.#reader = reader;
     this.#watch = watch;
     const { cached } = reader;
@@ -65,6 +68,16 @@ export class WatchedFile implements BlockSource {
     const blocks = await this.#reader.loadRun(requests, isKept);
     for (const [i, block] of blocks.entries()) this.#watch.fromDisk(block, requests[i]!.sizeOnDisk);
     return blocks;
+  }
+
+  async loadPiece(request: PieceRequest): Promise<DataBlock> {
+    const piece = await this.#reader.loadPiece(request);
+    this.#watch.fromDisk(piece, request.size);
+    return piece;
+  }
+
+  outline(block: DataBlock): void {
+    this.#reader.outline(block);
   }
 
   keep(block: CachedBlock): void {

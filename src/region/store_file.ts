@@ -83,7 +83,7 @@ export class StoreFile {
     tally: SourceTally | null = null,
   ): CellSource {
     this.#holders++;
-    return new PointSource(this, options, window, hash, tally);
+    return new PointSource(this, { ...options, singleRows: true }, window, hash, tally);
   }
 
   /** The open reader, or null: `open` first. */

@@ -1,0 +1,75 @@
+/** How a cursor for single rows gets by with pieces of blocks that are not in the cache (block_outline.ts). */
+import type { SeekKey } from '../cell/index.ts';
+import type { BlockRequest, CacheFile } from './block_cache.ts';
+import { cellsOffsetOf } from './block_outline.ts';
+import type { BlockOutline, PieceRequest } from './block_outline.ts';
+import type { DataBlock } from './data_block.ts';
+
+/** What is needed of a file for that. */
+export interface PieceSource {
+  readonly outlines: Pick<CacheFile, 'outlineOf' | 'wantsWhole'>;
+  /** Rejects with IoException or CorruptionException. */
+  loadPiece(request: PieceRequest): Promise<DataBlock>;
+  /** Remembers the outline of a block that was read for one row, if that is of use. */
+  outline(block: DataBlock): void;
+}
+
+interface WantedPiece {
+  readonly outline: BlockOutline;
+  readonly request: PieceRequest;
+}
+
+interface HeldPiece {
+  readonly outline: BlockOutline;
+  readonly piece: DataBlock;
+}
+
+/**
+ * One a cursor. Pieces do not go to the cache: rows that are read again do. A `key` names the piece that has its row; null, the
+ * block's first.
+ */
+export class PieceFinder {
+  readonly #source: PieceSource;
+  #wanted: WantedPiece | null = null;
+  /** One move needs two at most: the last of a block, and the first of the next. */
+  #newer: HeldPiece | null = null;
+  #older: HeldPiece | null = null;
+
+  constructor(source: PieceSource) {
+    this.#source = source;
+  }
+
+  /** The piece of the block at this offset, if it was loaded lately. */
+  held(blockOffset: number, key: SeekKey | null): DataBlock | null {
+    return pieceIn(this.#newer, blockOffset, key) ?? pieceIn(this.#older, blockOffset, key);
+  }
+
+  /** The cursor is going to wait for this block: decides whether a piece will do. */
+  want(block: BlockRequest, key: SeekKey | null): void {
+    const { outlines } = this.#source;
+    const outline = block.kind === 'data' ? outlines.outlineOf(block.offset) : null;
+    const willDo = outline !== null && !outlines.wantsWhole(outline, block.sizeOnDisk);
+    this.#wanted = willDo ? { outline, request: outline.pieceFor(key) } : null;
+  }
+
+  get wantsPiece(): boolean {
+    return this.#wanted !== null;
+  }
+
+  /** Only if it `wantsPiece`. */
+  async load(): Promise<void> {
+    const { outline, request } = this.#wanted!;
+    const piece = await this.#source.loadPiece(request);
+    this.#older = this.#newer;
+    this.#newer = { outline, piece };
+  }
+}
+
+function pieceIn(
+  held: HeldPiece | null,
+  blockOffset: number,
+  key: SeekKey | null,
+): DataBlock | null {
+  if (held === null || held.outline.offset !== cellsOffsetOf(blockOffset)) return null;
+  return held.outline.pieceFor(key).offset === held.piece.offset ? held.piece : null;
+}
