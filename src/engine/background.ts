@@ -3,7 +3,6 @@
  * segments free that nothing needs any more.
  */
 import type { Env } from '../io/index.ts';
-import { put } from '../manifest/index.ts';
 import type { Manifest } from '../manifest/index.ts';
 import { COMPACTION_RULES } from '../region/index.ts';
 import type { CompactionRules, Region, Store } from '../region/index.ts';
@@ -215,11 +214,10 @@ export class Background {
         oldest ?? { high: readPoint.durableHigh, low: readPoint.durableLow },
         unsynced,
       );
-      if (nonces.size > 0) {
-        // The log keeps what is above: only what is in files, and so on the disk, may leave it.
-        const asOfTso = joinHalves(readPoint.durableHigh, readPoint.durableLow);
-        await manifest.commit([put('nonces', { asOfTso, body: nonces.pack(asOfTso) })]);
-      }
+      // The log keeps what is above: only what is in files, and so on the disk, may leave it.
+      const durable = joinHalves(readPoint.durableHigh, readPoint.durableLow);
+      const edits = nonces.checkpoint([...manifest.all('nonces')], durable);
+      if (edits.length > 0) await manifest.commit(edits);
       await log.releaseBelow(high, low, { archive: archive.isWanted });
       await archive.prune();
       if (oldest !== null && log.sizeBytes > settings.logBytesMax) {

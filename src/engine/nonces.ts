@@ -5,6 +5,8 @@
  */
 import type { Clock } from '../io/index.ts';
 import { putU64, u64 } from '../cell/index.ts';
+import { put, remove } from '../manifest/index.ts';
+import type { Edit, NoncesRecord } from '../manifest/index.ts';
 import type { Nonce } from '../model/index.ts';
 import { IllegalArgumentException, requireObject } from '../model/index.ts';
 import { NONCE_RECORD_SIZE, NONCE_SIZE, NonceTable } from './nonce_table.ts';
@@ -51,26 +53,37 @@ export class Nonces {
   }
 
   /**
-   * Nonces of commits at or below `upTo` and their commits, 24 bytes each, for a checkpoint that outlives the log's segments.
-   * Those commits must be on the disk: a nonce that is remembered for a commit that power has taken would answer its repeat,
-   * and nothing would be written.
+   * The edits that bring the manifest's records, `kept`, up to the commits at or below `upTo`, so that their nonces outlive the log's
+   * segments: each nonce is written once, and goes with its record. Those commits must be on the disk: a nonce that is remembered
+   * for a commit that power has taken would answer its repeat, and nothing would be written.
    */
-  pack(upTo: bigint): Uint8Array {
-    return this.#committed.between(this.#oldestKept(), upTo);
+  checkpoint(kept: readonly NoncesRecord[], upTo: bigint): Edit<'nonces'>[] {
+    const table = this.#committed;
+    table.dropBelow(this.#oldestKept());
+    const { oldest } = table;
+    const gone = kept.filter(({ asOfTso }) => oldest === null || asOfTso < oldest);
+    const added = table
+      .between((kept.at(-1)?.asOfTso ?? 0n) + 1n, upTo)
+      .map((body) => put('nonces', { asOfTso: u64(body, body.length - 8), body }));
+    return [...gone.map(({ asOfTso }) => remove('nonces', asOfTso)), ...added];
   }
 
-  /** Takes what `pack` gave, before the log is replayed. */
-  unpack(body: Uint8Array): void {
+  /** Takes the manifest's records, the oldest first, before the log is replayed. */
+  restore(kept: Iterable<NoncesRecord>): void {
     const oldest = this.#oldestKept();
-    for (let at = 0; at + NONCE_RECORD_SIZE <= body.length; at += NONCE_RECORD_SIZE) {
-      const tso = u64(body, at + NONCE_SIZE);
-      if (tso >= oldest) this.committed(body.subarray(at, at + NONCE_SIZE), tso);
+    for (const { body } of kept) {
+      for (let at = 0; at + NONCE_RECORD_SIZE <= body.length; at += NONCE_RECORD_SIZE) {
+        const tso = u64(body, at + NONCE_SIZE);
+        // Records of earlier versions each began with the oldest nonce.
+        if (tso < oldest || tso <= this.#newestTso) continue;
+        this.committed(body.subarray(at, at + NONCE_SIZE), tso);
+      }
     }
   }
 
   /** The commit with this nonce was made, at this TSO: told in the commit's step, whatever becomes of its answer. */
   committed(nonce: Uint8Array, tso: bigint): void {
-    if (this.#committed.isFull) this.#committed.makeRoom(this.#oldestKept());
+    if (this.#committed.isAtChunkEnd) this.#committed.dropBelow(this.#oldestKept());
     this.#committed.add(nonce, tso);
     if (tso > this.#newestTso) this.#newestTso = tso;
   }

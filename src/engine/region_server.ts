@@ -4,7 +4,7 @@
  */
 import { invariant, memoryEnv, realEnv } from '../io/index.ts';
 import type { Env, FolderLock, StoreException } from '../io/index.ts';
-import { DataLayout, Manifest, ONLY } from '../manifest/index.ts';
+import { DataLayout, Manifest } from '../manifest/index.ts';
 import { IllegalArgumentException, StoreClosedException, shown } from '../model/index.ts';
 import type { FileDescription, RegionDescription, StoreStatus } from '../model/index.ts';
 import { FRESH_ORACLE, Oracle, inManifest } from '../tso/index.ts';
@@ -481,8 +481,7 @@ async function recover(opened: Opened): Promise<RegionServer> {
   await forgetUnsynced(manifest, logger);
   for (const table of catalog.tables()) files.attach(table);
   const nonces = new Nonces(env.clock);
-  const kept = manifest.get('nonces', ONLY);
-  if (kept !== undefined) nonces.unpack(kept.body);
+  nonces.restore(manifest.all('nonces'));
   const replay = new LogReplay(catalog, manifest, nonces);
   const logOptions = {
     ...logOptionsOf(settings, manifest),

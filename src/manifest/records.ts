@@ -253,7 +253,7 @@ export interface DroppedIdRecord {
   readonly tso: bigint;
 }
 
-/** The nonces of the last 30 minutes that log segments no longer hold. */
+/** Nonces of the last 30 minutes that log segments may no longer hold: those behind the record before, up to `asOfTso`. */
 export interface NoncesRecord {
   readonly asOfTso: bigint;
   readonly body: Uint8Array;
@@ -283,7 +283,7 @@ export interface Collections {
   readonly backup: Entry<string, BackupRecord>;
   readonly hold: Entry<string, HoldRecord>;
   readonly droppedId: Entry<string, DroppedIdRecord>;
-  readonly nonces: Entry<string, NoncesRecord>;
+  readonly nonces: Entry<bigint, NoncesRecord>;
   readonly setting: Entry<string, SettingRecord>;
 }
 
@@ -518,8 +518,8 @@ export const COLLECTIONS: {
   },
   nonces: {
     code: 13,
-    keyField: text,
-    keyOf: () => ONLY,
+    keyField: u64,
+    keyOf: (record) => record.asOfTso,
     field: struct<NoncesRecord>({ asOfTso: u64, body: bytes }),
   },
   setting: {

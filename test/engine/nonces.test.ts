@@ -1,10 +1,18 @@
 /** A nonce is good for one commit, whatever becomes of the first answer. */
 import { expect, test } from 'vitest';
-import { Nonces } from '../../src/engine/nonces.ts';
+import { NONCE_KEPT_MS, Nonces, nonceBytes } from '../../src/engine/nonces.ts';
+import type { Edit, NoncesRecord } from '../../src/manifest/index.ts';
 import { open } from '../../src/engine/index.ts';
 
 const clock = { nowMs: () => 1_800_000_000_000, monotonicMs: () => 0 };
 const nonce = Uint8Array.from({ length: 16 }, (_, i) => i);
+
+/** The manifest's records behind these edits. */
+function applied(kept: readonly NoncesRecord[], edits: readonly Edit<'nonces'>[]): NoncesRecord[] {
+  const gone = edits.flatMap((edit) => ('key' in edit ? [edit.key] : []));
+  const added = edits.flatMap((edit) => ('record' in edit ? [edit.record] : []));
+  return [...kept.filter(({ asOfTso }) => !gone.includes(asOfTso)), ...added];
+}
 
 test('a first that committed and whose answer failed is not run again', async () => {
   const nonces = new Nonces(clock);
@@ -85,7 +93,7 @@ test('only nonces of commits that are on the disk are noted for the next open', 
   }
   // Power takes what is above: its repeat must be written, not answered.
   const next = new Nonces(clock);
-  next.unpack(nonces.pack(atMs + 5n));
+  next.restore(applied([], nonces.checkpoint([], atMs + 5n)));
   const run = (bytes: Uint8Array): Promise<string> =>
     next.once(
       bytes,
@@ -94,4 +102,42 @@ test('only nonces of commits that are on the disk are noted for the next open', 
     );
   expect(await run(nonce)).toBe(`repeated ${atMs + 5n}`);
   expect(await run(other)).toBe('ran');
+});
+
+test('checkpoints write each nonce once, and give it up after its time', async () => {
+  let nowMs = clock.nowMs();
+  const moving = { ...clock, nowMs: () => nowMs };
+  const nonces = new Nonces(moving);
+  const nonceOf = (i: number): Uint8Array => nonceBytes({ group: 1n, nonce: BigInt(i) });
+  const bytesOf = (records: readonly NoncesRecord[]): number =>
+    records.reduce((sum, { body }) => sum + body.length, 0);
+  const tsos: bigint[] = [];
+  let kept: NoncesRecord[] = [];
+  for (let round = 0; round < 10; round++) {
+    nowMs += NONCE_KEPT_MS / 4;
+    for (let i = 0; i < 3000; i++) {
+      tsos.push((BigInt(nowMs) << 18n) + BigInt(i));
+      nonces.committed(nonceOf(tsos.length - 1), tsos.at(-1)!);
+    }
+    const edits = nonces.checkpoint(kept, tsos.at(-1)!);
+    expect(bytesOf(applied([], edits))).toBe(3000 * 24);
+    kept = applied(kept, edits);
+    expect(bytesOf(kept)).toBeLessThanOrEqual(6 * 3000 * 24);
+    expect(nonces.checkpoint(kept, tsos.at(-1)!)).toEqual([]);
+  }
+  const next = new Nonces(moving);
+  // As an earlier version left them: the same nonces more than once.
+  next.restore([...kept, ...kept]);
+  expect(next.size).toBe(5 * 3000);
+  for (let i = 5 * 3000; i < tsos.length; i += 7) {
+    const answer = next.once(
+      nonceOf(i),
+      async () => 0n,
+      async (tso) => tso,
+    );
+    expect(await answer).toBe(tsos[i]);
+  }
+  nowMs += NONCE_KEPT_MS + 1;
+  expect(applied(kept, nonces.checkpoint(kept, tsos.at(-1)!))).toEqual([]);
+  expect(nonces.size).toBe(0);
 });

@@ -195,6 +195,6 @@ export const keysOfEach: Readonly<
   backup: 'b1',
   hold: 'h',
   droppedId: 'family/8',
-  nonces: 'only',
+  nonces: 4n,
   setting: 'x',
 };
