@@ -16,6 +16,10 @@ import { parseAst } from 'rolldown/parseAst';
 // Loaded at their first use, by themselves: native, WebAssembly, or large and used by few.
 const LATER = [/^@node-rs\//, /^@bokuweb\//, 'lz4-wasm-nodejs', 'snappyjs', 'fastify'];
 
+// Node's own are getters of the global object, which V8 calls at each use; `performance` even by way of its runtime.
+const GLOBALS = `const { Buffer } = require('node:buffer');
+const { performance } = require('node:perf_hooks');`;
+
 /** Workers, data and the pool find files by their own module's URL, which in one file would be the same for all. */
 const moduleUrls = (dist) => ({
   name: 'module-urls',
@@ -106,6 +110,8 @@ const constantClasses = (code) => code.replaceAll(/^var (?=[\w$]+ = class\b)/gm,
 
 function checkScope(code, input) {
   if (code.includes('__esm')) throw new Error(`${input} imports a module of ours by import()`);
+  // Each read and write of a file would look its function up through a getter, by V8's runtime.
+  if (code.includes('__toESM(node_fs')) throw new Error(`${input} imports node:fs as a whole`);
 }
 
 /** A module with all that it imports, but for `external`, as one of CommonJS. */
@@ -124,6 +130,7 @@ async function joined(dist, input, external, plugins = []) {
     // Jobs and errors are known by their names in other threads.
     keepNames: true,
     comments: false,
+    intro: GLOBALS,
   });
   await build.close();
   const [{ code, moduleIds, exports }, more] = output;

@@ -2,7 +2,7 @@
  * Who a process is, beyond its number: numbers are reused, and survive neither a reboot nor a container. Where the
  * platform tells (Linux), a process is its number, the start time of that number, the boot and the number space.
  */
-import * as fs from 'node:fs';
+import { readFileSync, readlinkSync } from 'node:fs';
 import * as os from 'node:os';
 import { systemCode } from './real_errors.ts';
 
@@ -32,13 +32,13 @@ function textOrEmpty(read: () => string): string {
 
 /** Field 22 of /proc/PID/stat: ticks from boot to the start. The command before it may hold anything but ends at ')'. */
 function startTimeOf(pid: number): string {
-  const stat = textOrEmpty(() => fs.readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  const stat = textOrEmpty(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
   return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
 }
 
 /** A killed process whose parent has not asked for its status keeps its number, but holds nothing. */
 function isZombie(pid: number): boolean {
-  const stat = textOrEmpty(() => fs.readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  const stat = textOrEmpty(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
   const state = stat.charAt(stat.lastIndexOf(')') + 2);
   return state === 'Z' || state === 'X';
 }
@@ -47,8 +47,8 @@ export function ownIdentity(): ProcessIdentity {
   return {
     pid: process.pid,
     startTime: startTimeOf(process.pid),
-    boot: textOrEmpty(() => fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')),
-    pidSpace: textOrEmpty(() => fs.readlinkSync('/proc/self/ns/pid')),
+    boot: textOrEmpty(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')),
+    pidSpace: textOrEmpty(() => readlinkSync('/proc/self/ns/pid')),
     host: os.hostname(),
   };
 }

@@ -1,5 +1,5 @@
 /** The file system of the machine, on `node:fs`, with our errors; copies are made by fs-extra, which is loaded for the first. */
-import * as fs from 'node:fs';
+import { constants, open, promises } from 'node:fs';
 import path from 'node:path';
 import type {
   FileHandle,
@@ -15,9 +15,9 @@ import { RealFileHandle } from './real_handle.ts';
 import { lockRealFolder, realLockHolder } from './real_lock.ts';
 
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
-  read: fs.constants.O_RDONLY,
-  create: fs.constants.O_RDWR | fs.constants.O_CREAT | fs.constants.O_EXCL,
-  write: fs.constants.O_RDWR | fs.constants.O_CREAT,
+  read: constants.O_RDONLY,
+  create: constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
+  write: constants.O_RDWR | constants.O_CREAT,
 };
 
 /** What a platform or a medium answers that cannot sync a folder: Windows, some network file systems. */
@@ -51,7 +51,7 @@ async function ensureFolder(folder: string): Promise<void> {
   if (await isMade(folder)) return;
   const parent = path.dirname(folder);
   if (parent !== folder) await ensureFolder(parent);
-  await fs.promises.mkdir(folder).catch(async (error: unknown) => {
+  await promises.mkdir(folder).catch(async (error: unknown) => {
     // Somebody else may have been quicker.
     if (!(await isMade(folder))) throw error;
   });
@@ -60,12 +60,12 @@ async function ensureFolder(folder: string): Promise<void> {
 /** Whether the folder is there or could be made at once; false if its parent is missing. */
 async function isMade(folder: string): Promise<boolean> {
   try {
-    await fs.promises.mkdir(folder);
+    await promises.mkdir(folder);
     return true;
   } catch (error) {
     const code = systemCode(error);
     if (code === 'ENOENT') return false;
-    const isThere = await fs.promises.stat(folder).then(
+    const isThere = await promises.stat(folder).then(
       (stat) => stat.isDirectory(),
       () => false,
     );
@@ -77,7 +77,7 @@ async function isMade(folder: string): Promise<boolean> {
 export class RealFs implements FileSystem {
   open(path: string, mode: OpenMode): Promise<FileHandle> {
     return new Promise((resolve, reject) => {
-      fs.open(path, OPEN_FLAGS[mode], 0o644, (error, fd) => {
+      open(path, OPEN_FLAGS[mode], 0o644, (error, fd) => {
         if (error === null) resolve(new RealFileHandle(path, fd));
         else reject(toIoException(error, mode === 'create' ? 'create' : 'open', path));
       });
@@ -85,17 +85,17 @@ export class RealFs implements FileSystem {
   }
 
   readFile(path: string): Promise<Uint8Array> {
-    return guard('read', path, () => fs.promises.readFile(path));
+    return guard('read', path, () => promises.readFile(path));
   }
 
   list(path: string): Promise<string[]> {
-    return guard('list', path, async () => (await fs.promises.readdir(path)).sort());
+    return guard('list', path, async () => (await promises.readdir(path)).sort());
   }
 
   stat(path: string): Promise<FileStat | null> {
     return guard('stat', path, async () => {
       try {
-        const stat = await fs.promises.stat(path);
+        const stat = await promises.stat(path);
         return {
           sizeBytes: stat.size,
           isDirectory: stat.isDirectory(),
@@ -114,11 +114,11 @@ export class RealFs implements FileSystem {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return guard(`rename to ${to} the file`, from, () => fs.promises.rename(from, to));
+    return guard(`rename to ${to} the file`, from, () => promises.rename(from, to));
   }
 
   link(from: string, to: string): Promise<void> {
-    return guard(`link as ${to} the file`, from, () => fs.promises.link(from, to));
+    return guard(`link as ${to} the file`, from, () => promises.link(from, to));
   }
 
   copy(from: string, to: string): Promise<void> {
@@ -129,10 +129,10 @@ export class RealFs implements FileSystem {
   }
 
   clone(from: string, to: string): Promise<boolean> {
-    const { COPYFILE_EXCL, COPYFILE_FICLONE_FORCE } = fs.constants;
+    const { COPYFILE_EXCL, COPYFILE_FICLONE_FORCE } = constants;
     return guard(`clone as ${to} the file`, from, async () => {
       try {
-        await fs.promises.copyFile(from, to, COPYFILE_EXCL | COPYFILE_FICLONE_FORCE);
+        await promises.copyFile(from, to, COPYFILE_EXCL | COPYFILE_FICLONE_FORCE);
         return true;
       } catch (error) {
         if (!CANNOT_CLONE.has(systemCode(error))) throw error;
@@ -142,19 +142,19 @@ export class RealFs implements FileSystem {
   }
 
   async realPath(given: string): Promise<string> {
-    const real = await guard('resolve', given, () => fs.promises.realpath(given));
+    const real = await guard('resolve', given, () => promises.realpath(given));
     return real.replaceAll(path.sep, '/');
   }
 
   remove(path: string): Promise<void> {
-    return guard('remove', path, () => fs.promises.rm(path, { recursive: true, force: true }));
+    return guard('remove', path, () => promises.rm(path, { recursive: true, force: true }));
   }
 
   syncFolder(path: string): Promise<void> {
     // Windows opens no folders for this; its file system keeps the order of entries in its journal.
     if (process.platform === 'win32') return Promise.resolve();
     return guard('sync the folder', path, async () => {
-      const folder = await fs.promises.open(path, 'r');
+      const folder = await promises.open(path, 'r');
       try {
         await folder.sync();
       } catch (error) {

@@ -2,7 +2,17 @@
  * An open file on `node:fs`. The log does one write and one sync a group commit, so a call costs one promise and no
  * more: callbacks on a numeric descriptor, no `FileHandle` of Node's.
  */
-import * as fs from 'node:fs';
+import {
+  close,
+  fdatasync,
+  fdatasyncSync,
+  fstat,
+  ftruncate,
+  read,
+  readSync,
+  write,
+  writeSync,
+} from 'node:fs';
 import type { FileHandle } from './env.ts';
 import { IoException } from './errors.ts';
 import { ReadPace } from './read_pace.ts';
@@ -40,7 +50,7 @@ export class RealFileHandle implements FileHandle {
     try {
       let done = 0;
       while (done < buf.length) {
-        const count = fs.readSync(this.#open(), buf, done, buf.length - done, at + done);
+        const count = readSync(this.#open(), buf, done, buf.length - done, at + done);
         if (count === 0) break;
         done += count;
       }
@@ -62,7 +72,7 @@ export class RealFileHandle implements FileHandle {
     try {
       let done = 0;
       while (done < data.length) {
-        done += fs.writeSync(this.#open(), data, done, data.length - done, at + done);
+        done += writeSync(this.#open(), data, done, data.length - done, at + done);
       }
     } catch (error) {
       throw toIoException(error, 'write', this.path);
@@ -73,7 +83,7 @@ export class RealFileHandle implements FileHandle {
     return new Promise((resolve, reject) => {
       if (this.#fd === CLOSED) return reject(this.#closed());
       this.#inFlight++;
-      fs.fdatasync(this.#fd, (error) => {
+      fdatasync(this.#fd, (error) => {
         this.#answered();
         if (error === null) resolve();
         else reject(toIoException(error, 'sync', this.path));
@@ -83,7 +93,7 @@ export class RealFileHandle implements FileHandle {
 
   syncSync(): void {
     try {
-      fs.fdatasyncSync(this.#open());
+      fdatasyncSync(this.#open());
     } catch (error) {
       throw toIoException(error, 'sync', this.path);
     }
@@ -93,7 +103,7 @@ export class RealFileHandle implements FileHandle {
     return new Promise((resolve, reject) => {
       if (this.#fd === CLOSED) return reject(this.#closed());
       this.#inFlight++;
-      fs.ftruncate(this.#fd, sizeBytes, (error) => {
+      ftruncate(this.#fd, sizeBytes, (error) => {
         this.#answered();
         if (error === null) resolve();
         else reject(toIoException(error, 'truncate', this.path));
@@ -105,7 +115,7 @@ export class RealFileHandle implements FileHandle {
     return new Promise((resolve, reject) => {
       if (this.#fd === CLOSED) return reject(this.#closed());
       this.#inFlight++;
-      fs.fstat(this.#fd, (error, stat) => {
+      fstat(this.#fd, (error, stat) => {
         this.#answered();
         if (error === null) resolve(stat.size);
         else reject(toIoException(error, 'stat', this.path));
@@ -124,7 +134,7 @@ export class RealFileHandle implements FileHandle {
       });
     }
     await new Promise<void>((resolve, reject) => {
-      fs.close(fd, (error) => {
+      close(fd, (error) => {
         if (error === null || error === undefined) resolve();
         else reject(toIoException(error, 'close', this.path));
       });
@@ -139,7 +149,7 @@ export class RealFileHandle implements FileHandle {
     reject: (error: IoException) => void,
     fd: number = this.#fd,
   ): void {
-    fs.read(fd, buf, done, buf.length - done, at + done, (error, count) => {
+    read(fd, buf, done, buf.length - done, at + done, (error, count) => {
       const total = done + (error === null ? count : 0);
       if (error === null && count > 0 && total < buf.length) {
         this.#readRest(buf, total, at, resolve, reject, fd);
@@ -159,7 +169,7 @@ export class RealFileHandle implements FileHandle {
     reject: (error: IoException) => void,
     fd: number = this.#fd,
   ): void {
-    fs.write(fd, data, done, data.length - done, at + done, (error, count) => {
+    write(fd, data, done, data.length - done, at + done, (error, count) => {
       if (error === null && done + count < data.length) {
         this.#writeRest(data, done + count, at, resolve, reject, fd);
         return;

@@ -15,7 +15,7 @@
  * its heartbeat, the file's modification time, stood still while the taker watched.
  */
 import { randomBytes } from 'node:crypto';
-import * as fs from 'node:fs';
+import { constants, promises, utimes } from 'node:fs';
 import * as path from 'node:path';
 import type { FolderLock, LockHolder, LockNote } from './env.ts';
 import { FolderLockedException, IoException } from './errors.ts';
@@ -86,8 +86,8 @@ function parseRecord(text: string): LockRecord | null {
 /** Null if the file is absent. A damaged record gets a token made from the file, which no other file shares. */
 async function readLink(file: string): Promise<ChainEnd | null> {
   try {
-    const text = await fs.promises.readFile(file, 'utf8');
-    const stat = await fs.promises.stat(file);
+    const text = await promises.readFile(file, 'utf8');
+    const stat = await promises.stat(file);
     const record = parseRecord(text);
     const token = record?.token ?? `damaged-${stat.ino}-${Math.floor(stat.mtimeMs)}`;
     return { token, record, file, modifiedMs: stat.mtimeMs };
@@ -138,7 +138,7 @@ async function livenessOfEnd(
 /** Publishes the finished file `temp` as `file`. False if `file` exists, or `temp` was swept away. */
 async function publish(temp: string, file: string): Promise<boolean> {
   try {
-    await fs.promises.link(temp, file);
+    await promises.link(temp, file);
     return true;
   } catch (error) {
     const code = systemCode(error);
@@ -147,7 +147,7 @@ async function publish(temp: string, file: string): Promise<boolean> {
   }
   // A medium without hard links: as exclusive, but a reader may see the record half written.
   try {
-    await fs.promises.copyFile(temp, file, fs.constants.COPYFILE_EXCL);
+    await promises.copyFile(temp, file, constants.COPYFILE_EXCL);
     return true;
   } catch (error) {
     if (systemCode(error) === 'EEXIST') return false;
@@ -167,14 +167,14 @@ const tempName = (token: string): string => `${TEMP_PREFIX}${process.pid}.${toke
 
 /** Removes what takers that died, or gave up too late, left beside the lock. Only the holder may. */
 async function sweep(folder: string, token: string): Promise<void> {
-  for (const name of await fs.promises.readdir(folder)) {
+  for (const name of await promises.readdir(folder)) {
     if (!name.startsWith(`${LOCK_NAME}.`) || name === `${LOCK_NAME}.${token}`) continue;
     if (name.startsWith(TEMP_PREFIX)) {
       // A temporary file of a live process is about to be linked; of an hour ago, nobody's.
       const temp = await readLink(path.join(folder, name));
       if (temp === null || Date.now() - temp.modifiedMs < TEMP_AGE_MAX_MS) continue;
     }
-    await fs.promises.rm(path.join(folder, name), { force: true });
+    await promises.rm(path.join(folder, name), { force: true });
   }
 }
 
@@ -192,7 +192,7 @@ class RealFolderLock implements FolderLock {
     const file = path.join(folder, LOCK_NAME);
     this.#heartbeat = setInterval(() => {
       // A beat that fails is one beat missed; the lock's state does not hang on it.
-      fs.utimes(file, new Date(), new Date(), () => undefined);
+      utimes(file, new Date(), new Date(), () => undefined);
     }, HEARTBEAT_MS);
     this.#heartbeat.unref();
   }
@@ -202,8 +202,8 @@ class RealFolderLock implements FolderLock {
       if (!this.#isHeld) throw new IoException('the lock was released', this.#folder);
       this.#record = { ...this.#record, address };
       const temp = path.join(this.#folder, tempName(this.#record.token));
-      await fs.promises.writeFile(temp, JSON.stringify(this.#record));
-      await fs.promises.rename(temp, path.join(this.#folder, LOCK_NAME));
+      await promises.writeFile(temp, JSON.stringify(this.#record));
+      await promises.rename(temp, path.join(this.#folder, LOCK_NAME));
     });
   }
 
@@ -215,7 +215,7 @@ class RealFolderLock implements FolderLock {
       const file = path.join(this.#folder, LOCK_NAME);
       // The folder may be gone, or, if this process stood still for long, the lock be another's by now.
       const end = await readLink(file);
-      if (end?.token === this.#record.token) await fs.promises.rm(file, { force: true });
+      if (end?.token === this.#record.token) await promises.rm(file, { force: true });
     });
   }
 
@@ -241,10 +241,10 @@ async function tryToTake(
   const link = path.join(folder, `${LOCK_NAME}.${end.token}`);
   if (!(await publish(temp, link))) return false;
   if ((await readChain(folder))?.token === record.token) {
-    await fs.promises.rename(link, path.join(folder, LOCK_NAME));
+    await promises.rename(link, path.join(folder, LOCK_NAME));
     return true;
   }
-  await fs.promises.rm(link, { force: true });
+  await promises.rm(link, { force: true });
   return false;
 }
 
@@ -254,21 +254,21 @@ export async function lockRealFolder(
   note: LockNote,
   watchMs: number = WATCH_MS,
 ): Promise<FolderLock> {
-  const folder = await fs.promises.realpath(folderPath);
+  const folder = await promises.realpath(folderPath);
   const token = randomBytes(16).toString('hex');
   const { address } = note;
   const record: LockRecord = { token, ...ownIdentity(), sinceMs: Date.now(), address };
   const temp = path.join(folder, tempName(token));
-  await fs.promises.writeFile(temp, JSON.stringify(record), { flag: 'wx' });
+  await promises.writeFile(temp, JSON.stringify(record), { flag: 'wx' });
   try {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       if (!(await tryToTake(folder, record, temp, watchMs))) continue;
-      await fs.promises.rm(temp, { force: true });
+      await promises.rm(temp, { force: true });
       await sweep(folder, token);
       return new RealFolderLock(folder, record);
     }
   } finally {
-    await fs.promises.rm(temp, { force: true });
+    await promises.rm(temp, { force: true });
   }
   throw new IoException(`cannot lock ${folder}: the lock keeps changing`, folder);
 }
