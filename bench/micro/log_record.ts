@@ -32,6 +32,6 @@ export function addLogRecords(suite: Benchmark.Suite): void {
     .add(`log record encode, one cell, ${size} bytes`, () => void encode(0))
     .add('log record encode, one cell, with a nonce', () => void encode(1))
     .add('log record encode and seal (CRC-32C in JavaScript), one cell', () => {
-      sealRecords(batch.buf, 0, encode(0), 0, 1, 0);
+      sealRecords(batch.words, 0, encode(0), 0, 1, 0);
     });
 }

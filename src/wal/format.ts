@@ -43,7 +43,7 @@
  * behind the place included. At or beyond S the log ends there; before S it is damaged (CorruptionException).
  * A segment that is followed by another ends with a record of kind 250.
  */
-import { crc32c, crc32cOfWords, wordsOf, putU32, u16, u32 } from '../cell/index.ts';
+import { crc32c, crc32cOfWords, putU32, u16, u32 } from '../cell/index.ts';
 import { CorruptionException } from '../io/index.ts';
 import { LogVersionException } from './errors.ts';
 
@@ -185,16 +185,15 @@ export function decodeSegmentHeader(bytes: Uint8Array, path: string): SegmentHea
   };
 }
 
-/** Completes records that lie end to end in `buf`: writes `synced to` and the CRC of each. */
+/** Completes records that lie end to end in `words`: writes `synced to` and the CRC of each. */
 export function sealRecords(
-  buf: Uint8Array,
+  words: DataView,
   from: number,
   to: number,
   seed: number,
   syncedSegment: number,
   syncedOffset: number,
 ): void {
-  const words = wordsOf(buf);
   let at = from;
   while (at < to) {
     const size = align8(words.getUint32(at + LENGTH_AT));

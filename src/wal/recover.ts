@@ -334,7 +334,7 @@ class Recovery {
     writer.begin(batch, batch.buf.length, head);
     writer.bytes(this.#buf, at + RECORD_HEADER_SIZE, size - RECORD_HEADER_SIZE);
     const length = writer.end();
-    sealRecords(batch.buf, 0, length, seed, number, at);
+    sealRecords(batch.words, 0, length, seed, number, at);
     return batch.buf.subarray(0, length);
   }
 

@@ -12,6 +12,8 @@ const COPIES_AFTER_SLOW = 200;
 const QUICK_SYNCS_MIN = 8;
 /** Turns taken in microtasks before one goes through the event loop. */
 const MICROTASK_TURNS_MAX = 4;
+/** The same of turns without a sync, while the event loop has brought nobody to join them. */
+const LONE_COPIES_MAX = 32;
 /** What a commit with its acknowledgement takes of the thread, about. */
 const COMMIT_MS = 0.008;
 /** So few writers share one sync; and a turn of fewer commits is not worth its sync. */
@@ -24,6 +26,8 @@ export class SyncPace {
   readonly #mayBlock: boolean;
   #quickCount = 0;
   #microtaskTurns = 0;
+  /** Writes in a row that were for one commit each. */
+  #loneCopies = 0;
   /** Writes still to be made in the background after one that took long. */
   #slowCopies = 0;
   /** How long a sync has taken of late, and how many commits waited for the last one or gathered meanwhile. */
@@ -61,7 +65,8 @@ export class SyncPace {
     return this.#mayBlock && this.#quickCount >= QUICK_SYNCS_MIN;
   }
 
-  noteCopy(elapsedMs: number): void {
+  noteCopy(elapsedMs: number, commits: number): void {
+    this.#loneCopies = commits > 1 ? 0 : Math.min(this.#loneCopies + 1, LONE_COPIES_MAX);
     if (elapsedMs > SLOW_COPY_MS) this.#slowCopies = COPIES_AFTER_SLOW;
   }
 
@@ -74,8 +79,9 @@ export class SyncPace {
   }
 
   /** Whether the next turn, which is a quick one, may start in a microtask; counts it. */
-  takeMicrotask(): boolean {
-    const may = this.#microtaskTurns < MICROTASK_TURNS_MAX;
+  takeMicrotask(needsSync: boolean): boolean {
+    const isAlone = !needsSync && this.#loneCopies === LONE_COPIES_MAX;
+    const may = this.#microtaskTurns < (isAlone ? LONE_COPIES_MAX : MICROTASK_TURNS_MAX);
     this.#microtaskTurns = may ? this.#microtaskTurns + 1 : 0;
     return may;
   }

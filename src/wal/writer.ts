@@ -344,7 +344,8 @@ export class LogWriter {
     if (this.#isRunning || this.#failure !== null) return;
     this.#isRunning = true;
     this.#isScheduled = true;
-    if (this.#isQuick(1) && this.#pace.takeMicrotask()) inMicrotask(this.#takeTurn);
+    if (this.#isQuick(1) && this.#pace.takeMicrotask(this.#gathering.hasFsync))
+      inMicrotask(this.#takeTurn);
     // Through the event loop, so that every commit that is about to come is in the batch.
     else this.#env.timers.soon(this.#takeTurn);
   }
@@ -422,7 +423,7 @@ export class LogWriter {
     this.#seal(batch, 0, batch.length);
     const startMs = clock.monotonicMs();
     segment.handle.writeSync(batch.buf.subarray(0, batch.length), this.#writtenAt);
-    this.#pace.noteCopy(clock.monotonicMs() - startMs);
+    this.#pace.noteCopy(clock.monotonicMs() - startMs, batch.waiterCount);
     this.#writtenAt += batch.length;
     return startMs;
   }
@@ -485,7 +486,7 @@ export class LogWriter {
 
   #seal(batch: Batch, from: number, to: number): void {
     const { seed } = this.#written!;
-    sealRecords(batch.buf, from, to, seed, this.#syncedSegment, this.#syncedOffset);
+    sealRecords(batch.words, from, to, seed, this.#syncedSegment, this.#syncedOffset);
   }
 
   async #write(batch: Batch, from: number, to: number): Promise<void> {
