@@ -116,6 +116,8 @@ export interface CellSource {
   seekToLastRow(): SourceState;
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
   load(): Promise<void>;
+  /** As `load` where that needs no wait, and throws what it rejects with. False, or absent: nothing was done. */
+  loadNow?(): boolean;
   /** Frees what is pinned. Idempotent. */
   close(): void;
 }

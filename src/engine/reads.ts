@@ -209,7 +209,8 @@ export class Reads {
   ): Promise<Result | null> {
     const { reader } = cached;
     try {
-      do await reader.load();
+      // Without a wait the reader is free again before the next get comes.
+      do if (!reader.loadNow()) await reader.load();
       while (reader.read(row, spec, high, low, nowMs) === WAIT);
       return reader.result;
     } finally {
@@ -247,7 +248,7 @@ export class Reads {
         const state = reader.read(row, column.qualifier, timeRange, NEWEST, NEWEST, nowMs);
         if (state !== WAIT) return state === END ? null : keptCell(reader.cell);
         cached.isBusy = true;
-        yield reader.load();
+        if (!reader.loadNow()) yield reader.load();
       }
     } finally {
       if (cached.isBusy) reader.abandon();

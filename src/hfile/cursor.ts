@@ -235,6 +235,10 @@ export class HFileCursor implements CellSource {
     this.#wanted = null;
   }
 
+  loadNow(): boolean {
+    return this.#pieces?.loadNow() === true;
+  }
+
   async #loadRun(run: readonly BlockRequest[]): Promise<CachedBlock[]> {
     const coming = this.#coming;
     this.#coming = null;

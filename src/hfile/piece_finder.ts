@@ -10,6 +10,8 @@ export interface PieceSource {
   readonly outlines: Pick<CacheFile, 'outlineOf' | 'wantsWhole'>;
   /** Rejects with IoException or CorruptionException. */
   loadPiece(request: PieceRequest): Promise<DataBlock>;
+  /** The same where it needs no wait, else null. */
+  loadPieceNow?(request: PieceRequest): DataBlock | null;
   /** Remembers the outline of a block that was read for one row, if that is of use. */
   outline(block: DataBlock): void;
 }
@@ -59,7 +61,20 @@ export class PieceFinder {
   /** Only if it `wantsPiece`. */
   async load(): Promise<void> {
     const { outline, request } = this.#wanted!;
-    const piece = await this.#source.loadPiece(request);
+    this.#hold(outline, await this.#source.loadPiece(request));
+  }
+
+  /** False: no piece is wanted, or it has to be waited for. */
+  loadNow(): boolean {
+    const wanted = this.#wanted;
+    const piece = wanted === null ? null : this.#source.loadPieceNow?.(wanted.request);
+    if (wanted === null || !piece) return false;
+    this.#hold(wanted.outline, piece);
+    return true;
+  }
+
+  #hold(outline: BlockOutline, piece: DataBlock): void {
+    this.#wanted = null;
     this.#older = this.#newer;
     this.#newer = { outline, piece };
   }

@@ -216,8 +216,18 @@ export class HFileReader implements BlockSource {
     return blocks;
   }
 
-  async loadPiece({ offset, size, crc, isCut }: PieceRequest): Promise<DataBlock> {
-    const bytes = await readFully(this.#handle, offset, size);
+  async loadPiece(request: PieceRequest): Promise<DataBlock> {
+    return this.#pieceOf(request, await readFully(this.#handle, request.offset, request.size));
+  }
+
+  loadPieceNow(request: PieceRequest): DataBlock | null {
+    // Of Node's pool: pieces are soon garbage.
+    const bytes = Buffer.allocUnsafe(request.size);
+    const count = this.#handle.readIfQuick?.(bytes, request.offset);
+    return count === request.size ? this.#pieceOf(request, bytes) : null;
+  }
+
+  #pieceOf({ offset, size, crc, isCut }: PieceRequest, bytes: Uint8Array): DataBlock {
     if (this.#context.checksums.crc32c(bytes, 0, size) !== crc) {
       throw new CorruptionException('a block has changed since it was checked', this.path, offset);
     }

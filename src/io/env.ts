@@ -23,6 +23,8 @@ export interface FileHandle {
   /** Fills `buf` from offset `at`; gives the count read, short only at the end of the file. */
   read(buf: Uint8Array, at: number): Promise<number>;
   readSync(buf: Uint8Array, at: number): number;
+  /** As `readSync` where that can be expected not to wait for a disk; else null, and nothing was read. Absent: never. */
+  readIfQuick?(buf: Uint8Array, at: number): number | null;
   /** The buffers stay the caller's and must not change until the promise settles. */
   write(data: Uint8Array, at: number): Promise<void>;
   writeSync(data: Uint8Array, at: number): void;

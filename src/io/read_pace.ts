@@ -20,11 +20,13 @@ export class ReadPace {
   #run = 0;
 
   /** Whether this read is made in the thread; then its time is `note`d. */
-  take(bytes: number): boolean {
-    if (bytes > BYTES_MAX) return false;
-    if (this.#restLeft === 0) return true;
-    this.#restLeft--;
-    return false;
+  isQuick(bytes: number): boolean {
+    return bytes <= BYTES_MAX && this.#restLeft === 0;
+  }
+
+  /** A read that is not quick goes to the pool. */
+  rest(bytes: number): void {
+    if (bytes <= BYTES_MAX) this.#restLeft--;
   }
 
   note(elapsedMs: number): void {

@@ -36,14 +36,20 @@ export class RealFileHandle implements FileHandle {
   read(buf: Uint8Array, at: number): Promise<number> {
     return new Promise((resolve, reject) => {
       if (this.#fd === CLOSED) return reject(this.#closed());
-      if (this.#readPace.take(buf.length)) {
-        const startMs = performance.now();
-        resolve(this.readSync(buf, at));
-        return this.#readPace.note(performance.now() - startMs);
-      }
+      const count = this.readIfQuick(buf, at);
+      if (count !== null) return resolve(count);
+      this.#readPace.rest(buf.length);
       this.#inFlight++;
       this.#readRest(buf, 0, at, resolve, reject);
     });
+  }
+
+  readIfQuick(buf: Uint8Array, at: number): number | null {
+    if (!this.#readPace.isQuick(buf.length)) return null;
+    const startMs = performance.now();
+    const count = this.readSync(buf, at);
+    this.#readPace.note(performance.now() - startMs);
+    return count;
   }
 
   readSync(buf: Uint8Array, at: number): number {

@@ -308,6 +308,10 @@ class PointSource extends LazySource {
     await this.probe!.loadForRow(row, rowAt, rowLength);
   }
 
+  loadNow(): boolean {
+    return !this.#waitsForBloom && !this.#waitsForColumns && this.cursor?.loadNow() === true;
+  }
+
   #refuse(why: SourceRuledOut): SourceState {
     if (this.tally !== null) this.tally.ruledOut = why;
     return END;

@@ -1,13 +1,16 @@
 /** Single rows read by pieces of blocks, against the cells that were written. */
-import { describe, expect, test } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { READY } from '../../src/cell/index.ts';
 import type { CellSource } from '../../src/cell/index.ts';
 import { BlockCache, HFileReader, HFileWriter, WatchedFile } from '../../src/hfile/index.ts';
 import type { HFileReaderOptions, HFileWriterOptions } from '../../src/hfile/index.ts';
 import { open } from '../../src/index.ts';
-import type { Table } from '../../src/index.ts';
-import { CorruptionException, memoryEnv, seeded } from '../../src/io/index.ts';
-import type { FileSystem, SeededRandom } from '../../src/io/index.ts';
+import type { Result, Table } from '../../src/index.ts';
+import { CorruptionException, memoryEnv, realEnv, seeded } from '../../src/io/index.ts';
+import type { Env, FileSystem, SeededRandom } from '../../src/io/index.ts';
 import { keyOf, plainOf, settle, viewOf, type PlainCell } from './support.ts';
 
 const BLOCK_SIZE = 32 * 1024;
@@ -171,8 +174,9 @@ describe('pieces of blocks', () => {
 });
 
 describe('a store with a small cache', () => {
-  async function filled(blockCacheBytes: number): Promise<[Table, () => Promise<void>]> {
-    const db = await open('/db', { env: memoryEnv(), blockCacheBytes, autoCompact: false });
+  async function filled(dir: string, env: Env, blockCacheBytes: number): Promise<Table> {
+    const db = await open(dir, { env, blockCacheBytes, autoCompact: false });
+    onTestFinished(() => db.close());
     await db.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 2 }] });
     const table = db.table('t');
     const random = seeded(5);
@@ -187,24 +191,31 @@ describe('a store with a small cache', () => {
       );
       await db.admin.flush('t');
     }
-    return [table, () => db.close()];
+    return table;
   }
 
-  test('answers gets, many at a time, as one that holds everything does', async () => {
-    const [[small, closeSmall], [large, closeLarge]] = [
-      await filled(400_000),
-      await filled(1 << 26),
-    ];
+  const valuesOf = (result: Result | null): string[] | undefined =>
+    result?.cells.map(({ value }) => Buffer.from(value).toString());
+
+  // The machine's files give pieces without a wait, the simulated ones never.
+  test.each([
+    ['simulated', memoryEnv],
+    ['real', () => realEnv({ workersMax: 0 })],
+  ])('answers as one that holds everything does, on %s files', async (_, envOf) => {
+    const dir = mkdtempSync(path.join(tmpdir(), 'cellar-pieces-'));
+    onTestFinished(() => rmSync(dir, { recursive: true }));
+    const small = await filled(dir, envOf(), 400_000);
+    const large = await filled(dir, memoryEnv(), 1 << 26);
     const random = seeded(6);
     for (let round = 0; round < 100; round++) {
       const rows = Array.from({ length: 32 }, () => `r${random.int(4400)}`);
+      const appended = `r${random.int(4400)}`;
       const options = round % 2 === 0 ? { versions: 2 } : { columns: [`f:${round % 3}`] };
-      const cellsOf = async (table: Table): Promise<unknown[]> =>
-        (await table.getMany(rows, options)).map((result) =>
-          result?.cells.map(({ ts, value }) => `${ts} ${Buffer.from(value).toString()}`),
-        );
-      expect(await cellsOf(small)).toEqual(await cellsOf(large));
+      const answersOf = async (table: Table): Promise<unknown[]> => [
+        ...(await table.getMany(rows, options)).map(valuesOf),
+        valuesOf((await table.append(appended, { 'f:1': '!' })).result),
+      ];
+      expect(await answersOf(small)).toEqual(await answersOf(large));
     }
-    await Promise.all([closeSmall(), closeLarge()]);
   });
 });

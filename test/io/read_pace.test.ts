@@ -4,9 +4,10 @@ import { ReadPace } from '../../src/io/read_pace.ts';
 /** `t` for each read made in the thread, `p` for one through the pool. */
 function reads(pace: ReadPace, count: number, elapsedMs: number, bytes = 65_536): string {
   return Array.from({ length: count }, () => {
-    if (!pace.take(bytes)) return 'p';
-    pace.note(elapsedMs);
-    return 't';
+    const isQuick = pace.isQuick(bytes);
+    if (isQuick) pace.note(elapsedMs);
+    else pace.rest(bytes);
+    return isQuick ? 't' : 'p';
   }).join('');
 }
 

@@ -257,6 +257,10 @@ export class MergeSource implements CellSource {
     await this.#waiting?.load();
   }
 
+  loadNow(): boolean {
+    return this.#waiting?.loadNow?.() === true;
+  }
+
   close(): void {
     for (const slot of this.#slots) slot.source.close();
     this.#live = 0;

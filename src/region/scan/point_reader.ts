@@ -88,6 +88,11 @@ export class PointReader {
     await this.#stores[this.#storeAt]?.load();
   }
 
+  /** As `CellSource#loadNow`. */
+  loadNow(): boolean {
+    return this.#stores[this.#storeAt]?.loadNow() === true;
+  }
+
   /** Gives up a read that met WAIT. */
   abandon(): void {
     this.#isReading = false;

@@ -145,6 +145,11 @@ export class PointStore {
     return this.#all.load();
   }
 
+  /** As `CellSource#loadNow`. */
+  loadNow(): boolean {
+    return this.#all.loadNow?.() === true;
+  }
+
   /** Gives up a move that met WAIT. */
   abandon(): void {
     if (this.#all instanceof MergeSource) this.#all.reset();
