@@ -8,7 +8,7 @@
 import { END, WAIT } from '../cell/index.ts';
 import { BlockCache, HFileReader } from '../hfile/index.ts';
 import { FileNotFoundException, IoException } from '../io/index.ts';
-import type { Env, FileHandle } from '../io/index.ts';
+import type { Env, FileHandle, FileSystem } from '../io/index.ts';
 import { put } from '../manifest/index.ts';
 import type { DataLayout, FileRecord, Manifest } from '../manifest/index.ts';
 import { DoNotRetryIOException, IllegalArgumentException } from '../model/index.ts';
@@ -58,6 +58,8 @@ class TableChanged extends DoNotRetryIOException {}
 export interface LoadOptions {
   /** The files leave the place they were in. */
   readonly move: boolean;
+  /** Where they are: the store's own file system, or the machine's for a store in memory. */
+  readonly from: FileSystem;
   /** Throws for rows that must not be loaded; null: all may. */
   readonly within: ((firstRow: Uint8Array, lastRow: Uint8Array) => void) | null;
 }
@@ -77,7 +79,8 @@ export class BulkLoad {
 
   async load(tableName: string, dir: string, move: boolean): Promise<BulkLoadResult> {
     const table = this.#parts.catalog.writable(tableName);
-    return this.#load(tableName, await this.#sources(table, dir), { move, within: null });
+    const options = { move, from: this.#parts.env.fs, within: null };
+    return this.#load(tableName, await this.#sources(table, dir), options);
   }
 
   /** As `load`, of files named one by one. Throws NoSuchColumnFamilyException and what `within` throws. */
@@ -108,8 +111,9 @@ export class BulkLoad {
   async #attempt(
     tableName: string,
     sources: readonly Source[],
-    { move, within }: LoadOptions,
+    options: LoadOptions,
   ): Promise<BulkLoadResult> {
+    const { move, from, within } = options;
     const { catalog, readPoint, files } = this.#parts;
     const table = catalog.writable(tableName);
     const { families, regions } = table;
@@ -119,7 +123,7 @@ export class BulkLoad {
     let release = async (): Promise<void> => undefined;
     try {
       for (const source of sources) {
-        const target = await this.#bring(table, source, move, targets);
+        const target = await this.#bring(table, source, options, targets);
         if (target === null) continue;
         const inspection = await this.#inspect(table, source, target);
         const first = inspection.parts[0];
@@ -135,7 +139,7 @@ export class BulkLoad {
       targets.length = 0;
       const tso = await this.#commit(tableName, { table, families, regions }, brought);
       await readPoint.whenAllApplied();
-      if (move) await this.#removeSources(brought);
+      if (move) await this.#removeSources(from, brought);
       return resultOf(tso, brought);
     } finally {
       await release();
@@ -174,22 +178,23 @@ export class BulkLoad {
   async #bring(
     table: TableState,
     source: Source,
-    move: boolean,
+    { move, from }: LoadOptions,
     targets: string[],
   ): Promise<string | null> {
-    const { files } = this.#parts;
-    const row = await this.#firstRow(source.path);
+    const { files, env } = this.#parts;
+    const row = await this.#firstRow(from, source.path);
     if (row === null) return null;
     const region = table.regions[regionAt(startKeysOf(table), row)]!;
     const store = region.stores[table.familyIndex(source.family)]!;
     const { path } = await files.place({ table, region, store });
     targets.push(path);
-    if (!move || !(await this.#link(source.path, path))) await this.#copy(source.path, path);
+    const isLinked = move && from === env.fs && (await this.#link(source.path, path));
+    if (!isLinked) await this.#copy(from, source.path, path);
     return path;
   }
 
-  async #firstRow(path: string): Promise<Uint8Array | null> {
-    const reader = await HFileReader.open(this.#parts.env.fs, path, new BlockCache(1 << 20));
+  async #firstRow(from: FileSystem, path: string): Promise<Uint8Array | null> {
+    const reader = await HFileReader.open(from, path, new BlockCache(1 << 20));
     try {
       const cursor = reader.cursor();
       let state = cursor.seekToFirst();
@@ -221,9 +226,9 @@ export class BulkLoad {
     }
   }
 
-  async #copy(from: string, to: string): Promise<void> {
+  async #copy(from: FileSystem, path: string, to: string): Promise<void> {
     const { fs } = this.#parts.env;
-    const input = await fs.open(from, 'read');
+    const input = await from.open(path, 'read');
     try {
       const output = await fs.open(to, 'create');
       try {
@@ -345,12 +350,12 @@ export class BulkLoad {
   }
 
   /** They are in the data folder, durably: what stays of the sources does no harm. */
-  async #removeSources(brought: readonly Brought[]): Promise<void> {
-    const { env, logger } = this.#parts;
+  async #removeSources(from: FileSystem, brought: readonly Brought[]): Promise<void> {
+    const { logger } = this.#parts;
     try {
-      for (const { path } of brought) await env.fs.remove(path);
+      for (const { path } of brought) await from.remove(path);
       for (const folder of new Set(brought.map(({ path }) => folderOf(path)))) {
-        await env.fs.syncFolder(folder);
+        await from.syncFolder(folder);
       }
     } catch (error) {
       logger.warn({ err: error }, 'files that were loaded could not be removed from their folder');

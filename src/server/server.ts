@@ -94,7 +94,9 @@ export interface Announcing {
 /** Starts a server; any number of them in one process. Throws `BindException` if a port is not to be had. */
 export async function startServer(options: ServerOptions = {}): Promise<RunningServer> {
   const env = options.env ?? realEnv();
-  const connection = options.connection ?? (await open(undefined, { env }));
+  // Not with the machine's `env`: a store in memory would put its files on the disk.
+  const own = options.env === undefined ? {} : { env };
+  const connection = options.connection ?? (await open(undefined, own));
   const server = new Server(connection, env, options);
   try {
     await server.start();

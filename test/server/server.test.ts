@@ -1,6 +1,8 @@
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
+import type { StoreConnection } from '../../src/embedded/index.ts';
 import { realEnv } from '../../src/io/index.ts';
 import { BindException, startServer } from '../../src/server/index.ts';
 import type { RunningServer, ServerOptions } from '../../src/server/index.ts';
@@ -135,3 +137,15 @@ test.each(['', 'H', '\n', '\0', 'r', 'HB', 'GE', 'HBas\0P'])(
     expect(await once(socket.resume().end(text), 'close')).toEqual([false]);
   },
 );
+
+test('a store of the server’s own has its files in memory', async () => {
+  await using server = await startServer({ port: 0 });
+  const store = server.connection as StoreConnection;
+  const { env } = store.server;
+  expect(await env.fs.stat(import.meta.dirname)).toBe(null);
+  await store.admin.createTable({ name: 't', families: ['f'] });
+  await store.table('t').put('r', { 'f:q': 'v' });
+  await server.keepFixture('flushed');
+  const { path } = store.server.catalog.get('t').regions[0]!.stores[0]!.files[0]!.info;
+  expect([(await env.fs.stat(path)) !== null, existsSync(path)]).toEqual([true, false]);
+});

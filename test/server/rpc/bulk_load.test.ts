@@ -7,6 +7,7 @@ import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import type { RunningServer } from '../../../src/server/index.ts';
+import { hold } from '../../backup/race_support.ts';
 import { FrameClient } from './frame_client.ts';
 import { cellTexts, fieldsOf, getRequest, message, nested, region } from './messages.ts';
 
@@ -85,4 +86,39 @@ test('copies leave the file where it is; what does not fit is refused', async ()
   const first = (await connection.regions('u'))[0]!.name;
   const across = client.call('BulkLoadHFile', loadRequest(first, 'f', file, true));
   await expect(across).rejects.toMatchObject({ className: 'WrongRegionException' });
+});
+
+test('paths are as Hadoop writes them: nothing in them is escaped', async () => {
+  const folder = `${dir}/at=10%3A30 #1`;
+  mkdirSync(folder);
+  copyFileSync(path.join(GOLDEN, 'minimal.hfile'), `${folder}/one`);
+  const file = `file:${folder.startsWith('/') ? '' : '/'}${folder}/one`;
+  await client.call('BulkLoadHFile', loadRequest(name, 'f', file, true));
+  expect(await connection.table('t').exists('py-007')).toBe(true);
+});
+
+test('a store in memory loads files of the machine', async () => {
+  await using memory = await open();
+  await memory.admin.createTable({ name: 't', families: ['f'] });
+  const at = (await memory.regions('t'))[0]!.name;
+  await using own = await startServer({ connection: memory, port: 0 });
+  const loader = await FrameClient.connect(own.addresses.rpc!);
+  const file = `${dir}/three`;
+  copyFileSync(path.join(GOLDEN, 'minimal.hfile'), file);
+  await loader.call('BulkLoadHFile', loadRequest(at, 'f', file, false));
+  loader.close();
+  expect([await memory.table('t').exists('py-007'), existsSync(file)]).toEqual([true, false]);
+});
+
+test('a store that is closed during a load waits for it', async () => {
+  const file = `${dir}/four`;
+  copyFileSync(path.join(GOLDEN, 'minimal.hfile'), file);
+  const { reached, go } = hold(connection.server.files, 'place');
+  const loaded = client.call('BulkLoadHFile', loadRequest(name, 'f', file, true));
+  await reached;
+  const closed = connection.close();
+  go();
+  await Promise.all([loaded, closed]);
+  connection = await open(`${dir}/store`);
+  expect(await connection.table('t').exists('py-007')).toBe(true);
 });

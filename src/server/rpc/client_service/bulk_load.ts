@@ -7,8 +7,8 @@
  *     BulkLoadHFileResponse   1 loaded
  *     CleanupBulkLoadRequest  1 bulk_token · 2 region
  */
-import { fileURLToPath } from 'node:url';
 import type { RegionServer } from '../../../engine/index.ts';
+import type { FileSystem } from '../../../io/index.ts';
 import { ProtoReader, ProtoWriter, latin1 } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
@@ -19,10 +19,13 @@ const LOADED: Uint8Array = Uint8Array.of(0x08, 1);
 export class BulkLoads {
   readonly #engine: RegionServer;
   readonly #regions: RegionFinder;
+  /** Where clients have their files. */
+  readonly #from: FileSystem;
 
-  constructor(engine: RegionServer, regions: RegionFinder) {
+  constructor(engine: RegionServer, regions: RegionFinder, machine: FileSystem) {
     this.#engine = engine;
     this.#regions = regions;
+    this.#from = engine.log === null ? machine : engine.env.fs;
   }
 
   /** Names a folder that the client may put files into; nobody has to. */
@@ -72,16 +75,16 @@ export class BulkLoads {
     if (found === null) throw new RemoteException('DoNotRetryIOException', 'no region is named');
     const { table, region } = found;
     for (const { family } of files) table.familyIndex(family);
-    await this.#engine.bulkLoad.loadFiles(table.name, files, {
-      move: !copies,
-      within: (firstRow, lastRow) => {
-        if (region.contains(firstRow) && region.contains(lastRow)) return;
-        throw new RemoteException(
-          'WrongRegionException',
-          `Bulk load file does not fit inside region ${region.encodedName}`,
-        );
-      },
-    });
+    const within = (firstRow: Uint8Array, lastRow: Uint8Array): void => {
+      if (region.contains(firstRow) && region.contains(lastRow)) return;
+      throw new RemoteException(
+        'WrongRegionException',
+        `Bulk load file does not fit inside region ${region.encodedName}`,
+      );
+    };
+    const engine = this.#engine;
+    const options = { move: !copies, from: this.#from, within };
+    await engine.track(() => engine.bulkLoad.loadFiles(table.name, files, options));
     return { message: LOADED };
   }
 }
@@ -97,10 +100,12 @@ function readFamilyPath(reader: ProtoReader): { family: string; path: string } {
   return { family, path: localPath(path) };
 }
 
-/** The path of a file URL of Java's (`file:/a`, `file:///a`); other paths as they are. Throws for another file system's. */
+/**
+ * The path of a local one of Hadoop's (`file:/a`, `file:///a`, `file:/C:/a`), which is no URL: `%`, `#` and `?` stand for
+ * themselves. Other paths as they are. Throws for another file system's.
+ */
 function localPath(path: string): string {
-  if (/^file:\/\/\//.test(path)) return fileURLToPath(path);
-  if (path.startsWith('file:/')) return fileURLToPath(`file://${path.slice('file:'.length)}`);
+  if (path.startsWith('file:/')) return path.replace(/^file:(?:\/\/(?=\/))?(?:\/(?=[A-Za-z]:\/))?/, '');
   if (!/^[a-z][a-z0-9+.-]*:\//.test(path)) return path;
   throw new RemoteException(
     'DoNotRetryIOException',

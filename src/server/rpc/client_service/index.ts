@@ -20,7 +20,7 @@ export function clientService(parts: ServerParts): RpcService {
   const endpoints = new Endpoints(engine, regions, mutates);
   const multi = new Multi({ engine, regions, gets, mutates, endpoints });
   const scans = new Scans({ engine, env, regions, scanners, limits });
-  const bulkLoads = new BulkLoads(engine, regions);
+  const bulkLoads = new BulkLoads(engine, regions, env.fs);
   const methods: [string, RpcMethod][] = [
     ['Get', (call) => gets.get(call)],
     ['Mutate', (call) => mutates.mutate(call)],
