@@ -22,7 +22,7 @@ import { ProcessWatch } from './process_figures.ts';
 
 export interface HttpServerOptions {
   readonly connection: Connection;
-  readonly env: Pick<Env, 'clock' | 'timers'>;
+  readonly env: Env;
   readonly limits: HttpLimits;
   /** Of /api/…: who may call it, and what it answers. */
   readonly api?: ApiOptions;

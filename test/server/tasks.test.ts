@@ -180,3 +180,17 @@ test('only administrators may, and paths are absolute', async () => {
     retryable: false,
   });
 });
+
+test('a server in memory exports to the machine’s files, and imports from them', async () => {
+  await using memory = await open();
+  await memory.admin.createTable({ name: 't', families: ['f'] });
+  await memory.table('t').put('m', { 'f:q': '1' });
+  await using own = await startServer({ connection: memory, env: cli.env, http: { port: 0 } });
+  const run = (command: string): Promise<unknown> =>
+    cli.run(words(`${command} --server ${own.addresses.http}`));
+  expect(await run('export --all /out --format jsonl')).toMatchObject({ status: 0 });
+  expect(await cli.env.fs.stat('/out')).toMatchObject({ isDirectory: true });
+  await memory.admin.truncateTable('t');
+  expect(await run('import /out')).toMatchObject({ status: 0 });
+  expect(await memory.table('t').exists('m')).toBe(true);
+});

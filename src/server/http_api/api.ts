@@ -22,7 +22,7 @@ import { addXaRoutes } from './xa.ts';
 export function addApi(
   app: FastifyInstance,
   connection: StoreConnection,
-  env: Pick<Env, 'clock' | 'timers'>,
+  env: Env,
   options: ApiOptions,
 ): void {
   const authenticator = new Authenticator(options.auth);

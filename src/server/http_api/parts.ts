@@ -17,7 +17,8 @@ export interface ApiOptions {
 /** What the routes share. */
 export interface ApiParts {
   readonly connection: StoreConnection;
-  readonly env: Pick<Env, 'clock' | 'timers'>;
+  /** The machine's, also where the store is in memory. */
+  readonly env: Env;
   readonly options: ApiOptions;
   readonly authenticator: Authenticator;
   readonly loadBodies: LoadBodies;

@@ -11,7 +11,7 @@
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { plainOf, richOf, runTask, taskOf } from '../../backup/index.ts';
-import type { Task, WorkFigures } from '../../backup/index.ts';
+import type { Task, TaskWork, WorkFigures } from '../../backup/index.ts';
 import { StoreException } from '../../io/index.ts';
 import { shownError } from './answers.ts';
 import { sendAnswer } from './parts.ts';
@@ -59,14 +59,17 @@ async function* linesOf(
   const answer: { last: string | null } = { last: null };
   const { connection } = parts;
   const items = new ItemQueue();
-  const done = runTask(connection, task, {
+  const work: TaskWork = {
     isStopped,
     onProgress: (now) => (figures = now),
     onItem: async (item) => {
       await items.put(`${JSON.stringify({ item: plainOf(item) })}\n`);
       return !isStopped();
     },
-  }).then(
+  };
+  // Nobody could fetch an export from the files of a store in memory.
+  const env = connection.server.log === null ? parts.env : connection.server.env;
+  const done = runTask(connection, task, work, env).then(
     (result) => {
       answer.last = JSON.stringify({ result: plainOf(result) });
     },
