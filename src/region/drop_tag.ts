@@ -24,6 +24,8 @@ const SEEK_TO_LAST_ROW = 4;
 export const TAG_DROP_TSO = 200;
 const TAG_SIZE = 11;
 const TAGS_LENGTH_SIZE = 2;
+/** Bytes of tags beside which this one still fits. */
+export const OWN_TAGS_LENGTH_MAX: number = 0xffff - TAG_SIZE;
 
 /** A cell in a buffer of its own, with the drop tag added or taken away. */
 export class CellCopy implements CellView {

@@ -27,6 +27,7 @@ import { MUTATE_APPEND, MUTATE_DELETE, MUTATE_PUT } from '../engine/index.ts';
 import type { ByteMutation, MutateType } from '../engine/index.ts';
 import { ALL_TIME, DoNotRetryIOException } from '../model/index.ts';
 import type { TimeRangeSpec } from '../model/index.ts';
+import { OWN_TAGS_LENGTH_MAX } from '../region/index.ts';
 import { ASYNC_WAL, FSYNC_WAL, SKIP_WAL, SYNC_WAL } from '../wal/index.ts';
 import { MalformedMessageException, WrongRowIOException } from './errors.ts';
 import { ProtoReader } from './proto_reader.ts';
@@ -43,13 +44,28 @@ const DELETE_TYPES: readonly number[] = [
   TYPE_DELETE_FAMILY_VERSION,
 ];
 
-/** The cells beside a request, taken from the front. */
+/** As much as a request could bring in a cell block. */
+const MADE_BYTES_MAX: number = 256 * 1024 * 1024;
+
+/** The cells beside a request, taken from the front; and the count of those that are made of its columns. */
 export class CellBlock {
   readonly #block: Uint8Array | null;
+  readonly #madeBytesMax: number;
   #at = 0;
+  #madeBytes = 0;
 
-  constructor(block: Uint8Array | null) {
+  constructor(block: Uint8Array | null, madeBytesMax: number = MADE_BYTES_MAX) {
     this.#block = block;
+    this.#madeBytesMax = madeBytesMax;
+  }
+
+  /** Each cell repeats its row, so two bytes of a message may become 32 KB. Throws DoNotRetryIOException. */
+  countMade(bytes: number): void {
+    this.#madeBytes += bytes;
+    if (this.#madeBytes <= this.#madeBytesMax) return;
+    throw new DoNotRetryIOException(
+      `The cells of one request have more than ${this.#madeBytesMax} bytes`,
+    );
   }
 
   get isAbsent(): boolean {
@@ -176,10 +192,13 @@ export function readMutation(
   const { type, row } = fields;
   if (type > MUTATE_DELETE) throw new DoNotRetryIOException(`Unknown mutation type ${type}`);
   if (fields.cellCount > 0) takeBlockCells(fields, block);
-  else if (fields.hasColumns) takeColumnCells(fields, buf, from, end);
+  else if (fields.hasColumns) takeColumnCells(fields, block, buf, from, end);
   if (row.length === 0) throw new DoNotRetryIOException('Row length is 0');
   if (row.length > ROW_LENGTH_MAX) {
     throw new DoNotRetryIOException(`Row length ${row.length} is > ${ROW_LENGTH_MAX}`);
+  }
+  if (fields.timestampHigh > LATEST_HIGH) {
+    throw new DoNotRetryIOException('Timestamp cannot be negative.');
   }
   fields.nonce = nonceOf(fields, nonceGroup);
   return fields;
@@ -236,13 +255,16 @@ function checkCell(fields: MutationFields, cells: Uint8Array, at: number, length
     );
   }
   checkType(fields.type, cells[timestampAt(cells, at) + 8]!);
-  checkTtlTags(cells, at, length);
+  checkTags(cells, at, length);
 }
 
-/** A TTL's tag has 8 bytes: who reads it later does not ask. The tags themselves are whole. */
-function checkTtlTags(cells: Uint8Array, at: number, length: number): void {
+/** A TTL's tag has 8 bytes: who reads it later does not ask. The history needs room for a tag. The tags themselves are whole. */
+function checkTags(cells: Uint8Array, at: number, length: number): void {
   const end = at + length;
   let tagAt = at + 8 + u32(cells, at) + u32(cells, at + 4) + 2;
+  if (end - tagAt > OWN_TAGS_LENGTH_MAX) {
+    throw new DoNotRetryIOException('Malformed cell: too many tags');
+  }
   for (; tagAt < end; tagAt += 2 + u16(cells, tagAt)) {
     if (cells[tagAt + 2] === TAG_TTL && u16(cells, tagAt) !== 9) {
       throw new DoNotRetryIOException('Malformed cell: a TTL tag has another length than 9');
@@ -261,8 +283,14 @@ function checkType(mutateType: number, cellType: number): void {
 }
 
 /** The cells of the message's columns, `buf[from, end)` being the message. */
-function takeColumnCells(fields: MutationFields, buf: Uint8Array, from: number, end: number): void {
-  const columns = new ColumnCells(fields, end - from);
+function takeColumnCells(
+  fields: MutationFields,
+  block: CellBlock,
+  buf: Uint8Array,
+  from: number,
+  end: number,
+): void {
+  const columns = new ColumnCells(fields, block, end - from);
   const reader = new ProtoReader(buf, from, end);
   while (reader.next()) {
     if (reader.field === 3) columns.add(reader.message());
@@ -278,6 +306,7 @@ class ColumnCells {
   buf: Buffer;
   at = 0;
   readonly #fields: MutationFields;
+  readonly #block: CellBlock;
   readonly #cell = {
     row: EMPTY,
     family: EMPTY,
@@ -289,8 +318,9 @@ class ColumnCells {
     tags: EMPTY,
   };
 
-  constructor(fields: MutationFields, messageLength: number) {
+  constructor(fields: MutationFields, block: CellBlock, messageLength: number) {
     this.#fields = fields;
+    this.#block = block;
     this.#cell.row = fields.row;
     this.buf = Buffer.allocUnsafe(messageLength + fields.row.length + 64);
   }
@@ -353,6 +383,10 @@ class ColumnCells {
     if (isDelete) {
       cell.type = DELETE_TYPES[deleteType] ?? TYPE_DELETE;
       cell.value = EMPTY;
+      // With a qualifier it would stand behind columns that it is to hide.
+      const isOfFamily =
+        cell.type === TYPE_DELETE_FAMILY || cell.type === TYPE_DELETE_FAMILY_VERSION;
+      if (isOfFamily) cell.qualifier = EMPTY;
     } else if (!hasValue && fields.type === MUTATE_PUT) {
       throw new DoNotRetryIOException('Missing required field: qualifier value');
     }
@@ -370,6 +404,7 @@ class ColumnCells {
       value.length,
       tags.length,
     );
+    this.#block.countMade(size);
     const at = this.at + 4;
     if (at + size > this.buf.length) this.#grow(at + size);
     putU32(this.buf, this.at, size);
@@ -378,7 +413,7 @@ class ColumnCells {
     if (tags.length > 0) {
       const fault = keyValueFault(this.buf, at, size);
       if (fault !== null) throw new DoNotRetryIOException(`Malformed cell: ${fault}`);
-      checkTtlTags(this.buf, at, size);
+      checkTags(this.buf, at, size);
     }
     if (cell.timestampHigh > LATEST_HIGH) {
       throw new DoNotRetryIOException('Timestamp cannot be negative.');

@@ -36,7 +36,12 @@ test('kinds of deletes become types of cells', () => {
   const types = [0, 1, 2, 3].map((deleteType) =>
     texts(read(bytesOf({ type: DELETE, row: 'r', values: { 'f:a': '' }, ts: 1n, deleteType }))),
   );
-  expect(types.flat()).toEqual([8, 12, 14, 10].map((type) => `r/f:a@1= type ${type}`));
+  expect(types.flat()).toEqual([
+    'r/f:a@1= type 8',
+    'r/f:a@1= type 12',
+    'r/f:@1= type 14',
+    'r/f:@1= type 10',
+  ]);
   const row = read(bytesOf({ type: DELETE, row: 'r', ts: 9n }));
   expect(row).toMatchObject({
     type: MUTATE_DELETE,

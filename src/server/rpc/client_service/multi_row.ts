@@ -21,9 +21,10 @@ export async function mutateRowsOf(
 ): Promise<boolean> {
   const mutations: ByteMutation[] = [];
   const conditions: ByteCondition[] = [];
+  const block = new CellBlock(null);
   while (reader.next()) {
     if (reader.field === 1) {
-      mutations.push(readMutation(reader.message(), new CellBlock(null), NO_GROUP));
+      mutations.push(readMutation(reader.message(), block, NO_GROUP));
     } else if (reader.field === 5) conditions.push(readCondition(reader.message()));
     else reader.skip();
   }

@@ -1,0 +1,64 @@
+/** Mutations at the edge of what a cell can be. */
+import { expect, test } from 'vitest';
+import { open } from '../../../src/embedded/index.ts';
+import { memoryEnv } from '../../../src/io/index.ts';
+import { CellBlock, ProtoReader, readMutation } from '../../../src/wire/index.ts';
+import { contentOf } from '../../txn/support.ts';
+import { DELETE, PUT, message, mutateRequest, nested, writeMutation } from './messages.ts';
+import { outcomeOf, served } from './served.ts';
+
+const NO_GROUP = { high: 0, low: 0 };
+/** MutationProto.DeleteType. */
+const DELETE_FAMILY = 2;
+
+test('a row is not deleted up to a negative time: the log could not be read again', async () => {
+  const env = memoryEnv();
+  {
+    await using at = await served({ store: { env } });
+    const request = mutateRequest(at.name, { type: DELETE, row: 'r', ts: 2n ** 64n - 1n });
+    expect(await outcomeOf(at.client.call('Mutate', request))).toBe('DoNotRetryIOException');
+  }
+  await (await open('/data', { env })).close();
+});
+
+test('the marker of a family has no qualifier, whichever the client names', async () => {
+  await using at = await served();
+  await at.store.table('t').put('r', { 'f:a': '1', 'f:z': '2', 'g:a': '3' }, { ts: 1 });
+  const fields = { type: DELETE, row: 'r', values: { 'f:m': '' }, deleteType: DELETE_FAMILY };
+  await at.client.call('Mutate', mutateRequest(at.name, fields));
+  expect(await contentOf(at.store)).toEqual(['r g:a=3']);
+});
+
+test('tags leave room for the one that the history adds', () => {
+  const read = (length: number): unknown => {
+    const tags = Buffer.alloc(length, 130);
+    tags.writeUInt16BE(length - 2);
+    const put = message((w) => {
+      writeMutation(w, { type: PUT, row: 'r' });
+      nested(w, 3, (column) => {
+        column.string(1, 'f');
+        nested(column, 2, (cell) => {
+          cell.string(2, 'v');
+          cell.bytes(5, tags);
+        });
+      });
+    });
+    return readMutation(new ProtoReader(put), new CellBlock(null), NO_GROUP);
+  };
+  expect(() => read(0xffff - 11)).not.toThrow();
+  expect(() => read(0xffff - 10)).toThrow('too many tags');
+});
+
+test('the cells that are made of the columns of one request are bounded: each repeats its row', () => {
+  const remove = message((w) => {
+    writeMutation(w, { type: DELETE, row: 'r'.repeat(1000) });
+    nested(w, 3, (column) => {
+      column.string(1, 'f');
+      for (let i = 0; i < 60; i++) column.empty(2);
+    });
+  });
+  const block = new CellBlock(null, 100_000);
+  const read = (): unknown => readMutation(new ProtoReader(remove), block, NO_GROUP);
+  expect(read).not.toThrow();
+  expect(read).toThrow('more than 100000 bytes');
+});
