@@ -29,6 +29,7 @@ import { CellEncoder } from './encode.ts';
 import { commitOptionsOf } from './commit_options.ts';
 import type { CommitOptions } from './commit_queue.ts';
 import { joinHalves } from './read_point.ts';
+import { readRepeated } from './nonces.ts';
 import { PutGroup } from './put_group.ts';
 import type { NewestCell } from './reads.ts';
 import type { RegionServer } from './region_server.ts';
@@ -121,11 +122,16 @@ export class ByteRows {
         this.#operation(row, mutations, condition === null ? [] : [condition], wishes),
       );
     const { nonce } = wishes;
-    if (nonce === null) return run();
-    return this.#server.nonces.once(nonce, run, async (tso) => ({
-      processed: true,
-      result: await this.#answerAgain(table, row, mutations, tso),
-    }));
+    const answer =
+      nonce === null
+        ? run()
+        : this.#server.nonces.once(nonce, run, async (tso) => ({
+            processed: true,
+            result: await this.#answerAgain(table, row, mutations, tso),
+          }));
+    // What has to wait takes the time of its commit: the batch's may by then lie under a marker that it has read.
+    wishes.batchMs = 0;
+    return answer;
   }
 
   /** As `mutateRow`; null if that is not plain, and nothing has happened. */
@@ -212,7 +218,7 @@ export class ByteRows {
       }
     }
     if (columns.length === 0) return null;
-    return this.#server.reads.get(table.name, row, { columns, asOf: tso });
+    return readRepeated(tso, (at) => this.#server.reads.get(table.name, row, { columns, ...at }));
   }
 }
 

@@ -44,7 +44,7 @@ import { CellEncoder, RowScratch, encodeDelete, encodePut, needsNewest } from '.
 import { runBatch } from './batch.ts';
 import { commitOptionsOf } from './commit_options.ts';
 import type { CommitOptions } from './commit_queue.ts';
-import { nonceBytes } from './nonces.ts';
+import { nonceBytes, readRepeated } from './nonces.ts';
 import { hiddenPuts } from './hidden_puts.ts';
 import { highOf, lowOf } from './read_point.ts';
 import { EmbeddedScanner } from './embedded_scanner.ts';
@@ -287,7 +287,7 @@ export class EmbeddedTable implements Table {
       return Object.keys('increment' in mutation ? mutation.amounts : mutation.values);
     });
     if (columns.length === 0) return null;
-    return this.get(row, { columns, asOf: tso });
+    return readRepeated(tso, (at) => this.get(row, { columns, ...at }));
   }
 
   #rowOperation<T>(

@@ -8,7 +8,7 @@ import { putU64, u64 } from '../cell/index.ts';
 import { put, remove } from '../manifest/index.ts';
 import type { Edit, NoncesRecord } from '../manifest/index.ts';
 import type { Nonce } from '../model/index.ts';
-import { IllegalArgumentException, requireObject } from '../model/index.ts';
+import { IllegalArgumentException, SnapshotTooOld, requireObject } from '../model/index.ts';
 import { NONCE_RECORD_SIZE, NONCE_SIZE, NonceTable } from './nonce_table.ts';
 
 export const NONCE_KEPT_MS: number = 30 * 60 * 1000;
@@ -27,6 +27,22 @@ export function nonceBytes(nonce: Nonce): Uint8Array {
   putU64(bytes, 0, BigInt.asUintN(64, group));
   putU64(bytes, 8, BigInt.asUintN(64, number));
   return bytes;
+}
+
+/**
+ * What a repeat answers: a read as of its commit or, where that moment is no longer kept, of now. A refusal would tell its client
+ * that nothing was written.
+ */
+export async function readRepeated<T>(
+  tso: bigint,
+  read: (at: { readonly asOf?: bigint }) => Promise<T>,
+): Promise<T> {
+  try {
+    return await read({ asOf: tso });
+  } catch (error) {
+    if (!(error instanceof SnapshotTooOld)) throw error;
+    return read({});
+  }
 }
 
 const keyOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');

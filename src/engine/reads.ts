@@ -2,7 +2,17 @@
  * Reads of an embedded store: gets, scans over the regions of a table, counts, and the newest applied cell for
  * read-modify-write. A read takes its read point and its time once; the time is the oracle's, which follows the clock.
  */
-import { END, READY, TAG_TTL, WAIT, compareBytes, u16, u32 } from '../cell/index.ts';
+import {
+  BEFORE_LOW,
+  END,
+  LATEST_HIGH,
+  READY,
+  TAG_TTL,
+  WAIT,
+  compareBytes,
+  u16,
+  u32,
+} from '../cell/index.ts';
 import type { CellView } from '../cell/index.ts';
 import { invariant } from '../io/index.ts';
 import {
@@ -81,6 +91,8 @@ export class ReadClock {
    * clock, and hides later puts and deletes. Where one version is kept nothing needs that: the write number decides.
    */
   stepAbove(table: TableState, column: ResolvedColumn, high: number, low: number): 0 | 1 {
+    // There is no later time: next come LATEST and negative ones, which the log's reader takes for damage.
+    if (high === LATEST_HIGH && low >= BEFORE_LOW) return 0;
     const { versions } = table.families[column.familyIndex]!.settings;
     return versions === 1 && high * 2 ** 32 + low <= this.#oracle.physicalMs ? 0 : 1;
   }
