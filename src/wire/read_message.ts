@@ -84,7 +84,8 @@ class ReadFields {
     this.#columns ??= new Map();
     const known = this.#columns.get(family);
     if (qualifiers === null || known === null) this.#columns.set(family, null);
-    else this.#columns.set(family, known === undefined ? qualifiers : [...known, ...qualifiers]);
+    else if (known === undefined) this.#columns.set(family, qualifiers);
+    else for (const qualifier of qualifiers) known.push(qualifier);
   }
 
   familyTimeRange(reader: ProtoReader): void {

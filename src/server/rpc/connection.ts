@@ -358,6 +358,7 @@ export class RpcConnection {
       return;
     }
     this.#calls++;
+    const before = context.callBytes;
     context.callBytes += frame.length;
     let answer: RpcAnswer | Promise<RpcAnswer>;
     try {
@@ -370,13 +371,13 @@ export class RpcConnection {
       answer = this.#dispatch(frame, paramAt, deadlineMs);
     } catch (error) {
       this.#failed(callId, error);
-      this.#done(frame.length);
+      this.#done(context.callBytes - before);
       return;
     }
-    if (answer instanceof Promise) this.#answerLater(callId, answer, frame.length);
+    if (answer instanceof Promise) this.#answerLater(callId, answer, context.callBytes - before);
     else {
       this.#answered(callId, answer);
-      this.#done(frame.length);
+      this.#done(context.callBytes - before);
     }
   }
 
@@ -436,6 +437,8 @@ export class RpcConnection {
     const { cellBlockBytesMax } = this.#context.limits;
     const plain =
       this.#compressor === null ? block : this.#compressor.decompress(block, cellBlockBytesMax);
+    // It is held until the answer, like the frame.
+    if (plain !== block) this.#context.callBytes += plain.length;
     return codec.decode(plain);
   }
 
@@ -458,6 +461,9 @@ export class RpcConnection {
       this.#refuse(fault);
     }
     this.#done(bytes);
+    // No further call need come that would look at what the client has not taken.
+    const isFull = this.#output.pendingBytes > this.#context.limits.outputBytesMax;
+    if (isFull && !this.#isClosing && !this.#socket.destroyed) this.#mustRest();
     if (this.#calls === 0) this.#output.flush();
     else this.#flushSoon();
   }

@@ -17,7 +17,7 @@ export interface RpcLimits {
   readonly scannersMax: number;
   /** Milliseconds that a scanner lives without being asked. HBase: hbase.client.scanner.timeout.period. */
   readonly scannerLeaseMs: number;
-  /** Bytes of cells that one answer to a scan has at most, whatever the client asks for. */
+  /** Bytes of cells that one answer to a scan or a batch has at most, whatever the client asks for. HBase: hbase.server.scanner.max.result.size. */
   readonly scanBytesMax: number;
   /** Milliseconds in which preamble and header must arrive. */
   readonly setupTimeoutMs: number;

@@ -18,7 +18,8 @@ export function clientService(parts: ServerParts): RpcService {
   const gets = new Gets(engine, regions);
   const mutates = new Mutates(engine, regions);
   const endpoints = new Endpoints(engine, regions, mutates);
-  const multi = new Multi({ engine, regions, gets, mutates, endpoints });
+  const answerBytesMax = limits.scanBytesMax;
+  const multi = new Multi({ engine, regions, gets, mutates, endpoints, answerBytesMax });
   const scans = new Scans({ engine, env, regions, scanners, limits });
   const bulkLoads = new BulkLoads(engine, regions, env.fs);
   const methods: [string, RpcMethod][] = [

@@ -32,17 +32,15 @@ import {
 } from '../../../wire/index.ts';
 import { RemoteException, exceptionOf } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
+import { BatchRoom, checkActionCount } from './batch_room.ts';
 import type { Endpoints } from './endpoints.ts';
 import { writeGetResult } from './get.ts';
 import type { Gets } from './get.ts';
 import { checkMutation, checkSameRow, isEmptyPut } from './mutate.ts';
 import type { Mutates, NonceGroup } from './mutate.ts';
-import { checkRowInRegion, isStoreRegion } from './regions.ts';
+import { checkRowInRegion, isServed, isStoreRegion, notServing } from './regions.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
 import type { SystemRegion } from '../service.ts';
-
-/** HBase: hbase.server.scanner.max.result.size. Gets behind it are left to the client's next batch. */
-const ANSWER_BYTES_MAX: number = 100 * 1024 * 1024;
 
 /** What became of one action. */
 interface Outcome {
@@ -74,8 +72,7 @@ interface Batch {
   readonly pending: Promise<void>[];
   /** Something was committed whose read point is still to be waited for. */
   hasCommitted: boolean;
-  /** Bytes of cells that gets have found so far. */
-  bytes: number;
+  readonly room: BatchRoom;
 }
 
 /** Puts of one region's actions on their way into one commit. */
@@ -94,6 +91,7 @@ export class Multi {
   readonly #gets: Gets;
   readonly #mutates: Mutates;
   readonly #endpoints: Endpoints;
+  readonly #answerBytesMax: number;
 
   constructor(parts: {
     readonly engine: RegionServer;
@@ -101,15 +99,18 @@ export class Multi {
     readonly gets: Gets;
     readonly mutates: Mutates;
     readonly endpoints: Endpoints;
+    readonly answerBytesMax: number;
   }) {
     this.#engine = parts.engine;
     this.#regions = parts.regions;
     this.#gets = parts.gets;
     this.#mutates = parts.mutates;
     this.#endpoints = parts.endpoints;
+    this.#answerBytesMax = parts.answerBytesMax;
   }
 
   multi(call: RpcCall): Promise<RpcAnswer> | RpcAnswer {
+    checkActionCount(call.param);
     const reader = new ProtoReader(call.param);
     const regionActions: ProtoReader[] = [];
     const group = { high: 0, low: 0 };
@@ -139,7 +140,7 @@ export class Multi {
       batchMs: this.#engine.reads.clock.followedMs(),
       pending: [],
       hasCommitted: false,
-      bytes: 0,
+      room: new BatchRoom(this.#answerBytesMax),
     };
     const outcomes = regionActions.map((action) => this.#regionAction(batch, action, condition));
     return this.#settled(batch, outcomes).then(() => multiAnswer(call, outcomes));
@@ -236,7 +237,7 @@ export class Multi {
       else if (serviceCall !== null) this.#service(batch, storeRegion(found), serviceCall, outcome);
       else throw new RemoteException('DoNotRetryIOException', 'Error: no action');
     } catch (error) {
-      outcome.error = error;
+      outcome.error = batch.room.failure(error);
     }
     return outcome;
   }
@@ -311,26 +312,38 @@ export class Multi {
     reader: ProtoReader,
     outcome: Outcome,
   ): void {
-    if (batch.bytes > ANSWER_BYTES_MAX) {
-      throw new RemoteException(
-        'MultiActionResultTooLarge',
-        `Max size exceeded CellSize: ${batch.bytes}`,
-      );
-    }
-    const get = readGet(reader);
-    outcome.existenceOnly = get.existenceOnly;
-    const result = this.#gets.read(found, get, batch.call.peer);
-    if (!(result instanceof Promise)) {
-      outcome.result = result;
-      batch.bytes += result === null ? 0 : result.packed.length;
-      return;
-    }
     outcome.result = null;
-    const answered = result.then((value) => {
-      outcome.result = value;
-      batch.bytes += value === null ? 0 : value.packed.length;
-    });
-    batch.pending.push(answered.catch((error: unknown) => void (outcome.error = error)));
+    const waited = batch.room.read(() => this.#read(batch, found, reader, outcome));
+    if (waited !== null) batch.pending.push(waited);
+  }
+
+  /** Perhaps in a later turn than the batch's: the region may have gone. */
+  #read(
+    { room, call }: Batch,
+    found: FoundRegion | SystemRegion,
+    reader: ProtoReader,
+    outcome: Outcome,
+  ): Promise<void> | null {
+    outcome.error = room.refusal;
+    if (outcome.error !== null) return null;
+    const done = (result: Result | null): void => {
+      outcome.result = result;
+      room.take(result === null ? 0 : result.packed.length);
+    };
+    const failed = (error: unknown): void => void (outcome.error = room.failure(error));
+    try {
+      if (isStoreRegion(found) && !isServed(found)) {
+        throw notServing(Buffer.from(found.region.encodedName));
+      }
+      const get = readGet(reader);
+      outcome.existenceOnly = get.existenceOnly;
+      const result = this.#gets.read(found, get, call.peer);
+      if (result instanceof Promise) return result.then(done, failed);
+      done(result);
+    } catch (error) {
+      failed(error);
+    }
+    return null;
   }
 
   #service(batch: Batch, found: FoundRegion, reader: ProtoReader, outcome: Outcome): void {

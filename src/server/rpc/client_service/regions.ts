@@ -97,10 +97,9 @@ export class RegionFinder {
     }
     const primary = primaryOf(name);
     if (primary === null) throw notServing(name);
-    // A replica is the region itself: there is one server.
+    // A replica is the region itself: there is one server. Its encoded name is whatever the client says, so it is not kept.
     const found = this.named(Buffer.from(primary, 'latin1'));
     if (!isStoreRegion(found)) throw notServing(name);
-    this.#known.set(encoded, found);
     return found;
   }
 }
@@ -116,7 +115,7 @@ function primaryOf(name: Uint8Array): string | null {
 export function notServing(name: Uint8Array): RemoteException {
   return new RemoteException(
     'NotServingRegionException',
-    `${toStringBinary(name)} is not online on this server`,
+    `${toStringBinary(name.subarray(0, KEPT_NAME_MAX))} is not online on this server`,
   );
 }
 

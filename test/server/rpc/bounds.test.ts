@@ -1,0 +1,157 @@
+/** Small requests that ask for much. */
+import { expect, test } from 'vitest';
+import { ProtoReader, compressorOf, readGet } from '../../../src/wire/index.ts';
+import type { ProtoWriter } from '../../../src/wire/index.ts';
+import { FrameClient, requestFrame } from './frame_client.ts';
+import {
+  PUT,
+  cellBlock,
+  fieldsOf,
+  filter,
+  getRequest,
+  message,
+  mutateRequest,
+  nested,
+  region,
+  writeGet,
+} from './messages.ts';
+import { outcomeOf, served } from './served.ts';
+
+const MIB = 1024 * 1024;
+/** A get with a filter is never answered in the turn in which it came. */
+const FIRST_CELL = filter('FirstKeyOnlyFilter', new Uint8Array(0));
+
+const batchOf = (name: Uint8Array, write: (actions: ProtoWriter) => void): Uint8Array =>
+  message((w) =>
+    nested(w, 1, (actions) => {
+      region(actions, name);
+      write(actions);
+    }),
+  );
+
+/** How many actions of a batch's one region were answered, and how many refused with which exception. */
+function tally(answer: Uint8Array): Record<string, number> {
+  const counts: Record<string, number> = {};
+  const actions = new ProtoReader(fieldsOf(answer).get(1)![0] as Uint8Array);
+  while (actions.next()) {
+    const exception = fieldsOf(actions.bytes()).get(3)?.[0] as Uint8Array | undefined;
+    const name = exception === undefined ? 'answered' : fieldsOf(exception).get(1)![0]!;
+    const key = Buffer.from(name as Uint8Array | string)
+      .toString()
+      .replace(/.*\./, '');
+    counts[key] = (counts[key] ?? 0) + 1;
+  }
+  return counts;
+}
+
+test('gets of a batch that have to wait count for the size of its answer, too', async () => {
+  await using at = await served({ limits: { scanBytesMax: MIB } });
+  await at.store.table('t').put('r', { 'f:q': new Uint8Array(MIB / 16) });
+  const request = batchOf(at.name, (actions) => {
+    for (let i = 0; i < 500; i++) {
+      nested(actions, 3, (w) => nested(w, 3, (g) => writeGet(g, { row: 'r', filter: FIRST_CELL })));
+    }
+  });
+  const { answered = 0, ...refused } = tally((await at.client.call('Multi', request)).message);
+  expect(refused).toEqual({ MultiActionResultTooLarge: 500 - answered });
+  expect(answered).toBeGreaterThanOrEqual(16);
+  expect(answered).toBeLessThanOrEqual(16 + 64);
+});
+
+test('all gets of a batch are answered if there is room, however many have to wait', async () => {
+  await using at = await served();
+  await at.store.table('t').put('r', { 'f:q': 'v' });
+  const request = batchOf(at.name, (actions) => {
+    for (let i = 0; i < 500; i++) {
+      const get = { row: 'r', filter: FIRST_CELL, columns: [i % 5 === 0 ? 'no' : 'f'] };
+      nested(actions, 3, (w) => nested(w, 3, (g) => writeGet(g, get)));
+    }
+  });
+  expect(tally((await at.client.call('Multi', request)).message)).toEqual({
+    answered: 400,
+    NoSuchColumnFamilyException: 100,
+  });
+});
+
+test('failures count for the size of an answer', async () => {
+  await using at = await served({ limits: { scanBytesMax: 100_000 } });
+  const request = batchOf(at.name, (actions) => {
+    for (let i = 0; i < 1000; i++) actions.empty(3);
+  });
+  const counts = tally((await at.client.call('Multi', request)).message);
+  expect(counts['MultiActionResultTooLarge']).toBeGreaterThan(800);
+});
+
+test('a batch of more than a million actions is refused before any is made', async () => {
+  await using at = await served();
+  const actions = Buffer.alloc(2 * 1_000_001, Uint8Array.of(0x1a, 0));
+  const request = batchOf(Buffer.from('no such region'), (w) => w.raw(actions));
+  expect(await outcomeOf(at.client.call('Multi', request))).toBe('DoNotRetryIOException');
+});
+
+test('a get may name its columns one by one, by the hundred thousand', () => {
+  const columns = Array.from({ length: 200_000 }, (_, i) => `f:${i}`);
+  const { spec } = readGet(new ProtoReader(message((w) => writeGet(w, { row: 'r', columns }))));
+  expect(spec.families![0]!.qualifiers).toHaveLength(200_000);
+});
+
+test('the name of an unknown region is not told back at any length', async () => {
+  await using at = await served();
+  const answer = at.client.call('Get', getRequest(new Uint8Array(MIB), { row: 'r' }));
+  const error = (await answer.catch((reason: unknown) => reason)) as Error;
+  expect(error.message).toContain('is not online');
+  expect(error.message.length).toBeLessThan(MIB / 4);
+});
+
+test('the name of a replica does not make its encoded part stand for another region', async () => {
+  await using at = await served();
+  const encoded = 'a'.repeat(32);
+  const replica = Buffer.from(at.name)
+    .toString()
+    .replace(/\.\w+\.$/, `_0001.${encoded}.`);
+  const get = (name: string): Promise<string> =>
+    outcomeOf(at.client.call('Get', getRequest(Buffer.from(name), { row: 'r' })));
+  expect([await get(replica), await get(encoded)]).toEqual([
+    'answered',
+    'NotServingRegionException',
+  ]);
+});
+
+test('compressed cells count as what they become', async () => {
+  const compressor = 'org.apache.hadoop.io.compress.GzipCodec';
+  const codec = (await compressorOf(compressor))!;
+  await using at = await served({ limits: { callBytesMax: 100_000 }, client: { compressor } });
+  const request = mutateRequest(at.name, { type: PUT, row: 'r', cellCount: 1 });
+  const cells = codec.compress(cellBlock(`r/f:q@9=${'x'.repeat(60_000)}`));
+  const put = (): Promise<string> => outcomeOf(at.client.call('Mutate', request, cells));
+  const open = at.store.server.catalog.get('t').closeGate();
+  const waiting = [put(), put()];
+  const third = await Promise.race([put(), at.client.call('None', request).catch(() => 'taken')]);
+  open();
+  expect([third, ...(await Promise.all(waiting)), await put()]).toEqual([
+    'CallQueueTooBigException',
+    'answered',
+    'answered',
+    'answered',
+  ]);
+});
+
+test('a client that takes no answers is let go, also when they come after its last call', async () => {
+  const limits = { outputBytesMax: MIB, stalledTimeoutMs: 20, connectionsMax: 1 };
+  await using at = await served({ limits });
+  await at.store.table('t').put('r', { 'f:q': new Uint8Array(MIB) });
+  const get = getRequest(at.name, { row: 'r', filter: FIRST_CELL });
+  at.client.socket.pause();
+  at.client.socket.write(
+    Buffer.concat(Array.from({ length: 30 }, (_, i) => requestFrame(i, 'Get', get))),
+  );
+  // Its place is the only one.
+  for (let isTaken = false; !isTaken;) {
+    const next = await FrameClient.connect(at.address);
+    isTaken = await next.call('Get', getRequest(at.name, { row: 'none' })).then(
+      () => true,
+      () => false,
+    );
+    next.close();
+  }
+});
