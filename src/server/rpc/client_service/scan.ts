@@ -169,7 +169,7 @@ export class Scans {
     this.#scanners.renew(client);
     const { found } = client;
     if (isStoreRegion(found) && !isServed(found)) {
-      this.#scanners.close(client);
+      this.#scanners.abandon(client);
       throw notServing(Buffer.from(found.region.encodedName));
     }
     if (request.renew) return this.#answer(call, request, client, EMPTY_FETCH, null);
@@ -207,7 +207,7 @@ export class Scans {
       if (typeof fetched === 'object') return this.#answer(call, request, client, fetched, opened);
       return this.#fetchSlowly(call, request, client, fetch, fetched, opened);
     } catch (error) {
-      this.#scanners.close(client);
+      this.#scanners.abandon(client);
       throw error;
     }
   }
@@ -272,7 +272,7 @@ export class Scans {
         wants = fetched;
       }
     } catch (error) {
-      this.#scanners.close(client);
+      this.#scanners.abandon(client);
       throw error;
     } finally {
       client.isBusy = false;

@@ -115,6 +115,12 @@ export class Scanners {
     }
   }
 
+  /** Closes a scanner that has not come to its end. Who asks again is told that it is unknown, not that there are no more rows. */
+  abandon(scanner: ClientScanner): void {
+    this.close(scanner);
+    this.#closed.delete(scanner.id);
+  }
+
   closeAll(): void {
     this.#sweep?.cancel();
     this.#sweep = null;
@@ -126,10 +132,7 @@ export class Scanners {
     return this.#env.timers.after(everyMs, () => {
       const nowMs = this.#env.clock.monotonicMs();
       for (const scanner of this.#open.values()) {
-        if (scanner.isBusy || scanner.untilMs > nowMs) continue;
-        this.close(scanner);
-        // Whoever lets a lease end is told so.
-        this.#closed.delete(scanner.id);
+        if (!scanner.isBusy && scanner.untilMs <= nowMs) this.abandon(scanner);
       }
       this.#sweep = this.#open.size === 0 ? null : this.#sweepLater();
     });
