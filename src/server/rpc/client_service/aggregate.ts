@@ -39,7 +39,8 @@ export class Aggregates {
         spec = readScan(new ProtoReader(Uint8Array.from(reader.bytes()))).spec;
       } else reader.skip();
     }
-    if (spec === null || spec.families?.length !== 1) {
+    // HBase: AggregationHelper#validateParameters.
+    if (spec === null || (method !== 'GetRowNum' && spec.families?.length !== 1)) {
       throw new RemoteException('DoNotRetryIOException', 'An aggregate needs a scan of one family');
     }
     const scan = spec;

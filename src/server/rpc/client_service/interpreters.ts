@@ -109,12 +109,13 @@ function unscaledAt({ unscaled, scale }: Decimal, wanted: number): bigint {
 }
 
 function decimalMessage({ unscaled, scale }: Decimal): Uint8Array {
-  let length = 1;
-  while (BigInt.asIntN(length * 8, unscaled) !== unscaled) length++;
+  // By its digits, in one pass: a cell may have megabytes of them.
+  let length = Math.ceil((unscaled < 0n ? ~unscaled : unscaled).toString(16).length / 2);
+  if (BigInt.asIntN(length * 8, unscaled) !== unscaled) length++;
   const bytes = Buffer.alloc(4 + length);
   bytes.writeInt32BE(scale);
-  let rest = BigInt.asUintN(length * 8, unscaled);
-  for (let i = length - 1; i >= 0; i--, rest >>= 8n) bytes[4 + i] = Number(rest & 0xffn);
+  const digits = BigInt.asUintN(length * 8, unscaled).toString(16);
+  bytes.write(digits.padStart(length * 2, '0'), 4, 'hex');
   const writer = new ProtoWriter(16 + bytes.length);
   writer.bytes(1, bytes);
   return writer.take();
