@@ -82,6 +82,13 @@ export type DropGuard = (
   force: boolean,
 ) => Promise<void>;
 
+interface TruncateOptions extends DropOptions {
+  /** Default true. */
+  readonly preserveSplits?: boolean;
+  /** HBase's rule; default false. */
+  readonly mustBeDisabled?: boolean;
+}
+
 /** Edits of a change and what they do to the catalog. */
 export interface Plan {
   readonly edits: readonly Edit[];
@@ -340,25 +347,24 @@ export class SchemaChanges {
     return { table, regions };
   }
 
+  /** Gives the table the descriptor that `next` makes of the one that it has when its turn comes. */
+  redescribe(name: string, next: (old: TableSchema) => TableSchema): Promise<void> {
+    return this.inOrder(async () => {
+      const table = this.#table(name);
+      await this.#alter(table, next(table.schema));
+    });
+  }
+
   async alterTable(spec: TableSpec): Promise<void> {
-    await this.inOrder(async () => {
-      const table = this.#table(spec.name);
-      await this.#alter(table, alterSchema(table.schema, { ...spec, name: table.name }));
-    });
+    await this.redescribe(spec.name, (old) => alterSchema(old, { ...spec, name: old.name }));
   }
 
-  async addFamily(name: string, family: FamilySpec | string): Promise<void> {
-    await this.inOrder(async () => {
-      const table = this.#table(name);
-      await this.#alter(table, withFamily(table.schema, family));
-    });
+  addFamily(name: string, family: FamilySpec | string): Promise<void> {
+    return this.redescribe(name, (old) => withFamily(old, family));
   }
 
-  async modifyFamily(name: string, family: FamilySpec): Promise<void> {
-    await this.inOrder(async () => {
-      const table = this.#table(name);
-      await this.#alter(table, withModifiedFamily(table.schema, family));
-    });
+  modifyFamily(name: string, family: FamilySpec): Promise<void> {
+    return this.redescribe(name, (old) => withModifiedFamily(old, family));
   }
 
   async dropFamily(name: string, family: string, options: DropOptions = {}): Promise<void> {
@@ -464,12 +470,12 @@ export class SchemaChanges {
   }
 
   /** Puts an empty table with a new id in the table's place: with the same regions or, if they are not to stay, with one. */
-  async truncateTable(
-    name: string,
-    options: DropOptions & { readonly preserveSplits?: boolean } = {},
-  ): Promise<void> {
+  async truncateTable(name: string, options: TruncateOptions = {}): Promise<void> {
     await this.inOrder(async () => {
       const old = this.#table(name);
+      if (options.mustBeDisabled === true && old.enabled) {
+        throw new TableNotDisabledException(`Table ${old.name} should be disabled before truncate`);
+      }
       await this.#replaceBy(
         `truncate table ${old.name}`,
         old,

@@ -23,6 +23,7 @@ import {
   SnapshotExistsException,
   TableNotDisabledException,
   canonicalTableName,
+  isHiddenTable,
   checkSnapshotName,
 } from '../model/index.ts';
 import type { SnapshotDescription, TableSchema } from '../model/index.ts';
@@ -273,7 +274,9 @@ function cloneNames(
         `snapshot ${record.name} is of tables ${sources.join(', ')}: give a name for the clone of ${source}`,
       );
     }
-    return canonicalTableName(name);
+    const canonical = canonicalTableName(name);
+    if (!isHiddenTable(canonical)) return canonical;
+    throw new IllegalArgumentException(`the name ${canonical} is the store's own`);
   });
   const [stranger] = [...named.keys()].filter((name) => !sources.includes(name));
   if (stranger !== undefined) {

@@ -2,7 +2,9 @@
 import {
   ConstraintException,
   NamespaceNotFoundException,
+  TableExistsException,
   TableNotFoundException,
+  isHiddenTable,
 } from '../../model/index.ts';
 import type { RegionServer, TableState } from '../../engine/index.ts';
 import type { Region } from '../../region/index.ts';
@@ -78,4 +80,10 @@ export const isSystemTable = (name: string): boolean =>
 /** Throws ConstraintException for the tables that nobody may change. */
 export function refuseSystemTable(name: string, what: string): void {
   if (isSystemTable(name)) throw new ConstraintException(`Cannot ${what} catalog table ${name}`);
+}
+
+/** Throws for names that the catalog does not know and that are taken all the same. */
+export function checkNewTable(name: string): void {
+  if (isSystemTable(name)) throw new TableExistsException(name);
+  if (isHiddenTable(name)) throw new ConstraintException(`The name ${name} is the store's own`);
 }

@@ -90,12 +90,21 @@ async function merge(master: Master, request: Fields): Promise<void> {
   if (others.some((other) => other.table !== table)) {
     throw new DoNotRetryIOException('Cannot merge regions from different tables');
   }
+  const apart = others.find(({ region }, i) => !isNeighbour(places[i]!.region, region));
+  if (apart !== undefined) {
+    throw new DoNotRetryIOException(
+      `Unable to merge non-adjacent regions: the one before ${apart.region.encodedName} is not named`,
+    );
+  }
   let mergedKey = first.region.startKey;
   for (const { region } of others) {
     await splitter.merge(table, table.regionOf(mergedKey), region);
     mergedKey = table.regionOf(mergedKey).startKey;
   }
 }
+
+const isNeighbour = (left: Region, right: Region): boolean =>
+  left !== right && Buffer.compare(left.endKey, right.startKey) === 0;
 
 export interface PlaceOfRegion {
   readonly table: TableState;

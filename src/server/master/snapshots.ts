@@ -14,10 +14,13 @@ import { EMPTY_MESSAGE, Fields, MessageWriter } from '../../wire/index.ts';
 import { boolMessage } from '../meta/handlers.ts';
 import type { Handlers } from '../meta/handlers.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
+import { checkNewTable } from './master.ts';
 import type { Master } from './master.ts';
 
 /** What clients may wait for one, in milliseconds. */
 const EXPECTED_TIMEOUT_MS = 300_000;
+/** Failures that are remembered for clients that poll by name. */
+const FAILURES_MAX = 100;
 const FLUSH = 1;
 const LAYOUT_VERSION = 2;
 
@@ -32,6 +35,7 @@ export function snapshotHandlers(master: Master): Handlers {
   /** What was asked for with each. */
   const told = new Map<string, Told>();
   const all = (): SnapshotDescription[] => snapshots.list(() => true);
+  const takings = new Takings();
   return {
     Snapshot: async (request, call) => {
       const asked = snapshotOf(request);
@@ -43,7 +47,7 @@ export function snapshotHandlers(master: Master): Handlers {
             const text = `Snapshot '${name}' already stored on the filesystem.`;
             throw new SnapshotExistsException(text);
           }
-          await snapshots.create(name, snapshotTable(master, asked));
+          await takings.run(name, () => snapshots.create(name, snapshotTable(master, asked)));
           const owner = call.peer.user;
           told.set(name, { type: asked.int(4, FLUSH), owner, ttl: asked.int(8, 0) });
         },
@@ -64,6 +68,7 @@ export function snapshotHandlers(master: Master): Handlers {
     IsSnapshotDone: (request) => {
       const name = snapshotOf(request).text(1) ?? '';
       if (all().some((snapshot) => snapshot.name === name)) return boolMessage(1, true);
+      if (takings.isRunning(name)) return boolMessage(1, false);
       throw new RemoteException(
         'UnknownSnapshotException',
         `Snapshot ${name} is not currently running or one of the known completed snapshots.`,
@@ -76,6 +81,34 @@ export function snapshotHandlers(master: Master): Handlers {
   };
 }
 
+/** Snapshots that are not there yet. Clients before 2.6 know no procedure for them, and poll by name. */
+class Takings {
+  readonly #running = new Set<{ readonly name: string }>();
+  readonly #failures = new Map<string, unknown>();
+
+  async run(name: string, take: () => Promise<void>): Promise<void> {
+    const taking = { name };
+    this.#running.add(taking);
+    this.#failures.delete(name);
+    try {
+      await take();
+    } catch (error) {
+      if (this.#failures.size === FAILURES_MAX) this.#failures.clear();
+      this.#failures.set(name, error);
+      throw error;
+    } finally {
+      this.#running.delete(taking);
+    }
+  }
+
+  /** Throws what the last one of this name failed with. */
+  isRunning(name: string): boolean {
+    for (const taking of this.#running) if (taking.name === name) return true;
+    if (this.#failures.has(name)) throw this.#failures.get(name);
+    return false;
+  }
+}
+
 function snapshotOf(request: Fields): Fields {
   const snapshot = request.message(1);
   if (snapshot === null) throw new DoNotRetryIOException('snapshot is missing');
@@ -85,7 +118,7 @@ function snapshotOf(request: Fields): Fields {
 function snapshotTable(master: Master, asked: Fields): string {
   const table = asked.text(2);
   if (table === null) throw new DoNotRetryIOException('a snapshot must name its table');
-  if (master.engine.catalog.find(table) !== undefined) return table;
+  if (master.engine.catalog.find(canonicalTableName(table)) !== undefined) return table;
   throw new RemoteException(
     'SnapshotCreationException',
     `Table '${table}' doesn't exist, can't take snapshot.`,
@@ -99,6 +132,7 @@ async function restore({ engine }: Master, asked: Fields): Promise<void> {
   const [snapshot] = engine.snapshots.list((other) => other === name);
   const own = snapshot?.tables[0];
   const target = canonicalTableName(asked.text(2) ?? own ?? name);
+  checkNewTable(target);
   if (engine.catalog.find(target) === undefined) return engine.snapshots.clone(name, target);
   if (own !== undefined && own !== target) {
     throw new DoNotRetryIOException(

@@ -4,7 +4,12 @@
  */
 import { DoNotRetryIOException, IllegalArgumentException } from '../../model/index.ts';
 import type { FamilySchema, TableSchema } from '../../model/index.ts';
-import { TableNotDisabledException, parseTableName } from '../../model/index.ts';
+import {
+  TableNotDisabledException,
+  alterSchema,
+  parseTableName,
+  withModifiedFamily,
+} from '../../model/index.ts';
 import {
   MessageWriter,
   decodeFamily,
@@ -18,7 +23,7 @@ import type { Fields } from '../../wire/index.ts';
 import { META_TABLE } from '../meta/index.ts';
 import type { Handlers } from '../meta/handlers.ts';
 import { namePattern } from '../meta/regex.ts';
-import { isSystemTable, refuseSystemTable } from './master.ts';
+import { checkNewTable, isSystemTable, refuseSystemTable } from './master.ts';
 import type { Master } from './master.ts';
 import { FILE_TRACKER, changeOf, familyChangeOf, familySpecOf, specOf, told } from './schema.ts';
 
@@ -88,6 +93,7 @@ function changers(master: Master): Handlers {
     CreateTable: (request, call) =>
       master.procedure({ request, call, nonceAt: 3, kind: 'CreateTableProcedure' }, async () => {
         const table = decodeTable(request.message(1));
+        checkNewTable(table.name);
         master.checkNamespace(parseTableName(table.name).namespace);
         await schema.createTable(specOf(table, splitKeysOf(request.allBytes(2))));
       }),
@@ -103,7 +109,8 @@ function changers(master: Master): Handlers {
         const name = decodeTableName(request.message(1));
         refuseSystemTable(name, 'truncate');
         checkDisabled(master, name);
-        await schema.truncateTable(name, { preserveSplits: request.bool(2, false) });
+        const preserveSplits = request.bool(2, false);
+        await schema.truncateTable(name, { preserveSplits, mustBeDisabled: true });
       }),
     EnableTable: (request, call) => {
       const name = decodeTableName(request.message(1));
@@ -124,8 +131,11 @@ function changers(master: Master): Handlers {
       master.procedure({ request, call, nonceAt: 3, kind: 'ModifyTableProcedure' }, async () => {
         const name = decodeTableName(request.message(1));
         refuseSystemTable(name, 'modify');
-        const old = master.table(name).schema;
-        await schema.alterTable(changeOf(old, withTracker(old, decodeTable(request.message(2)))));
+        master.table(name);
+        const next = decodeTable(request.message(2));
+        await schema.redescribe(name, (old) =>
+          alterSchema(old, changeOf(old, withTracker(old, next))),
+        );
       }),
     ModifyTableStoreFileTracker: (request, call) => {
       const kind = 'ModifyTableStoreFileTrackerProcedure';
@@ -163,8 +173,10 @@ function familyChangers(master: Master): Handlers {
       master.procedure({ request, call, nonceAt: 3, kind: 'ModifyTableProcedure' }, async () => {
         const table = changeable(master, request);
         const family = familyOf(request);
-        const old = table.schema.families.find(({ name }) => name === family.name);
-        await schema.modifyFamily(table.name, familyChangeOf(old ?? null, family));
+        await schema.redescribe(table.name, (now) => {
+          const old = now.families.find(({ name }) => name === family.name);
+          return withModifiedFamily(now, familyChangeOf(old ?? null, family));
+        });
       }),
     DeleteColumn: (request, call) =>
       master.procedure({ request, call, nonceAt: 3, kind: 'ModifyTableProcedure' }, async () => {

@@ -1,22 +1,29 @@
-/** Patterns over names, as Java clients write them. */
-import { DoNotRetryIOException } from '../../model/index.ts';
+/** Patterns over names, as Java clients write them. On the filters' engine: JavaScript's own may take for ever. */
+import { Meter, comparatorOf } from '../../filter/index.ts';
+import type { Comparator } from '../../filter/index.ts';
+import { DoNotRetryIOException, IllegalArgumentException } from '../../model/index.ts';
 
-/**
- * A test of whole names. Java's `\Q…\E` and a leading `(?i)` are understood; what JavaScript does not know otherwise is
- * DoNotRetryIOException.
- */
+/** A test of whole names. Throws DoNotRetryIOException. */
 export function namePattern(pattern: string): (name: string) => boolean {
-  const ignoresCase = pattern.startsWith('(?i)');
-  const body = (ignoresCase ? pattern.slice(4) : pattern).replace(
-    /\\Q(.*?)(?:\\E|$)/gs,
-    (_all, literal: string) => literal.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'),
-  );
+  const isQuoteOpen = pattern.match(/\\Q.*?(?:\\E|$)|\\./gs)?.some(isOpenQuote) === true;
   try {
-    const expression = new RegExp(`^(?:${body})$`, ignoresCase ? 'isu' : 'su');
-    return (name) => expression.test(name);
+    // Alone first: within ours its parentheses might pair otherwise.
+    compiled(pattern);
+    const whole = compiled(`\\A(?:${pattern}${isQuoteOpen ? '\\E' : ''})\\z`);
+    return (name) => {
+      const bytes = Buffer.from(name, 'utf8');
+      return whole.compare(bytes, 0, bytes.length) === 0;
+    };
   } catch (error) {
-    throw new DoNotRetryIOException(`java.util.regex.PatternSyntaxException: ${pattern}`, {
+    if (!(error instanceof IllegalArgumentException)) throw error;
+    throw new DoNotRetryIOException(`java.util.regex.PatternSyntaxException: ${error.message}`, {
       cause: error,
     });
   }
 }
+
+const isOpenQuote = (escape: string): boolean =>
+  escape.startsWith('\\Q') && !escape.endsWith('\\E');
+
+const compiled = (pattern: string): Comparator =>
+  comparatorOf({ type: 'RegexStringComparator', pattern, flags: 0 }, new Meter());

@@ -17,6 +17,8 @@ const DELIMITED = 2;
 const FIXED_32 = 5;
 const VARINT_BYTES_MAX = 10;
 const U64 = (1n << 64n) - 1n;
+/** Each becomes an object, many times its two bytes. */
+const FIELDS_MAX = 1_000_000;
 const SMALL_MAX = 0x7fffffff;
 
 /** The fields of a message. Bytes handed out are views of the message. */
@@ -26,7 +28,8 @@ export class Fields {
   /** Throws DoNotRetryIOException for bytes that are no message. */
   constructor(message: Uint8Array) {
     const cursor = new Cursor(message);
-    while (!cursor.isAtEnd) {
+    for (let count = 0; !cursor.isAtEnd; count++) {
+      if (count === FIELDS_MAX) throw malformed(`it has more than ${FIELDS_MAX} fields`);
       const key = Number(cursor.varint());
       const value = cursor.value(key & 7);
       const kept = this.#values.get(key >>> 3);
@@ -96,6 +99,7 @@ export class Fields {
       if (typeof value === 'bigint') return [Number(BigInt.asIntN(64, value))];
       const cursor = new Cursor(value);
       const packed: number[] = [];
+      if (value.length > FIELDS_MAX) throw malformed(`field ${number} has too many numbers`);
       while (!cursor.isAtEnd) packed.push(Number(BigInt.asIntN(64, cursor.varint())));
       return packed;
     });
