@@ -25,6 +25,7 @@ import {
 } from '../model/index.ts';
 import type { Connection, Durability, FilterInput, TableSchema } from '../model/index.ts';
 import { PackedCell } from '../region/index.ts';
+import { SKIP_WAL } from '../wal/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { entryFault } from './checked_file.ts';
 import { InterruptedIOException } from './errors.ts';
@@ -193,6 +194,8 @@ class TableImport {
   readonly #writer: CellWriter;
   readonly #filter: CellFilter | null;
   readonly #view = new PackedCell();
+  /** Of the table as the run found it: a truncation takes what is written, and gives the table another. */
+  readonly #tableId: number | null;
   #filtered = 0;
   #resumed = 0;
   #row: Uint8Array = new Uint8Array(0);
@@ -214,6 +217,8 @@ class TableImport {
     this.#target = target;
     this.#options = options;
     this.#writer = new CellWriter(store.table(target), options);
+    this.#tableId =
+      store instanceof EmbeddedConnection ? store.server.catalog.get(target).id : null;
     const { filter } = options;
     const random = (below: number): number => work.env.random.int(below);
     this.#filter = filter === undefined ? null : filterMaker(filter)({ reversed: false, random });
@@ -291,7 +296,7 @@ class TableImport {
     try {
       await this.#write(cells);
     } catch (error) {
-      if (error instanceof InterruptedIOException) await this.#note(index, seen);
+      if (error instanceof InterruptedIOException) await this.#note(index, seen, true);
       throw error;
     }
   }
@@ -320,20 +325,30 @@ class TableImport {
     const value = this.#store.server.manifest.get('setting', this.#setting)?.value;
     const match = /^(\d+):(\d+):(\d+):(\w+)$/.exec(value ?? '');
     // Of a table that was dropped or truncated since, nothing is written.
-    if (match === null || Number(match[3]) !== this.#tableId(this.#store)) return none;
+    if (match === null || Number(match[3]) !== this.#tableId) return none;
     if (match[4] !== this.#choice) return none;
     return { file: Number(match[1]), cells: Number(match[2]) };
   }
 
-  #tableId({ server }: EmbeddedConnection): number {
-    return server.catalog.get(this.#target).id;
+  /** Whether some cells go into no log, so that no sync brings them to the disk. */
+  #skipsLog({ server }: EmbeddedConnection): boolean {
+    const { durability = 'USE_DEFAULT' } = this.#options;
+    if (durability !== 'USE_DEFAULT') return durability === 'SKIP_WAL';
+    const isDefault = server.settings.durability === 'SKIP_WAL';
+    const { familyDurability } = server.catalog.get(this.#target);
+    return familyDurability.some((own) => own === SKIP_WAL || (own === 0 && isDefault));
   }
 
-  async #note(file: number, cells: number): Promise<void> {
+  async #note(file: number, cells: number, isLast: boolean = false): Promise<void> {
     if (!(this.#store instanceof EmbeddedConnection)) return;
-    // What it says is written must be on the disk.
+    // What it says is written must be on the disk. A flush for each note would cost more than skipping the log gains.
+    if (this.#skipsLog(this.#store)) {
+      if (!isLast) return;
+      const { background, catalog } = this.#store.server;
+      await background.flushTable(catalog.get(this.#target));
+    }
     await this.#store.sync();
-    const value = `${file}:${cells}:${this.#tableId(this.#store)}:${this.#choice}`;
+    const value = `${file}:${cells}:${this.#tableId}:${this.#choice}`;
     const edit = put('setting', { name: this.#setting, value });
     await this.#store.server.manifest.commit([edit]);
   }

@@ -64,7 +64,9 @@ export async function openSource(env: Env, dir: string): Promise<ImportSource> {
   const format = await formatOf(env, files[0]!);
   const facts: string[] = [];
   for (const path of files) {
-    facts.push(`${path.slice(dir.length)} ${(await env.fs.stat(path))?.sizeBytes ?? 0}`);
+    // With the time: another run of HBase's Export has the same names, and of rows of one width the same sizes.
+    const stat = await env.fs.stat(path);
+    facts.push(`${path.slice(dir.length)} ${stat?.sizeBytes ?? 0} ${stat?.modifiedMs ?? 0}`);
   }
   const id = createHash('sha256').update(facts.join('\n')).digest('hex').slice(0, 16);
   const table = { name: null, schema: null, dir, format, files };
