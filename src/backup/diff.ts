@@ -1,6 +1,6 @@
 /** What differs between two states, cell by cell: two moments of a table, or two stores. */
 import { EmbeddedConnection } from '../engine/index.ts';
-import { PACKED_CELL_HEADER, canonicalTableName } from '../model/index.ts';
+import { PACKED_CELL_HEADER, canonicalTableName, isHiddenTable } from '../model/index.ts';
 import type {
   AsOf,
   Connection,
@@ -202,25 +202,53 @@ export function diffMoments(
   return diffScans(table, scanAsOf(from), scanAsOf(to), work);
 }
 
-/** What differs between two stores: tables and descriptions first, then cells, by default raw ones. */
+/** A comparison that is left without being ended holds the past no longer than this. */
+const LEASE_MS: number = 24 * 60 * 60 * 1000;
+
+/** A store at one moment. */
+interface StoreMoment extends AsyncDisposable {
+  readonly tables: readonly string[];
+  describe(table: string): Promise<TableDescription>;
+  scan(table: string, options: ScanOptions): Scanner;
+}
+
+async function momentOf(store: Connection): Promise<StoreMoment> {
+  // One that takes no writes stays as it is, and could not give a stamp.
+  if (!(store instanceof EmbeddedConnection) || store.server.queue.stopped !== null) {
+    return {
+      tables: await store.admin.listTables(),
+      describe: (table) => store.admin.describeTable(table),
+      scan: (table, options) => store.table(table).scan(options),
+      [Symbol.asyncDispose]: () => Promise.resolve(),
+    };
+  }
+  const { past } = store.server;
+  const pinned = await store.snapshot({ owner: 'a comparison', leaseMs: LEASE_MS });
+  return {
+    tables: past.namesAt(pinned.tso).filter((name) => !isHiddenTable(name)),
+    describe: async (table) => past.describeAt(table, pinned.tso),
+    scan: (table, options) => pinned.table(table).scan(options),
+    [Symbol.asyncDispose]: () => pinned.release(),
+  };
+}
+
+/** What differs between two stores, each as of one moment: tables and descriptions first, then cells, by default raw ones. */
 export async function* diffStores(
   before: Connection,
   after: Connection,
   options: DiffOptions = {},
 ): AsyncGenerator<Difference | TableDifference> {
-  const old = await before.admin.listTables();
-  const now = await after.admin.listTables();
-  for (const table of old) if (!now.includes(table)) yield { table, kind: 'removed' };
-  for (const table of now) if (!old.includes(table)) yield { table, kind: 'added' };
+  await using old = await momentOf(before);
+  await using now = await momentOf(after);
+  for (const table of old.tables) if (!now.tables.includes(table)) yield { table, kind: 'removed' };
+  for (const table of now.tables) if (!old.tables.includes(table)) yield { table, kind: 'added' };
   const scan = scanOf({ raw: true, ...options });
-  for (const table of old.filter((name) => now.includes(name))) {
-    const descriptions = [
-      await before.admin.describeTable(table),
-      await after.admin.describeTable(table),
-    ].map(descriptionText);
+  for (const table of old.tables.filter((name) => now.tables.includes(name))) {
+    const descriptions = [await old.describe(table), await now.describe(table)].map(
+      descriptionText,
+    );
     if (descriptions[0] !== descriptions[1]) yield { table, kind: 'changed' };
-    const [a, b] = [before.table(table).scan(scan), after.table(table).scan(scan)];
-    yield* diffScans(table, a, b, options.work ?? null);
+    yield* diffScans(table, old.scan(table, scan), now.scan(table, scan), options.work ?? null);
   }
 }
 

@@ -148,6 +148,7 @@ export async function withLogSource<T>(
     await target.sync();
     const hold = target.archive.hold(0n, 'wal replay');
     try {
+      await target.archive.settled();
       return await work(logOfServer(target));
     } finally {
       hold.release();

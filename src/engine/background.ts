@@ -218,7 +218,7 @@ export class Background {
       const durable = joinHalves(readPoint.durableHigh, readPoint.durableLow);
       const edits = nonces.checkpoint([...manifest.all('nonces')], durable);
       if (edits.length > 0) await manifest.commit(edits);
-      await log.releaseBelow(high, low, { archive: archive.isWanted });
+      await archive.release(high, low);
       await archive.prune();
       if (oldest !== null && log.sizeBytes > settings.logBytesMax) {
         this.flusher.request(oldest.place.table, oldest.place.region);

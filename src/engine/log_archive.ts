@@ -46,7 +46,8 @@ export class LogArchive {
   /** Folders that backups of this process are being written to. */
   readonly underWay: Set<string> = new Set();
   readonly #holds = new Set<{ tso: bigint; owner: string }>();
-  #pruning: Promise<number> = Promise.resolve(0);
+  /** Releases and passes take turns: each goes by who needed the log, and by what was archived, when it began. */
+  #last: Promise<unknown> = Promise.resolve();
   /** Below this TSO the archive did not fit into `binlog_max_bytes` at the last pass. */
   #feedFloor = 0n;
 
@@ -122,10 +123,24 @@ export class LogArchive {
 
   /** Removes what nobody needs any more: segments, then records of files. Gives the count of segments. */
   prune(): Promise<number> {
-    const run = (): Promise<number> => this.#prune();
-    // Whether an earlier pass failed does not matter here: its caller was told.
-    this.#pruning = this.#pruning.then(run, run);
-    return this.#pruning;
+    return this.#inTurn(() => this.#prune());
+  }
+
+  /** Gives up the log's segments below this TSO: into the archive, if somebody needs them. */
+  async release(high: number, low: number): Promise<void> {
+    await this.#inTurn(async () => this.#log?.releaseBelow(high, low, { archive: this.isWanted }));
+  }
+
+  /** Waits for what began without knowing of the holds that there are now: behind it, they hold what is still there. */
+  async settled(): Promise<void> {
+    await this.#last;
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#last.then(work);
+    // Its caller hears of a failure; the next one must run all the same.
+    this.#last = done.catch(() => undefined);
+    return done;
   }
 
   async #prune(): Promise<number> {

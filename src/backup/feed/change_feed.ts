@@ -87,6 +87,7 @@ class Feed {
 
   /** Everything so far is brought to the disk, and the log must reach back. */
   async start(): Promise<void> {
+    await this.#server.archive.settled();
     await this.#checkReach();
     if (this.#options.follow === true) await this.#server.sync();
     else {
