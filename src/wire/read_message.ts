@@ -301,8 +301,14 @@ class ScanFields {
   readPoint = 0n;
 }
 
-/** Reads the Scan that the reader has begun. Throws DoNotRetryIOException and what filters throw. */
-export function readScan(reader: ProtoReader): ScanMessage {
+/**
+ * Reads the Scan that the reader has begun. `justAfter`: for rows in another order than that of their bytes. Throws
+ * DoNotRetryIOException and what filters throw.
+ */
+export function readScan(
+  reader: ProtoReader,
+  justAfter: (row: Uint8Array) => Uint8Array = withZero,
+): ScanMessage {
   const fields = new ScanFields();
   while (reader.next()) readScanField(fields, reader);
   const { read, startRow, stopRow, includeStartRow, includeStopRow, reversed } = fields;
@@ -405,7 +411,7 @@ function readScanField(fields: ScanFields, reader: ProtoReader): void {
 }
 
 /** The least row after `row`; an empty one is an open end and stays. */
-function justAfter(row: Uint8Array): Uint8Array {
+function withZero(row: Uint8Array): Uint8Array {
   if (row.length === 0) return row;
   const after = new Uint8Array(row.length + 1);
   after.set(row);

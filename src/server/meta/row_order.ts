@@ -29,6 +29,13 @@ export function compareMetaRows(a: Uint8Array, b: Uint8Array): number {
   return compareParts(a, aKeyEnd + 1, a.length, b, bKeyEnd + 1, b.length);
 }
 
+/** The least key behind a row: one that lacks parts gets an empty one. An empty row is an open end and stays. */
+export function justAfterMetaRow(row: Uint8Array): Uint8Array {
+  if (row.length === 0) return row;
+  const isWhole = lastCommaBehind(row, row.indexOf(COMMA)) >= 0;
+  return Buffer.concat([row, Uint8Array.of(isWhole ? 0 : COMMA)]);
+}
+
 const endOf = (row: Uint8Array, comma: number): number => (comma < 0 ? row.length : comma);
 
 const countParts = (comma: number): number => (comma < 0 ? 0 : 1);

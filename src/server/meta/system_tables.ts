@@ -17,6 +17,7 @@ import type { ServerPlace } from '../place.ts';
 import type { RowScanner, SystemRegion } from '../rpc/service.ts';
 import { LateScanner, RunScanner, orderRows, runsOf } from './meta_scanner.ts';
 import type { OrderedRows } from './meta_scanner.ts';
+import { justAfterMetaRow } from './row_order.ts';
 
 export const META_TABLE = 'hbase:meta';
 export const NAMESPACE_TABLE = 'hbase:namespace';
@@ -110,6 +111,7 @@ export class SystemTables {
         table: META_TABLE,
         name: META_REGION_NAME,
         encodedName: META_ENCODED_NAME,
+        justAfter: justAfterMetaRow,
         open: (spec, peer) => this.#openMeta(spec, peer),
       },
       {

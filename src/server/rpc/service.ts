@@ -107,9 +107,11 @@ export interface SystemRegion {
   /** The whole region name, e.g. `hbase:meta,,1`. */
   readonly name: string;
   readonly encodedName: string;
+  /** The least key behind a row, in the region's order; an empty one stays. Absent: the row and a byte 0. */
+  readonly justAfter?: (row: Uint8Array) => Uint8Array;
   /**
-   * A scanner of its rows as this client is to see them. `spec.from` and `spec.to` are the rows' bounds, `to` exclusive (a
-   * row and one more byte 0 where the client asked for it inclusively); a get comes as a scan of one row. Throws
+   * A scanner of its rows as this client is to see them. `spec.from` and `spec.to` are the rows' bounds, `to` exclusive (just
+   * after a row where the client asked for it inclusively); a get comes as a scan of one row. Throws
    * NoSuchColumnFamilyException.
    */
   open(spec: ScanSpec, peer: RpcPeer): RowScanner;

@@ -99,7 +99,8 @@ async function readSystemRow(
   get: GetMessage,
   peer: RpcPeer,
 ): Promise<Result | null> {
-  const scanner = region.open(oneRowOf(get.spec, get.row), peer);
+  const spec = oneRowOf(get.spec, get.row);
+  const scanner = region.open({ ...spec, to: region.justAfter?.(get.row) ?? spec.to }, peer);
   const batch = new CellBatch();
   try {
     for (;;) {
