@@ -1,5 +1,6 @@
 /** Work that is stopped, and begun again at once, or elsewhere at the same time: nobody harms another's output. */
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { loadCrc32 } from '../../src/backup/fast_crc.ts';
 import { restoreBackup, verifyExport } from '../../src/backup/index.ts';
 import { open } from '../../src/embedded/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
@@ -14,6 +15,9 @@ let env: SimEnv;
 let store: StoreConnection;
 
 const within = <T>(work: () => Promise<T>): Promise<T> => env.drive(work(), 10_000_000);
+
+// Loading takes real time, in which the virtual one would run on by seconds.
+beforeAll(async () => void (await loadCrc32()));
 
 beforeEach(async () => {
   env = simEnv({ seed: 1 });
