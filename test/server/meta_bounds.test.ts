@@ -17,7 +17,7 @@ test.each<[ScanFields, string[]]>([
   [{ start: 't', stop: 't', includeStop: true }, ['t']],
   [{ start: 't', stop: 't\0' }, ['t', 't,,']],
   [{ start: 't', stop: 's', reversed: true }, ['t']],
-  [{ stop: 't', reversed: true }, ['t,,']],
+  [{ start: 't,row,:', stop: 't', reversed: true }, ['t,,']], // As gohbase looks for a region.
 ])('a scan of %j', async (fields, want) => {
   await using at = await served();
   const scan = { ...fields, columns: ['table:state', 'info:state'] };
