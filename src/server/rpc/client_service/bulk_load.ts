@@ -105,7 +105,8 @@ function readFamilyPath(reader: ProtoReader): { family: string; path: string } {
  * themselves. Other paths as they are. Throws for another file system's.
  */
 function localPath(path: string): string {
-  if (path.startsWith('file:/')) return path.replace(/^file:(?:\/\/(?=\/))?(?:\/(?=[A-Za-z]:\/))?/, '');
+  if (path.startsWith('file:/'))
+    return path.replace(/^file:(?:\/\/(?=\/))?(?:\/(?=[A-Za-z]:\/))?/, '');
   if (!/^[a-z][a-z0-9+.-]*:\//.test(path)) return path;
   throw new RemoteException(
     'DoNotRetryIOException',
