@@ -51,7 +51,7 @@ export async function addBlocks(suite: Benchmark.Suite): Promise<void> {
     const scratch = new OffsetList();
     const decode = (): DataBlock => {
       const cells = decodeCells(block.encodingId, block.data, shape);
-      return new DataBlock(0, cells, shape, null, scratch);
+      return new DataBlock(0, cells, shape, null, scratch, 'decoded');
     };
     suite.add(`block decode, ${encoding}, ${decode().cellCount} cells`, decode);
   }
