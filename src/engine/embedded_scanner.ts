@@ -165,10 +165,10 @@ export class EmbeddedScanner implements Scanner {
 
   #take(): Result[] {
     const batch = this.#batch;
-    const results: Result[] = [];
+    const results = new Array<Result>(batch.size);
     for (let i = 0; i < batch.size; i++) {
       const result = batch.result(i);
-      results.push(result);
+      results[i] = result;
       if (!result.partial) this.#rowsLeft--;
     }
     batch.clear();

@@ -63,6 +63,8 @@ function columnOfPair(pair: readonly [family: string, qualifier: Bytes]): {
  */
 export const PACKED_CELL_HEADER = 12;
 
+const COLON = 0x3a;
+
 /**
  * What Node itself makes views of a Buffer with. Called with the memory at hand it takes less than half the time of `subarray`, which
  * was a sixth of a scan.
@@ -180,21 +182,11 @@ export class Result {
   /** Offset of the first KeyValue of the column, or -1. Text of plain ASCII is compared as it is, without encoding it. */
   #find(column: Column): number {
     if (typeof column !== 'string') return this.#findBytes(column);
-    const familyLength = asciiFamilyLength(column);
-    if (familyLength < 0) return this.#findBytes(column);
-    const qualifierFrom = Math.min(familyLength + 1, column.length);
     const buf = this.#buf;
     for (let at = this.#from; at < this.#to; at += PACKED_CELL_HEADER + u32(buf, at)) {
-      const cellAt = at + PACKED_CELL_HEADER;
-      const familyAt = cellAt + 11 + u16(buf, cellAt + 8);
-      if (buf[familyAt - 1] !== familyLength) continue;
-      const qualifierAt = familyAt + familyLength;
-      const qualifierLength = cellAt + 8 + u32(buf, cellAt) - 9 - qualifierAt;
-      if (qualifierLength !== column.length - qualifierFrom) continue;
-      if (!sameText(buf, familyAt, column, 0, familyLength)) continue;
-      if (sameText(buf, qualifierAt, column, qualifierFrom, column.length)) return cellAt;
+      if (isNamed(buf, at + PACKED_CELL_HEADER, column)) return at + PACKED_CELL_HEADER;
     }
-    return -1;
+    return isPlainName(column) ? -1 : this.#findBytes(column);
   }
 
   #findBytes(column: Column): number {
@@ -225,15 +217,30 @@ function sameText(buf: Uint8Array, at: number, text: string, from: number, to: n
   return true;
 }
 
-/** Characters before the first ':', all of them without one; -1 unless the whole text is ASCII. */
-function asciiFamilyLength(column: string): number {
-  let length = column.length;
+/** Whether the text is `family:qualifier` of the KeyValue at `at`, all in ASCII. No family has a ':' in its name. */
+function isNamed(buf: Uint8Array, at: number, column: string): boolean {
+  const familyAt = at + 11 + u16(buf, at + 8);
+  const colon = buf[familyAt - 1]!;
+  const { length } = column;
+  // Family and qualifier stand side by side, before the nine bytes that end the key.
+  if (at + u32(buf, at) - familyAt !== length || colon >= length) return false;
   for (let i = length - 1; i >= 0; i--) {
     const code = column.charCodeAt(i);
-    if (code > 0x7f) return -1;
-    if (code === 0x3a) length = i;
+    const wanted = i === colon ? COLON : buf[i < colon ? familyAt + i : familyAt + i - 1];
+    if (code !== wanted || code > 0x7f) return false;
   }
-  return length;
+  return true;
+}
+
+/** Whether `isNamed` would know the column by this text: it is ASCII and has a ':'. */
+function isPlainName(column: string): boolean {
+  let hasColon = false;
+  for (let i = 0; i < column.length; i++) {
+    const code = column.charCodeAt(i);
+    if (code > 0x7f) return false;
+    if (code === COLON) hasColon = true;
+  }
+  return hasColon;
 }
 
 function requireEightBytes(value: Uint8Array, column: Column): void {
