@@ -106,6 +106,11 @@ export interface CellSource {
   endsRow?(): boolean;
   /** The same of another column or row. */
   endsColumn?(): boolean;
+  /**
+   * Moves to the first cell behind the current one's column, if that is near and in memory. False: the current cell is the same as
+   * before, but other cells of its column may have been passed. Only after READY.
+   */
+  passColumn?(): boolean;
   /** True only if it is known to have no marker that reaches below its own timestamp: versions may be passed unseen. */
   hidesNothingOlder?(): boolean;
   /**

@@ -50,6 +50,20 @@ function copySixteen(from: DataView, fromAt: number, to: DataView, toAt: number)
   }
 }
 
+/** Whether two ranges of `length` bytes, at least 4, are equal. Looks at the end first: there neighbouring keys differ. */
+export function sameWords(
+  a: DataView,
+  aAt: number,
+  b: DataView,
+  bAt: number,
+  length: number,
+): boolean {
+  for (let i = length - 4; i > 0; i -= 4) {
+    if (a.getInt32((aAt + i) | 0, true) !== b.getInt32((bAt + i) | 0, true)) return false;
+  }
+  return a.getInt32(aAt, true) === b.getInt32(bAt, true);
+}
+
 /** Copies `length` bytes where no words are at hand. The ranges do not overlap. */
 export function copyBytes(
   from: Uint8Array,

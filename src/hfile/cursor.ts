@@ -9,7 +9,7 @@
  * meanwhile: so every load is progress. Blocks read ahead are in `#ahead` until the scan has passed them. A long
  * scan has the run behind those read, as `#coming`, while it works on them.
  */
-import { CellFields, END, NO_BYTES, READY, WAIT, u16, u32 } from '../cell/index.ts';
+import { CellFields, END, NO_BYTES, READY, WAIT, sameColumnAt, u16, u32 } from '../cell/index.ts';
 import type { CellSource, SeekKey, SourceState } from '../cell/index.ts';
 import { CorruptionException, invariant } from '../io/index.ts';
 import type { BlockKind, BlockLookup, BlockRequest, CachedBlock } from './block_cache.ts';
@@ -28,6 +28,9 @@ const SEQUENTIAL_MIN = 2;
 
 /** The same before it counts as long. */
 const LONG_MIN = 16;
+
+/** So many versions are stepped over for the price of a search. */
+const VERSIONS_NEAR = 8;
 
 /** First byte of a vlong that eight follow, as those of every TSO since 1978 do. */
 const VLONG_OF_EIGHT = 0x88;
@@ -190,6 +193,16 @@ export class HFileCursor implements CellSource {
     const nextAt = at + qualifierAt - this.cell.at;
     if (at + u32(bytes, at) - 1 - nextAt !== qualifierLength) return true;
     return !sameShort(bytes, nextAt, qualifierAt, qualifierLength) || this.endsRow();
+  }
+
+  passColumn(): boolean {
+    const block = this.#block;
+    if (block === null) return false;
+    const { words, end } = block;
+    for (let at = this.#nextAt, i = 0; at < end && i < VERSIONS_NEAR; at = block.after(at), i++) {
+      if (!sameColumnAt(words, this.cell.at, words, at)) return this.#place(at) === READY;
+    }
+    return false;
   }
 
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {

@@ -212,6 +212,10 @@ class LazySource implements CellSource {
     return this.cursor !== null && this.cursor.endsColumn();
   }
 
+  passColumn(): boolean {
+    return this.cursor !== null && this.cursor.passColumn();
+  }
+
   hidesNothingOlder(): boolean {
     const { minTimestampHigh, minTimestampLow } = this.file.info;
     return minTimestampHigh > 0 || minTimestampLow > 0;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { WORD_COPY_MAX, copyBytes, copyWords, wordsOf } from '../../src/cell/index.ts';
+import { WORD_COPY_MAX, copyBytes, copyWords, sameWords, wordsOf } from '../../src/cell/index.ts';
 
 const byWords: typeof copyBytes = (from, fromAt, to, toAt, length) => {
   copyWords(wordsOf(from), fromAt, wordsOf(to), toAt, length);
@@ -43,4 +43,15 @@ test.each([
     from.setBigUint64(at, 0n, true);
   }
   expect(changed).toBe(0);
+});
+
+test('ranges are the same unless a byte within them differs', () => {
+  const bytes = Uint8Array.from({ length: 24 }, (_, i) => i * 11);
+  for (let length = 4; length <= 20; length++) {
+    for (let changed = 0; changed < bytes.length; changed++) {
+      const other = Uint8Array.from([0, ...bytes.with(changed, 0xff)]);
+      const isWithin = changed >= 2 && changed < 2 + length;
+      expect(sameWords(wordsOf(bytes), 2, wordsOf(other), 3, length)).toBe(!isWithin);
+    }
+  }
 });

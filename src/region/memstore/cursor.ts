@@ -16,6 +16,8 @@ import type { MemstoreStats } from './stats.ts';
 const FRESH = 0;
 const ON_CELL = 1;
 const AT_END = 2;
+/** So many versions are stepped over for the price of a search. */
+const VERSIONS_NEAR = 16;
 
 /** Reads a memstore in key order. Never answers WAIT. Any number may be open while cells are inserted. */
 export class MemstoreCursor implements CellSource {
@@ -68,10 +70,7 @@ export class MemstoreCursor implements CellSource {
     const ref = leaf.refs[at]!;
     this.#at = at;
     this.#ref = ref;
-    if ((at & (TOUCH_COUNT - 1)) === 0) {
-      const touched = touchCells(this.#blocks, leaf.refs, at, leaf.count);
-      this.#touched = (this.#touched + touched) & 0xff;
-    }
+    if ((at & (TOUCH_COUNT - 1)) === 0) this.#touch(leaf, at);
     this.cell.load(ref);
     return READY;
   }
@@ -110,6 +109,27 @@ export class MemstoreCursor implements CellSource {
       !sameQualifier(this.#blocks, this.cell, ref) ||
       !sameRow(this.#blocks, this.#ref, ref)
     );
+  }
+
+  passColumn(): boolean {
+    const leaf = this.#leaf;
+    if (leaf.version !== this.#version || this.#place !== ON_CELL) return false;
+    const { refs, count } = leaf;
+    const end = Math.min(count, this.#at + 1 + VERSIONS_NEAR);
+    for (let at = this.#at + 1; at < end; at++) {
+      if ((at & (TOUCH_COUNT - 1)) === 0) this.#touch(leaf, at);
+      const ref = refs[at]!;
+      if (this.cell.hasColumnOf(ref)) continue;
+      this.#at = at;
+      this.#ref = ref;
+      this.cell.load(ref);
+      return true;
+    }
+    return false;
+  }
+
+  #touch({ refs, count }: Run, from: number): void {
+    this.#touched = (this.#touched + touchCells(this.#blocks, refs, from, count)) & 0xff;
   }
 
   hidesNothingOlder(): boolean {

@@ -5,6 +5,7 @@ import {
   KEY_OVERHEAD,
   KEY_VALUE_OVERHEAD,
   ROW_AT,
+  sameColumnAt,
   u16,
   u32,
 } from '../../cell/index.ts';
@@ -20,6 +21,12 @@ export class SlabCell extends CellFields {
     super();
     this.#blocks = blocks;
     this.#blockWords = words;
+  }
+
+  /** Whether the cell of `ref` is of this one's row and column. */
+  hasColumnOf(ref: number): boolean {
+    const words = this.#blockWords[ref >>> REF_OFFSET_BITS]!;
+    return sameColumnAt(this.words!, this.at, words, keyValueAt(ref));
   }
 
   /** Points the view at the cell of `ref`. */

@@ -11,13 +11,11 @@ import {
 import type { CellView, SeekKey } from '../../cell/index.ts';
 
 /**
- * Orders two cells of one store: row, qualifier, timestamp (falling), type (falling), write number (falling).
+ * Orders two cells of one row of a store: qualifier, timestamp (falling), type (falling), write number (falling).
  * Negative: `a` comes first.
  */
-export function compareCells(a: CellView, b: CellView): number {
-  let order = compareRanges(a.block, a.rowAt, a.rowLength, b.block, b.rowAt, b.rowLength);
-  if (order !== 0) return order;
-  order = compareRanges(
+export function compareInRow(a: CellView, b: CellView): number {
+  let order = compareRanges(
     a.block,
     a.qualifierAt,
     a.qualifierLength,

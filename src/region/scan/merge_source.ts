@@ -35,7 +35,7 @@ import {
   KeptBytes,
   SeekTarget,
   compareCellToKey,
-  compareCells,
+  compareInRow,
   sameBytes,
   sameRowAs,
 } from './keys.ts';
@@ -43,7 +43,7 @@ import { NO_PREFIX, RowPrefixes } from './row_prefixes.ts';
 
 /** A front that moves mostly stays among so many; of more sources (the runs of a large transaction) the rest is searched. */
 const NEAR = 8;
-/** Comparisons of rows with equal numbers after which their numbers are taken anew. */
+/** Comparisons of different rows with equal numbers after which their numbers are taken anew. */
 const TIES_MAX = 64;
 
 /** What the merge keeps of one source. */
@@ -92,6 +92,8 @@ export class MergeSource implements CellSource {
   readonly #tally: CellTally | null;
   /** A move is done but for the front, which is lazy and met WAIT. */
   #isAnswering = false;
+  /** Some slot may be lazy: one was since the last seek. */
+  #hasPutOff = false;
   /** Progress of the step under way: slots below it are done. */
   #step = 0;
   #waiting: CellSource | null = null;
@@ -154,7 +156,7 @@ export class MergeSource implements CellSource {
     const state = front.source.next();
     if (state === READY) {
       front.cell = front.source.cell;
-      if (this.#live > 1) this.#settleFront(front);
+      if (this.#live > 1) this.#settle(front, 0);
       return this.#inRow ? this.#answerInRow() : this.#answer();
     }
     if (state === WAIT) {
@@ -174,8 +176,9 @@ export class MergeSource implements CellSource {
         front.bound.set(key);
         front.cell = front.bound;
         front.isLazy = true;
+        this.#hasPutOff = true;
         if (this.#tally !== null) this.#tally.seeksPostponed++;
-        this.#settleFront(front);
+        this.#settle(front, 0);
         continue;
       }
       front.isLazy = false;
@@ -187,7 +190,7 @@ export class MergeSource implements CellSource {
       if (state === END) this.#dropFront();
       else {
         front.cell = front.source.cell;
-        if (this.#live > 1) this.#settleFront(front);
+        if (this.#live > 1) this.#settle(front, 0);
       }
     }
     return this.#inRow ? this.#answerInRow() : this.#answer();
@@ -196,29 +199,49 @@ export class MergeSource implements CellSource {
   endsRow(): boolean {
     // A reversed merge reads within one row anyway.
     if (this.#inRow) return false;
-    const { source, cell } = this.#order[0]!;
-    if (this.#live > 1) {
-      const { block, rowAt, rowLength } = cell;
-      if (sameRowAs(this.#order[1]!.cell, block, rowAt, rowLength)) return false;
-    }
-    return source.endsRow?.() === true;
+    const front = this.#order[0]!;
+    if (this.#live > 1 && this.#sameRow(front, this.#order[1]!)) return false;
+    return front.source.endsRow?.() === true;
   }
 
   endsColumn(): boolean {
     if (this.#inRow) return false;
-    const { source, cell } = this.#order[0]!;
-    if (this.#live > 1) {
-      const next = this.#order[1]!.cell;
-      const { block, rowAt, rowLength, qualifierAt, qualifierLength } = cell;
-      if (
-        next.qualifierLength === qualifierLength &&
-        sameBytes(next.block, next.qualifierAt, block, qualifierAt, qualifierLength) &&
-        sameRowAs(next, block, rowAt, rowLength)
-      ) {
-        return false;
-      }
+    const front = this.#order[0]!;
+    if (this.#live > 1 && this.#sameColumn(front, this.#order[1]!)) return false;
+    return front.source.endsColumn?.() === true;
+  }
+
+  passColumn(): boolean {
+    // A seek that was put off might have to be made for the next cell, and wait.
+    if (this.#inRow || this.#hasPutOff) return false;
+    const order = this.#order;
+    const front = order[0]!;
+    let at = 0;
+    while (at + 1 < this.#live && this.#sameColumn(front, order[at + 1]!)) at++;
+    // From the last to the front: each finds its place among those that are behind the column already, and the current cell
+    // stays if one of them cannot move.
+    for (; at >= 0; at--) {
+      const slot = order[at]!;
+      if (slot.source.passColumn?.() !== true) return false;
+      slot.cell = slot.source.cell;
+      if (this.#live > 1) this.#settle(slot, at);
     }
-    return source.endsColumn?.() === true;
+    this.cell = order[0]!.cell;
+    return true;
+  }
+
+  #sameRow(a: Slot, b: Slot): boolean {
+    if (a.prefix === NO_PREFIX || b.prefix === NO_PREFIX) return compareRows(a.cell, b.cell) === 0;
+    return a.prefix === b.prefix && this.#prefixes.sameRest(a.cell, b.cell);
+  }
+
+  #sameColumn(a: Slot, b: Slot): boolean {
+    if (!this.#sameRow(a, b)) return false;
+    const { block, qualifierAt, qualifierLength } = a.cell;
+    return (
+      b.cell.qualifierLength === qualifierLength &&
+      sameBytes(block, qualifierAt, b.cell.block, b.cell.qualifierAt, qualifierLength)
+    );
   }
 
   hidesNothingOlder(): boolean {
@@ -276,6 +299,7 @@ export class MergeSource implements CellSource {
   #begin(): void {
     this.#isAnswering = false;
     this.#inRow = false;
+    this.#hasPutOff = false;
     if (this.#step === 0) this.#live = 0;
   }
 
@@ -303,7 +327,7 @@ export class MergeSource implements CellSource {
       if (state === END) this.#dropFront();
       else {
         front.cell = front.source.cell;
-        if (this.#live > 1) this.#settleFront(front);
+        if (this.#live > 1) this.#settle(front, 0);
       }
     }
     return END;
@@ -317,19 +341,20 @@ export class MergeSource implements CellSource {
     return READY;
   }
 
-  /** The front has moved forward: it changes places with those that now come before it. */
-  #settleFront(front: Slot): void {
+  /** The slot at `from` has moved forward: it changes places with those that now come before it. */
+  #settle(slot: Slot, from: number): void {
     const order = this.#order;
-    const near = Math.min(this.#live - 1, NEAR);
-    front.prefix = this.#prefixes.of(front.cell);
-    let at = 0;
-    while (at < near && this.#isBefore(order[at + 1]!, front)) {
+    const far = from + NEAR;
+    const near = Math.min(this.#live - 1, far);
+    slot.prefix = this.#prefixes.of(slot.cell);
+    let at = from;
+    while (at < near && this.#isBefore(order[at + 1]!, slot)) {
       order[at] = order[at + 1]!;
       at++;
     }
-    if (at === NEAR) at = this.#settleFar(front);
-    order[at] = front;
-    if (front.prefix === NO_PREFIX || this.#ties > TIES_MAX) this.#learnPrefixes();
+    if (at === far) at = this.#settleFar(slot, far);
+    order[at] = slot;
+    if (slot.prefix === NO_PREFIX || this.#ties > TIES_MAX) this.#learnPrefixes();
   }
 
   #learnPrefixes(): void {
@@ -345,22 +370,27 @@ export class MergeSource implements CellSource {
     if (a.prefix !== b.prefix && a.prefix !== NO_PREFIX && b.prefix !== NO_PREFIX) {
       return a.prefix < b.prefix;
     }
-    this.#ties++;
-    const order = compareCells(a.cell, b.cell);
+    return this.#isBeforeByBytes(a, b);
+  }
+
+  #isBeforeByBytes(a: Slot, b: Slot): boolean {
+    const isSameRow = this.#sameRow(a, b);
+    if (!isSameRow) this.#ties++;
+    const order = isSameRow ? compareInRow(a.cell, b.cell) : compareRows(a.cell, b.cell);
     return order < 0 || (order === 0 && a.age < b.age);
   }
 
   /** It comes behind the first few, which have moved up: its place is found by halves. */
-  #settleFar(front: Slot): number {
+  #settleFar(slot: Slot, far: number): number {
     const order = this.#order;
-    let low = NEAR + 1;
+    let low = far + 1;
     let high = this.#live;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.#isBefore(order[middle]!, front)) low = middle + 1;
+      if (this.#isBefore(order[middle]!, slot)) low = middle + 1;
       else high = middle;
     }
-    order.copyWithin(NEAR, NEAR + 1, low);
+    order.copyWithin(far, far + 1, low);
     return low - 1;
   }
 

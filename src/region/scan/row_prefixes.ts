@@ -3,7 +3,7 @@
  * look at their bytes. What the rows share is learned from the first and the last of them, and again when a row does not share
  * it or when numbers are equal too often.
  */
-import { u16, u32 } from '../../cell/index.ts';
+import { NO_WORDS, sameWords, u16, u32, wordsOf } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
 import { KeptBytes, sameBytes } from './keys.ts';
 
@@ -17,9 +17,32 @@ const SLACK = 3;
 export class RowPrefixes {
   /** The start that rows share; its length counts. */
   readonly #start: KeptBytes = new KeptBytes();
+  #startWords: DataView = NO_WORDS;
 
   /** Numbers of two rows that differ are ordered as the rows are, unless one is NO_PREFIX. */
-  of({ block, rowAt, rowLength }: CellView): number {
+  of(cell: CellView): number {
+    const { words, rowAt, rowLength } = cell;
+    const skip = this.#start.length;
+    const left = rowLength - skip;
+    if (!words || skip < 4 || left <= 0) return this.#ofBytes(cell);
+    if (!sameWords(this.#startWords, 0, words, rowAt, skip)) return NO_PREFIX;
+    // Behind a row stand ten bytes of its key at least: what is read of them is masked.
+    const high = words.getUint16(rowAt + skip);
+    const low = words.getUint32(rowAt + skip + 2);
+    if (left >= PREFIX_LENGTH) return high * 2 ** 32 + low;
+    if (left <= 2) return (left === 2 ? high : high & 0xff00) * 2 ** 32;
+    return high * 2 ** 32 + ((low & (-1 << (8 * (PREFIX_LENGTH - left)))) >>> 0);
+  }
+
+  /** Whether two rows whose numbers are equal, and not NO_PREFIX, are equal too. */
+  sameRest(a: CellView, b: CellView): boolean {
+    const known = this.#start.length + PREFIX_LENGTH;
+    const { rowLength } = a;
+    if (rowLength !== b.rowLength) return false;
+    return sameBytes(a.block, a.rowAt + known, b.block, b.rowAt + known, rowLength - known);
+  }
+
+  #ofBytes({ block, rowAt, rowLength }: CellView): number {
     const start = this.#start;
     const skip = start.length;
     if (rowLength < skip || !sameBytes(start.buf, 0, block, rowAt, skip)) return NO_PREFIX;
@@ -39,6 +62,8 @@ export class RowPrefixes {
     while (shared < max && first.block[first.rowAt + shared] === last.block[last.rowAt + shared]) {
       shared++;
     }
+    const { buf } = this.#start;
     this.#start.set(first.block, first.rowAt, Math.max(shared - SLACK, 0));
+    if (this.#start.buf !== buf) this.#startWords = wordsOf(this.#start.buf);
   }
 }

@@ -90,6 +90,8 @@ export class StoreScanner {
   /** Rows of one cell may be taken by `takeAlone`; with all columns wanted, columns of one cell by `readRow`. */
   #isPlain = false;
   #wantsAll = false;
+  /** A scan for one version: behind the newest put the rest of its column is passed unseen, in all sources at once. */
+  #passesColumns = false;
 
   constructor(source: CellSource, row: KeptBytes, order: RowOrder) {
     this.source = source;
@@ -120,6 +122,7 @@ export class StoreScanner {
     this.#hasEarlierRow = false;
     this.#isPlain = this.#matcher.isPlain && spec.storeOffset === 0 && spec.storeLimit > 0;
     this.#wantsAll = spec.qualifiers === null;
+    this.#passesColumns = this.#order === 'forward' && this.#matcher.wantsOneVersion;
   }
 
   /**
@@ -234,10 +237,14 @@ export class StoreScanner {
         continue;
       }
       if (batch.cutsEarly && batch.cut()) return ROW_PAUSE;
-      if (this.#isPlain && this.#wantsAll && this.#isAloneInColumn(cell)) {
+      if (this.#isPlain && this.#wantsAll && this.#isAllOfColumn(cell)) {
         this.#countInRow++;
-        this.#move = NEXT;
-        if (batch.append(cell)) return ROW_PAUSE;
+        const isFull = batch.append(cell);
+        if (!isFull && this.#passesColumns && this.source.passColumn?.() === true) {
+          if (!this.#isInRow(this.source.cell)) return this.#rowDone(READY);
+        } else if (!this.#passesColumns || this.source.endsColumn?.() === true) this.#move = NEXT;
+        else this.#leaveColumn(cell);
+        if (isFull) return ROW_PAUSE;
         continue;
       }
       this.#isColumnStart = false;
@@ -258,12 +265,14 @@ export class StoreScanner {
     }
   }
 
-  /** With `#isPlain`: the column is this put, which `match` would include. The next cell begins another column. */
-  #isAloneInColumn(cell: CellView): boolean {
+  /** With `#isPlain`: this put is all that `match` would include of its column, and nothing there bears on others. */
+  #isAllOfColumn(cell: CellView): boolean {
     const matcher = this.#matcher;
     if (!this.#isColumnStart || matcher.metMarker) return false;
     if (this.#countInRow + 1 >= this.#storeLimitEnd) return false;
-    return matcher.takesAlone(cell) && this.source.endsColumn?.() === true;
+    if (!matcher.takesAlone(cell)) return false;
+    // Markers of the family may stand below cells of the empty column.
+    return (this.#passesColumns && cell.qualifierLength > 0) || this.source.endsColumn?.() === true;
   }
 
   #countKept(tally: CellTally, isWanted: boolean): void {

@@ -168,6 +168,15 @@ function checkMoves(source: CellSource, model: ModelStore, space: KeySpace, chan
       expectAt(source, source.next(), model.cells[at]);
       expectEnd(source, model.cells[at], model.cells[at + 1]);
     }
+    const here = model.cells[at];
+    if (here !== undefined && source.passColumn?.() === true) {
+      while (
+        model.cells[at]!.row.equals(here.row) &&
+        model.cells[at]!.qualifier.equals(here.qualifier)
+      )
+        at++;
+    }
+    if (here !== undefined) expectAt(source, READY, model.cells[at]);
     const near = model.cells[at + chance(30)] ?? randomKey(space, chance);
     const further = chance(2) === 0 ? near : randomKey(space, chance);
     const wanted = Math.max(at, model.seek(further));

@@ -6,6 +6,7 @@ import {
   keyValueSize,
   toStringBinary,
   u32,
+  wordsOf,
   writeKeyValue,
 } from '../../../src/cell/index.ts';
 import type { CellSource, NewestTimestamp, SeekKey, SourceState } from '../../../src/cell/index.ts';
@@ -156,6 +157,14 @@ export class ArraySource implements CellSource {
     return next?.row !== here.row || next.qualifier !== here.qualifier;
   }
 
+  /** Every fourth cell it does not know, nor the end. */
+  passColumn(): boolean {
+    const { row, qualifier } = this.#cells[this.#at]!;
+    const behind = 1 + this.#cells.findLastIndex((c) => c.row === row && c.qualifier === qualifier);
+    if (this.#at % 4 === 3 || behind === this.#cells.length) return false;
+    return this.#stand(behind) === READY;
+  }
+
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
     const text = Buffer.from(row.subarray(rowAt, rowAt + rowLength)).toString('latin1');
     return this.#goto(() => this.#firstOfRow(this.#cells.findLast((cell) => cell.row < text)?.row));
@@ -184,13 +193,18 @@ export class ArraySource implements CellSource {
       this.#mustLoad = true;
       return WAIT;
     }
+    return this.#stand(place());
+  }
+
+  #stand(found: number): SourceState {
     this.moves++;
-    const found = place();
     this.#at = found < 0 ? this.#cells.length : found;
     this.cell.block.fill(0xee);
     if (this.#at >= this.#cells.length) return END;
     const bytes = Buffer.from(this.#encoded[this.#at]!);
     this.cell.setKeyValue(bytes, 0, bytes.length);
+    // Not every source has words.
+    if (this.#cells.length % 3 > 0) this.cell.words = wordsOf(bytes);
     const { write } = this.#cells[this.#at]!;
     this.cell.writeHigh = Math.floor(write / 2 ** 32);
     this.cell.writeLow = write % 2 ** 32;
