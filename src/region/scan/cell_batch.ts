@@ -87,6 +87,8 @@ export class CellBatch {
   #openFrom = 0;
   /** The chunks that finished results lie in. */
   #chunks: Chunk[] = [];
+  /** Of `#chunk` among them; -1 while it has no finished result. */
+  #chunkIndex = -1;
   /** SPAN_FIELDS numbers a result: index of its chunk, from, to, cells, partial. */
   #spans: Int32Array = NO_SPANS;
   #resultsMax = NO_LIMIT;
@@ -177,12 +179,11 @@ export class CellBatch {
 
   /** Makes the open row a result. */
   closeRow(partial: boolean): void {
-    const chunks = this.#chunks;
-    if (chunks.length === 0 || chunks[chunks.length - 1] !== this.#chunk) chunks.push(this.#chunk);
+    if (this.#chunkIndex < 0) this.#chunkIndex = this.#chunks.push(this.#chunk) - 1;
     const at = this.size * SPAN_FIELDS;
     if (at === this.#spans.length) this.#growSpans();
     const spans = this.#spans;
-    spans[at] = chunks.length - 1;
+    spans[at] = this.#chunkIndex;
     spans[at + 1] = this.#openFrom;
     spans[at + 2] = this.#at;
     spans[at + 3] = this.openCells;
@@ -277,6 +278,7 @@ export class CellBatch {
     this.bytes = 0;
     this.rows = 0;
     this.#chunks.length = 0;
+    this.#chunkIndex = -1;
   }
 
   /** Nobody refers to what was handed out any more: its room is used again, unless cells have come since. */
@@ -347,6 +349,7 @@ export class CellBatch {
     if (open > 0) bytes.set(this.openPiece());
     this.#chunk = { bytes, words: wordsOf(bytes), memory: bytes.buffer };
     this.#chunkSize = size;
+    this.#chunkIndex = -1;
     this.#openFrom = 0;
     this.#at = open;
   }

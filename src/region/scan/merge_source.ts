@@ -309,6 +309,14 @@ export class MergeSource implements CellSource {
   }
 
   #answer(): SourceState {
+    if (this.#hasPutOff) return this.#answerPutOff();
+    if (this.#live === 0) return END;
+    this.cell = this.#order[0]!.cell;
+    return READY;
+  }
+
+  /** A front that is lazy is really moved, until one is in front that is not. */
+  #answerPutOff(): SourceState {
     this.#isAnswering = false;
     while (this.#live > 0) {
       const front = this.#order[0]!;

@@ -238,7 +238,8 @@ export class RegionScanner {
     const { source } = store;
     let count = 0;
     let state: SourceState = READY;
-    while (store.state === READY && !this.#isPastEnd(source.cell)) {
+    const hasEnd = this.#spec.to.length > 0;
+    while (store.state === READY && !(hasEnd && this.#isPastEnd(source.cell))) {
       if (!store.takeAlone(batch)) break;
       count++;
       batch.examined++;
