@@ -1,8 +1,17 @@
 import { defineConfig } from 'vitest/config';
 
+/** Suites that kill processes or cut the power step by step: a third of all the time. `npm run test:crashes`; CI runs both. */
+const CRASHES = [
+  'test/process/{*_kill,exactly_once,interrupt}.test.ts',
+  'test/faults/sync_switches.test.ts',
+];
+
 export default defineConfig({
   test: {
-    include: ['test/**/*.test.ts'],
+    projects: [
+      { extends: true, test: { name: 'quick', include: ['test/**/*.test.ts'], exclude: CRASHES } },
+      { extends: true, test: { name: 'crashes', include: CRASHES } },
+    ],
     // The threads pool starts in a third of the time of forks and the suites share nothing.
     pool: 'threads',
     // No module keeps state, so suites need no copies of them: loading them for each took half of the time.
