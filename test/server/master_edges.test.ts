@@ -1,5 +1,5 @@
 /** MasterService where calls overlap, and where they ask for what must not be. */
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { StoreConnection } from '../../src/embedded/index.ts';
 import { startServer } from '../../src/server/index.ts';
 import type { RunningServer } from '../../src/server/index.ts';
@@ -144,4 +144,19 @@ test('a pattern with a stray parenthesis is refused', async () => {
 test('a message of millions of fields is refused before they are objects', () => {
   const empty = Buffer.alloc(2 * 1_000_001, Uint8Array.of(0x08, 0));
   expect(() => new Fields(empty)).toThrow('more than 1000000 fields');
+});
+
+test('coprocessors that will not run are warned of', async () => {
+  const warn = vi.spyOn(store.server.logger, 'warn');
+  onTestFinished(() => warn.mockRestore());
+  const coprocessors = {
+    coprocessor$1: '|org.apache.hadoop.hbase.coprocessor.AggregateImplementation|1073741823|',
+    coprocessor$2: '|com.example.Observer|1073741823|',
+  };
+  await call('CreateTable', field(1, descriptor('u', coprocessors)));
+  await call('ModifyTable', field(1, encodeTableName('t')).bytes(2, descriptor('t', coprocessors)));
+  expect(warn.mock.calls.map(([fields]) => fields)).toEqual([
+    { table: 'u', coprocessor: coprocessors.coprocessor$2 },
+    { table: 't', coprocessor: coprocessors.coprocessor$2 },
+  ]);
 });

@@ -2,7 +2,11 @@
  * MasterService on tables: their descriptors, their states, and what changes them (protocol/admin.md section 3; the fields
  * are those of messages/Master.md). A change is a procedure whose number is field 1 of the answer.
  */
-import { DoNotRetryIOException, IllegalArgumentException } from '../../model/index.ts';
+import {
+  DoNotRetryIOException,
+  IllegalArgumentException,
+  otherTableKey,
+} from '../../model/index.ts';
 import type { FamilySchema, TableSchema } from '../../model/index.ts';
 import {
   TableNotDisabledException,
@@ -96,6 +100,7 @@ function changers(master: Master): Handlers {
         checkNewTable(table.name);
         master.checkNamespace(parseTableName(table.name).namespace);
         await schema.createTable(specOf(table, splitKeysOf(request.allBytes(2))));
+        warnOfCoprocessors(master, table);
       }),
     DeleteTable: (request, call) =>
       master.procedure({ request, call, nonceAt: 2, kind: 'DeleteTableProcedure' }, async () => {
@@ -136,6 +141,7 @@ function changers(master: Master): Handlers {
         await schema.redescribe(name, (old) =>
           alterSchema(old, changeOf(old, withTracker(old, next))),
         );
+        warnOfCoprocessors(master, next);
       }),
     ModifyTableStoreFileTracker: (request, call) => {
       const kind = 'ModifyTableStoreFileTrackerProcedure';
@@ -275,4 +281,16 @@ function selectTables(
     if (!includesSystem && (name === META_TABLE || name.startsWith('hbase:'))) return false;
     return matches(name) || (isDefault && matches(`default:${name}`));
   });
+}
+
+/** The coprocessors whose work the server does itself (client_service/endpoints.ts). */
+const BUILT_IN = /\.coprocessor\.(MultiRowMutationEndpoint|AggregateImplementation)(\||$)/;
+
+/** A test of an application would pass without its observer, and nobody would know. */
+function warnOfCoprocessors({ engine }: Master, { name, attributes }: TableSchema): void {
+  for (const [key, coprocessor] of Object.entries(attributes)) {
+    if (otherTableKey(key)?.startsWith('coprocessor') !== true || BUILT_IN.test(coprocessor))
+      continue;
+    engine.logger.warn({ table: name, coprocessor }, 'a coprocessor is named, and will not run');
+  }
 }
