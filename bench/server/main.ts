@@ -20,6 +20,22 @@ const ROOT = path.resolve(import.meta.dirname, '../../../../..');
 const CLI = path.join(ROOT, 'dist/cli/main.cjs');
 const NULL_SERVER = path.join(import.meta.dirname, 'null_server.js');
 
+const USAGE = `npm run bench:server -- [options]
+
+Needs Linux, a JDK of 17 and Maven, which fetches HBase's client.
+
+  --suite DIR        start Apache HBase with DIR/serve-reference, anew for each round
+  --hbase HOST:PORT  or use one that runs, by its RPC registry; its table "bench" is replaced
+  --hbase-pid PID    its process, whose processor time and memory are read
+  --rounds N         default 3
+  --rows N           default 100000
+  --seconds N        of each work; default 4
+  --warm N           seconds of reads before them; default 4
+  --only a,b         works whose names begin so: multiGet, scan, get, put, increment, checkAndPut, ycsbA, bufferedPut
+  --note TEXT        kept with the results
+  --no-save          print only
+`;
+
 const { values } = parseArgs({
   options: {
     suite: { type: 'string' },
@@ -32,8 +48,13 @@ const { values } = parseArgs({
     only: { type: 'string', default: '' },
     note: { type: 'string' },
     'no-save': { type: 'boolean', default: false },
+    help: { type: 'boolean', short: 'h', default: false },
   },
 });
+if (values.help) {
+  process.stdout.write(USAGE);
+  process.exit(0);
+}
 const rows = Number(values.rows);
 const rounds = Number(values.rounds);
 
