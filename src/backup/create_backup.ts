@@ -45,7 +45,7 @@ import {
   readEntry,
   syncFolders,
 } from './checked_file.ts';
-import { BackupException } from './errors.ts';
+import { BackupException, requireFolder } from './errors.ts';
 import { changingBackups } from './folder_lock.ts';
 import { coveringRecords, incrementalCatalog, loadedFiles } from './increments.ts';
 import { copyLog } from './log_copy.ts';
@@ -89,6 +89,7 @@ export async function createBackup(
   options: BackupOptions = {},
 ): Promise<Backup> {
   const { env } = server;
+  requireFolder(env, 'backup');
   const { link = false, standalone = false, incremental = false } = options;
   if (incremental && (link || standalone)) {
     throw new IllegalArgumentException('link and standalone are for full backups');

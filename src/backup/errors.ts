@@ -1,5 +1,6 @@
 /** Failures of exports, imports, backups and restores beside those of the store and the files. */
 import { StoreException } from '../io/index.ts';
+import type { Env } from '../io/index.ts';
 
 /** Ctrl-C, or `isStopped` said so. What was begun is undone or can be resumed, as the operation says. */
 export class InterruptedIOException extends StoreException {
@@ -17,4 +18,12 @@ export class ExportFormatException extends StoreException {
 export class BackupException extends StoreException {
   readonly code: string = 'BackupException';
   readonly retryable: boolean = false;
+}
+
+/** Backups and forks link and copy store files within one file system. Throws BackupException for a store in memory. */
+export function requireFolder(env: Env, what: string): void {
+  if (env.machine === undefined) return;
+  throw new BackupException(
+    `a store in memory has no folder, which a ${what} needs: export and import its tables instead`,
+  );
 }

@@ -8,6 +8,7 @@ import { IoException } from '../io/index.ts';
 import { requireWholeLedger } from '../txn/index.ts';
 import type { BackedFile, BackedRecord, Backup } from './backup_format.ts';
 import { splitLedger, stagedRecords } from './backup_transactions.ts';
+import { requireFolder } from './errors.ts';
 import { buildStore, restoreFrom, withManager } from './restore.ts';
 import { withState } from './store_state.ts';
 import type { StoreState } from './store_state.ts';
@@ -30,13 +31,14 @@ export interface ForkReport {
   readonly prepared: number;
 }
 
-/** Forks an open store into `dir`, which must be absent or empty. Writers go on. Throws IoException. */
+/** Forks an open store into `dir`, which must be absent or empty. Writers go on. Throws IoException, BackupException. */
 export async function forkStore(
   server: RegionServer,
   dir: string,
   options: ForkOptions = {},
 ): Promise<ForkReport> {
   const { env } = server;
+  requireFolder(env, 'fork');
   const stat = await env.fs.stat(dir);
   if (stat !== null && (!stat.isDirectory || (await env.fs.list(dir)).length > 0)) {
     throw new IoException(`${dir} is not empty`, dir);

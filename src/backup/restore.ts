@@ -14,6 +14,7 @@ import { TransactionManager } from '../txn/index.ts';
 import type { Backup } from './backup_format.ts';
 import { chooseChain, listBackups } from './chains.ts';
 import type { AsOfMoment, ChosenChain } from './chains.ts';
+import { requireFolder } from './errors.ts';
 import { Restore } from './restore_run.ts';
 import type { RestoreOptions, RestoreReport, RestoreTarget } from './restore_run.ts';
 import { buildAside, isVacant } from './store_place.ts';
@@ -121,6 +122,7 @@ export async function restoreIntoServer(
   options: RestoreOptions = {},
   manager: TransactionManager | null = null,
 ): Promise<RestoreReport> {
+  requireFolder(server.env, 'restore');
   const chosen = await chooseForRestore(server.env, dest, options);
   return restoreInto({ server, manager, isNew: false }, dest, chosen, options);
 }

@@ -99,7 +99,7 @@ export async function runTask(
   connection: EmbeddedConnection,
   task: Task,
   work: TaskWork,
-  env: Env = connection.server.env,
+  env: Env = connection.server.env.machine ?? connection.server.env,
 ): Promise<TaskResults[keyof TaskResults]> {
   return connection.server.track(() => run(connection, task, work, env));
 }

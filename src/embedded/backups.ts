@@ -38,14 +38,16 @@ export class Backups {
   ): Promise<ExportManifest> {
     const connection = this.#connection;
     const { server } = connection;
-    return server.track(() => exportTables(connection, server.env, tables, out, options));
+    const env = server.env.machine ?? server.env;
+    return server.track(() => exportTables(connection, env, tables, out, options));
   }
 
   /** Brings an export, ours or HBase's, back into tables. */
   import(dir: string, options: ImportOptions = {}): Promise<ImportedTable[]> {
     const connection = this.#connection;
     const { server } = connection;
-    return server.track(() => importTables(connection, server.env, dir, options));
+    const env = server.env.machine ?? server.env;
+    return server.track(() => importTables(connection, env, dir, options));
   }
 
   /** Takes a full or incremental backup into the folder `dest`. */

@@ -79,8 +79,9 @@ export class BulkLoad {
 
   async load(tableName: string, dir: string, move: boolean): Promise<BulkLoadResult> {
     const table = this.#parts.catalog.writable(tableName);
-    const options = { move, from: this.#parts.env.fs, within: null };
-    return this.#load(tableName, await this.#sources(table, dir), options);
+    const { env } = this.#parts;
+    const options = { move, from: (env.machine ?? env).fs, within: null };
+    return this.#load(tableName, await this.#sources(options.from, table, dir), options);
   }
 
   /** As `load`, of files named one by one. Throws NoSuchColumnFamilyException and what `within` throws. */
@@ -148,8 +149,7 @@ export class BulkLoad {
   }
 
   /** The files below `dir`, by family and name. Throws NoSuchColumnFamilyException and IllegalArgumentException. */
-  async #sources(table: TableState, dir: string): Promise<Source[]> {
-    const { fs } = this.#parts.env;
+  async #sources(fs: FileSystem, table: TableState, dir: string): Promise<Source[]> {
     const stat = await fs.stat(dir);
     if (stat?.isDirectory !== true) {
       throw new FileNotFoundException(`Bulk load dir ${dir} is no folder`, dir);

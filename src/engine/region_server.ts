@@ -2,7 +2,7 @@
  * The engine: one open store. Puts together the folder's lock, manifest, log, oracle, catalog and commit queue, recovers
  * what a crash left, and closes in order. The API on top of it is in embedded_*.ts.
  */
-import { invariant, memoryEnv, realEnv } from '../io/index.ts';
+import { folderlessEnv, invariant, realEnv } from '../io/index.ts';
 import type { Env, FolderLock, StoreException } from '../io/index.ts';
 import { DataLayout, Manifest } from '../manifest/index.ts';
 import { IllegalArgumentException, StoreClosedException, shown } from '../model/index.ts';
@@ -385,7 +385,7 @@ export async function openServer(
 ): Promise<RegionServer> {
   const settings = settingsOf(options);
   const logger = options.logger ?? SILENT;
-  if (dir === undefined) return openInMemory(options.env ?? memoryEnv(), settings, logger);
+  if (dir === undefined) return openInMemory(options.env ?? folderlessEnv(), settings, logger);
   if (typeof dir !== 'string' || dir === '') {
     throw new IllegalArgumentException(`The data folder must be a path, not ${shown(dir)}`);
   }

@@ -151,4 +151,6 @@ export interface Env {
   readonly random: Random;
   readonly timers: Timers;
   readonly executor: Executor;
+  /** Where `fs` is a store's own, in memory: the one that has the folders which its user names. */
+  readonly machine?: Env;
 }

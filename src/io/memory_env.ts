@@ -12,3 +12,8 @@ export function memoryEnv(): Env {
   const env: Env = { ...real, fs, executor: new InlineExecutor(() => env) };
   return env;
 }
+
+/** As `memoryEnv`, for a store whose exports, imports and bulk loads mean the machine's files. */
+export function folderlessEnv(): Env {
+  return { ...memoryEnv(), machine: realEnv({ workersMax: 0 }) };
+}
