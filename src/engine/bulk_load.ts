@@ -9,8 +9,8 @@ import { END, WAIT } from '../cell/index.ts';
 import { BlockCache, HFileReader } from '../hfile/index.ts';
 import { FileNotFoundException, IoException } from '../io/index.ts';
 import type { Env, FileHandle, FileSystem } from '../io/index.ts';
-import { put } from '../manifest/index.ts';
-import type { DataLayout, FileRecord, Manifest } from '../manifest/index.ts';
+import { DataLayout, put } from '../manifest/index.ts';
+import type { FileRecord, Manifest } from '../manifest/index.ts';
 import { DoNotRetryIOException, IllegalArgumentException } from '../model/index.ts';
 import type { BulkLoadResult } from '../model/index.ts';
 import type { Region } from '../region/index.ts';
@@ -100,12 +100,28 @@ export class BulkLoad {
     sources: readonly Source[],
     options: LoadOptions,
   ): Promise<BulkLoadResult> {
+    if (options.move && options.from === this.#parts.env.fs) await this.#refuseOwn(sources);
     for (let attempt = 1; ; attempt++) {
       try {
         return await this.#attempt(tableName, sources, options);
       } catch (error) {
         if (!(error instanceof TableChanged) || attempt === ATTEMPTS_MAX) throw error;
       }
+    }
+  }
+
+  /** Moved away, they would be missed by the records that name them. Clients stage theirs below `tmp`. */
+  async #refuseOwn(sources: readonly Source[]): Promise<void> {
+    const { env, layout } = this.#parts;
+    if ((await env.fs.stat(layout.dir)) === null) return;
+    const real = async (path: string): Promise<string> =>
+      (await env.fs.realPath(path)).replaceAll('\\', '/');
+    const own = new DataLayout(await real(layout.dir));
+    const folders = [own.data, own.archivedData, own.transactions];
+    for (const { path } of sources) {
+      const found = await real(path);
+      if (!folders.some((folder) => found.startsWith(`${folder}/`))) continue;
+      throw new DoNotRetryIOException(`${path} belongs to the store: it can be copied, not moved`);
     }
   }
 
