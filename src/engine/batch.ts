@@ -8,6 +8,11 @@ import type { Operation, OperationOutcome, Result } from '../model/index.ts';
 export interface BatchParts {
   /** Commits a blind write without nonce now and gives its TSO; null if it is none, or has to wait. Throws what is wrong with it. */
   readonly writeNow: (operation: Operation) => bigint | null;
+  /**
+   * Commits share a millisecond from now on, or no longer. It ends before each wait: afterwards it may lie under a marker that an
+   * operation has read.
+   */
+  readonly share: (isShared: boolean) => void;
   /** What those commits have to wait, together, where memory is short; null: nothing. */
   readonly slowed: () => Promise<void> | null;
   /** Runs an operation alone. */
@@ -46,21 +51,19 @@ export async function runBatch(
     }
     await Promise.all(waiting);
   };
-  for (let index = 0; index < operations.length; index++) {
+  const begin = (index: number): void => {
     const operation = operations[index]!;
-    // A get sees what the operations before it wrote.
-    if (typeof operation === 'object' && operation !== null && 'get' in operation) await settle();
     try {
       const tso = parts.writeNow(operation);
       if (tso !== null) {
         lastTso = tso;
         committed.push(index);
         outcomes[index] = { ok: true, tso, result: null };
-        continue;
+        return;
       }
     } catch (error) {
       outcomes[index] = failed(error);
-      continue;
+      return;
     }
     pending.push(
       parts.run(operation).then(
@@ -68,10 +71,23 @@ export async function runBatch(
         (error: unknown) => void (outcomes[index] = failed(error)),
       ),
     );
+  };
+  for (let index = 0; index < operations.length;) {
+    parts.share(true);
+    try {
+      do begin(index++);
+      while (index < operations.length && !isGet(operations[index]));
+    } finally {
+      parts.share(false);
+    }
+    // A get sees what the operations before it wrote.
+    await settle();
   }
-  await settle();
   return outcomes;
 }
+
+const isGet = (operation: unknown): boolean =>
+  typeof operation === 'object' && operation !== null && 'get' in operation;
 
 const failed = (error: unknown): OperationOutcome => ({
   ok: false,

@@ -69,7 +69,6 @@ import type { TableState } from './table_state.ts';
 interface CommitWishes {
   readonly durability?: Durability | undefined;
   readonly nonce?: Uint8Array | null;
-  readonly batchMs?: number;
 }
 
 const NO_WISHES: CommitWishes = {};
@@ -88,6 +87,8 @@ export class EmbeddedTable implements Table {
   readonly #encoder: CellEncoder = new CellEncoder();
   readonly #rows: RowScratch = new RowScratch();
   readonly #incrementNow: IncrementNow;
+  /** While a batch begins operations: the millisecond that they share. Else 0. */
+  #batchMs = 0;
 
   constructor(server: RegionServer, name: string) {
     this.#server = server;
@@ -99,7 +100,7 @@ export class EmbeddedTable implements Table {
     try {
       this.#server.checkOpen();
       if (options?.onHidden !== undefined) return this.#putAndTell(toRow(row), values, options);
-      return this.#put(this.#rows.of(row), values, options, 0);
+      return this.#put(this.#rows.of(row), values, options);
     } catch (error) {
       return rejected(error);
     }
@@ -112,7 +113,7 @@ export class EmbeddedTable implements Table {
       throw new IllegalArgumentException(`onHidden must be a function, not ${shown(onHidden)}`);
     }
     const kept = Uint8Array.from(row);
-    const tso = await this.#put(kept, values, options, 0);
+    const tso = await this.#put(kept, values, options);
     const { families } = this.#server.catalog.enabled(this.name);
     const isClassic = (name: string): boolean =>
       families.find(({ settings }) => settings.name === name)?.settings.newVersionBehavior !== true;
@@ -128,36 +129,31 @@ export class EmbeddedTable implements Table {
     return tso;
   }
 
-  #put(
-    row: Uint8Array,
-    values: Values,
-    options: MutationOptions | undefined,
-    batchMs: number,
-  ): Promise<bigint> {
+  #put(row: Uint8Array, values: Values, options: MutationOptions | undefined): Promise<bigint> {
     const encode: EncodeRow = (mutation, table, bytes) =>
       encodePut(this.#encoder, mutation, table, bytes, values, options);
-    return this.#blind(row, encode, options?.durability, options?.nonce, batchMs);
+    return this.#blind(row, encode, options?.durability, options?.nonce);
   }
 
   delete(row: Bytes, spec?: DeleteSpec): Promise<bigint> {
     try {
       this.#server.checkOpen();
-      return this.#delete(needsNewest(spec) ? toRow(row) : this.#rows.of(row), spec, 0);
+      return this.#delete(needsNewest(spec) ? toRow(row) : this.#rows.of(row), spec);
     } catch (error) {
       return rejected(error);
     }
   }
 
-  #delete(row: Uint8Array, spec: DeleteSpec | undefined, batchMs: number): Promise<bigint> {
+  #delete(row: Uint8Array, spec: DeleteSpec | undefined): Promise<bigint> {
     if (needsNewest(spec)) {
       const mutation: Mutation = spec === undefined ? { delete: row } : { delete: row, spec };
-      return this.#modify(row, [mutation], spec, batchMs).then(({ tso }) => tso);
+      return this.#modify(row, [mutation], spec).then(({ tso }) => tso);
     }
     const encode: EncodeRow = (mutation, table, bytes) => {
       encodeDelete(this.#encoder, mutation, table, bytes, spec, () => null);
       return false;
     };
-    return this.#blind(row, encode, spec?.durability, spec?.nonce, batchMs);
+    return this.#blind(row, encode, spec?.durability, spec?.nonce);
   }
 
   #blind(
@@ -165,12 +161,11 @@ export class EmbeddedTable implements Table {
     encode: EncodeRow,
     durability: Durability | undefined,
     nonce: Nonce | undefined,
-    batchMs: number,
   ): Promise<bigint> {
     const { rows, nonces } = this.#server;
     if (nonce === undefined) {
       return rows.write(this.name, row, encode, (table, mutation) =>
-        this.#commitOptions(table, mutation, { durability, batchMs }),
+        this.#commitOptions(table, mutation, { durability }),
       );
     }
     const bytes = nonceBytes(nonce);
@@ -179,7 +174,7 @@ export class EmbeddedTable implements Table {
       bytes,
       () =>
         rows.write(this.name, kept, encode, (table, mutation) =>
-          this.#commitOptions(table, mutation, { durability, batchMs, nonce: bytes }),
+          this.#commitOptions(table, mutation, { durability, nonce: bytes }),
         ),
       async (tso) => {
         await rows.acknowledged(tso);
@@ -189,13 +184,13 @@ export class EmbeddedTable implements Table {
   }
 
   #commitOptions(table: TableState, mutation: MutationBuffer, wishes: CommitWishes): CommitOptions {
-    return commitOptions(this.#server, table, mutation, wishes);
+    return commitOptions(this.#server, table, mutation, wishes, this.#batchMs);
   }
 
   async mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<MutationResult> {
     this.#server.checkOpen();
     checkMutations(mutations);
-    return this.#modify(toRow(row), mutations, undefined, 0);
+    return this.#modify(toRow(row), mutations, undefined);
   }
 
   increment(
@@ -210,7 +205,7 @@ export class EmbeddedTable implements Table {
         if (answer !== null) return answer;
       }
       const mutation = options === undefined ? { amounts } : { amounts, options };
-      return this.#modify(toRow(row), [{ increment: row, ...mutation }], options, 0);
+      return this.#modify(toRow(row), [{ increment: row, ...mutation }], options);
     } catch (error) {
       return rejected(error);
     }
@@ -240,7 +235,7 @@ export class EmbeddedTable implements Table {
     try {
       this.#server.checkOpen();
       const mutation = options === undefined ? { values } : { values, options };
-      return this.#modify(toRow(row), [{ append: row, ...mutation }], options, 0);
+      return this.#modify(toRow(row), [{ append: row, ...mutation }], options);
     } catch (error) {
       return rejected(error);
     }
@@ -251,7 +246,6 @@ export class EmbeddedTable implements Table {
     row: Uint8Array,
     mutations: readonly Mutation[],
     wishes: { readonly durability?: Durability; readonly nonce?: Nonce } | undefined,
-    batchMs: number,
   ): Promise<MutationResult> {
     const durability = wishes?.durability ?? strongest(mutations);
     const given = wishes?.nonce ?? nonceOf(mutations);
@@ -262,7 +256,6 @@ export class EmbeddedTable implements Table {
         this.#rowOperation(row, (context) => prepareRow(context, mutations), {
           durability,
           nonce,
-          batchMs,
         }),
       );
     if (nonce === null) return run();
@@ -320,15 +313,6 @@ export class EmbeddedTable implements Table {
     action: Mutation | readonly Mutation[],
   ): Promise<CheckAndMutateResult> {
     this.#server.checkOpen();
-    return this.#checkAndMutate(row, condition, action, 0);
-  }
-
-  async #checkAndMutate(
-    row: Bytes,
-    condition: Condition,
-    action: Mutation | readonly Mutation[],
-    batchMs: number,
-  ): Promise<CheckAndMutateResult> {
     const bytes = toRow(row);
     const mutations = isList(action) ? action : [action];
     checkMutations(mutations);
@@ -337,7 +321,7 @@ export class EmbeddedTable implements Table {
     const operation = this.#rowOperation(
       bytes,
       (context) => prepareCheckAndMutate(context, condition, mutations),
-      { durability: strongest(mutations), nonce, batchMs },
+      { durability: strongest(mutations), nonce },
     );
     const run = (): Promise<CheckAndMutateResult> => this.#server.rows.run(this.name, operation);
     if (nonce === null) return run();
@@ -416,7 +400,6 @@ export class EmbeddedTable implements Table {
     const { reads, rows, readPoint } = this.#server;
     this.#server.checkOpen();
     requireArray(operations, 'operations');
-    const batchMs = reads.clock.followedMs();
     // Only stamps that do not lie in synced records have to be published.
     let weakest: number = FSYNC_WAL;
     // One pair of functions serves all operations.
@@ -428,7 +411,7 @@ export class EmbeddedTable implements Table {
       return false;
     };
     const optionsOf = (table: TableState, mutation: MutationBuffer): CommitOptions =>
-      this.#commitOptions(table, mutation, { durability: durabilityOf(current), batchMs });
+      this.#commitOptions(table, mutation, { durability: durabilityOf(current) });
     return runBatch(operations, {
       writeNow: (operation) => {
         checkOperation(operation);
@@ -440,8 +423,9 @@ export class EmbeddedTable implements Table {
         weakest = Math.min(weakest, options.durability);
         return readPoint.appliedTso;
       },
+      share: (isShared) => void (this.#batchMs = isShared ? reads.clock.followedMs() : 0),
       slowed: () => this.#server.queue.pacer.repay(),
-      run: (operation) => this.#operation(operation, batchMs),
+      run: (operation) => this.#operation(operation),
       acknowledged: (tso) =>
         weakest === FSYNC_WAL
           ? readPoint.whenPassed(highOf(tso), lowOf(tso), undefined)
@@ -451,11 +435,10 @@ export class EmbeddedTable implements Table {
 
   async #operation(
     operation: Operation,
-    batchMs: number,
   ): Promise<{ tso: bigint | null; result: Result | null; processed?: boolean }> {
     if ('checkAndMutate' in operation) {
       const { checkAndMutate, condition, action } = operation;
-      return this.#checkAndMutate(checkAndMutate, condition, action, batchMs);
+      return this.checkAndMutate(checkAndMutate, condition, action);
     }
     if ('get' in operation) {
       return { tso: null, result: await this.get(operation.get, operation.options) };
@@ -463,17 +446,17 @@ export class EmbeddedTable implements Table {
     if ('mutateRow' in operation) {
       const row = toRow(operation.mutateRow);
       checkMutations(operation.mutations);
-      return this.#modify(row, operation.mutations, undefined, batchMs);
+      return this.#modify(row, operation.mutations, undefined);
     }
     const row = rowOf(operation);
     if ('put' in operation) {
-      const tso = await this.#put(row, operation.values, operation.options, batchMs);
+      const tso = await this.#put(row, operation.values, operation.options);
       return { tso, result: null };
     }
     if ('delete' in operation) {
-      return { tso: await this.#delete(row, operation.spec, batchMs), result: null };
+      return { tso: await this.#delete(row, operation.spec), result: null };
     }
-    return this.#modify(row, [operation], operation.options, batchMs);
+    return this.#modify(row, [operation], operation.options);
   }
 
   get(row: Bytes, options?: ReadOptions): Promise<Result | null> {
@@ -529,12 +512,13 @@ export function commitOptions(
   table: TableState,
   mutation: MutationBuffer,
   wishes: CommitWishes,
+  batchMs: number = 0,
 ): CommitOptions {
   const asked = {
     durability: wishedDurability(wishes.durability),
     byDefault: durabilityNumber(server.settings.durability),
     nonce: wishes.nonce ?? null,
-    batchMs: wishes.batchMs ?? 0,
+    batchMs,
   };
   return commitOptionsOf(table, mutation, asked, server.rows.sharedOptions);
 }
