@@ -167,3 +167,17 @@ export function sameColumnAt(a: DataView, aAt: number, b: DataView, bAt: number)
     keyLength === b.getInt32(bAt) && sameWords(a, aAt + KEY_AT, b, bAt + KEY_AT, keyLength - 9)
   );
 }
+
+/** A put or a marker: other types are of keys to seek to. */
+export function isStoredType(type: number): boolean {
+  switch (type) {
+    case TYPE_PUT:
+    case TYPE_DELETE:
+    case TYPE_DELETE_COLUMN:
+    case TYPE_DELETE_FAMILY:
+    case TYPE_DELETE_FAMILY_VERSION:
+      return true;
+    default:
+      return false;
+  }
+}

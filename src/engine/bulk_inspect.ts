@@ -6,20 +6,19 @@ import {
   LATEST_HIGH,
   LATEST_LOW,
   READY,
-  TYPE_DELETE,
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
-  TYPE_DELETE_FAMILY_VERSION,
-  TYPE_PUT,
   WAIT,
   compareBytes,
   compareRanges,
+  isStoredType,
   toStringBinary,
   u32,
 } from '../cell/index.ts';
 import type { CellSource, CellView } from '../cell/index.ts';
 import { BlockCache, HFileReader } from '../hfile/index.ts';
 import type { Env, Job } from '../io/index.ts';
+import { ownTagsFault } from '../region/index.ts';
 
 /** Survives structured cloning. */
 export interface InspectInput {
@@ -120,7 +119,9 @@ class Inspector {
     const { block, timestampAt } = cell;
     if (!this.#isOfFamily(cell)) return this.#fault(cell, `is of family ${familyText(cell)}`);
     const type = block[timestampAt + 8]!;
-    if (!isKnownType(type)) return this.#fault(cell, `has type ${type}`);
+    if (!isStoredType(type)) return this.#fault(cell, `has type ${type}`);
+    const ofTags = ownTagsFault(block, cell.tagsAt, cell.tagsLength);
+    if (ofTags !== null) return this.#fault(cell, `is malformed: ${ofTags}`);
     const high = u32(block, timestampAt);
     const low = u32(block, timestampAt + 4);
     if (high > LATEST_HIGH) return this.#fault(cell, 'has a negative timestamp');
@@ -243,19 +244,6 @@ const join = (high: number, low: number): bigint => (BigInt(high) << 32n) | BigI
 function familyText(cell: CellView): string {
   const at = cell.rowAt + cell.rowLength;
   return toStringBinary(cell.block.subarray(at + 1, at + 1 + cell.block[at]!));
-}
-
-function isKnownType(type: number): boolean {
-  switch (type) {
-    case TYPE_PUT:
-    case TYPE_DELETE:
-    case TYPE_DELETE_COLUMN:
-    case TYPE_DELETE_FAMILY:
-    case TYPE_DELETE_FAMILY_VERSION:
-      return true;
-    default:
-      return false;
-  }
 }
 
 /** The index of the region that holds `row`, by the regions' start keys. */

@@ -10,7 +10,18 @@
  *
  * The tag is ours, in the range that HBase leaves to its users, and never leaves the history: readers do not see it.
  */
-import { END, KEY_AT, READY, WAIT, compareRanges, putU16, putU32, u32 } from '../cell/index.ts';
+import {
+  END,
+  KEY_AT,
+  READY,
+  TAG_TTL,
+  WAIT,
+  compareRanges,
+  putU16,
+  putU32,
+  u16,
+  u32,
+} from '../cell/index.ts';
 import type { CellSource, CellView, SeekKey, SourceState } from '../cell/index.ts';
 
 /** Moves of DroppedAfter that begin anew when they are made again. */
@@ -25,7 +36,19 @@ export const TAG_DROP_TSO = 200;
 const TAG_SIZE = 11;
 const TAGS_LENGTH_SIZE = 2;
 /** Bytes of tags beside which this one still fits. */
-export const OWN_TAGS_LENGTH_MAX: number = 0xffff - TAG_SIZE;
+const OWN_TAGS_LENGTH_MAX: number = 0xffff - TAG_SIZE;
+
+/**
+ * Why a cell with these tags, which are whole, cannot be stored; null if it can. A TTL's tag has 8 bytes: who reads it later does
+ * not ask. The history needs room for its own.
+ */
+export function ownTagsFault(buf: Uint8Array, tagsAt: number, tagsLength: number): string | null {
+  if (tagsLength > OWN_TAGS_LENGTH_MAX) return 'too many tags';
+  for (let at = tagsAt; at < tagsAt + tagsLength; at += 2 + u16(buf, at)) {
+    if (buf[at + 2] === TAG_TTL && u16(buf, at) !== 9) return 'a TTL tag has another length than 9';
+  }
+  return null;
+}
 
 /** A cell in a buffer of its own, with the drop tag added or taken away. */
 export class CellCopy implements CellView {

@@ -5,6 +5,7 @@ import {
   LATEST_LOW,
   TYPE_DELETE,
   TYPE_DELETE_FAMILY_VERSION,
+  isStoredType,
   keyValueFault,
   timestampAt,
   u32,
@@ -13,7 +14,7 @@ import { CellEncoder, RowScratch, encodeDelete, encodePut, needsNewest } from '.
 import type { RegionServer, TableState } from '../engine/index.ts';
 import { TransactionException } from '../model/index.ts';
 import type { LoadOperation, LoadOptions } from '../model/index.ts';
-import { MutationBuffer } from '../region/index.ts';
+import { MutationBuffer, ownTagsFault } from '../region/index.ts';
 import { badRequest } from './requests.ts';
 import { BatchBuilder } from './staging.ts';
 
@@ -158,7 +159,8 @@ function* cellsOfBlock(
   const byName = new Map(table.families.map(({ settings }, i) => [settings.name, i]));
   for (let at = 0; at < block.length;) {
     const length = at + 4 <= block.length ? u32(block, at) : 0;
-    const fault = keyValueFault(block, at + 4, length);
+    const fault =
+      keyValueFault(block, at + 4, length) ?? contentFault(block, at + 4, length, table);
     if (fault !== null) throw new TransactionException('BAD_LINE', `at byte ${at}: ${fault}`);
     const rowLength = (block[at + 12]! << 8) | block[at + 13]!;
     const familyAt = at + 14 + rowLength;
@@ -167,4 +169,21 @@ function* cellsOfBlock(
     yield { at: at + 4, length, familyIndex };
     at += 4 + length;
   }
+}
+
+/** What a put or delete would be refused for, of a KeyValue that is whole. */
+function contentFault(
+  buf: Uint8Array,
+  at: number,
+  length: number,
+  table: TableState,
+): string | null {
+  const { maxCellSizeBytes } = table.settings;
+  if (length > maxCellSizeBytes) {
+    return `cell with size ${length} exceeds limit of ${maxCellSizeBytes} bytes`;
+  }
+  const type = buf[timestampAt(buf, at) + 8]!;
+  if (!isStoredType(type)) return `cell has type ${type}`;
+  const tagsAt = at + 8 + u32(buf, at) + u32(buf, at + 4) + 2;
+  return ownTagsFault(buf, tagsAt, at + length - tagsAt);
 }

@@ -7,7 +7,6 @@ import {
   LATEST_HIGH,
   LATEST_LOW,
   ROW_LENGTH_MAX,
-  TAG_TTL,
   TYPE_DELETE,
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
@@ -27,7 +26,7 @@ import { MUTATE_APPEND, MUTATE_DELETE, MUTATE_PUT } from '../engine/index.ts';
 import type { ByteMutation, MutateType } from '../engine/index.ts';
 import { ALL_TIME, DoNotRetryIOException } from '../model/index.ts';
 import type { TimeRangeSpec } from '../model/index.ts';
-import { OWN_TAGS_LENGTH_MAX } from '../region/index.ts';
+import { ownTagsFault } from '../region/index.ts';
 import { ASYNC_WAL, FSYNC_WAL, SKIP_WAL, SYNC_WAL } from '../wal/index.ts';
 import { MalformedMessageException, WrongRowIOException } from './errors.ts';
 import { ProtoReader } from './proto_reader.ts';
@@ -258,18 +257,10 @@ function checkCell(fields: MutationFields, cells: Uint8Array, at: number, length
   checkTags(cells, at, length);
 }
 
-/** A TTL's tag has 8 bytes: who reads it later does not ask. The history needs room for a tag. The tags themselves are whole. */
 function checkTags(cells: Uint8Array, at: number, length: number): void {
-  const end = at + length;
-  let tagAt = at + 8 + u32(cells, at) + u32(cells, at + 4) + 2;
-  if (end - tagAt > OWN_TAGS_LENGTH_MAX) {
-    throw new DoNotRetryIOException('Malformed cell: too many tags');
-  }
-  for (; tagAt < end; tagAt += 2 + u16(cells, tagAt)) {
-    if (cells[tagAt + 2] === TAG_TTL && u16(cells, tagAt) !== 9) {
-      throw new DoNotRetryIOException('Malformed cell: a TTL tag has another length than 9');
-    }
-  }
+  const tagsAt = at + 8 + u32(cells, at) + u32(cells, at + 4) + 2;
+  const fault = ownTagsFault(cells, tagsAt, at + length - tagsAt);
+  if (fault !== null) throw new DoNotRetryIOException(`Malformed cell: ${fault}`);
 }
 
 function checkType(mutateType: number, cellType: number): void {
