@@ -43,6 +43,8 @@ const INDEX_ENTRIES_MIN_DEFAULT = 16;
 const BLOOM_CHUNK_BYTES_DEFAULT: number = 128 * 1024;
 const BLOOM_ERROR_RATE_DEFAULT = 0.01;
 const SYNC_STEP_BYTES_DEFAULT: number = 1024 * 1024;
+/** A cell that is overwritten at one timestamp has any number of equal keys in the history. A seek never names a stored type, so it finds the first. */
+const SAME_KEYS_BYTES_MAX: number = 32 * 1024 * 1024;
 
 export interface HFileWriterOptions {
   /** Unix milliseconds, for hfile.CREATE_TIME_TS. */
@@ -221,8 +223,8 @@ export class HFileWriter {
     this.#checkFamily(cell);
     const shared = this.#orderAfterLast(cell);
     const block = this.#block;
-    // Cells of equal keys are kept in one block, as HBase does.
-    if (shared !== SAME_KEY && block.cellCount > 0) {
+    // Cells of equal keys are kept in one block, as HBase does, while readers can take it.
+    if (block.cellCount > 0 && (shared !== SAME_KEY || block.plainSize >= SAME_KEYS_BYTES_MAX)) {
       if (block.plainSize >= this.#blockSizeBytes || block.encodedSize >= this.#blockSizeBytes) {
         this.#finishBlock();
         this.#writeInlineBlocks(false);
