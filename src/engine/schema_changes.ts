@@ -19,6 +19,7 @@ import {
   TableNotFoundException,
   alterSchema,
   checkNamespaceName,
+  checkTexts,
   parseTable,
   parseTableName,
   splitKeysOf,
@@ -227,6 +228,7 @@ export class SchemaChanges {
 
   async createNamespace(name: string, attributes: Readonly<Record<string, string>>): Promise<void> {
     checkNamespaceName(name);
+    checkTexts({ ...attributes });
     await this.inOrder(async () => {
       if (this.#hasNamespace(name)) {
         throw new NamespaceExistException(`Namespace ${name} already exists`);
@@ -240,6 +242,7 @@ export class SchemaChanges {
 
   /** Gives a namespace these attributes in place of those that it had. */
   async modifyNamespace(name: string, attributes: Readonly<Record<string, string>>): Promise<void> {
+    checkTexts({ ...attributes });
     await this.inOrder(async () => {
       if (RESERVED_NAMESPACES.has(name)) {
         throw new ConstraintException(`Reserved namespace ${name} cannot be modified`);

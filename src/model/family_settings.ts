@@ -1,6 +1,6 @@
 /** What the engine acts on: a descriptor's attributes as numbers and words, with HBase's defaults filled in. */
 import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES, findAttribute } from './attributes.ts';
-import { PREFIX_LENGTH } from './sanity.ts';
+import { BLOCK_SIZE_MAX, PREFIX_LENGTH } from './sanity.ts';
 import {
   TTL_FOREVER,
   type FamilySchema,
@@ -26,7 +26,7 @@ export function familySettings(schema: FamilySchema): FamilySettings {
     ttlSeconds: Math.min(TTL_FOREVER, Number(text('TTL'))),
     keepDeletedCells: word('KEEP_DELETED_CELLS') as KeepDeletedCells,
     newVersionBehavior: isTrue('NEW_VERSION_BEHAVIOR'),
-    blockSizeBytes: Number(text('BLOCKSIZE')),
+    blockSizeBytes: blockSize(Number(text('BLOCKSIZE'))),
     compression: word('COMPRESSION'),
     dataBlockEncoding: word('DATA_BLOCK_ENCODING'),
     bloomFilter: word('BLOOMFILTER') as FamilySettings['bloomFilter'],
@@ -37,6 +37,10 @@ export function familySettings(schema: FamilySchema): FamilySettings {
     storeFileSync: text('STORE_FILE_SYNC') === '' ? null : isTrue('STORE_FILE_SYNC'),
   };
 }
+
+/** Without sanity checks anything may be asked for; files have to be written and read all the same. */
+const blockSize = (asked: number): number =>
+  Number.isSafeInteger(asked) ? Math.min(Math.max(asked, 1), BLOCK_SIZE_MAX) : BLOCK_SIZE_MAX;
 
 /** Settings of a table whose descriptor went through `checkTable`. */
 export function tableSettings(schema: TableSchema): TableSettings {
@@ -57,10 +61,12 @@ export function tableSettings(schema: TableSchema): TableSettings {
 /** HBase: HRegion.HBASE_MAX_CELL_SIZE_KEY. */
 const MAX_CELL_SIZE = 'hbase.server.keyvalue.maxsize';
 const MAX_CELL_SIZE_DEFAULT = 10_485_760;
+/** With a full block before it, it stays below the 256 MiB that readers of store files take. */
+const CELL_SIZE_LARGEST: number = 192 * 1024 * 1024;
 
 function maxCellSize({ attributes, configuration }: TableSchema): number {
   const text = attributes[MAX_CELL_SIZE] ?? configuration[MAX_CELL_SIZE];
   const size = text === undefined ? MAX_CELL_SIZE_DEFAULT : Number(text);
   if (!Number.isSafeInteger(size)) return MAX_CELL_SIZE_DEFAULT;
-  return size <= 0 ? Infinity : size;
+  return size <= 0 ? CELL_SIZE_LARGEST : Math.min(size, CELL_SIZE_LARGEST);
 }

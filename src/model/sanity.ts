@@ -4,14 +4,16 @@
  */
 import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES, findAttribute } from './attributes.ts';
 import { DoNotRetryIOException } from './errors.ts';
-import { checkFamilyName, parseTableName } from './names.ts';
+import { checkFamilyName, parseTableName, requireText } from './names.ts';
 import type { FamilySchema, TableSchema } from './schema.ts';
+import { checkText } from './values.ts';
 
 const SANITY_CHECKS = 'hbase.table.sanity.checks';
 const FILE_SIZE_MIN = 2 * 1024 * 1024;
 const FLUSH_SIZE_MIN = 1024 * 1024;
 const BLOCK_SIZE_MIN = 1024;
-const BLOCK_SIZE_MAX = 16 * 1024 * 1024;
+/** Of a family's blocks, in bytes. */
+export const BLOCK_SIZE_MAX: number = 16 * 1024 * 1024;
 /** Cellar reads and writes these; HBase refuses the others too unless their libraries are installed. */
 const CODECS = new Set(['NONE', 'GZ', 'SNAPPY', 'LZ4', 'ZSTD']);
 
@@ -20,10 +22,23 @@ export function checkTable(table: TableSchema): void {
   parseTableName(table.name);
   for (const family of table.families) checkFamilyName(family.name);
   for (const family of table.families) checkAlways(family);
+  for (const { attributes, configuration } of [table, ...table.families]) {
+    checkTexts(attributes);
+    checkTexts(configuration);
+  }
   const off = table.attributes[SANITY_CHECKS] ?? table.configuration[SANITY_CHECKS];
   if (off?.toLowerCase() === 'false') return;
   checkTableAttributes(table);
   for (const family of table.families) checkFamily(family);
+}
+
+/** The manifest keeps well-formed text only. Throws IllegalArgumentException. */
+export function checkTexts(texts: Readonly<Record<string, string>>): void {
+  for (const [key, text] of Object.entries(texts)) {
+    checkText(key, 'The name of an attribute');
+    requireText(`Attribute ${key}`, text);
+    checkText(text, `Attribute ${key}`);
+  }
 }
 
 function insane(message: string): never {
