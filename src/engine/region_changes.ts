@@ -13,7 +13,11 @@ import { invariant } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { encodedRegionName, flushedKey, put, remove } from '../manifest/index.ts';
 import type { Edit, FileRecord, Manifest, RegionRecord } from '../manifest/index.ts';
-import { DoNotRetryIOException, RegionTooBusyException } from '../model/index.ts';
+import {
+  DoNotRetryIOException,
+  RegionTooBusyException,
+  checkSplitKeyLength,
+} from '../model/index.ts';
 import type { Region, Store } from '../region/index.ts';
 import type { Background } from './background.ts';
 import type { LateSyncs } from './late_sync.ts';
@@ -292,8 +296,9 @@ export class RegionChanges {
   }
 }
 
-/** Throws DoNotRetryIOException. HBase: SplitTableRegionProcedure#checkSplittable. */
+/** Throws DoNotRetryIOException, IllegalArgumentException. HBase: SplitTableRegionProcedure#checkSplittable. */
 export function checkSplitRow(region: Region, row: Uint8Array): void {
+  checkSplitKeyLength(row);
   const shown = toStringBinary(row);
   if (compareBytes(row, region.startKey) === 0) {
     throw new DoNotRetryIOException(

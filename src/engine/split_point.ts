@@ -1,13 +1,18 @@
 /** The row at which a region falls into two of about the same size: the middle of its largest file (HBase: StoreUtils#getSplitPoint). */
 import { READY, WAIT, compareRanges } from '../cell/index.ts';
 import type { CellSource, END } from '../cell/index.ts';
+import { SPLIT_KEY_LENGTH_MAX } from '../model/index.ts';
 import type { Region, StoreFile } from '../region/index.ts';
 
 /** Files with fewer blocks than this are looked through cell by cell: their index knows too few keys. */
 const BLOCKS_MIN = 4;
 
-/** A copy of the middle row; null if all rows of the file are one, or there is no file. */
+/** A copy of the middle row, as far as a split key may be long; null if all rows of the file are one, or there is no file. */
 export async function middleRow(region: Region): Promise<Uint8Array | null> {
+  return (await wholeMiddleRow(region))?.subarray(0, SPLIT_KEY_LENGTH_MAX) ?? null;
+}
+
+async function wholeMiddleRow(region: Region): Promise<Uint8Array | null> {
   const largest = largestFile(region);
   if (largest === null || largest.info.firstRow === null) return null;
   // The cursor holds the file: a compaction may replace it meanwhile.

@@ -2,13 +2,22 @@
  * Where a new table is cut into regions: keys given (SPLITS), or computed from NUMREGIONS and SPLITALGO as HBase's
  * RegionSplitter does. The file of SPLITS_FILE is read by the caller, who passes its lines as SPLITS.
  */
-import { ROW_LENGTH_MAX, compareBytes, toStringBinary } from '../cell/index.ts';
+import { compareBytes, toStringBinary } from '../cell/index.ts';
 import { IllegalArgumentException } from './errors.ts';
 import type { TableSpec } from './schema.ts';
 import { shown, toArgumentBytes } from './values.ts';
 
 /** Regions at creation; more is a slip of the keyboard. */
 const REGIONS_MAX = 100_000;
+
+/** A region's name is a row of hbase:meta, of 32,767 bytes at most: this, the longest name of a table, its id and hash. */
+export const SPLIT_KEY_LENGTH_MAX = 32_200;
+
+/** Throws IllegalArgumentException. */
+export function checkSplitKeyLength({ length }: Uint8Array): void {
+  if (length <= SPLIT_KEY_LENGTH_MAX) return;
+  throw new IllegalArgumentException(`Split key of ${length} bytes is > ${SPLIT_KEY_LENGTH_MAX}`);
+}
 
 /** Start keys of the second and later regions, in order; empty for one region. Throws IllegalArgumentException. */
 export function splitKeysOf(spec: TableSpec): Uint8Array[] {
@@ -54,9 +63,7 @@ function checkedSplits(splits: unknown): Uint8Array[] {
     if (key.length === 0) {
       throw new IllegalArgumentException('Empty split key must not be passed in the split keys.');
     }
-    if (key.length > ROW_LENGTH_MAX) {
-      throw new IllegalArgumentException(`Split key of ${key.length} bytes is > ${ROW_LENGTH_MAX}`);
-    }
+    checkSplitKeyLength(key);
     if (index > 0 && compareBytes(key, keys[index - 1]!) === 0) {
       throw new IllegalArgumentException(
         `All split keys must be unique, found duplicate: ${toStringBinary(key)}`,
