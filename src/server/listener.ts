@@ -31,7 +31,8 @@ export class Listener {
     const { host, port, accept } = options;
     const server = createServer({ pauseOnConnect: true }, accept);
     await new Promise<void>((resolve, reject) => {
-      server.once('error', (error) => reject(bindException(error, { host, port })));
+      // It stays: a failed accept (no descriptors left) costs that connection, and without a handler the process.
+      server.on('error', (error) => reject(bindException(error, { host, port })));
       server.listen({ host, port }, resolve);
     });
     return new Listener(server, host);
