@@ -13,7 +13,7 @@ import {
   u16,
   u32,
 } from '../cell/index.ts';
-import type { CellView } from '../cell/index.ts';
+import type { CellView, SourceState } from '../cell/index.ts';
 import { invariant } from '../io/index.ts';
 import {
   NotInMemoryException,
@@ -151,7 +151,7 @@ export class Reads {
     checkFamilies(table, spec);
     region.readRequests++;
     const moment = this.#momentSync(spec, options?.asOf);
-    const { high, low, nowMs } = moment;
+    const { high, low } = moment;
     if (spec.filter !== null) {
       const scanner = this.#openRow(table, region, spec, row, moment);
       const result = scanner === null ? null : readOneRowSync(scanner);
@@ -160,7 +160,7 @@ export class Reads {
     }
     const cached = this.#readers.of(region, spec, high, low);
     const { reader } = cached;
-    const state = reader.read(row, spec, high, low, nowMs);
+    const state = this.#readFirst(cached, row, spec, moment);
     if (state === WAIT) reader.abandon();
     this.#readers.done(cached);
     if (state === WAIT) throw notInMemory(table.name);
@@ -197,20 +197,31 @@ export class Reads {
     checkFamilies(table, spec);
     region.readRequests++;
     const moment = this.#momentReached(spec);
-    const { high, low, nowMs } = moment;
+    const { high, low } = moment;
     if (spec.filter !== null) {
       const scanner = this.#openRow(table, region, spec, row, moment);
       return scanner === null ? null : readOneRow(scanner, this.#sleep);
     }
     const cached = this.#readers.of(region, spec, high, low);
     const { reader } = cached;
-    if (reader.read(row, spec, high, low, nowMs) !== WAIT) {
+    if (this.#readFirst(cached, row, spec, moment) !== WAIT) {
       this.#readers.done(cached);
       return reader.result;
     }
     // From here on the reader is in the middle of this row: others make their own.
     cached.isBusy = true;
     return this.#getSlowly(cached, row, spec, moment);
+  }
+
+  /** A reader that throws is in the middle of its row, where the next get must not go on. */
+  #readFirst(cached: RowReader, row: Uint8Array, spec: ReadSpec, at: ReadMoment): SourceState {
+    try {
+      return cached.reader.read(row, spec, at.high, at.low, at.nowMs);
+    } catch (error) {
+      cached.reader.abandon();
+      this.#readers.done(cached);
+      throw error;
+    }
   }
 
   async #getSlowly(

@@ -20,6 +20,11 @@ export class IncompatibleFilterException extends DoNotRetryIOException {
   override readonly code: string = 'IncompatibleFilterException';
 }
 
+/** A row is too large to be handed out whole. (HBase: org.apache.hadoop.hbase.client.) */
+export class RowTooBigException extends DoNotRetryIOException {
+  override readonly code: string = 'RowTooBigException';
+}
+
 /** What HBase answers with a java.io.IOException of no kind of its own: its clients try again, in vain. */
 export class PlainIOException extends StoreException {
   readonly code: string = 'IOException';

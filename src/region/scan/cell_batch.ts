@@ -18,12 +18,14 @@ import {
 } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
 import type { RowCells } from '../../filter/index.ts';
-import { PACKED_CELL_HEADER, Result } from '../../model/index.ts';
+import { PACKED_CELL_HEADER, Result, RowTooBigException } from '../../model/index.ts';
 
 const CHUNK_SIZE_MIN = 4 * 1024;
 const CHUNK_SIZE_DEFAULT = 64 * 1024;
 /** A chunk that is used again may grow until a whole page fits. */
 const CHUNK_SIZE_REUSED = 256 * 1024;
+/** HBase: hbase.table.max.rowsize. */
+const ROW_BYTES_MAX: number = 1024 * 1024 * 1024;
 const NO_LIMIT: number = Infinity;
 const SPAN_FIELDS = 5;
 const NO_SPANS: Int32Array = new Int32Array(0);
@@ -334,16 +336,23 @@ export class CellBatch {
     this.#spans = grown;
   }
 
-  /** A new chunk, to which the open row moves. */
+  /** A new chunk, to which the open row moves. Throws RowTooBigException, and lets go of that row. */
   #grow(need: number): void {
     const open = this.#at - this.#openFrom;
+    if (open + need > ROW_BYTES_MAX) {
+      this.#chunk = NO_CHUNK;
+      this.#chunkSize = this.#openFrom = this.#at = this.openCells = 0;
+      throw new RowTooBigException(
+        `Max row size allowed: ${ROW_BYTES_MAX}, but the row is bigger than that: scan it in parts`,
+      );
+    }
     // A step that says how many results it wants mostly gets them, each about as large as this one.
     const expected = this.#resultsMax === NO_LIMIT ? 0 : need * (this.#resultsMax - this.size);
     const doubled = Math.max(CHUNK_SIZE_MIN, this.#chunkSize * 2, expected);
     // A row that outgrows its chunk gets twice the room each time.
     const size = Math.max(
       Math.min(doubled, this.#chunkSizeMax),
-      (open + need) * (open > 0 ? 2 : 1),
+      Math.min((open + need) * (open > 0 ? 2 : 1), ROW_BYTES_MAX),
     );
     const bytes = Buffer.allocUnsafeSlow(size);
     if (open > 0) bytes.set(this.openPiece());
