@@ -42,6 +42,12 @@ import type { ResolvedColumn, TableState } from './table_state.ts';
 
 const NO_FLOOR = { floorHigh: 0, floorLow: 0 };
 
+interface RowWishes {
+  readonly nonce: Uint8Array | null;
+  readonly batchMs: number;
+  readonly admit: ((bytes: number) => void) | null;
+}
+
 export class ByteRows {
   readonly #server: RegionServer;
   readonly #byDefault: number;
@@ -105,16 +111,17 @@ export class ByteRows {
     return new PutGroup({ server, table, region, optionsOf });
   }
 
-  /** Mutations of one row, all or nothing, if the condition holds. */
+  /** Mutations of one row, all or nothing, if the condition holds. `admit` is told their bytes just before the commit, and may throw. */
   mutateRow(
     table: TableState,
     mutations: readonly ByteMutation[],
     condition: ByteCondition | null,
     batchMs: number = 0,
+    admit: RowWishes['admit'] = null,
   ): Promise<RowAnswer> {
     this.#server.checkOpen();
     const { row } = mutations[0]!;
-    const wishes = { nonce: nonceOf(mutations), batchMs };
+    const wishes = { nonce: nonceOf(mutations), batchMs, admit };
     const run = (): Promise<RowAnswer> =>
       this.#changeNow(table, mutations, condition, wishes) ??
       this.#server.rows.run(
@@ -139,14 +146,15 @@ export class ByteRows {
     table: TableState,
     mutations: readonly ByteMutation[],
     condition: ByteCondition | null,
-    { nonce, batchMs }: { readonly nonce: Uint8Array | null; readonly batchMs: number },
+    { nonce, batchMs, admit }: RowWishes,
   ): Promise<RowAnswer> | null {
     if (mutations.length > 1) return null;
     const mutation = mutations[0]!;
     const { durability } = mutation;
-    return this.#changesNow.run(table.name, mutation, condition, (now, buffer) =>
-      this.#options(now, buffer, { durability, nonce }, batchMs),
-    );
+    return this.#changesNow.run(table.name, mutation, condition, (now, buffer) => {
+      admit?.(buffer.size);
+      return this.#options(now, buffer, { durability, nonce }, batchMs);
+    });
   }
 
   /** Mutations of rows of one region, all or nothing, if all conditions hold. Throws WrongRegionException. */
@@ -159,7 +167,7 @@ export class ByteRows {
     const rows = [...mutations, ...conditions].map(({ row }) => row);
     const first = rows[0];
     if (first === undefined) return { processed: true, result: null };
-    const wishes = { nonce: null, batchMs: 0 };
+    const wishes = { nonce: null, batchMs: 0, admit: null };
     return this.#server.rows.runRows(
       table.name,
       rows,
@@ -171,7 +179,7 @@ export class ByteRows {
     row: Uint8Array,
     mutations: readonly ByteMutation[],
     conditions: readonly ByteCondition[],
-    wishes: { readonly nonce: Uint8Array | null; readonly batchMs: number },
+    wishes: RowWishes,
   ): RowOperation<RowAnswer> {
     const { reads } = this.#server;
     const durability = mutations.reduce((most, one) => Math.max(most, one.durability), 0);
@@ -195,8 +203,10 @@ export class ByteRows {
           mutations,
           conditions,
         ),
-      options: (table, buffer) =>
-        this.#options(table, buffer, { durability, nonce: wishes.nonce }, wishes.batchMs),
+      options: (table, buffer) => {
+        wishes.admit?.(buffer.size);
+        return this.#options(table, buffer, { durability, nonce: wishes.nonce }, wishes.batchMs);
+      },
     };
   }
 

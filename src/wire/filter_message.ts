@@ -18,10 +18,25 @@ import { ProtoReader } from './proto_reader.ts';
 
 /** Filters within each other: a deeper one is refused. */
 const DEPTH_MAX = 100;
+/** Items of all lists of one filter: a byte or two of a message become an object each. */
+const ITEMS_MAX = 1_000_000;
 const EMPTY: Uint8Array = new Uint8Array(0);
+
+class ItemCount {
+  #count = 0;
+
+  add(): void {
+    if (++this.#count <= ITEMS_MAX) return;
+    throw new DoNotRetryIOException(`the lists of a filter have more than ${ITEMS_MAX} items`);
+  }
+}
 
 /** Reads the Filter that the reader has begun. Throws DoNotRetryIOException for a class that is not known. */
 export function readFilter(reader: ProtoReader, depth: number): FilterSpec {
+  return readCounted(reader, depth, new ItemCount());
+}
+
+function readCounted(reader: ProtoReader, depth: number, items: ItemCount): FilterSpec {
   if (depth > DEPTH_MAX) {
     throw new DoNotRetryIOException(`filters are nested deeper than ${DEPTH_MAX}`);
   }
@@ -33,10 +48,15 @@ export function readFilter(reader: ProtoReader, depth: number): FilterSpec {
     else reader.skip();
   }
   if (className === COUNT_ON_ROW_FILTER) return countOnRowFilter(body);
-  return filterOf(className, new ProtoReader(body), depth);
+  return filterOf(className, new ProtoReader(body), depth, items);
 }
 
-function filterOf(className: string, body: ProtoReader, depth: number): FilterSpec {
+function filterOf(
+  className: string,
+  body: ProtoReader,
+  depth: number,
+  items: ItemCount,
+): FilterSpec {
   const type = simpleName(className);
   switch (type) {
     case 'FirstKeyOnlyFilter':
@@ -45,7 +65,7 @@ function filterOf(className: string, body: ProtoReader, depth: number): FilterSp
     case 'KeyOnlyFilter':
       return { type, lenAsVal: firstNumber(body) !== 0 };
     case 'FirstKeyValueMatchingQualifiersFilter':
-      return { type, qualifiers: firstList(body) };
+      return { type, qualifiers: firstList(body, items) };
     case 'PrefixFilter':
       return { type, prefix: firstBytes(body) };
     case 'PageFilter':
@@ -68,7 +88,7 @@ function filterOf(className: string, body: ProtoReader, depth: number): FilterSp
     case 'ColumnPrefixFilter':
       return { type, prefix: firstBytes(body) ?? EMPTY };
     case 'MultipleColumnPrefixFilter':
-      return { type, prefixes: firstList(body) };
+      return { type, prefixes: firstList(body, items) };
     case 'ColumnRangeFilter':
       return columnRange(body);
     case 'ColumnPaginationFilter':
@@ -76,27 +96,27 @@ function filterOf(className: string, body: ProtoReader, depth: number): FilterSp
     case 'ColumnCountGetFilter':
       return { type, limit: firstNumber(body) };
     case 'TimestampsFilter':
-      return timestamps(body);
+      return timestamps(body, items);
     case 'RandomRowFilter':
       return { type, chance: firstFloat(body) };
     case 'FuzzyRowFilter':
-      return fuzzyRow(body);
+      return fuzzyRow(body, items);
     case 'MultiRowRangeFilter':
-      return { type, ranges: messagesIn(body).map(rowRange) };
+      return { type, ranges: messagesIn(body, items).map(rowRange) };
     case 'SkipFilter':
     case 'WhileMatchFilter':
-      return { type, filter: within(firstBytes(body), depth) };
+      return { type, filter: within(firstBytes(body), depth, items) };
     case 'FilterWrapper':
-      return within(firstBytes(body), depth);
+      return within(firstBytes(body), depth, items);
     case 'FilterList':
-      return filterList(body, depth);
+      return filterList(body, depth, items);
     default:
       throw new DoNotRetryIOException(`java.lang.ClassNotFoundException: ${className}`);
   }
 }
 
-function within(body: Uint8Array | null, depth: number): FilterSpec {
-  return readFilter(new ProtoReader(body ?? EMPTY), depth + 1);
+function within(body: Uint8Array | null, depth: number, items: ItemCount): FilterSpec {
+  return readCounted(new ProtoReader(body ?? EMPTY), depth + 1, items);
 }
 
 /** Field 1, bytes; null if absent. */
@@ -110,17 +130,19 @@ function firstBytes(reader: ProtoReader): Uint8Array | null {
 }
 
 /** Field 1, repeated bytes. */
-function firstList(reader: ProtoReader): Uint8Array[] {
+function firstList(reader: ProtoReader, items: ItemCount): Uint8Array[] {
   const list: Uint8Array[] = [];
   while (reader.next()) {
-    if (reader.field === 1) list.push(reader.bytes());
-    else reader.skip();
+    if (reader.field === 1) {
+      items.add();
+      list.push(reader.bytes());
+    } else reader.skip();
   }
   return list;
 }
 
-function messagesIn(reader: ProtoReader): ProtoReader[] {
-  return firstList(reader).map((bytes) => new ProtoReader(bytes));
+function messagesIn(reader: ProtoReader, items: ItemCount): ProtoReader[] {
+  return firstList(reader, items).map((bytes) => new ProtoReader(bytes));
 }
 
 function firstNumber(reader: ProtoReader): number {
@@ -328,16 +350,19 @@ function columnPagination(reader: ProtoReader): ColumnPaginationFilterSpec {
 }
 
 /** The timestamps come packed, or as one field each. */
-function timestamps(reader: ProtoReader): FilterSpec {
+function timestamps(reader: ProtoReader, items: ItemCount): FilterSpec {
   const list: bigint[] = [];
   let canHint = false;
   while (reader.next()) {
     if (reader.field === 2) canHint = reader.bool();
     else if (reader.field !== 1) reader.skip();
-    else if (reader.wireType === 0) list.push(reader.bigUint64());
-    else {
+    else if (reader.wireType === 0) {
+      items.add();
+      list.push(reader.bigUint64());
+    } else {
       const packed = reader.message();
       while (packed.at < packed.end) {
+        items.add();
         packed.uint64Bare();
         list.push((BigInt(packed.high) << 32n) | BigInt(packed.low));
       }
@@ -346,13 +371,14 @@ function timestamps(reader: ProtoReader): FilterSpec {
   return { type: 'TimestampsFilter', timestamps: list, canHint };
 }
 
-function fuzzyRow(reader: ProtoReader): FilterSpec {
+function fuzzyRow(reader: ProtoReader, items: ItemCount): FilterSpec {
   const keys: FuzzyKey[] = [];
   let isMaskV2 = false;
   while (reader.next()) {
     if (reader.field === 2) isMaskV2 = reader.bool();
     else if (reader.field !== 1) reader.skip();
     else {
+      items.add();
       const pair = reader.message();
       let pattern = EMPTY;
       let mask = EMPTY;
@@ -393,13 +419,15 @@ function rowRange(reader: ProtoReader): RowRangeSpec {
   return { start, startInclusive, stop, stopInclusive };
 }
 
-function filterList(reader: ProtoReader, depth: number): FilterSpec {
+function filterList(reader: ProtoReader, depth: number, items: ItemCount): FilterSpec {
   let operator: 'MUST_PASS_ALL' | 'MUST_PASS_ONE' = 'MUST_PASS_ALL';
   const filters: FilterSpec[] = [];
   while (reader.next()) {
     if (reader.field === 1) operator = reader.uint32() === 2 ? 'MUST_PASS_ONE' : 'MUST_PASS_ALL';
-    else if (reader.field === 2) filters.push(readFilter(reader.message(), depth + 1));
-    else reader.skip();
+    else if (reader.field === 2) {
+      items.add();
+      filters.push(readCounted(reader.message(), depth + 1, items));
+    } else reader.skip();
   }
   return { type: 'FilterList', operator, filters };
 }

@@ -153,6 +153,8 @@ describe('LockService', () => {
     expect(await failure(locks.call('RequestLock', message().int(1, 1).finish()))).toBe(
       'DoNotRetryIOException',
     );
+    const endless = message().int(1, 1).text(2, 'n'.repeat(256)).finish();
+    expect(await failure(locks.call('RequestLock', endless))).toBe('DoNotRetryIOException');
     locks.close();
     master.close();
   });

@@ -11,7 +11,7 @@
  */
 import type { Env } from '../../io/index.ts';
 import { encodedRegionName } from '../../manifest/index.ts';
-import { IllegalArgumentException, parseTableName } from '../../model/index.ts';
+import { IllegalArgumentException, checkNamespaceName, parseTableName } from '../../model/index.ts';
 import { MessageWriter, decodeRegionInfo, decodeTableName } from '../../wire/index.ts';
 import type { Fields } from '../../wire/index.ts';
 import { serviceOf } from '../meta/handlers.ts';
@@ -203,8 +203,12 @@ function claimsOf(request: Fields): Claim[] {
   }
   if (request.has(3)) return tableClaims(decodeTableName(request.message(3)), isExclusive);
   const name = request.text(2);
-  if (name !== null) return [{ type: NAMESPACE, name, isExclusive }];
-  throw new IllegalArgumentException('one of table/namespace/region should be specified');
+  if (name === null) {
+    throw new IllegalArgumentException('one of table/namespace/region should be specified');
+  }
+  // It is kept as long as the lock.
+  checkNamespaceName(name);
+  return [{ type: NAMESPACE, name, isExclusive }];
 }
 
 function tableClaims(name: string, isExclusive: boolean): Claim[] {

@@ -15,6 +15,8 @@ export interface RpcLimits {
   readonly cellBlockBytesMax: number;
   /** Open scanners of all clients. */
   readonly scannersMax: number;
+  /** Bytes of the scans that open scanners keep, with their filters. One alone may be larger. */
+  readonly scanMessageBytesMax: number;
   /** Milliseconds that a scanner lives without being asked. HBase: hbase.client.scanner.timeout.period. */
   readonly scannerLeaseMs: number;
   /** Bytes of cells that one answer to a scan or a batch has at most, whatever the client asks for. HBase: hbase.server.scanner.max.result.size. */
@@ -36,6 +38,7 @@ export const RPC_LIMITS: RpcLimits = {
   outputBytesMax: 16 * 1024 * 1024,
   cellBlockBytesMax: 256 * 1024 * 1024,
   scannersMax: 10_000,
+  scanMessageBytesMax: 128 * 1024 * 1024,
   scannerLeaseMs: 60_000,
   scanBytesMax: 100 * 1024 * 1024,
   setupTimeoutMs: 20_000,

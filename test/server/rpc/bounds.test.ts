@@ -4,6 +4,7 @@ import { ProtoReader, compressorOf, readGet } from '../../../src/wire/index.ts';
 import type { ProtoWriter } from '../../../src/wire/index.ts';
 import { FrameClient, requestFrame } from './frame_client.ts';
 import {
+  APPEND,
   PUT,
   cellBlock,
   fieldsOf,
@@ -12,8 +13,12 @@ import {
   message,
   mutateRequest,
   nested,
+  nextScan,
+  openScan,
   region,
+  scanAnswer,
   writeGet,
+  writeMutation,
 } from './messages.ts';
 import { outcomeOf, served } from './served.ts';
 
@@ -154,4 +159,44 @@ test('a client that takes no answers is let go, also when they come after its la
     );
     next.close();
   }
+});
+
+test.each([false, true])('appends without room in the answer are not made: %s', async (waits) => {
+  await using at = await served({ limits: { scanBytesMax: MIB } });
+  const table = at.store.table('t');
+  await table.put('r', { 'f:q': new Uint8Array(MIB / 16) });
+  const append = { type: APPEND, row: 'r', values: { 'f:q': 'x' } };
+  const request = batchOf(at.name, (actions) => {
+    for (let i = 0; i < 50; i++)
+      nested(actions, 3, (w) => nested(w, 2, (m) => writeMutation(m, append)));
+  });
+  const open = waits ? at.store.server.catalog.get('t').closeGate() : null;
+  const answer = at.client.call('Multi', request);
+  await outcomeOf(at.client.call('None', request));
+  open?.();
+  expect(tally((await answer).message)).toEqual({ answered: 16, MultiActionResultTooLarge: 34 });
+  expect((await table.get('r'))!.cells[0]!.value).toHaveLength(MIB / 16 + 16);
+});
+
+test('the lists of a filter have a million items together', () => {
+  const getOf = (count: number): Uint8Array => {
+    const one = filter(
+      'TimestampsFilter',
+      message((w) => w.bytes(1, new Uint8Array(count))),
+    );
+    const both = message((w) => [one, one].forEach((item) => w.bytes(2, item)));
+    return message((w) => writeGet(w, { row: 'r', filter: filter('FilterList', both) }));
+  };
+  expect(readGet(new ProtoReader(getOf(1000))).spec.filter).not.toBeNull();
+  expect(() => readGet(new ProtoReader(getOf(500_001)))).toThrow(/more than 1000000 items/);
+});
+
+test('what open scanners keep of their requests is bounded, and given back', async () => {
+  await using at = await served({ limits: { scanMessageBytesMax: 50_000 } });
+  for (const row of 'abc') await at.store.table('t').put(row, { 'f:q': 'v' });
+  const request = openScan(at.name, { attributes: { a: new Uint8Array(30_000) } }, { rows: 1 });
+  const { id } = scanAnswer((await at.client.call('Scan', request)).message);
+  expect(await outcomeOf(at.client.call('Scan', request))).toBe('RegionTooBusyException');
+  await at.client.call('Scan', nextScan(id, { close: true }));
+  expect(await outcomeOf(at.client.call('Scan', request))).toBe('answered');
 });

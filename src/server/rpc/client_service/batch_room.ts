@@ -63,6 +63,13 @@ export class BatchRoom {
     this.#bytes += bytes;
   }
 
+  /** Takes the room for what a change is going to answer; throws the refusal while nothing is changed yet. */
+  readonly admit = (bytes: number): void => {
+    const { refusal } = this;
+    if (refusal !== null) throw refusal;
+    this.take(bytes);
+  };
+
   /** What an action is answered with that has failed, and changed nothing. */
   failure(error: unknown): unknown {
     const { refusal } = this;

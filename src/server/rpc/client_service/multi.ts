@@ -12,6 +12,7 @@
  * done, so that its cell block has the order of its messages.
  */
 import { equalBytes } from '../../../cell/index.ts';
+import { MUTATE_APPEND } from '../../../engine/index.ts';
 import type {
   ByteCondition,
   ByteMutation,
@@ -301,7 +302,13 @@ export class Multi {
       return;
     }
     const answered = rows
-      .mutateRow(found.table, [mutation], null, batch.batchMs)
+      .mutateRow(
+        found.table,
+        [mutation],
+        null,
+        batch.batchMs,
+        answersMuch(mutation) ? batch.room.admit : null,
+      )
       .then(({ result }) => void (outcome.result = answerOf(mutation, result)));
     batch.pending.push(answered.catch((error: unknown) => void (outcome.error = error)));
   }
@@ -385,17 +392,20 @@ export class Multi {
       });
     }
     if (outcome.error !== null) return outcome;
-    const changed = this.#change(found, mutations, condition).then(({ processed, result }) => {
-      outcome.processed = processed;
-      const first = actions[0];
-      // The new cells of all increments and appends are the first action's; clients merge what they get.
-      if (first !== undefined && result !== null) first.result = result;
-    });
+    const changed = this.#change(batch, found, mutations, condition).then(
+      ({ processed, result }) => {
+        outcome.processed = processed;
+        const first = actions[0];
+        // The new cells of all increments and appends are the first action's; clients merge what they get.
+        if (first !== undefined && result !== null) first.result = result;
+      },
+    );
     batch.pending.push(changed.catch((error: unknown) => void (outcome.error = error)));
     return outcome;
   }
 
   async #change(
+    { room }: Batch,
     found: FoundRegion | SystemRegion,
     mutations: readonly ByteMutation[],
     condition: ByteCondition | null,
@@ -410,7 +420,13 @@ export class Multi {
     } else for (const mutation of mutations) checkMutation(mutation, region);
     const isOneRow = mutations.every(({ row }) => equalBytes(row, first.row));
     return isOneRow
-      ? rows.mutateRow(region.table, mutations, condition)
+      ? rows.mutateRow(
+          region.table,
+          mutations,
+          condition,
+          0,
+          mutations.some(answersMuch) ? room.admit : null,
+        )
       : rows.mutateRows(region.table, mutations, condition === null ? [] : [condition]);
   }
 }
@@ -419,6 +435,10 @@ function storeRegion(found: FoundRegion | SystemRegion): FoundRegion {
   if (isStoreRegion(found)) return found;
   throw new RemoteException('DoNotRetryIOException', `Table ${found.table} is read only`);
 }
+
+/** The answer may be far larger than the request. */
+const answersMuch = ({ type, returnResults }: ByteMutation): boolean =>
+  type === MUTATE_APPEND && returnResults;
 
 /** What an increment or append answers; a delete that had to read first answers as any other. */
 function answerOf(mutation: ByteMutation, result: Result | null): Result | null | undefined {

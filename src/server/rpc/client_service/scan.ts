@@ -80,13 +80,13 @@ export class Scans {
         'Missing required input: scannerId or scan',
       );
     }
-    this.#scanners.checkRoom();
-    const found = this.#regions.find(request.region);
     const { buf, at, end } = request.scan;
+    this.#scanners.checkRoom(end - at);
+    const found = this.#regions.find(request.region);
     // The scanner keeps what the message says: rows, columns, the filter.
     const own = new ProtoReader(new Uint8Array(buf.subarray(at, end)));
     const message = readScan(own, isStoreRegion(found) ? undefined : found.justAfter);
-    const { client, moment } = this.#open(call, found, message);
+    const { client, moment } = this.#open(call, found, message, end - at);
     const rows = request.numberOfRows ?? (request.closeScanner ? 0 : 1);
     return this.#fetch(call, request, client, rows, moment);
   }
@@ -95,6 +95,7 @@ export class Scans {
     call: RpcCall,
     found: FoundRegion | SystemRegion,
     message: ScanMessage,
+    messageBytes: number,
   ): { client: ClientScanner; moment: ReadMoment } {
     const { spec } = message;
     const moment = this.#moment(found, message);
@@ -116,6 +117,7 @@ export class Scans {
       batch: new CellBatch(CHUNK_SIZE, layout),
       hold,
       maxResultSizeBytes: Math.min(spec.maxResultSizeBytes, this.#limits.scanBytesMax),
+      messageBytes,
       needCursor: message.needCursor,
       nextCallSeq: 0,
       isBusy: false,

@@ -16,6 +16,8 @@ export interface ClientScanner {
   /** Keeps what it sees; null for a system region. */
   readonly hold: PastHold | null;
   readonly maxResultSizeBytes: number;
+  /** Of the scan that it keeps. */
+  readonly messageBytes: number;
   readonly needCursor: boolean;
   /** What the next call must carry as its `next_call_seq`. */
   nextCallSeq: number;
@@ -41,6 +43,7 @@ export class Scanners {
   readonly #open = new Map<number, ClientScanner>();
   /** Closed of late, and the `next_call_seq` that would have been next. */
   readonly #closed = new Map<number, number>();
+  #messageBytes = 0;
   #nextId: number;
   #sweep: Timer | null = null;
 
@@ -55,10 +58,14 @@ export class Scanners {
     return this.#open.size;
   }
 
-  /** Throws RegionTooBusyException with too many open. */
-  checkRoom(): void {
-    if (this.#open.size < this.#limits.scannersMax) return;
-    throw new RemoteException('RegionTooBusyException', `${this.#open.size} scanners are open`);
+  /** Throws RegionTooBusyException with too many open, or too large ones. */
+  checkRoom(messageBytes: number): void {
+    const { size } = this.#open;
+    const { scannersMax, scanMessageBytesMax } = this.#limits;
+    const fits = size === 0 || this.#messageBytes + messageBytes <= scanMessageBytesMax;
+    if (size < scannersMax && fits) return;
+    const text = `${size} scanners are open, with scans of ${this.#messageBytes} bytes`;
+    throw new RemoteException('RegionTooBusyException', text);
   }
 
   takeId(): number {
@@ -67,6 +74,7 @@ export class Scanners {
 
   add(scanner: ClientScanner): void {
     this.#open.set(scanner.id, scanner);
+    this.#messageBytes += scanner.messageBytes;
     this.renew(scanner);
     this.#sweep ??= this.#sweepLater();
   }
@@ -107,6 +115,7 @@ export class Scanners {
     scanner.scanner.close();
     scanner.hold?.release();
     if (!this.#open.delete(scanner.id)) return;
+    this.#messageBytes -= scanner.messageBytes;
     this.#closed.set(scanner.id, scanner.nextCallSeq);
     if (this.#closed.size <= CLOSED_KEPT) return;
     for (const oldest of this.#closed.keys()) {
