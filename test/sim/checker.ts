@@ -489,12 +489,24 @@ function times(atMs: number, record: { called: Instant; answered: Instant | null
 function placesOf(
   table: ModelTable,
   version: SchemaVersion,
-  { tso, turn: last = 0 }: Commit,
+  { tso, cells, turn: last = 0 }: Commit,
   intent: Intent,
 ): CommitPlace[] {
-  const stampMs = intent.batchMs ?? physicalMs(tso);
-  return times(physicalMs(tso), intent).flatMap((nowMs) =>
-    turns(intent.called.turn, last).map((turn) => ({ table, version, tso, stampMs, nowMs, turn })),
+  const ownMs = physicalMs(tso);
+  // A member of a batch that has waited has a later millisecond than the first, up to its own.
+  const firstMs = intent.batchMs ?? ownMs;
+  const between = cells.map(({ ts }) => ts).filter((ts) => ts > firstMs && ts < ownMs);
+  return [...new Set([firstMs, ...between, ownMs])].flatMap((stampMs) =>
+    times(ownMs, intent).flatMap((nowMs) =>
+      turns(intent.called.turn, last).map((turn) => ({
+        table,
+        version,
+        tso,
+        stampMs,
+        nowMs,
+        turn,
+      })),
+    ),
   );
 }
 
