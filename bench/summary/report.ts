@@ -49,7 +49,7 @@ export function speedTable({ goals }: Summary): string {
     .filter(({ issue, measured }) => issue === 10 && measured !== null)
     .map((goal) => {
       const measured = quantity(goal.measured!, goal.unit);
-      const figures = goal.detail.includes('miss it') ? '' : goal.detail;
+      const figures = goal.detail.replace(/(miss it): .*/, '$1');
       return [
         goal.work,
         goal.met === true ? `**${measured}**` : measured,
