@@ -283,16 +283,19 @@ export class Flusher {
 
   async #write(parts: readonly Frozen[], isSynced: boolean): Promise<RewriteOutput[]> {
     const { env, files } = this.#parts;
-    const inputs = await allOf(parts.map((part) => this.#inputOf(part, isSynced)));
+    const places = await allOf(parts.map((part) => files.place(part)));
+    const inputs = parts.map((part, i) => this.#inputOf(part, places[i]!, isSynced));
     const outputs = await env.executor.run(rewriteEachJob(inputs));
     if (isSynced) await allOf(inputs.map(({ outputPath }) => files.syncFolderOf(outputPath)));
     return outputs;
   }
 
-  async #inputOf(part: Frozen, isSynced: boolean): Promise<RewriteInput> {
+  #inputOf(
+    { store, memstores }: Frozen,
+    { path, historyPath }: { readonly path: string; readonly historyPath: string },
+    isSynced: boolean,
+  ): RewriteInput {
     const { files, nowMs } = this.#parts;
-    const { store, memstores } = part;
-    const { path, historyPath } = await files.place(part);
     return {
       kind: 'flush',
       settings: store.settings,

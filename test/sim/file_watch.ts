@@ -89,8 +89,8 @@ export class FileWatch {
     const { layout } = this.#server;
     const run = executor.run.bind(executor);
     executor.run = <Input, Output>(job: Job<Input, Output>): Promise<Output> => {
-      const input: unknown = job.input;
-      if (isRewrite(input)) {
+      // Flushes come several to a job.
+      for (const input of [job.input as unknown].flat().filter(isRewrite)) {
         const path = layout.relative(input.outputPath);
         this.#rewrites.set(path, {
           input,

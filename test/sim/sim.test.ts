@@ -26,6 +26,8 @@ describe('the simulator', () => {
   test('replays a seed: the same operations, answers and bytes on the disk', async () => {
     const [one, two, other] = [await run(5), await run(5), await run(6)];
     expect(two).toEqual(one);
+    // A judge that sees no flush finds no fault in one.
+    expect(one.done['flushes']).toBeGreaterThan(0);
     expect(other.digest).not.toBe(one.digest);
   });
 });
