@@ -197,15 +197,6 @@ export class BloomChunk {
     return OBJECT_BYTES + this.#bits.length;
   }
 
-  /**
-   * 0 if the bits at three positions (`positionOf`) rule a key out, else 1. Without a branch, so that the cache misses of several
-   * chunks overlap.
-   */
-  passes(a: number, b: number, c: number): number {
-    const mask = this.#mask;
-    return mask === 0 ? 1 : threeBits(this.#bits, a & mask, b & mask, c & mask);
-  }
-
   /** False: the key with these hashes was certainly never added. */
   mightContain(hashCount: number, h1: number, h2: number): boolean {
     const bits = this.#bits;
@@ -239,7 +230,9 @@ function isInBits(
     const a = absolute(sum) & mask;
     const b = absolute(sum + h2) & mask;
     const c = absolute(sum + 2 * h2) & mask;
-    if (threeBits(bits, a, b, c) === 0) return false;
+    const all =
+      (bits[a >> 3]! >> (a & 7)) & (bits[b >> 3]! >> (b & 7)) & (bits[c >> 3]! >> (c & 7));
+    if ((all & 1) === 0) return false;
     sum = (sum + 3 * h2) | 0;
   }
   for (; i < hashCount; i++) {
@@ -249,13 +242,6 @@ function isInBits(
   }
   return true;
 }
-
-function threeBits(bits: Uint8Array, a: number, b: number, c: number): number {
-  return (bits[a >> 3]! >> (a & 7)) & (bits[b >> 3]! >> (b & 7)) & (bits[c >> 3]! >> (c & 7)) & 1;
-}
-
-/** The `i`-th position of a key, before it is brought into the size of a chunk. */
-export const positionOf = (h1: number, h2: number, i: number): number => absolute(h1 + i * h2);
 
 /** Of 32 bits, without a branch. */
 function absolute(value: number): number {

@@ -13,8 +13,7 @@
  */
 import type { BlockHandle, CacheFile } from './block_cache.ts';
 import { HASH_MURMUR } from './hashes.ts';
-import { positionOf } from './bloom.ts';
-import type { BloomChunk, BloomMeta, KeyHash } from './bloom.ts';
+import type { BloomMeta, KeyHash } from './bloom.ts';
 import { compareShort, compareStart, prefixNumber, sharedLength } from './data_block.ts';
 import type { HFileProperties } from './properties.ts';
 
@@ -44,14 +43,11 @@ export class RowFilters {
   readonly #prefixes: Float64Array;
   readonly #chunks: Int32Array;
   readonly #handles: (BlockHandle | null)[];
-  /** Files that a first look has not ruled out. */
-  readonly #left: Int32Array;
   #uses = 0;
 
   private constructor(blooms: readonly BloomMeta[], caches: readonly CacheFile[]) {
     this.#blooms = blooms;
     this.#caches = caches;
-    this.#left = new Int32Array(blooms.length);
     const boundaries = boundariesOf(blooms);
     const first = boundaries[0]!;
     const last = boundaries[boundaries.length - 1]!;
@@ -91,30 +87,18 @@ export class RowFilters {
     if ((++this.#uses & (USES_TOLD - 1)) === 0) this.#tell(from);
     const first = hash.first;
     const second = hash.second();
-    const a = positionOf(first, second, 0);
-    const b = positionOf(first, second, 1);
-    const c = positionOf(first, second, 2);
-    // Seven of eight are ruled out by three bits. No branch waits for those, so all files' bits are fetched at once.
-    const left = this.#left;
-    let count = 0;
     for (let file = 0; file < blooms.length; file++) {
-      if (this.#chunks[from + file]! < 0) continue;
-      const chunk = this.#chunkAt(from + file, file);
-      if (chunk === null) return false;
-      left[count] = file;
-      count += blooms[file]!.hashCount < 3 ? 1 : chunk.passes(a, b, c);
-    }
-    for (let i = 0; i < count; i++) {
-      const file = left[i]!;
-      const chunk = this.#chunkAt(from + file, file)!;
-      if (chunk.mightContain(blooms[file]!.hashCount, first, second)) return false;
+      const place = from + file;
+      if (this.#chunks[place]! < 0) continue;
+      let block = this.#handles[place]?.block ?? null;
+      if (block === null) {
+        block = this.#find(place, file);
+        if (block === null) return false;
+      }
+      if (block.kind !== 'bloom') return false;
+      if (block.mightContain(blooms[file]!.hashCount, first, second)) return false;
     }
     return true;
-  }
-
-  #chunkAt(place: number, file: number): BloomChunk | null {
-    const block = this.#handles[place]?.block ?? this.#find(place, file);
-    return block?.kind === 'bloom' ? block : null;
   }
 
   #find(place: number, file: number): BlockHandle['block'] {
@@ -139,13 +123,8 @@ export class RowFilters {
     if (start !== 0) return start < 0 ? -1 : boundaries.length - 1;
     const wanted = prefixNumber(row, rowAt + skip, rowLength - skip);
     const prefixes = this.#prefixes;
-    // Without a branch that depends on the row: half of those would be guessed wrong.
     let low = 0;
-    for (let count = prefixes.length; count > 1; count -= count >>> 1) {
-      low += (count >>> 1) & -Number(prefixes[low + (count >>> 1)]! < wanted);
-    }
-    if (prefixes[low]! < wanted) low++;
-    let high = prefixes[low] === wanted ? prefixes.length : low;
+    let high = prefixes.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       const prefix = prefixes[middle]!;
