@@ -15,6 +15,7 @@ import { ManifestFailedException } from '../manifest/index.ts';
 import type { MutationBuffer, OldCells, Region } from '../region/index.ts';
 import { BEFORE_GROUP, FSYNC_WAL, KIND_COMMIT, KIND_CONTROL, SKIP_WAL } from '../wal/index.ts';
 import type { RecordHead } from '../wal/index.ts';
+import { Indexer } from './indexer.ts';
 import type { ReadPoint } from './read_point.ts';
 import { WritePacer } from './write_pacer.ts';
 import type { FamilyState, TableState } from './table_state.ts';
@@ -130,6 +131,7 @@ export class CommitQueue {
   readonly #readPoint: ReadPoint;
   readonly #limits: MemstoreLimits;
   readonly #timers: Timers;
+  readonly #indexer: Indexer;
   /** Slows writers before memory stops them. */
   readonly pacer: WritePacer;
   /** Hashes of the rows that got a marker without timestamp in millisecond `#markerMs`. */
@@ -178,6 +180,7 @@ export class CommitQueue {
     this.#pressureBytes = parts.limits.serverBytes * PRESSURE_SHARE;
     this.#regionPressureBytes = parts.limits.regionBytes * PRESSURE_SHARE;
     this.#timers = parts.timers;
+    this.#indexer = new Indexer(parts.timers);
     this.pacer = new WritePacer(parts.timers);
   }
 
@@ -334,6 +337,7 @@ export class CommitQueue {
   released(heapBytes: number): void {
     this.memstoreHeapBytes -= heapBytes;
     invariant(this.memstoreHeapBytes >= 0, 'memstore bytes are not negative', heapBytes);
+    this.#indexer.released();
     this.#wakeMemoryWaiters();
   }
 
@@ -437,6 +441,7 @@ export class CommitQueue {
     if (options.nonce !== null) this.onNonce?.(options.nonce, this.#readPoint.appliedTso);
     if (options.durability === SKIP_WAL) this.#log.skipped(high, low);
     else this.#log.end();
+    this.#indexer.committed();
   }
 
   #write(
@@ -462,7 +467,8 @@ export class CommitQueue {
       const at = mutation.at[i]!;
       const length = mutation.length[i]!;
       if (logged) this.#log.cell(buf, at, length, words);
-      memstore.insert(buf, at, length, high, low, words);
+      memstore.append(buf, at, length, high, low, words);
+      this.#indexer.appended(memstore);
     }
     if (familyIndex >= 0) this.memstoreHeapBytes += memstore.heapBytes - heapBefore;
     if (logged && mutation.old !== null) this.#writeOld(tableId, families, mutation.old);

@@ -1,11 +1,13 @@
 /**
  * The cursor over a live memstore. It stands on a cell, by leaf and place in it; when the leaf has changed since (its
  * version tells), the cursor finds its cell again by key, since that cell's bytes stay where they are. So cells before
- * the cursor never come up again, and cells inserted behind it do or do not: readers filter by write number.
+ * the cursor never come up again, and cells inserted behind it do or do not: readers filter by write number. Every
+ * seek finds all cells that came before it, those of the backlog too.
  */
 import { END, READY } from '../../cell/index.ts';
 import type { CellSource, SeekKey, SourceState } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
+import type { Backlog } from './backlog.ts';
 import type { Run } from './run.ts';
 import { SlabCell, sameQualifier, sameRow } from './slab_cell.ts';
 import { NO_REF, TOUCH_COUNT, touchCells } from './slabs.ts';
@@ -24,6 +26,7 @@ export class MemstoreCursor implements CellSource {
   readonly cell: SlabCell;
   readonly seeksNear = true;
   readonly #index: SortedIndex;
+  readonly #backlog: Backlog;
   readonly #blocks: readonly Uint8Array[];
   readonly #stats: MemstoreStats;
   #leaf: Run;
@@ -35,17 +38,23 @@ export class MemstoreCursor implements CellSource {
   #touched = 0;
 
   /** Made by `Memstore#cursor`. */
-  constructor(index: SortedIndex, { blocks, words }: Slabs, stats: MemstoreStats) {
+  constructor(
+    index: SortedIndex,
+    backlog: Backlog,
+    { blocks, words }: Slabs,
+    stats: MemstoreStats,
+  ) {
     this.cell = new SlabCell(blocks, words);
     this.#stats = stats;
     this.#index = index;
+    this.#backlog = backlog;
     this.#blocks = blocks;
     this.#leaf = index.firstLeaf;
   }
 
   /** The memstore has no cell as yet. */
   get isEmpty(): boolean {
-    return this.#index.firstLeaf.count === 0;
+    return this.#stats.cellCount === 0;
   }
 
   /** The memstore has a delete marker of any kind. */
@@ -54,11 +63,13 @@ export class MemstoreCursor implements CellSource {
   }
 
   seek(key: SeekKey): SourceState {
+    this.#backlog.beforeRead();
     this.#index.probe.setSeek(key);
     return this.#seekProbe();
   }
 
   seekToFirst(): SourceState {
+    this.#backlog.beforeRead();
     return this.#stand(this.#index.firstLeaf, 0);
   }
 
@@ -156,12 +167,14 @@ export class MemstoreCursor implements CellSource {
   }
 
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
+    this.#backlog.beforeRead();
     this.#index.probe.setRowStart(row, rowAt, rowLength);
     this.#index.find();
     return this.#standOnRowOf(this.#index.leaf, this.#index.at - 1);
   }
 
   seekToLastRow(): SourceState {
+    this.#backlog.beforeRead();
     const leaf = this.#index.lastLeaf();
     return this.#standOnRowOf(leaf, leaf.count - 1);
   }

@@ -4,6 +4,7 @@
  */
 import { KEY_AT, TYPE_PUT, WORD_COPY_MAX, copyBytes, copyWords, u32 } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
+import { Backlog } from './backlog.ts';
 import { MemstoreCursor } from './cursor.ts';
 import type { MemstoreImage } from './image.ts';
 import { RUN_CAPACITY_DEFAULT } from './run.ts';
@@ -26,6 +27,9 @@ import type { MemstoreStats } from './stats.ts';
 /** Room that a reservation takes for each cell beside its KeyValue: the write number and alignment. */
 const RESERVE_OVERHEAD = 11;
 
+/** About what the index will take for a cell of the backlog. */
+const INDEXED_SIZE = 16;
+
 export interface MemstoreOptions {
   /** Entries of a full run of the index, even, at least 4 (default 512). Tests take few, for a deep index. */
   readonly runCapacity?: number;
@@ -41,12 +45,19 @@ export interface MemstoreOptions {
 export class Memstore {
   readonly #slabs: Slabs = new Slabs();
   readonly #index: SortedIndex;
+  readonly #backlog: Backlog;
   readonly #stats: MemstoreStats = emptyStats();
+  /** As of the last cell that came: who counts memory looks before and behind a write, not when the backlog is worked off. */
+  #indexBytes: number;
   #frozen = false;
   #image: MemstoreImage | null = null;
 
   constructor(options: MemstoreOptions = {}) {
     this.#index = new SortedIndex(this.#slabs.blocks, options.runCapacity ?? RUN_CAPACITY_DEFAULT);
+    this.#indexBytes = this.#index.bytes;
+    this.#backlog = new Backlog(this.#index, this.#slabs.blocks, (replaced, ref) =>
+      this.#uncount(replaced, ref),
+    );
   }
 
   /** Live: changes with each insert. Not to be changed by the caller. */
@@ -63,9 +74,14 @@ export class Memstore {
     return this.#stats.cellBytes;
   }
 
-  /** Every byte allocated: slabs with their free ends, and the index. */
+  /** Every byte allocated: slabs with their free ends, and the index. Changes only with `reserve`, `insert` and `append`. */
   get heapBytes(): number {
-    return this.#slabs.bytes + this.#index.bytes;
+    return this.#slabs.bytes + this.#indexBytes;
+  }
+
+  /** Cells that were appended and are not indexed yet. */
+  get backlogCells(): number {
+    return this.#backlog.count;
   }
 
   get isFrozen(): boolean {
@@ -94,11 +110,54 @@ export class Memstore {
     writeLow: number,
     words?: DataView,
   ): void {
+    if (this.#backlog.count > 0) this.indexBacklog(Infinity);
+    const ref = this.#place(buf, at, length, writeHigh, writeLow, words);
+    const replaced = this.#index.insert(ref);
+    if (replaced !== NO_REF) this.#uncount(replaced, ref);
+    this.#indexBytes = this.#index.bytes;
+  }
+
+  /**
+   * As `insert`, but the cell may go to the backlog (backlog.ts), which the caller keeps short by `indexBacklog`. Cursors tell no
+   * difference; `stats` count a cell that is replaced until then.
+   */
+  append(
+    buf: Uint8Array,
+    at: number,
+    length: number,
+    writeHigh: number,
+    writeLow: number,
+    words?: DataView,
+  ): void {
+    const backlog = this.#backlog;
+    if (backlog.wasRead) {
+      // Mostly the write of what was just read, whose leaf the processor still has; and the next read is near.
+      backlog.wasRead = false;
+      this.insert(buf, at, length, writeHigh, writeLow, words);
+      return;
+    }
+    backlog.add(this.#place(buf, at, length, writeHigh, writeLow, words));
+    this.#indexBytes = this.#index.bytes + backlog.count * INDEXED_SIZE;
+  }
+
+  /** Indexes up to `most` cells of the backlog, about a microsecond each, and says how many. */
+  indexBacklog(most: number): number {
+    return this.#backlog.index(most);
+  }
+
+  /** Copies and counts the cell, and gives its ref; the index's probe holds its key. */
+  #place(
+    buf: Uint8Array,
+    at: number,
+    length: number,
+    writeHigh: number,
+    writeLow: number,
+    words: DataView | undefined,
+  ): number {
     invariant(!this.#frozen, 'insert into a frozen memstore');
     invariant(writeHigh >= 0 && writeHigh < TAGS_FLAG, 'write number out of range', writeHigh);
     invariant(length >= KEY_VALUE_LENGTH_MIN && at + length <= buf.length, 'cell out of range');
-    const index = this.#index;
-    const probe = index.probe;
+    const { probe } = this.#index;
     probe.setKeyValue(buf, at, writeHigh, writeLow);
     const withoutTags = KEY_AT + u32(buf, at) + u32(buf, at + 4);
     invariant(probe.rowLength > 0 && probe.qualifierLength >= 0, 'key of a cell is malformed');
@@ -116,17 +175,17 @@ export class Memstore {
     else copyBytes(buf, at, blockOf(slabs.blocks, ref), to, length);
     countCell(this.#stats, probe, length);
     if (length !== withoutTags) this.#stats.tagCount++;
-    const replaced = index.insert(ref);
-    if (replaced !== NO_REF) this.#uncount(replaced, ref);
+    return ref;
   }
 
   /** Opens a cursor that stands on no cell yet. */
   cursor(): MemstoreCursor {
-    return new MemstoreCursor(this.#index, this.#slabs, this.#stats);
+    return new MemstoreCursor(this.#index, this.#backlog, this.#slabs, this.#stats);
   }
 
   /** Makes the memstore read-only for good. Idempotent. */
   freeze(): void {
+    this.indexBacklog(Infinity);
     this.#frozen = true;
   }
 

@@ -3,7 +3,7 @@ import { END, LATEST, READY } from '../../../src/cell/index.ts';
 import type { CellSource, SourceState } from '../../../src/cell/index.ts';
 import { InvariantError } from '../../../src/io/index.ts';
 import { Memstore, imageCursor } from '../../../src/region/memstore/index.ts';
-import type { MemstoreImage } from '../../../src/region/memstore/index.ts';
+import type { MemstoreCursor, MemstoreImage } from '../../../src/region/memstore/index.ts';
 import {
   ModelStore,
   compareCells,
@@ -129,10 +129,10 @@ function randomKey(space: KeySpace, chance: Chance): ModelKey {
   };
 }
 
-function put(store: Memstore, cell: ModelCell): void {
+function put(store: Memstore, cell: ModelCell, how: 'insert' | 'append' = 'insert'): void {
   const bytes = encode(cell);
   const padded = Buffer.concat([Buffer.from('before'), bytes, Buffer.from('after')]);
-  store.insert(padded, 6, bytes.length, high(cell.write), low(cell.write));
+  store[how](padded, 6, bytes.length, high(cell.write), low(cell.write));
 }
 
 function all(source: CellSource): ModelCell[] {
@@ -192,31 +192,35 @@ function checkMoves(source: CellSource, model: ModelStore, space: KeySpace, chan
 
 describe.each(SPACES)('$name', (space) => {
   test.each([
-    { seed: 1, runCapacity: 512 },
-    { seed: 2, runCapacity: 16 },
-    { seed: 5, runCapacity: 4 },
-  ])('answers as the model does, live and as an image ($seed, runs of $runCapacity)', (given) => {
-    const chance = seeded(given.seed);
-    const store = new Memstore({ runCapacity: given.runCapacity });
-    const model = new ModelStore();
-    for (let i = 0; i < space.cells; i++) {
-      const cell = randomCell(space, chance);
-      put(store, cell);
-      model.insert(cell);
-      if (i % 1000 === 7) store.check();
-    }
-    store.check();
-    expect(store.cellCount).toBe(model.cells.length);
-    expect(textsOf(all(store.cursor()))).toEqual(textsOf(model.cells));
-    checkMoves(store.cursor(), model, space, chance);
-    expectStats(store, model);
+    { seed: 1, runCapacity: 512, how: 'insert' },
+    { seed: 2, runCapacity: 16, how: 'append' },
+    { seed: 5, runCapacity: 4, how: 'insert' },
+  ] as const)(
+    'answers as the model, live and as an image ($how, runs of $runCapacity)',
+    (given) => {
+      const chance = seeded(given.seed);
+      const store = new Memstore({ runCapacity: given.runCapacity });
+      const model = new ModelStore();
+      for (let i = 0; i < space.cells; i++) {
+        const cell = randomCell(space, chance);
+        put(store, cell, given.how);
+        model.insert(cell);
+        if (i % 300 === 299) store.indexBacklog(chance(400));
+        if (i % 1000 === 7) store.check();
+      }
+      expect(textsOf(all(store.cursor()))).toEqual(textsOf(model.cells));
+      store.check();
+      expect(store.cellCount).toBe(model.cells.length);
+      checkMoves(store.cursor(), model, space, chance);
+      expectStats(store, model);
 
-    store.freeze();
-    const image: MemstoreImage = structuredClone(store.sharedImage());
-    expect(textsOf(all(imageCursor(image)))).toEqual(textsOf(model.cells));
-    checkMoves(imageCursor(image), model, space, chance);
-    expect(image.stats).toEqual(store.stats);
-  });
+      store.freeze();
+      const image: MemstoreImage = structuredClone(store.sharedImage());
+      expect(textsOf(all(imageCursor(image)))).toEqual(textsOf(model.cells));
+      checkMoves(imageCursor(image), model, space, chance);
+      expect(image.stats).toEqual(store.stats);
+    },
+  );
 
   test.each([
     { seed: 3, runCapacity: 512 },
@@ -299,6 +303,64 @@ const plainCell = (row: string, write: bigint, value = 'v'): ModelCell => ({
   write,
   value: Buffer.from(value),
   tags: Buffer.alloc(0),
+});
+
+describe('a backlog', () => {
+  const ROWS = ['m', 'z', 'a'];
+  const appended = (): { store: Memstore; cursor: MemstoreCursor } => {
+    const store = new Memstore();
+    const cursor = store.cursor();
+    for (const row of ROWS) put(store, plainCell(row, 1n), 'append');
+    expect(store.backlogCells).toBe(ROWS.length);
+    return { store, cursor };
+  };
+
+  test.each<[string, (cursor: CellSource) => SourceState, string]>([
+    ['seek', (cursor) => cursor.seek(seekKey(plainCell('b', 1n))), 'm'],
+    ['a first reseek', (cursor) => cursor.reseek(seekKey(plainCell('n', 1n))), 'z'],
+    ['seekToFirst', (cursor) => cursor.seekToFirst(), 'a'],
+    ['seekBeforeRow', (cursor) => cursor.seekBeforeRow(q, 0, 1), 'm'],
+    ['seekToLastRow', (cursor) => cursor.seekToLastRow(), 'z'],
+  ])('is found by %s of a cursor that was opened before', (_name, move, row) => {
+    const { cursor } = appended();
+    expect(cursor.isEmpty).toBe(false);
+    expect(move(cursor)).toBe(READY);
+    expect(rowTextOf(cursor)).toBe(row);
+  });
+
+  test('is in the image, and working it off changes no count of memory', () => {
+    const { store } = appended();
+    for (let i = 0; i < 2000; i++) put(store, plainCell(`n${i}`, 1n), 'append');
+    const { heapBytes } = store;
+    store.freeze();
+    expect(store.heapBytes).toBe(heapBytes);
+    expect(all(imageCursor(store.sharedImage()))).toHaveLength(2003);
+  });
+
+  test('a cursor that stands meanwhile goes on from its cell', () => {
+    const { store, cursor } = appended();
+    cursor.seek(seekKey(plainCell('b', 1n)));
+    for (let i = 0; i < 2000; i++) put(store, plainCell(`b${i}`, 2n), 'append');
+    store.indexBacklog(1000);
+    expect(cursor.next()).toBe(READY);
+    expect(rowTextOf(cursor)).toBe('z');
+  });
+
+  test.each(['append', 'insert'] as const)('of equal keys the last stays, by %s too', (last) => {
+    const store = new Memstore();
+    const rowOf = (i: number): string => `r${(i * 7) % 200}`;
+    for (let i = 0; i < 600; i++) {
+      put(
+        store,
+        plainCell(rowOf(i), 1n, `round ${Math.floor(i / 200)}`),
+        i < 400 ? 'append' : last,
+      );
+      if (i === 300) store.indexBacklog(150);
+    }
+    const values = all(store.cursor()).map(({ value }) => value.toString());
+    expect(values).toEqual(Array.from({ length: 200 }, () => 'round 2'));
+    expect(store.cellCount).toBe(200);
+  });
 });
 
 describe('whole stores', () => {
