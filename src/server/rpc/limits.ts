@@ -21,6 +21,8 @@ export interface RpcLimits {
   readonly scannerLeaseMs: number;
   /** Bytes of cells that one answer to a scan or a batch has at most, whatever the client asks for. HBase: hbase.server.scanner.max.result.size. */
   readonly scanBytesMax: number;
+  /** Bytes of pages that all scanners together hold before they are asked for; beyond it none is begun. */
+  readonly scanAheadBytesMax: number;
   /** Milliseconds in which preamble and header must arrive. */
   readonly setupTimeoutMs: number;
   /** Milliseconds in which a client that has too much to take must take some of it, and one within a large frame send more. */
@@ -41,6 +43,7 @@ export const RPC_LIMITS: RpcLimits = {
   scanMessageBytesMax: 128 * 1024 * 1024,
   scannerLeaseMs: 60_000,
   scanBytesMax: 100 * 1024 * 1024,
+  scanAheadBytesMax: 16 * 1024 * 1024,
   setupTimeoutMs: 20_000,
   stalledTimeoutMs: 60_000,
   closeTimeoutMs: 5_000,

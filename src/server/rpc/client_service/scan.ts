@@ -10,6 +10,7 @@ import type { PastHold, ReadMoment, RegionServer } from '../../../engine/index.t
 import { highOf, lowOf } from '../../../engine/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { SnapshotTooOld } from '../../../model/index.ts';
+import type { ScanSpec } from '../../../model/index.ts';
 import { CellBatch } from '../../../region/index.ts';
 import { readScan } from '../../../wire/index.ts';
 import type { ScanMessage } from '../../../wire/index.ts';
@@ -20,6 +21,8 @@ import type { RowScanner, RpcAnswer, RpcCall, SystemRegion } from '../service.ts
 import { isFamilyEssential } from './essential.ts';
 import { isServed, isStoreRegion, notServing } from './regions.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
+import { ScanAhead } from './scan_ahead.ts';
+import type { AheadRoom } from './scan_ahead.ts';
 import { readScanRequest, writeScanResponse, writeScannerId } from './scan_message.ts';
 import type { ScanFigures, ScanRequest } from './scan_message.ts';
 import type { ClientScanner, Scanners } from './scanners.ts';
@@ -55,6 +58,7 @@ export class Scans {
   readonly #regions: RegionFinder;
   readonly #scanners: Scanners;
   readonly #limits: RpcLimits;
+  readonly #aheadRoom: AheadRoom;
 
   constructor(parts: {
     readonly engine: RegionServer;
@@ -68,6 +72,7 @@ export class Scans {
     this.#regions = parts.regions;
     this.#scanners = parts.scanners;
     this.#limits = parts.limits;
+    this.#aheadRoom = { bytesLeft: parts.limits.scanAheadBytesMax };
   }
 
   scan(call: RpcCall): RpcAnswer | Promise<RpcAnswer> {
@@ -101,11 +106,15 @@ export class Scans {
     const moment = this.#moment(found, message);
     let hold: PastHold | null = null;
     let scanner: RowScanner;
+    let ahead: ScanAhead | null = null;
     if (isStoreRegion(found)) {
       const { reads } = this.#engine;
       for (const { family } of spec.families ?? []) found.table.familyIndex(family);
       checkEssential(found, message);
-      scanner = reads.openRegion(found.table, found.region, spec, moment) ?? NO_ROWS;
+      const open = (rows: ScanSpec): RowScanner =>
+        reads.openRegion(found.table, found.region, rows, moment) ?? NO_ROWS;
+      scanner = open(spec);
+      ahead = ScanAhead.of(spec, open, this.#aheadRoom);
       hold = reads.hold(moment);
     } else scanner = found.open(spec, call.peer);
     const { cellBlocks, cellTags } = call.peer;
@@ -114,6 +123,7 @@ export class Scans {
       id: this.#scanners.takeId(),
       found,
       scanner,
+      ahead,
       batch: new CellBatch(CHUNK_SIZE, layout),
       hold,
       maxResultSizeBytes: Math.min(spec.maxResultSizeBytes, this.#limits.scanBytesMax),
@@ -206,6 +216,7 @@ export class Scans {
         examinedMax: EXAMINED_MAX,
         untilMs: handlesPartials && handlesHeartbeats ? this.#patience(call) : Infinity,
       };
+      client.ahead?.asked(client, request, fetch);
       const fetched = this.#step(client, fetch);
       if (typeof fetched === 'object') return this.#answer(call, request, client, fetched, opened);
       return this.#fetchSlowly(call, request, client, fetch, fetched, opened);
@@ -312,12 +323,18 @@ export class Scans {
       cellBlocks,
     );
     const cells = fetched === EMPTY_FETCH || !cellBlocks ? [] : batch.pieces();
-    batch.clear();
+    // A call that looks for nothing leaves a page that was read ahead where it is.
+    if (fetched !== EMPTY_FETCH) {
+      client.ahead?.answered(batch);
+      batch.clear();
+    }
     if (!moreResults || !moreResultsInRegion || request.closeScanner) this.#scanners.close(client);
     if (cells.length > 0) client.unsent++;
     // Fresh memory for each page would keep the collector as busy as the scan itself.
     const sent = (): void => {
-      if (--client.unsent === 0) batch.rewind();
+      if (--client.unsent > 0) return;
+      batch.rewind();
+      client.ahead?.read(client);
     };
     return { message, cells, sent };
   }

@@ -6,12 +6,15 @@ import { RemoteException } from '../exceptions.ts';
 import type { RpcLimits } from '../limits.ts';
 import type { RowScanner, SystemRegion } from '../service.ts';
 import type { FoundRegion } from './regions.ts';
+import type { ScanAhead } from './scan_ahead.ts';
 
 /** A client's scan of one region. */
 export interface ClientScanner {
   readonly id: number;
   readonly found: FoundRegion | SystemRegion;
-  readonly scanner: RowScanner;
+  scanner: RowScanner;
+  /** Null where no page can be read before it is asked for. */
+  readonly ahead: ScanAhead | null;
   readonly batch: CellBatch;
   /** Keeps what it sees; null for a system region. */
   readonly hold: PastHold | null;
@@ -113,6 +116,7 @@ export class Scanners {
 
   close(scanner: ClientScanner): void {
     scanner.scanner.close();
+    scanner.ahead?.stop();
     scanner.hold?.release();
     if (!this.#open.delete(scanner.id)) return;
     this.#messageBytes -= scanner.messageBytes;
