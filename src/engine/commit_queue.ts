@@ -504,6 +504,11 @@ export class CommitQueue {
     if (mutation.latestMarker) this.#remember(mutation, seed);
   }
 
+  /** Hashes of the rows that got a marker without timestamp in this millisecond, seeded by their table's id; null: none did. */
+  markedRowsAt(ms: number): ReadonlySet<number> | null {
+    return ms === this.#markerMs ? this.#markedRows : null;
+  }
+
   #meetsMarker(mutation: MutationBuffer, seed: number): boolean {
     if (!mutation.latestPut || this.#markedRows.size === 0) return false;
     if (this.#clock.physicalMs !== this.#markerMs) return false;

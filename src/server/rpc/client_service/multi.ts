@@ -12,7 +12,7 @@
  * done, so that its cell block has the order of its messages.
  */
 import { equalBytes } from '../../../cell/index.ts';
-import { MUTATE_APPEND } from '../../../engine/index.ts';
+import { MUTATE_APPEND, MUTATE_DELETE } from '../../../engine/index.ts';
 import type {
   ByteCondition,
   ByteMutation,
@@ -39,6 +39,7 @@ import { writeGetResult } from './get.ts';
 import type { Gets } from './get.ts';
 import { checkMutation, checkSameRow, isEmptyPut } from './mutate.ts';
 import type { Mutates, NonceGroup } from './mutate.ts';
+import { putsAny } from './put_rows.ts';
 import { checkRowInRegion, isServed, isStoreRegion, notServing } from './regions.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
 import type { SystemRegion } from '../service.ts';
@@ -67,8 +68,8 @@ interface Batch {
   readonly call: RpcCall;
   readonly block: CellBlock;
   readonly group: NonceGroup;
-  /** The millisecond that its operations share. */
-  readonly batchMs: number;
+  /** The millisecond that a region's puts and deletes share, up to the next increment or append. HBase: doNonAtomicRegionMutation. */
+  batchMs: number;
   /** What it has to wait for. */
   readonly pending: Promise<void>[];
   /** Something was committed whose read point is still to be waited for. */
@@ -79,6 +80,8 @@ interface Batch {
 /** Puts of one region's actions on their way into one commit. */
 class Puts {
   group: PutGroup | null = null;
+  /** The millisecond of the group's puts. */
+  groupMs = 0;
   gathered: {
     readonly found: FoundRegion;
     readonly mutation: ByteMutation;
@@ -138,7 +141,7 @@ export class Multi {
       call,
       block: new CellBlock(call.cells),
       group,
-      batchMs: this.#engine.reads.clock.followedMs(),
+      batchMs: 0,
       pending: [],
       hasCommitted: false,
       room: new BatchRoom(this.#answerBytesMax),
@@ -198,6 +201,9 @@ export class Multi {
       return { actions: [], error, processed: null };
     }
     if (isAtomic || condition !== null) return this.#atomic(batch, found, actions, condition);
+    if (isStoreRegion(found)) {
+      batch.batchMs = this.#mutates.rows.sharedMs(found.table, (test) => putsAny(actions, test));
+    }
     const puts = new Puts();
     try {
       const outcomes = actions.map((action) => this.#action(batch, found, action, puts));
@@ -232,7 +238,7 @@ export class Multi {
         this.#mutate(batch, region, change, outcome);
         return outcome;
       }
-      // Each action finds what those before it have done.
+      // Puts before it come first. A get sees them only if they need not wait for the disk: HBase promises no order.
       this.#commitPuts(batch, puts);
       if (get !== null) this.#get(batch, found, get, outcome);
       else if (serviceCall !== null) this.#service(batch, storeRegion(found), serviceCall, outcome);
@@ -251,7 +257,12 @@ export class Multi {
     outcome: Outcome,
     puts: Puts,
   ): boolean {
-    puts.group ??= this.#mutates.rows.putGroup(found.table, found.region, batch.batchMs);
+    if (puts.group === null || puts.groupMs !== batch.batchMs) {
+      const group = this.#mutates.rows.putGroup(found.table, found.region, batch.batchMs);
+      puts.group?.end();
+      puts.group = group;
+      puts.groupMs = batch.batchMs;
+    }
     if (isEmptyPut(mutation) || !puts.group.mayTake(mutation)) return false;
     if (!puts.group.add(mutation)) {
       this.#commitPuts(batch, puts);
@@ -301,16 +312,18 @@ export class Multi {
       batch.pending.push(written.catch((error: unknown) => void (outcome.error = error)));
       return;
     }
+    const isDelete = mutation.type === MUTATE_DELETE;
     const answered = rows
       .mutateRow(
         found.table,
         [mutation],
         null,
-        batch.batchMs,
+        isDelete ? batch.batchMs : 0,
         answersMuch(mutation) ? batch.room.admit : null,
       )
       .then(({ result }) => void (outcome.result = answerOf(mutation, result)));
     batch.pending.push(answered.catch((error: unknown) => void (outcome.error = error)));
+    if (!isDelete) batch.batchMs = this.#engine.reads.clock.followedMs();
   }
 
   #get(
