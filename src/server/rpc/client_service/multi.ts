@@ -172,7 +172,7 @@ export class Multi {
   ): RegionOutcome {
     const actions: ProtoReader[] = [];
     let region: ProtoReader | null = null;
-    let condition = batchCondition;
+    let ownCondition: ProtoReader | null = null;
     let isAtomic = false;
     while (reader.next()) {
       switch (reader.field) {
@@ -186,16 +186,18 @@ export class Multi {
           actions.push(reader.message());
           break;
         case 4:
-          condition = readCondition(reader.message());
+          ownCondition = reader.message();
           break;
         default:
           reader.skip();
       }
     }
     let found: FoundRegion | SystemRegion;
+    let condition = batchCondition;
     try {
       if (region === null) throw new RemoteException('DoNotRetryIOException', 'no region is named');
       found = this.#regions.find(region);
+      if (ownCondition !== null) condition = readCondition(ownCondition);
     } catch (error) {
       skipActions(batch, actions);
       return { actions: [], error, processed: null };
