@@ -292,7 +292,8 @@ class ScanFields {
   startRow = EMPTY;
   stopRow = EMPTY;
   includeStartRow = true;
-  includeStopRow = false;
+  /** Null: nothing is said of it. */
+  includeStopRow: boolean | null = null;
   reversed = false;
   batch = 0;
   maxResultSize = 0;
@@ -311,7 +312,9 @@ export function readScan(
 ): ScanMessage {
   const fields = new ScanFields();
   while (reader.next()) readScanField(fields, reader);
-  const { read, startRow, stopRow, includeStartRow, includeStopRow, reversed } = fields;
+  const { read, startRow, stopRow, includeStartRow, reversed } = fields;
+  // Clients that do not know the flag mean a get by equal rows. HBase: ProtobufUtil#toScan.
+  const includeStopRow = fields.includeStopRow ?? equalBytes(startRow, stopRow);
   if (startRow.length > ROW_LENGTH_MAX + 1 || stopRow.length > ROW_LENGTH_MAX + 1) {
     throw new DoNotRetryIOException(`A row of the scan is longer than ${ROW_LENGTH_MAX}`);
   }

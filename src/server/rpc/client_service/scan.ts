@@ -80,6 +80,7 @@ export class Scans {
         'Missing required input: scannerId or scan',
       );
     }
+    if (request.nextCallSeq !== null && request.nextCallSeq !== 0) throw outOfOrder(0, request);
     const { buf, at, end } = request.scan;
     this.#scanners.checkRoom(end - at);
     const found = this.#regions.find(request.region);
@@ -87,6 +88,7 @@ export class Scans {
     const own = new ProtoReader(new Uint8Array(buf.subarray(at, end)));
     const message = readScan(own, isStoreRegion(found) ? undefined : found.justAfter);
     const { client, moment } = this.#open(call, found, message, end - at);
+    if (request.nextCallSeq !== null) client.nextCallSeq++;
     const rows = request.numberOfRows ?? (request.closeScanner ? 0 : 1);
     return this.#fetch(call, request, client, rows, moment);
   }
@@ -155,12 +157,7 @@ export class Scans {
     }
     const client = this.#scanners.get(id);
     if (request.nextCallSeq !== null) {
-      if (request.nextCallSeq !== client.nextCallSeq) {
-        throw new RemoteException(
-          'OutOfOrderScannerNextException',
-          `Expected nextCallSeq: ${client.nextCallSeq} But the nextCallSeq got from client: ${request.nextCallSeq}; request=scanner_id: ${id}`,
-        );
-      }
+      if (request.nextCallSeq !== client.nextCallSeq) throw outOfOrder(client.nextCallSeq, request);
       client.nextCallSeq++;
     }
     if (client.isBusy) {
@@ -321,6 +318,14 @@ export class Scans {
     };
     return { message, cells, sent };
   }
+}
+
+function outOfOrder(expected: number, { nextCallSeq, scannerId }: ScanRequest): RemoteException {
+  const scanner = scannerId === null ? '' : `; request=scanner_id: ${scannerId}`;
+  return new RemoteException(
+    'OutOfOrderScannerNextException',
+    `Expected nextCallSeq: ${expected} But the nextCallSeq got from client: ${nextCallSeq}${scanner}`,
+  );
 }
 
 /** Nothing was looked for. */
