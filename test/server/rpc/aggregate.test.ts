@@ -7,7 +7,7 @@ import type { Served } from './served.ts';
 const first = (bytes: Uint8Array, field: number): Uint8Array =>
   fieldsOf(bytes).get(field)![0] as Uint8Array;
 
-/** The first part of the answer. */
+/** The first part of the answer. `families`: each with its qualifiers, if any, behind colons. */
 async function aggregate(
   { client, name }: Served,
   method: string,
@@ -22,7 +22,12 @@ async function aggregate(
       nested(call, 4, (asked) => {
         asked.string(1, `org.apache.hadoop.hbase.client.coprocessor.${interpreter}`);
         nested(asked, 2, (scan) => {
-          for (const family of families) nested(scan, 1, (column) => column.string(1, family));
+          for (const [family = '', ...qualifiers] of families.map((one) => one.split(':'))) {
+            nested(scan, 1, (column) => {
+              column.string(1, family);
+              for (const qualifier of qualifiers) column.string(2, qualifier);
+            });
+          }
         });
       });
     });
@@ -55,3 +60,18 @@ test.each(
     expect(value.equals(first(greatest, 1))).toBe(true);
   },
 );
+
+// HBase: AggregateImplementation takes every cell that the scan gives.
+test.each([
+  ['GetSum', 15n],
+  ['GetAvg', 15n],
+  ['GetStd', 15n],
+  ['GetMax', 8n],
+  ['GetMin', 1n],
+])('%s is of all columns that the scan names', async (method, want) => {
+  await using at = await served();
+  await at.store.table('t').put('a', { 'f:x': 2n, 'f:y': 8n, 'f:z': 100n });
+  await at.store.table('t').put('b', { 'f:x': 4n, 'f:y': 1n });
+  const answer = await aggregate(at, method, 'LongColumnInterpreter', ['f:x:y']);
+  expect(fieldsOf(answer).get(1)).toEqual([want]);
+});

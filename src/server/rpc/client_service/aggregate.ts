@@ -19,8 +19,8 @@ import type { FoundRegion } from './regions.ts';
 const EMPTY: Uint8Array = new Uint8Array(0);
 const STEP = { resultsMax: 1000, bytesMax: 1024 * 1024, examinedMax: 20_000 };
 
-/** A row's values, of the first and the second qualifier where two are named. */
-type Visit<T> = (values: (T | null)[], second: (T | null)[]) => void;
+/** A row's values, and apart from them those of the column of weights. */
+type Visit<T> = (values: (T | null)[], weights: (T | null)[]) => void;
 
 export class Aggregates {
   readonly #engine: RegionServer;
@@ -83,12 +83,15 @@ export class Aggregates {
       case 'GetStd':
         await this.#scan(found, spec, interpreter, (values) => figures.addSquares(values));
         return response(figures.squares(), int64(figures.rows));
-      case 'GetMedian':
-        await this.#scan(found, spec, interpreter, (values, weights) => {
+      case 'GetMedian': {
+        const visit: Visit<T> = (values, weights) => {
           figures.add(values);
           figures.addWeights(weights);
-        });
+        };
+        // With two columns the second one has the weights, whichever order their names have.
+        await this.#scan(found, spec, interpreter, visit, spec.families?.[0]?.qualifiers?.[1]);
         return response(figures.median());
+      }
       default:
         throw new RemoteException('UnknownProtocolException', `Unknown method ${method}`);
     }
@@ -99,6 +102,7 @@ export class Aggregates {
     spec: ScanSpec,
     interpreter: Interpreter<T>,
     visit: Visit<T>,
+    ofWeights?: Uint8Array,
   ): Promise<void> {
     const { reads, readPoint, env } = this.#engine;
     const moment = { high: readPoint.high, low: readPoint.low, nowMs: reads.clock.followedMs() };
@@ -110,7 +114,7 @@ export class Aggregates {
     try {
       for (;;) {
         const state = scanner.next(batch, STEP);
-        for (let i = 0; i < batch.size; i++) visitRow(batch, i, spec, interpreter, visit);
+        for (let i = 0; i < batch.size; i++) visitRow(batch, i, ofWeights, interpreter, visit);
         batch.clear();
         if (state === END) return;
         if (state === WAIT) await scanner.load();
@@ -126,18 +130,15 @@ export class Aggregates {
 function visitRow<T>(
   batch: CellBatch,
   index: number,
-  spec: ScanSpec,
+  ofWeights: Uint8Array | undefined,
   interpreter: Interpreter<T>,
   visit: Visit<T>,
 ): void {
-  const qualifiers = spec.families?.[0]?.qualifiers ?? null;
-  // With two columns the second one has the weights, whichever order their names have.
-  const second = qualifiers !== null && qualifiers.length > 1 ? qualifiers[1] : undefined;
   const values: (T | null)[] = [];
   const weights: (T | null)[] = [];
   for (const { qualifier, value } of batch.result(index).cells) {
-    const isSecond = second !== undefined && Buffer.compare(qualifier, second) === 0;
-    (isSecond ? weights : values).push(interpreter.value(value));
+    const isWeight = ofWeights !== undefined && Buffer.compare(qualifier, ofWeights) === 0;
+    (isWeight ? weights : values).push(interpreter.value(value));
   }
   visit(values, weights);
 }
