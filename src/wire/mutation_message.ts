@@ -171,7 +171,9 @@ class MutationFields implements ByteMutation {
     else if (name === '_ttl' && value.length === 8) {
       // HBase's "for ever" is 2^63-1: a life beyond 2^53 ms has no end either.
       const ttlMs = u32(value, 0) * 0x100000000 + u32(value, 4);
-      this.ttlMs = Number.isSafeInteger(ttlMs) ? ttlMs : 0;
+      // No time, or a negative one, is the shortest life that a cell can have: 0 would be the longest.
+      if (ttlMs === 0 || value[0]! >= 0x80) this.ttlMs = 1;
+      else this.ttlMs = Number.isSafeInteger(ttlMs) ? ttlMs : 0;
     }
   }
 }

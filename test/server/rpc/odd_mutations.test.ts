@@ -4,7 +4,15 @@ import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { CellBlock, ProtoReader, readMutation } from '../../../src/wire/index.ts';
 import { contentOf } from '../../txn/support.ts';
-import { DELETE, PUT, message, mutateRequest, nested, writeMutation } from './messages.ts';
+import {
+  DELETE,
+  PUT,
+  message,
+  mutateRequest,
+  nested,
+  writeMutation,
+  valueBytes,
+} from './messages.ts';
 import { outcomeOf, served } from './served.ts';
 
 const NO_GROUP = { high: 0, low: 0 };
@@ -61,4 +69,12 @@ test('the cells that are made of the columns of one request are bounded: each re
   const read = (): unknown => readMutation(new ProtoReader(remove), block, NO_GROUP);
   expect(read).not.toThrow();
   expect(read).toThrow('more than 100000 bytes');
+});
+
+test.each([0n, -1n, -(2n ** 40n)])('a cell with a time to live of %i has run out', async (ttl) => {
+  await using at = await served();
+  const attributes = { _ttl: valueBytes(ttl) };
+  const put = { type: PUT, row: 'r', values: { 'f:q': 'v' }, ts: 1000n, attributes };
+  await at.client.call('Mutate', mutateRequest(at.name, put));
+  expect(await at.store.table('t').get('r')).toBeNull();
 });
