@@ -1,7 +1,7 @@
 /** Procedures: at once, later, repeated, failed; on a clock that is stepped. */
 import { describe, expect, test } from 'vitest';
 import { simEnv } from '../../src/io/index.ts';
-import { TableNotFoundException } from '../../src/model/index.ts';
+import { RegionTooBusyException, TableNotFoundException } from '../../src/model/index.ts';
 import { Procedures } from '../../src/server/master/procedures.ts';
 import { Fields } from '../../src/wire/index.ts';
 
@@ -79,4 +79,16 @@ describe('procedures', () => {
     expect(list[0]!.text(1)).toBe('org.apache.hadoop.hbase.master.procedure.SomeProcedure');
     expect(list.at(-1)!.int(3, 0)).toBe(1100);
   });
+});
+
+test('a repeat runs anew behind a failure that asked for it, and behind no other', async () => {
+  const { env, procedures } = make();
+  const run = (nonce: string, error: Error | null): Promise<number> =>
+    env.drive(
+      procedures.run(request(nonce), () => (error ? Promise.reject(error) : Promise.resolve())),
+    );
+  await expect(run('1 1', new RegionTooBusyException('busy'))).rejects.toThrow('busy');
+  expect(stateOf(procedures, await run('1 1', null))).toEqual([2, null]);
+  await expect(run('1 2', new TableNotFoundException('gone'))).rejects.toThrow('gone');
+  await expect(run('1 2', null)).rejects.toThrow('gone');
 });

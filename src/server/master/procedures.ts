@@ -1,7 +1,7 @@
 /**
  * Procedures (protocol/admin.md section 2). The work is done at once; what takes longer than a client should wait for one
  * answer goes on under its number, and the client polls. A failure that comes before the first answer is that answer. A
- * request that is repeated (same nonce) gets the number of the first.
+ * request that is repeated (same nonce) gets the number of the first, unless that was answered with a failure that asks for a repeat.
  *
  *     GetProcedureResultResponse   1 state (0 not found, 1 running, 2 finished), 2 submitted_time, 3 last_update, 5 exception
  *     ForeignExceptionMessage      1 source, 2 generic_exception { 1 class_name, 2 message }
@@ -61,8 +61,12 @@ export class Procedures {
     const procedure = known ?? this.#start(request, work);
     if (nonce !== null) this.#byNonce.set(nonce, procedure);
     await this.#firstAnswer(procedure);
-    if (procedure.error !== null && request.failsLater !== true) throw procedure.error;
-    return procedure.id;
+    const { id, error } = procedure;
+    if (error === null || request.failsLater === true) return id;
+    // The client will try again with this nonce, and would hear the same until it has no tries left.
+    const isRetried = nonce !== null && !exceptionOf(error).doNotRetry;
+    if (isRetried && this.#byNonce.get(nonce) === procedure) this.#byNonce.delete(nonce);
+    throw error;
   }
 
   #start({ kind, owner }: ProcedureRequest, work: () => Promise<void>): Procedure {
