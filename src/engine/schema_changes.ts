@@ -244,9 +244,6 @@ export class SchemaChanges {
   async modifyNamespace(name: string, attributes: Readonly<Record<string, string>>): Promise<void> {
     checkTexts({ ...attributes });
     await this.inOrder(async () => {
-      if (RESERVED_NAMESPACES.has(name)) {
-        throw new ConstraintException(`Reserved namespace ${name} cannot be modified`);
-      }
       this.#checkNamespace(name);
       await this.#change(`modify namespace ${name}`, null, (tso) => {
         const before = this.#parts.manifest.get('namespace', name);

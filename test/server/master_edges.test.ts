@@ -103,7 +103,7 @@ test('a table that was enabled while its truncation waited keeps its rows', asyn
 test('regions with a gap between them are refused before any are merged', async () => {
   const names = (await store.regions('t')).map(({ name }) => encodeRegionSpecifier(name));
   const request = new MessageWriter().allBytes(1, [names[0]!, names[1]!, names[3]!]);
-  expect(await outcomeOf(call('MergeTableRegions', request))).toBe('DoNotRetryIOException');
+  expect(await outcomeOf(call('MergeTableRegions', request))).toBe('MergeRegionException');
   expect(await store.regions('t')).toHaveLength(4);
 });
 

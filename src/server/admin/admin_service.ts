@@ -20,6 +20,7 @@ import { regionInfosOf } from '../meta/index.ts';
 import type { Cluster } from '../meta/index.ts';
 import { regionLoads } from '../meta/loads.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
+import { replicaOf } from '../rpc/replicas.ts';
 import type { RpcService } from '../rpc/service.ts';
 import { CompactionStates } from './compaction_states.ts';
 
@@ -46,13 +47,14 @@ function askedRegion(cluster: Cluster, request: Fields): Asked {
   if (own >= 0) return { info: system.regionInfos()[own]!, place: null };
   const mob = mobTableOf(cluster, name);
   if (mob !== null) return mob;
-  const table = engine.splitter.tableOfRegion(name);
+  const { primary, replicaId } = replicaOf(name) ?? { primary: name, replicaId: 0 };
+  const table = engine.splitter.tableOfRegion(primary);
   if (table === null || !table.enabled) {
     throw new RemoteException('NotServingRegionException', `${name} is not online`);
   }
-  const region = engine.splitter.region(table, name);
+  const region = engine.splitter.region(table, primary);
   const info = regionInfosOf(engine.manifest, table)[table.regions.indexOf(region)]!;
-  return { info, place: { table, region } };
+  return { info: { ...info, replicaId }, place: { table, region } };
 }
 
 /** HBase asks for the large values of a table by the name of a region that there is not: key `.mob`, id 0. */
@@ -89,6 +91,8 @@ function regionHandlers(cluster: Cluster): Handlers {
       const nowMs = engine.env.clock.nowMs();
       if (place === null) return new MessageWriter().int(1, nowMs).bool(2, false).finish();
       const { table, region } = place;
+      const family = request.text(4);
+      if (family !== null) table.familyIndex(family);
       const flushed = region.memstoreCells > 0;
       await engine.track(() => engine.background.flusher.flush(table, region));
       return new MessageWriter().int(1, nowMs).bool(2, flushed).bool(3, false).finish();

@@ -8,6 +8,7 @@ import type { Fields } from '../../wire/index.ts';
 import { boolMessage, noLogEntries, nothing } from '../meta/handlers.ts';
 import type { Handler, Handlers } from '../meta/handlers.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
+import { isSystemTable } from './master.ts';
 import type { Master } from './master.ts';
 
 /** SecurityCapabilitiesResponse.Capability */
@@ -104,6 +105,7 @@ async function execute({ engine }: Master, asked: Fields | null): Promise<void> 
   const signature = asked?.text(1) ?? '';
   const instance = asked?.text(2) ?? '';
   if (signature === FLUSH_PROCEDURE) {
+    if (isSystemTable(instance)) return;
     await engine.track(() => engine.background.flushTable(engine.catalog.enabled(instance)));
     return;
   }

@@ -3,11 +3,7 @@
  * region where it is.
  */
 import { encodedRegionName } from '../../manifest/index.ts';
-import {
-  ConstraintException,
-  DoNotRetryIOException,
-  UnknownRegionException,
-} from '../../model/index.ts';
+import { ConstraintException, UnknownRegionException } from '../../model/index.ts';
 import type { Region } from '../../region/index.ts';
 import {
   EMPTY_MESSAGE,
@@ -84,15 +80,16 @@ async function merge(master: Master, request: Fields): Promise<void> {
     Buffer.compare(a.region.startKey, b.region.startKey),
   );
   if (first === undefined || places.length < MERGE_MIN) {
-    throw new DoNotRetryIOException('Specify at least two regions to merge');
+    throw unmergeable('Specify at least two regions to merge');
   }
   const { table } = first;
   if (others.some((other) => other.table !== table)) {
-    throw new DoNotRetryIOException('Cannot merge regions from different tables');
+    throw unmergeable('Cannot merge regions from different tables');
   }
+  if (!table.enabled) throw unmergeable(`Regions of ${table.name} are not open: it is disabled`);
   const apart = others.find(({ region }, i) => !isNeighbour(places[i]!.region, region));
   if (apart !== undefined) {
-    throw new DoNotRetryIOException(
+    throw unmergeable(
       `Unable to merge non-adjacent regions: the one before ${apart.region.encodedName} is not named`,
     );
   }
@@ -102,6 +99,9 @@ async function merge(master: Master, request: Fields): Promise<void> {
     mergedKey = table.regionOf(mergedKey).startKey;
   }
 }
+
+const unmergeable = (why: string): RemoteException =>
+  new RemoteException('MergeRegionException', why);
 
 const isNeighbour = (left: Region, right: Region): boolean =>
   left !== right && Buffer.compare(left.endKey, right.startKey) === 0;

@@ -2,6 +2,7 @@
  * MasterService's switches and what a cluster does by itself (protocol/admin.md section 6). One server has nothing to
  * balance; split, merge and normalizer are the engine's own, the others keep what they were set to.
  */
+import { parseTableName } from '../../model/index.ts';
 import { EMPTY_MESSAGE, MessageWriter, decodeTableName } from '../../wire/index.ts';
 import type { Fields } from '../../wire/index.ts';
 import { boolMessage, nothing } from '../meta/handlers.ts';
@@ -75,7 +76,7 @@ async function normalize({ engine }: Master, request: Fields): Promise<Uint8Arra
   const tables = catalog.userTables().filter(({ name, schema }) => {
     if (schema.attributes['NORMALIZATION_ENABLED']?.toLowerCase() !== 'true') return false;
     if (names.size > 0 && !names.has(name)) return false;
-    if (namespace !== '' && !name.startsWith(`${namespace}:`)) return false;
+    if (namespace !== '' && parseTableName(name).namespace !== namespace) return false;
     return matches(name);
   });
   await engine.track(() => splitter.normalize(tables));

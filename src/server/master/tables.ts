@@ -22,6 +22,7 @@ import {
   encodeTable,
   encodeTableName,
   encodeTableState,
+  latin1,
 } from '../../wire/index.ts';
 import type { Fields } from '../../wire/index.ts';
 import { META_TABLE } from '../meta/index.ts';
@@ -155,7 +156,8 @@ function changers(master: Master): Handlers {
       master.procedure({ request, call, nonceAt: 3, kind: 'FlushTableProcedure' }, async () => {
         const name = decodeTableName(request.message(1));
         if (isSystemTable(name)) return;
-        master.table(name);
+        const table = master.table(name);
+        for (const family of request.allBytes(2)) table.familyIndex(latin1(family));
         await background.flushTableOnly(master.engine.catalog.enabled(name));
       }),
   };
@@ -261,7 +263,7 @@ function inNamespace(master: Master, namespace: string): TableSchema[] {
 function inState(master: Master, request: Fields): TableSchema[] {
   const wanted = request.bool(1, true);
   return schemasOf(master).filter(
-    ({ name }) => (master.engine.catalog.find(name)?.enabled ?? true) === wanted,
+    ({ name }) => !name.startsWith('hbase:') && master.table(name).enabled === wanted,
   );
 }
 

@@ -10,7 +10,8 @@ const HBASE = 'org.apache.hadoop.hbase.';
 
 /** Subclasses of DoNotRetryIOException that servers send, behind `org.apache.hadoop.hbase.`. */
 const FINAL_CLASSES = `DoNotRetryIOException ConcurrentTableModificationException InvalidFamilyOperationException
-NamespaceExistException NamespaceNotFoundException TableExistsException TableNotDisabledException TableNotEnabledException
+NamespaceExistException NamespaceNotFoundException ReplicationPeerNotFoundException
+TableExistsException TableNotDisabledException TableNotEnabledException
 TableNotFoundException UnknownRegionException UnknownScannerException client.DoNotRetryRegionException
 client.RowTooBigException constraint.ConstraintException coprocessor.CoprocessorException
 exceptions.FailedSanityCheckException exceptions.MasterStoppedException exceptions.MergeRegionException

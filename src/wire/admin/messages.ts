@@ -65,6 +65,8 @@ export interface RegionInfo {
   readonly endKey: Uint8Array;
   /** Of a parent that was split: it serves nothing. */
   readonly split?: boolean;
+  /** Default 0: the region itself. */
+  readonly replicaId?: number;
 }
 
 export function encodeRegionInfo(region: RegionInfo): Uint8Array {
@@ -76,7 +78,7 @@ export function encodeRegionInfo(region: RegionInfo): Uint8Array {
     .bytes(4, region.endKey)
     .bool(5, split)
     .bool(6, split)
-    .int(7, 0)
+    .int(7, region.replicaId ?? 0)
     .finish();
 }
 
