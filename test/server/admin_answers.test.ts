@@ -111,3 +111,21 @@ test('a replica of a region can be asked what the region can', async () => {
   expect([info.text(3), info.int(7, 0)]).toEqual(['m', 1]);
   expect(await outcomeOf(call('FlushRegion', request(), admin))).toBe('answered');
 });
+
+test.each([
+  ['no text', 'ff800001'],
+  ['text', Buffer.from('\ufeffé 😀').toString('hex')],
+  ['text of the last private plane', Buffer.from('\u{10ff80}').toString('hex')],
+])('attributes come back byte for byte: %s', async (_, hex) => {
+  const bytes = Buffer.from(hex, 'hex');
+  const pair = field(1, Buffer.concat([Buffer.from('k'), bytes]))
+    .bytes(2, bytes)
+    .finish();
+  const family = message().text(1, 'f').bytes(2, pair).finish();
+  const table = field(1, encodeTableName('b')).bytes(2, pair).bytes(3, family).finish();
+  await call('CreateTable', field(1, table));
+  const told = (await call('GetTableDescriptors', field(1, encodeTableName('b')))).message(1)!;
+  for (const pairs of [told.allBytes(2), told.message(3)!.allBytes(2)]) {
+    expect(pairs.map((one) => Buffer.from(one))).toContainEqual(Buffer.from(pair));
+  }
+});

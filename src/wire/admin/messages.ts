@@ -11,7 +11,7 @@
  *     TableSchema           1 table_name, 2 attributes, 3 column_families, 4 configuration
  *     NamespaceDescriptor   1 name, 2 configuration
  *     TableState            1 state
- * Bytes that stand for text are UTF-8.
+ * Bytes that stand for text are UTF-8; attributes may be any (attribute_text.ts).
  */
 import {
   DoNotRetryIOException,
@@ -20,6 +20,7 @@ import {
   type FamilySchema,
   type TableSchema,
 } from '../../model/index.ts';
+import { attributeBytes, attributeText } from './attribute_text.ts';
 import { MessageWriter } from './fields.ts';
 import type { Fields } from './fields.ts';
 
@@ -113,12 +114,16 @@ type Texts = Readonly<Record<string, string>>;
 /** As BytesBytesPair and as NameStringPair: their bytes are the same. */
 function writePairs(message: MessageWriter, number: number, texts: Texts): void {
   for (const [name, value] of Object.entries(texts)) {
-    message.bytes(number, new MessageWriter().text(1, name).text(2, value).finish());
+    message.bytes(
+      number,
+      new MessageWriter().bytes(1, attributeBytes(name)).bytes(2, attributeBytes(value)).finish(),
+    );
   }
 }
 
 function readPairs(messages: readonly Fields[]): Texts {
-  return Object.fromEntries(messages.map((pair) => [pair.text(1) ?? '', pair.text(2) ?? '']));
+  const textOf = (bytes: Uint8Array | null): string => (bytes === null ? '' : attributeText(bytes));
+  return Object.fromEntries(messages.map((pair) => [textOf(pair.bytes(1)), textOf(pair.bytes(2))]));
 }
 
 export function encodeFamily(family: FamilySchema): Uint8Array {
