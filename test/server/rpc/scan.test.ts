@@ -135,7 +135,7 @@ test('bounds of rows, in both directions', async () => {
     'r0',
   ]);
   expect(await rows({ start: 'r2', stop: 'r2', includeStop: true })).toEqual(['r2']);
-  expect(await rows({ start: 'r2', stop: 'r2' })).toEqual([]);
+  expect(await rows({ start: 'r2', stop: 'r2', includeStop: false })).toEqual([]);
   expect(await rows({ start: 'a', stop: 'b' })).toEqual([]);
 });
 
