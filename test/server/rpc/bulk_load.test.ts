@@ -84,8 +84,10 @@ test('copies leave the file where it is; what does not fit is refused', async ()
   await expect(elsewhere).rejects.toMatchObject({ className: 'DoNotRetryIOException' });
   await connection.admin.createTable({ name: 'u', families: ['f'], SPLITS: ['py-010'] });
   const first = (await connection.regions('u'))[0]!.name;
-  const across = client.call('BulkLoadHFile', loadRequest(first, 'f', file, true));
-  await expect(across).rejects.toMatchObject({ className: 'WrongRegionException' });
+  // Not loaded, and no exception: the client cuts the file and comes again. HBase: HRegion#bulkLoadHFiles.
+  const across = await client.call('BulkLoadHFile', loadRequest(first, 'f', file, false));
+  expect([...across.message]).toEqual([0x08, 0]);
+  expect([existsSync(file), await connection.table('u').count()]).toEqual([true, 0]);
 });
 
 test('paths are as Hadoop writes them: nothing in them is escaped', async () => {

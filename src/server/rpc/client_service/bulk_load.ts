@@ -9,12 +9,14 @@
  */
 import type { RegionServer } from '../../../engine/index.ts';
 import type { FileSystem } from '../../../io/index.ts';
+import { WrongRegionException } from '../../../model/index.ts';
 import { ProtoReader, ProtoWriter, latin1 } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
 
 const LOADED: Uint8Array = Uint8Array.of(0x08, 1);
+const NOT_LOADED: Uint8Array = Uint8Array.of(0x08, 0);
 
 export class BulkLoads {
   readonly #engine: RegionServer;
@@ -77,14 +79,19 @@ export class BulkLoads {
     for (const { family } of files) table.familyIndex(family);
     const within = (firstRow: Uint8Array, lastRow: Uint8Array): void => {
       if (region.contains(firstRow) && region.contains(lastRow)) return;
-      throw new RemoteException(
-        'WrongRegionException',
+      throw new WrongRegionException(
         `Bulk load file does not fit inside region ${region.encodedName}`,
       );
     };
     const engine = this.#engine;
     const options = { move: !copies, from: this.#from, within };
-    await engine.track(() => engine.bulkLoad.loadFiles(table.name, files, options));
+    try {
+      await engine.track(() => engine.bulkLoad.loadFiles(table.name, files, options));
+    } catch (error) {
+      // The region was split since the client looked. Told so it cuts its files anew; after an exception it sends the same again.
+      if (error instanceof WrongRegionException) return { message: NOT_LOADED };
+      throw error;
+    }
     return { message: LOADED };
   }
 }
