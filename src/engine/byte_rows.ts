@@ -173,22 +173,25 @@ export class ByteRows {
     });
   }
 
-  /** Mutations of rows of one region, all or nothing, if all conditions hold. Throws WrongRegionException. */
+  /** Mutations of rows of one region, all or nothing, if all conditions hold; a repeat of the nonce gets no cells. Throws WrongRegionException. */
   async mutateRows(
     table: TableState,
     mutations: readonly ByteMutation[],
     conditions: readonly ByteCondition[],
+    nonce: Uint8Array | null = null,
   ): Promise<RowAnswer> {
     this.#server.checkOpen();
     const rows = [...mutations, ...conditions].map(({ row }) => row);
     const first = rows[0];
     if (first === undefined) return { processed: true, result: null };
-    const wishes = { nonce: null, batchMs: 0, admit: null };
-    return this.#server.rows.runRows(
-      table.name,
-      rows,
-      this.#operation(first, mutations, conditions, wishes),
-    );
+    const wishes = { nonce, batchMs: 0, admit: null };
+    const operation = this.#operation(first, mutations, conditions, wishes);
+    const run = (): Promise<RowAnswer> => this.#server.rows.runRows(table.name, rows, operation);
+    if (nonce === null) return run();
+    return this.#server.nonces.once(nonce, run, async (tso) => {
+      await this.#server.rows.acknowledged(tso);
+      return { processed: true, result: null };
+    });
   }
 
   #operation(

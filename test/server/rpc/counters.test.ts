@@ -88,3 +88,23 @@ test('so is one of the API', async () => {
   const { result } = await table.increment('r', { 'f:n': 1 }, options);
   expect(result?.int64('f:n')).toBe(1n);
 });
+
+test('a repeat of increments of several rows counts once', async () => {
+  await using at = await served();
+  const mutateRows = (nonce: bigint): Uint8Array =>
+    message((w) => {
+      region(w, at.name);
+      nested(w, 2, (call) => {
+        call.string(2, 'MultiRowMutationService');
+        call.string(3, 'MutateRows');
+        nested(call, 4, (asked) => {
+          for (const row of ['r', 's'])
+            nested(asked, 1, (m) => writeMutation(m, { ...COUNT, row }));
+          asked.bigint(2, 7n);
+          asked.bigint(3, nonce);
+        });
+      });
+    });
+  for (const nonce of [1n, 1n, 2n, 0n, 0n]) await at.client.call('ExecService', mutateRows(nonce));
+  expect((await at.store.table('t').get('s'))?.int64('f:n')).toBe(4n);
+});

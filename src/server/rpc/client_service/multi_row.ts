@@ -4,6 +4,7 @@
  *     MutateRowsRequest   1 mutation_request · 2 nonce_group · 3 nonce · 4 region · 5 condition
  *     MutateRowsResponse  1 processed
  */
+import { MUTATE_PUT } from '../../../engine/index.ts';
 import type { ByteCondition, ByteMutation, ByteRows } from '../../../engine/index.ts';
 import { CellBlock, readCondition, readMutation } from '../../../wire/index.ts';
 import type { ProtoReader } from '../../../wire/index.ts';
@@ -22,10 +23,13 @@ export async function mutateRowsOf(
   const mutations: ByteMutation[] = [];
   const conditions: ByteCondition[] = [];
   const block = new CellBlock(null);
+  const nonce = Buffer.alloc(16);
   while (reader.next()) {
     if (reader.field === 1) {
       mutations.push(readMutation(reader.message(), block, NO_GROUP));
     } else if (reader.field === 5) conditions.push(readCondition(reader.message()));
+    else if (reader.field === 2) nonce.writeBigUInt64BE(reader.bigUint64(), 0);
+    else if (reader.field === 3) nonce.writeBigUInt64BE(reader.bigUint64(), 8);
     else reader.skip();
   }
   for (const [index, { row }] of mutations.entries()) {
@@ -37,6 +41,14 @@ export async function mutateRowsOf(
       );
     }
   }
-  const { processed } = await rows.mutateRows(found.table, mutations, conditions);
+  // As in HBase it counts for increments and appends alone.
+  const hasNonce =
+    nonce.readBigUInt64BE(8) !== 0n && mutations.some(({ type }) => type < MUTATE_PUT);
+  const { processed } = await rows.mutateRows(
+    found.table,
+    mutations,
+    conditions,
+    hasNonce ? nonce : null,
+  );
   return processed;
 }
