@@ -522,26 +522,6 @@ describe('multi', () => {
     expect(await get({ row: 'a', versions: 3 })).toEqual(['a/f:q@1=v']);
   });
 
-  test('a condition that cannot be read fails its own actions, and no others', async () => {
-    const put = (row: string): Write[] => [mutationAction(0, { type: PUT, row, cellCount: 1 })];
-    const condition = { row: 'b', filter: filter('OfOurOwn', new Uint8Array(0)) };
-    const { regions } = await multi(
-      [
-        { region: first, actions: put('a') },
-        { region: first, actions: put('b'), atomic: true, condition },
-        { region: first, actions: put('c') },
-      ],
-      cellBlock('a/f:q@1=a', 'b/f:q@1=b', 'c/f:q@1=c'),
-    );
-    expect(regions.map(({ exception }) => exception)).toEqual([
-      null,
-      'DoNotRetryIOException',
-      null,
-    ]);
-    const rows = await Promise.all(['a', 'b', 'c'].map((row) => get({ row })));
-    expect(rows.flat()).toEqual(['a/f:q@1=a', 'c/f:q@1=c']);
-  });
-
   test('a get in an atomic group is refused', async () => {
     const group = { region: first, atomic: true, actions: [getAction(0, { row: 'a' })] };
     expect((await multi([group])).regions[0]!.exception).toBe('DoNotRetryIOException');

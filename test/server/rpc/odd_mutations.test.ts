@@ -7,11 +7,16 @@ import { contentOf } from '../../txn/support.ts';
 import {
   DELETE,
   PUT,
+  cellBlock,
+  fieldsOf,
+  filter,
   message,
   mutateRequest,
   nested,
-  writeMutation,
+  region,
   valueBytes,
+  writeCondition,
+  writeMutation,
 } from './messages.ts';
 import { outcomeOf, served } from './served.ts';
 
@@ -77,4 +82,24 @@ test.each([0n, -1n, -(2n ** 40n)])('a cell with a time to live of %i has run out
   const put = { type: PUT, row: 'r', values: { 'f:q': 'v' }, ts: 1000n, attributes };
   await at.client.call('Mutate', mutateRequest(at.name, put));
   expect(await at.store.table('t').get('r')).toBeNull();
+});
+
+test('a condition that cannot be read fails its own part of a batch, and no other', async () => {
+  await using at = await served();
+  const request = message((w) => {
+    for (const row of ['a', 'b', 'c']) {
+      nested(w, 1, (part) => {
+        region(part, at.name);
+        const put = { type: PUT, row, cellCount: 1 };
+        nested(part, 3, (action) => nested(action, 2, (m) => writeMutation(m, put)));
+        if (row !== 'b') return;
+        writeCondition(part, 4, { row, filter: filter('OfOurOwn', new Uint8Array(0)) });
+      });
+    }
+  });
+  const cells = cellBlock('a/f:q@1=a', 'b/f:q@1=b', 'c/f:q@1=c');
+  const parts = fieldsOf((await at.client.call('Multi', request, cells)).message).get(1)!;
+  expect(parts.map((part) => fieldsOf(part as Uint8Array).has(2))).toEqual([false, true, false]);
+  const rows = await at.store.table('t').scan().nextBatch();
+  expect(rows.map((row) => row.text('f:q'))).toEqual(['a', 'c']);
 });
