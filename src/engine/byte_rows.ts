@@ -11,6 +11,7 @@ import {
 } from '../model/index.ts';
 import type { Result } from '../model/index.ts';
 import { toStringBinary } from '../cell/index.ts';
+import { hashBytes } from '../region/index.ts';
 import type { MutationBuffer, Region } from '../region/index.ts';
 import {
   MUTATE_APPEND,
@@ -101,6 +102,21 @@ export class ByteRows {
     );
   }
 
+  /**
+   * The millisecond for puts and deletes that are to share one: now, or the next if a marker of now would hide one of the puts.
+   * `putsAny` says whether a row that is put passes the test; it is asked only if there are such markers.
+   */
+  sharedMs(table: TableState, putsAny: (test: (row: Uint8Array) => boolean) => boolean): number {
+    const { reads, queue, oracle } = this.#server;
+    const nowMs = reads.clock.followedMs();
+    const marked = queue.markedRowsAt(nowMs);
+    if (marked === null) return nowMs;
+    if (putsAny((row) => marked.has(hashBytes(row, 0, row.length, table.id)))) {
+      oracle.closeMillisecond(nowMs);
+    }
+    return oracle.physicalMs;
+  }
+
   /** Begins a group of puts to this region, which are committed together. */
   putGroup(found: TableState, region: Region, batchMs: number): PutGroup {
     const server = this.#server;
@@ -157,22 +173,25 @@ export class ByteRows {
     });
   }
 
-  /** Mutations of rows of one region, all or nothing, if all conditions hold. Throws WrongRegionException. */
+  /** Mutations of rows of one region, all or nothing, if all conditions hold; a repeat of the nonce gets no cells. Throws WrongRegionException. */
   async mutateRows(
     table: TableState,
     mutations: readonly ByteMutation[],
     conditions: readonly ByteCondition[],
+    nonce: Uint8Array | null = null,
   ): Promise<RowAnswer> {
     this.#server.checkOpen();
     const rows = [...mutations, ...conditions].map(({ row }) => row);
     const first = rows[0];
     if (first === undefined) return { processed: true, result: null };
-    const wishes = { nonce: null, batchMs: 0, admit: null };
-    return this.#server.rows.runRows(
-      table.name,
-      rows,
-      this.#operation(first, mutations, conditions, wishes),
-    );
+    const wishes = { nonce, batchMs: 0, admit: null };
+    const operation = this.#operation(first, mutations, conditions, wishes);
+    const run = (): Promise<RowAnswer> => this.#server.rows.runRows(table.name, rows, operation);
+    if (nonce === null) return run();
+    return this.#server.nonces.once(nonce, run, async (tso) => {
+      await this.#server.rows.acknowledged(tso);
+      return { processed: true, result: null };
+    });
   }
 
   #operation(

@@ -11,7 +11,7 @@
  *     TableSchema           1 table_name, 2 attributes, 3 column_families, 4 configuration
  *     NamespaceDescriptor   1 name, 2 configuration
  *     TableState            1 state
- * Bytes that stand for text are UTF-8.
+ * Bytes that stand for text are UTF-8; attributes may be any (attribute_text.ts).
  */
 import {
   DoNotRetryIOException,
@@ -20,6 +20,7 @@ import {
   type FamilySchema,
   type TableSchema,
 } from '../../model/index.ts';
+import { attributeBytes, attributeText } from './attribute_text.ts';
 import { MessageWriter } from './fields.ts';
 import type { Fields } from './fields.ts';
 
@@ -65,6 +66,8 @@ export interface RegionInfo {
   readonly endKey: Uint8Array;
   /** Of a parent that was split: it serves nothing. */
   readonly split?: boolean;
+  /** Default 0: the region itself. */
+  readonly replicaId?: number;
 }
 
 export function encodeRegionInfo(region: RegionInfo): Uint8Array {
@@ -76,7 +79,7 @@ export function encodeRegionInfo(region: RegionInfo): Uint8Array {
     .bytes(4, region.endKey)
     .bool(5, split)
     .bool(6, split)
-    .int(7, 0)
+    .int(7, region.replicaId ?? 0)
     .finish();
 }
 
@@ -111,12 +114,16 @@ type Texts = Readonly<Record<string, string>>;
 /** As BytesBytesPair and as NameStringPair: their bytes are the same. */
 function writePairs(message: MessageWriter, number: number, texts: Texts): void {
   for (const [name, value] of Object.entries(texts)) {
-    message.bytes(number, new MessageWriter().text(1, name).text(2, value).finish());
+    message.bytes(
+      number,
+      new MessageWriter().bytes(1, attributeBytes(name)).bytes(2, attributeBytes(value)).finish(),
+    );
   }
 }
 
 function readPairs(messages: readonly Fields[]): Texts {
-  return Object.fromEntries(messages.map((pair) => [pair.text(1) ?? '', pair.text(2) ?? '']));
+  const textOf = (bytes: Uint8Array | null): string => (bytes === null ? '' : attributeText(bytes));
+  return Object.fromEntries(messages.map((pair) => [textOf(pair.bytes(1)), textOf(pair.bytes(2))]));
 }
 
 export function encodeFamily(family: FamilySchema): Uint8Array {

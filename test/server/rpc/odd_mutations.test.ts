@@ -4,7 +4,20 @@ import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { CellBlock, ProtoReader, readMutation } from '../../../src/wire/index.ts';
 import { contentOf } from '../../txn/support.ts';
-import { DELETE, PUT, message, mutateRequest, nested, writeMutation } from './messages.ts';
+import {
+  DELETE,
+  PUT,
+  cellBlock,
+  fieldsOf,
+  filter,
+  message,
+  mutateRequest,
+  nested,
+  region,
+  valueBytes,
+  writeCondition,
+  writeMutation,
+} from './messages.ts';
 import { outcomeOf, served } from './served.ts';
 
 const NO_GROUP = { high: 0, low: 0 };
@@ -61,4 +74,32 @@ test('the cells that are made of the columns of one request are bounded: each re
   const read = (): unknown => readMutation(new ProtoReader(remove), block, NO_GROUP);
   expect(read).not.toThrow();
   expect(read).toThrow('more than 100000 bytes');
+});
+
+test.each([0n, -1n, -(2n ** 40n)])('a cell with a time to live of %i has run out', async (ttl) => {
+  await using at = await served();
+  const attributes = { _ttl: valueBytes(ttl) };
+  const put = { type: PUT, row: 'r', values: { 'f:q': 'v' }, ts: 1000n, attributes };
+  await at.client.call('Mutate', mutateRequest(at.name, put));
+  expect(await at.store.table('t').get('r')).toBeNull();
+});
+
+test('a condition that cannot be read fails its own part of a batch, and no other', async () => {
+  await using at = await served();
+  const request = message((w) => {
+    for (const row of ['a', 'b', 'c']) {
+      nested(w, 1, (part) => {
+        region(part, at.name);
+        const put = { type: PUT, row, cellCount: 1 };
+        nested(part, 3, (action) => nested(action, 2, (m) => writeMutation(m, put)));
+        if (row !== 'b') return;
+        writeCondition(part, 4, { row, filter: filter('OfOurOwn', new Uint8Array(0)) });
+      });
+    }
+  });
+  const cells = cellBlock('a/f:q@1=a', 'b/f:q@1=b', 'c/f:q@1=c');
+  const parts = fieldsOf((await at.client.call('Multi', request, cells)).message).get(1)!;
+  expect(parts.map((part) => fieldsOf(part as Uint8Array).has(2))).toEqual([false, true, false]);
+  const rows = await at.store.table('t').scan().nextBatch();
+  expect(rows.map((row) => row.text('f:q'))).toEqual(['a', 'c']);
 });
