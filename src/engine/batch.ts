@@ -3,16 +3,18 @@
  * committed at once and share one wait for the read point at the end, instead of a promise each; everything else runs as
  * it would alone.
  */
+import { IllegalArgumentException, toRow } from '../model/index.ts';
 import type { Operation, OperationOutcome, Result } from '../model/index.ts';
+import type { PutsAny } from './shared_time.ts';
 
 export interface BatchParts {
   /** Commits a blind write without nonce now and gives its TSO; null if it is none, or has to wait. Throws what is wrong with it. */
   readonly writeNow: (operation: Operation) => bigint | null;
   /**
-   * Commits share a millisecond from now on, or no longer. It ends before each wait: afterwards it may lie under a marker that an
-   * operation has read.
+   * Puts and deletes that stand together share a millisecond from now on; null: no longer. It ends before each wait: afterwards it
+   * may lie under a marker that an operation has read.
    */
-  readonly share: (isShared: boolean) => void;
+  readonly share: (putsAny: PutsAny | null) => void;
   /** What those commits have to wait, together, where memory is short; null: nothing. */
   readonly slowed: () => Promise<void> | null;
   /** Runs an operation alone. */
@@ -73,21 +75,38 @@ export async function runBatch(
     );
   };
   for (let index = 0; index < operations.length;) {
-    parts.share(true);
-    try {
-      do begin(index++);
-      while (index < operations.length && !isGet(operations[index]));
-    } finally {
-      parts.share(false);
+    const from = index;
+    let end = from;
+    while (isPutOrDelete(operations[end])) end++;
+    if (end === from) begin(index++);
+    else {
+      parts.share((test) => operations.slice(from, end).some((one) => putsRow(one, test)));
+      try {
+        while (index < end) begin(index++);
+      } finally {
+        parts.share(null);
+      }
     }
     // A get sees what the operations before it wrote.
-    await settle();
+    if (index === operations.length || isGet(operations[index])) await settle();
   }
   return outcomes;
 }
 
-const isGet = (operation: unknown): boolean =>
-  typeof operation === 'object' && operation !== null && 'get' in operation;
+const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
+const isGet = (operation: unknown): boolean => isObject(operation) && 'get' in operation;
+const isPutOrDelete = (operation: unknown): boolean =>
+  isObject(operation) && ('put' in operation || 'delete' in operation);
+
+function putsRow(operation: Operation, test: (row: Uint8Array) => boolean): boolean {
+  try {
+    return 'put' in operation && test(toRow(operation.put));
+  } catch (error) {
+    // It is refused when its turn comes.
+    if (error instanceof IllegalArgumentException) return false;
+    throw error;
+  }
+}
 
 const failed = (error: unknown): OperationOutcome => ({
   ok: false,

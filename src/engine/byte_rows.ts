@@ -11,7 +11,6 @@ import {
 } from '../model/index.ts';
 import type { Result } from '../model/index.ts';
 import { toStringBinary } from '../cell/index.ts';
-import { hashBytes } from '../region/index.ts';
 import type { MutationBuffer, Region } from '../region/index.ts';
 import {
   MUTATE_APPEND,
@@ -100,21 +99,6 @@ export class ByteRows {
       (now, buffer) =>
         this.#options(now, buffer, { durability: mutation.durability, nonce: null }, batchMs),
     );
-  }
-
-  /**
-   * The millisecond for puts and deletes that are to share one: now, or the next if a marker of now would hide one of the puts.
-   * `putsAny` says whether a row that is put passes the test; it is asked only if there are such markers.
-   */
-  sharedMs(table: TableState, putsAny: (test: (row: Uint8Array) => boolean) => boolean): number {
-    const { reads, queue, oracle } = this.#server;
-    const nowMs = reads.clock.followedMs();
-    const marked = queue.markedRowsAt(nowMs);
-    if (marked === null) return nowMs;
-    if (putsAny((row) => marked.has(hashBytes(row, 0, row.length, table.id)))) {
-      oracle.closeMillisecond(nowMs);
-    }
-    return oracle.physicalMs;
   }
 
   /** Begins a group of puts to this region, which are committed together. */

@@ -61,6 +61,7 @@ import {
 } from './row_operations.ts';
 import type { RowContext } from './row_operations.ts';
 import type { EncodeRow, Prepared, RowOperation } from './row_writer.ts';
+import { sharedMs } from './shared_time.ts';
 import type { Steps } from './steps.ts';
 import { durabilityNumber } from './table_state.ts';
 import { transactInRegion } from './transact.ts';
@@ -397,7 +398,7 @@ export class EmbeddedTable implements Table {
   }
 
   async batch(operations: readonly Operation[]): Promise<OperationOutcome[]> {
-    const { reads, rows, readPoint } = this.#server;
+    const { catalog, rows, readPoint } = this.#server;
     this.#server.checkOpen();
     requireArray(operations, 'operations');
     // Only stamps that do not lie in synced records have to be published.
@@ -423,7 +424,10 @@ export class EmbeddedTable implements Table {
         weakest = Math.min(weakest, options.durability);
         return readPoint.appliedTso;
       },
-      share: (isShared) => void (this.#batchMs = isShared ? reads.clock.followedMs() : 0),
+      share: (putsAny) => {
+        const table = catalog.find(this.name);
+        this.#batchMs = putsAny && table ? sharedMs(this.#server, table, putsAny) : 0;
+      },
       slowed: () => this.#server.queue.pacer.repay(),
       run: (operation) => this.#operation(operation),
       acknowledged: (tso) =>

@@ -48,7 +48,7 @@ export class Checker {
   /** Nonces of commits that skipped the log: a flush may have kept them over a crash, or not. */
   readonly uncertainNonces = new Set<string>();
   /** Milliseconds in which a row got a marker without timestamp. */
-  readonly #markers = new Map<string, number>();
+  readonly #markers = new Map<string, { readonly ms: number; readonly step: number }>();
   /** Answers that could not be judged, since a change of schema overlapped them. */
   leniencies = 0;
 
@@ -175,20 +175,17 @@ export class Checker {
     );
   }
 
-  /** A put without timestamp is never hidden by an older marker without timestamp, except within one batch. */
+  /** A put without timestamp is never hidden by an older marker without timestamp, except among the puts and deletes of one batch. */
   #checkMarkers(entry: Commit, intent: Intent, effect: Effect, place: CommitPlace): void {
     const ms = physicalMs(entry.tso);
     const keyOf = (row: string): string => `${place.table.id}/${row}`;
-    if (intent.batchMs === null) {
-      for (const row of effect.latestPuts) {
-        if (this.#markers.get(keyOf(row)) !== ms) continue;
-        throw new SimFailure(
-          intent.step,
-          `put ${entry.tso} on ${row} in the millisecond of a marker`,
-        );
-      }
+    const { step } = intent;
+    for (const row of effect.latestPuts) {
+      const marker = this.#markers.get(keyOf(row));
+      if (marker?.ms !== ms || (intent.batchMs !== null && marker.step === step)) continue;
+      throw new SimFailure(step, `put ${entry.tso} on ${row} in the millisecond of a marker`);
     }
-    for (const row of effect.latestMarkers) this.#markers.set(keyOf(row), ms);
+    for (const row of effect.latestMarkers) this.#markers.set(keyOf(row), { ms, step });
   }
 
   #checkNonce(entry: Commit, intent: Intent): void {

@@ -36,7 +36,7 @@ export interface Intent {
   readonly table: string;
   readonly mutations: readonly Mutation[];
   readonly condition: ColumnCondition | null;
-  /** The millisecond that the operations of a batch share until they wait; null for none. */
+  /** The millisecond that the puts and deletes of a batch share until they wait; null for none. */
   readonly batchMs: number | null;
   /** Reads of a transaction's last attempt: they must be true at its commit. Null: it is none. */
   readonly group: readonly GroupRead[] | null;

@@ -187,7 +187,9 @@ export class WritingLife extends ShelvingLife {
       }
       const mutations = 'mutateRow' in operation ? operation.mutations : [operation];
       const kind = 'mutateRow' in operation ? 'mutateRow' : Object.keys(operation)[0]!;
-      return this.intend(step, table, kind, mutations, { condition: null, batchMs, write: null });
+      const sharedMs = kind === 'put' || kind === 'delete' ? batchMs : null;
+      const rest = { condition: null, batchMs: sharedMs, write: null };
+      return this.intend(step, table, kind, mutations, rest);
     });
     let outcomes: OperationOutcome[];
     try {

@@ -12,7 +12,7 @@
  * done, so that its cell block has the order of its messages.
  */
 import { equalBytes } from '../../../cell/index.ts';
-import { MUTATE_APPEND, MUTATE_DELETE } from '../../../engine/index.ts';
+import { MUTATE_APPEND, MUTATE_DELETE, sharedMs } from '../../../engine/index.ts';
 import type {
   ByteCondition,
   ByteMutation,
@@ -204,7 +204,7 @@ export class Multi {
     }
     if (isAtomic || condition !== null) return this.#atomic(batch, found, actions, condition);
     if (isStoreRegion(found)) {
-      batch.batchMs = this.#mutates.rows.sharedMs(found.table, (test) => putsAny(actions, test));
+      batch.batchMs = sharedMs(this.#engine, found.table, (test) => putsAny(actions, test));
     }
     const puts = new Puts();
     try {
