@@ -123,6 +123,8 @@ export interface CellSource {
   load(): Promise<void>;
   /** As `load` where that needs no wait, and throws what it rejects with. False, or absent: nothing was done. */
   loadNow?(): boolean;
+  /** Lets go of the blocks that it stands on; its next move is a `seek`. Absent: it holds none. */
+  rest?(): void;
   /** Frees what is pinned. Idempotent. */
   close(): void;
 }

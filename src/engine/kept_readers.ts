@@ -15,7 +15,7 @@ interface Pool<Reader> {
   readonly readers: KeptReader<Reader>[];
 }
 
-/** Beyond the first of each key, of all keys together: each holds on to a block of every file, outside the cache's budget. */
+/** Beyond the first of each key, of all keys together: each has a cursor for every file. */
 const SPARES_MAX = 64;
 
 export class KeptReaders<Key extends object, Reader extends { close(): void }> {

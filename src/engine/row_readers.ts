@@ -1,7 +1,7 @@
 /** The readers of single rows: a region's own makes nothing for a get, and goes by the row cache. */
 import { KeyHash } from '../hfile/index.ts';
 import type { ReadSpec } from '../model/index.ts';
-import { FileRows, FileWindow, PointReader, Store } from '../region/index.ts';
+import { FileRows, FileWindow, PointReader, Store, WarmStores } from '../region/index.ts';
 import type { PointStoreParts, Region, RowCache, SourceWishes } from '../region/index.ts';
 import { KeptReaders } from './kept_readers.ts';
 import type { KeptReader } from './kept_readers.ts';
@@ -24,6 +24,7 @@ export class RowReaders {
   readonly #kept: KeptReaders<ReadableRegion, PointReader>;
   readonly #cache: RowCache;
   readonly #rows = new WeakMap<Store, FileRows>();
+  readonly #warm: WarmStores = new WarmStores();
 
   constructor(cache: RowCache) {
     this.#cache = cache;
@@ -63,7 +64,8 @@ export class RowReaders {
   /** What read-modify-write reads of a family. Without a window: it has to meet every marker. */
   wholeStoreOf(store: Store): PointStoreParts {
     const hash = new KeyHash();
-    const known = store.files.length > 0 ? { rows: this.#rowsOf(store), hash } : null;
+    const hasFiles = store.files.length > 0;
+    const known = hasFiles ? { rows: this.#rowsOf(store), hash, warm: this.#warm } : null;
     return { settings: store.settings, sources: store.sources({ ...POINTS_NOW, hash }), known };
   }
 
@@ -73,7 +75,7 @@ export class RowReaders {
     const hash = new KeyHash();
     return {
       ...pointStoreOf(store, { ...POINTS_NOW, hash }),
-      known: { rows: this.#rowsOf(store), hash },
+      known: { rows: this.#rowsOf(store), hash, warm: this.#warm },
     };
   }
 

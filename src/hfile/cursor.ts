@@ -270,8 +270,15 @@ export class HFileCursor implements CellSource {
   }
 
   close(): void {
-    this.#coming = null;
+    this.rest();
     this.#pieces = null;
+  }
+
+  rest(): void {
+    this.#coming = null;
+    this.#pieces?.rest();
+    this.#path.fill(this.#reader.root);
+    this.#nextPath.fill(this.#reader.root);
     this.#block = null;
     this.#held = null;
     this.#ahead = null;

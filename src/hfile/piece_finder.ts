@@ -54,6 +54,11 @@ export class PieceFinder {
     this.#wanted = willDo ? { outline, request: outline.pieceFor(key) } : null;
   }
 
+  /** Lets go of its pieces. */
+  rest(): void {
+    this.#newer = this.#older = null;
+  }
+
   get wantsPiece(): boolean {
     return this.#wanted !== null;
   }

@@ -316,6 +316,10 @@ class PointSource extends LazySource {
     return !this.#waitsForBloom && !this.#waitsForColumns && this.cursor?.loadNow() === true;
   }
 
+  rest(): void {
+    this.cursor?.rest();
+  }
+
   #refuse(why: SourceRuledOut): SourceState {
     if (this.tally !== null) this.tally.ruledOut = why;
     return END;

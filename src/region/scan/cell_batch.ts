@@ -202,6 +202,12 @@ export class CellBatch {
   takeRow(): Result {
     const { bytes, memory } = this.#chunk;
     const result = new Result(bytes, this.#openFrom, this.#at, this.openCells, false, memory);
+    // A chunk made for one large row is that row's alone: a reader that is kept shall not keep it.
+    if (this.#chunkSize > this.#chunkSizeMax) {
+      this.#chunk = NO_CHUNK;
+      this.#chunkIndex = -1;
+      this.#chunkSize = this.#at = 0;
+    }
     this.#openFrom = this.#at;
     this.openCells = 0;
     return result;

@@ -21,6 +21,7 @@ import type { KeptBytes } from './keys.ts';
 import { MergeSource, mergeOf } from './merge_source.ts';
 import { StoreScanner } from './store_scanner.ts';
 import type { StoreScanSpec } from './store_scanner.ts';
+import type { WarmStore, WarmStores } from './warm_stores.ts';
 
 /** What a point reader reads of a family. */
 export interface PointStoreParts {
@@ -37,9 +38,10 @@ export interface PointStoreParts {
 interface KnownRows {
   readonly rows: FileRows;
   readonly hash: KeyHash;
+  readonly warm: WarmStores;
 }
 
-export class PointStore {
+export class PointStore implements WarmStore {
   readonly settings: FamilySettings;
   readonly scanner: StoreScanner;
   readonly tally: CellTally | null;
@@ -55,6 +57,9 @@ export class PointStore {
   readonly #cached: CachedRow = new CachedRow();
   /** A trimmed row would do for the read under way. */
   #takesTrimmed = false;
+  /** The read under way searches the files; and whether the store is among the warm ones. */
+  #isInFiles = false;
+  #isWarm = false;
   /** Other merges of the same cursors, made when they are first needed. */
   #memoryAndCached: MergeSource | null = null;
   #files: MergeSource | null = null;
@@ -78,6 +83,10 @@ export class PointStore {
     this.scanner = new StoreScanner(this.#all, row, 'point');
   }
 
+  get fileCount(): number {
+    return this.#fileSources.length;
+  }
+
   /** Brings the scanner's source to the row's first cell; END if it has none. After WAIT: `load`, then `seek`. */
   find(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): SourceState {
     const known = this.#known;
@@ -93,6 +102,7 @@ export class PointStore {
       this.#window.setTimes(this.settings, spec.timeRange, false, nowMs);
       this.#window.qualifiers = spec.qualifiers;
     }
+    this.#isInFiles = true;
     this.scanner.readFrom(this.#all);
     return this.seek();
   }
@@ -129,8 +139,12 @@ export class PointStore {
   /** The row is read. If the files were searched for it, and not for the first time, what they have goes to the row cache. */
   finish(): void {
     const known = this.#known;
-    if (known === null || this.scanner.source !== this.#all) return;
-    if (!known.rows.searched(known.hash)) return;
+    if (known === null || !this.#isInFiles) return;
+    if (known.rows.searched(known.hash)) this.#keep(known);
+    this.#leaveFiles();
+  }
+
+  #keep(known: KnownRows): void {
     if (this.#window !== null) {
       this.#window.setTimes(this.settings, ALL_TIME, true, 0);
       this.#window.qualifiers = null;
@@ -138,6 +152,18 @@ export class PointStore {
     this.#files ??= new MergeSource(this.#fileSources);
     known.rows.keep(this.#row, known.hash, this.#files, this.#start, this.#takesTrimmed);
     this.#files.reset();
+  }
+
+  #leaveFiles(): void {
+    this.#isInFiles = false;
+    if (this.#isWarm) return;
+    this.#isWarm = true;
+    this.#known?.warm.add(this);
+  }
+
+  rest(): void {
+    this.#isWarm = false;
+    if (!this.#isInFiles) for (const source of this.#fileSources) source.rest?.();
   }
 
   /** Fetches what the last WAIT wanted. */
@@ -153,9 +179,12 @@ export class PointStore {
   /** Gives up a move that met WAIT. */
   abandon(): void {
     if (this.#all instanceof MergeSource) this.#all.reset();
+    if (this.#isInFiles) this.#leaveFiles();
   }
 
   close(): void {
+    this.#isInFiles = false;
+    this.#known?.warm.delete(this);
     this.#all.close();
     this.#cached.close();
   }
