@@ -43,6 +43,14 @@ import type { ResolvedColumn, TableState } from './table_state.ts';
 
 const NO_FLOOR = { floorHigh: 0, floorLow: 0 };
 
+/** Bounds the answers of many mutations together: a few bytes of one may be answered with a whole cell. */
+export interface AnswerRoom {
+  /** Told the bytes of an append just before its commit; what it throws refuses it. */
+  readonly admit: (bytes: number) => void;
+  /** Makes the read that answers a repeated nonce, or rejects without it. */
+  readAgain(read: () => Promise<Result | null>): Promise<Result | null>;
+}
+
 interface RowWishes {
   readonly nonce: Uint8Array | null;
   readonly batchMs: number;
@@ -127,16 +135,17 @@ export class ByteRows {
     return new PutGroup({ server, table, region, optionsOf });
   }
 
-  /** Mutations of one row, all or nothing, if the condition holds. `admit` is told their bytes just before the commit, and may throw. */
+  /** Mutations of one row, all or nothing, if the condition holds. */
   mutateRow(
     table: TableState,
     mutations: readonly ByteMutation[],
     condition: ByteCondition | null,
     batchMs: number = 0,
-    admit: RowWishes['admit'] = null,
+    room: AnswerRoom | null = null,
   ): Promise<RowAnswer> {
     this.#server.checkOpen();
     const { row } = mutations[0]!;
+    const admit = room !== null && mutations.some(answersMuch) ? room.admit : null;
     const wishes = { nonce: nonceOf(mutations), batchMs, admit };
     const run = (): Promise<RowAnswer> =>
       this.#changeNow(table, mutations, condition, wishes) ??
@@ -150,7 +159,7 @@ export class ByteRows {
         ? run()
         : this.#server.nonces.once(nonce, run, async (tso) => ({
             processed: true,
-            result: await this.#answerAgain(table, row, mutations, tso),
+            result: await this.#answerAgain(table, mutations, tso, room),
           }));
     // What has to wait takes the time of its commit: the batch's may by then lie under a marker that it has read.
     wishes.batchMs = 0;
@@ -232,9 +241,9 @@ export class ByteRows {
   /** What a repeated increment or append answers: its columns as of its commit. */
   async #answerAgain(
     table: TableState,
-    row: Uint8Array,
     mutations: readonly ByteMutation[],
     tso: bigint,
+    room: AnswerRoom | null,
   ): Promise<Result | null> {
     await this.#server.rows.acknowledged(tso);
     const columns: [string, Uint8Array][] = [];
@@ -247,9 +256,17 @@ export class ByteRows {
       }
     }
     if (columns.length === 0) return null;
-    return readRepeated(tso, (at) => this.#server.reads.get(table.name, row, { columns, ...at }));
+    const { row } = mutations[0]!;
+    const read = (): Promise<Result | null> =>
+      readRepeated(tso, (at) => this.#server.reads.get(table.name, row, { columns, ...at }));
+    // Of increments, too: a nonce is not bound to the columns that it first came with.
+    return room === null ? read() : room.readAgain(read);
   }
 }
+
+/** The answer may be far larger than the request. */
+const answersMuch = ({ type, returnResults }: ByteMutation): boolean =>
+  type === MUTATE_APPEND && returnResults;
 
 function nonceOf(mutations: readonly ByteMutation[]): Uint8Array | null {
   for (const { nonce } of mutations) if (nonce !== null) return nonce;

@@ -2,6 +2,7 @@ export { open, EmbeddedConnection } from './embedded_connection.ts';
 export type { OpenOptions } from './options.ts';
 export type { Logger } from './logger.ts';
 export { ByteRows } from './byte_rows.ts';
+export type { AnswerRoom } from './byte_rows.ts';
 export { MUTATE_APPEND, MUTATE_DELETE, MUTATE_INCREMENT, MUTATE_PUT } from './byte_mutation.ts';
 export type {
   ByteCondition,

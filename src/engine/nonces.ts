@@ -50,7 +50,7 @@ const keyOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1
 export class Nonces {
   readonly #clock: Clock;
   readonly #committed: NonceTable;
-  /** First requests that had not committed when they gave up control; each settles when it has its answer. */
+  /** For each nonce that is under way and not committed, the last request in its line; it settles when it has its answer. */
   readonly #running = new Map<string, Promise<unknown>>();
   #newestTso = 0n;
 
@@ -116,11 +116,15 @@ export class Nonces {
     try {
       const tso = this.#committed.get(nonce);
       if (tso !== null) return repeat(tso);
-      const running = this.#running.size === 0 ? undefined : this.#running.get(keyOf(nonce));
-      if (running === undefined) return this.#runFirst(nonce, first);
-      // The first's own caller hears of its failure.
-      const again = (): Promise<T> => this.once(nonce, first, repeat);
-      return running.then(again, again);
+      const before = this.#running.size === 0 ? undefined : this.#running.get(keyOf(nonce));
+      if (before === undefined) return this.#runFirst(nonce, first);
+      // Each waits for the one before it only: were all woken by every failure, n repeats would cost n² waits.
+      const inTurn = (): Promise<T> => {
+        const committed = this.#committed.get(nonce);
+        return committed === null ? first() : repeat(committed);
+      };
+      // Of the failure of the one before, its own caller hears.
+      return this.#lineUp(nonce, before.then(inTurn, inTurn));
     } catch (error) {
       return Promise.reject(error instanceof Error ? error : new Error(String(error)));
     }
@@ -129,9 +133,14 @@ export class Nonces {
   #runFirst<T>(nonce: Uint8Array, first: () => Promise<T>): Promise<T> {
     const answer = first();
     // Most have committed by now, and nobody has to wait for the answer.
-    if (this.#committed.get(nonce) !== null) return answer;
+    return this.#committed.get(nonce) === null ? this.#lineUp(nonce, answer) : answer;
+  }
+
+  #lineUp<T>(nonce: Uint8Array, answer: Promise<T>): Promise<T> {
     const key = keyOf(nonce);
-    const ended = answer.finally(() => this.#running.delete(key));
+    const ended: Promise<T> = answer.finally(() => {
+      if (this.#running.get(key) === ended) this.#running.delete(key);
+    });
     this.#running.set(key, ended);
     return ended;
   }

@@ -1,5 +1,6 @@
 /** A nonce is good for one commit, whatever becomes of the first answer. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { NonceTable } from '../../src/engine/nonce_table.ts';
 import { NONCE_KEPT_MS, Nonces, nonceBytes } from '../../src/engine/nonces.ts';
 import type { Edit, NoncesRecord } from '../../src/manifest/index.ts';
 import { open } from '../../src/engine/index.ts';
@@ -47,6 +48,24 @@ test('a first that wrote nothing leaves the nonce free', async () => {
       async () => 'repeated',
     ),
   ).toBe('ran');
+});
+
+test('repeats of one that fails take their turns, and each is woken once', async () => {
+  const nonces = new Nonces(clock);
+  const looks = vi.spyOn(NonceTable.prototype, 'get');
+  const answers = Array.from({ length: 300 }, (_, i) => {
+    const first = async (): Promise<string> => {
+      await Promise.resolve();
+      if (i < 200) throw new Error('refused');
+      nonces.committed(nonce, BigInt(i));
+      return 'ran';
+    };
+    return nonces.once(nonce, first, async (tso) => `as ${tso}`).catch(() => 'failed');
+  });
+  const wanted = answers.map((_, i) => (i < 200 ? 'failed' : i === 200 ? 'ran' : 'as 200'));
+  expect(await Promise.all(answers)).toEqual(wanted);
+  expect(looks.mock.calls.length).toBeLessThanOrEqual(2 * answers.length);
+  looks.mockRestore();
 });
 
 test('every kind of write honours it', async () => {

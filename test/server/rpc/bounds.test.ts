@@ -1,13 +1,13 @@
 /** Small requests that ask for much. */
 import { expect, test } from 'vitest';
 import { ProtoReader, compressorOf, readGet } from '../../../src/wire/index.ts';
-import type { ProtoWriter } from '../../../src/wire/index.ts';
+import { batchOf, tally } from './batches.ts';
 import { FrameClient, requestFrame } from './frame_client.ts';
 import {
   APPEND,
+  INCREMENT,
   PUT,
   cellBlock,
-  fieldsOf,
   filter,
   getRequest,
   message,
@@ -15,7 +15,6 @@ import {
   nested,
   nextScan,
   openScan,
-  region,
   scanAnswer,
   writeGet,
   writeMutation,
@@ -25,29 +24,6 @@ import { outcomeOf, served } from './served.ts';
 const MIB = 1024 * 1024;
 /** A get with a filter is never answered in the turn in which it came. */
 const FIRST_CELL = filter('FirstKeyOnlyFilter', new Uint8Array(0));
-
-const batchOf = (name: Uint8Array, write: (actions: ProtoWriter) => void): Uint8Array =>
-  message((w) =>
-    nested(w, 1, (actions) => {
-      region(actions, name);
-      write(actions);
-    }),
-  );
-
-/** How many actions of a batch's one region were answered, and how many refused with which exception. */
-function tally(answer: Uint8Array): Record<string, number> {
-  const counts: Record<string, number> = {};
-  const actions = new ProtoReader(fieldsOf(answer).get(1)![0] as Uint8Array);
-  while (actions.next()) {
-    const exception = fieldsOf(actions.bytes()).get(3)?.[0] as Uint8Array | undefined;
-    const name = exception === undefined ? 'answered' : fieldsOf(exception).get(1)![0]!;
-    const key = Buffer.from(name as Uint8Array | string)
-      .toString()
-      .replace(/.*\./, '');
-    counts[key] = (counts[key] ?? 0) + 1;
-  }
-  return counts;
-}
 
 test('gets of a batch that have to wait count for the size of its answer, too', async () => {
   await using at = await served({ limits: { scanBytesMax: MIB } });
@@ -176,6 +152,25 @@ test.each([false, true])('appends without room in the answer are not made: %s', 
   open?.();
   expect(tally((await answer).message)).toEqual({ answered: 16, MultiActionResultTooLarge: 34 });
   expect((await table.get('r'))!.cells[0]!.value).toHaveLength(MIB / 16 + 16);
+});
+
+test.each([
+  { name: 'appends', type: APPEND },
+  { name: 'increments', type: INCREMENT },
+])('$name that repeat a nonce count for the size of the answer', async ({ type }) => {
+  await using at = await served({ limits: { scanBytesMax: MIB } });
+  const table = at.store.table('t');
+  await table.put('r', { 'f:q': new Uint8Array(MIB / 16) });
+  const append = { type: APPEND, row: 'r', values: { 'f:q': '12345678' }, nonce: 7n };
+  const request = batchOf(at.name, (actions) => {
+    for (let i = 0; i < 50; i++) {
+      const fields = i === 0 ? append : { ...append, type };
+      nested(actions, 3, (w) => nested(w, 2, (m) => writeMutation(m, fields)));
+    }
+  });
+  const { message: answer } = await at.client.call('Multi', request);
+  expect(tally(answer)).toEqual({ answered: 16, MultiActionResultTooLarge: 34 });
+  expect((await table.get('r'))!.cells[0]!.value).toHaveLength(MIB / 16 + 8);
 });
 
 test('the lists of a filter have a million items together', () => {

@@ -1,4 +1,6 @@
 /** What one batch may make the server hold: a few bytes of a request ask for a whole row, or for an exception with its stack. */
+import type { AnswerRoom } from '../../../engine/index.ts';
+import type { Result } from '../../../model/index.ts';
 import { ProtoReader } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 
@@ -39,7 +41,7 @@ export function checkActionCount(request: Uint8Array): void {
 }
 
 /** The size of a batch's answer. What does not fit is left to the client's next batch. */
-export class BatchRoom {
+export class BatchRoom implements AnswerRoom {
   readonly #bytesMax: number;
   #bytes = 0;
   /** One for all that do not fit. */
@@ -47,6 +49,7 @@ export class BatchRoom {
   #reading = 0;
   readonly #later: Read[] = [];
   #laterAt = 0;
+  #lastRepeat: Promise<unknown> | null = null;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -69,6 +72,19 @@ export class BatchRoom {
     if (refusal !== null) throw refusal;
     this.take(bytes);
   };
+
+  /** One at a time, since its size is known only when it is read. A repeat that is refused may come again. */
+  readAgain(read: () => Promise<Result | null>): Promise<Result | null> {
+    const inTurn = async (): Promise<Result | null> => {
+      this.admit(0);
+      const result = await read();
+      this.take(result === null ? 0 : result.packed.length);
+      return result;
+    };
+    const answer = this.#lastRepeat?.then(inTurn, inTurn) ?? inTurn();
+    this.#lastRepeat = answer;
+    return answer;
+  }
 
   /** What an action is answered with that has failed, and changed nothing. */
   failure(error: unknown): unknown {

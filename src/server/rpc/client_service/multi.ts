@@ -12,7 +12,7 @@
  * done, so that its cell block has the order of its messages.
  */
 import { equalBytes } from '../../../cell/index.ts';
-import { MUTATE_APPEND, MUTATE_DELETE } from '../../../engine/index.ts';
+import { MUTATE_DELETE } from '../../../engine/index.ts';
 import type {
   ByteCondition,
   ByteMutation,
@@ -316,13 +316,7 @@ export class Multi {
     }
     const isDelete = mutation.type === MUTATE_DELETE;
     const answered = rows
-      .mutateRow(
-        found.table,
-        [mutation],
-        null,
-        isDelete ? batch.batchMs : 0,
-        answersMuch(mutation) ? batch.room.admit : null,
-      )
+      .mutateRow(found.table, [mutation], null, isDelete ? batch.batchMs : 0, batch.room)
       .then(({ result }) => void (outcome.result = answerOf(mutation, result)));
     batch.pending.push(answered.catch((error: unknown) => void (outcome.error = error)));
     if (!isDelete) batch.batchMs = this.#engine.reads.clock.followedMs();
@@ -435,13 +429,7 @@ export class Multi {
     } else for (const mutation of mutations) checkMutation(mutation, region);
     const isOneRow = mutations.every(({ row }) => equalBytes(row, first.row));
     return isOneRow
-      ? rows.mutateRow(
-          region.table,
-          mutations,
-          condition,
-          0,
-          mutations.some(answersMuch) ? room.admit : null,
-        )
+      ? rows.mutateRow(region.table, mutations, condition, 0, room)
       : rows.mutateRows(region.table, mutations, condition === null ? [] : [condition]);
   }
 }
@@ -450,10 +438,6 @@ function storeRegion(found: FoundRegion | SystemRegion): FoundRegion {
   if (isStoreRegion(found)) return found;
   throw new RemoteException('DoNotRetryIOException', `Table ${found.table} is read only`);
 }
-
-/** The answer may be far larger than the request. */
-const answersMuch = ({ type, returnResults }: ByteMutation): boolean =>
-  type === MUTATE_APPEND && returnResults;
 
 /** What an increment or append answers; a delete that had to read first answers as any other. */
 function answerOf(mutation: ByteMutation, result: Result | null): Result | null | undefined {
