@@ -4,7 +4,7 @@
  */
 import { CorruptionException, DiskFullException, type Env, StoreException } from '../io/index.ts';
 import { FORMAT_VERSION, KIND_CHECKPOINT, KIND_EDITS } from './format.ts';
-import type { Packer } from './pack.ts';
+import { encodedSizeMax, type Packer } from './pack.ts';
 import {
   type FoundFile,
   performSwitch,
@@ -16,6 +16,9 @@ import { type AnyEdit, packEdit, unpackEdit } from './state.ts';
 
 /** Edits in one checkpoint record: about 2 ms of encoding, after which others get their turn. */
 const CHECKPOINT_CHUNK = 100;
+
+/** Commits, and the edits of a checkpoint, share a record up to so many bytes: what fits one alone never fails for its neighbours. */
+export const SHARED_BYTES_MAX: number = 1 << 22;
 
 /** The edits of a record. Throws CorruptionException naming its place, or NewerVersionException. */
 export function decodeEdits(
@@ -197,16 +200,32 @@ export async function createRecordFile(
 ): Promise<RecordFile> {
   const file = await RecordFile.create(env.fs, folder, identity);
   try {
-    for (let from = 0; from < edits.length; from += CHECKPOINT_CHUNK) {
-      const chunk = edits.slice(from, from + CHECKPOINT_CHUNK);
-      await file.append(KIND_CHECKPOINT, packer.encode(chunk.map(packEdit)));
-    }
+    for (const chunk of chunksOf(edits)) await file.append(KIND_CHECKPOINT, packer.encode(chunk));
     await file.sync();
   } catch (error) {
     await discard(env, folder, file);
     throw error;
   }
   return file;
+}
+
+/** The edits of a checkpoint, packed, record by record. */
+function* chunksOf(edits: readonly AnyEdit[]): Generator<unknown[]> {
+  let chunk: unknown[] = [];
+  let bytes = 0;
+  for (const edit of edits) {
+    const packed = packEdit(edit);
+    const size = encodedSizeMax(packed);
+    const isFull = chunk.length === CHECKPOINT_CHUNK || bytes + size > SHARED_BYTES_MAX;
+    if (isFull && chunk.length > 0) {
+      yield chunk;
+      chunk = [];
+      bytes = 0;
+    }
+    chunk.push(packed);
+    bytes += size;
+  }
+  if (chunk.length > 0) yield chunk;
 }
 
 async function discard(env: Env, folder: string, file: RecordFile): Promise<void> {

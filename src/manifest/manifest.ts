@@ -3,12 +3,12 @@
  * it is in memory; edits reach the disk before memory. Format: format.ts; content: records.ts.
  */
 import { CorruptionException, DiskFullException, type Env, invariant } from '../io/index.ts';
-import { StoreClosedException } from '../model/index.ts';
+import { DoNotRetryIOException, StoreClosedException } from '../model/index.ts';
 import { ManifestFailedException } from './errors.ts';
-import { KIND_CHECKPOINT } from './format.ts';
-import { createRecordFile, editsOf, Journal } from './journal.ts';
+import { KIND_CHECKPOINT, RECORD_LENGTH_MAX } from './format.ts';
+import { createRecordFile, editsOf, Journal, SHARED_BYTES_MAX } from './journal.ts';
 import { DataLayout } from './layout.ts';
-import { Packer } from './pack.ts';
+import { encodedSizeMax, Packer } from './pack.ts';
 import {
   findCurrent,
   type FoundFile,
@@ -49,6 +49,8 @@ export type IdKind = 'table' | 'family' | 'region' | 'file';
 interface Waiting {
   readonly edits: readonly AnyEdit[];
   readonly packed: readonly unknown[];
+  /** Of `packed`, encoded, at most. */
+  readonly sizeBytes: number;
   readonly applied: (() => void) | undefined;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
@@ -66,6 +68,8 @@ const CHECKPOINT_AFTER_BYTES: number = 1 << 16;
 const OVERDUE_FACTOR = 2;
 /** Commits that wait are gathered up to this many edits a record. */
 const BATCH_EDITS_MAX = 10_000;
+/** A commit is one record, which may have to take the store's own edit, too. */
+const COMMIT_BYTES_MAX: number = RECORD_LENGTH_MAX - 1024;
 
 /**
  * Reads may happen at any time and show whole commits only. `commit` may be called concurrently: commits are applied in the
@@ -197,8 +201,8 @@ export class Manifest {
   }
 
   /**
-   * Makes the edits durable and then visible, all or none. Throws InvariantError for a value that its field cannot keep,
-   * before anything is written; DiskFullException if there was no space (nothing changed; may be repeated);
+   * Makes the edits durable and then visible, all or none. Throws InvariantError for a value that its field cannot keep
+   * and DoNotRetryIOException for edits of more than 256 MiB, both before anything is written; DiskFullException if there was no space (nothing changed; may be repeated);
    * ManifestFailedException once a write or sync has failed; StoreClosedException after `close`.
    */
   async commit(edits: readonly Edit[], options: CommitOptions = {}): Promise<void> {
@@ -209,8 +213,10 @@ export class Manifest {
     );
     if (edits.length === 0) return;
     const packed = edits.map(packEdit);
+    const sizeBytes = encodedSizeMax(packed);
+    if (sizeBytes > COMMIT_BYTES_MAX) throw tooLarge(sizeBytes);
     await new Promise<void>((resolve, reject) => {
-      this.#waiting.push({ edits, packed, applied: options.applied, resolve, reject });
+      this.#waiting.push({ edits, packed, sizeBytes, applied: options.applied, resolve, reject });
       this.#wake();
     });
   }
@@ -272,10 +278,12 @@ export class Manifest {
 
   #takeBatch(): Waiting[] {
     let edits = 0;
+    let bytes = 0;
     let commits = 0;
-    for (const { packed } of this.#waiting) {
+    for (const { packed, sizeBytes } of this.#waiting) {
       edits += packed.length;
-      if (commits > 0 && edits > BATCH_EDITS_MAX) break;
+      bytes += sizeBytes;
+      if (commits > 0 && (edits > BATCH_EDITS_MAX || bytes > SHARED_BYTES_MAX)) break;
       commits++;
     }
     return this.#waiting.splice(0, commits);
@@ -391,6 +399,12 @@ export class Manifest {
       this.#giveUpCheckpoint(this.#journal, error);
     }
   }
+}
+
+function tooLarge(sizeBytes: number): DoNotRetryIOException {
+  return new DoNotRetryIOException(
+    `The change is too large: its descriptors, regions and names of files take up to ${sizeBytes} bytes of the manifest, which takes ${COMMIT_BYTES_MAX} at once. Nothing was changed`,
+  );
 }
 
 /** A folder that holds data but no manifest has lost it: making a new one would hide the data for good. */

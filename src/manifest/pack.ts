@@ -27,6 +27,18 @@ export class Packer {
   }
 }
 
+/** The longest head of a value: a type and a double, or a type and a length. */
+const NUMBER_SIZE = 9;
+const LENGTH_SIZE = 5;
+
+/** Bytes that `Packer#encode` makes of the value at most, found without making them. */
+export function encodedSizeMax(value: unknown): number {
+  if (typeof value === 'string') return LENGTH_SIZE + Buffer.byteLength(value);
+  if (value instanceof Uint8Array) return LENGTH_SIZE + value.length;
+  if (!Array.isArray(value)) return NUMBER_SIZE;
+  return value.reduce((sum: number, item) => sum + encodedSizeMax(item), LENGTH_SIZE);
+}
+
 class Reader {
   at = 0;
   readonly #buf: Buffer;
