@@ -14,7 +14,7 @@ import {
 } from '../hfile/index.ts';
 import type { HFileSummary } from '../hfile/index.ts';
 import type { RegionServer } from '../engine/index.ts';
-import { highOf, lowOf } from '../engine/index.ts';
+import { readerStampOf } from '../engine/index.ts';
 import type { FileRecord } from '../manifest/index.ts';
 import { tablePath } from '../manifest/index.ts';
 import { familySettings } from '../model/index.ts';
@@ -200,7 +200,7 @@ export class BuiltTable {
     try {
       for (const { facts, region } of group) {
         const reader = await HFileReader.open(fs, layout.resolve(facts.path), cache, {
-          stamp: stampOf(facts),
+          stamp: readerStampOf(facts),
         });
         readers.push(reader);
         hasTags ||= reader.properties.hasTags;
@@ -223,20 +223,6 @@ export class BuiltTable {
 export interface OpenedCells {
   readonly source: CellSource;
   close(): Promise<void>;
-}
-
-function stampOf({ stamp }: FileFacts): {
-  writeHigh: number;
-  writeLow: number;
-  timestamp: { high: number; low: number } | null;
-} | null {
-  if (stamp === null) return null;
-  const { writeNumber, timestamp } = stamp;
-  return {
-    writeHigh: highOf(writeNumber),
-    writeLow: lowOf(writeNumber),
-    timestamp: timestamp === null ? null : { high: highOf(timestamp), low: lowOf(timestamp) },
-  };
 }
 
 function factsOf(path: string, summary: HFileSummary): FileFacts {

@@ -54,3 +54,4 @@ export { hiddenName } from './catalog.ts';
 export { readOld } from './old_values.ts';
 export { TransactView } from './transact_view.ts';
 export { REGION_TRUNCATED } from './region_changes.ts';
+export { readerStampOf } from './file_stamp.ts';

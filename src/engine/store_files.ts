@@ -2,6 +2,7 @@
  * The store files of an open store: made from the manifest's records, named, placed, and removed from the disk once they
  * have left their store and nobody reads them any more.
  */
+import { readerStampOf } from './file_stamp.ts';
 import { highOf, lowOf } from './read_point.ts';
 import { invariant } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
@@ -166,17 +167,7 @@ export class StoreFiles {
         minWriteLow: lowOf(record.minWriteNumber),
         maxWriteHigh: highOf(stamp?.writeNumber ?? record.maxWriteNumber),
         maxWriteLow: lowOf(stamp?.writeNumber ?? record.maxWriteNumber),
-        stamp:
-          stamp === null
-            ? null
-            : {
-                writeHigh: highOf(stamp.writeNumber),
-                writeLow: lowOf(stamp.writeNumber),
-                timestamp:
-                  stamp.timestamp === null
-                    ? null
-                    : { high: highOf(stamp.timestamp), low: lowOf(stamp.timestamp) },
-              },
+        stamp: readerStampOf(record),
         inMemory: store.settings.inMemory,
         isReference: record.reference !== null,
         fromRow,

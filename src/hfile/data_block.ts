@@ -34,6 +34,8 @@ export interface FileStamp {
   readonly writeLow: number;
   /** Takes the place of LATEST. */
   readonly timestamp: { readonly high: number; readonly low: number } | null;
+  /** Cells at 2^63-2 mean that very time. Default: they are staged markers, and mean the millisecond before `timestamp`. */
+  readonly keepsBefore?: boolean;
 }
 
 /** Cells smaller than this on average are indexed every second or fourth. */
@@ -180,9 +182,7 @@ export class DataBlock {
     this.cellCount = checkCells(cells, this.words, shape, scratch);
     check(this.cellCount > 0, 'a data block is empty');
     this.lastCellAt = scratch.items[this.cellCount - 1]!;
-    if (stamp !== null && stamp.timestamp !== null) {
-      stampLatest(cells.bytes, scratch, stamp.timestamp.high, stamp.timestamp.low);
-    }
+    if (stamp !== null && stamp.timestamp !== null) stampLatest(cells.bytes, scratch, stamp);
     this.#shift = shiftFor(this.end / this.cellCount);
     this.#entries = everyNth(scratch, this.#shift);
   }
@@ -443,9 +443,16 @@ export function replaceLatest(bytes: Uint8Array, at: number, high: number, low: 
   }
 }
 
-function stampLatest(bytes: Uint8Array, list: OffsetList, high: number, low: number): void {
+/** Gives the timestamp at `at` of a file what it stands for by the file's stamp. */
+export function stampTimestamp(bytes: Uint8Array, at: number, stamp: FileStamp): void {
+  const { timestamp, keepsBefore } = stamp;
+  if (timestamp === null || (keepsBefore === true && u32(bytes, at + 4) !== LATEST_LOW)) return;
+  replaceLatest(bytes, at, timestamp.high, timestamp.low);
+}
+
+function stampLatest(bytes: Uint8Array, list: OffsetList, stamp: FileStamp): void {
   for (let i = 0; i < list.count; i++) {
     const at = list.items[i]!;
-    replaceLatest(bytes, at + u32(bytes, at) - 1, high, low);
+    stampTimestamp(bytes, at + u32(bytes, at) - 1, stamp);
   }
 }

@@ -7,7 +7,7 @@
  * A data index holds flat keys that lie after the last key of the block before and not after the first of the block;
  * HBase shortens them to keys that no cell has, with LATEST and type 255 and perhaps without family or qualifier.
  */
-import { KEY_OVERHEAD, u16, u32 } from '../cell/index.ts';
+import { KEY_OVERHEAD, TYPE_MAXIMUM, u16, u32 } from '../cell/index.ts';
 import type { SeekKey } from '../cell/index.ts';
 import { BLOCK_HEADER_SIZE, BLOCK_SIZE_MAX } from './block.ts';
 import {
@@ -15,8 +15,8 @@ import {
   compareStart,
   compareVersion,
   prefixNumber,
-  replaceLatest,
   sharedLength,
+  stampTimestamp,
 } from './data_block.ts';
 import type { FileStamp } from './data_block.ts';
 import { check } from './fault.ts';
@@ -122,10 +122,11 @@ export class IndexChunk {
     const { keys, keysAt, keyLengths, count } = entries;
     checkPlaces(entries, offset);
     for (let i = 0; i < count; i++) checkKey(keys, keysAt[i]!, keyLengths[i]!);
-    const timestamp = stamp?.timestamp ?? null;
-    if (timestamp !== null) {
+    if (stamp !== null && stamp.timestamp !== null) {
       for (let i = 0; i < count; i++) {
-        replaceLatest(keys, keysAt[i]! + keyLengths[i]! - 9, timestamp.high, timestamp.low);
+        const typeAt = keysAt[i]! + keyLengths[i]! - 1;
+        // A shortened key has to stay before its block's first cell, which may be of a later time than the stamp.
+        if (keys[typeAt] !== TYPE_MAXIMUM) stampTimestamp(keys, typeAt - 8, stamp);
       }
     }
     const first = count === 0 ? 0 : keysAt[0]!;

@@ -1,15 +1,15 @@
 /** Bulk load, seen from the API: files of HBase's tools and of our writer, whole or not at all. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { open as openStore } from '../../src/embedded/index.ts';
 import { open } from '../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../src/engine/index.ts';
-import { HFileWriter } from '../../src/hfile/index.ts';
+import { HFileReader, HFileWriter } from '../../src/hfile/index.ts';
 import type { HFileWriterOptions } from '../../src/hfile/index.ts';
 import { memoryEnv, simEnv } from '../../src/io/index.ts';
 import type { Env, SimEnv } from '../../src/io/index.ts';
 import { GOLDEN_FILES, goldenBytes, goldenCells, viewOf } from '../hfile/support.ts';
 import type { PlainCell } from '../hfile/support.ts';
-import { contentOf, crashesOf, filesOnDisk, resultsOf, start } from './store_support.ts';
+import { cellsOf, contentOf, crashesOf, filesOnDisk, resultsOf, start } from './store_support.ts';
 
 const LATEST = 0x7fffffffffffffffn;
 const PUT = 4;
@@ -136,6 +136,61 @@ describe('files of our writer', () => {
     await connection.admin.compact('t', { major: true });
     expect(await contentOf(connection, 't')).toEqual(wanted);
     await connection.close();
+  });
+
+  test('beside LATEST, times to come stay as they are, and are found', async () => {
+    const env = memoryEnv();
+    const times = [LATEST - 1n, LATEST - 2n, 1n << 50n];
+    const rows = Array.from({ length: 20 }, (_, i) => `row${String(i).padStart(2, '0')}`);
+    const cells = rows.flatMap((row) => [
+      cell(row, 'a', LATEST, 'now'),
+      ...times.map((ts) => cell(row, 'b', ts, 'v')),
+    ]);
+    await writeHFile(env, 'in/f/x', cells, { blockSizeBytes: 150 });
+    await using connection = await open('/data', { env });
+    await connection.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 10 }] });
+    const { tso } = await connection.admin.bulkLoad('t', 'in');
+    const stamped = cells.map((one) =>
+      one.timestamp === LATEST ? { ...one, timestamp: tso! >> 18n } : one,
+    );
+    expect(await rawOf(connection, 't')).toEqual(stamped.map(rawText));
+    for (const row of rows) {
+      for (const ts of times) {
+        const found = await connection.table('t').get(row, { columns: ['f:b'], ts });
+        expect(found?.cells.map((one) => one.ts)).toEqual([ts]);
+      }
+    }
+    await connection.admin.compact('t', { major: true });
+    expect(await rawOf(connection, 't')).toEqual(stamped.map(rawText));
+  });
+
+  test.each([
+    { name: 'times of their own: gets read pieces of blocks', ts: 5n, readsPieces: true },
+    { name: 'LATEST: gets read whole blocks', ts: LATEST, readsPieces: false },
+  ])('in a cache that is too small, $name', async ({ ts, readsPieces }) => {
+    const env = memoryEnv();
+    const rowOf = (i: number): string => `r${String(i).padStart(4, '0')}`;
+    const valueOf = (i: number): string => `${i}`.padEnd(400, '.');
+    const cells = Array.from({ length: 2000 }, (_, i) => cell(rowOf(i), 'q', ts, valueOf(i)));
+    await writeHFile(env, 'in/f/x', cells);
+    await using connection = await open('/data', { env, blockCacheBytes: 300_000 });
+    await connection.admin.createTable({ name: 't', families: ['f'], SPLITS: ['r1000'] });
+    const table = connection.table('t');
+    // The file's cells have write number 0: only its stamp lets them win over this one.
+    await table.put(rowOf(489), { 'f:q': 'before' }, { ts: 5n });
+    const { tso } = await connection.admin.bulkLoad('t', 'in');
+    const pieces = vi.spyOn(HFileReader.prototype, 'loadPiece');
+    const piecesNow = vi.spyOn(HFileReader.prototype, 'loadPieceNow');
+    const wantedTs = ts === LATEST ? tso! >> 18n : ts;
+    for (let step = 100; step >= 0; step--) {
+      const i = (step * 163) % cells.length;
+      const found = cellsOf([(await table.get(rowOf(i)))!]);
+      expect(found).toEqual([`${rowOf(i)} f:q@${wantedTs}=${valueOf(i)}`]);
+      const before = await table.get(rowOf(i), { asOf: tso! - 1n });
+      expect(before?.text('f:q')).toBe(i === 489 ? 'before' : undefined);
+    }
+    expect(pieces.mock.calls.length + piecesNow.mock.calls.length > 0).toBe(readsPieces);
+    vi.restoreAllMocks();
   });
 
   test('at equal keys the later of load and write wins', async () => {

@@ -234,6 +234,19 @@ describe('a file-level stamp', () => {
       }
     }
   });
+
+  test('hides no cell of a later time that a block begins with', async () => {
+    const later = [...'abc'].flatMap((qualifier) =>
+      [9000n, 8000n].map((timestamp) => ({ ...cells[1]!, qualifier, timestamp })),
+    );
+    // Two cells a block: the index has shortened keys, at LATEST, of the very columns.
+    const reader = await openWritten(later, { blockSizeBytes: 40 }, 1 << 20, { stamp });
+    const cursor = reader.cursor();
+    for (const { row, qualifier, timestamp } of later) {
+      await settle(cursor, () => cursor.seek(keyOf(row, qualifier, timestamp)));
+      expect(plainOf(cursor.cell)).toMatchObject({ qualifier, timestamp });
+    }
+  });
 });
 
 test('an error of reading reaches the caller, and the cursor can try again', async () => {

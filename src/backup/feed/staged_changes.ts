@@ -1,5 +1,6 @@
 /** The cells of a transaction that was committed as files: read from those, a piece at a time. */
 import { WAIT, READY } from '../../cell/index.ts';
+import { readerStampOf } from '../../engine/index.ts';
 import type { RegionServer } from '../../engine/index.ts';
 import { BlockCache, HFileReader } from '../../hfile/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
@@ -134,15 +135,7 @@ async function* cellsOf(
 ): AsyncGenerator<ChangeCell, void> {
   const { name: table, families } = names.table(file.tableId, file.familyId);
   const family = families.get(file.familyId) ?? `#${file.familyId}`;
-  const { writeNumber, timestamp } = file.stamp!;
-  const stamp = {
-    writeHigh: Number(writeNumber >> 32n),
-    writeLow: Number(writeNumber & 0xffffffffn),
-    timestamp:
-      timestamp === null
-        ? null
-        : { high: Number(timestamp >> 32n), low: Number(timestamp & 0xffffffffn) },
-  };
+  const stamp = readerStampOf(file);
   const path = server.layout.resolve(file.path);
   const reader = await HFileReader.open(server.env.fs, path, new BlockCache(1 << 20), { stamp });
   try {
