@@ -16,6 +16,9 @@ const BLOCK_SIZE_MIN = 1024;
 export const BLOCK_SIZE_MAX: number = 16 * 1024 * 1024;
 /** Cellar reads and writes these; HBase refuses the others too unless their libraries are installed. */
 const CODECS = new Set(['NONE', 'GZ', 'SNAPPY', 'LZ4', 'ZSTD']);
+/** What the checks read as numbers. Turned off, they take any number, but still no other text: HBase reads these to warn of them. */
+const TABLE_NUMBERS = ['MAX_FILESIZE', 'MEMSTORE_FLUSHSIZE', 'REGION_REPLICATION'] as const;
+const FAMILY_NUMBERS = ['VERSIONS', 'MIN_VERSIONS', 'TTL', 'BLOCKSIZE', 'DFS_REPLICATION'] as const;
 
 /** Throws for a descriptor that must not be stored; IllegalArgumentException for illegal names. */
 export function checkTable(table: TableSchema): void {
@@ -26,6 +29,7 @@ export function checkTable(table: TableSchema): void {
     checkTexts(attributes);
     checkTexts(configuration);
   }
+  for (const name of TABLE_NUMBERS) numberOf(table, name, true);
   const off = table.attributes[SANITY_CHECKS] ?? table.configuration[SANITY_CHECKS];
   if (off?.toLowerCase() === 'false') return;
   checkTableAttributes(table);
@@ -100,6 +104,7 @@ function checkFamily(family: FamilySchema): void {
 /** Checks that no setting turns off. */
 function checkAlways(family: FamilySchema): void {
   const { name, attributes, configuration } = family;
+  for (const attribute of FAMILY_NUMBERS) numberOf(family, attribute, false);
   const scope = numberOf(family, 'REPLICATION_SCOPE', false);
   if (scope !== 0 && scope !== 1) {
     throw new DoNotRetryIOException(
