@@ -135,6 +135,7 @@ export class EmbeddedScanner implements Scanner {
     const { reads } = this.#server;
     const moment = await reads.moment(this.#spec, this.#options?.asOf);
     this.#table = reads.table(this.#tableName, this.#spec);
+    this.#batch.rowBytesMax = this.#table.settings.maxRowSizeBytes;
     this.#hold = reads.hold(moment);
     this.#walk = new RegionWalk(this.#table, this.#spec);
     return moment;

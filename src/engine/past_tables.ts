@@ -13,7 +13,7 @@ import {
   TableNotFoundException,
   canonicalTableName,
 } from '../model/index.ts';
-import type { FamilySettings, TableDescription } from '../model/index.ts';
+import type { FamilySettings, TableDescription, TableSettings } from '../model/index.ts';
 import { Region, Store } from '../region/index.ts';
 import type { SourceWishes, StoreFile } from '../region/index.ts';
 import { familiesOf, openTable } from './catalog.ts';
@@ -47,6 +47,8 @@ export interface ReadableTable {
   readonly id: number;
   readonly name: string;
   readonly version: number;
+  /** Limits of reads are those of now, also for the past. */
+  readonly settings: Pick<TableSettings, 'maxRowSizeBytes'>;
   readonly regions: readonly ReadableRegion[];
   regionOf(row: Uint8Array): ReadableRegion;
   /** Throws NoSuchColumnFamilyException. */
@@ -194,6 +196,10 @@ class PastTable implements ReadableTable {
     this.#tableRegions = table.regions;
     this.#families = families;
     this.#regions = table.regions.map((region) => new PastRegion(region, families));
+  }
+
+  get settings(): TableSettings {
+    return this.#table.settings;
   }
 
   get isCurrent(): boolean {

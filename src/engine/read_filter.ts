@@ -47,17 +47,22 @@ export function oneRowOf(spec: ReadSpec, row: Uint8Array): ScanSpec {
   });
 }
 
-/** The scanner's one row, or null. Closes the scanner. */
+/** The scanner's one row, or null; RowTooBigException for one of more than `rowBytesMax`. Closes the scanner. */
 export function readOneRow(
   scanner: RegionScanner,
   sleep: (ms: number) => Promise<void>,
+  rowBytesMax: number,
 ): Promise<Result | null> {
-  return drive(rowInSteps(scanner, sleep));
+  return drive(rowInSteps(scanner, sleep, rowBytesMax));
 }
 
 /** As `readOneRow`; 'absent' when bytes are not in memory. */
-export function readOneRowSync(scanner: RegionScanner): Result | null | 'absent' {
+export function readOneRowSync(
+  scanner: RegionScanner,
+  rowBytesMax: number,
+): Result | null | 'absent' {
   const batch = new CellBatch();
+  batch.rowBytesMax = rowBytesMax;
   try {
     for (;;) {
       const state = scanner.next(batch, ONE_ROW);
@@ -74,8 +79,10 @@ export function readOneRowSync(scanner: RegionScanner): Result | null | 'absent'
 export function* rowInSteps(
   scanner: RegionScanner,
   sleep: (ms: number) => Promise<void>,
+  rowBytesMax: number = Infinity,
 ): Steps<Result | null> {
   const batch = new CellBatch();
+  batch.rowBytesMax = rowBytesMax;
   try {
     for (;;) {
       const state = scanner.next(batch, ONE_ROW);

@@ -154,12 +154,14 @@ export class Reads {
     const { high, low } = moment;
     if (spec.filter !== null) {
       const scanner = this.#openRow(table, region, spec, row, moment);
-      const result = scanner === null ? null : readOneRowSync(scanner);
+      const result =
+        scanner === null ? null : readOneRowSync(scanner, table.settings.maxRowSizeBytes);
       if (result === 'absent') throw notInMemory(table.name);
       return result;
     }
     const cached = this.#readers.of(region, spec, high, low);
     const { reader } = cached;
+    reader.limitRows(table.settings.maxRowSizeBytes);
     const state = this.#readFirst(cached, row, spec, moment);
     if (state === WAIT) reader.abandon();
     this.#readers.done(cached);
@@ -200,10 +202,13 @@ export class Reads {
     const { high, low } = moment;
     if (spec.filter !== null) {
       const scanner = this.#openRow(table, region, spec, row, moment);
-      return scanner === null ? null : readOneRow(scanner, this.#sleep);
+      return scanner === null
+        ? null
+        : readOneRow(scanner, this.#sleep, table.settings.maxRowSizeBytes);
     }
     const cached = this.#readers.of(region, spec, high, low);
     const { reader } = cached;
+    reader.limitRows(table.settings.maxRowSizeBytes);
     if (this.#readFirst(cached, row, spec, moment) !== WAIT) {
       this.#readers.done(cached);
       return reader.result;

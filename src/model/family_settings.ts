@@ -54,6 +54,7 @@ export function tableSettings(schema: TableSchema): TableSettings {
     changeBefore: text('CHANGE_BEFORE').toUpperCase() === 'TRUE',
     maxFileSizeBytes: Number(text('MAX_FILESIZE')),
     maxCellSizeBytes: maxCellSize(schema),
+    maxRowSizeBytes: maxRowSize(schema),
     memstoreFlushSizeBytes: Number(text('MEMSTORE_FLUSHSIZE')),
   };
 }
@@ -69,4 +70,12 @@ function maxCellSize({ attributes, configuration }: TableSchema): number {
   const size = text === undefined ? MAX_CELL_SIZE_DEFAULT : Number(text);
   if (!Number.isSafeInteger(size)) return MAX_CELL_SIZE_DEFAULT;
   return size <= 0 ? CELL_SIZE_LARGEST : Math.min(size, CELL_SIZE_LARGEST);
+}
+
+/** HBase: HConstants.TABLE_MAX_ROWSIZE_KEY. */
+const MAX_ROW_SIZE = 'hbase.table.max.rowsize';
+
+function maxRowSize({ attributes, configuration }: TableSchema): number {
+  const size = Number(attributes[MAX_ROW_SIZE] ?? configuration[MAX_ROW_SIZE]);
+  return Number.isSafeInteger(size) && size > 0 ? size : Infinity;
 }

@@ -78,5 +78,7 @@ export interface TableSettings {
   readonly maxFileSizeBytes: number;
   /** Of one cell; Infinity for no limit. */
   readonly maxCellSizeBytes: number;
+  /** Of a result of a get or scan, counted as HBase counts cells; Infinity: only the limit of all tables holds. */
+  readonly maxRowSizeBytes: number;
   readonly memstoreFlushSizeBytes: number;
 }

@@ -320,6 +320,7 @@ test('settings fill in the defaults', () => {
     readOnly: false,
     maxFileSizeBytes: 10737418240,
     maxCellSizeBytes: 10485760,
+    maxRowSizeBytes: Infinity,
     memstoreFlushSizeBytes: 134217728,
   });
 });

@@ -24,7 +24,7 @@ const CHUNK_SIZE_MIN = 4 * 1024;
 const CHUNK_SIZE_DEFAULT = 64 * 1024;
 /** A chunk that is used again may grow until a whole page fits. */
 const CHUNK_SIZE_REUSED = 256 * 1024;
-/** HBase: hbase.table.max.rowsize. */
+/** HBase's default of hbase.table.max.rowsize; a table may have less. */
 const ROW_BYTES_MAX: number = 1024 * 1024 * 1024;
 const NO_LIMIT: number = Infinity;
 const SPAN_FIELDS = 5;
@@ -80,6 +80,8 @@ export class CellBatch {
   openCells = 0;
   /** Rows among the finished results; a row in parts counts with its last. */
   rows = 0;
+  /** A result of more bytes is refused with RowTooBigException: the table's hbase.table.max.rowsize. */
+  rowBytesMax: number = NO_LIMIT;
   #chunkSizeMax: number;
   readonly #header: number;
   readonly #dropsTags: boolean;
@@ -181,6 +183,7 @@ export class CellBatch {
 
   /** Makes the open row a result. */
   closeRow(partial: boolean): void {
+    if (this.#at - this.#openFrom > this.rowBytesMax) this.#checkOpenRow();
     if (this.#chunkIndex < 0) this.#chunkIndex = this.#chunks.push(this.#chunk) - 1;
     const at = this.size * SPAN_FIELDS;
     if (at === this.#spans.length) this.#growSpans();
@@ -200,6 +203,7 @@ export class CellBatch {
 
   /** Hands out the open row, which has cells, without making it one of the finished results. */
   takeRow(): Result {
+    if (this.#at - this.#openFrom > this.rowBytesMax) this.#checkOpenRow();
     const { bytes, memory } = this.#chunk;
     const result = new Result(bytes, this.#openFrom, this.#at, this.openCells, false, memory);
     this.#openFrom = this.#at;
@@ -336,16 +340,25 @@ export class CellBatch {
     this.#spans = grown;
   }
 
+  /** HBase counts a cell as a block has it, whatever the layout is here. */
+  #checkOpenRow(): void {
+    const size = this.openBytes - this.openCells * (this.#header - BLOCK_CELL_HEADER);
+    if (size > this.rowBytesMax) this.#refuseOpenRow(this.rowBytesMax);
+  }
+
+  #refuseOpenRow(bytesMax: number): never {
+    this.#chunk = NO_CHUNK;
+    this.#chunkSize = this.#openFrom = this.#at = this.openCells = 0;
+    throw new RowTooBigException(
+      `Max row size allowed: ${bytesMax}, but the row is bigger than that: scan it in parts`,
+    );
+  }
+
   /** A new chunk, to which the open row moves. Throws RowTooBigException, and lets go of that row. */
   #grow(need: number): void {
     const open = this.#at - this.#openFrom;
-    if (open + need > ROW_BYTES_MAX) {
-      this.#chunk = NO_CHUNK;
-      this.#chunkSize = this.#openFrom = this.#at = this.openCells = 0;
-      throw new RowTooBigException(
-        `Max row size allowed: ${ROW_BYTES_MAX}, but the row is bigger than that: scan it in parts`,
-      );
-    }
+    if (open + need > ROW_BYTES_MAX) this.#refuseOpenRow(ROW_BYTES_MAX);
+    this.#checkOpenRow();
     // A step that says how many results it wants mostly gets them, each about as large as this one.
     const expected = this.#resultsMax === NO_LIMIT ? 0 : need * (this.#resultsMax - this.size);
     const doubled = Math.max(CHUNK_SIZE_MIN, this.#chunkSize * 2, expected);

@@ -83,6 +83,11 @@ export class PointReader {
     return this.#finish();
   }
 
+  /** Rows of more bytes are refused from now on, with RowTooBigException. */
+  limitRows(bytesMax: number): void {
+    this.#batch.rowBytesMax = bytesMax;
+  }
+
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
   async load(): Promise<void> {
     await this.#stores[this.#storeAt]?.load();

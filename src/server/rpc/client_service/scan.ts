@@ -138,6 +138,7 @@ export class Scans {
       rowsFilteredTold: 0,
       untilMs: 0,
     };
+    if (isStoreRegion(found)) client.batch.rowBytesMax = found.table.settings.maxRowSizeBytes;
     this.#scanners.add(client);
     return { client, moment };
   }
