@@ -16,6 +16,7 @@ import { addLoadCommand } from './load_command.ts';
 import { addNamespaceCommands } from './namespace_commands.ts';
 import { errorText, toJson } from './output.ts';
 import { addRegionCommands } from './region_commands.ts';
+import { addResetCommands } from './reset_commands.ts';
 import { addAdvertiseCommand } from './advertise_command.ts';
 import { serveCommand } from './serve.ts';
 import { ShellSyntaxError } from './shell/literals.ts';
@@ -131,6 +132,7 @@ function addCommands(program: Command, context: CliContext): void {
   addConfigCommands(program, context);
   addShellCommand(program, context);
   addAdvertiseCommand(program, context);
+  addResetCommands(program, context);
   addServe(program, context);
 }
 

@@ -94,6 +94,8 @@ export interface ServeOptions {
   readonly host: string;
   readonly json: boolean;
   readonly stopWithInput?: boolean;
+  /** `cellar reset` may destroy what the folder holds. */
+  readonly allowReset?: boolean;
   readonly durability?: Exclude<Durability, 'USE_DEFAULT'>;
   readonly logLevel: string;
 }
@@ -154,6 +156,7 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
     .option('--set <NAME=VALUE...>', 'knobs, see `cellar config list`')
     .option('--json', 'one line of JSON on standard output when ready, see below', false)
     .option('--stop-with-input', 'stop when standard input ends, too: nothing outlives its starter')
+    .option('--allow-reset', 'let "reset" destroy what the folder holds: for tests')
     .addOption(new Option('--durability <D>', 'of commits that ask for none').choices(DURABILITIES))
     .addOption(
       new Option('--log-level <LEVEL>', 'of the log on standard error')
@@ -252,7 +255,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       connection,
       env: host.env,
       host: options.host,
-      ...withApi(doors, config.api),
+      ...withApi(doors, { ...config.api, allowReset: options.allowReset === true }),
       ...(options.advertise === undefined ? {} : { advertise: options.advertise }),
       logger,
     });

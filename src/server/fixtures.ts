@@ -18,17 +18,33 @@ interface Fixture {
   readonly snapshots: readonly string[];
 }
 
-/** Not safe against others who create or drop tables meanwhile. */
+/** Its own calls run one after the other. Not safe against others who create or drop tables meanwhile. */
 export class Fixtures {
   readonly #connection: Connection;
   readonly #byName = new Map<string, Fixture>();
+  #last: Promise<void> = Promise.resolve();
 
   constructor(connection: Connection) {
     this.#connection = connection;
   }
 
   /** Names what the store holds now; the name may be used again. */
-  async keep(name: string): Promise<void> {
+  keep(name: string): Promise<void> {
+    return this.#inTurn(() => this.#keep(name));
+  }
+
+  /** Returns to the fixture or, without a name, to an empty store: then fixtures and snapshots go, too. */
+  reset(name?: string): Promise<void> {
+    return this.#inTurn(() => (name === undefined ? this.#empty() : this.#returnTo(name)));
+  }
+
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    // Of the failure of the one before, its own caller hears.
+    this.#last = this.#last.then(work, work);
+    return this.#last;
+  }
+
+  async #keep(name: string): Promise<void> {
     const { admin } = this.#connection;
     const snapshotName = snapshotNameOf(name);
     const snapshots = (await admin.listSnapshots()).map((one) => one.name);
@@ -43,12 +59,12 @@ export class Fixtures {
     this.#byName.set(name, { snapshot, tables, disabled, namespaces, snapshots });
   }
 
-  /** Returns to the fixture or, without a name, to an empty store: then fixtures and snapshots go, too. */
-  async reset(name?: string): Promise<void> {
-    if (name === undefined) return this.#empty();
+  async #returnTo(name: string): Promise<void> {
     const fixture = this.#byName.get(name);
     if (fixture === undefined) {
-      throw new IllegalArgumentException(`there is no fixture '${name}': name it by keepFixture`);
+      throw new IllegalArgumentException(
+        `there is no fixture '${name}': name it by keepFixture or 'cellar fixture'`,
+      );
     }
     const { admin } = this.#connection;
     await this.#rollBackUndecided();

@@ -12,6 +12,7 @@ import type { Connection } from '../model/index.ts';
 import { addAdvertiseRoutes } from './advertise.ts';
 import type { Advertiser } from './advertise.ts';
 import type { Door } from './door.ts';
+import type { Fixtures } from './fixtures.ts';
 import { foreignPageOf } from './foreign_pages.ts';
 import { addApi, transactionMetricsText } from './http_api/index.ts';
 import { Authenticator } from './http_api/index.ts';
@@ -28,6 +29,8 @@ export interface HttpServerOptions {
   readonly api?: ApiOptions;
   /** What clients are told can be changed here. Absent: it cannot. */
   readonly advertiser?: Advertiser;
+  /** The store can be reset through these. Absent: it cannot. */
+  readonly fixtures?: Fixtures;
   /** Absent: nothing is logged. */
   readonly logger?: FastifyBaseLogger;
 }
@@ -55,7 +58,7 @@ export class HttpServer implements Door {
     addRoutes(app, options.connection, watch);
     const { connection } = options;
     if (connection instanceof StoreConnection)
-      addApi(app, connection, options.env, options.api ?? {});
+      addApi(app, connection, options.env, options.api ?? {}, options.fixtures);
     if (options.advertiser !== undefined)
       addAdvertiseRoutes(app, options.advertiser, authenticator);
     try {

@@ -246,6 +246,7 @@ class Server implements RunningServer {
       limits: { ...HTTP_LIMITS, ...http?.limits },
       ...(http?.api === undefined ? {} : { api: http.api }),
       advertiser: this.#place,
+      fixtures: this.#fixtures,
       ...(logger === undefined ? {} : { logger }),
     });
     this.#doors.push(door);

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { programName, runServe } from '../../src/cli/serve.ts';
 import type { ServeHost, ServeOptions } from '../../src/cli/serve.ts';
-import { open } from '../../src/engine/index.ts';
+import { open } from '../../src/embedded/index.ts';
 import { FolderLockedException, realEnv } from '../../src/io/index.ts';
 import { BindException } from '../../src/server/index.ts';
 
@@ -110,6 +110,17 @@ test('one line when ready, a banner beside it, a clean end', async () => {
   expect(await again.status).toBe(0);
   expect(again.err).not.toContain('loading earthquakes');
   expect(again.err).toMatch(/holds +quakes: 2,367 rows/);
+});
+
+test.each([
+  { options: {}, status: 403 },
+  { options: { allowReset: true }, status: 200 },
+])('the reset of a folder served with $options: $status', async ({ options, status }) => {
+  const run = new Run({ dir, ...options });
+  const { http } = await run.ready();
+  expect((await fetch(`${http}/api/admin/reset`, { method: 'POST' })).status).toBe(status);
+  run.stop();
+  await run.status;
 });
 
 test('the end of standard input stops it where that is asked for', async () => {

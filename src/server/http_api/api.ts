@@ -5,6 +5,7 @@
 import type { FastifyInstance } from 'fastify';
 import type { StoreConnection } from '../../embedded/index.ts';
 import type { Env } from '../../io/index.ts';
+import type { Fixtures } from '../fixtures.ts';
 import { HttpRefusal, shownError } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { Authenticator } from './auth.ts';
@@ -13,6 +14,7 @@ import { addConfigRoutes } from './config.ts';
 import { LoadBodies } from './load_bodies.ts';
 import { sendAnswer } from './parts.ts';
 import type { ApiOptions, ApiParts } from './parts.ts';
+import { addResetRoutes } from './reset.ts';
 import { addTaskRoute } from './tasks.ts';
 import { addTransactionRoutes } from './transactions.ts';
 import { addTsoRoutes } from './tso.ts';
@@ -24,6 +26,7 @@ export function addApi(
   connection: StoreConnection,
   env: Env,
   options: ApiOptions,
+  fixtures: Fixtures | undefined,
 ): void {
   const authenticator = new Authenticator(options.auth);
   const parts: ApiParts = {
@@ -74,5 +77,6 @@ export function addApi(
     addChangesRoute(scope, parts);
     addConfigRoutes(scope, parts);
     addTaskRoute(scope, parts);
+    if (fixtures !== undefined) addResetRoutes(scope, parts, fixtures);
   });
 }

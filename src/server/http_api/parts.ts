@@ -12,6 +12,8 @@ export interface ApiOptions {
   readonly dorisStatusCodes?: boolean;
   /** The server whose oracle /api/tso shows, unless `local=true`: its URL. */
   readonly tsoMasterUrl?: string;
+  /** /api/admin/reset may destroy what a store in a folder holds. Default: only one in memory. */
+  readonly allowReset?: boolean;
 }
 
 /** What the routes share. */
