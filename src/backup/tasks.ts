@@ -3,6 +3,7 @@
  * numbers, bytes and times are objects (`plainOf`).
  */
 import type { EmbeddedConnection } from '../engine/index.ts';
+import { machineOf } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
 import type { AsOf, ExplainTarget, ReadExplanation, SnapshotDescription } from '../model/index.ts';
@@ -99,7 +100,7 @@ export async function runTask(
   connection: EmbeddedConnection,
   task: Task,
   work: TaskWork,
-  env: Env = connection.server.env.machine ?? connection.server.env,
+  env: Env = machineOf(connection.server.env),
 ): Promise<TaskResults[keyof TaskResults]> {
   return connection.server.track(() => run(connection, task, work, env));
 }

@@ -21,6 +21,7 @@ import type {
   RestoreReport,
 } from '../backup/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';
+import { machineOf } from '../io/index.ts';
 
 /** Writers go on under all of these. What fails or is stopped leaves nothing half done. */
 export class Backups {
@@ -38,7 +39,7 @@ export class Backups {
   ): Promise<ExportManifest> {
     const connection = this.#connection;
     const { server } = connection;
-    const env = server.env.machine ?? server.env;
+    const env = machineOf(server.env);
     return server.track(() => exportTables(connection, env, tables, out, options));
   }
 
@@ -46,7 +47,7 @@ export class Backups {
   import(dir: string, options: ImportOptions = {}): Promise<ImportedTable[]> {
     const connection = this.#connection;
     const { server } = connection;
-    const env = server.env.machine ?? server.env;
+    const env = machineOf(server.env);
     return server.track(() => importTables(connection, env, dir, options));
   }
 

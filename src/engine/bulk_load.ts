@@ -7,7 +7,7 @@
  */
 import { END, WAIT } from '../cell/index.ts';
 import { BlockCache, HFileReader } from '../hfile/index.ts';
-import { FileNotFoundException, IoException } from '../io/index.ts';
+import { FileNotFoundException, IoException, machineOf } from '../io/index.ts';
 import type { Env, FileHandle, FileSystem } from '../io/index.ts';
 import { DataLayout, put } from '../manifest/index.ts';
 import type { FileRecord, Manifest } from '../manifest/index.ts';
@@ -80,7 +80,7 @@ export class BulkLoad {
   async load(tableName: string, dir: string, move: boolean): Promise<BulkLoadResult> {
     const table = this.#parts.catalog.writable(tableName);
     const { env } = this.#parts;
-    const options = { move, from: (env.machine ?? env).fs, within: null };
+    const options = { move, from: machineOf(env).fs, within: null };
     return this.#load(tableName, await this.#sources(options.from, table, dir), options);
   }
 

@@ -154,3 +154,6 @@ export interface Env {
   /** Where `fs` is a store's own, in memory: the one that has the folders which its user names. */
   readonly machine?: Env;
 }
+
+/** The world that has the folders which a user names: `env` itself, unless that is of a store in memory. */
+export const machineOf = (env: Env): Env => env.machine ?? env;
