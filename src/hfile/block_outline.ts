@@ -78,9 +78,20 @@ export class BlockOutline {
   }
 
   /** The piece with all that the block has of the key's row; without a key, the first. */
-  pieceFor(key: SeekKey | null): PieceRequest {
+  indexOf(key: SeekKey | null): number {
+    return key === null ? 0 : this.#search(key);
+  }
+
+  /** Whether `indexOf(key)` is `index`, by the two separators around that piece. */
+  isPieceOf(index: number, key: SeekKey | null): boolean {
+    if (key === null) return index === 0;
+    if (index > 0 && this.#beginsAbove(index, key)) return false;
+    return index === this.#count - 1 || this.#beginsAbove(index + 1, key);
+  }
+
+  /** Where the piece at `index` is. */
+  pieceAt(index: number): PieceRequest {
     const bytes = this.#bytes;
-    const index = key === null ? 0 : this.#search(key);
     const at = index * ENTRY_SIZE;
     const from = index === 0 ? 0 : u32(bytes, at - ENTRY_SIZE);
     return {
@@ -104,19 +115,23 @@ export class BlockOutline {
   }
 
   /** The last piece whose separator is not above the row. */
-  #search({ row, rowAt, rowLength }: SeekKey): number {
-    const bytes = this.#bytes;
+  #search(key: SeekKey): number {
     let low = 1;
     let high = this.#count;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      const endAt = middle * ENTRY_SIZE + SEPARATOR_END_AT;
-      const from = u32(bytes, endAt - ENTRY_SIZE);
-      const order = compareShort(bytes, from, u32(bytes, endAt) - from, row, rowAt, rowLength);
-      if (order > 0) high = middle;
+      if (this.#beginsAbove(middle, key)) high = middle;
       else low = middle + 1;
     }
     return low - 1;
+  }
+
+  /** Whether the separator of a piece, not the first, is above the row. */
+  #beginsAbove(index: number, { row, rowAt, rowLength }: SeekKey): boolean {
+    const bytes = this.#bytes;
+    const endAt = index * ENTRY_SIZE + SEPARATOR_END_AT;
+    const from = u32(bytes, endAt - ENTRY_SIZE);
+    return compareShort(bytes, from, u32(bytes, endAt) - from, row, rowAt, rowLength) > 0;
   }
 }
 

@@ -41,7 +41,7 @@ export interface BlockSource extends PieceSource {
   readonly root: IndexChunk;
   readonly indexLevels: number;
   readonly stamp: FileStamp | null;
-  readonly cached: BlockLookup;
+  readonly cached: BlockLookup & PieceSource['cached'];
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
   loadRun(requests: readonly BlockRequest[], isKept: boolean): Promise<CachedBlock[]>;
   keep(block: CachedBlock): void;

@@ -7,7 +7,7 @@ import type { DataBlock } from './data_block.ts';
 
 /** What is needed of a file for that. */
 export interface PieceSource {
-  readonly outlines: Pick<CacheFile, 'outlineOf' | 'wantsWhole'>;
+  readonly cached: Pick<CacheFile, 'outlineOf' | 'wantsWhole'>;
   /** Rejects with IoException or CorruptionException. */
   loadPiece(request: PieceRequest): Promise<DataBlock>;
   /** The same where it needs no wait, else null. */
@@ -18,11 +18,10 @@ export interface PieceSource {
 
 interface WantedPiece {
   readonly outline: BlockOutline;
-  readonly request: PieceRequest;
+  readonly index: number;
 }
 
-interface HeldPiece {
-  readonly outline: BlockOutline;
+interface HeldPiece extends WantedPiece {
   readonly piece: DataBlock;
 }
 
@@ -48,10 +47,10 @@ export class PieceFinder {
 
   /** The cursor is going to wait for this block: decides whether a piece will do. */
   want(block: BlockRequest, key: SeekKey | null): void {
-    const { outlines } = this.#source;
-    const outline = block.kind === 'data' ? outlines.outlineOf(block.offset) : null;
-    const willDo = outline !== null && !outlines.wantsWhole(outline, block.sizeOnDisk);
-    this.#wanted = willDo ? { outline, request: outline.pieceFor(key) } : null;
+    const { cached } = this.#source;
+    const outline = block.kind === 'data' ? cached.outlineOf(block.offset) : null;
+    const willDo = outline !== null && !cached.wantsWhole(outline, block.sizeOnDisk);
+    this.#wanted = willDo ? { outline, index: outline.indexOf(key) } : null;
   }
 
   get wantsPiece(): boolean {
@@ -60,23 +59,24 @@ export class PieceFinder {
 
   /** Only if it `wantsPiece`. */
   async load(): Promise<void> {
-    const { outline, request } = this.#wanted!;
-    this.#hold(outline, await this.#source.loadPiece(request));
+    const wanted = this.#wanted!;
+    this.#hold(wanted, await this.#source.loadPiece(wanted.outline.pieceAt(wanted.index)));
   }
 
   /** False: no piece is wanted, or it has to be waited for. */
   loadNow(): boolean {
     const wanted = this.#wanted;
-    const piece = wanted === null ? null : this.#source.loadPieceNow?.(wanted.request);
-    if (wanted === null || !piece) return false;
-    this.#hold(wanted.outline, piece);
+    if (wanted === null) return false;
+    const piece = this.#source.loadPieceNow?.(wanted.outline.pieceAt(wanted.index));
+    if (!piece) return false;
+    this.#hold(wanted, piece);
     return true;
   }
 
-  #hold(outline: BlockOutline, piece: DataBlock): void {
+  #hold({ outline, index }: WantedPiece, piece: DataBlock): void {
     this.#wanted = null;
     this.#older = this.#newer;
-    this.#newer = { outline, piece };
+    this.#newer = { outline, index, piece };
   }
 }
 
@@ -86,5 +86,5 @@ function pieceIn(
   key: SeekKey | null,
 ): DataBlock | null {
   if (held === null || held.outline.offset !== cellsOffsetOf(blockOffset)) return null;
-  return held.outline.pieceFor(key).offset === held.piece.offset ? held.piece : null;
+  return held.outline.isPieceOf(held.index, key) ? held.piece : null;
 }

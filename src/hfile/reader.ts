@@ -99,7 +99,6 @@ export class HFileReader implements BlockSource {
   readonly deleteFamilyBloom: BloomMeta | null;
   readonly probe: BloomProbe;
   readonly cached: CacheFile;
-  readonly outlines: CacheFile;
   readonly #handle: FileHandle;
   readonly #context: BlockContext;
   readonly #shape: CellsShape;
@@ -120,7 +119,6 @@ export class HFileReader implements BlockSource {
     this.bloom = bloomOf(parts, MAGIC_BLOOM_META);
     this.deleteFamilyBloom = bloomOf(parts, MAGIC_DELETE_FAMILY_BLOOM_META);
     this.cached = cache.file();
-    this.outlines = this.cached;
     this.#handle = parts.handle;
     this.#context = parts.context;
     this.#shape = {

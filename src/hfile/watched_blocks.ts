@@ -1,5 +1,5 @@
 /** A file's blocks as its cursors and Bloom filters see them, each use told to whoever watches: for explanations of reads. */
-import type { BlockLookup, BlockRequest, CachedBlock } from './block_cache.ts';
+import type { BlockRequest, CachedBlock } from './block_cache.ts';
 import type { PieceRequest } from './block_outline.ts';
 import { BloomProbe } from './bloom_probe.ts';
 import { HFileCursor } from './cursor.ts';
@@ -21,8 +21,7 @@ export class WatchedFile implements BlockSource {
   readonly root: IndexChunk;
   readonly indexLevels: number;
   readonly stamp: FileStamp | null;
-  readonly cached: BlockLookup;
-  readonly outlines: BlockSource['outlines'];
+  readonly cached: BlockSource['cached'];
   readonly probe: BloomProbe;
   readonly #reader: HFileReader;
   readonly #watch: BlockWatch;
@@ -32,7 +31,6 @@ export class WatchedFile implements BlockSource {
     this.root = reader.root;
     this.indexLevels = reader.indexLevels;
     this.stamp = reader.stamp;
-    this.outlines = reader.outlines;
     this.#reader = reader;
     this.#watch = watch;
     const { cached } = reader;
@@ -43,6 +41,8 @@ export class WatchedFile implements BlockSource {
     this.cached = {
       has: (offset) => cached.has(offset),
       get: (offset) => watched(cached.get(offset)),
+      outlineOf: (offset) => cached.outlineOf(offset),
+      wantsWhole: (outline, sizeBytes) => cached.wantsWhole(outline, sizeBytes),
     };
     const { properties, bloom, deleteFamilyBloom } = reader;
     this.probe = new BloomProbe({
