@@ -121,16 +121,26 @@ function rowsText(rows: number | null): string {
   return `${rows.toLocaleString('en')} rows`;
 }
 
-/** Commands of `program` to try on the demo set; `target` is how the command line finds the store, e.g. `--data data/demo`. */
-export function demoCommands(program: string, target: string): string[] {
-  const commands: readonly (readonly [string, string])[] = [
-    ['count quakes', 'every quake, and a row for each area'],
-    ['get quakes 9qbs --versions 5', 'the last five around The Geysers, as versions'],
-    ['scan quakes --prefix 9qbs- --limit 3', 'the same area, newest quake first'],
-    ['describe quakes', 'two families, kept in two ways'],
-    ['shell', 'the same interactively'],
+/** Commands to try, and what each shows. The first of them reach a running server; the others need the folder for themselves. */
+const COMMANDS: readonly (readonly [string, string])[] = [
+  ['count quakes', 'every quake, and a row for each area'],
+  ['get quakes 9qbs --versions 5', 'the last five around The Geysers, as versions'],
+  ['scan quakes --prefix 9qbs- --limit 3', 'the same area, newest quake first'],
+  ['describe quakes', 'two families, kept in two ways'],
+  ['shell', 'the same interactively'],
+];
+const COMMANDS_SERVED = 3;
+
+/** Lines of a banner with commands to try; `target` names the store. `isReached`: its server can be asked while it runs. */
+export function demoCommands(program: string, target: string, isReached: boolean): string[] {
+  const calls = COMMANDS.map(([command]) => `${program} ${command} ${target}`.trimEnd());
+  const width = Math.max(...calls.map((call) => call.length));
+  const lines = calls.map((call, i) => `    ${call.padEnd(width)}  # ${COMMANDS[i]![1]}`);
+  if (!isReached) return ['  try it, when this server has stopped:', ...lines];
+  return [
+    '  try it, in another terminal:',
+    ...lines.slice(0, COMMANDS_SERVED),
+    '  and when this server has stopped:',
+    ...lines.slice(COMMANDS_SERVED),
   ];
-  const lines = commands.map(([command]) => `${program} ${command} ${target}`.trimEnd());
-  const width = Math.max(...lines.map((line) => line.length));
-  return lines.map((line, i) => `${line.padEnd(width)}  # ${commands[i]![1]}`);
 }

@@ -12,6 +12,7 @@ import {
   HTTP_PORT,
   RPC_PORT,
   ZOOKEEPER_PORT,
+  hostPortText,
   parseHostPort,
   startServer,
 } from '../server/index.ts';
@@ -42,8 +43,8 @@ HBase's clients find the server by --rpc-port (hbase.client.bootstrap.servers) o
 later with "advertise", what is to be told. --port puts all on one port.
 
 With --json the banner stays on standard error, and one line on standard output says that connections are
-taken: ready, rpc, zookeeper (host:port), http (a URL; null for what is off), data (null: in memory), durability,
-syncMedianMs, reallySyncs, tables, pid.`;
+taken: ready, rpc, zookeeper (host:port), http (a URL; null for what is off), advertised (null: nothing),
+data (null: in memory), durability, syncMedianMs, reallySyncs, tables, pid.`;
 
 /** How a store is opened; without a folder it is in memory. */
 export type OpenStore = (
@@ -260,8 +261,9 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       logger,
     });
     try {
-      for (const line of [...banner, ...describeDoors(server)]) write(line);
-      if (options.json) host.stdout.write(`${readyLine(connection, server, sync)}\n`);
+      const advertised = options.advertise === undefined ? null : hostPortText(options.advertise);
+      for (const line of [...banner, ...describeDoors(server, advertised)]) write(line);
+      if (options.json) host.stdout.write(`${readyLine(server, advertised, sync)}\n`);
       await stop.stopAsked;
     } finally {
       await server.close();
@@ -318,13 +320,10 @@ async function describeStore(
   const { data, durability } = connection.status();
   const target = options.dir === undefined ? '' : `--data ${options.dir}`;
   const holdings = await describeHoldings(connection);
+  // Other commands reach a folder that is served through HTTP.
+  const isReached = options.port !== undefined || options.httpPort !== 'off';
   const commands =
-    options.demo && options.dir !== undefined
-      ? [
-          '  try it, when this server has stopped:',
-          ...demoCommands(program, target).map((c) => `    ${c}`),
-        ]
-      : [];
+    options.demo && options.dir !== undefined ? demoCommands(program, target, isReached) : [];
   return [
     data === null ? 'Cellar: a store in memory' : `Cellar: the store in ${data}`,
     ...(data === null
@@ -343,7 +342,8 @@ function syncText({ medianMs, reallySyncs }: SyncMeasure): string {
     : `${took}: too fast for any disk, so a power cut may lose what was acknowledged`;
 }
 
-function describeDoors({ addresses: { rpc, zookeeper, http } }: RunningServer): string[] {
+function describeDoors({ addresses }: RunningServer, advertised: string | null): string[] {
+  const { rpc, zookeeper, http } = addresses;
   const doors = [
     ...(rpc === null ? [] : [`${rpc} for HBase's clients`]),
     ...(zookeeper === null ? [] : [`${zookeeper} as their ZooKeeper`]),
@@ -351,19 +351,21 @@ function describeDoors({ addresses: { rpc, zookeeper, http } }: RunningServer): 
   ];
   return [
     ...doors.map((door, i) => `  ${i === 0 ? 'listens' : '       '}     ${door}`),
+    ...(advertised === null ? [] : [`  advertises  ${advertised} as its address`]),
     '  stop        Ctrl-C; twice: at once',
   ];
 }
 
 function readyLine(
-  connection: Connection,
-  server: RunningServer,
+  { connection, addresses }: RunningServer,
+  advertised: string | null,
   sync: SyncMeasure | null,
 ): string {
   const { data, durability, tables } = connection.status();
   return JSON.stringify({
     ready: true,
-    ...server.addresses,
+    ...addresses,
+    advertised,
     data,
     durability,
     syncMedianMs: sync === null ? null : Number(sync.medianMs.toFixed(3)),

@@ -89,7 +89,7 @@ test('one line when ready, a banner beside it, a clean end', async () => {
   const run = new Run({ dir, demo: true });
   const ready = await run.ready();
   expect(run.out.split('\n')).toHaveLength(2);
-  expect(ready).toMatchObject({ ready: true, durability: 'FSYNC_WAL' });
+  expect(ready).toMatchObject({ ready: true, advertised: null, durability: 'FSYNC_WAL' });
   expect(ready.data).toContain(path.basename(dir));
   expect(typeof ready.reallySyncs).toBe('boolean');
   expect((await fetch(`${ready.http}/health`)).status).toBe(200);
@@ -101,6 +101,7 @@ test('one line when ready, a banner beside it, a clean end', async () => {
   expect(run.err).toMatch(/medium +a write with its sync takes \d+\.\d{3} ms/);
   expect(run.err).toMatch(/holds +quakes: 2,367 rows/);
   expect(run.err).toContain(`cellar count quakes --data ${dir}`);
+  expect(run.err).toMatch(/another terminal:\n.* count .*\n.* get .*\n.* scan .*\n.*has stopped:/);
   expect(run.err).toContain(ready.http);
   expect(run.err).toMatch(/^stopped/m);
 
@@ -121,6 +122,14 @@ test.each([
   expect((await fetch(`${http}/api/admin/reset`, { method: 'POST' })).status).toBe(status);
   run.stop();
   await run.status;
+});
+
+test('what is advertised stands in the banner and in the line', async () => {
+  const run = new Run({ advertise: { host: 'cellar.test', port: 32768 } });
+  expect(await run.ready()).toMatchObject({ advertised: 'cellar.test:32768' });
+  run.stop();
+  await run.status;
+  expect(run.err).toMatch(/advertises +cellar\.test:32768/);
 });
 
 test('the end of standard input stops it where that is asked for', async () => {
