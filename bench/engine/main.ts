@@ -9,7 +9,7 @@ import type { BenchOptions } from './options.ts';
 import { ROOT } from './peers.ts';
 import { Schedule, durationText, fit } from './plan.ts';
 import type { Plan, Step } from './plan.ts';
-import { figure, tableOf, workloadResult } from './report.ts';
+import { figure, roundsText, tableOf, workloadResult } from './report.ts';
 import type { RoundValues, WorkloadResult } from './report.ts';
 import { profileText, readProfile, topOf } from './profile.ts';
 import { Datasets, SCRATCH, runChild, runLimits } from './run_child.ts';
@@ -96,6 +96,8 @@ class Run {
   readonly #datasets: Datasets;
   readonly #start: number = performance.now();
   #limits: Limits | null = null;
+  /** Of each workload so far: a budget may have left it fewer than were asked for. */
+  readonly #roundsRun: number[] = [];
 
   constructor(plan: Plan, available: Available) {
     this.#plan = plan;
@@ -112,7 +114,6 @@ class Run {
     const { options, steps } = this.#plan;
     const about = {
       taken: new Date().toISOString().slice(0, 10),
-      mode: `${options.mode}, ${options.rounds} rounds, peers: ${options.peers}`,
       budgetMinutes: options.budgetMinutes,
       estimatedSeconds: Math.round(this.#plan.seconds),
       note: options.note,
@@ -132,7 +133,8 @@ class Run {
       const tookSeconds = Math.round(this.seconds);
       log(`${tookSeconds} s`);
       // After each: a run that is stopped leaves what it has.
-      const run = { ...about, tookSeconds, limits: this.#limits, workloads };
+      const mode = `${options.mode}, ${roundsText(this.#roundsRun)}, peers: ${options.peers}`;
+      const run = { ...about, mode, tookSeconds, limits: this.#limits, workloads };
       if (options.save === null) continue;
       saveEngine(run, options.save);
       if (i === steps.length - 1 && !(await savePlotsOf(run, options.save))) {
@@ -163,6 +165,7 @@ class Run {
         log(`${workload.id}: ${round} rounds, as the budget allows`);
         break;
       }
+      this.#roundsRun[index] = round + 1;
       // Each round starts with another store, so that none always comes first.
       const order = subjects.map((_, i) => subjects[(i + round) % subjects.length]!);
       for (const subject of order) {

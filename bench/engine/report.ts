@@ -169,6 +169,14 @@ function detailsText(details: Readonly<Record<string, number>>): string {
 
 const count = (value: number): string => value.toLocaleString('en');
 
+/** How many rounds the workloads of a run have had: `5 rounds`, or `1 to 5 rounds` where they differ. */
+export function roundsText(rounds: readonly number[]): string {
+  const least = Math.min(...rounds);
+  const most = Math.max(...rounds);
+  if (least < most) return `${least} to ${most} rounds`;
+  return most === 1 ? '1 round' : `${most} rounds`;
+}
+
 /** The whole report, in Markdown. */
 export function reportOf(run: RunResult): string {
   const { machine } = run;

@@ -2,7 +2,13 @@ import { expect, test } from 'vitest';
 import type { Limits } from '../../bench/engine/limits.ts';
 import { benchOptions } from '../../bench/engine/options.ts';
 import { profileText, topOf } from '../../bench/engine/profile.ts';
-import { figure, reportOf, tableOf, workloadResult } from '../../bench/engine/report.ts';
+import {
+  figure,
+  reportOf,
+  roundsText,
+  tableOf,
+  workloadResult,
+} from '../../bench/engine/report.ts';
 import { bestPeer, ratioOf, spreadOf } from '../../bench/engine/stats.ts';
 import { DATASETS, loadFiles } from '../../bench/engine/datasets.ts';
 import type { BenchOptions } from '../../bench/engine/options.ts';
@@ -242,4 +248,12 @@ test('workloads name datasets and stores that there are', () => {
       expect(SUBJECTS.has(name), name).toBe(true);
     }
   }
+});
+
+test.each([
+  { rounds: [5, 5], want: '5 rounds' },
+  { rounds: [5, 1, 4], want: '1 to 5 rounds' },
+  { rounds: [1], want: '1 round' },
+])('the head of a report names the rounds that were run: $want', ({ rounds, want }) => {
+  expect(roundsText(rounds)).toBe(want);
 });
