@@ -166,7 +166,7 @@ export class Reads {
     if (state === WAIT) reader.abandon();
     this.#readers.done(cached);
     if (state === WAIT) throw notInMemory(table.name);
-    return reader.result;
+    return reader.takeResult();
   }
 
   /** The region's layers have changed: lets go of the files that its reader holds. */
@@ -211,7 +211,7 @@ export class Reads {
     reader.limitRows(table.settings.maxRowSizeBytes);
     if (this.#readFirst(cached, row, spec, moment) !== WAIT) {
       this.#readers.done(cached);
-      return reader.result;
+      return reader.takeResult();
     }
     // From here on the reader is in the middle of this row: others make their own.
     cached.isBusy = true;
@@ -240,7 +240,7 @@ export class Reads {
       // Without a wait the reader is free again before the next get comes.
       do if (!reader.loadNow()) await reader.load();
       while (reader.read(row, spec, high, low, nowMs) === WAIT);
-      return reader.result;
+      return reader.takeResult();
     } finally {
       reader.abandon();
       cached.isBusy = false;

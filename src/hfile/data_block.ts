@@ -120,7 +120,7 @@ export function compareShort(
 
 /** Collects offsets while a block is checked; shared by the blocks of one reader, so that it grows once. */
 export class OffsetList {
-  items: Uint32Array = new Uint32Array(1024);
+  items: Uint32Array = new Uint32Array(16);
   count = 0;
 
   push(offset: number): void {

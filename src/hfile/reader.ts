@@ -329,7 +329,8 @@ async function readParts(handle: FileHandle, options: HFileReaderOptions): Promi
   const loadAt = trailer.loadOnOpenOffset;
   let section: Buffer;
   if (loadAt >= tailOffset) {
-    section = tail.subarray(loadAt - tailOffset, trailerOffset - tailOffset);
+    // Index and file info are views of it for as long as the file is open, and mostly a small part of the tail.
+    section = ownCopyOf(tail.subarray(loadAt - tailOffset, trailerOffset - tailOffset));
   } else {
     if (trailerOffset - loadAt > LOAD_ON_OPEN_SIZE_MAX) {
       throw new CorruptionException('the load-on-open section is too large', path, trailerOffset);

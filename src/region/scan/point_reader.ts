@@ -88,6 +88,13 @@ export class PointReader {
     this.#batch.rowBytesMax = bytesMax;
   }
 
+  /** Gives `result` and forgets it: a reader that is kept shall not keep a row. */
+  takeResult(): Result | null {
+    const { result } = this;
+    this.result = null;
+    return result;
+  }
+
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
   async load(): Promise<void> {
     await this.#stores[this.#storeAt]?.load();
