@@ -56,7 +56,8 @@ export class PutGroup {
   add(mutation: ByteMutation): boolean {
     const { row, durability } = mutation;
     const buffer = this.#buffer;
-    const hash = hashBytes(row, 0, row.length, this.#table.id);
+    // Signed: the set would make an object of each number above 2^31.
+    const hash = hashBytes(row, 0, row.length, this.#table.id) | 0;
     if (this.count > 0) {
       const isFull = buffer.size >= GROUP_BYTES || buffer.count >= GROUP_CELLS;
       const fits = !isFull && this.#isDistinct && durability === this.#durability;

@@ -16,8 +16,10 @@ import {
   ROW_AT,
   TAG_TTL,
   TYPE_PUT,
+  WORD_COPY_MAX,
   compareRanges,
   copyBytes,
+  copyWords,
   putU16,
   putU32,
   timestampAt,
@@ -59,8 +61,12 @@ export class MutationBuffer {
   /** Old values that go into the log with the commit; null: the table does not keep them. */
   old: OldCells | null = null;
   #ordered = true;
+  /** What the last KeyValue was copied from, and from the second of it on its words. */
+  #source: Uint8Array | null = null;
+  #sourceWords: DataView | null = null;
 
   clear(): void {
+    this.#source = this.#sourceWords = null;
     this.size = 0;
     this.count = 0;
     this.latestPut = false;
@@ -124,7 +130,13 @@ export class MutationBuffer {
     floorLow = 0,
   ): void {
     const at = this.#begin(familyIndex, length, floorHigh, floorLow);
-    copyBytes(source, sourceAt, this.buf, at, length);
+    if (source !== this.#source) {
+      this.#source = source;
+      this.#sourceWords = null;
+    } else this.#sourceWords ??= wordsOf(source);
+    const words = this.#sourceWords;
+    if (words && length < WORD_COPY_MAX) copyWords(words, sourceAt, this.words, at, length);
+    else copyBytes(source, sourceAt, this.buf, at, length);
     const stampAt = timestampAt(this.buf, at);
     if (u32(this.buf, stampAt) !== LATEST_HIGH || u32(this.buf, stampAt + 4) !== LATEST_LOW) return;
     if (this.buf[stampAt + 8] === TYPE_PUT) this.latestPut = true;

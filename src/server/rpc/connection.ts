@@ -42,6 +42,8 @@ export interface ConnectionContext {
   readonly logger: Logger;
   /** What sockets are read into. */
   readonly scratch: Uint8Array;
+  /** See FrameInput. */
+  readonly spares: Uint8Array[];
   /** Bytes of requests of all connections that are not answered yet. */
   callBytes: number;
   /** Bytes of all connections that have arrived and were not read yet, mostly parts of frames. */
@@ -66,7 +68,7 @@ const SWITCH_TO_SIMPLE: Uint8Array = Uint8Array.of(0, 0, 0, 0, 0xff, 0xff, 0xff,
 export class RpcConnection {
   readonly #socket: Socket;
   readonly #context: ConnectionContext;
-  readonly #input: FrameInput = new FrameInput();
+  readonly #input: FrameInput;
   readonly #output: FrameOutput;
   readonly #header: RequestHeader = new RequestHeader();
   readonly #params: ProtoReader = new ProtoReader();
@@ -86,6 +88,7 @@ export class RpcConnection {
 
   /** Takes the socket over. `closed` is called when it has ended, never within this call. */
   constructor(accepted: Socket, context: ConnectionContext, closed: () => void) {
+    this.#input = new FrameInput(context.spares);
     const direct = new DirectSocket(accepted, context.scratch, (bytes, length) => {
       if (this.#isClosing) return;
       this.#input.push(bytes, length, context.env.clock.monotonicMs());

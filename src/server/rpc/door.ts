@@ -32,6 +32,7 @@ export class RpcDoor implements Door {
       clusterId,
       logger,
       scratch,
+      spares: [],
       callBytes: 0,
       inputBytes: 0,
     };

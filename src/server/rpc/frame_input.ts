@@ -1,9 +1,14 @@
+import { READ_SIZE } from './direct_socket.ts';
+
 const EMPTY: Uint8Array = new Uint8Array(0);
 /** Small pieces are copied one behind the other into memory of this size. */
 const SLAB_SIZE: number = 16 * 1024;
+/** Enough for a full buffer of HBase's client. */
+const SPARES_MAX = 32;
 
 /** Bytes that have arrived and were not read yet, in the pieces in which they came. */
 export class FrameInput {
+  readonly #spares: Uint8Array[];
   #chunks: Uint8Array[] = [];
   /** When each piece came. */
   #times: number[] = [];
@@ -17,9 +22,25 @@ export class FrameInput {
   /** Bytes not read yet. */
   size = 0;
 
+  /**
+   * `spares`, which may serve all sockets of a thread: pieces of a full read that were copied into their frame, to be filled again.
+   * V8 marks its whole heap for every 10 MB or so of fresh buffers.
+   */
+  constructor(spares: Uint8Array[]) {
+    this.#spares = spares;
+  }
+
   /** Adds a copy of the first `length` bytes; `nowMs` on the steady clock. */
   push(bytes: Uint8Array, length: number, nowMs: number): void {
     if (length === 0) return;
+    const chunk = (length === READ_SIZE ? this.#spares.pop() : null) ?? this.#fresh(length);
+    chunk.set(bytes.subarray(0, length));
+    this.#chunks.push(chunk);
+    this.#times.push(nowMs);
+    this.size += length;
+  }
+
+  #fresh(length: number): Uint8Array {
     if (length > this.#slabSize - this.#slabAt) {
       this.#slabSize = Math.max(length, SLAB_SIZE);
       this.#slab = Buffer.allocUnsafeSlow(this.#slabSize).buffer;
@@ -27,11 +48,8 @@ export class FrameInput {
     }
     // Not as a Buffer: views of one take twice as long to make, and readers of messages would meet two kinds of arrays.
     const chunk = new Uint8Array(this.#slab, this.#slabAt, length);
-    chunk.set(bytes.subarray(0, length));
     this.#slabAt += length;
-    this.#chunks.push(chunk);
-    this.#times.push(nowMs);
-    this.size += length;
+    return chunk;
   }
 
   /** The unsigned number in the next 4 bytes, which are there; they stay. */
@@ -53,8 +71,19 @@ export class FrameInput {
       return bytes;
     }
     const bytes = this.#copy(length);
+    this.#spareWithin(length);
     this.skip(length);
     return bytes;
+  }
+
+  /** The pieces that lie wholly within the next `length` bytes, which were copied: nobody has or gets a view of them. */
+  #spareWithin(length: number): void {
+    let from = -this.#at;
+    for (const chunk of this.#chunks) {
+      if (from + chunk.length > length || this.#spares.length === SPARES_MAX) return;
+      if (from >= 0 && chunk.length === READ_SIZE) this.#spares.push(chunk);
+      from += chunk.length;
+    }
   }
 
   #copy(length: number): Uint8Array {

@@ -24,44 +24,25 @@ import type { Result } from '../../../model/index.ts';
 import {
   CellBlock,
   ProtoReader,
-  ProtoWriter,
-  ResultWriter,
   readCondition,
   readGet,
   readMutation,
   skipMutation,
 } from '../../../wire/index.ts';
-import { RemoteException, exceptionOf } from '../exceptions.ts';
+import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
+import { ActionList } from './action_list.ts';
 import { BatchRoom, checkActionCount } from './batch_room.ts';
 import type { Endpoints } from './endpoints.ts';
-import { writeGetResult } from './get.ts';
 import type { Gets } from './get.ts';
+import { failWrites, multiAnswer, newOutcome } from './multi_answer.ts';
+import type { Outcome, RegionOutcome } from './multi_answer.ts';
 import { checkMutation, checkSameRow, isEmptyPut } from './mutate.ts';
 import type { Mutates, NonceGroup } from './mutate.ts';
 import { putsAny } from './put_rows.ts';
 import { checkRowInRegion, isServed, isStoreRegion, notServing } from './regions.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
 import type { SystemRegion } from '../service.ts';
-
-/** What became of one action. */
-interface Outcome {
-  readonly index: number;
-  error: unknown;
-  /** Of a get, increment or append; undefined for a put or delete, whose result is empty. */
-  result: Result | null | undefined;
-  existenceOnly: boolean;
-  /** Answer of a service call: a CoprocessorServiceResult. */
-  serviceResult: Uint8Array | null;
-}
-
-/** What became of one region's actions. */
-interface RegionOutcome {
-  readonly actions: readonly Outcome[];
-  error: unknown;
-  /** Of an atomic one. */
-  processed: boolean | null;
-}
 
 /** A batch while it runs. */
 interface Batch {
@@ -79,13 +60,17 @@ interface Batch {
 
 /** Puts of one region's actions on their way into one commit. */
 class Puts {
+  /** Of all its actions so far. */
+  readonly outcomes: RegionOutcome['actions'] = [];
   group: PutGroup | null = null;
   /** The millisecond of the group's puts. */
   groupMs = 0;
   gathered: {
     readonly found: FoundRegion;
     readonly mutation: ByteMutation;
-    readonly outcome: Outcome;
+    readonly index: number;
+    /** Its place among the outcomes. */
+    readonly at: number;
   }[] = [];
 }
 
@@ -157,9 +142,7 @@ export class Multi {
       try {
         await readPoint.whenPassed(appliedHigh, appliedLow, undefined);
       } catch (error) {
-        for (const { actions } of outcomes) {
-          for (const action of actions) if (action.result === undefined) action.error ??= error;
-        }
+        for (const outcome of outcomes) failWrites(outcome, error);
       }
     }
     await Promise.all(batch.pending);
@@ -170,7 +153,7 @@ export class Multi {
     reader: ProtoReader,
     batchCondition: ByteCondition | null,
   ): RegionOutcome {
-    const actions: ProtoReader[] = [];
+    const actions = new ActionList(reader.buf);
     let region: ProtoReader | null = null;
     let ownCondition: ProtoReader | null = null;
     let isAtomic = false;
@@ -183,7 +166,7 @@ export class Multi {
           isAtomic = reader.bool();
           break;
         case 3:
-          actions.push(reader.message());
+          actions.add(reader);
           break;
         case 4:
           ownCondition = reader.message();
@@ -208,9 +191,11 @@ export class Multi {
     }
     const puts = new Puts();
     try {
-      const outcomes = actions.map((action) => this.#action(batch, found, action, puts));
+      for (let at = 0; at < actions.count; at++) {
+        puts.outcomes.push(this.#action(batch, found, actions.at(at), puts));
+      }
       this.#commitPuts(batch, puts);
-      return { actions: outcomes, error: null, processed: null };
+      return { actions: puts.outcomes, error: null, processed: null };
     } finally {
       puts.group?.end();
     }
@@ -221,21 +206,15 @@ export class Multi {
     found: FoundRegion | SystemRegion,
     reader: ProtoReader,
     puts: Puts,
-  ): Outcome {
+  ): Outcome | number {
     const { index, mutation, get, serviceCall } = readAction(reader);
-    const outcome: Outcome = {
-      index,
-      error: null,
-      result: undefined,
-      existenceOnly: false,
-      serviceResult: null,
-    };
+    const outcome = newOutcome(index);
     try {
       if (mutation !== null) {
         const change = readActionMutation(mutation, batch);
         const region = storeRegion(found);
         checkMutation(change, region);
-        if (this.#gather(batch, region, change, outcome, puts)) return outcome;
+        if (this.#gather(batch, region, change, index, puts)) return index;
         this.#commitPuts(batch, puts);
         this.#mutate(batch, region, change, outcome);
         return outcome;
@@ -256,7 +235,7 @@ export class Multi {
     batch: Batch,
     found: FoundRegion,
     mutation: ByteMutation,
-    outcome: Outcome,
+    index: number,
     puts: Puts,
   ): boolean {
     if (puts.group === null || puts.groupMs !== batch.batchMs) {
@@ -270,7 +249,7 @@ export class Multi {
       this.#commitPuts(batch, puts);
       puts.group.add(mutation);
     }
-    puts.gathered.push({ found, mutation, outcome });
+    puts.gathered.push({ found, mutation, index, at: puts.outcomes.length });
     return true;
   }
 
@@ -288,7 +267,9 @@ export class Multi {
     } catch (thrown) {
       error = thrown;
     }
-    for (const { found, mutation, outcome } of gathered) {
+    for (const { found, mutation, index, at } of gathered) {
+      const outcome = newOutcome(index);
+      puts.outcomes[at] = outcome;
       if (error !== null) outcome.error = error;
       else this.#mutateOrFail(batch, found, mutation, outcome);
     }
@@ -373,15 +354,15 @@ export class Multi {
   #atomic(
     batch: Batch,
     found: FoundRegion | SystemRegion,
-    readers: readonly ProtoReader[],
+    readers: ActionList,
     condition: ByteCondition | null,
   ): RegionOutcome {
     const actions: Outcome[] = [];
     const outcome: RegionOutcome = { actions, error: null, processed: null };
     const mutations: ByteMutation[] = [];
-    for (const [index, reader] of readers.entries()) {
+    for (let index = 0; index < readers.count; index++) {
       try {
-        const { mutation } = readAction(reader);
+        const { mutation } = readAction(readers.at(index));
         if (mutation === null) {
           throw new RemoteException(
             'DoNotRetryIOException',
@@ -392,13 +373,7 @@ export class Multi {
       } catch (error) {
         outcome.error ??= error;
       }
-      actions.push({
-        index,
-        error: null,
-        result: undefined,
-        existenceOnly: false,
-        serviceResult: null,
-      });
+      actions.push(newOutcome(index));
     }
     if (outcome.error !== null) return outcome;
     const changed = this.#change(batch, found, mutations, condition).then(
@@ -490,53 +465,10 @@ function readActionMutation(reader: ProtoReader, batch: Batch): ByteMutation {
   }
 }
 
-function skipActions({ block }: Batch, actions: readonly ProtoReader[]): void {
+function skipActions({ block }: Batch, actions: ActionList): void {
   if (block.isAbsent) return;
-  for (const action of actions) {
-    const { mutation } = readAction(action);
+  for (let at = 0; at < actions.count; at++) {
+    const { mutation } = readAction(actions.at(at));
     if (mutation !== null) skipMutation(mutation, block);
   }
-}
-
-function multiAnswer(call: RpcCall, outcomes: readonly RegionOutcome[]): RpcAnswer {
-  const writer = new ProtoWriter(1024);
-  const results = new ResultWriter(writer, call.peer);
-  let processed: boolean | null = null;
-  for (const outcome of outcomes) {
-    const mark = writer.begin(1);
-    if (outcome.error !== null) writeException(writer, 2, outcome.error);
-    else {
-      for (const action of outcome.actions) writeOutcome(results, action, outcome.processed);
-      if (outcome.processed !== null) {
-        writer.bool(3, outcome.processed);
-        processed = outcome.processed;
-      }
-    }
-    writer.end(mark);
-  }
-  if (processed !== null) writer.bool(2, processed);
-  return { message: writer.take(), cells: results.cells };
-}
-
-function writeOutcome(results: ResultWriter, action: Outcome, processed: boolean | null): void {
-  const { writer } = results;
-  const mark = writer.begin(1);
-  writer.uint32(1, action.index);
-  if (action.error !== null) writeException(writer, 3, action.error);
-  else if (action.serviceResult !== null) writer.bytes(4, action.serviceResult);
-  else if (action.result !== undefined) {
-    const result = writer.begin(2);
-    writeGetResult(results, action.result, action.existenceOnly);
-    writer.end(result);
-  } else if (processed !== false) writer.empty(2);
-  writer.end(mark);
-}
-
-/** A NameBytesPair of the class and the text. */
-function writeException(writer: ProtoWriter, field: number, error: unknown): void {
-  const { className, stackTrace } = exceptionOf(error);
-  const mark = writer.begin(field);
-  writer.string(1, className);
-  writer.bytes(2, Buffer.from(stackTrace, 'utf8'));
-  writer.end(mark);
 }

@@ -1,17 +1,17 @@
 /** A look ahead at the rows that a batch is going to put. */
 import { MUTATE_PUT } from '../../../engine/index.ts';
-import { MalformedMessageException, ProtoReader } from '../../../wire/index.ts';
+import { MalformedMessageException } from '../../../wire/index.ts';
+import type { ProtoReader } from '../../../wire/index.ts';
+import type { ActionList } from './action_list.ts';
 
-/** Whether one of the Actions puts a row that passes the test, or may. The readers stay where they are. */
-export function putsAny(
-  actions: readonly ProtoReader[],
-  test: (row: Uint8Array) => boolean,
-): boolean {
+/** Whether one of the Actions puts a row that passes the test, or may. */
+export function putsAny(actions: ActionList, test: (row: Uint8Array) => boolean): boolean {
   try {
-    return actions.some(({ buf, at, end }) => {
-      const row = rowOfPut(new ProtoReader(buf, at, end));
-      return row !== null && test(row);
-    });
+    for (let at = 0; at < actions.count; at++) {
+      const row = rowOfPut(actions.at(at));
+      if (row !== null && test(row)) return true;
+    }
+    return false;
   } catch (error) {
     // The action is refused when its turn comes; those behind it may put any row.
     if (error instanceof MalformedMessageException) return true;

@@ -1,0 +1,93 @@
+/** What became of a batch's actions, and its answer (messages: multi.ts). */
+import type { Result } from '../../../model/index.ts';
+import { ProtoWriter, ResultWriter } from '../../../wire/index.ts';
+import { exceptionOf } from '../exceptions.ts';
+import type { RpcAnswer, RpcCall } from '../service.ts';
+import { writeGetResult } from './get.ts';
+
+/** What became of one action. */
+export interface Outcome {
+  readonly index: number;
+  error: unknown;
+  /** Of a get, increment or append; undefined for a put or delete, whose result is empty. */
+  result: Result | null | undefined;
+  existenceOnly: boolean;
+  /** Answer of a service call: a CoprocessorServiceResult. */
+  serviceResult: Uint8Array | null;
+}
+
+/** What became of one region's actions. */
+export interface RegionOutcome {
+  /** A number is the index of a put that was committed with others: thousands of objects would cost a tenth of the batch. */
+  readonly actions: (Outcome | number)[];
+  error: unknown;
+  /** Of an atomic one. */
+  processed: boolean | null;
+}
+
+/** Of an action that has not failed, and has nothing to tell as yet. */
+export const newOutcome = (index: number): Outcome => ({
+  index,
+  error: null,
+  result: undefined,
+  existenceOnly: false,
+  serviceResult: null,
+});
+
+/** The writes that were committed at once have failed after all. */
+export function failWrites({ actions }: RegionOutcome, error: unknown): void {
+  for (const [at, action] of actions.entries()) {
+    const outcome = typeof action === 'number' ? newOutcome(action) : action;
+    if (outcome.result === undefined) outcome.error ??= error;
+    actions[at] = outcome;
+  }
+}
+
+/** The MultiResponse. */
+export function multiAnswer(call: RpcCall, outcomes: readonly RegionOutcome[]): RpcAnswer {
+  const writer = new ProtoWriter(1024);
+  const results = new ResultWriter(writer, call.peer);
+  let processed: boolean | null = null;
+  for (const outcome of outcomes) {
+    const mark = writer.begin(1);
+    if (outcome.error !== null) writeException(writer, 2, outcome.error);
+    else {
+      for (const action of outcome.actions) writeOutcome(results, action, outcome.processed);
+      if (outcome.processed !== null) {
+        writer.bool(3, outcome.processed);
+        processed = outcome.processed;
+      }
+    }
+    writer.end(mark);
+  }
+  if (processed !== null) writer.bool(2, processed);
+  return { message: writer.take(), cells: results.cells };
+}
+
+function writeOutcome(
+  results: ResultWriter,
+  action: Outcome | number,
+  processed: boolean | null,
+): void {
+  const { writer } = results;
+  const mark = writer.begin(1);
+  writer.uint32(1, typeof action === 'number' ? action : action.index);
+  if (typeof action === 'number') writer.empty(2);
+  else if (action.error !== null) writeException(writer, 3, action.error);
+  else if (action.serviceResult !== null) writer.bytes(4, action.serviceResult);
+  else if (action.result !== undefined) {
+    const result = writer.begin(2);
+    writeGetResult(results, action.result, action.existenceOnly);
+    writer.end(result);
+  } else if (processed !== false) writer.empty(2);
+  writer.end(mark);
+}
+
+/** A NameBytesPair of the class and the text. */
+function writeException(writer: ProtoWriter, field: number, error: unknown): void {
+  const { className, stackTrace } = exceptionOf(error);
+  const mark = writer.begin(field);
+  writer.string(1, className);
+  writer.bytes(2, Buffer.from(stackTrace, 'utf8'));
+  writer.end(mark);
+}
