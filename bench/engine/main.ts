@@ -88,6 +88,25 @@ class Lines {
   }
 }
 
+/** A step while it is measured. */
+interface Work extends Step {
+  /** Stores that do not take part, and why. */
+  readonly without: Record<string, string>;
+  readonly lines: Lines;
+}
+
+/** Each round starts with another, so that none always comes first. */
+const rotated = <T>(all: readonly T[], round: number): T[] =>
+  all.map((_, i) => all[(i + round) % all.length]!);
+
+/** The index behind the step at `from` and those of its curve. */
+function endOfCurve(steps: readonly Step[], from: number): number {
+  const { curve } = steps[from]!.workload;
+  let to = from + 1;
+  while (curve !== undefined && steps[to]?.workload.curve === curve) to++;
+  return to;
+}
+
 /** One run: the plan is carried out step by step. */
 class Run {
   readonly #plan: Plan;
@@ -125,11 +144,12 @@ class Run {
     };
     this.#limits = await this.#measureLimits();
     const workloads: WorkloadResult[] = [];
-    for (const [i, step] of steps.entries()) {
-      const results = await this.#measure(step, i);
+    for (let from = 0, to = 0; from < steps.length; from = to) {
+      to = endOfCurve(steps, from);
+      const results = await this.#measure(from, to);
       workloads.push(...results);
       for (const result of results) process.stdout.write(`${tableOf(result)}\n`);
-      this.#dropAfter(i);
+      for (let index = from; index < to; index++) this.#dropAfter(index);
       const tookSeconds = Math.round(this.seconds);
       log(`${tookSeconds} s`);
       // After each: a run that is stopped leaves what it has.
@@ -137,7 +157,7 @@ class Run {
       const run = { ...about, mode, tookSeconds, limits: this.#limits, workloads };
       if (options.save === null) continue;
       saveEngine(run, options.save);
-      if (i === steps.length - 1 && !(await savePlotsOf(run, options.save))) {
+      if (to === steps.length && !(await savePlotsOf(run, options.save))) {
         log('no PNGs: npm run bench:peers installs what draws them');
       }
     }
@@ -151,36 +171,44 @@ class Run {
     return answer.ok && 'limits' in answer ? answer.limits : null;
   }
 
-  async #measure({ workload, subjects, rounds }: Step, index: number): Promise<WorkloadResult[]> {
-    const { options } = this.#plan;
+  /** The steps from `from` up to `to`, which take turns within each round. */
+  async #measure(from: number, to: number): Promise<WorkloadResult[]> {
     const { names, missing } = this.#available;
-    const without: Record<string, string> = { ...missing, ...workload.without };
-    const lines = new Lines(workload);
+    const works = this.#plan.steps.slice(from, to).map((step): Work => {
+      const without = { ...missing, ...step.workload.without };
+      return { ...step, without, lines: new Lines(step.workload) };
+    });
     // What is measured beside a store may need Cellar's files of the same rows.
-    const first = workload.data !== undefined && names.includes('cellar') ? 'cellar' : null;
-    if (first !== null) await this.#datasets.load(first, workload.data!);
+    for (const { data } of works.map(({ workload }) => workload)) {
+      if (data !== undefined && names.includes('cellar')) await this.#datasets.load('cellar', data);
+    }
     const start = this.seconds;
+    const { workload: last, rounds } = works.at(-1)!;
     for (let round = 0; round < rounds; round++) {
-      if (!this.#schedule.mayRun(index, round, this.seconds, this.seconds - start)) {
-        log(`${workload.id}: ${round} rounds, as the budget allows`);
+      if (!this.#schedule.mayRun(to - 1, round, this.seconds, this.seconds - start)) {
+        log(`${last.id}: ${round} rounds, as the budget allows`);
         break;
       }
-      this.#roundsRun[index] = round + 1;
-      // Each round starts with another store, so that none always comes first.
-      const order = subjects.map((_, i) => subjects[(i + round) % subjects.length]!);
-      for (const subject of order) {
-        if (without[subject] !== undefined) continue;
-        const answer = await this.#runOne(workload, subject);
-        if (!answer.ok) {
-          without[subject] = answer.reason;
-          if (!answer.unsupported) log(`${workload.id} ${subject}: ${answer.reason}`);
-        } else if ('measure' in answer) {
-          lines.add(workload.id, subject, answer.measure, answer.rssBytes);
-        }
+      for (let index = from; index < to; index++) this.#roundsRun[index] = round + 1;
+      for (const work of rotated(works, round)) await this.#round(work, round);
+    }
+    return works.flatMap(({ workload, subjects, without, lines }) => {
+      const memory = workload.memory?.(this.#plan.options.sizes) ?? SHIPPED_MEMORY;
+      return lines.results(subjects, without, (head) => ({ limit: this.#limitOf(head), memory }));
+    });
+  }
+
+  async #round({ workload, subjects, without, lines }: Work, round: number): Promise<void> {
+    for (const subject of rotated(subjects, round)) {
+      if (without[subject] !== undefined) continue;
+      const answer = await this.#runOne(workload, subject);
+      if (!answer.ok) {
+        without[subject] = answer.reason;
+        if (!answer.unsupported) log(`${workload.id} ${subject}: ${answer.reason}`);
+      } else if ('measure' in answer) {
+        lines.add(workload.id, subject, answer.measure, answer.rssBytes);
       }
     }
-    const memory = workload.memory?.(options.sizes) ?? SHIPPED_MEMORY;
-    return lines.results(subjects, without, (head) => ({ limit: this.#limitOf(head), memory }));
   }
 
   async #runOne(workload: Workload, subject: string): Promise<ChildAnswer> {

@@ -76,6 +76,8 @@ export interface WorkloadHead {
 export interface Workload extends WorkloadHead {
   /** The rows that the store holds already: made once and used by every workload that names them (datasets.ts). */
   readonly data?: string;
+  /** Neighbours of one curve are compared with each other, so they take turns in each round as stores do. */
+  readonly curve?: string;
   /** By default as Cellar is shipped. */
   readonly memory?: (sizes: Sizes) => Memory;
   readonly autoCompact?: boolean;

@@ -73,6 +73,7 @@ function workloadOf(share: number, regions: number): Workload {
     better: 'more',
     limit: RANDOM_COPY,
     data: name,
+    curve: `growth-r${regions}`,
     rivals: [],
     stores: ['cellar'],
     seconds: ({ warmMs, measureMs, growthHotRows }) =>
@@ -106,6 +107,6 @@ function workloadOf(share: number, regions: number): Workload {
 /** Seconds that loading a store of the curves takes, about. */
 export const growthLoadSeconds = (rows: number): number => rows / LOADED_PER_SECOND;
 
-export const GROWTH: readonly Workload[] = GROWTH_SHARES.flatMap((share) =>
-  GROWTH_REGIONS.map((regions) => workloadOf(share, regions)),
+export const GROWTH: readonly Workload[] = GROWTH_REGIONS.flatMap((regions) =>
+  GROWTH_SHARES.map((share) => workloadOf(share, regions)),
 );
