@@ -1,5 +1,6 @@
 /** Small requests that ask for much. */
 import { expect, test } from 'vitest';
+import { LogFailedException } from '../../../src/wal/index.ts';
 import { ProtoReader, compressorOf, readGet } from '../../../src/wire/index.ts';
 import { batchOf, tally } from './batches.ts';
 import { FrameClient, requestFrame } from './frame_client.ts';
@@ -194,4 +195,37 @@ test('what open scanners keep of their requests is bounded, and given back', asy
   expect(await outcomeOf(at.client.call('Scan', request))).toBe('RegionTooBusyException');
   await at.client.call('Scan', nextScan(id, { close: true }));
   expect(await outcomeOf(at.client.call('Scan', request))).toBe('answered');
+});
+
+test.each([false, true])('increments that fail count for the answer: %s', async (waits) => {
+  await using at = await served({ limits: { scanBytesMax: 100_000 } });
+  await at.store.table('t').put('r', { 'f:q': 'no long' });
+  const increment = { type: INCREMENT, row: 'r', values: { 'f:q': '12345678' } };
+  const request = batchOf(at.name, (actions) => {
+    for (let i = 0; i < 1000; i++)
+      nested(actions, 3, (w) => nested(w, 2, (m) => writeMutation(m, increment)));
+  });
+  const open = waits ? at.store.server.catalog.get('t').closeGate() : null;
+  const answer = at.client.call('Multi', request);
+  await outcomeOf(at.client.call('None', request));
+  open?.();
+  const { DoNotRetryIOException: told = 0, ...refused } = tally((await answer).message);
+  expect(refused).toEqual({ MultiActionResultTooLarge: 1000 - told });
+  expect(told).toBeGreaterThan(0);
+  expect(told).toBeLessThan(200);
+});
+
+test('increments that a failed log may have taken are not told that they had no room', async () => {
+  await using at = await served({ limits: { scanBytesMax: 10_000 } });
+  const increment = { type: INCREMENT, row: 'r', values: { 'f:q': '12345678' } };
+  const request = batchOf(at.name, (actions) => {
+    for (let i = 0; i < 100; i++)
+      nested(actions, 3, (w) => nested(w, 2, (m) => writeMutation(m, increment)));
+  });
+  const open = at.store.server.catalog.get('t').closeGate();
+  const answer = at.client.call('Multi', request);
+  await outcomeOf(at.client.call('None', request));
+  at.store.server.logFailed(new LogFailedException('a sync failed', '/data/wal'));
+  open();
+  expect(tally((await answer).message)).toEqual({ RegionServerAbortedException: 100 });
 });

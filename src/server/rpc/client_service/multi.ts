@@ -270,7 +270,7 @@ export class Multi {
     for (const { found, mutation, index, at } of gathered) {
       const outcome = newOutcome(index);
       puts.outcomes[at] = outcome;
-      if (error !== null) outcome.error = error;
+      if (error !== null) outcome.error = this.#failure(batch, error);
       else this.#mutateOrFail(batch, found, mutation, outcome);
     }
   }
@@ -279,8 +279,19 @@ export class Multi {
     try {
       this.#mutate(batch, found, mutation, outcome);
     } catch (error) {
-      outcome.error = error;
+      outcome.error = this.#failure(batch, error);
     }
+  }
+
+  /** The batch is answered when the work is over; a failure is the outcome's. */
+  #waitFor(batch: Batch, work: Promise<void>, outcome: Outcome | RegionOutcome): void {
+    const failed = (error: unknown): void => void (outcome.error = this.#failure(batch, error));
+    batch.pending.push(work.catch(failed));
+  }
+
+  /** What a change is answered with. When the store has stopped it may have been made, and a refusal for room would deny that. */
+  #failure({ room }: Batch, error: unknown): unknown {
+    return this.#engine.queue.stopped === null ? room.failure(error) : error;
   }
 
   #mutate(batch: Batch, found: FoundRegion, mutation: ByteMutation, outcome: Outcome): void {
@@ -292,14 +303,14 @@ export class Multi {
         return;
       }
       const written = rows.write(found.table, mutation).then(() => undefined);
-      batch.pending.push(written.catch((error: unknown) => void (outcome.error = error)));
+      this.#waitFor(batch, written, outcome);
       return;
     }
     const isDelete = mutation.type === MUTATE_DELETE;
     const answered = rows
       .mutateRow(found.table, [mutation], null, isDelete ? batch.batchMs : 0, batch.room)
       .then(({ result }) => void (outcome.result = answerOf(mutation, result)));
-    batch.pending.push(answered.catch((error: unknown) => void (outcome.error = error)));
+    this.#waitFor(batch, answered, outcome);
     if (!isDelete) batch.batchMs = this.#engine.reads.clock.followedMs();
   }
 
@@ -347,7 +358,7 @@ export class Multi {
     const answered = this.#endpoints
       .run(found, reader)
       .then((result) => void (outcome.serviceResult = result.serviceResult()));
-    batch.pending.push(answered.catch((error: unknown) => void (outcome.error = error)));
+    this.#waitFor(batch, answered, outcome);
   }
 
   /** All mutations or none; in the error case the region's outcome is the error alone. */
@@ -384,7 +395,7 @@ export class Multi {
         if (first !== undefined && result !== null) first.result = result;
       },
     );
-    batch.pending.push(changed.catch((error: unknown) => void (outcome.error = error)));
+    this.#waitFor(batch, changed, outcome);
     return outcome;
   }
 
