@@ -2,8 +2,9 @@ import { defineConfig } from 'vitest/config';
 
 /** Suites that kill processes or cut the power step by step: a third of all the time. `npm run test:crashes`; CI runs both. */
 const CRASHES = [
-  'test/process/{*_kill,exactly_once,interrupt}.test.ts',
-  'test/faults/sync_switches.test.ts',
+  'test/process/{*kill,exactly_once,interrupt}.test.ts',
+  'test/faults/{sync_switches,oracle_lead}.test.ts',
+  'test/{txn/crashes,engine/regions_crash,backup/crash}.test.ts',
 ];
 
 export default defineConfig({
