@@ -13,7 +13,7 @@ export function addResetCommands(program: Command, context: CliContext): void {
       ask(context, command, { verb: 'fixture', fixture, done: `Kept fixture ${fixture}` }),
     );
   withServer(program.command('reset [FIXTURE]'))
-    .description('return a running server in memory to a fixture; without one, drop all it holds')
+    .description('return a running server to a fixture; without one, drop all it holds')
     .action((fixture: string | undefined, _: unknown, command: Command) => {
       const done = fixture === undefined ? 'The store is empty' : `Returned to fixture ${fixture}`;
       return ask(context, command, { verb: 'reset', fixture, done });

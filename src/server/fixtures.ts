@@ -63,10 +63,17 @@ export class Fixtures {
     const fixture = this.#byName.get(name);
     if (fixture === undefined) {
       throw new IllegalArgumentException(
-        `there is no fixture '${name}': name it by keepFixture or 'cellar fixture'`,
+        `there is no fixture '${name}': name it by keepFixture, 'cellar fixture' or POST /api/admin/fixture; a reset to nothing removes fixtures`,
       );
     }
     const { admin } = this.#connection;
+    // Before anything is dropped or disabled: an application that tidies up snapshots may have taken it.
+    const snapshots = (await admin.listSnapshots()).map((one) => one.name);
+    if (fixture.snapshot !== null && !snapshots.includes(fixture.snapshot)) {
+      throw new IllegalArgumentException(
+        `fixture '${name}' is lost: its snapshot ${fixture.snapshot} was deleted. Nothing was reset`,
+      );
+    }
     await this.#rollBackUndecided();
     const kept = new Set(fixture.tables);
     for (const table of await admin.listTables()) {

@@ -75,3 +75,10 @@ test.each([
 ])('$text', ({ text, want }) => {
   expect(parseHostPort(text)).toEqual(want);
 });
+
+test('a server that is not there is told as such', async () => {
+  const gone = await startServer({ port: 0 });
+  const client = clientOf(gone);
+  await gone.close();
+  await expect(client.post('/api/admin/reset', {})).rejects.toThrow(/no server listens there/);
+});

@@ -71,6 +71,15 @@ test('a fixture may be empty, and must be named before', async () => {
   await expect(server.reset('unknown')).rejects.toThrow(/no fixture 'unknown'/);
 });
 
+test('a fixture whose snapshot was deleted is refused before anything changes', async () => {
+  await fill('t', 1);
+  await server.keepFixture('start');
+  await fill('later', 2);
+  await server.connection.admin.deleteSnapshot('fixture.start');
+  await expect(server.reset('start')).rejects.toThrow(/snapshot fixture\.start was deleted/);
+  expect(await holdings()).toEqual({ t: 1, later: 2 });
+});
+
 test('snapshots that a test took go; earlier ones and other fixtures stay', async () => {
   const { admin } = server.connection;
   await fill('t', 1);

@@ -116,7 +116,7 @@ export class ApiClient {
       status = response.status;
       text = await response.text();
     } catch (error) {
-      const why = stop.signal.aborted ? `no answer within ${timeoutMs} ms` : String(error);
+      const why = stop.signal.aborted ? `no answer within ${timeoutMs} ms` : reasonOf(error);
       throw new NoAnswerException(`${this.url}${path}: ${why}`, { cause: error });
     } finally {
       timer.cancel();
@@ -151,6 +151,14 @@ export class ApiClient {
     if (user === undefined) return {};
     return { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}` };
   }
+}
+
+/** Node's fetch says 'fetch failed' of everything, and why in its cause. */
+function reasonOf(error: unknown): string {
+  const cause = error instanceof Error ? error.cause : null;
+  if (!(cause instanceof Error)) return String(error);
+  const isRefused = 'code' in cause && cause.code === 'ECONNREFUSED';
+  return isRefused ? 'connection refused: no server listens there' : String(cause);
 }
 
 function jsonOf(text: string, where: string): ApiJson {
