@@ -1,12 +1,6 @@
 /**
  * Backups, exports, restores and forks of one table, each beside what it can be judged by in the same run: a full backup beside
  * a plain copy with sync of the same bytes, an incremental one beside the full one, our Export beside HBase's on the same rows.
- *
- *     npm run bench:backup                    500 MB, three rounds, into bench/results/backup.{json,md} and bench/plots/backup-*.svg
- *     npm run bench:backup -- --mb 2000       as large as asked for
- *     npm run bench:backup -- --only load,backup
- *     npm run bench:backup -- --suite DIR     DIR/install fetches HBase (default: scripts/interop)
- *     npm run bench:backup -- --quick         8 MB, one round: does it work; no figures to compare by
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -38,6 +32,20 @@ const STEPS = [
 /** Names of steps without the format of an export. */
 const stepName = (step: string): string => step.split(' ')[0]!;
 
+const USAGE = `npm run bench:backup -- [options]
+
+Writes bench/results/backup.{json,md} and bench/plots/backup-*.svg.
+
+  --mb N          size of the table; default 500
+  --rounds N      default 3
+  --only a,b      parts, such as load,backup
+  --suite DIR     DIR/install fetches HBase; default scripts/interop
+  --hbase-rows N  for the export beside HBase's; default 200000
+  --dir FOLDER    where the data lie meanwhile
+  --save NAME     of the results
+  --quick         8 MB, one round: does it work; no figures to compare by
+`;
+
 const { values: flags } = parseArgs({
   options: {
     mb: { type: 'string', default: '500' },
@@ -48,8 +56,13 @@ const { values: flags } = parseArgs({
     suite: { type: 'string', default: path.join(ROOT, 'scripts', 'interop') },
     dir: { type: 'string', default: path.join(ROOT, 'bench', 'peers', 'backup-data') },
     save: { type: 'string' },
+    help: { type: 'boolean', short: 'h', default: false },
   },
 });
+if (flags.help) {
+  process.stdout.write(USAGE);
+  process.exit(0);
+}
 const megabytes = flags.quick ? 8 : Number(flags.mb);
 const rounds = flags.quick ? 1 : Number(flags.rounds);
 const hbaseRows = flags.quick ? 5_000 : Number(flags['hbase-rows']);

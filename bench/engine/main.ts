@@ -144,8 +144,8 @@ class Run {
     };
     this.#limits = await this.#measureLimits();
     const workloads: WorkloadResult[] = [];
-    for (let from = 0, to = 0; from < steps.length; from = to) {
-      to = endOfCurve(steps, from);
+    for (let from = 0; from < steps.length; from = endOfCurve(steps, from)) {
+      const to = endOfCurve(steps, from);
       const results = await this.#measure(from, to);
       workloads.push(...results);
       for (const result of results) process.stdout.write(`${tableOf(result)}\n`);
@@ -153,7 +153,8 @@ class Run {
       const tookSeconds = Math.round(this.seconds);
       log(`${tookSeconds} s`);
       // After each: a run that is stopped leaves what it has.
-      const mode = `${options.mode}, ${roundsText(this.#roundsRun)}, peers: ${options.peers}`;
+      const among = options.subjects.filter((name) => name !== 'cellar').join(', ');
+      const mode = `${options.mode}, ${roundsText(this.#roundsRun)}, peers: ${among || options.peers}`;
       const run = { ...about, mode, tookSeconds, limits: this.#limits, workloads };
       if (options.save === null) continue;
       saveEngine(run, options.save);

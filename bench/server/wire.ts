@@ -2,12 +2,6 @@
  * What an operation costs the server, told by a client that only writes requests and counts the bytes of answers
  * (wire_client.ts): operations, or cells, a second of wall time and a second of the server's processor time, and its memory then. Needs no Java;
  * Linux.
- *
- *     node bench/peers/dist/bench/server/wire.js [--only scan,put…] [--seconds S] [--rows N] [--durability D]
- *         [--profile FOLDER] [--threads]
- *
- * Each work goes on for S seconds of the server's processor time. `--profile` runs the server with --cpu-prof,
- * `--threads` tells for each of its threads how long it ran and how often it went to sleep for an operation.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -19,6 +13,16 @@ import { cpuSecondsOf, rssBytesOf, threadsOf } from './processes.ts';
 import type { ThreadFigures } from './processes.ts';
 import { Message, WireClient, cellOf, numbersOf } from './wire_client.ts';
 
+const USAGE = `npm run bench:wire -- [options]
+
+  --only a,b        works, such as scan,put
+  --seconds N       of the server's processor time for each; default 3
+  --rows N          default 100000
+  --durability D    default SYNC_WAL
+  --profile FOLDER  run the server with --cpu-prof
+  --threads         tell for each of its threads how long it ran, and how often it went to sleep for an operation
+`;
+
 const { values } = parseArgs({
   options: {
     only: { type: 'string', default: '' },
@@ -27,8 +31,13 @@ const { values } = parseArgs({
     durability: { type: 'string', default: 'SYNC_WAL' },
     profile: { type: 'string' },
     threads: { type: 'boolean', default: false },
+    help: { type: 'boolean', short: 'h', default: false },
   },
 });
+if (values.help) {
+  process.stdout.write(USAGE);
+  process.exit(0);
+}
 const rows = Number(values.rows);
 const VALUE = Buffer.alloc(100);
 /** Columns of a row of the table `wide`. */

@@ -159,7 +159,7 @@ function growthMemory(runs: Runs): Found | null {
       if (value === undefined || (worst !== null && value <= worst.value)) continue;
       worst = {
         value,
-        detail: `at ${Math.round(50 * share)} parts of the rows, ${regions} regions`,
+        detail: `at ${Math.round(100 * share)} % of the largest store's rows, in ${regions} regions`,
       };
     }
   }

@@ -161,7 +161,7 @@ const SERVER: readonly Goal[] = [
   {
     id: 'server-throughput',
     issue: 10,
-    work: 'worst throughput, over its goal (3 × HBase or 0.8 × null)',
+    work: 'worst throughput, over its goal: the lower of 3 × HBase and 0.8 × null',
     measure: { kind: 'serverThroughput' },
     unit: '×',
     bound: { least: 1 },

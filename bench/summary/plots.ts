@@ -16,9 +16,9 @@ export function summaryPlots(verdicts: readonly Verdict[], runs: Runs): Plot[] {
     const svg = ratiosPlot(embedded, {
       title: 'Cellar beside the best embedded peer of each work',
       subtitle:
-        'Of lmdb, better-sqlite3, classic-level and rocksdb the one that is fastest at it; same durability, same memory, same rows',
+        'The fastest at it of the peers in its run; same durability and rows, and the same memory for all but lmdb, which has no limit',
       axis: 'times as fast as the best peer (right of 1: Cellar is ahead)',
-      note: noteOf(runs.engine),
+      note: noteOf({ ...runs.engine, mode: 'peers and rounds of each run: docs/bench.md' }),
     });
     plots.push({ name: 'speed-embedded', svg });
   }

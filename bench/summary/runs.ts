@@ -46,7 +46,7 @@ export interface Runs {
 }
 
 /** The engine's whole run takes hours. Workloads that it lacks are taken from runs that were saved under these names. */
-const RUNS_APART: readonly string[] = ['load', 'growth', 'further'];
+const RUNS_APART: readonly string[] = ['load', 'growth', 'further', 'peers'];
 
 /** Reads NAME.json of each bench; `engine` is the name of the engine's results. */
 export function readRuns(results: string, engine: string): Runs {

@@ -1,11 +1,11 @@
 /**
  * `npm run bench:txn`: the oracle and two-phase ingestion, beside plain writes and a bare HTTP server in the same run. Writes
- * JSON and a plot to bench/results/txn. `--seconds N` is the time of each figure (default 3), `--quick` a tenth of all, `--gb N` the
- * size of the large transaction (default 1; 0: none).
+ * JSON and a plot to bench/results/txn.
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { parseArgs } from 'node:util';
 import { intervals } from './intervals.ts';
 import type { IntervalPoint } from './intervals.ts';
 import { ingestion, preparedLatency } from './ingestion.ts';
@@ -14,14 +14,30 @@ import type { LargeFigures } from './large.ts';
 import { allocations, httpRates } from './oracle_rates.ts';
 import { plotOfIntervals } from './plot.ts';
 
-const argument = (name: string): string | undefined => {
-  const at = process.argv.indexOf(name);
-  return at < 0 ? undefined : process.argv[at + 1];
-};
-const isQuick = process.argv.includes('--quick');
-const seconds = Number(argument('--seconds') ?? (isQuick ? 0.5 : 3));
-const gb = Number(argument('--gb') ?? (isQuick ? 0.1 : 1));
-const out = argument('--out') ?? path.resolve('bench/results/txn');
+const USAGE = `npm run bench:txn -- [options]
+
+  --seconds N   of each figure; default 3
+  --gb N        size of the large transaction; default 1, 0 for none
+  --quick       a tenth of all
+  --out FOLDER  default bench/results/txn
+`;
+
+const { values } = parseArgs({
+  options: {
+    seconds: { type: 'string' },
+    gb: { type: 'string' },
+    quick: { type: 'boolean', default: false },
+    out: { type: 'string', default: path.resolve('bench/results/txn') },
+    help: { type: 'boolean', short: 'h', default: false },
+  },
+});
+if (values.help) {
+  process.stdout.write(USAGE);
+  process.exit(0);
+}
+const { quick: isQuick, out } = values;
+const seconds = Number(values.seconds ?? (isQuick ? 0.5 : 3));
+const gb = Number(values.gb ?? (isQuick ? 0.1 : 1));
 
 const dir = mkdtempSync(path.join(tmpdir(), 'cellar-bench-txn-'));
 try {
