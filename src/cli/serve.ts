@@ -22,6 +22,8 @@ import { DEMO_TABLE } from './demo/data.ts';
 import { demoCommands, describeHoldings, loadDemo } from './demo/demo.ts';
 import { readConfig } from './config_file.ts';
 import { demoProgress } from './demo/progress.ts';
+import { addGatewayFlags, describeGateways, gatewaysOf } from './gateway_options.ts';
+import type { GatewayFlags } from './gateway_options.ts';
 import { programName, shellWord } from './program_name.ts';
 
 const DURABILITIES = ['SKIP_WAL', 'ASYNC_WAL', 'SYNC_WAL', 'FSYNC_WAL'] as const;
@@ -74,7 +76,7 @@ export interface ServeHost {
   readonly variables?: Readonly<Record<string, string | undefined>>;
 }
 
-export interface ServeOptions {
+export interface ServeOptions extends GatewayFlags {
   /** A file of knobs and credentials. */
   readonly config?: string;
   /** Knobs and options of `open`, as NAME=VALUE. */
@@ -165,6 +167,7 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
         await runServe({ ...options, set, ...(folder === undefined ? {} : { dir: folder }) }, host),
       );
     });
+  addGatewayFlags(serve, parseDoorPort);
   addOptionFlags(serve);
   return serve;
 }
@@ -194,7 +197,7 @@ export function parsePort(text: string): number {
   return port;
 }
 
-function parseDoorPort(text: string): DoorPort {
+export function parseDoorPort(text: string): DoorPort {
   return text === 'off' ? text : parsePort(text);
 }
 
@@ -274,6 +277,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       env: host.env,
       host: options.host,
       ...withApi(doors, { ...config.api, allowReset: options.allowReset === true }),
+      ...gatewaysOf(options),
       ...(options.advertise === undefined ? {} : { advertise: options.advertise }),
       logger,
     });
@@ -384,6 +388,7 @@ function describeDoors(
     ...(rpc === null ? [] : [`${rpc} for HBase's clients`]),
     ...(zookeeper === null ? [] : [`${zookeeper} as their ZooKeeper`]),
     ...(http === null ? [] : [`${http} (/health, /metrics)`]),
+    ...describeGateways(addresses),
   ];
   return [
     ...doors.map((door, i) => `  ${i === 0 ? 'listens' : '       '}     ${door}`),

@@ -1,4 +1,6 @@
 export { BindException } from './errors.ts';
+export { GATEWAYS } from './gateway/gateways.ts';
+export type { GatewayName } from './gateway/gateways.ts';
 export { HTTP_HOST, HTTP_LIMITS, HTTP_PORT } from './http/limits.ts';
 export type { HttpLimits } from './http/limits.ts';
 export { advertiseAt } from './http/advertise.ts';
@@ -10,6 +12,7 @@ export { RPC_PORT, ZOOKEEPER_PORT, startServer } from './server.ts';
 export type {
   Announcing,
   DoorOptions,
+  GatewayOptions,
   RunningServer,
   ServerAddresses,
   ServerOptions,

@@ -5,12 +5,16 @@
 import type { Socket } from 'node:net';
 import type { FastifyBaseLogger } from 'fastify';
 import { StoreConnection, open } from '../embedded/index.ts';
+import { GATEWAY_LIMITS } from '../gateway/index.ts';
+import type { GatewayLimits } from '../gateway/index.ts';
 import { realEnv } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
 import type { Connection } from '../model/index.ts';
 import type { Door } from './door.ts';
 import { Fixtures } from './fixtures.ts';
+import { GATEWAYS } from './gateway/gateways.ts';
+import type { GatewayKind } from './gateway/gateways.ts';
 import { HTTP_HOST, HTTP_LIMITS, HTTP_PORT } from './http/limits.ts';
 import type { HttpLimits } from './http/limits.ts';
 import type { ApiOptions } from './http/api/index.ts';
@@ -36,6 +40,10 @@ export interface DoorOptions {
   readonly port?: number;
 }
 
+export interface GatewayOptions extends DoorOptions {
+  readonly limits?: Partial<GatewayLimits>;
+}
+
 export interface ServerOptions {
   /** The store to serve. It stays the caller's: close it after the server. Absent: a store in memory of the server's own. */
   readonly connection?: Connection;
@@ -54,6 +62,12 @@ export interface ServerOptions {
     /** Of /api/…: who may call it, and what it answers. */
     readonly api?: ApiOptions;
   };
+  /** HBase's Thrift 1 API on a port of its own, 9090 by default. Absent: off. */
+  readonly thrift?: GatewayOptions;
+  /** HBase's Thrift 2 API, on port 9091 by default. Absent: off. */
+  readonly thrift2?: GatewayOptions;
+  /** HBase's REST API, on port 8080 by default. Absent: off. */
+  readonly rest?: GatewayOptions;
   /** Told to clients as the server's address, e.g. behind a port mapping. Default: where each client has arrived. */
   readonly advertise?: HostPort;
   /** pino or alike. Absent: nothing is logged. */
@@ -67,6 +81,11 @@ export interface ServerAddresses {
   readonly zookeeper: string | null;
   /** A URL. */
   readonly http: string | null;
+  /** `host:port`; absent, like the next two, if the gateway is off. */
+  readonly thrift?: string;
+  readonly thrift2?: string;
+  /** A URL. */
+  readonly rest?: string;
 }
 
 export interface RunningServer extends AsyncDisposable {
@@ -148,6 +167,7 @@ class Server implements RunningServer {
     const namesNone = rpc === undefined && zookeeper === undefined && http === undefined;
     if (port !== undefined || namesNone) await this.#startShared(port ?? 0);
     else await this.#startEach();
+    await this.#startGateways();
     const { http: httpAddress, rpc: rpcAddress } = this.addresses;
     await announce(this.connection, httpAddress ?? rpcAddress);
     this.#isAnnounced = true;
@@ -171,7 +191,7 @@ class Server implements RunningServer {
 
   async #startEach(): Promise<void> {
     const { rpc, zookeeper, http } = this.#options;
-    const addresses: { -readonly [door in keyof ServerAddresses]: string | null } = {
+    const addresses: { -readonly [door in keyof ServerAddresses]: ServerAddresses[door] } = {
       rpc: null,
       zookeeper: null,
       http: null,
@@ -194,6 +214,31 @@ class Server implements RunningServer {
       }
     }
     this.addresses = addresses;
+  }
+
+  async #startGateways(): Promise<void> {
+    for (const kind of GATEWAYS) {
+      const options = this.#options[kind.name];
+      if (options === undefined) continue;
+      const { address } = await this.#listenFor(this.#gatewayDoor(kind), options, kind.defaultPort);
+      this.addresses = {
+        ...this.addresses,
+        [kind.name]: kind.isHttp ? `http://${address}` : address,
+      };
+    }
+  }
+
+  #gatewayDoor(kind: GatewayKind): Door {
+    const door = kind.open({
+      connection: this.connection,
+      env: this.#env,
+      limits: { ...GATEWAY_LIMITS, ...this.#options[kind.name]?.limits },
+      requests: this.#requests,
+      logger: this.#options.logger,
+      auth: this.#options.http?.api?.auth,
+    });
+    this.#doors.push(door);
+    return door;
   }
 
   #listenFor(door: Door, options: DoorOptions, defaultPort: number): Promise<Listener> {

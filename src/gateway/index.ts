@@ -1,0 +1,7 @@
+export { GATEWAY_LIMITS } from './limits.ts';
+export type { GatewayLimits } from './limits.ts';
+export {
+  ScannerLeases,
+  TooManyScannersException,
+  UnknownScannerException,
+} from './scanner_leases.ts';

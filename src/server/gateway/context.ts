@@ -1,0 +1,18 @@
+import type { FastifyBaseLogger } from 'fastify';
+import type { GatewayLimits } from '../../gateway/index.ts';
+import type { Env } from '../../io/index.ts';
+import type { PortableConnection } from '../../model/index.ts';
+import type { ApiAuth } from '../http/api/index.ts';
+import type { RequestLog } from '../request_log.ts';
+
+/** The dependencies of a gateway's listener, in a server and in `cellar gateway` alike. */
+export interface GatewayContext {
+  /** A store of this process, a Cellar server or Apache HBase. The gateway does not close it. */
+  readonly connection: PortableConnection;
+  readonly env: Env;
+  readonly limits: GatewayLimits;
+  readonly requests: RequestLog;
+  readonly logger: FastifyBaseLogger | undefined;
+  /** The users and tokens of the HTTP API, which also guard REST. */
+  readonly auth: ApiAuth | undefined;
+}

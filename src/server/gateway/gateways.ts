@@ -1,0 +1,19 @@
+/** The gateways that a server or `cellar gateway` can open. Flags and the banner come from this list. */
+import type { Door } from '../door.ts';
+import type { GatewayContext } from './context.ts';
+
+export type GatewayName = 'thrift' | 'thrift2' | 'rest';
+
+export interface GatewayKind {
+  /** Its member in the server's options and addresses; its flag is `--<name>-port`. */
+  readonly name: GatewayName;
+  /** The protocol's name in the help and the banner. */
+  readonly title: string;
+  readonly defaultPort: number;
+  /** Whether its address is a URL rather than `host:port`. */
+  readonly isHttp: boolean;
+  /** Returns the handler of its connections. Must not load a library before the first of them. */
+  open(context: GatewayContext): Door;
+}
+
+export const GATEWAYS: readonly GatewayKind[] = [];
