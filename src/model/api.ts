@@ -314,6 +314,10 @@ export interface Admin {
   /** Refused while it has tables. */
   dropNamespace(name: string): Promise<void>;
   listNamespaces(): Promise<string[]>;
+  /** Returns the attributes of a namespace. Throws NamespaceNotFoundException. */
+  describeNamespace(name: string): Promise<Record<string, string>>;
+  /** Replaces all attributes of a namespace. Throws NamespaceNotFoundException. */
+  alterNamespace(name: string, attributes: Readonly<Record<string, string>>): Promise<void>;
   createTable(spec: TableSpec, options?: CreateTableOptions): Promise<void>;
   /** Changes attributes of the table and of the families named; other families stay as they are. */
   alterTable(spec: TableSpec): Promise<void>;

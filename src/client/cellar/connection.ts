@@ -68,6 +68,8 @@ const ADMIN_METHODS: Readonly<Record<keyof Admin, 'read' | 'write'>> = {
   createNamespace: 'write',
   dropNamespace: 'write',
   listNamespaces: 'read',
+  describeNamespace: 'read',
+  alterNamespace: 'write',
   createTable: 'write',
   alterTable: 'write',
   addFamily: 'write',

@@ -34,12 +34,14 @@ import { checkedSwitch, patternOf } from '../../model/admin_arguments.ts';
 import {
   Fields,
   MessageWriter,
+  decodeNamespace,
   decodeTable,
   decodeTableName,
   encodeNamespace,
   encodeTable,
   encodeTableName,
 } from '../../wire/index.ts';
+import type { Decoded } from '../../wire/admin/schema.ts';
 import { notOnHBase } from '../errors.ts';
 import type { Limits } from '../options.ts';
 import { codeOf } from '../rpc/session.ts';
@@ -105,6 +107,28 @@ export class HBaseAdmin implements PortableAdmin {
       calls.read('ListNamespaces', {}),
     );
     return names.map((name) => Buffer.from(name).toString()).sort();
+  }
+
+  async describeNamespace(name: string): Promise<Record<string, string>> {
+    checkNamespaceName(name);
+    const { value } = await this.#run(`describeNamespace '${name}'`, (calls) =>
+      calls.read('GetNamespaceDescriptor', { value: name }),
+    );
+    return { ...decodeNamespace(value === undefined ? null : new Fields(value)).configuration };
+  }
+
+  async alterNamespace(name: string, attributes: Readonly<Record<string, string>>): Promise<void> {
+    checkNamespaceName(name);
+    requireObject(attributes, 'Attributes of a namespace');
+    const descriptor = encodeNamespace({ name, configuration: attributes });
+    return this.#run(`alterNamespace '${name}'`, (calls) =>
+      calls.procedure('ModifyNamespace', { descriptor }),
+    );
+  }
+
+  /** @internal */
+  async clusterStatus(): Promise<Decoded<'ClusterStatus'> | undefined> {
+    return (await this.#run('clusterStatus', (calls) => calls.read('GetClusterStatus', {}))).status;
   }
 
   async createTable(spec: TableSpec, options: CreateTableOptions = {}): Promise<void> {

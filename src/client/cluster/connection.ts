@@ -52,6 +52,8 @@ export interface ClusterConnection extends PortableConnection {
   withOptions(limits: OperationLimits): ClusterConnection;
   /** @internal Makes a call with the usual retries, and returns the response message. */
   callServer(call: ServerCall): Promise<Uint8Array>;
+  /** @internal Returns the master's ClusterStatus message. */
+  clusterStatus(): ReturnType<HBaseAdmin['clusterStatus']>;
   /** @internal */
   readonly peers: ReplicationPeers;
 }
@@ -142,6 +144,11 @@ export class HBaseConnection implements ClusterConnection {
         }),
       }),
     );
+  }
+
+  /** @internal */
+  clusterStatus(): ReturnType<HBaseAdmin['clusterStatus']> {
+    return new HBaseAdmin(this.#cluster, this.#limits).clusterStatus();
   }
 
   close(): Promise<void> {

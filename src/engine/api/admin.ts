@@ -1,6 +1,7 @@
 /** The administration of an embedded store. */
 import {
   TableNotFoundException,
+  checkNamespaceName,
   checkOptionNames,
   isHiddenTable,
   parseTableName,
@@ -23,6 +24,7 @@ import type {
   TruncateOptions,
 } from '../../model/index.ts';
 import { checkedSwitch, patternOf } from '../../model/admin_arguments.ts';
+import { checkNamespaceExists } from '../admin/namespaces.ts';
 import type { RegionServer } from '../region_server.ts';
 import type { TableState } from '../state/table_state.ts';
 
@@ -60,6 +62,19 @@ export class EmbeddedAdmin implements Admin {
   async listNamespaces(): Promise<string[]> {
     this.#server.checkOpen();
     return this.#server.schema.namespaces();
+  }
+
+  async describeNamespace(name: string): Promise<Record<string, string>> {
+    this.#server.checkOpen();
+    checkNamespaceName(name);
+    checkNamespaceExists(this.#server.manifest, name);
+    return { ...this.#server.manifest.get('namespace', name)?.configuration };
+  }
+
+  async alterNamespace(name: string, attributes: Readonly<Record<string, string>>): Promise<void> {
+    checkNamespaceName(name);
+    requireObject(attributes, 'Attributes of a namespace');
+    return this.#run(() => this.#server.schema.modifyNamespace(name, attributes));
   }
 
   createTable(spec: TableSpec, options: CreateTableOptions = {}): Promise<void> {

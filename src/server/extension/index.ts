@@ -24,7 +24,8 @@ const CONNECTION = methodNames('tso files regions status sync listPins releasePi
 const ADMIN = methodNames(`createNamespace dropNamespace listNamespaces createTable alterTable
   addFamily modifyFamily dropFamily enableTable disableTable isEnabled truncateTable dropTable
   tableExists describeTable flush compact snapshot listSnapshots deleteSnapshot cloneSnapshot
-  restoreSnapshot bulkLoad split mergeRegions isSwitchOn setSwitch normalize listTables`);
+  restoreSnapshot bulkLoad split mergeRegions isSwitchOn setSwitch normalize listTables
+  describeNamespace alterNamespace`);
 const TRANSACTIONS = methodNames('begin load prepare commit rollback status list fence');
 const XA = methodNames('start end load prepare commit rollback forget recover');
 const SESSION = methodNames(`scanOpen scanNext pin openPin feedOpen feedNext transactBegin

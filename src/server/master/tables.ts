@@ -13,6 +13,7 @@ import {
   parseTableName,
   withModifiedFamily,
 } from '../../model/index.ts';
+import { changeOf, familyChangeOf, familySpecOf, told } from '../../model/descriptors/changes.ts';
 import type { Decoded, Encodable } from '../../wire/admin/schema.ts';
 import {
   decodeFamily,
@@ -28,7 +29,7 @@ import { namePattern } from '../meta/regex.ts';
 import { checkTrackers, trackerChange } from './file_tracker.ts';
 import { checkNewTable, isSystemTable, refuseSystemTable } from './master.ts';
 import type { Master } from './master.ts';
-import { changeOf, familyChangeOf, familySpecOf, specOf, told } from './schema.ts';
+import { specOf } from './schema.ts';
 import { nested } from './service.ts';
 import type { AdminHandlers } from './service.ts';
 

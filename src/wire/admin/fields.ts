@@ -203,6 +203,13 @@ export class MessageWriter {
     return this;
   }
 
+  double(number: number, value: number): this {
+    const bytes = Buffer.alloc(8);
+    bytes.writeDoubleLE(value);
+    this.#parts.push(smallVarint(number * 8 + FIXED_64), bytes);
+    return this;
+  }
+
   finish(): Uint8Array {
     return Buffer.concat(this.#parts);
   }

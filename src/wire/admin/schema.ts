@@ -167,6 +167,7 @@ export const MESSAGES = {
   ClusterStatus: {
     hbaseVersion: [1, 'Text'],
     liveServers: [2, 'LiveServer[]'],
+    deadServers: [3, 'bytes[]'],
     clusterId: [5, 'Text'],
     master: [7, 'bytes'],
     balancerOn: [9, 'bool'],

@@ -1,0 +1,55 @@
+/** Converts whole descriptors, as HBase's protocols carry them, to the specs that `Admin` takes. */
+import { FAMILY_ATTRIBUTES } from './attributes.ts';
+import type { FamilySchema, FamilySpec, TableSchema, TableSpec } from './schema.ts';
+
+/** Returns the descriptor with the family defaults that HBase's servers always send. */
+export function told(schema: TableSchema): TableSchema {
+  const always = FAMILY_ATTRIBUTES.filter((attribute) => attribute.always === true);
+  const defaults = Object.fromEntries(always.map((known) => [known.name, known.default ?? '']));
+  return {
+    ...schema,
+    families: schema.families.map((family) => ({
+      ...family,
+      attributes: { ...defaults, ...family.attributes },
+    })),
+  };
+}
+
+/** Returns the spec that creates this family, with its attributes as they are. */
+export function familySpecOf({ name, attributes, configuration }: FamilySchema): FamilySpec {
+  return { name, METADATA: attributes, CONFIGURATION: configuration };
+}
+
+/** Returns the `alterTable` spec that turns `old` into `next`, removals included. */
+export function changeOf(old: TableSchema, next: TableSchema): TableSpec {
+  const before = new Map(old.families.map((family) => [family.name, family]));
+  const kept = new Set(next.families.map(({ name }) => name));
+  return {
+    name: old.name,
+    METADATA: changedTexts(old.attributes, next.attributes),
+    CONFIGURATION: changedTexts(old.configuration, next.configuration),
+    families: [
+      ...next.families.map((family) => familyChangeOf(before.get(family.name) ?? null, family)),
+      ...old.families
+        .filter(({ name }) => !kept.has(name))
+        .map(({ name }) => ({ name, METHOD: 'delete' })),
+    ],
+  };
+}
+
+/** As `changeOf`, for one family. */
+export function familyChangeOf(old: FamilySchema | null, next: FamilySchema): FamilySpec {
+  return {
+    name: next.name,
+    METADATA: changedTexts(old?.attributes ?? {}, next.attributes),
+    CONFIGURATION: changedTexts(old?.configuration ?? {}, next.configuration),
+  };
+}
+
+type Texts = Readonly<Record<string, string>>;
+
+/** Returns the new texts, and null for each removed key. */
+function changedTexts(old: Texts, next: Texts): Readonly<Record<string, string | null>> {
+  const gone = Object.keys(old).filter((key) => !Object.hasOwn(next, key));
+  return { ...next, ...Object.fromEntries(gone.map((key) => [key, null])) };
+}
