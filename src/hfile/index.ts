@@ -46,3 +46,4 @@ export { rowAfter, salvageBlocks } from './inspect/salvage.ts';
 export type { LostRows, Salvaged } from './inspect/salvage.ts';
 export { verifyRange } from './inspect/verify.ts';
 export type { VerifyRange } from './inspect/verify.ts';
+export { murmur } from './hashes.ts';

@@ -474,8 +474,7 @@ export class CommitQueue {
       const at = mutation.at[i]!;
       const length = mutation.length[i]!;
       if (logged) this.#log.cell(buf, at, length, words);
-      memstore.append(buf, at, length, high, low, words);
-      this.#indexer.appended(memstore);
+      if (memstore.append(buf, at, length, high, low, words)) this.#indexer.appended(memstore);
     }
     if (familyIndex >= 0) this.memstoreHeapBytes += memstore.heapBytes - heapBefore;
     if (logged && mutation.old !== null) this.#writeOld(tableId, families, mutation.old);

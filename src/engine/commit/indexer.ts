@@ -1,23 +1,23 @@
 /**
  * Works off the backlogs of memstores (region/memstore/backlog.ts) between the turns of the event loop, when the log has had its own:
- * a thread that would wait for the disk or for its client indexes cells instead. Writers that leave it no turn do the work themselves.
+ * a thread that would wait for the disk or for its client indexes rows instead. Writers that leave it no turn do the work themselves.
  */
 import type { Timers } from '../../io/index.ts';
 import type { Memstore } from '../../region/index.ts';
 
-/** Fewer cells are not worth a turn. */
-const TURN_CELLS_MIN = 32;
+/** Fewer rows are not worth a turn. */
+const TURN_ROWS_MIN = 32;
 /** Indexed in one go: a quarter of a millisecond, for which an answer may have to wait. */
-const SLICE_CELLS = 256;
-/** Of all memstores together: a read or a flush may have to index so many, in some 8 ms. A full buffer of HBase's client has fewer. */
-export const BACKLOG_CELLS_MAX = 8192;
+const SLICE_ROWS = 256;
+/** Of all memstores together: a read or a flush may have to index so many, in some 8 ms. */
+export const BACKLOG_ROWS_MAX = 8192;
 
 export class Indexer {
   readonly #timers: Pick<Timers, 'soon'>;
   /** Every memstore with a backlog, the oldest first; also some whose readers have done the work. */
   #behind: Memstore[] = [];
   #head = 0;
-  /** Not fewer than the cells of all backlogs. */
+  /** Not fewer than the rows of all backlogs. */
   #owed = 0;
   #isScheduled = false;
 
@@ -25,17 +25,15 @@ export class Indexer {
     this.#timers = timers;
   }
 
-  /** Behind each `Memstore#append`. */
+  /** Called after each `Memstore#append` that added a row to the backlog. */
   appended(memstore: Memstore): void {
-    const { backlogCells } = memstore;
-    if (backlogCells === 0) return;
-    if (backlogCells === 1) this.#behind.push(memstore);
-    if (++this.#owed > BACKLOG_CELLS_MAX) this.#slice();
+    if (memstore.backlogRows === 1) this.#behind.push(memstore);
+    if (++this.#owed > BACKLOG_ROWS_MAX) this.#slice();
   }
 
   /** Behind each commit, once the log has asked for its turn. */
   committed(): void {
-    if (this.#owed >= TURN_CELLS_MIN) this.#schedule();
+    if (this.#owed >= TURN_ROWS_MIN) this.#schedule();
   }
 
   /** Memstores were freed: they shall not be kept here. */
@@ -57,13 +55,13 @@ export class Indexer {
 
   #slice(): void {
     const behind = this.#behind;
-    let left = SLICE_CELLS;
+    let left = SLICE_ROWS;
     while (left > 0 && this.#head < behind.length) {
       const memstore = behind[this.#head]!;
       left -= memstore.indexBacklog(left);
-      if (memstore.backlogCells === 0) this.#head++;
+      if (memstore.backlogRows === 0) this.#head++;
     }
-    this.#owed = this.#head === behind.length ? 0 : this.#owed - SLICE_CELLS;
+    this.#owed = this.#head === behind.length ? 0 : this.#owed - SLICE_ROWS;
     // The array is cut only when half of it is spent, so that a slice costs what it indexes.
     if (this.#head * 2 < behind.length) return;
     this.#behind = behind.slice(this.#head);

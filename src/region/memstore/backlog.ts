@@ -1,45 +1,36 @@
 /**
- * Cells that lie in a memstore's slabs and are not in its index yet. Finding a cell's place is most of an insert, and no writer needs
- * it: it is done while the disk syncs or the client works on its answer, and at the latest before a cursor seeks.
- *
- * Cells go into the index about in the order of their rows, so that those of one leaf meet it in the processor's cache. Cells
- * of one row keep the order in which they came: of two with the same full key the later stays.
+ * New rows of a memstore that are not in its ordered index yet. Neither writes nor gets need that
+ * index, so rows are inserted while the disk syncs, and at the latest before a scan or a flush.
+ * They are inserted roughly in key order, so that the rows of one leaf find it in the CPU cache.
  */
 import { KEY_AT, ROW_AT, u16 } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
-import { NO_REF, blockOf, keyValueAt } from './slabs.ts';
+import { blockOf, keyValueAt } from './slabs.ts';
 import type { SortedIndex } from './sorted_index.ts';
 
 /** Fewer seldom meet in a leaf. */
 const SORTED_MIN = 128;
-/** What is sorted is one double a cell: so many bytes of its row, then its place among so many. */
+/** What is sorted is one double a row: so many bytes of its row, then its place among so many. */
 const ORDER_BYTES = 4;
 const COUNT_MAX = 2 ** 20;
 /** Rows that share more are left as they came. */
 const SHARED_MAX = 64;
 
 export class Backlog {
-  /** Cells that wait. */
+  /** Rows that wait. */
   count = 0;
   /** Set when a cursor seeks; for its owner to clear. */
   wasRead = false;
   readonly #index: SortedIndex;
   readonly #blocks: readonly Uint8Array[];
-  readonly #onReplaced: (replaced: number, ref: number) => void;
   /** Refs in the order in which they are indexed, from `#at` on; and those that have come since. */
   #ordered: number[] = [];
   #at = 0;
   #arrived: number[] = [];
 
-  /** `onReplaced` is told of each cell that takes the place of one with the same full key. */
-  constructor(
-    index: SortedIndex,
-    blocks: readonly Uint8Array[],
-    onReplaced: (replaced: number, ref: number) => void,
-  ) {
+  constructor(index: SortedIndex, blocks: readonly Uint8Array[]) {
     this.#index = index;
     this.#blocks = blocks;
-    this.#onReplaced = onReplaced;
   }
 
   add(ref: number): void {
@@ -53,7 +44,7 @@ export class Backlog {
     if (this.count > 0) this.index(this.count);
   }
 
-  /** Indexes up to `most` cells, and says how many. Overwrites the index's probe. */
+  /** Indexes up to `most` rows and returns how many. Overwrites the index's probe. */
   index(most: number): number {
     const count = Math.min(most, this.count);
     const index = this.#index;
@@ -61,11 +52,10 @@ export class Backlog {
       if (this.#at === this.#ordered.length) this.#takeArrived();
       const ref = this.#ordered[this.#at++]!;
       index.probe.setStored(this.#blocks, ref);
-      const replaced = index.insert(ref);
-      if (replaced !== NO_REF) this.#onReplaced(replaced, ref);
+      index.insert(ref);
     }
     this.count -= count;
-    if (this.count === 0 && this.#at >= SORTED_MIN) this.#takeArrived(); // Lets go of a long array.
+    if (this.count === 0 && this.#at >= SORTED_MIN) this.#takeArrived(); // Releases a long array.
     return count;
   }
 
@@ -96,7 +86,7 @@ function nearlySorted(blocks: readonly Uint8Array[], refs: readonly number[]): n
   return refs.map((_, i) => refs[keys[i]! & (COUNT_MAX - 1)]!);
 }
 
-/** Bytes with which the rows of all cells begin. */
+/** Bytes with which all the rows begin. */
 function sharedRowLength(blocks: readonly Uint8Array[], refs: readonly number[]): number {
   const first = blockOf(blocks, refs[0]!);
   const firstAt = keyValueAt(refs[0]!) + ROW_AT;

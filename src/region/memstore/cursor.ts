@@ -1,182 +1,168 @@
 /**
- * The cursor over a live memstore. It stands on a cell, by leaf and place in it; when the leaf has changed since (its
- * version tells), the cursor finds its cell again by key, since that cell's bytes stay where they are. So cells before
- * the cursor never come up again, and cells inserted behind it do or do not: readers filter by write number. Every
- * seek finds all cells that came before it, those of the backlog too.
+ * The cursor over a live memstore. It finds rows by hash (`seekRow`) or in the ordered index of
+ * rows, and follows each row's links or, in a wide row, the B+tree of cells (rows.ts).
+ *
+ * A seek finds every cell that was written before it. Cells written later may or may not come up:
+ * readers filter by write number. Cells before the cursor never come up again.
  */
-import { END, READY } from '../../cell/index.ts';
+import { END, READY, TYPE_MINIMUM, compareRanges } from '../../cell/index.ts';
 import type { CellSource, SeekKey, SourceState } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import type { Backlog } from './backlog.ts';
-import type { Run } from './run.ts';
-import { SlabCell, sameQualifier, sameRow } from './slab_cell.ts';
-import { NO_REF, TOUCH_COUNT, touchCells } from './slabs.ts';
+import { IndexCursor } from './index_cursor.ts';
+import type { Probe } from './probe.ts';
+import type { RowTable } from './row_table.ts';
+import { ROW_MIXED, ROW_WIDE, firstCellOf, flagsOf, nextColumnOf, olderOf } from './rows.ts';
+import type { Rows } from './rows.ts';
+import { SlabCell, hasRow, sameRow } from './slab_cell.ts';
+import { NO_REF } from './slabs.ts';
 import type { Slabs } from './slabs.ts';
 import type { SortedIndex } from './sorted_index.ts';
 import type { MemstoreStats } from './stats.ts';
 
 const FRESH = 0;
-const ON_CELL = 1;
-const AT_END = 2;
-/** So many versions are stepped over for the price of a search. */
-const VERSIONS_NEAR = 16;
+const IN_LINKS = 1;
+const IN_TREE = 2;
+const AT_END = 3;
 
-/** Reads a memstore in key order. Never answers WAIT. Any number may be open while cells are inserted. */
+/** The structures of one memstore. */
+export interface MemstoreParts {
+  readonly slabs: Slabs;
+  readonly table: RowTable;
+  readonly rows: Rows;
+  /** One entry for each row that is not in the backlog. */
+  readonly order: SortedIndex;
+  readonly backlog: Backlog;
+  readonly stats: MemstoreStats;
+}
+
+/** Reads a memstore in key order. Never returns WAIT. Any number may be open during inserts. */
 export class MemstoreCursor implements CellSource {
   readonly cell: SlabCell;
   readonly seeksNear = true;
-  readonly #index: SortedIndex;
-  readonly #backlog: Backlog;
+  readonly #parts: MemstoreParts;
   readonly #blocks: readonly Uint8Array[];
-  readonly #stats: MemstoreStats;
-  #leaf: Run;
-  #at = 0;
-  #version = 0;
-  #ref: number = NO_REF;
+  readonly #words: readonly DataView[];
+  readonly #rows: Rows;
+  readonly #order: IndexCursor;
+  /** Made at the first wide row. */
+  #wide: IndexCursor | null = null;
   #place = FRESH;
-  /** Keeps what `touchCells` answers. */
-  #touched = 0;
+  /** Set by `seekRow`: the end of the row is the end of the source. */
+  #isConfined = false;
+  #row: number = NO_REF;
+  #ref: number = NO_REF;
+  /** In links: the head of the current column, as of this version of the rows. */
+  #head: number = NO_REF;
+  #version = 0;
 
   /** Made by `Memstore#cursor`. */
-  constructor(
-    index: SortedIndex,
-    backlog: Backlog,
-    { blocks, words }: Slabs,
-    stats: MemstoreStats,
-  ) {
+  constructor(parts: MemstoreParts) {
+    const { blocks, words } = parts.slabs;
     this.cell = new SlabCell(blocks, words);
-    this.#stats = stats;
-    this.#index = index;
-    this.#backlog = backlog;
+    this.#parts = parts;
     this.#blocks = blocks;
-    this.#leaf = index.firstLeaf;
+    this.#words = words;
+    this.#rows = parts.rows;
+    this.#order = new IndexCursor(parts.order, blocks);
   }
 
-  /** The memstore has no cell as yet. */
   get isEmpty(): boolean {
-    return this.#stats.cellCount === 0;
+    return this.#parts.stats.cellCount === 0;
   }
 
-  /** The memstore has a delete marker of any kind. */
+  /** Whether the memstore has a delete marker of any kind. */
   get hasMarkers(): boolean {
-    return this.#stats.deleteCount > 0;
+    return this.#parts.stats.deleteCount > 0;
+  }
+
+  /** After READY: whether all cells of the current row in this memstore are puts without tags. */
+  get rowIsPlain(): boolean {
+    return (flagsOf(this.#words, this.#row) & ROW_MIXED) === 0;
+  }
+
+  /**
+   * Moves to the first cell of a row, whose `hashRow` is `hash`. Returns END if it has none. Until
+   * the next seek, every move past the row's last cell returns END.
+   */
+  seekRow(row: Uint8Array, rowAt: number, rowLength: number, hash: number): SourceState {
+    this.#isConfined = true;
+    return this.#enter(this.#parts.table.find(row, rowAt, rowLength, hash));
   }
 
   seek(key: SeekKey): SourceState {
-    this.#backlog.beforeRead();
-    this.#index.probe.setSeek(key);
-    return this.#seekProbe();
+    const order = this.#beginSeek();
+    order.probe.setRowStart(key.row, key.rowAt, key.rowLength);
+    return this.#enterAt(order.seek(), key);
   }
 
   seekToFirst(): SourceState {
-    this.#backlog.beforeRead();
-    return this.#stand(this.#index.firstLeaf, 0);
+    return this.#enter(this.#beginSeek().first());
+  }
+
+  seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
+    const order = this.#beginSeek();
+    order.probe.setRowStart(row, rowAt, rowLength);
+    return this.#enter(order.seekBefore());
+  }
+
+  seekToLastRow(): SourceState {
+    return this.#enter(this.#beginSeek().last());
   }
 
   next(): SourceState {
-    if (this.#leaf.version !== this.#version || this.#place !== ON_CELL) this.#findAgain();
-    const leaf = this.#leaf;
-    const at = this.#at + 1;
-    if (at >= leaf.count) return this.#stand(leaf, at);
-    const ref = leaf.refs[at]!;
-    this.#at = at;
-    this.#ref = ref;
-    if ((at & (TOUCH_COUNT - 1)) === 0) this.#touch(leaf, at);
-    this.cell.load(ref);
-    return READY;
+    if (!this.#isInLinks()) return this.#standInTree(this.#wide!.next());
+    const older = olderOf(this.#words, this.#ref);
+    if (older === NO_REF) return this.#standOnHead(nextColumnOf(this.#words, this.#head));
+    return this.#stand(older);
+  }
+
+  /** Moves to the first cell after the current one's column. Only after READY. */
+  nextColumn(): SourceState {
+    if (this.#isInLinks()) return this.#standOnHead(nextColumnOf(this.#words, this.#head));
+    if (this.endsColumn()) return this.next();
+    const wide = this.#wide!;
+    const probe = this.#probeOfCell(wide.probe);
+    probe.timestampHigh = probe.timestampLow = 0;
+    probe.type = TYPE_MINIMUM;
+    return this.#standInTree(wide.reseek());
   }
 
   reseek(key: SeekKey): SourceState {
     if (this.#place === AT_END) return END;
-    const index = this.#index;
-    const probe = index.probe;
     if (this.#place === FRESH) return this.seek(key);
-    if (this.#leaf.version !== this.#version) this.#findAgain();
-    probe.setSeek(key);
-    if (probe.compare(this.#blocks, this.#ref, 0) <= 0) return this.#stand(this.#leaf, this.#at);
-    const leaf = this.#leaf;
-    const near = this.#behindPrefix(leaf);
-    if (near >= 0) return this.#stand(leaf, near);
-    // The leaf may only be searched for keys between its fences; the current cell has shown the lower.
-    if (leaf.highRef !== NO_REF && probe.compare(this.#blocks, leaf.highRef, 0) >= 0) {
-      return this.#seekProbe();
-    }
-    return this.#stand(leaf, index.findInLeaf(leaf, this.#at + 1));
+    const { block, rowAt, rowLength } = this.cell;
+    const byRow = compareRanges(key.row, key.rowAt, key.rowLength, block, rowAt, rowLength);
+    if (byRow <= 0) return byRow < 0 || key.qualifier === null ? READY : this.#seekInRow(key);
+    if (this.#isConfined) return this.#enter(NO_REF);
+    const order = this.#order;
+    order.refresh();
+    order.probe.setRowStart(key.row, key.rowAt, key.rowLength);
+    return this.#enterAt(order.reseek(), key);
   }
 
   endsRow(): boolean {
-    const leaf = this.#leaf;
-    if (leaf.version !== this.#version || this.#place !== ON_CELL) return false;
-    const ref = this.#refBehind(leaf);
-    return ref === NO_REF || !sameRow(this.#blocks, this.#ref, ref);
+    if (!this.#isInLinks()) return !this.#isOfRow(this.#wide!.peek());
+    const words = this.#words;
+    return olderOf(words, this.#ref) === NO_REF && nextColumnOf(words, this.#head) === NO_REF;
   }
 
   endsColumn(): boolean {
-    const leaf = this.#leaf;
-    if (leaf.version !== this.#version || this.#place !== ON_CELL) return false;
-    const ref = this.#refBehind(leaf);
-    return (
-      ref === NO_REF ||
-      !sameQualifier(this.#blocks, this.cell, ref) ||
-      !sameRow(this.#blocks, this.#ref, ref)
-    );
+    if (this.#isInLinks()) return olderOf(this.#words, this.#ref) === NO_REF;
+    const ref = this.#wide!.peek();
+    return ref === NO_REF || !this.cell.hasColumnOf(ref);
   }
 
   passColumn(): boolean {
-    const leaf = this.#leaf;
-    if (leaf.version !== this.#version || this.#place !== ON_CELL) return false;
-    const { refs, count } = leaf;
-    const end = Math.min(count, this.#at + 1 + VERSIONS_NEAR);
-    for (let at = this.#at + 1; at < end; at++) {
-      if ((at & (TOUCH_COUNT - 1)) === 0) this.#touch(leaf, at);
-      const ref = refs[at]!;
-      if (this.cell.hasColumnOf(ref)) continue;
-      this.#at = at;
-      this.#ref = ref;
-      this.cell.load(ref);
-      return true;
-    }
-    return false;
-  }
-
-  #touch({ refs, count }: Run, from: number): void {
-    this.#touched = (this.#touched + touchCells(this.#blocks, refs, from, count)) & 0xff;
+    // This move must not end the source, so the last column of the last row is left to the caller.
+    const hasColumn = this.#isInLinks() && nextColumnOf(this.#words, this.#head) !== NO_REF;
+    if (!hasColumn && (this.#isConfined || this.#order.peek() === NO_REF)) return false;
+    this.nextColumn();
+    return true;
   }
 
   hidesNothingOlder(): boolean {
-    return this.#stats.deleteCount === 0;
-  }
-
-  #refBehind(leaf: Run): number {
-    if (this.#at + 1 < leaf.count) return leaf.refs[this.#at + 1]!;
-    return leaf.next === null ? NO_REF : leaf.next.refs[0]!;
-  }
-
-  /**
-   * The first entry with another prefix than the current one's, if the probe lies between it and the one before; else -1.
-   * That passes the versions of a column without a look at them.
-   */
-  #behindPrefix({ prefixes, refs, count }: Run): number {
-    const probe = this.#index.probe;
-    const prefix = prefixes[this.#at]!;
-    let at = this.#at + 1;
-    while (at < count && prefixes[at] === prefix) at++;
-    if (at === count || probe.compare(this.#blocks, refs[at]!, 0) > 0) return -1;
-    if (at - 1 > this.#at && probe.compare(this.#blocks, refs[at - 1]!, 0) <= 0) return -1;
-    return at;
-  }
-
-  seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
-    this.#backlog.beforeRead();
-    this.#index.probe.setRowStart(row, rowAt, rowLength);
-    this.#index.find();
-    return this.#standOnRowOf(this.#index.leaf, this.#index.at - 1);
-  }
-
-  seekToLastRow(): SourceState {
-    this.#backlog.beforeRead();
-    const leaf = this.#index.lastLeaf();
-    return this.#standOnRowOf(leaf, leaf.count - 1);
+    return !this.hasMarkers;
   }
 
   /** Nothing to fetch: memory is always there. */
@@ -185,73 +171,114 @@ export class MemstoreCursor implements CellSource {
   }
 
   close(): void {
-    this.#leaf = this.#index.firstLeaf;
     this.#place = AT_END;
   }
 
-  #seekProbe(): SourceState {
-    this.#index.find();
-    return this.#stand(this.#index.leaf, this.#index.at);
+  #beginSeek(): IndexCursor {
+    this.#isConfined = false;
+    this.#parts.backlog.beforeRead();
+    return this.#order;
   }
 
-  /** Stands on entry `at` of a leaf, or on the next leaf's first when that is its count. */
-  #stand(from: Run, index: number): SourceState {
-    let leaf = from;
-    let at = index;
-    if (at >= leaf.count) {
-      if (leaf.next === null) {
-        this.#place = AT_END;
-        return END;
-      }
-      leaf = leaf.next;
-      at = 0;
+  /** Stands on the first cell of a row; NO_REF is the end. */
+  #enter(row: number): SourceState {
+    if (row === NO_REF) {
+      this.#place = AT_END;
+      return END;
     }
-    const ref = leaf.refs[at]!;
-    this.#leaf = leaf;
-    this.#at = at;
-    this.#version = leaf.version;
+    this.#row = row;
+    if ((flagsOf(this.#words, row) & ROW_WIDE) !== 0) {
+      const { probe } = this.#enterTree();
+      probe.setStored(this.#blocks, row);
+      probe.setRowStart(probe.row, probe.rowAt, probe.rowLength);
+      return this.#stand(this.#wide!.seek());
+    }
+    this.#place = IN_LINKS;
+    this.#version = this.#rows.version;
+    return this.#stand((this.#head = firstCellOf(this.#words, row)));
+  }
+
+  /** Stands on the first cell at or after `key`, given the first row that is not before the key's. */
+  #enterAt(row: number, key: SeekKey): SourceState {
+    const state = this.#enter(row);
+    if (state === END || key.qualifier === null) return state;
+    return hasRow(this.#blocks, row, key.row, key.rowAt, key.rowLength)
+      ? this.#seekInRow(key)
+      : state;
+  }
+
+  #seekInRow(key: SeekKey): SourceState {
+    if (this.#isInLinks()) {
+      const { probe } = this.#order;
+      const rows = this.#rows;
+      probe.setSeek(key);
+      if (rows.seek(probe, this.#head, this.#ref)) {
+        this.#head = rows.head;
+        return rows.ref === NO_REF ? this.#nextRow() : this.#stand(rows.ref);
+      }
+      rows.widen(this.#row);
+      this.#findAgain();
+    }
+    const wide = this.#wide!;
+    wide.refresh();
+    wide.probe.setSeek(key);
+    return this.#standInTree(wide.reseek());
+  }
+
+  /** Brings the position up to date. Returns false if it is in the B+tree of wide rows. */
+  #isInLinks(): boolean {
+    if (this.#place === IN_LINKS && this.#version === this.#rows.version) return true;
+    if (this.#place !== IN_TREE) this.#findAgain();
+    return this.#place === IN_LINKS;
+  }
+
+  /** Finds the current cell after its column may have got a new head, or its row was widened. */
+  #findAgain(): void {
+    invariant(this.#place === IN_LINKS, 'move of a cursor that stands on no cell');
+    const rows = this.#rows;
+    const row = this.#row;
+    if ((flagsOf(this.#words, row) & ROW_WIDE) === 0) {
+      if (rows.findColumn(this.#probeOfCell(this.#order.probe), firstCellOf(this.#words, row))) {
+        this.#head = rows.head;
+        this.#version = rows.version;
+        return;
+      }
+      rows.widen(row);
+    }
+    this.#probeOfCell(this.#enterTree().probe);
+    this.#wide!.seek();
+  }
+
+  #enterTree(): IndexCursor {
+    this.#place = IN_TREE;
+    return (this.#wide ??= new IndexCursor(this.#rows.wide!, this.#blocks));
+  }
+
+  #probeOfCell(probe: Probe): Probe {
+    probe.setStored(this.#blocks, this.#ref);
+    return probe;
+  }
+
+  #isOfRow(ref: number): boolean {
+    return ref !== NO_REF && sameRow(this.#blocks, ref, this.#row);
+  }
+
+  #standInTree(ref: number): SourceState {
+    return this.#isOfRow(ref) ? this.#stand(ref) : this.#nextRow();
+  }
+
+  #standOnHead(head: number): SourceState {
+    this.#head = head;
+    return head === NO_REF ? this.#nextRow() : this.#stand(head);
+  }
+
+  #nextRow(): SourceState {
+    return this.#enter(this.#isConfined ? NO_REF : this.#order.next());
+  }
+
+  #stand(ref: number): SourceState {
     this.#ref = ref;
-    this.#place = ON_CELL;
     this.cell.load(ref);
     return READY;
-  }
-
-  /** Stands on the first cell of the row that entry `at` is in; -1 means the last entry of the leaf before. */
-  #standOnRowOf(from: Run, index: number): SourceState {
-    let leaf = from;
-    let at = index;
-    if (at < 0) {
-      if (leaf.previous === null) {
-        this.#place = AT_END;
-        return END;
-      }
-      leaf = leaf.previous;
-      at = leaf.count - 1;
-    }
-    const ref = leaf.refs[at]!;
-    // A row of one cell, the commonest, needs no search.
-    if (at > 0 && !sameRow(this.#blocks, ref, leaf.refs[at - 1]!)) return this.#stand(leaf, at);
-    const probe = this.#index.probe;
-    probe.setStored(this.#blocks, ref);
-    probe.setRowStart(probe.row, probe.rowAt, probe.rowLength);
-    return this.#seekProbe();
-  }
-
-  /** After the leaf has changed: finds the current cell's place. */
-  #findAgain(): void {
-    invariant(this.#place === ON_CELL, 'next or reseek of a cursor that stands on no cell');
-    const leaf = this.#leaf;
-    if (this.#at < leaf.count && leaf.refs[this.#at] === this.#ref) {
-      this.#version = leaf.version;
-      return;
-    }
-    const index = this.#index;
-    index.probe.setStored(this.#blocks, this.#ref);
-    index.find();
-    invariant(index.exact, 'the cell under a cursor has left the memstore');
-    this.#leaf = index.leaf;
-    this.#at = index.at;
-    this.#version = index.leaf.version;
-    this.#ref = index.leaf.refs[index.at]!;
   }
 }

@@ -3,16 +3,19 @@ import { END, READY } from '../../cell/index.ts';
 import type { CellSource, SeekKey, SourceState } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import { Probe } from './probe.ts';
+import { firstCellOf, nextColumnOf, olderOf } from './rows.ts';
 import { SlabCell, sameRow } from './slab_cell.ts';
-import { TOUCH_COUNT, addBlocks, touchCells, weightOf } from './slabs.ts';
+import { NO_REF, TOUCH_COUNT, addBlocks, touchCells, weightOf } from './slabs.ts';
 import type { MemstoreStats } from './stats.ts';
 
-/** Survives structured cloning; the buffers are shared, not copied. Readers must not write to them. */
+/** Survives structured cloning; the slabs are shared, not copied. Readers must not write to them. */
 export interface MemstoreImage {
   /** In the order they were made. */
   readonly slabs: readonly SharedArrayBuffer[];
-  /** Refs (slabs.ts) of all cells in key order, as Int32. */
-  readonly refs: SharedArrayBuffer;
+  /** Refs (slabs.ts) of the rows in key order. */
+  readonly rows: Int32Array;
+  /** Refs of the cells of wide rows (rows.ts) in key order. */
+  readonly wideCells: Int32Array;
   readonly stats: MemstoreStats;
 }
 
@@ -36,8 +39,7 @@ class ImageCursor implements CellSource {
   constructor(image: MemstoreImage) {
     for (const slab of image.slabs) addBlocks(this.#blocks, this.#words, slab);
     this.#weights.push(...image.slabs.map(({ byteLength }) => weightOf(byteLength)));
-    this.#refs = new Int32Array(image.refs);
-    invariant(this.#refs.length === image.stats.cellCount, 'image has not as many refs as cells');
+    this.#refs = listCells(image, this.#blocks, this.#words);
   }
 
   seek(key: SeekKey): SourceState {
@@ -113,4 +115,30 @@ class ImageCursor implements CellSource {
     }
     return low;
   }
+}
+
+/**
+ * Returns the refs of all cells in key order. Row flags are not read: the memstore's own thread may
+ * still widen a row, which leaves its links as they are.
+ */
+function listCells(
+  { rows, wideCells, stats }: MemstoreImage,
+  blocks: readonly Uint8Array[],
+  words: readonly DataView[],
+): Int32Array {
+  const refs = new Int32Array(stats.cellCount);
+  let count = 0;
+  let wideAt = 0;
+  for (const row of rows) {
+    const wideFrom = wideAt;
+    while (wideAt < wideCells.length && sameRow(blocks, row, wideCells[wideAt]!)) {
+      refs[count++] = wideCells[wideAt++]!;
+    }
+    if (wideAt > wideFrom) continue;
+    for (let head = firstCellOf(words, row); head !== NO_REF; head = nextColumnOf(words, head)) {
+      for (let ref = head; ref !== NO_REF; ref = olderOf(words, ref)) refs[count++] = ref;
+    }
+  }
+  invariant(count === refs.length, 'image has not as many refs as cells', count, refs.length);
+  return refs;
 }

@@ -1,21 +1,34 @@
 /**
- * The cells of one store (a region's family) that are not in a store file yet: slabs of bytes (slabs.ts) under an ordered
- * index of refs (sorted_index.ts), about 28 bytes a cell beyond its own.
+ * The cells of one store (a region's family) that are not in a store file yet. Cells lie in slabs
+ * (slabs.ts) and are linked by row (rows.ts). A hash table finds a row (row_table.ts), and a B+tree
+ * with one entry for each row orders them (sorted_index.ts). A cell takes about 18 bytes beyond its
+ * own, and a row about 45.
  */
-import { KEY_AT, TYPE_PUT, WORD_COPY_MAX, copyBytes, copyWords, u32 } from '../../cell/index.ts';
+import {
+  KEY_AT,
+  ROW_AT,
+  TYPE_PUT,
+  WORD_COPY_MAX,
+  copyBytes,
+  copyWords,
+  sameWords,
+  u32,
+} from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import { Backlog } from './backlog.ts';
 import { MemstoreCursor } from './cursor.ts';
+import type { MemstoreParts } from './cursor.ts';
 import type { MemstoreImage } from './image.ts';
+import { RowTable, hashRow } from './row_table.ts';
+import { ROW_HEADER_SIZE, ROW_MIXED, Rows, WALK_MAX_DEFAULT, rowRefAt } from './rows.ts';
 import { RUN_CAPACITY_DEFAULT } from './run.ts';
-import type { Run } from './run.ts';
 import { KEY_VALUE_LENGTH_MIN, storedLength } from './slab_cell.ts';
 import {
-  CELL_HEADER_SIZE,
   NO_REF,
   REF_OFFSET_BITS,
   Slabs,
   TAGS_FLAG,
+  WRITE_NUMBER_SIZE,
   blockOf,
   keyValueAt,
   slabSizeOf,
@@ -24,64 +37,72 @@ import { SortedIndex } from './sorted_index.ts';
 import { countCell, emptyStats } from './stats.ts';
 import type { MemstoreStats } from './stats.ts';
 
-/** Room that a reservation takes for each cell beside its KeyValue: the write number and alignment. */
-const RESERVE_OVERHEAD = 11;
-
-/** About what the index will take for a cell of the backlog. */
+/** The most that a cell takes in a slab beside its KeyValue: headers and alignment. */
+const RESERVE_OVERHEAD = 27;
+/** About what the ordered index will take for a row of the backlog. */
 const INDEXED_SIZE = 16;
 
+/** Tests take small values, for deep trees and many wide rows. */
 export interface MemstoreOptions {
-  /** Entries of a full run of the index, even, at least 4 (default 512). Tests take few, for a deep index. */
+  /** Entries of a full B+tree node: even, at least 4. Default 512. */
   readonly runCapacity?: number;
+  /** Links that a search within a row follows before the row is widened. Default 64. */
+  readonly walkMax?: number;
 }
 
 /**
- * Order: row, qualifier ascending, timestamp, type, write number descending. Cells that differ in the write number alone
- * are all kept, for readers at older read points.
+ * Order: row, qualifier ascending; timestamp, type, write number descending. Cells that differ in
+ * the write number alone are all kept, for readers at older read points.
  *
- * Everything is synchronous and of one thread; cursors stay valid across inserts. Memory is freed when the memstore, its
- * cursors and its images are unreachable.
+ * Everything is synchronous and of one thread; cursors stay valid across inserts. Memory is freed
+ * when the memstore, its cursors and its images are unreachable.
  */
 export class Memstore {
-  readonly #slabs: Slabs = new Slabs();
-  readonly #index: SortedIndex;
-  readonly #backlog: Backlog;
-  readonly #stats: MemstoreStats = emptyStats();
-  /** As of the last cell that came: who counts memory looks before and behind a write, not when the backlog is worked off. */
-  #indexBytes: number;
+  readonly #parts: MemstoreParts;
+  /** The row of the last cell. Only the first cell of a put is hashed. */
+  #lastRow: number = NO_REF;
+  /** As of the last write: the commit queue measures memory around writes only. */
+  #indexBytes = 0;
   #frozen = false;
   #image: MemstoreImage | null = null;
 
   constructor(options: MemstoreOptions = {}) {
-    this.#index = new SortedIndex(this.#slabs.blocks, options.runCapacity ?? RUN_CAPACITY_DEFAULT);
-    this.#indexBytes = this.#index.bytes;
-    this.#backlog = new Backlog(this.#index, this.#slabs.blocks, (replaced, ref) =>
-      this.#uncount(replaced, ref),
-    );
+    const { runCapacity = RUN_CAPACITY_DEFAULT, walkMax = WALK_MAX_DEFAULT } = options;
+    const slabs = new Slabs();
+    const order = new SortedIndex(slabs.blocks, runCapacity);
+    this.#parts = {
+      slabs,
+      table: new RowTable(slabs.blocks),
+      rows: new Rows(slabs, { runCapacity, walkMax }),
+      order,
+      backlog: new Backlog(order, slabs.blocks),
+      stats: emptyStats(),
+    };
+    this.#measureIndexes();
   }
 
-  /** Live: changes with each insert. Not to be changed by the caller. */
+  /** Changes with each insert. */
   get stats(): Readonly<MemstoreStats> {
-    return this.#stats;
+    return this.#parts.stats;
   }
 
   get cellCount(): number {
-    return this.#stats.cellCount;
+    return this.#parts.stats.cellCount;
   }
 
   /** Sum of the KeyValues' lengths. */
   get cellBytes(): number {
-    return this.#stats.cellBytes;
+    return this.#parts.stats.cellBytes;
   }
 
-  /** Every byte allocated: slabs with their free ends, and the index. Changes only with `reserve`, `insert` and `append`. */
+  /** Bytes of slabs and indexes. Changes only with `reserve`, `insert` and `append`. */
   get heapBytes(): number {
-    return this.#slabs.bytes + this.#indexBytes;
+    return this.#parts.slabs.bytes + this.#indexBytes;
   }
 
-  /** Cells that were appended and are not indexed yet. */
-  get backlogCells(): number {
-    return this.#backlog.count;
+  /** Rows that are not in the ordered index yet. */
+  get backlogRows(): number {
+    return this.#parts.backlog.count;
   }
 
   get isFrozen(): boolean {
@@ -89,18 +110,18 @@ export class Memstore {
   }
 
   /**
-   * Makes sure that `cellCount` cells of together `cellBytes` bytes of KeyValues can be inserted: the inserts that follow
-   * cannot fail. Reservations do not add up: reserve all of a commit at once, right before its inserts. False: the
-   * memstore's limit (slabs.ts) or the machine's memory does not allow it, and nothing has changed.
+   * Allocates for `cellCount` KeyValues of together `cellBytes` bytes, so that their inserts cannot
+   * fail. Reservations do not add up. Returns false, with nothing changed, if the memstore's limit
+   * (slabs.ts) or the machine's memory does not allow it.
    */
   reserve(cellCount: number, cellBytes: number): boolean {
-    return this.#slabs.reserve(cellBytes + cellCount * RESERVE_OVERHEAD);
+    return this.#parts.slabs.reserve(cellBytes + cellCount * RESERVE_OVERHEAD);
   }
 
   /**
-   * Copies the KeyValue of `length` bytes at `at` with its write number (upper half below 2^31) and indexes it. There are
-   * tags if `length` exceeds the key and the value. The bytes must be well formed (`keyValueFault`): checked where they
-   * came from. An equal full key with the same write number, as when a log is replayed, is replaced. `words`: those of `buf`.
+   * Copies the well-formed KeyValue of `length` bytes at `at` with its write number (upper half below
+   * 2^31). It has tags if `length` exceeds key and value. A cell with the same key and write number,
+   * as in a replayed log, is replaced. `words` are those of `buf`.
    */
   insert(
     buf: Uint8Array,
@@ -110,16 +131,12 @@ export class Memstore {
     writeLow: number,
     words?: DataView,
   ): void {
-    if (this.#backlog.count > 0) this.indexBacklog(Infinity);
-    const ref = this.#place(buf, at, length, writeHigh, writeLow, words);
-    const replaced = this.#index.insert(ref);
-    if (replaced !== NO_REF) this.#uncount(replaced, ref);
-    this.#indexBytes = this.#index.bytes;
+    if (this.append(buf, at, length, writeHigh, writeLow, words)) this.indexBacklog(Infinity);
   }
 
   /**
-   * As `insert`, but the cell may go to the backlog (backlog.ts), which the caller keeps short by `indexBacklog`. Cursors tell no
-   * difference; `stats` count a cell that is replaced until then.
+   * As `insert`, but returns true if it left a new row in the backlog (backlog.ts). The caller keeps
+   * the backlog short with `indexBacklog`. Cursors see no difference.
    */
   append(
     buf: Uint8Array,
@@ -128,59 +145,54 @@ export class Memstore {
     writeHigh: number,
     writeLow: number,
     words?: DataView,
-  ): void {
-    const backlog = this.#backlog;
-    if (backlog.wasRead) {
-      // Mostly the write of what was just read, whose leaf the processor still has; and the next read is near.
-      backlog.wasRead = false;
-      this.insert(buf, at, length, writeHigh, writeLow, words);
-      return;
-    }
-    backlog.add(this.#place(buf, at, length, writeHigh, writeLow, words));
-    this.#indexBytes = this.#index.bytes + backlog.count * INDEXED_SIZE;
-  }
-
-  /** Indexes up to `most` cells of the backlog, about a microsecond each, and says how many. */
-  indexBacklog(most: number): number {
-    return this.#backlog.index(most);
-  }
-
-  /** Copies and counts the cell, and gives its ref; the index's probe holds its key. */
-  #place(
-    buf: Uint8Array,
-    at: number,
-    length: number,
-    writeHigh: number,
-    writeLow: number,
-    words: DataView | undefined,
-  ): number {
+  ): boolean {
+    const { slabs, table, rows, order, stats } = this.#parts;
     invariant(!this.#frozen, 'insert into a frozen memstore');
     invariant(writeHigh >= 0 && writeHigh < TAGS_FLAG, 'write number out of range', writeHigh);
     invariant(length >= KEY_VALUE_LENGTH_MIN && at + length <= buf.length, 'cell out of range');
-    const { probe } = this.#index;
+    const { probe } = order;
     probe.setKeyValue(buf, at, writeHigh, writeLow);
+    const { rowLength } = probe;
     const withoutTags = KEY_AT + u32(buf, at) + u32(buf, at + 4);
-    invariant(probe.rowLength > 0 && probe.qualifierLength >= 0, 'key of a cell is malformed');
-    invariant(withoutTags === length || withoutTags + 2 < length, 'cell’s lengths differ', length);
-    const slabs = this.#slabs;
-    const ref = slabs.place(slabSizeOf(length));
+    const hasTags = length !== withoutTags;
+    invariant(rowLength > 0 && probe.qualifierLength >= 0, 'key of a cell is malformed');
+    invariant(!hasTags || withoutTags + 2 < length, 'cell’s lengths differ', length);
+
+    let row = this.#lastRow;
+    let hash = 0;
+    if (words === undefined || !this.#isOfLastRow(words, at, rowLength)) {
+      hash = hashRow(buf, at + ROW_AT, rowLength);
+      row = table.find(buf, at + ROW_AT, rowLength, hash);
+    }
+    const isNewRow = row === NO_REF;
+    const size = slabSizeOf(length);
+    const ref = isNewRow ? rowRefAt(slabs.place(ROW_HEADER_SIZE + size)) : slabs.place(size);
     const slab = slabs.words[ref >>> REF_OFFSET_BITS]!;
     const to = keyValueAt(ref);
-    slab.setUint32(
-      to - CELL_HEADER_SIZE,
-      length === withoutTags ? writeHigh : writeHigh + TAGS_FLAG,
-    );
-    slab.setUint32(to - CELL_HEADER_SIZE + 4, writeLow);
+    slab.setUint32(to - WRITE_NUMBER_SIZE, hasTags ? writeHigh + TAGS_FLAG : writeHigh);
+    slab.setUint32(to - WRITE_NUMBER_SIZE + 4, writeLow);
     if (words && length < WORD_COPY_MAX) copyWords(words, at, slab, to, length);
     else copyBytes(buf, at, blockOf(slabs.blocks, ref), to, length);
-    countCell(this.#stats, probe, length);
-    if (length !== withoutTags) this.#stats.tagCount++;
-    return ref;
+    countCell(stats, probe, length);
+    if (hasTags) stats.tagCount++;
+
+    this.#lastRow = isNewRow ? ref : row;
+    if (hasTags || probe.type !== TYPE_PUT) rows.addFlag(this.#lastRow, ROW_MIXED);
+    if (isNewRow) return this.#addRow(ref, hash);
+    const replaced = rows.add(row, ref, probe);
+    if (replaced !== NO_REF) this.#uncount(replaced, probe.type);
+    if (rows.wide !== null) this.#measureIndexes();
+    return false;
+  }
+
+  /** Indexes up to `most` rows of the backlog, about a microsecond each, and returns how many. */
+  indexBacklog(most: number): number {
+    return this.#parts.backlog.index(most);
   }
 
   /** Opens a cursor that stands on no cell yet. */
   cursor(): MemstoreCursor {
-    return new MemstoreCursor(this.#index, this.#backlog, this.#slabs, this.#stats);
+    return new MemstoreCursor(this.#parts);
   }
 
   /** Makes the memstore read-only for good. Idempotent. */
@@ -189,40 +201,60 @@ export class Memstore {
     this.#frozen = true;
   }
 
-  /** The frozen memstore for a worker: 4 bytes a cell are copied, the cells are shared. Made once. */
+  /** Returns the frozen memstore for a worker. The cells are shared, not copied. Made once. */
   sharedImage(): MemstoreImage {
     invariant(this.#frozen, 'image of a memstore that is not frozen');
-    this.#image ??= this.#makeImage();
-    return this.#image;
+    const { slabs, order, rows, stats } = this.#parts;
+    return (this.#image ??= {
+      slabs: [...slabs.buffers],
+      rows: order.refs(),
+      wideCells: rows.wide?.refs() ?? new Int32Array(0),
+      stats: { ...stats },
+    });
   }
 
-  /** Asserts the invariants of the whole index; for tests, as it reads every cell. */
+  /** Asserts the invariants of the B+trees. For tests: it reads every entry. */
   check(): void {
-    this.#index.check();
+    this.#parts.order.check();
+    this.#parts.rows.wide?.check();
   }
 
-  /** A cell was counted that only replaces another of equal key. */
-  #uncount(replaced: number, ref: number): void {
-    const blocks = this.#slabs.blocks;
-    const block = blockOf(blocks, ref);
-    const at = keyValueAt(ref);
-    const isPut = block[at + KEY_AT + u32(block, at) - 1] === TYPE_PUT;
-    this.#stats.cellCount--;
-    this.#stats.cellBytes -= storedLength(blocks, replaced);
-    if (!isPut) this.#stats.deleteCount--;
+  #isOfLastRow(words: DataView, at: number, rowLength: number): boolean {
+    const row = this.#lastRow;
+    if (row === NO_REF) return false;
+    const stored = this.#parts.slabs.words[row >>> REF_OFFSET_BITS]!;
+    const storedAt = keyValueAt(row) + KEY_AT;
+    // With the lengths of row and family, the range has the four bytes that `sameWords` needs.
+    return (
+      stored.getUint16(storedAt) === rowLength &&
+      sameWords(stored, storedAt, words, at + KEY_AT, rowLength + 3)
+    );
   }
 
-  #makeImage(): MemstoreImage {
-    const shared = new SharedArrayBuffer(this.cellCount * 4);
-    const refs = new Int32Array(shared);
-    let count = 0;
-    let leaf: Run | null = this.#index.firstLeaf;
-    while (leaf !== null) {
-      refs.set(leaf.refs.subarray(0, leaf.count), count);
-      count += leaf.count;
-      leaf = leaf.next;
-    }
-    invariant(count === this.cellCount, 'index has not as many entries as cells', count);
-    return { slabs: [...this.#slabs.buffers], refs: shared, stats: { ...this.#stats } };
+  /** Returns whether the row stays in the backlog. */
+  #addRow(row: number, hash: number): boolean {
+    const { table, rows, backlog } = this.#parts;
+    table.add(row, hash);
+    rows.begin(row);
+    backlog.add(row);
+    // While scans alternate with writes, deferring saves nothing.
+    if (backlog.wasRead) backlog.index(Infinity);
+    backlog.wasRead = false;
+    this.#measureIndexes();
+    return backlog.count > 0;
+  }
+
+  #measureIndexes(): void {
+    const { table, order, rows, backlog } = this.#parts;
+    const wideBytes = rows.wide?.bytes ?? 0;
+    this.#indexBytes = table.bytes + order.bytes + backlog.count * INDEXED_SIZE + wideBytes;
+  }
+
+  /** Takes a cell that was replaced out of the statistics. */
+  #uncount(replaced: number, type: number): void {
+    const { slabs, stats } = this.#parts;
+    stats.cellCount--;
+    stats.cellBytes -= storedLength(slabs.blocks, replaced);
+    if (type !== TYPE_PUT) stats.deleteCount--;
   }
 }

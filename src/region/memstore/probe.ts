@@ -10,9 +10,17 @@
  * base 257 are an exact double (257^6 < 2^53): the *prefix* that the index keeps beside each ref, taken behind the
  * symbols that all keys of a run share. Equal families are taken for granted: a store holds one.
  */
-import { KEY_AT, KEY_OVERHEAD, ROW_AT, compareRanges, u16, u32 } from '../../cell/index.ts';
+import {
+  KEY_AT,
+  KEY_OVERHEAD,
+  ROW_AT,
+  compareRanges,
+  timestampAt,
+  u16,
+  u32,
+} from '../../cell/index.ts';
 import type { SeekKey } from '../../cell/index.ts';
-import { CELL_HEADER_SIZE, TAGS_FLAG, blockOf, keyValueAt } from './slabs.ts';
+import { TAGS_FLAG, WRITE_NUMBER_SIZE, blockOf, keyValueAt } from './slabs.ts';
 
 /** Symbols in a prefix. */
 export const PREFIX_LENGTH = 6;
@@ -242,7 +250,28 @@ export class Probe {
       );
       if (order !== 0) return order;
     }
-    const timestampAt = qualifierAt + qualifierLength;
+    return this.#compareVersionAt(block, at, qualifierAt + qualifierLength);
+  }
+
+  /** Orders this key's qualifier against that of a stored cell of the same row. */
+  compareQualifier(blocks: readonly Uint8Array[], ref: number): number {
+    const block = blockOf(blocks, ref);
+    const at = keyValueAt(ref);
+    const familyAt = at + ROW_AT + this.rowLength;
+    const storedAt = familyAt + 1 + block[familyAt]!;
+    const length = timestampAt(block, at) - storedAt;
+    const { qualifier, qualifierAt, qualifierLength } = this;
+    return compareTail(qualifier, qualifierAt, qualifierLength, block, storedAt, length, 0);
+  }
+
+  /** Orders this key against a stored cell of the same row and column. */
+  compareVersion(blocks: readonly Uint8Array[], ref: number): number {
+    const block = blockOf(blocks, ref);
+    const at = keyValueAt(ref);
+    return this.#compareVersionAt(block, at, timestampAt(block, at));
+  }
+
+  #compareVersionAt(block: Uint8Array, at: number, timestampAt: number): number {
     let difference = u32(block, timestampAt) - this.timestampHigh;
     if (difference !== 0) return difference;
     difference = u32(block, timestampAt + 4) - this.timestampLow;
@@ -256,7 +285,7 @@ export class Probe {
 
 /** The upper half of the write number before the KeyValue at `at`. */
 export function writeHighAt(block: Uint8Array, at: number): number {
-  return (u32(block, at - CELL_HEADER_SIZE) & ~TAGS_FLAG) >>> 0;
+  return (u32(block, at - WRITE_NUMBER_SIZE) & ~TAGS_FLAG) >>> 0;
 }
 
 /** Whether the upper `count` bytes of two 32-bit numbers are equal: all four of more, none of less than 1. */

@@ -91,19 +91,19 @@ export function sameRow(blocks: readonly Uint8Array[], ref: number, otherRef: nu
   return true;
 }
 
-/** Whether a stored cell has the qualifier of the one that a view stands on, if it has its row. */
-export function sameQualifier(
+/** Returns whether a stored cell has the row of `length` bytes at `at` of `row`. */
+export function hasRow(
   blocks: readonly Uint8Array[],
-  { block: here, at, qualifierAt, qualifierLength }: SlabCell,
   ref: number,
+  row: Uint8Array,
+  at: number,
+  length: number,
 ): boolean {
   const block = blockOf(blocks, ref);
-  const to = keyValueAt(ref);
-  // A store holds one family: with equal rows the qualifiers stand equally far in.
-  const from = to + qualifierAt - at;
-  if (u32(block, to) !== u32(here, at)) return false;
-  for (let i = qualifierLength - 1; i >= 0; i--) {
-    if (block[from + i] !== here[qualifierAt + i]) return false;
+  const storedAt = keyValueAt(ref);
+  if (u16(block, storedAt + KEY_AT) !== length) return false;
+  for (let i = length - 1; i >= 0; i--) {
+    if (block[storedAt + ROW_AT + i] !== row[at + i]) return false;
   }
   return true;
 }

@@ -4,13 +4,14 @@
  * A cell in a slab, at a multiple of 4 (in memory only, big-endian):
  *
  *     offset  size  field
- *          0     4  upper half of the write number (at most 2^31-1); its top bit is set when the cell has tags
- *          4     4  lower half of the write number
- *          8     n  the KeyValue (cell/key_value.ts)
+ *          0     8  links to other cells of the row (rows.ts)
+ *          8     4  upper half of the write number (at most 2^31-1); its top bit is set when the cell has tags
+ *         12     4  lower half of the write number
+ *         16     n  the KeyValue (cell/key_value.ts)
  *
  * A ref is an int32: the slab's number in the upper 13 bits, offset / 4 in the lower 19. A slab larger than 2 MiB takes
  * one number for each 2 MiB begun, so that every offset in it can be named; `blocks[number]` is a view from there to the
- * slab's end, so a cell is always whole within its block. Bytes once written never move or change.
+ * slab's end, so a cell is always whole within its block. Cells never move, and only their links change.
  *
  * Limit: 8,192 numbers, that is 16 GiB in cells below 512 KiB and never less than 4 GiB.
  */
@@ -20,9 +21,11 @@ import { invariant } from '../../io/index.ts';
 export const REF_OFFSET_BITS = 19;
 export const REF_OFFSET_MASK: number = (1 << REF_OFFSET_BITS) - 1;
 export const REF_ALIGNMENT_BITS = 2;
-/** Bytes before the KeyValue of a cell: its write number. */
-export const CELL_HEADER_SIZE = 8;
-/** In the first header word: tags follow the value. */
+/** Bytes before the KeyValue of a cell: its links and its write number. */
+export const CELL_HEADER_SIZE = 16;
+/** The write number stands directly before the KeyValue. */
+export const WRITE_NUMBER_SIZE = 8;
+/** In the upper half of the write number: tags follow the value. */
 export const TAGS_FLAG = 0x80000000;
 /** No cell has this ref: the first slab starts behind it. */
 export const NO_REF = 0;

@@ -1,5 +1,6 @@
 /**
- * The ordered index of a memstore: a B+tree of sorted runs over refs (run.ts). An insert moves at most one run's entries
+ * An ordered index of a memstore, of its rows or of the cells of its wide rows:
+ * a B+tree of sorted runs over refs (run.ts). An insert moves at most one run's entries
  * and splits at most one run a level, so there is no pause that grows with the store. Nothing is ever removed; an equal
  * full key (write number included) replaces its entry's ref.
  */
@@ -95,6 +96,20 @@ export class SortedIndex {
     let run = this.#root;
     while (run.children !== null) run = run.children[run.count - 1]!;
     return run;
+  }
+
+  /** Returns all refs in key order. */
+  refs(): Int32Array {
+    let count = 0;
+    for (let leaf: Run | null = this.firstLeaf; leaf !== null; leaf = leaf.next)
+      count += leaf.count;
+    const refs = new Int32Array(count);
+    count = 0;
+    for (let leaf: Run | null = this.firstLeaf; leaf !== null; leaf = leaf.next) {
+      refs.set(leaf.refs.subarray(0, leaf.count), count);
+      count += leaf.count;
+    }
+    return refs;
   }
 
   /**

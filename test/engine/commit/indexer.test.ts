@@ -1,6 +1,6 @@
 /** Backlogs of memstores are bounded, and worked off where the event loop has turns. */
 import { expect, test } from 'vitest';
-import { BACKLOG_CELLS_MAX, Indexer } from '../../../src/engine/commit/indexer.ts';
+import { BACKLOG_ROWS_MAX, Indexer } from '../../../src/engine/commit/indexer.ts';
 import { seeded } from '../../../src/io/index.ts';
 import { Memstore } from '../../../src/region/index.ts';
 import { encode } from '../../region/memstore/model.ts';
@@ -17,18 +17,18 @@ function rig(count: number): {
   const tasks: (() => void)[] = [];
   const indexer = new Indexer({ soon: (task) => void tasks.push(task) });
   const memstores = Array.from({ length: count }, () => new Memstore());
-  const key = { row: Buffer.from('r'), qualifier: NOTHING, timestamp: 1n, type: 4, write: 0n };
-  const cell = encode({ ...key, value: NOTHING, tags: NOTHING });
+  const key = { qualifier: NOTHING, timestamp: 1n, type: 4, write: 0n };
   let write = 0;
   return {
     indexer,
     memstores,
     write: (at) => {
-      memstores[at]!.append(cell, 0, cell.length, 0, ++write);
-      indexer.appended(memstores[at]!);
+      const row = Buffer.from(`r${++write}`);
+      const cell = encode({ ...key, row, value: NOTHING, tags: NOTHING });
+      if (memstores[at]!.append(cell, 0, cell.length, 0, write)) indexer.appended(memstores[at]!);
       indexer.committed();
     },
-    waiting: () => memstores.reduce((sum, { backlogCells }) => sum + backlogCells, 0),
+    waiting: () => memstores.reduce((sum, { backlogRows }) => sum + backlogRows, 0),
     turns: () => {
       while (tasks.length > 0) tasks.shift()!();
     },
@@ -41,18 +41,18 @@ test.each([1, 40])(
     const at = rig(count);
     const random = seeded(count);
     let most = 0;
-    for (let i = 0; i < 3 * BACKLOG_CELLS_MAX; i++) {
+    for (let i = 0; i < 3 * BACKLOG_ROWS_MAX; i++) {
       at.write(random.int(count));
       if (count > 1 && i % 500 === 0) at.memstores[random.int(count)]!.cursor().seekToFirst();
       most = Math.max(most, at.waiting());
     }
-    expect(most).toBeLessThanOrEqual(BACKLOG_CELLS_MAX);
+    expect(most).toBeLessThanOrEqual(BACKLOG_ROWS_MAX);
     at.turns();
     expect(at.waiting()).toBe(0);
   },
 );
 
-test('a few cells wait for a reader, or until memstores are freed', () => {
+test('a few rows wait for a reader, or until memstores are freed', () => {
   const at = rig(2);
   at.write(0);
   at.write(1);

@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { END, LATEST, READY } from '../../../src/cell/index.ts';
+import { END, LATEST, READY, wordsOf } from '../../../src/cell/index.ts';
 import type { CellSource, SourceState } from '../../../src/cell/index.ts';
 import { InvariantError } from '../../../src/io/index.ts';
 import { Memstore, imageCursor } from '../../../src/region/memstore/index.ts';
 import type { MemstoreCursor, MemstoreImage } from '../../../src/region/memstore/index.ts';
+import { hashRow } from '../../../src/region/memstore/row_table.ts';
 import {
   ModelStore,
   compareCells,
@@ -71,6 +72,13 @@ const SPACES: readonly KeySpace[] = [
     timestamp: smallTimestamp,
   },
   {
+    name: 'rows of ten columns that are overwritten',
+    cells: 2000,
+    row: inTurns(Array.from({ length: 40 }, (_, i) => `user${i}`)),
+    qualifier: (chance) => Buffer.from(`field${chance(10)}`),
+    timestamp: growing(),
+  },
+  {
     name: 'one wide row',
     cells: 3000,
     row: () => Buffer.from('row'),
@@ -132,7 +140,8 @@ function randomKey(space: KeySpace, chance: Chance): ModelKey {
 function put(store: Memstore, cell: ModelCell, how: 'insert' | 'append' = 'insert'): void {
   const bytes = encode(cell);
   const padded = Buffer.concat([Buffer.from('before'), bytes, Buffer.from('after')]);
-  store[how](padded, 6, bytes.length, high(cell.write), low(cell.write));
+  const words = how === 'append' ? wordsOf(padded) : undefined;
+  store[how](padded, 6, bytes.length, high(cell.write), low(cell.write), words);
 }
 
 function all(source: CellSource): ModelCell[] {
@@ -190,16 +199,51 @@ function checkMoves(source: CellSource, model: ModelStore, space: KeySpace, chan
   expectAt(source, source.seekToLastRow(), first);
 }
 
+/** Reads single rows by their hash, with every kind of move, against the model. */
+function checkRows(
+  cursor: MemstoreCursor,
+  model: ModelStore,
+  space: KeySpace,
+  chance: Chance,
+): void {
+  for (let i = 0; i < 30; i++) {
+    const row = chance(3) === 0 ? space.row(chance) : model.cells[chance(model.cells.length)]!.row;
+    const cells = model.cells.filter((cell) => cell.row.equals(row));
+    const padded = Buffer.concat([q, row]);
+    expectAt(cursor, cursor.seekRow(padded, 1, row.length, hashRow(row, 0, row.length)), cells[0]);
+    if (cells.length === 0) continue;
+    expect(cursor.rowIsPlain).toBe(cells.every(({ type, tags }) => type === 4 && !tags.length));
+    for (let at = 0, moves = 0; at < cells.length && moves < 12; moves++) {
+      const { qualifier } = cells[at]!;
+      const move = chance(4);
+      let state: SourceState;
+      if (move === 0) {
+        const key = { ...randomKey(space, chance), row };
+        at = Math.max(at, model.seek(key) - model.cells.indexOf(cells[0]!));
+        state = cursor.reseek(seekKey(key));
+      } else if (move === 1) {
+        at++;
+        state = cursor.next();
+      } else {
+        while (cells[at]?.qualifier.equals(qualifier)) at++;
+        const pastColumn = seekKey({ row, qualifier, timestamp: 0n, type: 0 });
+        state = move === 2 ? cursor.nextColumn() : cursor.reseek(pastColumn);
+      }
+      expectAt(cursor, state, cells[at]);
+    }
+  }
+}
+
 describe.each(SPACES)('$name', (space) => {
   test.each([
-    { seed: 1, runCapacity: 512, how: 'insert' },
-    { seed: 2, runCapacity: 16, how: 'append' },
-    { seed: 5, runCapacity: 4, how: 'insert' },
+    { seed: 1, runCapacity: 512, walkMax: 64, how: 'insert' },
+    { seed: 2, runCapacity: 16, walkMax: 10_000, how: 'append' },
+    { seed: 5, runCapacity: 4, walkMax: 3, how: 'insert' },
   ] as const)(
     'answers as the model, live and as an image ($how, runs of $runCapacity)',
     (given) => {
       const chance = seeded(given.seed);
-      const store = new Memstore({ runCapacity: given.runCapacity });
+      const store = new Memstore(given);
       const model = new ModelStore();
       for (let i = 0; i < space.cells; i++) {
         const cell = randomCell(space, chance);
@@ -208,6 +252,7 @@ describe.each(SPACES)('$name', (space) => {
         if (i % 300 === 299) store.indexBacklog(chance(400));
         if (i % 1000 === 7) store.check();
       }
+      checkRows(store.cursor(), model, space, chance);
       expect(textsOf(all(store.cursor()))).toEqual(textsOf(model.cells));
       store.check();
       expect(store.cellCount).toBe(model.cells.length);
@@ -223,11 +268,11 @@ describe.each(SPACES)('$name', (space) => {
   );
 
   test.each([
-    { seed: 3, runCapacity: 512 },
-    { seed: 4, runCapacity: 8 },
+    { seed: 3, runCapacity: 512, walkMax: 64 },
+    { seed: 4, runCapacity: 8, walkMax: 5 },
   ])('cursors go on while cells are inserted ($seed, runs of $runCapacity)', (given) => {
     const chance = seeded(given.seed);
-    const store = new Memstore({ runCapacity: given.runCapacity });
+    const store = new Memstore(given);
     const model = new ModelStore();
     const insertSome = (count: number): void => {
       for (let i = 0; i < count; i++) {
@@ -311,7 +356,7 @@ describe('a backlog', () => {
     const store = new Memstore();
     const cursor = store.cursor();
     for (const row of ROWS) put(store, plainCell(row, 1n), 'append');
-    expect(store.backlogCells).toBe(ROWS.length);
+    expect(store.backlogRows).toBe(ROWS.length);
     return { store, cursor };
   };
 
@@ -394,6 +439,41 @@ describe('whole stores', () => {
       state = cursor.next();
     }
     expect(state).toBe(END);
+  });
+
+  test('rows whose hashes collide are all found', () => {
+    const hashOf = (row: Buffer): number => hashRow(row, 0, row.length);
+    const rows: Buffer[] = [];
+    for (let i = 0; rows.length < 301; i++) {
+      const row = Buffer.from(`r${i}`);
+      if ((hashOf(row) & 0xff) === 0) rows.push(row);
+    }
+    const absent = rows.pop()!;
+    const store = new Memstore();
+    for (const write of [1n, 2n])
+      for (const row of rows) put(store, plainCell(row.toString(), write));
+    const cursor = store.cursor();
+    for (const row of rows) {
+      expectAt(
+        cursor,
+        cursor.seekRow(row, 0, row.length, hashOf(row)),
+        plainCell(row.toString(), 2n),
+      );
+      expectAt(cursor, cursor.next(), plainCell(row.toString(), 1n));
+      expect(cursor.next()).toBe(END);
+    }
+    expect(cursor.seekRow(absent, 0, absent.length, hashOf(absent))).toBe(END);
+  });
+
+  test('an image stays whole when a reader widens a row of the frozen memstore', () => {
+    const store = new Memstore({ walkMax: 2 });
+    const cells = [...'abcdef'].map((c) => ({ ...plainCell('r', 1n), qualifier: Buffer.from(c) }));
+    for (const cell of cells) put(store, cell);
+    store.freeze();
+    const image = store.sharedImage();
+    const cursor = store.cursor();
+    expectAt(cursor, cursor.seek(seekKey(cells[5]!)), cells[5]);
+    expect(textsOf(all(imageCursor(image)))).toEqual(textsOf(cells));
   });
 
   test('the same write replayed replaces, another write is kept beside', () => {
