@@ -246,7 +246,7 @@ export class HBaseAdmin implements PortableAdmin {
       // Disabling a table has flushed it.
       if (!(await this.isEnabled(one))) continue;
       await this.#on('flush', one, (calls, table) =>
-        calls.eachRegion(table, (row) => calls.region('FlushRegion', table, row)),
+        calls.eachRegion(table, (row) => calls.region('FlushRegion', table, row, {})),
       );
     }
   }
@@ -256,11 +256,11 @@ export class HBaseAdmin implements PortableAdmin {
     checkOptionNames(options, new Set(['major']), 'compact');
     return this.#on('compact', name, async (calls, table) => {
       await calls.eachRegion(table, (row) =>
-        calls.region('CompactRegion', table, row, options.major === true),
+        calls.region('CompactRegion', table, row, { major: options.major === true }),
       );
       await calls.eachRegion(table, (row) =>
         calls.until(
-          async () => !(await calls.region('GetRegionInfo', table, row, true)).compaction,
+          async () => !(await calls.region('GetRegionInfo', table, row, { withCompaction: true })).compaction,
         ),
       );
     });

@@ -102,7 +102,7 @@ export class AdminCalls {
     method: M,
     table: string,
     row: Uint8Array,
-    flag?: boolean,
+    fields: AdminRequest<M>,
   ): Promise<AdminResponse<M>> {
     const codec = await loadAdminCodec();
     const message = await this.#cluster.callRegion(this.#op, {
@@ -111,10 +111,8 @@ export class AdminCalls {
       service: 'AdminService',
       isRepeatable: true,
       decode: copyMessage,
-      request: ({ specifier }) => {
-        const fields = { region: specifier, ...(flag === undefined ? {} : { flag }) };
-        return requestOf(method, codec.encode<RegionMethod>(method, fields));
-      },
+      request: ({ specifier }) =>
+        requestOf(method, codec.encode(method, { ...fields, region: specifier })),
     });
     return codec.decode(method, message);
   }

@@ -1,20 +1,18 @@
-/**
- * AdminService: what is asked of a region server (protocol/admin.md section 5; the fields are those of messages/Admin.md).
- */
+/** AdminService: the calls that clients, tools and replication sources make to a region server. */
 import type { RegionService, TableState } from '../../engine/index.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
 import { middleRow, splitPolicyOf } from '../../engine/index.ts';
 import type { Region } from '../../region/index.ts';
 import {
-  EMPTY_MESSAGE,
-  MessageWriter,
   decodeRegionSpecifier,
   decodeTableName,
   encodeRegionInfo,
   encodeServerName,
 } from '../../wire/index.ts';
-import type { Fields, RegionInfo } from '../../wire/index.ts';
-import { boolMessage, noLogEntries, nothing, serviceOf } from '../meta/handlers.ts';
+import type { RegionInfo } from '../../wire/index.ts';
+import { nested, schemaService } from '../master/service.ts';
+import type { AdminHandlers } from '../master/service.ts';
+import { boolMessage, noLogEntries, nothing } from '../meta/handlers.ts';
 import type { Handlers } from '../meta/handlers.ts';
 import { regionInfosOf } from '../meta/index.ts';
 import type { Cluster } from '../meta/index.ts';
@@ -25,27 +23,29 @@ import type { RpcService, ServerParts } from '../rpc/service.ts';
 import { CompactionStates } from './compaction_states.ts';
 import { replicationSink } from './replication_sink.ts';
 
+/** Returns the service. A call for a region that is not online throws NotServingRegionException. */
 export function adminService(cluster: Cluster, parts: ServerParts): RpcService {
-  return serviceOf('AdminService', {
+  const handlers = {
     ...regionHandlers(cluster),
     ...serverHandlers(cluster),
     ReplicateWALEntry: replicationSink(parts),
-  });
+  };
+  return schemaService('AdminService', handlers, fixedHandlers());
 }
 
 const COMPACTION_SHOWN_MS = 1_500;
 
-/** A region as it was asked for: one of a user's table, or one of a system table, of which little can be asked. */
+/** The region that a request names. `place` is null for a system table and for a MOB region. */
 interface Asked {
   readonly info: RegionInfo;
   readonly place: { readonly table: TableState; readonly region: Region } | null;
-  /** It stands for the large values of this table. */
+  /** The table whose MOB files the region stands for. */
   readonly mobTable?: TableState;
 }
 
-function askedRegion(cluster: Cluster, request: Fields): Asked {
+function askedRegion(cluster: Cluster, specifier: Uint8Array | undefined): Asked {
   const { engine, system } = cluster;
-  const name = Buffer.from(decodeRegionSpecifier(request.message(1))).toString('latin1');
+  const name = Buffer.from(decodeRegionSpecifier(nested(specifier))).toString('latin1');
   const own = system.regions.find((region) => [region.name, region.encodedName].includes(name));
   if (own !== undefined) return { info: system.regionInfo(own.table), place: null };
   const mob = mobTableOf(cluster, name);
@@ -60,7 +60,7 @@ function askedRegion(cluster: Cluster, request: Fields): Asked {
   return { info: { ...info, replicaId }, place: { table, region } };
 }
 
-/** HBase asks for the large values of a table by the name of a region that there is not: key `.mob`, id 0. */
+/** HBase addresses a table's MOB files as a dummy region with the start key `.mob` and id 0. */
 function mobTableOf({ engine }: Cluster, name: string): Asked | null {
   const tableName = /^(.*?),\.mob,0\./.exec(name)?.[1];
   const table = tableName === undefined ? undefined : engine.catalog.find(tableName);
@@ -70,45 +70,43 @@ function mobTableOf({ engine }: Cluster, name: string): Asked | null {
   return { info, place: null, mobTable: table };
 }
 
-function regionHandlers(cluster: Cluster): Handlers {
+function regionHandlers(cluster: Cluster): AdminHandlers {
   const { engine } = cluster;
   const states = new CompactionStates();
   return {
     GetRegionInfo: async (request) => {
-      const { info, place, mobTable } = askedRegion(cluster, request);
+      const { info, place, mobTable } = askedRegion(cluster, request.region);
       const region = place?.region ?? null;
-      const message = new MessageWriter().bytes(1, encodeRegionInfo(info));
       const compacted = mobTable ?? region;
-      if (request.bool(2, false)) message.int(2, compacted === null ? 0 : states.of(compacted));
-      const isSplittable =
-        place !== null && !splitPolicyOf(place.table.schema, place.table.settings).isDisabled;
-      message.bool(4, isSplittable).bool(5, region !== null);
-      if (request.bool(3, false) && region !== null) message.bytes(6, await middleRow(region));
-      return message.finish();
+      const compaction = compacted === null ? 0 : states.of(compacted);
+      return {
+        info: encodeRegionInfo(info),
+        compaction: request.withCompaction === true ? compaction : null,
+        splittable:
+          place !== null && !splitPolicyOf(place.table.schema, place.table.settings).isDisabled,
+        mergeable: region !== null,
+        splitRow: request.withSplitRow === true && region !== null ? await middleRow(region) : null,
+      };
     },
     GetStoreFile: (request) => {
-      const { place } = askedRegion(cluster, request);
-      if (place === null) return EMPTY_MESSAGE;
-      return new MessageWriter().texts(1, storeFiles(place.table, place.region, request)).finish();
+      const { place } = askedRegion(cluster, request.region);
+      return { values: place === null ? [] : storeFiles(place.table, place.region, request.families) };
     },
-    FlushRegion: async (request) => {
-      const { place } = askedRegion(cluster, request);
-      const nowMs = engine.env.clock.nowMs();
-      if (place === null) return new MessageWriter().int(1, nowMs).bool(2, false).finish();
+    FlushRegion: async ({ region: specifier, family }) => {
+      const { place } = askedRegion(cluster, specifier);
+      const lastFlushMs = engine.env.clock.nowMs();
+      if (place === null) return { lastFlushMs, flushed: false };
       const { table, region } = place;
-      const family = request.text(4);
-      if (family !== null) table.familyIndex(family);
+      if (family !== undefined) table.familyIndex(family);
       const flushed = region.memstoreCells > 0;
       await engine.track(() => engine.background.flusher.flush(table, region));
-      return new MessageWriter().int(1, nowMs).bool(2, flushed).bool(3, false).finish();
+      return { lastFlushMs, flushed, wroteMarker: false };
     },
-    CompactRegion: (request) => {
-      const { place, mobTable } = askedRegion(cluster, request);
+    CompactRegion: ({ region, major: isMajor = false, family = '' }) => {
+      const { place, mobTable } = askedRegion(cluster, region);
       const table = mobTable ?? place?.table;
-      if (table === undefined) return EMPTY_MESSAGE;
-      const family = Buffer.from(request.bytes(3) ?? '').toString('utf8');
+      if (table === undefined) return {};
       if (family !== '') table.familyIndex(family);
-      const isMajor = request.bool(2, false);
       const { background } = engine;
       const compaction = engine.track(() =>
         place === null
@@ -119,28 +117,22 @@ function regionHandlers(cluster: Cluster): Handlers {
       states.begin(place?.region ?? table, isMajor, work, (error) =>
         engine.logger.warn({ err: error, table: table.name }, 'a compaction asked for failed'),
       );
-      return EMPTY_MESSAGE;
+      return {};
     },
-    CompactionSwitch: (request) => {
-      const was = cluster.switches.turn('compaction', request.bool(1, true));
-      return boolMessage(1, was);
-    },
-    ClearRegionBlockCache: () => {
-      const stats = new MessageWriter().int(1, 0).int(2, 0);
-      stats.int(3, engine.settings.blockCacheBytes);
-      return new MessageWriter().bytes(1, stats.finish()).finish();
-    },
+    CompactionSwitch: ({ value = true }) => ({ value: cluster.switches.turn('compaction', value) }),
+    ClearRegionBlockCache: () => ({
+      stats: { evictedBlocks: 0, evictedBytes: 0, maxBytes: engine.settings.blockCacheBytes },
+    }),
   };
 }
 
-/** Clients ask right away whether what they have asked for is under way; in HBase it takes its time: so long it is seen. */
+/** Keeps a compaction visible for a while: clients poll until they have seen it begin. */
 async function shown({ env }: RegionService, compaction: Promise<void>): Promise<void> {
   await Promise.all([compaction, env.timers.sleep(COMPACTION_SHOWN_MS)]);
 }
 
-/** Paths below the data folder of the families named, or of all. */
-function storeFiles(table: TableState, region: Region, request: Fields): string[] {
-  const wanted = request.allBytes(2).map((name) => Buffer.from(name).toString('utf8'));
+/** Returns the paths, relative to the data folder, of the wanted families' files, or of all. */
+function storeFiles(table: TableState, region: Region, wanted: readonly string[]): string[] {
   const stores =
     wanted.length === 0
       ? region.stores
@@ -148,7 +140,7 @@ function storeFiles(table: TableState, region: Region, request: Fields): string[
   return stores.flatMap((store) => store.files.map(({ info }) => info.path));
 }
 
-function serverHandlers(cluster: Cluster): Handlers {
+function serverHandlers(cluster: Cluster): AdminHandlers {
   const { engine, system } = cluster;
   return {
     GetOnlineRegion: () => {
@@ -156,19 +148,20 @@ function serverHandlers(cluster: Cluster): Handlers {
         .userTables()
         .filter((table) => table.enabled)
         .flatMap((table) => regionInfosOf(engine.manifest, table));
-      const infos = [...system.regionInfos(), ...regions].map(encodeRegionInfo);
-      return new MessageWriter().allBytes(1, infos).finish();
+      return { names: [...system.regionInfos(), ...regions].map(encodeRegionInfo) };
     },
-    GetServerInfo: (_request, { peer }) => {
-      const info = new MessageWriter()
-        .bytes(1, encodeServerName(cluster.serverName(peer)))
-        .int(2, cluster.place.httpPort);
-      return new MessageWriter().bytes(1, info.finish()).finish();
-    },
-    GetRegionLoad: (request) => {
-      const table = request.has(1) ? decodeTableName(request.message(1)) : null;
-      return new MessageWriter().allBytes(1, regionLoads(cluster, table)).finish();
-    },
+    GetServerInfo: (_request, { peer }) => ({
+      info: { server: encodeServerName(cluster.serverName(peer)), webPort: cluster.place.httpPort },
+    }),
+    GetRegionLoad: ({ value }) => ({
+      names: regionLoads(cluster, value === undefined ? null : decodeTableName(nested(value))),
+    }),
+  };
+}
+
+/** Returns the calls whose response does not depend on the store. */
+function fixedHandlers(): Handlers {
+  return {
     RollWALWriter: nothing,
     UpdateConfiguration: nothing,
     ClearCompactionQueues: nothing,

@@ -1,6 +1,6 @@
 /**
  * Protobuf messages (proto2) read and written by field number, without loading protobufjs
- * (`codec.ts`): those of the registry and AdminService, and what hbase:meta, znodes and files hold.
+ * (`codec.ts`): what hbase:meta, znodes and files hold, and what a client reads before its first row.
  *
  *     field    varint (number << 3 | wire type), then by wire type
  *       0      varint: bool, enum, int32, int64, uint32, uint64 (64 bits, two's complement)

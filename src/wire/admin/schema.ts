@@ -1,15 +1,17 @@
 /**
  * The administrative messages, for the client and the server. Field numbers are those of HBase's
- * Master.proto, Admin.proto, LockService.proto, Snapshot.proto, Replication.proto, Procedure.proto,
- * ClusterStatus.proto and ErrorHandling.proto; messages of one shape share a name.
+ * Master.proto, Admin.proto, Registry.proto, LockService.proto, Snapshot.proto, Replication.proto,
+ * WAL.proto, Procedure.proto, ClusterStatus.proto and ErrorHandling.proto; messages of one shape
+ * share a name.
  *
  * Table names, descriptors and regions are declared as bytes, which is the same on the wire.
  * `messages.ts` converts them, because hbase:meta, znodes and files also hold them and are read
  * without waiting for protobufjs to load.
  */
+import { SERVER_MESSAGES, SERVER_METHODS } from './server_schema.ts';
 
 /** Each field's number and type. `[]` marks a repeated field; an enum is an int32. */
-export const MESSAGES = {
+const MASTER_MESSAGES = {
   Empty: {},
   Flag: { value: [1, 'bool'] },
   Flags: { values: [1, 'bool[]'] },
@@ -86,8 +88,6 @@ export const MESSAGES = {
   SetSwitch: { on: [1, 'bool'], synchronous: [2, 'bool'], kinds: [3, 'int32[]'] },
   Normalize: { names: [1, 'bytes[]'], regex: [2, 'string'], namespace: [3, 'string'] },
   Balanced: { ran: [1, 'bool'], movesCalculated: [2, 'uint32'], movesExecuted: [3, 'uint32'] },
-  RegionCommand: { region: [1, 'bytes'], flag: [2, 'bool'] },
-  RegionState: { compaction: [2, 'uint32'] },
 
   Snapshot: {
     name: [1, 'string'],
@@ -179,7 +179,7 @@ export const MESSAGES = {
 } as const;
 
 /** The request and the response of each method. */
-export const METHODS = {
+const MASTER_METHODS = {
   CreateNamespace: ['CreateNamespace', 'Procedure'],
   ModifyNamespace: ['CreateNamespace', 'Procedure'],
   DeleteNamespace: ['Named', 'Procedure'],
@@ -217,9 +217,6 @@ export const METHODS = {
   UnassignRegion: ['Nested', 'Empty'],
   OfflineRegion: ['Nested', 'Empty'],
   getLastMajorCompactionTimestampForRegion: ['Nested', 'Long'],
-  FlushRegion: ['RegionCommand', 'Empty'],
-  CompactRegion: ['RegionCommand', 'Empty'],
-  GetRegionInfo: ['RegionCommand', 'RegionState'],
 
   IsSplitOrMergeEnabled: ['Kind', 'Flag'],
   SetSplitOrMergeEnabled: ['SetSwitch', 'Flags'],
@@ -279,7 +276,13 @@ export const METHODS = {
   RunHbckChore: ['Empty', 'Flag'],
 } as const;
 
-type Messages = typeof MESSAGES;
+type Messages = typeof MASTER_MESSAGES & typeof SERVER_MESSAGES;
+export const MESSAGES: Messages = { ...MASTER_MESSAGES, ...SERVER_MESSAGES };
+export const METHODS: typeof MASTER_METHODS & typeof SERVER_METHODS = {
+  ...MASTER_METHODS,
+  ...SERVER_METHODS,
+};
+
 export type MessageName = keyof Messages;
 type TypeOf<N extends MessageName, F extends keyof Messages[N]> = Messages[N][F] extends readonly [
   number,
