@@ -58,18 +58,18 @@ export class Mirror {
     } catch (error) {
       if (!(error instanceof SnapshotTooOld)) throw error;
       this.counts.gaps++;
-      for (const table of state.tables) if (table.tso < this.tso) await this.#copyAnew(table);
+      for (const table of state.tables) if (table.tso < this.tso) await this.#copyAgain(table);
     }
   }
 
   /**
    * Compares both sides as of `tso`; local writers go on meanwhile. A table that differs is copied
-   * anew. Throws MigrationException if it still differs.
+   * again. Throws MigrationException if it still differs.
    */
   async verify(): Promise<void> {
     for (const table of this.#deps.state.tables) {
       if ((await this.#compare(table)) === null) continue;
-      await this.#copyAnew(table);
+      await this.#copyAgain(table);
       const cell = await this.#compare(table);
       if (cell === null) continue;
       const column = `${cell.family}:${toStringBinary(cell.qualifier)}`;
@@ -147,7 +147,7 @@ export class Mirror {
     return { source, tso: this.tso, isPrepared: false, passes: passesOf(source.schema) };
   }
 
-  async #copyAnew(table: PushedTable): Promise<void> {
+  async #copyAgain(table: PushedTable): Promise<void> {
     this.recopied.add(nameOf(table));
     Object.assign(table, this.#planCopy(table.source));
     await this.save();
@@ -202,7 +202,7 @@ export class Mirror {
     const window = { from, to: this.tso + 1n, tables: [...routes.keys()] };
     for await (const change of changesOf(store.server, window)) {
       if (change.kind === 'gap') {
-        // A gap does not name its tables. Comparing them whole finds those to copy anew.
+        // A gap does not name its tables. Comparing them whole finds those to copy again.
         this.counts.gaps++;
         this.#changedRows.clear();
       }

@@ -73,8 +73,8 @@ async function manage(flags: PushFlags, context: CliContext): Promise<Shown> {
 
 function reportText(report: PushReport): string {
   const { copiedCells, fedCells, recopied } = report;
-  const anew = recopied.length === 0 ? '' : `; copied anew: ${recopied.join(', ')}`;
-  return `Copied ${copiedCells} cell(s) and sent ${fedCells} from the change feed${anew}\n${statusText(report)}`;
+  const again = recopied.length === 0 ? '' : `; copied again: ${recopied.join(', ')}`;
+  return `Copied ${copiedCells} cell(s) and sent ${fedCells} from the change feed${again}\n${statusText(report)}`;
 }
 
 function statusText({ url, tables, tso, isCutOver, frozen }: PushStatus): string {
