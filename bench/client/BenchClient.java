@@ -1,7 +1,8 @@
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -13,7 +14,7 @@ import org.apache.hadoop.hbase.TableName;
 import org.apache.hadoop.hbase.client.*;
 import org.apache.hadoop.hbase.util.Bytes;
 
-/** The workloads of client.ts with HBase's Java client and its default settings. */
+/** The workloads and the commands of client.ts with HBase's Java client and its default settings. */
 public final class BenchClient {
   private static final byte[] FAMILY = Bytes.toBytes("f");
   private static final byte[] QUALIFIER = Bytes.toBytes("v");
@@ -24,22 +25,18 @@ public final class BenchClient {
     int run(Table table) throws Exception;
   }
 
-  /** Arguments: ZooKeeper's host:port, table, rows, milliseconds of a phase, callers. */
+  /** Arguments: ZooKeeper's host:port, the table that is read, its rows. */
   public static void main(String[] args) throws Exception {
     Configuration conf = HBaseConfiguration.create();
     conf.set("hbase.zookeeper.quorum", args[0]);
-    TableName name = TableName.valueOf(args[1]);
     rows = Integer.parseInt(args[2]);
-    long phaseMs = Long.parseLong(args[3]);
-    int callers = Integer.parseInt(args[4]);
     try (Connection connection = ConnectionFactory.createConnection(conf)) {
       Step get = table -> {
         if (table.get(new Get(row())).getValue(FAMILY, QUALIFIER).length != VALUE.length) throw new AssertionError();
         return 1;
       };
-      get.run(connection.getTable(name));
-      System.out.println("first 0");
-      if (phaseMs == 0) Runtime.getRuntime().halt(0);
+      get.run(connection.getTable(TableName.valueOf(args[1])));
+      System.out.println("ready");
       Step scan = table -> {
         int count = 0;
         try (ResultScanner scanner = table.getScanner(new Scan())) {
@@ -58,16 +55,13 @@ public final class BenchClient {
         table.put(puts);
         return puts.size();
       };
-      String[] names = {"gets", "scans", "puts", "batches"};
-      Step[] steps = {get, scan, put, batch};
-      for (int i = 0; i < steps.length; i++) {
-        int threads = steps[i] == scan ? 1 : callers;
-        measure(connection, name, steps[i], threads, phaseMs);
-        System.out.println(names[i] + " " + measure(connection, name, steps[i], threads, phaseMs));
+      Map<String, Step> steps = Map.of("gets", get, "scans", scan, "puts", put, "batches", batch);
+      BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
+      for (String line; (line = input.readLine()) != null;) {
+        String[] word = line.split(" ");
+        System.out.println(measure(connection, TableName.valueOf(word[1]), steps.get(word[0]),
+            Integer.parseInt(word[2]), Long.parseLong(word[3])));
       }
-    }
-    for (String line : Files.readAllLines(Path.of("/proc/self/status"))) {
-      if (line.startsWith("VmHWM")) System.out.println("memory " + line.replaceAll("\\D", ""));
     }
   }
 
@@ -79,8 +73,8 @@ public final class BenchClient {
     return new Put(row()).addColumn(FAMILY, QUALIFIER, VALUE);
   }
 
-  /** Returns rows a second. */
-  private static double measure(Connection connection, TableName name, Step step, int threads, long ms) throws Exception {
+  /** Returns the rows done and the milliseconds taken. */
+  private static String measure(Connection connection, TableName name, Step step, int threads, long ms) throws Exception {
     ExecutorService pool = Executors.newFixedThreadPool(threads);
     long start = System.nanoTime();
     Callable<Long> loop = () -> {
@@ -93,7 +87,7 @@ public final class BenchClient {
     try {
       long done = 0;
       for (Future<Long> one : pool.invokeAll(java.util.Collections.nCopies(threads, loop))) done += one.get();
-      return done * 1e9 / (System.nanoTime() - start);
+      return done + " " + (System.nanoTime() - start) / 1e6;
     } finally {
       pool.shutdown();
     }

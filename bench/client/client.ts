@@ -1,18 +1,14 @@
 /**
- * One Node client under load: `connect()`, or the npm package `hbase` over REST. It prints a line
- * `name value` for each result, as BenchClient.java does. Each phase runs twice; the first warms up.
+ * One Node client under load: `connect()`, or the npm package `hbase` over REST. It prints `ready`
+ * after its first get. For each line `WORKLOAD TABLE CALLERS MILLISECONDS` of its input it then runs
+ * that workload, and prints the rows done and the milliseconds taken.
  */
 import { createRequire } from 'node:module';
+import { createInterface } from 'node:readline';
 import type * as Cellar from '../../src/index.ts';
 
-const [kind, module, address, name, ...numbers] = process.argv.slice(2) as [
-  string,
-  string,
-  string,
-  string,
-  ...string[],
-];
-const [rows, phaseMs, callers] = numbers.map(Number) as [number, number, number];
+const [kind = '', module = '', address = '', firstTable = '', rowsText] = process.argv.slice(2);
+const rows = Number(rowsText);
 const VALUE = 'x'.repeat(100);
 
 interface Client {
@@ -24,9 +20,15 @@ interface Client {
   scan(): Promise<number>;
 }
 
-async function cellarClient(): Promise<Client> {
+type Tables = (name: string) => Client;
+
+async function cellarTables(): Promise<Tables> {
   const { connect } = (await import(module)) as typeof Cellar;
-  const table = (await connect(`hbase+zk://${address}/hbase`)).table(name);
+  const db = await connect(`hbase+zk://${address}/hbase`);
+  return (name) => cellarClient(db.table(name));
+}
+
+function cellarClient(table: Cellar.PortableTable): Client {
   return {
     get: async (row) => (await table.get(row))?.value('f:v')?.length,
     put: (row) => table.put(row, { 'f:v': VALUE }),
@@ -49,12 +51,16 @@ interface RestTable {
   scan(options: object, done: Done): void;
 }
 
-function restClient(): Client {
+function restTables(): Tables {
   const hbase = createRequire(import.meta.url)(module) as (options: object) => {
     table(name: string): RestTable;
   };
   const [host, port] = address.split(':');
-  const table = hbase({ host, port: Number(port) }).table(name);
+  const db = hbase({ host, port: Number(port) });
+  return (name) => restClient(db.table(name));
+}
+
+function restClient(table: RestTable): Client {
   const call = (start: (done: Done) => void): Promise<{ $: string }[]> =>
     new Promise((resolve, reject) =>
       start((error, cells) => (error ? reject(error) : resolve(cells))),
@@ -77,8 +83,8 @@ function restClient(): Client {
   };
 }
 
-/** Returns rows a second. */
-async function measure(step: () => Promise<number>, count: number): Promise<number> {
+/** Returns the rows done and the milliseconds taken. */
+async function measure(step: () => Promise<number>, count: number, phaseMs: number): Promise<string> {
   const startMs = performance.now();
   let done = 0;
   const loop = async (): Promise<void> => {
@@ -88,7 +94,7 @@ async function measure(step: () => Promise<number>, count: number): Promise<numb
     }
   };
   await Promise.all(Array.from({ length: count }, loop));
-  return (1000 * done) / (performance.now() - startMs);
+  return `${done} ${performance.now() - startMs}`;
 }
 
 function checked(actual: number | undefined, wanted: number): number {
@@ -96,19 +102,18 @@ function checked(actual: number | undefined, wanted: number): number {
   return wanted;
 }
 
-const client = kind === 'cellar' ? await cellarClient() : restClient();
+const tableOf = kind === 'cellar' ? await cellarTables() : restTables();
 const row = (): string => `r${10_000_000 + Math.floor(Math.random() * rows)}`;
-const steps = {
-  gets: async () => checked(await client.get(row()), VALUE.length) / VALUE.length,
-  scans: async () => checked(await client.scan(), rows),
-  puts: () => client.put(row()).then(() => 1),
-  batches: () => client.batch(Array.from({ length: 100 }, row)).then(() => 100),
+const steps: Record<string, (client: Client) => Promise<number>> = {
+  gets: async (client) => checked(await client.get(row()), VALUE.length) / VALUE.length,
+  scans: async (client) => checked(await client.scan(), rows),
+  puts: (client) => client.put(row()).then(() => 1),
+  batches: (client) => client.batch(Array.from({ length: 100 }, row)).then(() => 100),
 };
-await steps.gets();
-console.log('first 0');
-for (const [phase, step] of phaseMs === 0 ? [] : Object.entries(steps)) {
-  const count = phase === 'scans' ? 1 : callers;
-  await measure(step, count);
-  console.log(phase, await measure(step, count));
+await steps['gets']!(tableOf(firstTable));
+console.log('ready');
+for await (const line of createInterface({ input: process.stdin })) {
+  const [workload = '', table = '', callers, ms] = line.split(' ');
+  const [step, client] = [steps[workload]!, tableOf(table)];
+  console.log(await measure(() => step(client), Number(callers), Number(ms)));
 }
-console.log('memory', process.resourceUsage().maxRSS);
