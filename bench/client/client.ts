@@ -84,7 +84,11 @@ function restClient(table: RestTable): Client {
 }
 
 /** Returns the rows done and the milliseconds taken. */
-async function measure(step: () => Promise<number>, count: number, phaseMs: number): Promise<string> {
+async function measure(
+  step: () => Promise<number>,
+  count: number,
+  phaseMs: number,
+): Promise<string> {
   const startMs = performance.now();
   let done = 0;
   const loop = async (): Promise<void> => {

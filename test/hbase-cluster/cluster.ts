@@ -8,7 +8,7 @@ export interface Cluster {
   /** `host:port` of the master (0) and of each region server. */
   readonly servers: readonly string[];
   readonly zookeeper: string;
-  /** Returns the text after `ok`. Throws for `error`. Commands must not overlap. */
+  /** Returns the text after `ok`. Throws for `error`. Commands run one after the other. */
   command(line: string): Promise<string>;
   close(): Promise<void>;
 }
@@ -17,9 +17,13 @@ export interface Cluster {
 export async function startCluster(
   count: number,
   settings: readonly string[] = [],
+  variables: Readonly<Record<string, string>> = {},
 ): Promise<Cluster> {
   const script = path.resolve('test/hbase-cluster/serve-cluster');
-  const child = spawn(script, [String(count), ...settings], { stdio: ['pipe', 'pipe', 'inherit'] });
+  const child = spawn(script, [String(count), ...settings], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+    env: { ...process.env, ...variables },
+  });
   const ended = once(child, 'exit');
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const nextLine = async (): Promise<string> => {

@@ -1,24 +1,17 @@
-/**
- * `connect()` on three region servers under kills, pauses, moves and splits. CLUSTER_ROUNDS sets the
- * rounds of faults. The short form is one round that restarts no server.
- */
+/** `connect()` on three region servers under kills, pauses, moves and splits. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { OutcomeUnknownException, connect } from '../../src/client/index.ts';
 import type { PortableTable } from '../../src/index.ts';
-import { startCluster } from './cluster.ts';
-import type { Cluster } from './cluster.ts';
+import { ROUNDS, sharedCluster } from './shared_cluster.ts';
 
-const ROUNDS = Number(process.env['CLUSTER_ROUNDS'] ?? 5);
 const CALL_TIMEOUT_MS = 3000;
 const GROUPS = ['1', '3', '5', '7'];
 const FIXED = GROUPS.flatMap((group) =>
   Array.from({ length: 50 }, (_, i) => `${group}-fixed-${100 + i}`),
 );
 
-let cluster: Cluster;
-beforeAll(async () => void (cluster = await startCluster(3)));
-afterAll(() => cluster?.close());
+const cluster = sharedCluster();
 
 /** Returns whether the write was acknowledged. Any failure but an unknown outcome is a fault. */
 async function isAcknowledged(write: Promise<unknown>) {
@@ -95,8 +88,6 @@ function workloads(table: () => PortableTable) {
 }
 
 async function injectFaults(round: number) {
-  const serverOf = async (table: string) =>
-    Number(/=(\d)/.exec(await cluster.command(`regions ${table}`))![1]);
   const fault = async (line: string) => {
     console.log(`round ${round}: ${line}`);
     await cluster.command(line);
@@ -108,11 +99,11 @@ async function injectFaults(round: number) {
     if (round < GROUPS.length) throw error;
   });
   await fault(`move hbase:meta x ${((round + 1) % 3) + 1}`);
-  const paused = await serverOf('t');
+  const paused = await cluster.serverOf('t');
   await fault(`pause ${paused}`);
   await sleep(CALL_TIMEOUT_MS + 500);
   await fault(`resume ${paused}`);
-  const victim = await serverOf(round % 2 === 0 ? 'hbase:meta' : 't');
+  const victim = await cluster.serverOf(round % 2 === 0 ? 'hbase:meta' : 't');
   await fault(`kill ${victim}`);
   if (ROUNDS > 1) await fault(`start ${victim}`);
 }

@@ -1,10 +1,41 @@
+/**
+ * `npm run test:cluster`. These tests start JVMs, so no other configuration includes them. The
+ * projects run one after the other on one cluster; `--project NAME` selects one.
+ */
 import { defineConfig } from 'vitest/config';
+import { ROUNDS } from './shared_cluster.ts';
 
-/** `npm run test:cluster`. These tests start JVMs, so no other project includes them. */
+const SHORT = {
+  api: ['test/client/{parity,docs}.slow.test.ts', 'test/migration/{pull,docs}.slow.test.ts'],
+  faults: ['test/hbase-cluster/faults.cluster.ts'],
+};
+
+const LONG = {
+  api: [
+    ...SHORT.api,
+    'test/client/{conformance,copying}.test.ts',
+    'test/{migration/push,cli/targets}.slow.test.ts',
+  ],
+  faults: SHORT.faults,
+  migration: ['test/hbase-cluster/migration.cluster.ts'],
+  oracle: ['test/tso/failover.slow.test.ts'],
+};
+
 export default defineConfig({
   test: {
-    include: ['test/hbase-cluster/*.cluster.ts'],
-    testTimeout: 1_800_000,
-    hookTimeout: 900_000,
+    globalSetup: 'test/hbase-cluster/shared_cluster.ts',
+    projects: Object.entries(ROUNDS === 1 ? SHORT : LONG).map(([name, include], groupOrder) => ({
+      test: {
+        name,
+        include,
+        sequence: { groupOrder },
+        env: { TSO_FAULTS: process.env['TSO_FAULTS'] ?? '50' },
+        // The files mostly wait for the master's procedures.
+        maxWorkers: 4,
+        pool: 'threads',
+        testTimeout: 1_800_000,
+        hookTimeout: 900_000,
+      },
+    })),
   },
 });

@@ -260,7 +260,8 @@ export class HBaseAdmin implements PortableAdmin {
       );
       await calls.eachRegion(table, (row) =>
         calls.until(
-          async () => !(await calls.region('GetRegionInfo', table, row, { withCompaction: true })).compaction,
+          async () =>
+            !(await calls.region('GetRegionInfo', table, row, { withCompaction: true })).compaction,
         ),
       );
     });

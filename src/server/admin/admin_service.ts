@@ -90,7 +90,9 @@ function regionHandlers(cluster: Cluster): AdminHandlers {
     },
     GetStoreFile: (request) => {
       const { place } = askedRegion(cluster, request.region);
-      return { values: place === null ? [] : storeFiles(place.table, place.region, request.families) };
+      return {
+        values: place === null ? [] : storeFiles(place.table, place.region, request.families),
+      };
     },
     FlushRegion: async ({ region: specifier, family }) => {
       const { place } = askedRegion(cluster, specifier);

@@ -15,13 +15,20 @@ import type { ServerParts } from '../rpc/service.ts';
 const META_FAMILY: Uint8Array = Buffer.from('METAFAMILY');
 
 /** Returns the handler. It responds once every cell is on disk; after an error the source retries. */
-export function replicationSink({ connection, engine, place, logger }: ServerParts): AdminHandler<'ReplicateWALEntry'> {
+export function replicationSink({
+  connection,
+  engine,
+  place,
+  logger,
+}: ServerParts): AdminHandler<'ReplicateWALEntry'> {
   const ownId = place.clusterId.replaceAll('-', '');
   return async (request, call) => {
     const block = new CellBlock(call.cells);
     for (const { key, keyValues, cellCount = 0 } of request.entries) {
       if (key?.table === undefined || keyValues.length > 0) {
-        throw new DoNotRetryIOException('a WAL entry needs a table, and its cells in the cell block');
+        throw new DoNotRetryIOException(
+          'a WAL entry needs a table, and its cells in the cell block',
+        );
       }
       const table = canonicalTableName(key.table);
       const cells = block.bytes.subarray(block.at, block.skip(cellCount));
