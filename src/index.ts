@@ -32,6 +32,7 @@ export {
   Result,
   RowLockedByTransaction,
   RowTooBigException,
+  ScannerResetException,
   SYSTEM_NAMESPACE,
   SnapshotDoesNotExistException,
   SnapshotExistsException,

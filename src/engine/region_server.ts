@@ -138,6 +138,7 @@ export class RegionServer implements TransactionHost, BackupHost {
       sleep: (ms) => this.env.timers.sleep(ms),
       random: (below) => this.env.random.int(below),
       rowCache: this.files.rowCache,
+      memstoreBytes: this.settings.memstoreBytes,
     });
     this.archive = new LogArchive(this);
     this.lateSyncs = new LateSyncs({

@@ -20,7 +20,10 @@ interface DataService {
     ByteRows,
     'writeNow' | 'write' | 'putGroup' | 'mutateRow' | 'mutateRows'
   >;
-  readonly reads: Part<'reads', 'getIn' | 'openRegion' | 'moment' | 'hold' | 'goOn' | 'clock'>;
+  readonly reads: Part<
+    'reads',
+    'getIn' | 'openRegion' | 'openScan' | 'scans' | 'moment' | 'hold' | 'goOn' | 'clock'
+  >;
   readonly readPoint: Part<'readPoint', 'high' | 'low' | 'hasPassed'>;
   /** Returns the millisecond that the puts and deletes of a batch share. */
   readonly batchMs: (table: TableState, putsAny: PutsAny) => number;

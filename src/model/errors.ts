@@ -25,6 +25,11 @@ export class RowTooBigException extends DoNotRetryIOException {
   override readonly code: string = 'RowTooBigException';
 }
 
+/** The scanner lost its position. Scan again from the last row. (HBase: org.apache.hadoop.hbase.exceptions.) */
+export class ScannerResetException extends DoNotRetryIOException {
+  override readonly code: string = 'ScannerResetException';
+}
+
 /** What HBase answers with a java.io.IOException of no kind of its own: its clients try again, in vain. */
 export class PlainIOException extends StoreException {
   readonly code: string = 'IOException';

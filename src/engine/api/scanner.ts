@@ -8,7 +8,7 @@ import { copyArgument } from '../../model/argument_copy.ts';
 import { collectResults } from '../../model/conveniences.ts';
 import type { AsOf, Result, ScanOptions, ScanSpec, Scanner } from '../../model/index.ts';
 import { CellBatch } from '../../region/index.ts';
-import type { RegionScanner } from '../../region/index.ts';
+import type { ResumableScan } from '../read/resumable_scan.ts';
 import type { ReadableTable } from '../state/past_tables.ts';
 import type { PastHold } from '../state/pins.ts';
 import { prepareScan } from '../read/read_filter.ts';
@@ -33,7 +33,7 @@ export class EmbeddedScanner implements Scanner {
   #hold: PastHold | null = null;
   /** Regions still to come, in the direction of the scan. */
   #walk: RegionWalk | null = null;
-  #current: RegionScanner | null = null;
+  #current: ResumableScan | null = null;
   #rowsLeft: number;
   /** A region's filter was done before it let anything through: the regions behind it are not read. */
   #isFilteredOut = false;
@@ -120,7 +120,8 @@ export class EmbeddedScanner implements Scanner {
         } else if (isFull && this.#spec.filter !== null) this.#lookOn(scanner);
         // Whether a filter has let anything through is told region by region.
         if (isFull || (state === END && batch.size > 0 && this.#spec.filter !== null)) break;
-        if (state !== WAIT && batch.size === 0) await this.#server.env.timers.sleep(0);
+        if (state !== WAIT && (batch.size === 0 || batch.isTired))
+          await this.#server.env.timers.sleep(0);
       }
     } catch (error) {
       await this.close();
@@ -133,7 +134,7 @@ export class EmbeddedScanner implements Scanner {
    * Behind a full batch: a filter that is done now has let something through in this region, so the next region is read.
    * HBase: RSRpcServices#scan, where a batch is what one call answers.
    */
-  #lookOn(scanner: RegionScanner): void {
+  #lookOn(scanner: ResumableScan): void {
     if (this.#batch.bytes < this.#spec.maxResultSizeBytes && !scanner.hasMore()) this.#endRegion();
   }
 
@@ -147,7 +148,7 @@ export class EmbeddedScanner implements Scanner {
     return moment;
   }
 
-  #nextRegion(moment: ReadMoment): RegionScanner | null {
+  #nextRegion(moment: ReadMoment): ResumableScan | null {
     const table = this.#table!;
     const limit = this.#rowsLeft - this.#batch.rows;
     while (limit > 0 && !this.#isFilteredOut) {
@@ -158,7 +159,7 @@ export class EmbeddedScanner implements Scanner {
       const whole = this.#spec;
       const isWhole = from === whole.from && to === whole.to && limit === whole.limit;
       const spec = isWhole ? whole : { ...whole, from, to, limit };
-      this.#current = this.#server.reads.openRegion(table, region, spec, moment);
+      this.#current = this.#server.reads.openScan(table, region, spec, moment, this.#hold!);
       if (this.#current !== null) return this.#current;
     }
     return null;

@@ -59,6 +59,8 @@ import {
   rowInSteps,
 } from './read_filter.ts';
 import type { ReadPoint } from '../state/read_point.ts';
+import { OpenScans } from './open_scans.ts';
+import { ResumableScan } from './resumable_scan.ts';
 import { KeptReaders } from './reader_pool.ts';
 import { RowReaders } from './row_readers.ts';
 import type { RowReader } from './row_readers.ts';
@@ -106,6 +108,7 @@ export interface ScanTally {
 
 export class Reads {
   readonly clock: ReadClock;
+  readonly scans: OpenScans;
   readonly #catalog: Catalog;
   readonly #past: PastTables;
   readonly #pins: Pins;
@@ -131,7 +134,9 @@ export class Reads {
     /** Chance for filters: a number in [0, below). */
     readonly random: (below: number) => number;
     readonly rowCache: RowCache;
+    readonly memstoreBytes: number;
   }) {
+    this.scans = new OpenScans(parts.memstoreBytes);
     this.#catalog = parts.catalog;
     this.#past = parts.past;
     this.#pins = parts.pins;
@@ -172,6 +177,7 @@ export class Reads {
   /** Drops the pooled readers of a version that `next` replaces; null if its region is gone. */
   forget(old: RegionVersion, next: RegionVersion | null): void {
     this.#readers.forget(old, next);
+    this.scans.retire(old, next);
     for (const store of old.stores) {
       if (next?.stores.includes(store) !== true) this.#newestReaders.forget(store);
     }
@@ -429,6 +435,26 @@ export class Reads {
       for (const { source } of stores) source.close();
       throw error;
     }
+  }
+
+  /** As `openRegion`, for a scanner that its caller may leave idle. `hold` pins `moment`. */
+  openScan(
+    table: ReadableTable,
+    region: ReadableRegion,
+    spec: ScanSpec,
+    moment: ReadMoment,
+    hold: PastHold,
+  ): ResumableScan | null {
+    const cut = cutToRegion(spec, region);
+    if (cut === null) return null;
+    const filter = newFilter(cut, this.#random);
+    const opener = {
+      table,
+      open: (part: ReadableRegion, rows: ScanSpec) => this.openRegion(table, part, rows, moment),
+      checkReadable: () => this.goOn(table, hold),
+    };
+    const rows = filter === null ? cut : { ...cut, filter: () => filter };
+    return new ResumableScan(this.scans, opener, region, rows);
   }
 
   /** The table now, or as it was. Throws as `Catalog#enabled` and `PastTables#at` do. */

@@ -37,6 +37,7 @@ export interface ReadableRegion {
   readonly endKey: Uint8Array;
   readRequests: number;
   readonly stores: readonly ReadableFamily[];
+  readonly current: RegionVersion;
   /** Returns the version whose pooled readers serve a read at this TSO; null if there is none. */
   versionWithoutHistory(high: number, low: number): RegionVersion | null;
 }
@@ -226,6 +227,10 @@ class PastRegion implements ReadableRegion {
   constructor(region: Region, families: readonly FamilyState[]) {
     this.#region = region;
     this.stores = families.map((family) => pastFamily(region, family));
+  }
+
+  get current(): RegionVersion {
+    return this.#region.current;
   }
 
   get encodedName(): string {

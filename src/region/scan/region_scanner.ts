@@ -170,6 +170,16 @@ export class RegionScanner {
     this.#filter?.reset();
   }
 
+  /** False between two rows: a scanner opened after `currentRow` returns the same rest. */
+  get isInRow(): boolean {
+    return this.#stage === IN_ROW || this.#stage === IN_LAZY;
+  }
+
+  /** Rows that the scan's limit still allows. */
+  get rowsLeft(): number {
+    return this.#rowsLeft;
+  }
+
   /** The row that was begun last: a copy. Empty before the first. */
   currentRow(): Uint8Array {
     return Uint8Array.prototype.slice.call(this.#row.buf, 0, this.#row.length);

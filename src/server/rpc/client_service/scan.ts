@@ -112,11 +112,16 @@ export class Scans {
       const { reads } = this.#engine;
       for (const { family } of spec.families ?? []) found.table.familyIndex(family);
       checkEssential(found, message);
+      const pin = (hold = reads.hold(moment));
       const open = (rows: ScanSpec): RowScanner =>
-        reads.openRegion(found.table, found.region, rows, moment) ?? NO_ROWS;
-      scanner = open(spec);
+        reads.openScan(found.table, found.region, rows, moment, pin) ?? NO_ROWS;
+      try {
+        scanner = open(spec);
+      } catch (error) {
+        pin.release();
+        throw error;
+      }
       ahead = ScanAhead.of(spec, open, this.#aheadRoom);
-      hold = reads.hold(moment);
     } else scanner = found.open(spec, call.peer);
     const { cellBlocks, cellTags } = call.peer;
     const layout = cellBlocks ? (cellTags ? 'taggedBlock' : 'block') : 'packed';
