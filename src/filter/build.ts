@@ -228,8 +228,11 @@ class Builder {
           throw new IllegalArgumentException(`chance must be a number, not ${shown(spec.chance)}`);
         }
         return new RandomRowFilter(spec.chance, (below) => this.#context.random(below));
-      case 'FuzzyRowFilter':
-        return new FuzzyRowFilter(fuzzyPatterns(spec), reversed);
+      case 'FuzzyRowFilter': {
+        const patterns = fuzzyPatterns(spec);
+        this.#meter.addFilters(patterns.length);
+        return new FuzzyRowFilter(patterns, reversed);
+      }
       case 'MultiRowRangeFilter':
         return new MultiRowRangeFilter(
           sortAndMerge(listOf(spec.ranges, 'ranges').map(rangeOf)),
@@ -263,6 +266,7 @@ class Builder {
 
   #list(spec: FilterListSpec, depth: number): CellFilter {
     const filters = listOf(spec.filters, 'filters').map((filter) => this.build(filter, depth + 1));
+    this.#meter.addFilters(filters.length);
     const { reversed } = this.#context;
     switch (spec.operator) {
       case 'MUST_PASS_ALL':

@@ -50,7 +50,7 @@ export function comparisonOf(
   return new Comparison(operator, comparatorOf(comparator, meter));
 }
 
-/** `meter` is told what regular expressions cost. */
+/** `meter` counts the work of regular expressions and substring searches. */
 export function comparatorOf(spec: ComparatorSpec, meter: Meter): Comparator {
   if (typeof spec !== 'object' || spec === null) {
     throw new IllegalArgumentException(`a comparator must be an object, not ${shown(spec)}`);
@@ -81,7 +81,7 @@ export function comparatorOf(spec: ComparatorSpec, meter: Meter): Comparator {
           `value of a SubstringComparator must be a string, not ${shown(spec.value)}`,
         );
       }
-      return new SubstringComparator(spec.value);
+      return new SubstringComparator(spec.value, meter);
     default:
       throw new IllegalArgumentException(
         `Unknown comparator ${shown((spec as { type?: unknown }).type)}`,

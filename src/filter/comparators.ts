@@ -5,6 +5,7 @@
 import { compareRanges, u32 } from '../cell/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
 import type { CompareOperator } from '../model/index.ts';
+import type { Meter } from './meter.ts';
 import { Utf8Text } from './text.ts';
 
 export interface Comparator {
@@ -219,16 +220,20 @@ export class SubstringComparator implements Comparator {
   /** The text as bytes, when all of it is ASCII. */
   readonly #ascii: Uint8Array | null;
 
-  constructor(text: string) {
+  readonly #meter: Meter;
+
+  constructor(text: string, meter: Meter) {
+    this.#meter = meter;
     this.#text = text.toLowerCase();
     const bytes = Buffer.from(this.#text, 'utf8');
     this.#ascii = bytes.every((byte) => byte < 0x80) ? bytes : null;
   }
 
   compare(buf: Uint8Array, at: number, length: number): number {
+    this.#meter.add(length >>> 1);
     // Only text beyond ASCII needs decoding: some of its letters become ASCII in lower case.
     const found =
-      this.#ascii !== null && Utf8Text.isAscii(buf, at, length)
+      this.#ascii !== null && length <= SEARCHED_BYTES_MAX && Utf8Text.isAscii(buf, at, length)
         ? findsAscii(this.#ascii, buf, at, length)
         : Buffer.from(buf.buffer, buf.byteOffset + at, length)
             .toString('utf8')
@@ -237,6 +242,9 @@ export class SubstringComparator implements Comparator {
     return found ? 0 : 1;
   }
 }
+
+/** A longer value goes to V8's search: ours takes quadratic time on repetitive text. */
+const SEARCHED_BYTES_MAX = 1024;
 
 function findsAscii(wanted: Uint8Array, buf: Uint8Array, at: number, length: number): boolean {
   const last = at + length - wanted.length;

@@ -1,19 +1,35 @@
-/** What costly comparators have cost, so that a scan can give way in time. */
+/** Counts the work of a filter, so that a scan yields to the event loop in time. */
 
 /** Steps of a regular expression that take about as long as looking at one cell. */
 const STEPS_PER_CELL = 32;
+/** Steps that one filter of a list, or one pattern of a filter, costs on each cell. */
+const STEPS_PER_FILTER = 8;
 
 export class Meter {
   #steps = 0;
+  #fixedSteps = 0;
+  #isTaken = false;
+
+  /** Steps spent on the current cell; 0 where no scanner marks the cells by calling `take`. */
+  get stepsOnCell(): number {
+    return this.#isTaken ? this.#steps : 0;
+  }
 
   add(steps: number): void {
     this.#steps += steps;
   }
 
-  /** The cost since the last call, in cells; fractions are carried on. */
+  /** Charges every cell for so many more filters or patterns. */
+  addFilters(count: number): void {
+    this.#fixedSteps += count * STEPS_PER_FILTER;
+  }
+
+  /** Returns the cost since the last call, in cells; fractions are carried on. */
   take(): number {
-    const cells = Math.floor(this.#steps / STEPS_PER_CELL);
-    this.#steps -= cells * STEPS_PER_CELL;
+    const steps = this.#steps + this.#fixedSteps;
+    const cells = Math.floor(steps / STEPS_PER_CELL);
+    this.#steps = steps - cells * STEPS_PER_CELL;
+    this.#isTaken = true;
     return cells;
   }
 }

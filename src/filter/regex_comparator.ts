@@ -18,8 +18,8 @@ export class RegexStringComparator implements Comparator {
 
   compare(buf: Uint8Array, at: number, length: number): number {
     this.#text.set(buf, at, length);
-    const found = this.#regex.find(this.#text.points, this.#text.length);
-    this.#meter.add(this.#regex.steps);
+    const found = this.#regex.find(this.#text.points, this.#text.length, this.#meter.stepsOnCell);
+    this.#meter.add(this.#regex.steps + (length >>> 2));
     return found ? 0 : 1;
   }
 }

@@ -36,7 +36,7 @@ export function codePointsOf(charset: string): CodePoints {
 }
 
 const roomFor = (points: Uint32Array, length: number): Uint32Array =>
-  length <= points.length ? points : new Uint32Array(length * 2);
+  length <= points.length ? points : new Uint32Array(length + Math.min(length, 65_536));
 
 /** UTF-8; each longest piece of a broken character becomes one U+FFFD, as in Java and on the web. */
 export class Utf8Text implements CodePoints {

@@ -2,12 +2,27 @@
  * The base of every error that a user can meet, the error of our own broken promises, and the errors of the outside world.
  */
 
+/** Characters of an error message. Messages quote rows, filters and names, which may be megabytes. */
+export const MESSAGE_LENGTH_MAX = 4096;
+
+/** Returns the message, without its middle if it is too long: the end has the cause and remedy. */
+export function shortenMessage(message: string): string {
+  if (message.length <= MESSAGE_LENGTH_MAX) return message;
+  const kept = MESSAGE_LENGTH_MAX / 2 - 32;
+  const gap = ` … (${message.length - 2 * kept} characters omitted) … `;
+  // The copy drops V8's reference from a slice to the whole string, and mends cut surrogate pairs.
+  return Buffer.from(message.slice(0, kept) + gap + message.slice(-kept)).toString();
+}
+
 /** Expected failures. Match on the class or on `code`, never on the text. */
 export abstract class StoreException extends Error {
   /** Stable name for programs; equals the class name. */
   abstract readonly code: string;
   /** The same request may succeed later, unchanged. */
   abstract readonly retryable: boolean;
+  constructor(message?: string, options?: ErrorOptions) {
+    super(typeof message === 'string' ? shortenMessage(message) : message, options);
+  }
   override get name(): string {
     return this.code;
   }

@@ -4,12 +4,14 @@
  */
 import { DONE, JUMP, PLACE, SET, SPLIT } from './compiler.ts';
 import type { Program } from './compiler.ts';
+import { givenUp, stepsAllowed } from './limits.ts';
 import { isAtPlace } from './places.ts';
 
 export class Automaton {
   /** Instructions visited by the last `find`. */
   steps = 0;
   readonly #program: Program;
+  readonly #pattern: string;
   /** SET instructions that wait for the next character. */
   #threads: Int32Array;
   #count = 0;
@@ -18,7 +20,8 @@ export class Automaton {
   /** The character before which the instruction was last visited. */
   readonly #seenAt: Int32Array;
 
-  constructor(program: Program) {
+  constructor(program: Program, pattern: string) {
+    this.#pattern = pattern;
     this.#program = program;
     const { length } = program.ops;
     this.#threads = new Int32Array(length);
@@ -27,12 +30,13 @@ export class Automaton {
     this.#seenAt = new Int32Array(length);
   }
 
-  /** Whether the expression matches anywhere in the text. */
-  find(points: Uint32Array, length: number): boolean {
+  /** Returns whether the expression matches anywhere. Throws DoNotRetryIOException at the limit. */
+  find(points: Uint32Array, length: number, spent: number = 0): boolean {
+    const stepsMax = stepsAllowed(length, spent);
     const { xs, sets, isAnchored, firstSet } = this.#program;
     this.#seenAt.fill(-1);
     this.#count = 0;
-    this.steps = 0;
+    this.steps = this.#seenAt.length >>> 4;
     for (let at = 0; at <= length; at++) {
       if (this.#count === 0) {
         if (isAnchored && at > 0) return false;
@@ -57,6 +61,7 @@ export class Automaton {
         if (this.#follow(pc + 1, points, length, at + 1)) return true;
       }
       this.steps += count;
+      if (this.steps > stepsMax) throw givenUp(this.#pattern, `${stepsMax} steps`);
     }
     return false;
   }

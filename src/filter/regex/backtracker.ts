@@ -1,8 +1,7 @@
 /**
- * Finds matches by trying, for expressions that look around or back, which no automaton does in linear time. Its steps are
- * counted and bounded: an expression that needs too many is given up with an error.
+ * A backtracking matcher, for expressions with lookarounds, back references or atomic groups, which
+ * no automaton matches in linear time. Its steps and its stack are bounded.
  */
-import { DoNotRetryIOException } from '../../model/index.ts';
 import { casesOf } from './char_set.ts';
 import {
   ATOMIC,
@@ -21,11 +20,16 @@ import {
   SPLIT,
 } from './compiler.ts';
 import type { Program } from './compiler.ts';
+import { REGEX_STACK_MAX, givenUp, stepsAllowed } from './limits.ts';
 import { isAtPlace } from './places.ts';
 
 /** Steps of one text at least, and for each of its characters. */
 const STEPS_MAX = 500_000;
 const STEPS_PER_CHARACTER_MAX = 64;
+
+/** Numbers in a new stack, and in the largest one that is kept between searches. */
+const STACK_MIN = 64;
+const STACK_KEPT = 16_384;
 
 const NO_MATCH = -1;
 /** The end of a part may be anywhere. */
@@ -40,8 +44,9 @@ export class Backtracker {
   #stepsMax = 0;
   #points: Uint32Array = new Uint32Array(0);
   #length = 0;
-  /** Three numbers an entry: program, place, -1 to go on there; or slot, old value, -2 to restore it. */
-  readonly #stack: number[] = [];
+  /** Two numbers an entry: instruction and position of a choice, or `~slot` and its old value. */
+  #stack: Int32Array = new Int32Array(STACK_MIN);
+  #depth = 0;
 
   constructor(program: Program, pattern: string) {
     this.#program = program;
@@ -49,27 +54,33 @@ export class Backtracker {
     this.#slots = new Int32Array(program.slotCount);
   }
 
-  /** Whether the expression matches anywhere in the text. Throws DoNotRetryIOException when that takes too long. */
-  find(points: Uint32Array, length: number): boolean {
+  /** Returns whether the expression matches anywhere. Throws DoNotRetryIOException at a limit. */
+  find(points: Uint32Array, length: number, spent: number = 0): boolean {
     this.#points = points;
     this.#length = length;
     this.steps = 0;
-    this.#stepsMax = Math.max(STEPS_MAX, length * STEPS_PER_CHARACTER_MAX);
+    const own = Math.max(STEPS_MAX, length * STEPS_PER_CHARACTER_MAX);
+    this.#stepsMax = Math.min(own, stepsAllowed(length, spent));
     const last = this.#program.isAnchored ? 0 : length;
     const { firstSet } = this.#program;
-    for (let at = 0; at <= last; at++) {
-      if (firstSet !== null && (at === length || !firstSet.has(points[at]!))) continue;
-      this.#slots.fill(-1);
-      this.#stack.length = 0;
-      if (this.#run(0, at, ANYWHERE) !== NO_MATCH) return true;
+    // A run that fails restores every slot, so one fill serves all starts.
+    this.#slots.fill(-1);
+    this.#depth = 0;
+    try {
+      for (let at = 0; at <= last; at++) {
+        if (firstSet !== null && (at === length || !firstSet.has(points[at]!))) continue;
+        if (this.#run(0, at, ANYWHERE) !== NO_MATCH) return true;
+      }
+      return false;
+    } finally {
+      if (this.#stack.length > STACK_KEPT) this.#stack = new Int32Array(STACK_MIN);
     }
-    return false;
   }
 
   /** Where the part of the program that begins at `from` ends its first match, at `end` if that is given. */
   #run(from: number, startAt: number, end: number): number {
     const { ops, xs, ys, sets } = this.#program;
-    const base = this.#stack.length;
+    const base = this.#depth;
     let pc = from;
     let at = startAt;
     for (;;) {
@@ -86,14 +97,14 @@ export class Backtracker {
           pc++;
           break;
         case SPLIT:
-          this.#stack.push(ys[pc]!, at, -1);
+          this.#push(ys[pc]!, at);
           pc = xs[pc]!;
           break;
         case JUMP:
           pc = xs[pc]!;
           break;
         case SAVE:
-          this.#stack.push(xs[pc]!, this.#slots[xs[pc]!]!, -2);
+          this.#push(~xs[pc]!, this.#slots[xs[pc]!]!);
           this.#slots[xs[pc]!] = at;
           pc++;
           break;
@@ -131,27 +142,41 @@ export class Backtracker {
       }
       if (holds) continue;
       if (!this.#backtrack(base)) return NO_MATCH;
-      at = this.#stack.pop()!;
-      pc = this.#stack.pop()!;
+      pc = this.#stack[this.#depth]!;
+      at = this.#stack[this.#depth + 1]!;
     }
   }
 
   #countStep(): void {
-    this.steps++;
-    if (this.steps <= this.#stepsMax) return;
-    throw new DoNotRetryIOException(
-      `Regular expression '${this.#pattern}' was given up after ${this.#stepsMax} steps on one cell`,
-    );
+    if (++this.steps > this.#stepsMax) throw givenUp(this.#pattern, `${this.#stepsMax} steps`);
   }
 
-  /** Restores slots down to the last choice, which is left as program and place; false if there is none above `base`. */
+  #push(tag: number, value: number): void {
+    if (this.#depth === this.#stack.length) this.#grow();
+    this.#stack[this.#depth++] = tag;
+    this.#stack[this.#depth++] = value;
+  }
+
+  #grow(): void {
+    if (this.#depth >= 2 * REGEX_STACK_MAX) {
+      throw givenUp(this.#pattern, `${REGEX_STACK_MAX} open choices`);
+    }
+    const grown = new Int32Array(Math.min(4 * this.#depth, 2 * REGEX_STACK_MAX));
+    grown.set(this.#stack);
+    this.#stack = grown;
+  }
+
+  /**
+   * Restores slots down to the last choice and pops that, so that it lies just above the stack.
+   * Returns false if there is none above `base`.
+   */
   #backtrack(base: number): boolean {
     const stack = this.#stack;
-    while (stack.length > base) {
-      const kind = stack.pop()!;
-      if (kind === -1) return true;
-      const old = stack.pop()!;
-      this.#slots[stack.pop()!] = old;
+    while (this.#depth > base) {
+      this.#depth -= 2;
+      const tag = stack[this.#depth]!;
+      if (tag >= 0) return true;
+      this.#slots[~tag] = stack[this.#depth + 1]!;
     }
     return false;
   }
@@ -160,23 +185,22 @@ export class Backtracker {
   #commit(base: number): void {
     const stack = this.#stack;
     let to = base;
-    for (let i = base; i < stack.length; i += 3) {
-      if (stack[i + 2] !== -2) continue;
-      stack[to] = stack[i]!;
-      stack[to + 1] = stack[i + 1]!;
-      stack[to + 2] = -2;
-      to += 3;
+    for (let i = base; i < this.#depth; i += 2) {
+      if (stack[i]! >= 0) continue;
+      stack[to++] = stack[i]!;
+      stack[to++] = stack[i + 1]!;
     }
-    stack.length = to;
+    this.steps += (this.#depth - base) >>> 4;
+    this.#depth = to;
   }
 
   #looks(pc: number, at: number): boolean {
     const kind = this.#program.ys[pc]!;
-    const base = this.#stack.length;
+    const base = this.#depth;
     const found = (kind & LOOK_BEHIND) === 0 ? this.#ahead(pc, at) : this.#behind(pc, at);
     const isNegative = (kind & LOOK_NEGATIVE) !== 0;
     // What a negative look has noted is undone.
-    if (isNegative) while (this.#backtrack(base)) this.#stack.length -= 2;
+    if (isNegative) while (this.#backtrack(base));
     return found !== isNegative;
   }
 

@@ -7,12 +7,15 @@ import { parseExpression } from './parser.ts';
 export interface Regex {
   /** Instructions run by the last `find`: what it cost. */
   readonly steps: number;
-  /** Whether the first `length` code points hold a match. Throws DoNotRetryIOException when a search is given up. */
-  find(points: Uint32Array, length: number): boolean;
+  /**
+   * Returns whether the first `length` code points hold a match. `spent` is the steps of earlier
+   * searches on the same cell. Throws DoNotRetryIOException at a limit of `limits.ts`.
+   */
+  find(points: Uint32Array, length: number, spent?: number): boolean;
 }
 
 /** Java's syntax and flags. Throws IllegalArgumentException for what Pattern refuses, and for \G, \X, \N and CANON_EQ. */
 export function compileRegex(pattern: string, flags: number): Regex {
   const program = compileExpression(parseExpression(pattern, flags), pattern);
-  return program.needsBacktracking ? new Backtracker(program, pattern) : new Automaton(program);
+  return program.needsBacktracking ? new Backtracker(program, pattern) : new Automaton(program, pattern);
 }

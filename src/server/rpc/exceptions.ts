@@ -3,7 +3,7 @@
  * when it decides whether to try again (protocol/rpc.md section 4, exceptions.md): so what a user did wrong must arrive as a
  * DoNotRetryIOException or one of its subclasses, and what may succeed later as any other.
  */
-import { StoreException } from '../../io/index.ts';
+import { StoreException, shortenMessage } from '../../io/index.ts';
 import type { ExceptionMessage } from '../../wire/index.ts';
 
 const HBASE = 'org.apache.hadoop.hbase.';
@@ -100,7 +100,7 @@ export function exceptionOf(error: unknown): RemoteError {
 /** A Java class that clients know by another name than ours is named in the text as HBase does: as the cause. */
 function textOf(error: unknown, className: string): string {
   if (!(error instanceof Error)) return String(error);
-  if (!(error instanceof StoreException)) return `${error.name}: ${error.message}`;
+  if (!(error instanceof StoreException)) return shortenMessage(`${error.name}: ${error.message}`);
   return error.code === 'IllegalArgumentException' && className.endsWith('.DoNotRetryIOException')
     ? `java.lang.IllegalArgumentException: ${error.message}`
     : error.message;
