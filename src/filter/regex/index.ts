@@ -17,5 +17,7 @@ export interface Regex {
 /** Java's syntax and flags. Throws IllegalArgumentException for what Pattern refuses, and for \G, \X, \N and CANON_EQ. */
 export function compileRegex(pattern: string, flags: number): Regex {
   const program = compileExpression(parseExpression(pattern, flags), pattern);
-  return program.needsBacktracking ? new Backtracker(program, pattern) : new Automaton(program, pattern);
+  return program.needsBacktracking
+    ? new Backtracker(program, pattern)
+    : new Automaton(program, pattern);
 }

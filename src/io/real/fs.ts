@@ -15,6 +15,7 @@ import type {
   OpenMode,
 } from '../env.ts';
 import { systemCode, toIoException } from './errors.ts';
+import { FilePool } from './file_pool.ts';
 import { RealFileHandle } from './handle.ts';
 import type { Fence } from '../lock/held_lock.ts';
 import { lockRealFolder, realLockHolder } from '../lock/take.ts';
@@ -91,11 +92,22 @@ async function remove(target: string): Promise<void> {
   }
 }
 
+function openDescriptor(path: string, mode: OpenMode): Promise<number> {
+  return new Promise((resolve, reject) => {
+    open(path, OPEN_FLAGS[mode], 0o644, (error, fd) => (error ? reject(error) : resolve(fd)));
+  });
+}
+
 const withSlashes = (native: string): string => native.replaceAll(path.sep, '/');
 
 export class RealFs implements FileSystem {
   /** The locks that are held, by the prefix of the paths that they guard. */
   readonly #fences = new Map<string, Fence>();
+  readonly #pool: FilePool;
+
+  constructor(pool: FilePool = new FilePool()) {
+    this.#pool = pool;
+  }
 
   #fenceOf(path: string): Fence | null {
     let nearest = '';
@@ -118,22 +130,23 @@ export class RealFs implements FileSystem {
   }
 
   open(path: string, mode: OpenMode): Promise<FileHandle> {
-    return new Promise((resolve, reject) => {
-      const fence = mode === 'read' ? null : this.#fenceOf(path);
+    return guard(mode === 'create' ? 'create' : 'open', path, async () => {
+      if (mode === 'read') return this.#pool.open(path, () => openDescriptor(path, mode));
+      const fence = this.#fenceOf(path);
       fence?.check();
-      open(path, OPEN_FLAGS[mode], 0o644, (error, fd) => {
-        if (error === null) resolve(new RealFileHandle(path, fd, fence));
-        else reject(toIoException(error, mode === 'create' ? 'create' : 'open', path));
-      });
+      const fd = await this.#pool.retrying(() => openDescriptor(path, mode));
+      return new RealFileHandle(path, fd, fence);
     });
   }
 
   readFile(path: string): Promise<Uint8Array> {
-    return guard('read', path, () => promises.readFile(path));
+    return guard('read', path, () => this.#pool.retrying(() => promises.readFile(path)));
   }
 
   list(path: string): Promise<string[]> {
-    return guard('list', path, async () => (await promises.readdir(path)).sort());
+    return guard('list', path, () =>
+      this.#pool.retrying(async () => (await promises.readdir(path)).sort()),
+    );
   }
 
   stat(path: string): Promise<FileStat | null> {
@@ -158,7 +171,9 @@ export class RealFs implements FileSystem {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#change(`rename to ${to} the file`, from, to, () => renameWithRetries(from, to));
+    return this.#change(`rename to ${to} the file`, from, to, () =>
+      this.#pool.renaming(from, to, () => renameWithRetries(from, to)),
+    );
   }
 
   link(from: string, to: string): Promise<void> {
@@ -191,14 +206,17 @@ export class RealFs implements FileSystem {
   }
 
   remove(path: string): Promise<void> {
-    return this.#change('remove', path, path, () => remove(path));
+    return this.#change('remove', path, path, () => {
+      this.#pool.retain(path);
+      return remove(path);
+    });
   }
 
   syncFolder(path: string): Promise<void> {
     // Windows opens no folders for this; its file system keeps the order of entries in its journal.
     if (process.platform === 'win32') return Promise.resolve();
     return guard('sync the folder', path, async () => {
-      const folder = await promises.open(path, 'r');
+      const folder = await this.#pool.retrying(() => promises.open(path, 'r'));
       try {
         await folder.sync();
       } catch (error) {

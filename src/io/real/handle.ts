@@ -4,15 +4,18 @@
  */
 import {
   close,
+  closeSync,
   fdatasync,
   fdatasyncSync,
   fstat,
+  fstatSync,
   ftruncate,
   read,
   readSync,
   write,
   writeSync,
 } from 'node:fs';
+import type { Stats } from 'node:fs';
 import type { FileHandle } from '../env.ts';
 import { IoException } from '../errors.ts';
 import type { Fence } from '../lock/held_lock.ts';
@@ -137,6 +140,31 @@ export class RealFileHandle implements FileHandle {
         else reject(toIoException(error, 'stat', this.path));
       });
     });
+  }
+
+  /** Throws IoException. */
+  statSync(): Stats {
+    try {
+      return fstatSync(this.#open());
+    } catch (error) {
+      throw toIoException(error, 'stat', this.path);
+    }
+  }
+
+  /** No operation is under way. */
+  get isIdle(): boolean {
+    return this.#inFlight === 0;
+  }
+
+  /** Closes an idle handle of a file that was only read, for which a failure loses nothing. */
+  closeSync(): void {
+    const fd = this.#open();
+    this.#fd = CLOSED;
+    try {
+      closeSync(fd);
+    } catch {
+      // The system has released the descriptor all the same.
+    }
   }
 
   /** Waits for the operations under way; further ones are refused at once. Idempotent. */
