@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { ROOT } from '../engine/peers.ts';
+import { ROOT } from '../common/peers.ts';
 import { cpuSecondsOf } from '../server/processes.ts';
 import type { Timed } from './steps.ts';
 

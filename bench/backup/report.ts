@@ -1,7 +1,7 @@
 /** The backup bench's results as a table and as plots. Pure. */
-import { spreadOf } from '../engine/stats.ts';
-import type { Spread } from '../engine/stats.ts';
-import type { Machine } from '../engine/machine.ts';
+import { spreadOf } from '../common/stats.ts';
+import type { Spread } from '../common/stats.ts';
+import type { Machine } from '../common/machine.ts';
 import type { Timed } from './steps.ts';
 
 /** One piece of work over all rounds. */

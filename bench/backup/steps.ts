@@ -18,7 +18,7 @@ import { pathToFileURL } from 'node:url';
 import type * as BackupModule from '../../src/backup/index.ts';
 import type * as EngineModule from '../../src/engine/index.ts';
 import type * as IoModule from '../../src/io/index.ts';
-import { ROOT } from '../engine/peers.ts';
+import { ROOT } from '../common/peers.ts';
 import { product } from '../txn/product.ts';
 
 const VALUE_BYTES = 900;

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
-import { machine } from '../engine/machine.ts';
+import { machine } from '../common/machine.ts';
 import { startServer } from '../server/processes.ts';
 import type { RunningServer } from '../server/processes.ts';
 import { plotOf, tableOf } from './report.ts';

@@ -1,6 +1,6 @@
 /** The table and the plot of the Flink benchmark. */
-import { curvesPlot } from '../engine/charts/curves.ts';
-import type { Machine } from '../engine/machine.ts';
+import { curvesPlot } from './curves.ts';
+import type { Machine } from '../common/machine.ts';
 
 export type Sink = 'exactly-once' | 'at-least-once' | 'hbase';
 

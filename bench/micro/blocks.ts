@@ -1,7 +1,6 @@
 /** Blocks of store files: decoding and checking one, asking a Bloom chunk. */
 import type Benchmark from 'benchmark';
-import { CELL_LENGTH, cellBuffer, writeRow } from '../engine/memstore_load.ts';
-import { keysOf } from '../engine/rows.ts';
+import { CELL_LENGTH, cellBuffer, writeRow, keysOf } from './rows.ts';
 import { READY } from '../../src/cell/index.ts';
 import { decodeCells } from '../../src/hfile/block_decoding.ts';
 import { BloomChunk, addToBits } from '../../src/hfile/bloom.ts';

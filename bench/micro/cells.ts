@@ -1,7 +1,6 @@
 /** Comparing cells and ranges of bytes; checksums. */
 import type Benchmark from 'benchmark';
-import { cellBuffer, writeRow } from '../engine/memstore_load.ts';
-import { shuffled, writeKey } from '../engine/rows.ts';
+import { cellBuffer, writeRow, shuffled, writeKey } from './rows.ts';
 import { compareRanges, crc32c } from '../../src/cell/index.ts';
 import type { SeekKey } from '../../src/cell/index.ts';
 import { compareCellToKey } from '../../src/hfile/data_block.ts';

@@ -1,6 +1,6 @@
 /** Encoding a log record of one cell, and sealing it with its checksum. */
 import type Benchmark from 'benchmark';
-import { CELL_LENGTH, cellBuffer } from '../engine/memstore_load.ts';
+import { CELL_LENGTH, cellBuffer } from './rows.ts';
 import { Batch } from '../../src/wal/batch.ts';
 import { KIND_COMMIT, sealRecords } from '../../src/wal/index.ts';
 import { FSYNC_WAL } from '../../src/mutation/index.ts';

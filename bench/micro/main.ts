@@ -1,13 +1,13 @@
 /**
  * Pieces of hot paths by themselves, with `benchmark`: for whoever changes one of them. They say nothing of the whole;
- * that is what `bench:engine` measures.
+ * that is what `npm run bench` measures.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import Benchmark from 'benchmark';
-import { load, machine } from '../engine/machine.ts';
-import { ROOT } from '../engine/peers.ts';
+import { load, machine } from '../common/machine.ts';
+import { ROOT } from '../common/peers.ts';
 import { addBlocks, addBloom } from './blocks.ts';
 import { addChecksums, addCompares } from './cells.ts';
 import { addFrames } from './frames.ts';

@@ -1,7 +1,6 @@
-/** Pieces of the memstore: insert, seek, next. Whole loads, their memory and pauses: `bench:engine`, memstore-1m. */
+/** Pieces of the memstore: insert, seek, next. Whole loads, their memory and pauses: `npm run bench`, memstore-1m. */
 import type Benchmark from 'benchmark';
-import { CELL_LENGTH, cellBuffer, writeRow } from '../engine/memstore_load.ts';
-import { shuffled, writeKey } from '../engine/rows.ts';
+import { CELL_LENGTH, cellBuffer, writeRow, shuffled, writeKey } from './rows.ts';
 import { READY } from '../../src/cell/index.ts';
 import { Memstore } from '../../src/region/memstore/index.ts';
 import { seekKeyOf } from './cells.ts';

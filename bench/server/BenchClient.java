@@ -1,206 +1,209 @@
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.io.InputStreamReader;
-import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.List;
-import java.util.SplittableRandom;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.*;
+import java.util.concurrent.*;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hbase.Cell;
 import org.apache.hadoop.hbase.HBaseConfiguration;
 import org.apache.hadoop.hbase.TableName;
 import org.apache.hadoop.hbase.client.*;
 import org.apache.hadoop.hbase.util.Bytes;
+import org.apache.hadoop.hbase.util.VersionInfo;
 
 /**
- * One client process that drives every server of the bench. Commands come as lines on standard input, each answered by one
- * line of JSON: `connect HOST:PORT`, `prepare ROWS`, `run WORK THREADS MILLISECONDS`, `disconnect`, `quit`.
+ * The one client process that drives every server, with the keys and mixes of bench/common/rows.ts
+ * and bench/embedded/driver.ts. Each input line is a command, and gets one line of JSON:
+ *
+ * <pre>
+ * version
+ * ADDRESS connect | disconnect
+ * ADDRESS create ROWS COLUMNS VALUE_LENGTH
+ * ADDRESS load FROM TO
+ * ADDRESS mix MS THREADS KEYS READ UPDATE INSERT SCAN     (increments take the remaining share)
+ * </pre>
  */
 public class BenchClient {
   static final TableName TABLE = TableName.valueOf("bench");
-  static final byte[] F = Bytes.toBytes("f"), Q = Bytes.toBytes("q"), N = Bytes.toBytes("n");
-  static final byte[] VALUE = new byte[100];
-  /** Puts through one BufferedMutator: its default buffer fills about five times. */
-  static final int BUFFERED = 20_000;
-  static Connection connection;
-  static int rows;
+  static final byte[] FAMILY = Bytes.toBytes("f"), COUNTER = Bytes.toBytes("n");
+  static final byte[] HEX = Bytes.toBytes("0123456789abcdef");
+  static final int BATCH_ROWS = 1000, SCAN_ROWS_MAX = 100;
+  static final double ZIPF = 0.99;
+  static final Map<String, BenchClient> CLIENTS = new HashMap<>();
+  static final ExecutorService THREADS = Executors.newCachedThreadPool();
 
-  public static void main(String[] args) throws Exception {
-    Arrays.fill(VALUE, (byte) 'v');
+  final Connection connection;
+  final SplittableRandom seeds = new SplittableRandom(59);
+  final AtomicInteger nextRow = new AtomicInteger();
+  int rows, valueLength;
+  byte[][] columns;
+  double zeta, eta;
+  /** The sum of the bytes read. It is stored, so that the compiler cannot drop the reading. */
+  long sum;
+
+  public static void main(String[] args) throws IOException {
     BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
-    System.out.println("{\"ready\":true}");
     for (String line = in.readLine(); line != null; line = in.readLine()) {
-      String[] words = line.split(" ");
       try {
-        System.out.println(answer(words));
+        System.out.println(respond(line.split(" ")));
       } catch (Throwable error) {
-        System.out.println("{\"error\":\"" + String.valueOf(error).replaceAll("[\"\\\\\n]", " ") + "\"}");
+        System.out.println("{\"error\":\"" + String.valueOf(error).replaceAll("[\"\\\\\\p{Cntrl}]", " ") + "\"}");
       }
-      System.out.flush();
-      if (words[0].equals("quit")) System.exit(0);
     }
+    System.exit(0);
   }
 
-  static String answer(String[] words) throws Exception {
-    switch (words[0]) {
-      case "connect": return connect(words[1]);
-      case "prepare": return prepare(Integer.parseInt(words[1]));
-      case "run": return run(words[1], Integer.parseInt(words[2]), Long.parseLong(words[3]));
-      case "disconnect": connection.close(); return "{}";
-      default: return "{}";
+  static String respond(String[] words) throws Exception {
+    if (words[0].equals("version")) return "{\"version\":\"" + VersionInfo.getVersion() + "\"}";
+    BenchClient client = CLIENTS.get(words[0]);
+    long start = System.nanoTime(), count = 0;
+    switch (words[1]) {
+      case "connect" -> CLIENTS.put(words[0], new BenchClient(words[0]));
+      case "disconnect" -> CLIENTS.remove(words[0]).connection.close();
+      case "create" -> client.create(Integer.parseInt(words[2]), Integer.parseInt(words[3]), Integer.parseInt(words[4]));
+      case "load" -> count = client.load(Integer.parseInt(words[2]), Integer.parseInt(words[3]));
+      case "mix" -> count = client.mix(words);
+      default -> throw new IllegalArgumentException("unknown command " + words[1]);
     }
+    return "{\"count\":" + count + ",\"seconds\":" + (System.nanoTime() - start) / 1e9 + "}";
   }
 
-  /** Milliseconds until the first get is answered, tried again and again while the server is not up. */
-  static String connect(String address) throws Exception {
+  /** Connects, and returns when the server has responded to a get. */
+  BenchClient(String address) throws IOException {
     Configuration conf = HBaseConfiguration.create();
     conf.set("hbase.client.registry.impl", "org.apache.hadoop.hbase.client.RpcConnectionRegistry");
     conf.set("hbase.client.bootstrap.servers", address);
-    conf.setInt("hbase.client.retries.number", 3);
     conf.setInt("hbase.client.pause", 20);
-    long start = System.nanoTime();
-    for (;;) {
-      try {
-        connection = ConnectionFactory.createConnection(conf);
-        try (Table meta = connection.getTable(TableName.META_TABLE_NAME)) {
-          meta.get(new Get(Bytes.toBytes("first")));
-        }
-        break;
-      } catch (java.io.IOException | RuntimeException error) {
-        if (connection != null) connection.close();
-        connection = null;
-        if (System.nanoTime() - start > 120_000_000_000L) throw error;
-        Thread.sleep(5);
-      }
+    conf.setInt("hbase.client.operation.timeout", 60_000);
+    connection = ConnectionFactory.createConnection(conf);
+    try (Table meta = connection.getTable(TableName.META_TABLE_NAME)) {
+      meta.get(new Get(Bytes.toBytes("first")));
     }
-    return "{\"firstAnswerMs\":" + (System.nanoTime() - start) / 1e6 + ",\"atMs\":" + System.currentTimeMillis() + "}";
   }
 
-  static byte[] key(int i) {
-    return Bytes.toBytes(String.format("user%012d", i));
-  }
-
-  static String prepare(int count) throws Exception {
-    rows = count;
+  void create(int rows, int columnCount, int valueLength) throws IOException {
+    this.rows = rows;
+    this.valueLength = valueLength;
+    nextRow.set(rows);
+    columns = new byte[columnCount][];
+    Arrays.setAll(columns, i -> Bytes.toBytes("c" + i));
+    zeta = 0;
+    for (int i = 1; i <= rows; i++) zeta += 1 / Math.pow(i, ZIPF);
+    eta = (1 - Math.pow(2.0 / rows, 1 - ZIPF)) / (1 - (1 + Math.pow(0.5, ZIPF)) / zeta);
+    drop();
     try (Admin admin = connection.getAdmin()) {
-      if (admin.tableExists(TABLE)) {
-        admin.disableTable(TABLE);
-        admin.deleteTable(TABLE);
-      }
       admin.createTable(TableDescriptorBuilder.newBuilder(TABLE)
-          .setColumnFamily(ColumnFamilyDescriptorBuilder.of("f")).build());
+          .setColumnFamily(ColumnFamilyDescriptorBuilder.of(FAMILY)).build());
     }
-    try (BufferedMutator mutator = connection.getBufferedMutator(TABLE)) {
-      for (int i = 0; i < count; i++) mutator.mutate(new Put(key(i)).addColumn(F, Q, VALUE));
-    }
+    // The location of the dropped table's region would cost the first measured call a retry.
+    connection.clearRegionLocationCache();
+  }
+
+  void drop() throws IOException {
     try (Admin admin = connection.getAdmin()) {
-      admin.flush(TABLE);
+      if (!admin.tableExists(TABLE)) return;
+      if (admin.isTableEnabled(TABLE)) admin.disableTable(TABLE);
+      admin.deleteTable(TABLE);
     }
-    return "{\"rows\":" + count + "}";
   }
 
-  interface Step {
-    /** Does one piece of work; gives the operations in it. */
-    int go(Table table, SplittableRandom random) throws Exception;
+  long load(int from, int to) throws IOException {
+    SplittableRandom random = seeds.split();
+    try (Table table = connection.getTable(TABLE)) {
+      for (int at = from; at < to; at += BATCH_ROWS) {
+        List<Put> puts = new ArrayList<>();
+        for (int n = at; n < Math.min(to, at + BATCH_ROWS); n++) puts.add(buildPut(key(n), random));
+        table.put(puts);
+      }
+    }
+    return to - from;
   }
 
-  /** Of every byte of the row and of its values. */
-  static long sumOf(Result result) {
-    long sum = 0;
-    for (byte one : result.getRow()) sum += one;
+  long mix(String[] words) throws Exception {
+    long end = System.nanoTime() + Long.parseLong(words[2]) * 1_000_000;
+    double[] bounds = Arrays.stream(words, 5, 9).mapToDouble(Double::parseDouble).toArray();
+    Arrays.parallelPrefix(bounds, Double::sum);
+    List<Callable<Long>> callers = new ArrayList<>();
+    for (int i = Integer.parseInt(words[3]); i > 0; i--) {
+      SplittableRandom random = seeds.split();
+      callers.add(() -> {
+        long count = 0;
+        try (Table table = connection.getTable(TABLE)) {
+          do {
+            operate(table, pick(words[4], random), bounds, random);
+            count++;
+          } while (System.nanoTime() < end);
+        }
+        return count;
+      });
+    }
+    long total = 0;
+    for (Future<Long> count : THREADS.invokeAll(callers)) total += count.get();
+    return total;
+  }
+
+  void operate(Table table, byte[] key, double[] bounds, SplittableRandom random) throws IOException {
+    double choice = random.nextDouble();
+    if (choice < bounds[0]) consume(table.get(new Get(key)));
+    else if (choice < bounds[1]) table.put(buildPut(key, random));
+    else if (choice < bounds[2]) table.put(buildPut(key(nextRow.getAndIncrement()), random));
+    else if (choice < bounds[3]) {
+      int limit = 1 + random.nextInt(SCAN_ROWS_MAX);
+      Scan scan = new Scan().withStartRow(key).setLimit(limit).setCaching(limit).setReadType(Scan.ReadType.PREAD);
+      try (ResultScanner scanner = table.getScanner(scan)) {
+        consume(scanner.next());
+        for (Result result : scanner) consume(result);
+      }
+    } else table.incrementColumnValue(key, FAMILY, COUNTER, 1, Durability.USE_DEFAULT);
+  }
+
+  /** Reads every value. Throws if the row or one of its columns is missing. */
+  void consume(Result result) {
+    if (result == null || result.size() < columns.length) throw new IllegalStateException("a loaded row is missing");
+    long own = 0;
     for (Cell cell : result.rawCells()) {
       byte[] bytes = cell.getValueArray();
-      for (int at = cell.getValueOffset(), end = at + cell.getValueLength(); at < end; at++) sum += bytes[at];
+      for (int at = cell.getValueOffset(), end = at + cell.getValueLength(); at < end; at++) own += bytes[at];
     }
-    return sum;
+    sum = own;
   }
 
-  static void consume(Result result) {
-    if (result.isEmpty() || sumOf(result) == 0) throw new IllegalStateException("a row is missing");
-  }
-
-  static int drain(ResultScanner scanner) {
-    int count = 0;
-    long sum = 0;
-    for (Result result : scanner) {
-      sum += sumOf(result);
-      count++;
+  Put buildPut(byte[] key, SplittableRandom random) {
+    Put put = new Put(key);
+    for (byte[] column : columns) {
+      byte[] value = new byte[valueLength];
+      random.nextBytes(value);
+      put.addColumn(FAMILY, column, value);
     }
-    scanner.close();
-    if (sum == 1) System.err.println(sum);
-    return count;
+    return put;
   }
 
-  static Step stepOf(String work) {
-    switch (work) {
-      case "put": return (t, r) -> { t.put(new Put(key(r.nextInt(rows))).addColumn(F, Q, VALUE)); return 1; };
-      case "get": return (t, r) -> { consume(t.get(new Get(key(r.nextInt(rows))))); return 1; };
-      case "increment": return (t, r) -> { t.incrementColumnValue(key(r.nextInt(rows)), F, N, 1, Durability.USE_DEFAULT); return 1; };
-      case "checkAndPut": return (t, r) -> {
-        byte[] row = key(r.nextInt(rows));
-        t.checkAndMutate(CheckAndMutate.newBuilder(row).ifEquals(F, Q, VALUE).build(new Put(row).addColumn(F, Q, VALUE)));
-        return 1;
-      };
-      case "multiGet": return (t, r) -> {
-        List<Get> gets = new ArrayList<>();
-        for (int i = 0; i < 100; i++) gets.add(new Get(key(r.nextInt(rows))));
-        for (Result result : t.get(gets)) consume(result);
-        return gets.size();
-      };
-      case "scan": return (t, r) -> drain(t.getScanner(new Scan().setCaching(1000)));
-      case "bufferedPut": return (t, r) -> {
-        try (BufferedMutator mutator = connection.getBufferedMutator(TABLE)) {
-          for (int i = 0; i < BUFFERED; i++) mutator.mutate(new Put(key(r.nextInt(rows))).addColumn(F, Q, VALUE));
-        }
-        return BUFFERED;
-      };
-      case "ycsbA": {
-        Step put = stepOf("put"), get = stepOf("get");
-        return (t, r) -> (r.nextBoolean() ? put : get).go(t, r);
-      }
-      default: throw new IllegalArgumentException("no such work: " + work);
-    }
+  byte[] pick(String keys, SplittableRandom random) {
+    return switch (keys) {
+      case "one" -> key(0);
+      case "uniform" -> key(random.nextInt(rows));
+      case "zipf" -> key(Integer.remainderUnsigned(hash(zipfRank(random.nextDouble()) + 1), rows));
+      default -> throw new IllegalArgumentException("unknown key distribution " + keys);
+    };
   }
 
-  static String run(String work, int threads, long ms) throws Exception {
-    Step step = stepOf(work);
-    AtomicLong done = new AtomicLong();
-    CountDownLatch ended = new CountDownLatch(threads);
-    List<long[]> times = new ArrayList<>();
-    Throwable[] failure = new Throwable[1];
-    long start = System.nanoTime(), end = start + ms * 1_000_000;
-    for (int i = 0; i < threads; i++) {
-      SplittableRandom random = new SplittableRandom(i + 17);
-      new Thread(() -> {
-        long[] own = new long[1 << 16];
-        int count = 0;
-        try (Table table = connection.getTable(TABLE)) {
-          long now = System.nanoTime();
-          do {
-            done.addAndGet(step.go(table, random));
-            long after = System.nanoTime();
-            if (count < own.length) own[count++] = after - now;
-            now = after;
-          } while (now < end);
-        } catch (Throwable error) {
-          failure[0] = error;
-        }
-        synchronized (times) {
-          times.add(Arrays.copyOf(own, count));
-        }
-        ended.countDown();
-      }).start();
-    }
-    ended.await();
-    double seconds = (System.nanoTime() - start) / 1e9;
-    if (failure[0] != null) throw new Exception(failure[0]);
-    long[] all = times.stream().flatMapToLong(Arrays::stream).sorted().toArray();
-    return "{\"operations\":" + done.get() + ",\"seconds\":" + seconds + ",\"p50Us\":" + at(all, 0.5) / 1e3 + ",\"p99Us\":"
-        + at(all, 0.99) / 1e3 + "}";
+  int zipfRank(double fraction) {
+    if (fraction * zeta < 1) return 0;
+    if (fraction * zeta < 1 + Math.pow(0.5, ZIPF)) return 1;
+    return Math.min(rows - 1, (int) (rows * Math.pow(eta * fraction - eta + 1, 1 / (1 - ZIPF))));
   }
 
-  static long at(long[] sorted, double share) {
-    return sorted.length == 0 ? 0 : sorted[(int) Math.min(sorted.length - 1, sorted.length * share)];
+  static byte[] key(int n) {
+    byte[] key = Arrays.copyOf(Bytes.toBytes("user"), 16);
+    long digits = (long) hash(n) << 16 | hash(~n) & 0xffff;
+    for (int i = 0; i < 12; i++) key[4 + i] = HEX[(int) (digits >>> 44 - 4 * i) & 15];
+    return key;
+  }
+
+  static int hash(int n) {
+    int h = (n ^ n >>> 16) * 0x85ebca6b;
+    h = (h ^ h >>> 13) * 0xc2b2ae35;
+    return h ^ h >>> 16;
   }
 }

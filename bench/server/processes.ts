@@ -1,4 +1,4 @@
-/** The processes of the server bench: servers of several kinds and the one Java client, with what they cost. */
+/** Starts and stops servers, and reads their CPU time and memory from Linux's /proc. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync, readdirSync } from 'node:fs';
@@ -13,35 +13,15 @@ export function cpuSecondsOf(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
 
-export interface ThreadFigures {
-  readonly name: string;
-  /** Microseconds of processor time so far. */
-  readonly cpuUs: number;
-  /** How often it waited for something. */
-  readonly sleeps: number;
-}
+/** Returns the resident memory of a process. */
+export const rssBytesOf = (pid: number): number => readStatusBytes(pid, 'VmRSS');
 
-/** The threads of a process that live now, by their numbers. Linux. */
-export function threadsOf(pid: number): Map<string, ThreadFigures> {
-  const threads = new Map<string, ThreadFigures>();
-  for (const id of readdirSync(`/proc/${pid}/task`)) {
-    const read = (file: string): string =>
-      readFileSync(`/proc/${pid}/task/${id}/${file}`, 'latin1');
-    try {
-      const sleeps = /^voluntary_ctxt_switches:\s+(\d+)/m.exec(read('status'));
-      const cpuUs = Number(read('schedstat').split(' ')[0]) / 1000;
-      threads.set(id, { name: read('comm').trim(), cpuUs, sleeps: Number(sleeps?.[1]) });
-    } catch {
-      continue; // It has ended meanwhile.
-    }
-  }
-  return threads;
-}
+/** Returns the most resident memory that a process has had. */
+export const peakRssBytesOf = (pid: number): number => readStatusBytes(pid, 'VmHWM');
 
-/** Bytes of memory that a process holds now. */
-export function rssBytesOf(pid: number): number {
-  const found = /^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'));
-  return Number(found?.[1] ?? 0) * 1024;
+function readStatusBytes(pid: number, field: string): number {
+  const status = readFileSync(`/proc/${pid}/status`, 'latin1');
+  return Number(new RegExp(`^${field}:\\s+(\\d+) kB`, 'm').exec(status)?.[1] ?? 0) * 1024;
 }
 
 /** The process itself or the youngest below it that runs this program. */
@@ -71,8 +51,6 @@ export function findProgram(pid: number, program: string): number {
 export interface RunningServer {
   readonly address: string;
   readonly pid: number;
-  /** A line to its standard input. */
-  tell(line: string): void;
   stop(): Promise<void>;
 }
 
@@ -80,11 +58,17 @@ export interface RunningServer {
 export async function startServer(
   command: string,
   args: readonly string[],
-  options: { readonly cwd: string; readonly program: string; readonly ready: RegExp },
+  options: {
+    readonly cwd: string;
+    readonly program: string;
+    readonly ready: RegExp;
+    readonly env?: NodeJS.ProcessEnv;
+  },
 ): Promise<RunningServer> {
   // Node parses these certificates before it runs any program, for 100 ms; no server here speaks TLS.
-  const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined };
+  const env = { ...process.env, ...options.env, NODE_EXTRA_CA_CERTS: undefined };
   const child = spawn(command, args, { cwd: options.cwd, env, stdio: ['pipe', 'pipe', 'inherit'] });
+  process.once('exit', () => child.kill('SIGTERM'));
   const address = await new Promise<string>((resolve, reject) => {
     child.once('error', reject);
     child.once('exit', () => reject(new Error(`${command} ended before it was ready`)));
@@ -96,51 +80,16 @@ export async function startServer(
   return {
     address,
     pid: findProgram(child.pid!, options.program),
-    tell: (line) => void child.stdin.write(`${line}\n`),
-    stop: () => stopped(child),
+    stop: () => stop(child),
   };
 }
 
-async function stopped(child: ChildProcess): Promise<void> {
+/** Ends a child with SIGTERM, or with SIGKILL after 20 s. Resolves when it has exited. */
+export async function stop(child: ChildProcess): Promise<void> {
+  if (child.exitCode !== null || child.signalCode !== null) return;
   const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   child.kill('SIGTERM');
   const timer = setTimeout(() => child.kill('SIGKILL'), 20_000);
   await ended;
   clearTimeout(timer);
-}
-
-/** The Java client: one line a command, one answer a line. */
-export class BenchClient {
-  readonly #child: ChildProcess;
-  readonly #waiting: ((answer: Record<string, number>) => void)[] = [];
-  readonly #failing: ((error: Error) => void)[] = [];
-
-  constructor(classPath: string) {
-    const child = spawn(
-      'java',
-      ['-Xmx1g', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', classPath, 'BenchClient'],
-      { stdio: ['pipe', 'pipe', 'inherit'] },
-    );
-    this.#child = child;
-    createInterface({ input: child.stdout }).on('line', (line) => {
-      const answer = JSON.parse(line) as Record<string, number> & { error?: string; ready?: true };
-      if (answer.ready === true) return;
-      const resolve = this.#waiting.shift();
-      const reject = this.#failing.shift();
-      if (answer.error === undefined) resolve?.(answer);
-      else reject?.(new Error(answer.error));
-    });
-  }
-
-  send(command: string): Promise<Record<string, number>> {
-    return new Promise((resolve, reject) => {
-      this.#waiting.push(resolve);
-      this.#failing.push(reject);
-      this.#child.stdin!.write(`${command}\n`);
-    });
-  }
-
-  close(): Promise<void> {
-    return stopped(this.#child);
-  }
 }

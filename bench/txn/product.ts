@@ -3,7 +3,7 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { open } from '../../src/embedded/index.ts';
 import type { startServer } from '../../src/server/index.ts';
-import { ROOT } from '../engine/peers.ts';
+import { ROOT } from '../common/peers.ts';
 
 export interface Product {
   readonly open: typeof open;

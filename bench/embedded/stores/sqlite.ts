@@ -1,0 +1,61 @@
+/** better-sqlite3 with a real column for each value, prepared statements and `synchronous = FULL`. */
+import path from 'node:path';
+import { loadPeer } from '../../common/peers.ts';
+import type { OpenStore } from '../store.ts';
+
+interface Statement {
+  raw(): Statement;
+  run(...parameters: unknown[]): unknown;
+  get(...parameters: unknown[]): Uint8Array[] | undefined;
+  all(...parameters: unknown[]): Uint8Array[][];
+}
+interface Database {
+  pragma(text: string): unknown;
+  exec(text: string): unknown;
+  prepare(text: string): Statement;
+  transaction(task: () => void): () => void;
+  close(): void;
+}
+
+/** Returns an opener that sets these pragmas. */
+export const sqlite =
+  (pragmas: readonly string[]): OpenStore =>
+  ({ dir, layout, create }) => {
+    const Sqlite = loadPeer<new (file: string) => Database>('better-sqlite3');
+    const db = new Sqlite(path.join(dir, 'sqlite.db'));
+    for (const pragma of [...pragmas, 'synchronous = FULL']) db.pragma(pragma);
+    const columns = Array.from({ length: layout.columns }, (_, i) => `c${i}`);
+    const names = columns.join(', ');
+    if (create) {
+      db.exec(`CREATE TABLE t (k BLOB PRIMARY KEY, ${names}) WITHOUT ROWID`);
+      db.exec('CREATE TABLE n (k BLOB PRIMARY KEY, v INTEGER) WITHOUT ROWID');
+    }
+    const insert = db.prepare(`REPLACE INTO t VALUES (?${', ?'.repeat(columns.length)})`);
+    const select = db.prepare(`SELECT ${names} FROM t WHERE k = ?`).raw();
+    const range = db.prepare(`SELECT k, ${names} FROM t WHERE k >= ? ORDER BY k LIMIT ?`).raw();
+    const add = db.prepare('INSERT INTO n VALUES (?, 1) ON CONFLICT (k) DO UPDATE SET v = v + 1');
+    const { valueLength } = layout;
+    const put = (key: Uint8Array, record: Uint8Array): unknown =>
+      insert.run(
+        key,
+        ...columns.map((_, i) => record.subarray(i * valueLength, (i + 1) * valueLength)),
+      );
+    return {
+      put,
+      putBatch: (keys, records) =>
+        db.transaction(() => keys.forEach((key, i) => put(key, records[i]!)))(),
+      read(key, sink) {
+        const row = select.get(key);
+        if (row === undefined) return false;
+        for (const value of row) sink.add(value);
+        return true;
+      },
+      scan(start, limit, sink) {
+        const rows = range.all(start, limit);
+        for (const row of rows) for (const value of row) sink.add(value);
+        return rows.length;
+      },
+      increment: (key) => add.run(key),
+      close: () => db.close(),
+    };
+  };

@@ -1,0 +1,74 @@
+/** `npm run bench`: Cellar beside embedded peers, and its server beside Apache HBase. See docs/bench.md. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { load, machine } from './common/machine.ts';
+import { embeddedField } from './embedded/field.ts';
+import { describeRow } from './report/figures.ts';
+import { writePages } from './report/pages.ts';
+import { mergeRows, readResult, writeResult } from './report/results.ts';
+import { USAGE, listWorkloads, parseOptions } from './run/options.ts';
+import type { Options } from './run/options.ts';
+import { runDataset } from './run/turns.ts';
+import type { Row } from './run/turns.ts';
+import { planPart } from './run/workloads.ts';
+import type { Part } from './run/workloads.ts';
+import { serverField } from './server/field.ts';
+
+async function main(options: Options): Promise<void> {
+  if (options.command === 'help') return console.log(USAGE);
+  if (options.command === 'readme') return writePages();
+  if (options.command === 'list') {
+    for (const part of options.parts) console.log(`${part}\n  ${listWorkloads(part).join('\n  ')}`);
+    return;
+  }
+  const dir = mkdtempSync(path.join(options.dir, 'cellar-bench-'));
+  try {
+    for (const part of options.parts) {
+      if (!listWorkloads(part).some(options.selects)) continue;
+      await runPart(part, dir, options).catch(fail);
+      if (options.save) await writePages().catch(fail);
+    }
+  } finally {
+    rmSync(dir, { recursive: true, force: true, maxRetries: 3 });
+  }
+}
+
+async function runPart(part: Part, dir: string, options: Options): Promise<void> {
+  const start = performance.now();
+  const seconds = (): string => `${((performance.now() - start) / 1000).toFixed(0).padStart(4)} s`;
+  const loadBefore = load();
+  console.log(`${part}: load average ${loadBefore.toFixed(1)}, ${options.save ? '' : 'not '}saved`);
+  const names = options.storesOf(part);
+  const field =
+    part === 'server' ? await serverField(names, dir) : embeddedField(names, dir, options.baseline);
+  const date = new Date().toISOString().slice(0, 10);
+  const head = { date, machine: machine(), loadBefore, versions: field.versions };
+  const onRow = (row: Row): void => {
+    console.log(`${seconds()}  ${describeRow(row)}`);
+    if (Object.keys(row.failures).length > 0) process.exitCode = 1;
+    if (!options.save) return;
+    const rows = mergeRows(listWorkloads(part), [row], readResult(part)?.rows ?? []);
+    writeResult(part, { ...head, rows });
+  };
+  try {
+    for (const dataset of planPart(part, options.scale)) {
+      await runDataset(dataset, field, { ...options, onRow });
+    }
+  } finally {
+    await field.close();
+  }
+}
+
+function fail(error: unknown): void {
+  console.error(`bench: ${error instanceof Error ? error.message : String(error)}`);
+  process.exitCode = 1;
+}
+
+// Each child process is ended by a listener for `exit`, which a signal alone would skip.
+process.setMaxListeners(0);
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
+try {
+  await main(parseOptions(process.argv.slice(2)));
+} catch (error) {
+  fail(error);
+}

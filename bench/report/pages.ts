@@ -1,0 +1,24 @@
+/** Writes the saved results into docs/bench.md, the README and its plot. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { ROOT } from '../common/peers.ts';
+import { PARTS } from '../run/workloads.ts';
+import { ratioPlot } from './plot.ts';
+import { rasterize } from './png.ts';
+import { readResult } from './results.ts';
+import { headlines, partTables, replaceBlock } from './tables.ts';
+
+/** Rewrites the marked blocks and the plot. Throws if a page lacks its markers. */
+export async function writePages(): Promise<void> {
+  const [embedded, server] = [readResult('embedded'), readResult('server')];
+  for (const part of PARTS) writeBlock('docs/bench.md', part, partTables(part, readResult(part)));
+  const png = await rasterize(ratioPlot(embedded, server));
+  writeFileSync(path.join(ROOT, 'bench/plots/speed.png'), png);
+  writeBlock('README.md', 'speed', headlines(embedded, server));
+}
+
+function writeBlock(page: string, name: string, content: string): void {
+  const file = path.join(ROOT, page);
+  const open = `<!-- ${name}: written by npm run bench -- --readme -->`;
+  writeFileSync(file, replaceBlock(readFileSync(file, 'utf8'), open, `<!-- /${name} -->`, content));
+}

@@ -1,0 +1,78 @@
+/** The terms of a run: parts hold datasets, datasets hold workloads, and a workload is a list of turns. */
+
+/** The table that a dataset's workloads share. */
+export interface Layout {
+  readonly rows: number;
+  readonly columns: number;
+  readonly valueLength: number;
+  readonly regions: number;
+}
+
+/** Operations that callers repeat. The shares add up to 1. */
+export interface Mix {
+  readonly callers: number;
+  readonly keys: 'uniform' | 'zipf' | 'missing' | 'ascending' | 'one';
+  readonly read?: number;
+  readonly update?: number;
+  readonly insert?: number;
+  readonly scan?: number;
+  readonly increment?: number;
+}
+
+/** One store's uninterrupted piece of work. `from` and `to` are row numbers, `to` exclusive. */
+export type Turn =
+  | { readonly kind: 'load' | 'read-once'; readonly from: number; readonly to: number }
+  | { readonly kind: 'mix'; readonly mix: Mix; readonly ms: number }
+  | { readonly kind: 'reopen' | 'close' | 'settle' | 'restart' | 'memory' | 'start' };
+
+/** A turn's result: a rate with the seconds it was held, or a time or size with 0 seconds. */
+export interface Sample {
+  readonly value: number;
+  readonly seconds: number;
+}
+
+export type Unit = 'op/s' | 'rows/s' | 'ms' | 'MiB';
+
+export interface Workload {
+  readonly id: string;
+  readonly title: string;
+  readonly unit: Unit;
+  /** Later workloads need its rows, so it runs even if it was not selected. */
+  readonly loads?: true;
+  /** Turns before the measured ones. Their samples are dropped. */
+  readonly warmUp: readonly Turn[];
+  readonly turns: readonly Turn[];
+}
+
+export interface Dataset {
+  readonly id: string;
+  readonly title: string;
+  readonly layout: Layout;
+  readonly workloads: readonly Workload[];
+}
+
+/** Factors on the rows and the durations of a run; 1 is the full size. */
+export interface Scale {
+  readonly rows: number;
+  readonly time: number;
+}
+
+/** A store or server with one dataset's table, ready to take turns. */
+export interface Contestant {
+  readonly name: string;
+  take(turn: Turn): Promise<Sample>;
+  /** Starts a CPU profile under this name, or ends it with `null`. */
+  profile?(name: string | null): Promise<void>;
+  /** Releases the dataset. */
+  close(): Promise<void>;
+}
+
+/** The contestants of a part of the run. */
+export interface Field {
+  readonly names: readonly string[];
+  /** The version of each peer. */
+  readonly versions: Readonly<Record<string, string>>;
+  /** Returns a contestant with an empty table. */
+  enter(name: string, layout: Layout): Promise<Contestant>;
+  close(): Promise<void>;
+}

@@ -1,0 +1,96 @@
+/** Runs a dataset's workloads, with the contestants taking short turns so that drift hits all alike. */
+import type { Contestant, Dataset, Field, Sample, Turn, Unit, Workload } from './plan.ts';
+
+/** The result of one workload. */
+export interface Row {
+  /** `dataset/workload`. */
+  readonly id: string;
+  readonly dataset: string;
+  readonly title: string;
+  readonly unit: Unit;
+  /** Each contestant's samples. A contestant that failed has none. */
+  readonly samples: Readonly<Record<string, readonly Sample[]>>;
+  /** The error of each contestant that failed. */
+  readonly failures: Readonly<Record<string, string>>;
+}
+
+export interface RunOptions {
+  /** Returns whether the workload with this full name was asked for. */
+  readonly selects: (id: string) => boolean;
+  readonly profile: boolean;
+  readonly onRow: (row: Row) => void;
+}
+
+/**
+ * Reports a row for each selected workload and for the load that they need. A contestant's error is
+ * recorded in the row and does not stop the others. One whose load failed sits out the dataset.
+ */
+export async function runDataset(
+  dataset: Dataset,
+  field: Field,
+  options: RunOptions,
+): Promise<void> {
+  const idOf = (workload: Workload): string => `${dataset.id}/${workload.id}`;
+  if (!dataset.workloads.some((workload) => options.selects(idOf(workload)))) return;
+  const contestants: Contestant[] = [];
+  const out: Record<string, string> = {};
+  try {
+    for (const name of field.names) {
+      await attempt(name, out, async () =>
+        contestants.push(await field.enter(name, dataset.layout)),
+      );
+    }
+    for (const workload of dataset.workloads) {
+      const id = idOf(workload);
+      if (!options.selects(id) && !workload.loads) continue;
+      const failures = { ...out };
+      const profile = options.profile && options.selects(id) ? id : null;
+      const samples = await runWorkload(workload, contestants, failures, profile);
+      if (workload.loads) Object.assign(out, failures);
+      const { title, unit } = workload;
+      options.onRow({ id, dataset: dataset.title, title, unit, samples, failures });
+    }
+  } finally {
+    await Promise.allSettled(contestants.map((contestant) => contestant.close()));
+  }
+}
+
+async function runWorkload(
+  workload: Workload,
+  contestants: readonly Contestant[],
+  failures: Record<string, string>,
+  profile: string | null,
+): Promise<Record<string, Sample[]>> {
+  let first = 0;
+  const round = async (task: (contestant: Contestant) => Promise<unknown>): Promise<void> => {
+    // Each round starts with another contestant.
+    const at = first++ % contestants.length;
+    for (const contestant of [...contestants.slice(at), ...contestants.slice(0, at)]) {
+      await attempt(contestant.name, failures, () => task(contestant));
+    }
+  };
+  const samples: Record<string, Sample[]> = {};
+  const measure = async (contestant: Contestant, turn: Turn): Promise<void> => {
+    const sample = await contestant.take(turn);
+    (samples[contestant.name] ??= []).push(sample);
+  };
+  for (const turn of workload.warmUp) await round((one) => one.take(turn));
+  if (profile !== null) await round(async (one) => one.profile?.(profile));
+  for (const turn of workload.turns) await round((one) => measure(one, turn));
+  if (profile !== null) await round(async (one) => one.profile?.(null));
+  if (workload.loads) await round((one) => one.take({ kind: 'settle' }));
+  return Object.fromEntries(Object.entries(samples).filter(([name]) => !(name in failures)));
+}
+
+async function attempt(
+  name: string,
+  failures: Record<string, string>,
+  task: () => Promise<unknown>,
+): Promise<void> {
+  if (name in failures) return;
+  try {
+    await task();
+  } catch (error) {
+    failures[name] = error instanceof Error ? error.message : String(error);
+  }
+}

@@ -1,0 +1,140 @@
+/** Every workload of `npm run bench`, in the order in which it runs. */
+import type { Dataset, Layout, Mix, Scale, Turn, Unit, Workload } from './plan.ts';
+
+export const PARTS = ['embedded', 'server', 'memory'] as const;
+export type Part = (typeof PARTS)[number];
+
+/** Operations under way at a time. */
+export const CALLERS = 32;
+
+interface Timing {
+  readonly warmMs: number;
+  readonly turnMs: number;
+  readonly turns: number;
+}
+
+const EMBEDDED: Timing = { warmMs: 1000, turnMs: 400, turns: 4 };
+const SERVER: Timing = { warmMs: 1500, turnMs: 600, turns: 3 };
+const LARGE: Timing = { warmMs: 2000, turnMs: 5000, turns: 4 };
+/** Long enough for the JVMs of client and server to compile their hot paths. */
+const JVM_WARM_MS = 8000;
+const LOAD_TURNS = 10;
+const ROWS_PER_TURN_MAX = 1_000_000;
+const ROWS_MIN = 1000;
+
+const UNIFORM: Mix = { callers: CALLERS, keys: 'uniform', read: 1 };
+const YCSB_C: Mix = { callers: CALLERS, keys: 'zipf', read: 1 };
+const YCSB_B: Mix = { callers: CALLERS, keys: 'zipf', read: 0.95, update: 0.05 };
+const YCSB_A: Mix = { callers: CALLERS, keys: 'zipf', read: 0.5, update: 0.5 };
+const YCSB_E: Mix = { callers: CALLERS, keys: 'zipf', scan: 0.95, insert: 0.05 };
+const COUNTER: Mix = { callers: 64, keys: 'one', increment: 1 };
+
+/** Returns the datasets of a part. A workload's full name is `dataset/workload`. */
+export function planPart(part: Part, scale: Scale): Dataset[] {
+  const base = { embedded: EMBEDDED, server: SERVER, memory: LARGE }[part];
+  const timing = { ...base, warmMs: base.warmMs * scale.time, turnMs: base.turnMs * scale.time };
+  const layout = (rows: number, columns = 1, valueLength = 100): Layout => ({
+    rows: Math.max(ROWS_MIN, Math.round(rows * scale.rows)),
+    columns,
+    valueLength,
+    regions: 1,
+  });
+  if (part === 'memory') return [large({ ...layout(50_000_000), regions: 100 }, timing)];
+  const tables = [
+    headline('narrow', layout(1_000_000), timing),
+    headline('wide', layout(300_000, 10, 40), timing),
+  ];
+  return part === 'embedded'
+    ? [...tables, cached(layout(200_000), timing), empty({ ...layout(0), rows: 0 }, timing)]
+    : [smallServer(layout(100_000), timing, JVM_WARM_MS * scale.time), ...tables];
+}
+
+function headline(id: string, layout: Layout, timing: Timing): Dataset {
+  return dataset(id, layout, [
+    load(layout),
+    mixed('uniform', 'uniform point reads', UNIFORM, timing),
+    mixed('ycsb-c', 'YCSB C: Zipf reads', YCSB_C, timing),
+    mixed('ycsb-b', 'YCSB B: 5 % updates', YCSB_B, timing),
+    mixed('ycsb-a', 'YCSB A: 50 % updates', YCSB_A, timing),
+    mixed('ycsb-e', 'YCSB E: short scans', YCSB_E, timing),
+    peakMemory('memory', 'peak resident memory'),
+  ]);
+}
+
+function cached(layout: Layout, timing: Timing): Dataset {
+  const [first, ...rest] = slices('read-once', layout.rows, 5);
+  const warmUp: Turn[] = [{ kind: 'restart' }, first!];
+  return dataset('cached', layout, [
+    load(layout),
+    { id: 'first-reads', title: 'first reads of random keys', unit: 'op/s', warmUp, turns: rest },
+    mixed('missing', 'missing keys', { ...UNIFORM, keys: 'missing' }, timing),
+    repeated('reopen', 'reopen after a clean close', 'ms', { kind: 'reopen' }, 5),
+    repeated('close', 'clean close', 'ms', { kind: 'close' }, 3),
+  ]);
+}
+
+function empty(layout: Layout, timing: Timing): Dataset {
+  const puts: Mix = { callers: 64, keys: 'ascending', insert: 1 };
+  return dataset('empty', layout, [
+    mixed('puts', 'durable puts, 64 writers, ascending keys', puts, timing),
+    mixed('counter', 'hot counter, 64 writers', COUNTER, timing),
+  ]);
+}
+
+/** Runs first on the servers, so it also warms their JVMs for the larger tables. */
+function smallServer(layout: Layout, timing: Timing, warmMs: number): Dataset {
+  const lone = { callers: 1, keys: 'uniform' } as const;
+  const mix: Mix = { ...UNIFORM, read: 0.5, update: 0.5 };
+  return dataset('small', layout, [
+    repeated('start', 'start to first response', 'ms', { kind: 'start' }, 1),
+    load(layout),
+    mixed('mixed', 'uniform reads and updates', mix, { ...timing, warmMs }),
+    peakMemory('memory', 'peak resident memory'),
+    mixed('lone-get', 'gets, one thread', { ...lone, read: 1 }, timing),
+    mixed('lone-put', 'puts, one thread', { ...lone, update: 1 }, timing),
+    mixed('counter', 'hot counter, 64 threads', COUNTER, timing),
+  ]);
+}
+
+function large(layout: Layout, timing: Timing): Dataset {
+  const reads = mixed('uniform', 'uniform point reads', UNIFORM, timing);
+  return dataset('large', layout, [
+    load(layout),
+    peakMemory('load-memory', 'peak resident memory during the load'),
+    { ...reads, warmUp: [{ kind: 'restart' }, ...reads.warmUp] },
+    mixed('ycsb-a', 'YCSB A: 50 % updates', YCSB_A, timing),
+    peakMemory('memory', 'peak resident memory after a restart and those two'),
+  ]);
+}
+
+function dataset(id: string, layout: Layout, workloads: readonly Workload[]): Dataset {
+  const { rows, columns, valueLength } = layout;
+  const shape =
+    columns === 1 ? `one ${valueLength}-byte value` : `${columns} columns of ${valueLength} bytes`;
+  const title = rows === 0 ? 'an empty store' : `${rows.toLocaleString('en')} rows of ${shape}`;
+  return { id, title, layout, workloads };
+}
+
+function load({ rows }: Layout): Workload {
+  const turns = slices('load', rows, Math.max(LOAD_TURNS, Math.ceil(rows / ROWS_PER_TURN_MAX)));
+  const title = 'load in batches of 1,000';
+  return { id: 'load', title, unit: 'rows/s', loads: true, warmUp: [], turns };
+}
+
+function mixed(id: string, title: string, mix: Mix, timing: Timing): Workload {
+  const turn: Turn = { kind: 'mix', mix, ms: timing.turnMs };
+  const warmUp: Turn[] = [{ kind: 'mix', mix, ms: timing.warmMs }];
+  return { ...repeated(id, title, 'op/s', turn, timing.turns), warmUp };
+}
+
+const peakMemory = (id: string, title: string): Workload =>
+  repeated(id, title, 'MiB', { kind: 'memory' }, 1);
+
+function repeated(id: string, title: string, unit: Unit, turn: Turn, count: number): Workload {
+  return { id, title, unit, warmUp: [], turns: Array.from({ length: count }, () => turn) };
+}
+
+function slices(kind: 'load' | 'read-once', rows: number, count: number): Turn[] {
+  const edge = (i: number): number => Math.floor((rows * i) / count);
+  return Array.from({ length: count }, (_, i) => ({ kind, from: edge(i), to: edge(i + 1) }));
+}
