@@ -327,6 +327,7 @@ export type {
   ServerFixture,
   ServerFixtureOptions,
   ServerOptions,
+  TlsOptions,
   TestHooks,
 } from './server/index.ts';
 export {

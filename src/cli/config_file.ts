@@ -1,12 +1,7 @@
 /**
- * Settings from the config file, the environment and flags: knobs (embedded/knobs.ts) and options
- * of `open` (embedded/named_options.ts). The file has `name = value` lines with `#` comments, as
- * Doris's `fe.conf` does, or is a JSON object, which can also say who may call the HTTP API:
- *
- *     { "memstore_bytes": "256m", "tso_service_window_duration_ms": 2000,
- *       "http": { "users": [{ "name": "root", "password": "…", "admin": true }],
- *                 "tokens": [{ "token": "…", "name": "job" }],
- *                 "doris_status_codes": false, "tso_master_url": "http://host:16030" } }
+ * Reads settings from the config file, the environment and flags. The file has `name = value` lines
+ * with `#` comments, as Doris's `fe.conf` does, or is a JSON object. Only the JSON form can have the
+ * member `http` (server/http_config.ts), which holds the users.
  */
 import {
   KNOBS,
@@ -20,8 +15,9 @@ import type { KnobSet } from '../embedded/index.ts';
 import type { OpenOptions } from '../engine/index.ts';
 import type { Env } from '../io/index.ts';
 import { closest, IllegalArgumentException } from '../model/index.ts';
-import type { ApiOptions, ApiToken, ApiUser } from '../server/index.ts';
+import type { ApiOptions } from '../server/index.ts';
 import { decodeText } from '../text/index.ts';
+import { parseHttpConfig } from './server/http_config.ts';
 
 export interface Config {
   readonly knobs: KnobSet;
@@ -40,7 +36,7 @@ export interface ConfigSources {
   readonly flags?: readonly string[];
 }
 
-/** File, environment and flags, the later over the earlier. Throws IllegalArgumentException. */
+/** Returns the settings; flags override the environment, which overrides the file. Throws IllegalArgumentException. */
 export async function readConfig(sources: ConfigSources): Promise<Config> {
   const path = sources.file ?? sources.variables['CELLAR_CONFIG'];
   const file = path === undefined || path === '' ? {} : await readFile(sources.env, path);
@@ -60,7 +56,7 @@ export async function readConfig(sources: ConfigSources): Promise<Config> {
     knobs: knobSet([Object.fromEntries(knobs)]),
     hasKnobs: knobs.length > 0,
     options: parseOptions(values),
-    api: apiOf(http, path ?? ''),
+    api: parseHttpConfig(http, path ?? ''),
   };
 }
 
@@ -94,54 +90,39 @@ function parseLines(text: string, path: string): Record<string, unknown> {
   return Object.fromEntries(entries);
 }
 
+/** The parser's message is not shown, because it quotes the text, which may be a password. */
 function parseJson(text: string, path: string): Record<string, unknown> {
-  let value: unknown;
   try {
-    value = JSON.parse(text);
-  } catch (error) {
+    return JSON.parse(text) as Record<string, unknown>;
+  } catch {
+    const lines = text.slice(0, findJsonError(text)).split('\n');
     throw new IllegalArgumentException(
-      `${path} is no JSON: ${error instanceof Error ? error.message : ''}`,
+      `${path} is no JSON: syntax error at line ${lines.length}, column ${lines.at(-1)!.length + 1}`,
     );
   }
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) {
-    return value as Record<string, unknown>;
+}
+
+/** Returns the length of the longest prefix that could begin valid JSON. V8 does not always say. */
+function findJsonError(text: string): number {
+  const isValidStart = (length: number): boolean => {
+    try {
+      JSON.parse(text.slice(0, length));
+      return true;
+    } catch (error) {
+      return new RegExp(`^Unexpected end| position ${length}\\b`).test((error as Error).message);
+    }
+  };
+  let [valid, invalid] = [0, text.length + 1];
+  while (invalid - valid > 1) {
+    const middle = (valid + invalid) >> 1;
+    if (isValidStart(middle)) valid = middle;
+    else invalid = middle;
   }
-  throw new IllegalArgumentException(`${path} holds no JSON object`);
+  return valid;
 }
 
 function flagOf(text: string): [string, string] {
   const at = text.indexOf('=');
   if (at < 1) throw new IllegalArgumentException(`'${text}' is no NAME=VALUE`);
   return [text.slice(0, at), text.slice(at + 1)];
-}
-
-function apiOf(http: unknown, path: string): ApiOptions {
-  if (http === undefined) return {};
-  if (typeof http !== 'object' || http === null)
-    throw new IllegalArgumentException(`${path}: http is an object`);
-  const members = http as Readonly<Record<string, unknown>>;
-  const listOf = <T>(name: string): readonly T[] => {
-    const list = members[name];
-    if (list === undefined) return [];
-    if (!Array.isArray(list)) throw new IllegalArgumentException(`${path}: http.${name} is a list`);
-    return list as T[];
-  };
-  const users = listOf<ApiUser>('users');
-  for (const { name, password } of users) {
-    if (typeof name !== 'string' || typeof password !== 'string' || password === '') {
-      throw new IllegalArgumentException(`${path}: a user has a name and a password`);
-    }
-  }
-  const tokens = listOf<ApiToken>('tokens');
-  for (const { token, name } of tokens) {
-    if (typeof token !== 'string' || token === '' || typeof name !== 'string') {
-      throw new IllegalArgumentException(`${path}: a token has a name`);
-    }
-  }
-  const master = members['tso_master_url'];
-  return {
-    auth: { users, tokens },
-    dorisStatusCodes: members['doris_status_codes'] === true,
-    ...(typeof master === 'string' ? { tsoMasterUrl: master } : {}),
-  };
 }

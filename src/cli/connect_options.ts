@@ -1,8 +1,10 @@
 /** The flags that say how to reach a server or cluster, and the options of `connect` they become. */
+import { X509Certificate } from 'node:crypto';
 import { Option, type Command } from 'commander';
 import { connect } from '../client/index.ts';
 import type { ConnectOptions, RemoteConnection } from '../client/index.ts';
 import type { ApiCredentials } from '../client/txn/index.ts';
+import type { Env } from '../io/index.ts';
 import { parseCount } from './arguments.ts';
 import { UsageError } from './context.ts';
 import type { CliIo } from './context.ts';
@@ -15,6 +17,8 @@ export interface ConnectFlags {
   readonly tlsCa?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
+  /** Not a flag: the one server certificate to trust, as PEM. */
+  readonly pinnedCertificate?: string;
   readonly kerberos?: boolean;
   readonly kerberosService?: string;
   readonly kerberosHost?: string;
@@ -35,7 +39,7 @@ export function addConnectOptions(command: Command): Command {
     .addOption(option('--user <NAME:PASSWORD>', 'of the server; on HBase a name', 'CELLAR_USER'))
     .addOption(option('--token <TOKEN>', 'of the server', 'CELLAR_TOKEN'))
     .addOption(timeout.argParser((text) => parseCount(text, 1)))
-    .addOption(option('--tls', 'TLS to HBase; implied by --tls-…'))
+    .addOption(option('--tls', 'use TLS; implied by https and by --tls-…'))
     .addOption(option('--tls-ca <FILE>', 'certificates to trust, PEM', 'CELLAR_TLS_CA'))
     .addOption(option('--tls-cert <FILE>', "the client's certificate, PEM", 'CELLAR_TLS_CERT'))
     .addOption(option('--tls-key <FILE>', 'its private key, PEM', 'CELLAR_TLS_KEY'))
@@ -52,9 +56,19 @@ export function credentialsOf({ user, token }: ConnectFlags): ApiCredentials {
   return colon < 0 ? { user } : { user: user.slice(0, colon), password: user.slice(colon + 1) };
 }
 
-/** Returns the flags without TLS and Kerberos, which the server of a data folder does not have. */
-export function withoutSecurity({ user, token, timeout }: ConnectFlags): ConnectFlags {
+/**
+ * Returns the flags for the server of a data folder, given the certificate that it has left there.
+ * TLS and Kerberos settings in the environment may be meant for a cluster, and must not apply.
+ */
+export function flagsForServedFolder(
+  flags: ConnectFlags,
+  certificate: string | null,
+): ConnectFlags {
+  const { user, token, timeout, tlsCert, tlsKey } = flags;
   return {
+    ...(certificate === null ? {} : { pinnedCertificate: certificate }),
+    ...(certificate === null || tlsCert === undefined ? {} : { tlsCert }),
+    ...(certificate === null || tlsKey === undefined ? {} : { tlsKey }),
     ...(user === undefined ? {} : { user }),
     ...(token === undefined ? {} : { token }),
     ...(timeout === undefined ? {} : { timeout }),
@@ -87,14 +101,33 @@ async function tlsOf(flags: ConnectFlags, io: CliIo): Promise<NonNullable<Connec
   }
   const contents: Record<string, Buffer> = {};
   for (const [name, path] of Object.entries({ ca, cert, key })) {
-    if (path === undefined) continue;
-    contents[name] = Buffer.from(await io.env.fs.readFile(path));
-    if (contents[name].includes('-----BEGIN ')) continue;
-    throw new UsageError(`--tls-${name}: ${path} is not PEM; convert it with openssl`);
+    if (path !== undefined) contents[name] = await readPem(io.env, `--tls-${name}`, path);
   }
   const passphrase = io.variables['CELLAR_TLS_PASSPHRASE'];
-  if (Object.keys(contents).length === 0) return flags.tls === true;
-  return { ...contents, ...(passphrase === undefined ? {} : { passphrase }) };
+  const pin = flags.pinnedCertificate === undefined ? {} : trustOnly(flags.pinnedCertificate);
+  const options = { ...contents, ...pin };
+  if (Object.keys(options).length === 0) return flags.tls === true;
+  return { ...options, ...(passphrase === undefined ? {} : { passphrase }) };
+}
+
+/** Returns the TLS options that accept exactly this certificate, under any host name. */
+function trustOnly(pem: string): Exclude<ConnectOptions['tls'], boolean | undefined> {
+  const { fingerprint256 } = new X509Certificate(pem);
+  return {
+    ca: pem,
+    allowPartialTrustChain: true,
+    checkServerIdentity: (_host, presented) =>
+      presented.fingerprint256 === fingerprint256
+        ? undefined
+        : new Error("the server's certificate is not the one in the data folder"),
+  };
+}
+
+/** Returns the contents of a flag's file. Throws UsageError if it is not PEM, or IoException. */
+export async function readPem(env: Env, flag: string, path: string): Promise<Buffer> {
+  const contents = Buffer.from(await env.fs.readFile(path));
+  if (contents.includes('-----BEGIN ')) return contents;
+  throw new UsageError(`${flag}: ${path} is not PEM; convert it with openssl`);
 }
 
 /** Connects to an `hbase+rpc` or `hbase+zk` URL. Throws as `connectOptionsOf` and `connect` do. */

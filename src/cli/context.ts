@@ -3,7 +3,7 @@ import type { RemoteConnection } from '../client/index.ts';
 import type { Env } from '../io/index.ts';
 import type { Connection } from '../model/index.ts';
 import { Printer, type Output } from './output.ts';
-import type { ServeHost } from './serve.ts';
+import type { ServeHost } from './server/host.ts';
 
 /** A connection to a folder, a server or a cluster. */
 export type Store = Connection | RemoteConnection;

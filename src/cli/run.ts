@@ -23,6 +23,7 @@ import { addRegionCommands } from './commands/region.ts';
 import { addResetCommands } from './commands/reset.ts';
 import { addAdvertiseCommand } from './commands/advertise.ts';
 import { serveCommand } from './serve.ts';
+import { addHashPasswordCommand } from './server/hash_password.ts';
 import { ShellSyntaxError } from './shell/ruby/index.ts';
 import { addShellCommand } from './commands/shell.ts';
 import { addSnapshotCommands } from './commands/snapshot.ts';
@@ -56,7 +57,11 @@ export async function runCli(argv: readonly string[], io: CliIo): Promise<number
   const program = programOf(context, argv, {
     writeOut: (text) => void told.push(io.stdout.write(text)),
     writeErr: (text) => void told.push(io.stderr.write(text)),
-    outputError: (text, write) => write(json ? `${usageJson(text)}\n` : text),
+    outputError: (quoted, write) => {
+      // The value of a misspelt option may be a password.
+      const text = quoted.replace(/(unknown option '--[^=']*)=.*'/, "$1'");
+      write(json ? `${usageJson(text)}\n` : text);
+    },
   });
   try {
     await program.parseAsync(argv, { from: 'user' });
@@ -141,6 +146,7 @@ function addCommands(program: Command, context: CliContext): void {
   addShellCommand(program, context);
   addAdvertiseCommand(program, context);
   addResetCommands(program, context);
+  addHashPasswordCommand(program, context);
   addServe(program, context);
   addCompletionCommand(program, context);
   groupCommands(program);

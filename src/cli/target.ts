@@ -11,8 +11,9 @@ import { StoreConnection } from '../embedded/index.ts';
 import { FolderLockedException } from '../io/index.ts';
 import { ONLY, readManifest } from '../manifest/index.ts';
 import type { Connection } from '../model/index.ts';
+import { servedCertificatePath } from '../server/index.ts';
 import { CONNECTION_GROUP, addConnectOptions, connectOptionsOf } from './connect_options.ts';
-import { connectTo, credentialsOf, withoutSecurity } from './connect_options.ts';
+import { connectTo, credentialsOf, flagsForServedFolder, readPem } from './connect_options.ts';
 import type { ConnectFlags } from './connect_options.ts';
 import { UsageError } from './context.ts';
 import type { CliContext, CliIo, GlobalOptions, Store, StoreAccess } from './context.ts';
@@ -26,10 +27,16 @@ export type Target =
   | { readonly kind: 'folder'; readonly store: Connection }
   /** A server by its HTTP address. Its connection is opened only for commands that need one. */
   | { readonly kind: 'http'; readonly api: ApiClient; connect(): Promise<RemoteConnection> }
-  | { readonly kind: 'rpc'; readonly store: RemoteConnection; apiAt(url: string): ApiClient };
+  | {
+      readonly kind: 'rpc';
+      readonly store: RemoteConnection;
+      apiAt(url: string): Promise<ApiClient>;
+    };
 
 /** How long a server may take to show that it is there, unless --timeout is given. */
 const PROBE_TIMEOUT_MS = 10_000;
+
+const URL_WITH_PASSWORD = /^[^/]*\/\/[^/]*@/;
 
 const SERVER_HELP = 'in place of a folder: http://…, hbase+rpc://… or hbase+zk://…';
 
@@ -88,13 +95,17 @@ async function openFolder(
   access: StoreAccess,
 ): Promise<Target> {
   if (/^(?:https?|hbase\+\w+):\/\//i.test(folder)) {
-    throw new UsageError(`'${folder}' is a URL, not a data folder: give it as --server`);
+    const shown = URL_WITH_PASSWORD.test(folder) ? '--data' : `'${folder}'`;
+    throw new UsageError(`${shown} is a URL, not a data folder: give it as --server`);
   }
   try {
     return { kind: 'folder', store: await io.openStore(folder, access) };
   } catch (error) {
     if (!(error instanceof FolderLockedException) || error.holderAddress === null) throw error;
-    return followLock(folder, error, withoutSecurity(flags), io);
+    const path = servedCertificatePath(folder);
+    const isSecure = (await io.env.fs.stat(path)) !== null;
+    const certificate = isSecure ? (await readPem(io.env, '--data', path)).toString() : null;
+    return followLock(folder, error, flagsForServedFolder(flags, certificate), io);
   }
 }
 
@@ -135,6 +146,12 @@ async function followLock(
 }
 
 async function openServer(url: string, flags: ConnectFlags, io: CliIo): Promise<Target> {
+  if (URL_WITH_PASSWORD.test(url)) {
+    // Checked first, because the other messages quote the URL.
+    throw new UsageError(
+      '--server takes no user or password in its URL: use --user or CELLAR_USER',
+    );
+  }
   if (/^hbase\+/i.test(url)) return rpcTarget(await connectTo(url, flags, io), flags, io);
   if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
     throw new UsageError(
@@ -142,10 +159,11 @@ async function openServer(url: string, flags: ConnectFlags, io: CliIo): Promise<
     );
   }
   const { tls, kerberos } = await connectOptionsOf(flags, io);
-  if (tls !== false || kerberos !== false) {
-    throw new UsageError(
-      `TLS and Kerberos options need an hbase+rpc or hbase+zk URL, not ${url}; https trusts NODE_EXTRA_CA_CERTS`,
-    );
+  if (kerberos !== false) {
+    throw new UsageError(`Kerberos options need an hbase+rpc or hbase+zk URL, not ${url}`);
+  }
+  if (tls !== false && !url.startsWith('https:')) {
+    throw new UsageError(`TLS options need an https, hbase+rpc or hbase+zk URL, not ${url}`);
   }
   await probe(url, flags, io);
   return httpTarget(url, flags, io);
@@ -157,7 +175,7 @@ async function openServer(url: string, flags: ConnectFlags, io: CliIo): Promise<
  */
 async function probe(url: string, flags: ConnectFlags, io: CliIo): Promise<unknown> {
   try {
-    const api = apiClientAt(url, { timeout: PROBE_TIMEOUT_MS, ...flags }, io);
+    const api = await apiClientAt(url, { timeout: PROBE_TIMEOUT_MS, ...flags }, io);
     return (await api.get('/health'))['serverId'];
   } catch (error) {
     // A read-only store responds with 503, and a proxy need not forward this path.
@@ -166,9 +184,9 @@ async function probe(url: string, flags: ConnectFlags, io: CliIo): Promise<unkno
   }
 }
 
-const httpTarget = (url: string, flags: ConnectFlags, io: CliIo): Target => ({
+const httpTarget = async (url: string, flags: ConnectFlags, io: CliIo): Promise<Target> => ({
   kind: 'http',
-  api: apiClientAt(url, flags, io),
+  api: await apiClientAt(url, flags, io),
   connect: async () => connectOverHttp(url, await connectOptionsOf(flags, io)),
 });
 
@@ -178,9 +196,16 @@ const rpcTarget = (store: RemoteConnection, flags: ConnectFlags, io: CliIo): Tar
   apiAt: (url) => apiClientAt(url, flags, io),
 });
 
-function apiClientAt(url: string, flags: ConnectFlags, { env }: CliIo): ApiClient {
+async function apiClientAt(url: string, flags: ConnectFlags, io: CliIo): Promise<ApiClient> {
+  const { tls } = await connectOptionsOf(flags, io);
   const limit = flags.timeout === undefined ? {} : { timeoutMs: flags.timeout };
-  return new ApiClient({ url, credentials: credentialsOf(flags), env, ...limit });
+  return new ApiClient({
+    url,
+    credentials: credentialsOf(flags),
+    env: io.env,
+    ...limit,
+    ...(typeof tls === 'object' ? { tls } : {}),
+  });
 }
 
 export const isHBase = (store: Store): store is ClusterConnection =>

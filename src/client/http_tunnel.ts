@@ -7,7 +7,11 @@ import type { Socket } from 'node:net';
 import { TUNNEL_TARGET } from '../wire/extension/index.ts';
 import { connect } from './connect.ts';
 import type { RemoteConnection } from './connect.ts';
-import { AuthenticationException, ConnectionException } from './errors.ts';
+import {
+  AuthenticationException,
+  ConnectionException,
+  UnsupportedOperationException,
+} from './errors.ts';
 import { addressOf } from './options.ts';
 import type { Address, ConnectOptions } from './options.ts';
 import { openSocket, readExactly } from './rpc/stream.ts';
@@ -29,8 +33,9 @@ export function connectOverHttp(url: string, options: ConnectOptions): Promise<R
     `Host: ${address.key}`,
     ...(authorization === undefined ? [] : [`Authorization: ${authorization}`]),
   ];
+  const tls = typeof options.tls === 'object' ? options.tls : {};
   const dial = async (signal: AbortSignal): Promise<Socket> => {
-    const socket = await openSocket(address, isSecure ? {} : null, signal);
+    const socket = await openSocket(address, isSecure ? tls : null, signal);
     socket.write(`${request.join('\r\n')}\r\n\r\n`);
     const status = await readStatus(socket, address);
     if (status === 200) return socket;
@@ -38,6 +43,11 @@ export function connectOverHttp(url: string, options: ConnectOptions): Promise<R
     if (status === 401 || status === 403) {
       throw new AuthenticationException(
         `${url} needs an administrator: the user and password, or the token, are missing, wrong or not an administrator's`,
+      );
+    }
+    if (status === 501) {
+      throw new UnsupportedOperationException(
+        `this needs RPC, which is off at ${url}: start the server with an --rpc-port, or with --rpc-tunnel`,
       );
     }
     throw new ConnectionException(

@@ -76,6 +76,12 @@ const DEFAULT_PORTS = { rpc: 16020, zk: 2181 };
 /** Parses `hbase+rpc://host:port[,…]` or `hbase+zk://host:port[,…][/znode]`. */
 export function parseClusterUrl(url: string): ClusterUrl {
   requireText('The URL of connect', url);
+  if (/^[^/]*\/\/[^/]*@/.test(url)) {
+    // Checked first, because the other messages quote the URL.
+    throw new IllegalArgumentException(
+      'cannot connect: the URL takes no user or password. Use the option credentials, or --user',
+    );
+  }
   const refuse = (why: string): never => {
     throw new IllegalArgumentException(
       `cannot connect to ${shown(url)}: ${why}. Use hbase+rpc://host:port[,…] or hbase+zk://host:port[,…]/hbase`,
@@ -131,6 +137,9 @@ export function parseSettings(options: ConnectOptions): Settings {
   const kerberos = optionalPart(options.kerberos, 'kerberos');
   checkOptionNames(kerberos ?? {}, new Set(['service', 'host', 'principal']), 'kerberos');
   const { credentials = {}, native = false } = options;
+  if (typeof credentials === 'string') {
+    throw new IllegalArgumentException('credentials must be { user, password } or { token }');
+  }
   checkOptionNames(credentials, new Set(['user', 'password', 'token']), 'credentials');
   if (typeof native !== 'boolean') {
     throw new IllegalArgumentException(`native must be true or false, not ${shown(native)}`);

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-/** Speaks one protocol on connections that somebody else has accepted. */
+/** The handler of one protocol's connections. A listener accepts them and passes them on. */
 export interface Door {
   /** Takes a connection over. The socket is paused, and nothing of it has been read. */
   accept(socket: Socket): void;

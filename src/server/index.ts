@@ -10,13 +10,16 @@ export { RPC_LIMITS } from './rpc/limits.ts';
 export type { RpcLimits } from './rpc/limits.ts';
 export { RPC_PORT, ZOOKEEPER_PORT, startServer } from './server.ts';
 export type {
-  Announcing,
   DoorOptions,
   GatewayOptions,
   RunningServer,
   ServerAddresses,
   ServerOptions,
-} from './server.ts';
+} from './server_api.ts';
+export { servedCertificatePath } from './announce.ts';
+export type { Announcing } from './announce.ts';
+export { hashPassword, parsePasswordHash } from './password_hash.ts';
+export type { TlsOptions } from './tls.ts';
 export type { ApiAuth, ApiOptions, ApiToken, ApiUser } from './http/api/index.ts';
 export { serverFixture } from './server_fixture.ts';
 export type { ServerFixture, ServerFixtureOptions, TestHooks } from './server_fixture.ts';

@@ -1,54 +1,108 @@
-/** Listening sockets, and the doors that share one. */
+/** Listening sockets, with or without TLS, and the sharing of one port among protocols. */
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
+import type { Logger } from '../engine/index.ts';
 import type { Env } from '../io/index.ts';
 import type { Door } from './door.ts';
 import { bindException } from './errors.ts';
+import { hostPortText, isLoopback } from './place.ts';
+import type { ServerTls } from './tls.ts';
 
 export interface ListenerOptions {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
-  /** Gets each connection, paused. */
+  /** Gets each connection, paused; with TLS, after its handshake. */
   readonly accept: (socket: Socket) => void;
+  readonly tls?: ServerTls | null;
+  /** Gets failed handshakes. */
+  readonly logger?: Logger | undefined;
 }
+
+const HANDSHAKES_MAX = 1024;
 
 /** A listening socket. */
 export class Listener {
   readonly host: string;
   readonly port: number;
+  /** Only this machine can connect. */
+  readonly isLoopback: boolean;
   readonly #server: Server;
+  readonly #isSecure: boolean;
+  readonly #handshakes: ReadonlyMap<string, Socket>;
 
-  private constructor(server: Server, host: string) {
-    this.#server = server;
-    this.host = host;
+  private constructor(
+    server: Server,
+    options: ListenerOptions,
+    handshakes: ReadonlyMap<string, Socket>,
+  ) {
     const bound = server.address();
-    this.port = typeof bound === 'object' && bound !== null ? bound.port : 0;
+    const { address, port } =
+      typeof bound === 'object' && bound !== null ? bound : { address: '', port: 0 };
+    this.host = options.host;
+    this.port = port;
+    this.isLoopback = isLoopback(address);
+    this.#server = server;
+    this.#isSecure = (options.tls ?? null) !== null;
+    this.#handshakes = handshakes;
   }
 
   /** Throws `BindException` naming host and port. */
   static async start(options: ListenerOptions): Promise<Listener> {
-    const { host, port, accept } = options;
-    const server = createServer({ pauseOnConnect: true }, accept);
+    const { host, port, accept, tls = null } = options;
+    const handshakes = new Map<string, Socket>();
+    const server =
+      tls === null
+        ? createServer({ pauseOnConnect: true }, accept)
+        : createSecureServer(tls, options, handshakes);
     await new Promise<void>((resolve, reject) => {
-      // It stays: a failed accept (no descriptors left) costs that connection, and without a handler the process.
+      // The handler stays: without one, a failed accept (no descriptors left) would end the process.
       server.on('error', (error) => reject(bindException(error, { host, port })));
       server.listen({ host, port }, resolve);
     });
-    return new Listener(server, host);
+    return new Listener(server, options, handshakes);
   }
 
   /** `host:port`, an IPv6 address in brackets. */
   get address(): string {
-    return `${this.host.includes(':') ? `[${this.host}]` : this.host}:${this.port}`;
+    return hostPortText(this);
   }
 
-  /** Takes no more connections; those that are open are not its own. */
+  /** The address as an `http` or `https` URL. */
+  get url(): string {
+    return `${this.#isSecure ? 'https' : 'http'}://${this.address}`;
+  }
+
+  /** Stops listening and ends unfinished handshakes. Accepted connections belong to their protocol. */
   close(): Promise<void> {
-    // The callback comes when the last connection has ended, which its door sees to.
     this.#server.close();
+    for (const socket of this.#handshakes.values()) socket.destroy();
     return Promise.resolve();
   }
+}
+
+/** Keeps the TCP sockets whose handshake is under way in `handshakes`, oldest first. */
+function createSecureServer(
+  tls: ServerTls,
+  { accept, logger }: ListenerOptions,
+  handshakes: Map<string, Socket>,
+): Server {
+  // Node has no public link from a TLS socket to its TCP socket, but both have the same addresses.
+  const keyOf = (socket: Socket): string =>
+    `${socket.localAddress} ${socket.remoteAddress} ${socket.remotePort}`;
+  const server = tls.createServer((socket) => {
+    handshakes.delete(keyOf(socket));
+    accept(socket);
+  }, logger);
+  return server.on('connection', (socket: Socket) => {
+    const key = keyOf(socket);
+    // The oldest goes, so that silent strangers cannot lock out a client that is quick.
+    if (handshakes.size >= HANDSHAKES_MAX) handshakes.values().next().value?.destroy();
+    handshakes.set(key, socket);
+    socket.once('close', () => {
+      if (handshakes.get(key) === socket) handshakes.delete(key);
+    });
+  });
 }
 
 export interface SharedDoors {

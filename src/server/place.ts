@@ -16,6 +16,8 @@ export class ServerPlace {
   rpcPort = 0;
   /** Where HTTP listens; 0: nowhere. */
   httpPort = 0;
+  /** The listeners use TLS. */
+  isSecure = false;
 
   constructor(parts: {
     readonly startCode: number;
@@ -37,7 +39,7 @@ export class ServerPlace {
     if (this.httpPort === 0) return null;
     const rpc = this.addressFor(peer);
     const port = this.httpPort === this.rpcPort ? rpc.port : this.httpPort;
-    return `http://${hostPortText({ host: rpc.host, port })}`;
+    return `${this.isSecure ? 'https' : 'http'}://${hostPortText({ host: rpc.host, port })}`;
   }
 }
 
@@ -64,3 +66,7 @@ export function parseHostPort(text: string): HostPort | null {
 export function hostPortText({ host, port }: HostPort): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
+
+/** Returns whether an IP address is reachable from this machine only. */
+export const isLoopback = (address: string): boolean =>
+  address === '::1' || /^(?:::ffff:)?127\./.test(address);

@@ -1,10 +1,16 @@
 /** Counts and times the requests of all protocols of one server, and keeps the latest slow ones. */
+import type { Logger } from '../engine/index.ts';
 import type { Clock } from '../io/index.ts';
 
-/** A request that takes this long is kept. */
+/** By default a request that takes this long is slow. */
 export const SLOW_REQUEST_MS = 100;
-const SLOW_REQUESTS_MAX = 50;
+/** HBase: hbase.regionserver.slowlog.ringbuffer.size. */
+const SLOW_REQUESTS_MAX = 256;
+/** Under overload every request is slow, and logging them all would make it worse. */
+const LOG_LINES_PER_SECOND_MAX = 10;
 const TEXT_LENGTH_MAX = 200;
+/** For each protocol. Further operations are counted as `other`. */
+const OPERATIONS_MAX = 256;
 
 /** Upper bounds of the latency buckets: 1/64 ms to 64 s, doubling. One more bucket is unbounded. */
 export const REQUEST_BOUNDS_MS: readonly number[] = Array.from(
@@ -12,7 +18,7 @@ export const REQUEST_BOUNDS_MS: readonly number[] = Array.from(
   (_, index) => 2 ** (index - 6),
 );
 
-export type RequestProtocol = 'rpc' | 'http';
+export type RequestProtocol = 'rpc' | 'http' | 'thrift' | 'thrift2' | 'rest';
 
 export interface SlowRequest {
   readonly protocol: RequestProtocol;
@@ -22,41 +28,124 @@ export interface SlowRequest {
   readonly table: string | null;
   /** The client's address. */
   readonly client: string;
+  readonly clientPort?: number;
+  /** The user that the client claims to be. */
+  readonly user?: string;
+  /** The region's full name. */
+  readonly region?: string;
   readonly durationMs: number;
   readonly finishedMs: number;
 }
 
-export class RequestLog {
-  readonly counts: Record<RequestProtocol, number> = { rpc: 0, http: 0 };
+/** The requests of one operation. */
+export class OperationTimes {
   /** Requests in each bucket of `REQUEST_BOUNDS_MS`; not cumulative. */
   readonly buckets: Float64Array = new Float64Array(REQUEST_BOUNDS_MS.length + 1);
+  count = 0;
+  sumMs = 0;
+  failures = 0;
+  slow = 0;
+}
+
+export class RequestLog {
+  readonly slowMs: number;
+  readonly operations: Readonly<Record<RequestProtocol, Map<string, OperationTimes>>> = {
+    rpc: new Map(),
+    http: new Map(),
+    thrift: new Map(),
+    thrift2: new Map(),
+    rest: new Map(),
+  };
   /** Newest first. */
   readonly slow: SlowRequest[] = [];
   readonly #clock: Clock;
+  readonly #logger: Pick<Logger, 'warn'> | undefined;
+  #logSecond = NaN;
+  #logLines = 0;
+  #unlogged = 0;
 
-  constructor(clock: Clock) {
+  constructor(
+    clock: Clock,
+    options: { logger?: Pick<Logger, 'warn'> | undefined; slowMs?: number | undefined } = {},
+  ) {
     this.#clock = clock;
+    this.#logger = options.logger;
+    this.slowMs = options.slowMs ?? SLOW_REQUEST_MS;
   }
 
   /**
    * Counts a finished request, and returns true if it was slow. The caller then describes it to
-   * `addSlow`, so that a fast request allocates nothing.
+   * `addSlow`, so that a fast request allocates nothing. `operation` becomes a metrics label: it is a
+   * name from a fixed set, never a client's text.
    */
-  count(protocol: RequestProtocol, durationMs: number): boolean {
-    this.counts[protocol]++;
+  count(
+    protocol: RequestProtocol,
+    durationMs: number,
+    operation: string = 'unknown',
+    hasFailed: boolean = false,
+  ): boolean {
+    const times = this.operations[protocol].get(operation) ?? this.#addTimes(protocol, operation);
     let index = 0;
     while (index < REQUEST_BOUNDS_MS.length && durationMs > REQUEST_BOUNDS_MS[index]!) index++;
-    this.buckets[index]!++;
-    return durationMs >= SLOW_REQUEST_MS;
+    times.buckets[index]!++;
+    times.count++;
+    times.sumMs += durationMs;
+    if (hasFailed) times.failures++;
+    if (durationMs < this.slowMs) return false;
+    times.slow++;
+    return true;
   }
 
+  #addTimes(protocol: RequestProtocol, operation: string): OperationTimes {
+    const known = this.operations[protocol];
+    const name = known.size < OPERATIONS_MAX ? operation : 'other';
+    if (!known.has(name)) known.set(name, new OperationTimes());
+    return known.get(name)!;
+  }
+
+  /** Returns the number of requests of a protocol. */
+  total(protocol: RequestProtocol): number {
+    return [...this.operations[protocol].values()].reduce((sum, { count }) => sum + count, 0);
+  }
+
+  /** The latency buckets of all operations together. */
+  get buckets(): Float64Array {
+    const sums = new Float64Array(REQUEST_BOUNDS_MS.length + 1);
+    for (const known of Object.values(this.operations)) {
+      for (const { buckets } of known.values()) buckets.forEach((count, i) => (sums[i]! += count));
+    }
+    return sums;
+  }
+
+  /** Keeps and logs a slow request. */
   addSlow(request: Omit<SlowRequest, 'finishedMs'>): void {
-    this.slow.unshift({
+    const { operation, table, user, region } = request;
+    const shortened = {
       ...request,
-      operation: request.operation.slice(0, TEXT_LENGTH_MAX),
-      table: request.table?.slice(0, TEXT_LENGTH_MAX) ?? null,
-      finishedMs: this.#clock.nowMs(),
-    });
+      operation: operation.slice(0, TEXT_LENGTH_MAX),
+      table: table?.slice(0, TEXT_LENGTH_MAX) ?? null,
+      ...(user === undefined ? {} : { user: user.slice(0, TEXT_LENGTH_MAX) }),
+      ...(region === undefined ? {} : { region: region.slice(0, 5 * TEXT_LENGTH_MAX) }),
+    };
+    this.slow.unshift({ ...shortened, finishedMs: this.#clock.nowMs() });
     this.slow.splice(SLOW_REQUESTS_MAX);
+    this.#log({ ...shortened, durationMs: Math.round(request.durationMs) });
+  }
+
+  #log(fields: object): void {
+    const second = Math.floor(this.#clock.monotonicMs() / 1000);
+    if (second !== this.#logSecond) [this.#logSecond, this.#logLines] = [second, 0];
+    if (++this.#logLines > LOG_LINES_PER_SECOND_MAX) {
+      this.#unlogged++;
+      return;
+    }
+    const skipped = this.#unlogged === 0 ? {} : { skipped: this.#unlogged };
+    this.#unlogged = 0;
+    this.#logger?.warn({ ...fields, ...skipped }, 'slow request');
+  }
+
+  /** Forgets the slow requests. The counts stay. */
+  clearSlow(): void {
+    this.slow.length = 0;
   }
 }

@@ -1,120 +1,48 @@
-/**
- * A store behind network doors: HBase's native RPC, ZooKeeper's protocol as far as HBase's clients need it, and HTTP. Each
- * door has a port of its own, or all share one.
- */
+/** Starts and stops the listeners that serve one store. */
 import type { Socket } from 'node:net';
-import type { FastifyBaseLogger } from 'fastify';
 import { StoreConnection, open } from '../embedded/index.ts';
+import type { Logger } from '../engine/index.ts';
 import { GATEWAY_LIMITS } from '../gateway/index.ts';
-import type { GatewayLimits } from '../gateway/index.ts';
 import { realEnv } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
 import type { Connection } from '../model/index.ts';
+import { announce } from './announce.ts';
 import type { Door } from './door.ts';
 import { Fixtures } from './fixtures.ts';
 import { GATEWAYS } from './gateway/gateways.ts';
 import type { GatewayKind } from './gateway/gateways.ts';
 import { HTTP_HOST, HTTP_LIMITS, HTTP_PORT } from './http/limits.ts';
-import type { HttpLimits } from './http/limits.ts';
-import type { ApiOptions } from './http/api/index.ts';
+import { Authenticator } from './http/api/index.ts';
+import type { ApiAuth } from './http/api/index.ts';
 import { LazyHttpDoor } from './http/lazy.ts';
 import { Listener, PortSharing } from './listener.ts';
+import type { ListenerOptions } from './listener.ts';
 import { ServerPlace, uuidOf } from './place.ts';
 import type { HostPort } from './place.ts';
 import { RequestLog } from './request_log.ts';
 import { RpcDoor } from './rpc/door.ts';
 import { RPC_LIMITS } from './rpc/limits.ts';
 import type { RpcLimits } from './rpc/limits.ts';
+import type { DoorOptions, RunningServer, ServerAddresses, ServerOptions } from './server_api.ts';
 import { serve } from './services.ts';
 import type { Served } from './services.ts';
+import { ServerTls } from './tls.ts';
 
 /** HBase's region server port. */
 export const RPC_PORT = 16020;
 export const ZOOKEEPER_PORT = 2181;
 
-export interface DoorOptions {
-  /** Default: the server's `host`. */
-  readonly host?: string;
-  /** 0 takes any free port. Default: HBase's. */
-  readonly port?: number;
-}
-
-export interface GatewayOptions extends DoorOptions {
-  readonly limits?: Partial<GatewayLimits>;
-}
-
-export interface ServerOptions {
-  /** The store to serve. It stays the caller's: close it after the server. Absent: a store in memory of the server's own. */
-  readonly connection?: Connection;
-  readonly env?: Env;
-  /** Where to listen; default 127.0.0.1. */
-  readonly host?: string;
-  /**
-   * One port for every door, told apart by the first bytes that a client sends; 0 takes any free port. Without it those
-   * doors are opened that are named below; with none named all share a free port.
-   */
-  readonly port?: number;
-  readonly rpc?: DoorOptions & { readonly limits?: Partial<RpcLimits> };
-  readonly zookeeper?: DoorOptions;
-  readonly http?: DoorOptions & {
-    readonly limits?: Partial<HttpLimits>;
-    /** Of /api/…: who may call it, and what it answers. */
-    readonly api?: ApiOptions;
-  };
-  /** HBase's Thrift 1 API on a port of its own, 9090 by default. Absent: off. */
-  readonly thrift?: GatewayOptions;
-  /** HBase's Thrift 2 API, on port 9091 by default. Absent: off. */
-  readonly thrift2?: GatewayOptions;
-  /** HBase's REST API, on port 8080 by default. Absent: off. */
-  readonly rest?: GatewayOptions;
-  /** Told to clients as the server's address, e.g. behind a port mapping. Default: where each client has arrived. */
-  readonly advertise?: HostPort;
-  /** pino or alike. Absent: nothing is logged. */
-  readonly logger?: FastifyBaseLogger;
-}
-
-/** Where the server listens, by door; null for a door that is not open. */
-export interface ServerAddresses {
-  /** `host:port`. */
-  readonly rpc: string | null;
-  readonly zookeeper: string | null;
-  /** A URL. */
-  readonly http: string | null;
-  /** `host:port`; absent, like the next two, if the gateway is off. */
-  readonly thrift?: string;
-  readonly thrift2?: string;
-  /** A URL. */
-  readonly rest?: string;
-}
-
-export interface RunningServer extends AsyncDisposable {
-  readonly addresses: ServerAddresses;
-  /** The store behind it. */
-  readonly connection: Connection;
-  /** What clients are told from now on; null: the address at which each has arrived. */
-  advertise(address: HostPort | null): void;
-  /** Names what the store holds now, so that `reset` can return to it. */
-  keepFixture(name: string): Promise<void>;
-  /**
-   * Returns to what the store held when the fixture was named or, without a name, to nothing: no tables, namespaces and
-   * snapshots. Undecided transactions are rolled back. Takes milliseconds; for use between tests, while nobody else works on
-   * the store. Throws IllegalArgumentException.
-   */
-  reset(fixture?: string): Promise<void>;
-  /** Lets running requests finish and stops listening. Idempotent; a store that was given stays open. */
-  close(): Promise<void>;
-}
-
-/** A store that can tell whoever finds its folder locked where it can be reached. */
-export interface Announcing {
-  /** Writes the address beside the lock of the data folder; null takes it away. */
-  setAddress(address: string | null): Promise<void>;
-}
-
-/** Starts a server; any number of them in one process. Throws `BindException` if a port is not to be had. */
+/**
+ * Starts a server; a process may run any number. Throws BindException if a port is unavailable, and
+ * IllegalArgumentException for an unusable certificate, key or user.
+ */
 export async function startServer(options: ServerOptions = {}): Promise<RunningServer> {
   const env = options.env ?? realEnv();
+  const { slowRequestMs = 0 } = options;
+  if (typeof slowRequestMs !== 'number' || !(slowRequestMs >= 0)) {
+    throw new IllegalArgumentException('slowRequestMs must be a number of milliseconds, 0 or more');
+  }
   // Not with the machine's `env`: a store in memory would put its files on the disk.
   const own = options.env === undefined ? {} : { env };
   const connection = options.connection ?? (await open(undefined, own));
@@ -132,6 +60,7 @@ type NativeDoors = Readonly<Record<'rpc' | 'zookeeper', Door>>;
 
 class Server implements RunningServer {
   addresses: ServerAddresses = { rpc: null, zookeeper: null, http: null };
+  readonly exposed: string[] = [];
   readonly connection: Connection;
   readonly #env: Env;
   readonly #options: ServerOptions;
@@ -140,6 +69,10 @@ class Server implements RunningServer {
   readonly #requests: RequestLog;
   readonly #listeners: Listener[] = [];
   readonly #doors: Door[] = [];
+  readonly #logger: Logger | undefined;
+  readonly #auth: ApiAuth;
+  #tls: ServerTls | null = null;
+  #hasUsers = false;
   #sharing: PortSharing | null = null;
   #served: Served | null = null;
   /** Started with the RPC or ZooKeeper listener, or else by the first tunnel through HTTP. */
@@ -150,33 +83,38 @@ class Server implements RunningServer {
   constructor(connection: Connection, env: Env, options: ServerOptions) {
     this.connection = connection;
     this.#fixtures = new Fixtures(connection);
-    this.#requests = new RequestLog(env.clock);
+    const store = connection instanceof StoreConnection ? connection.service : null;
+    const logger = options.logger ?? store?.logger;
+    this.#logger = logger;
+    this.#auth = options.auth ?? options.http?.api?.auth ?? {};
+    this.#requests = new RequestLog(env.clock, { logger, slowMs: options.slowRequestMs });
     this.#env = env;
     this.#options = options;
-    const clusterId =
-      connection instanceof StoreConnection ? connection.service.manifest.store.storeId : '';
     this.#place = new ServerPlace({
       startCode: env.clock.nowMs(),
-      clusterId: uuidOf(clusterId),
+      clusterId: uuidOf(store?.manifest.store.storeId ?? ''),
       advertised: options.advertise ?? null,
     });
   }
 
   async start(): Promise<void> {
-    const { port, rpc, zookeeper, http } = this.#options;
+    const { port, rpc, zookeeper, http, tls } = this.#options;
+    this.#hasUsers = !new Authenticator(this.#auth).isOpen;
+    if (tls !== undefined) this.#tls = await ServerTls.create(tls);
+    this.#place.isSecure = tls !== undefined;
     const namesNone = rpc === undefined && zookeeper === undefined && http === undefined;
     if (port !== undefined || namesNone) await this.#startShared(port ?? 0);
     else await this.#startEach();
     await this.#startGateways();
     const { http: httpAddress, rpc: rpcAddress } = this.addresses;
-    await announce(this.connection, httpAddress ?? rpcAddress);
+    await announce(this.connection, httpAddress ?? rpcAddress, this.#tls);
     this.#isAnnounced = true;
   }
 
   async #startShared(port: number): Promise<void> {
     const host = this.#options.host ?? HTTP_HOST;
     const { rpc, zookeeper } = await this.#nativeDoors();
-    const http = this.#httpDoor();
+    const http = this.#httpDoor(true);
     const sharing = new PortSharing({ rpc, zookeeper, http }, this.#env);
     this.#sharing = sharing;
     const listener = await this.#listen({ host, port, accept: (socket) => sharing.accept(socket) });
@@ -185,7 +123,7 @@ class Server implements RunningServer {
     this.addresses = {
       rpc: listener.address,
       zookeeper: listener.address,
-      http: `http://${listener.address}`,
+      http: listener.url,
     };
   }
 
@@ -197,8 +135,13 @@ class Server implements RunningServer {
       http: null,
     };
     if (http !== undefined) {
-      const listener = await this.#listenFor(this.#httpDoor(), http, HTTP_PORT);
-      addresses.http = `http://${listener.address}`;
+      const listener = await this.#listenFor(
+        this.#httpDoor(rpc !== undefined),
+        http,
+        HTTP_PORT,
+        true,
+      );
+      addresses.http = listener.url;
       this.#place.httpPort = listener.port;
     }
     if (rpc !== undefined || zookeeper !== undefined) {
@@ -220,10 +163,11 @@ class Server implements RunningServer {
     for (const kind of GATEWAYS) {
       const options = this.#options[kind.name];
       if (options === undefined) continue;
-      const { address } = await this.#listenFor(this.#gatewayDoor(kind), options, kind.defaultPort);
+      const door = this.#gatewayDoor(kind);
+      const { address, url } = await this.#listenFor(door, options, kind.defaultPort, kind.isHttp);
       this.addresses = {
         ...this.addresses,
-        [kind.name]: kind.isHttp ? `http://${address}` : address,
+        [kind.name]: kind.isHttp ? url : address,
       };
     }
   }
@@ -235,19 +179,27 @@ class Server implements RunningServer {
       limits: { ...GATEWAY_LIMITS, ...this.#options[kind.name]?.limits },
       requests: this.#requests,
       logger: this.#options.logger,
-      auth: this.#options.http?.api?.auth,
+      auth: this.#auth,
     });
     this.#doors.push(door);
     return door;
   }
 
-  #listenFor(door: Door, options: DoorOptions, defaultPort: number): Promise<Listener> {
+  #listenFor(
+    door: Door,
+    options: DoorOptions,
+    defaultPort: number,
+    isHttp = false,
+  ): Promise<Listener> {
     const { host = this.#options.host ?? HTTP_HOST, port = defaultPort } = options;
-    return this.#listen({ host, port, accept: (socket) => door.accept(socket) });
+    return this.#listen({ host, port, accept: (socket) => door.accept(socket) }, isHttp);
   }
 
-  async #listen(options: Parameters<typeof Listener.start>[0]): Promise<Listener> {
-    const listener = await Listener.start(options);
+  /** Users guard a listener only if it speaks nothing but HTTP. */
+  async #listen(options: ListenerOptions, isHttp = false): Promise<Listener> {
+    const listener = await Listener.start({ ...options, tls: this.#tls, logger: this.#logger });
+    const isGuarded = this.#tls?.requiresClientCertificate === true || (isHttp && this.#hasUsers);
+    if (!listener.isLoopback && !isGuarded) this.exposed.push(listener.address);
     this.#listeners.push(listener);
     return listener;
   }
@@ -265,7 +217,7 @@ class Server implements RunningServer {
     this.#nativeDoors().then(
       ({ rpc }) => (socket.destroyed ? undefined : rpc.accept(socket)),
       (error: unknown) => {
-        this.#options.logger?.error({ err: error }, 'the RPC services could not be started');
+        this.#options.logger?.error({ err: error }, 'failed to start the RPC services');
         socket.destroy();
       },
     );
@@ -287,7 +239,7 @@ class Server implements RunningServer {
         logger: this.#options.logger ?? connection.service.logger,
         limits: this.#rpcLimits(),
       },
-      this.#options.http?.api?.auth,
+      this.#auth,
     );
     this.#served = served;
     this.#doors.push(served.zookeeper);
@@ -312,16 +264,18 @@ class Server implements RunningServer {
     return door;
   }
 
-  #httpDoor(): Door {
+  #httpDoor(isRpcOn: boolean): Door {
     const { http, logger } = this.#options;
+    const acceptRpc = (socket: Socket): void => this.#acceptTunnel(socket);
     const door = new LazyHttpDoor({
       connection: this.connection,
       env: this.#env,
       limits: { ...HTTP_LIMITS, ...http?.limits },
-      ...(http?.api === undefined ? {} : { api: http.api }),
+      api: { ...http?.api, auth: this.#auth },
       advertiser: this.#place,
       fixtures: this.#fixtures,
-      acceptRpc: (socket) => this.#acceptTunnel(socket),
+      ...((http?.rpcTunnel ?? isRpcOn) ? { acceptRpc } : {}),
+      tls: this.#tls,
       requests: this.#requests,
       ...(logger === undefined ? {} : { logger }),
     });
@@ -352,7 +306,7 @@ class Server implements RunningServer {
 
   async #close(): Promise<void> {
     try {
-      if (this.#isAnnounced) await announce(this.connection, null);
+      if (this.#isAnnounced) await announce(this.connection, null, null);
     } finally {
       await Promise.all(this.#listeners.map((listener) => listener.close()));
       this.#sharing?.close();
@@ -363,12 +317,4 @@ class Server implements RunningServer {
       if (this.#options.connection === undefined) await this.connection.close();
     }
   }
-}
-
-async function announce(connection: Connection, address: string | null): Promise<void> {
-  if (isAnnouncing(connection)) await connection.setAddress(address);
-}
-
-function isAnnouncing(connection: Connection): connection is Connection & Announcing {
-  return 'setAddress' in connection && typeof connection.setAddress === 'function';
 }

@@ -2,7 +2,7 @@
 import { IllegalArgumentException } from '../model/index.ts';
 import type { Connection } from '../model/index.ts';
 import { startServer } from './server.ts';
-import type { RunningServer, ServerOptions } from './server.ts';
+import type { RunningServer, ServerOptions } from './server_api.ts';
 
 /** The hooks of Vitest or Jest. */
 export type TestHooks = Readonly<

@@ -37,7 +37,7 @@ export async function serve(
   ];
   return {
     services,
-    zookeeper: new ZooKeeperDoor(cluster, bare.env),
+    zookeeper: new ZooKeeperDoor(cluster, bare.env, bare.logger),
     close: async () => {
       for (const service of services) service.close?.();
       await cluster.close();

@@ -98,9 +98,9 @@ test('one line when ready, a banner beside it, a clean end', async () => {
   expect(await run.status).toBe(0);
   expect(run.exited).toBeNull();
   await expect(fetch(`${ready.http}/health`)).rejects.toThrow();
-  expect(run.err).toContain('FSYNC_WAL: a commit is on the disk before its answer');
-  expect(run.err).toMatch(/medium +a write with its sync takes \d+\.\d{3} ms/);
-  expect(run.err).toMatch(/holds +quakes: 2,367 rows/);
+  expect(run.err).toContain('FSYNC_WAL: a commit is on the disk before it is acknowledged');
+  expect(run.err).toMatch(/disk +a write with its sync takes \d+\.\d{3} ms/);
+  expect(run.err).toMatch(/tables +quakes: 2,367 rows/);
   expect(run.err).toMatch(/console +http:\/\/127.0.0.1:\d+\/#\/rows\?table=quakes\n/);
   expect(run.err).toContain(`cellar count quakes --data ${dir}`);
   expect(run.err).toMatch(
@@ -134,7 +134,7 @@ test('what is advertised stands in the banner and in the line', async () => {
   expect(await run.ready()).toMatchObject({ advertised: 'cellar.test:32768' });
   run.stop();
   await run.status;
-  expect(run.err).toMatch(/advertises +cellar\.test:32768/);
+  expect(run.err).toMatch(/advertised +cellar\.test:32768/);
 });
 
 test('the end of standard input stops it where that is asked for', async () => {

@@ -11,6 +11,8 @@ import { connectTo } from '../connect_options.ts';
 import type { ConnectFlags } from '../connect_options.ts';
 import { UsageError } from '../context.ts';
 import type { CliContext, GlobalOptions } from '../context.ts';
+import { addListenerTlsOptions, exposureWarnings, listenerTlsOf } from '../listener_tls.ts';
+import type { ListenerTlsFlags } from '../listener_tls.ts';
 import { parseAdvertised, parsePort } from '../serve.ts';
 
 const LEASE_MS_MIN = 100;
@@ -26,7 +28,7 @@ output says that requests are taken: ready, http, role, table, pid.
   cellar tso serve hbase+zk://zk1:2181/hbase --host 10.0.0.7
   cellar tso --server http://10.0.0.7:${TSO_PORT} --allocate 3`;
 
-interface ServeFlags extends ConnectFlags, GlobalOptions {
+interface ServeFlags extends ConnectFlags, ListenerTlsFlags, GlobalOptions {
   readonly table: string;
   readonly host: string;
   readonly port: number;
@@ -39,7 +41,7 @@ interface ServeFlags extends ConnectFlags, GlobalOptions {
 
 /** Adds `serve` to the command `tso`, whose connection options it uses. */
 export function addTsoServeCommand(tso: Command, context: CliContext): void {
-  tso
+  const command = tso
     .command('serve')
     .description('run one process of an oracle that fails over, with its state on a cluster')
     .argument('<URL>', 'hbase+rpc://… or hbase+zk://…')
@@ -60,6 +62,7 @@ export function addTsoServeCommand(tso: Command, context: CliContext): void {
     .action((url: string, _: unknown, self: Command) =>
       serve(url, self.optsWithGlobals<ServeFlags>(), context),
     );
+  addListenerTlsOptions(command, 'listen-');
 }
 
 async function serve(url: string, flags: ServeFlags, context: CliContext): Promise<void> {
@@ -75,18 +78,24 @@ async function serve(url: string, flags: ServeFlags, context: CliContext): Promi
     flags: flags.set ?? [],
     ...(flags.config === undefined ? {} : { file: flags.config }),
   });
+  const tls = await listenerTlsOf(flags, io, 'listen-');
   const logger = pino({ level: 'warn' }, { write: (line: string) => void io.stderr.write(line) });
   const connection = await connectTo(url, flags, io);
   let release = (): void => undefined;
   const interrupted = new Promise<void>((resolve) => (release = io.onInterrupt(resolve)));
   try {
     const server = await startTsoServer({
-      ...{ connection, table, host, port, advertise, leaseMs, floor, api, logger },
+      ...{ connection, table, host, port, advertise, leaseMs, floor, api, tls, logger },
       env: io.env,
       knobs: knobs.oracle,
     });
     try {
       const { role } = server.oracle.membership();
+      const callers = [...(api.auth?.users ?? []), ...(api.auth?.tokens ?? [])];
+      const isGuarded = server.isLoopback || callers.length > 0 || tls?.clientCa !== undefined;
+      for (const line of exposureWarnings(isGuarded ? [] : [server.url], 'listen-')) {
+        io.stderr.write(`${line}\n`);
+      }
       const printer = context.printer(flags);
       printer.either(
         { ready: true, http: server.url, role, table, pid: process.pid },

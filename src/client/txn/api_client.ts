@@ -1,4 +1,5 @@
 /** Calls of a server's HTTP API: JSON both ways, refusals as the exceptions they were. */
+import type { ConnectionOptions } from 'node:tls';
 import type { Env } from '../../io/index.ts';
 import { StoreException } from '../../io/index.ts';
 import { TransactionException } from '../../model/index.ts';
@@ -8,6 +9,7 @@ import type {
   TransactionPhase,
   TransactionStatus,
 } from '../../model/index.ts';
+import { fetchWithTls } from './tls_fetch.ts';
 
 export interface ApiCredentials {
   readonly user?: string;
@@ -19,6 +21,8 @@ export interface ApiClientOptions {
   /** `http://host:port` of the server. */
   readonly url: string;
   readonly credentials?: ApiCredentials;
+  /** For an `https` URL: options of `tls.connect` such as `ca`, `cert` and `key`. */
+  readonly tls?: ConnectionOptions;
   /** Longest time of one call. Default 30000. */
   readonly timeoutMs?: number;
   readonly env: Pick<Env, 'timers'>;
@@ -98,8 +102,9 @@ export class ApiClient {
         for (const line of lines) if (line !== '') yield line;
       }
     } catch (cause) {
-      // fetch reports a broken connection as a TypeError.
-      if (!(cause instanceof TypeError)) throw cause;
+      // fetch reports a broken connection as a TypeError, node:https as ECONNRESET.
+      const isReset = (cause as { code?: unknown } | null)?.code === 'ECONNRESET';
+      if (!(cause instanceof TypeError) && !isReset) throw cause;
       throw new NoAnswerException(`${this.url}: the connection broke during the response`, {
         cause,
       });
@@ -146,7 +151,7 @@ export class ApiClient {
       if (value !== undefined && value !== null) url.searchParams.set(name, queryText(value));
     }
     const authorization = authorizationOf(this.#options.credentials ?? {});
-    return fetch(url, {
+    return fetchWithTls(url, this.#options.tls ?? null, {
       method,
       headers: { ...(authorization === undefined ? {} : { authorization }), 'content-type': type },
       ...(body === undefined ? {} : { body }),
@@ -171,7 +176,11 @@ function reasonOf(error: unknown): string {
   const cause = error instanceof Error ? error.cause : null;
   if (!(cause instanceof Error)) return String(error);
   const isRefused = 'code' in cause && cause.code === 'ECONNREFUSED';
-  return isRefused ? 'connection refused: no server listens there' : String(cause);
+  if (isRefused) return 'connection refused: no server listens there';
+  // OpenSSL's message is a line of codes and source paths.
+  return 'library' in cause && 'reason' in cause
+    ? `TLS failed: ${String(cause.reason)}`
+    : String(cause);
 }
 
 function jsonOf(text: string, where: string): ApiJson {

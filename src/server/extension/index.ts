@@ -31,6 +31,19 @@ const XA = methodNames('start end load prepare commit rollback forget recover');
 const SESSION = methodNames(`scanOpen scanNext pin openPin feedOpen feedNext transactBegin
   transactCall transactEnd reporting release`);
 
+const METHODS: ReadonlySet<unknown> = new Set([
+  ...[CONNECTION, ADMIN, TRANSACTIONS, XA, SESSION, TABLE].flatMap((names) => [...names]),
+  ...methodNames('serverId httpUrl scan'),
+]);
+
+interface Invocation {
+  readonly authorization: unknown;
+  readonly kind: unknown;
+  readonly table: unknown;
+  readonly method: unknown;
+  readonly args: readonly unknown[];
+}
+
 export function extensionService(parts: ServerParts, auth: ApiAuth | undefined): RpcService {
   const { connection, logger } = parts;
   const authenticator = new Authenticator(auth);
@@ -39,14 +52,7 @@ export function extensionService(parts: ServerParts, auth: ApiAuth | undefined):
     if (!sessions.has(peer)) sessions.set(peer, new ClientSession(parts, signal));
     return sessions.get(peer)!;
   };
-  const dispatch = (call: RpcCall): unknown => {
-    // The arguments may outlive the call, and the socket reuses its buffer.
-    const values = decodeValues(Buffer.from(call.param), ({ message }) => new Error(message));
-    const [authorization, target, method, args] = values;
-    requireArray(target, 'The target of a call');
-    requireArray(args, 'The arguments of a call');
-    const [kind, table] = target;
-    authorize(authenticator, authorization, kind, method);
+  const dispatch = (call: RpcCall, { kind, table, method, args }: Invocation): unknown => {
     switch (kind) {
       case 'table':
         return callMethod(sessionOf(call).table(table as string), TABLE, method, args);
@@ -67,15 +73,35 @@ export function extensionService(parts: ServerParts, auth: ApiAuth | undefined):
     }
   };
   const invoke = async (call: RpcCall): Promise<RpcAnswer> => {
+    let logged: Partial<RpcAnswer> = {};
     try {
-      return { message: encodeValues([true, await dispatch(call)]) };
+      const invocation = readInvocation(call);
+      logged = describeInvocation(invocation);
+      if (!authenticator.isOpen) await authorize(authenticator, invocation);
+      return { message: encodeValues([true, await dispatch(call, invocation)]), ...logged };
     } catch (error) {
       if (!(error instanceof StoreException))
         logger.error({ err: error }, 'a call of connect() failed');
-      return { message: encodeValues([false, error]) };
+      return { message: encodeValues([false, error]), ...logged, hasFailed: true };
     }
   };
   return { name: EXTENSION_SERVICE, methods: new Map([[EXTENSION_METHOD, invoke]]) };
+}
+
+function readInvocation(call: RpcCall): Invocation {
+  // The arguments may outlive the call, and the socket reuses its buffer.
+  const values = decodeValues(Buffer.from(call.param), ({ message }) => new Error(message));
+  const [authorization, target, method, args] = values;
+  requireArray(target, 'The target of a call');
+  requireArray(args, 'The arguments of a call');
+  return { authorization, kind: target[0], table: target[1], method, args };
+}
+
+/** Returns how the request log names the call. */
+function describeInvocation({ table, method }: Invocation): Partial<RpcAnswer> {
+  if (method === 'feedNext') return { operation: null };
+  const operation = METHODS.has(method) ? (method as string) : 'unknown';
+  return typeof table === 'string' ? { operation, table } : { operation };
 }
 
 function callTransactions(
@@ -91,15 +117,13 @@ function callTransactions(
   return callMethod(transactions, TRANSACTIONS, method, args);
 }
 
-function authorize(
+async function authorize(
   authenticator: Authenticator,
-  header: unknown,
-  kind: unknown,
-  method: unknown,
-): void {
+  { authorization: header, kind, method }: Invocation,
+): Promise<void> {
   const needsAdmin = method === 'tso';
   if (!needsAdmin && kind !== 'transactions' && kind !== 'xa' && method !== 'feedOpen') return;
-  const caller = authenticator.callerOf(typeof header === 'string' ? header : undefined);
+  const caller = await authenticator.authenticate(typeof header === 'string' ? header : undefined);
   if (caller !== null && (caller.isAdmin || !needsAdmin)) return;
   throw new AuthenticationException(
     `${shown(method)} needs ${needsAdmin ? 'an administrator' : 'a user'} of this server: pass the option credentials to connect`,

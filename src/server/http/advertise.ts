@@ -27,8 +27,8 @@ export function addAdvertiseRoutes(
     address: advertiser.advertised === null ? null : hostPortText(advertiser.advertised),
   });
   app.get('/advertise', () => shown());
-  app.put('/advertise', (request, reply) => {
-    const caller = authenticator.callerOf(request.headers.authorization);
+  app.put('/advertise', async (request, reply) => {
+    const caller = await authenticator.authenticate(request.headers.authorization);
     if (caller === null) {
       return reply.code(401).header('www-authenticate', 'Basic realm="cellar"').send({
         error: 'UNAUTHORIZED',

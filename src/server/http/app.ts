@@ -14,11 +14,12 @@ import type { Advertiser } from './advertise.ts';
 import type { Door } from '../door.ts';
 import type { Fixtures } from '../fixtures.ts';
 import { RequestLog } from '../request_log.ts';
+import { logIfTlsHello } from '../tls.ts';
+import type { ServerTls } from '../tls.ts';
 import { addConsoleRoutes } from './console.ts';
 import { BodyDeadlines } from './deadlines.ts';
-import { foreignPageOf } from './origin_check.ts';
-import { addApi, transactionMetricsText } from './api/index.ts';
-import { Authenticator } from './api/index.ts';
+import { addOriginCheck } from './origin_check.ts';
+import { addApi, routeParts, transactionMetricsText } from './api/index.ts';
 import type { ApiOptions } from './api/index.ts';
 import type { HttpLimits } from './limits.ts';
 import { METRICS_CONTENT_TYPE, metricsText } from './metrics.ts';
@@ -41,6 +42,8 @@ export interface HttpServerOptions {
   readonly requests?: RequestLog;
   /** Takes a socket that CONNECT has turned into one for the RPC. Absent: there is no tunnel. */
   readonly acceptRpc?: (socket: Socket) => void;
+  /** The listener's, for requests that are forwarded to another server. */
+  readonly tls?: ServerTls | null;
   /** Absent: nothing is logged. */
   readonly logger?: FastifyBaseLogger;
 }
@@ -70,9 +73,10 @@ export class HttpServer implements Door {
     app.addHook('onRoute', ({ method, url }) => {
       routes.push(...[method].flat().map((name) => `${name} ${url}`));
     });
-    const authenticator = new Authenticator(options.api?.auth);
-    if (authenticator.isOpen) refuseForeignPages(app, options.advertiser);
-    if (options.acceptRpc !== undefined) addRpcTunnel(app.server, authenticator, options.acceptRpc);
+    const parts = routeParts(options.env, options.api ?? {}, options.tls ?? null);
+    const { authenticator } = parts;
+    addOriginCheck(app, authenticator, options.advertiser);
+    addRpcTunnel(app.server, authenticator, options.acceptRpc);
     addWarnings(app);
     addRoutes(app, options.connection, watch);
     addConsoleRoutes(app);
@@ -80,7 +84,7 @@ export class HttpServer implements Door {
     const { connection, env, fixtures, requests = new RequestLog(env.clock) } = options;
     const deadlines = new BodyDeadlines(app.server, env, options.limits);
     if (connection instanceof StoreConnection)
-      addApi(app, { connection, env, deadlines, options: options.api ?? {} }, fixtures, requests);
+      addApi(app, { ...parts, connection, deadlines }, fixtures, requests);
     if (options.advertiser !== undefined)
       addAdvertiseRoutes(app, options.advertiser, authenticator);
     try {
@@ -171,7 +175,7 @@ export async function makeApp({
 }: Pick<HttpServerOptions, 'limits' | 'logger'>): Promise<FastifyInstance> {
   // At the first connection, see LazyHttpDoor: imported above it would be loaded at the start where all is one file.
   const { LogController, fastify } = await import('fastify');
-  return fastify({
+  const app = fastify({
     bodyLimit: limits.bodyBytesMax,
     requestTimeout: 0, // BodyDeadlines watches bodies.
     routerOptions: { maxParamLength: limits.headerBytesMax }, // Table names may be long.
@@ -185,21 +189,10 @@ export async function makeApp({
     logController: new LogController({ disableRequestLogging: true }),
     ...(logger === undefined ? { logger: false } : { loggerInstance: logger }),
   });
-}
-
-/** Whoever may look at the server's health may do so from anywhere. */
-const OPEN_PATHS: ReadonlySet<string> = new Set(['/health', '/metrics']);
-
-export function refuseForeignPages(
-  app: FastifyInstance,
-  advertiser: Pick<Advertiser, 'advertised'> | undefined,
-): void {
-  app.addHook('onRequest', (request, reply, done) => {
-    const advertised = advertiser?.advertised?.host ?? null;
-    const reason = OPEN_PATHS.has(request.url) ? null : foreignPageOf(request.raw, advertised);
-    if (reason === null) return done();
-    void reply.code(403).send({ error: 'AccessDeniedException', message: reason });
+  app.server.prependListener('clientError', (error: { rawPacket?: Buffer }, socket: Socket) => {
+    if (error.rawPacket !== undefined) logIfTlsHello(error.rawPacket, socket.remoteAddress, logger);
   });
+  return app;
 }
 
 function addRoutes(app: FastifyInstance, connection: Connection, watch: ProcessWatch): void {

@@ -1,6 +1,6 @@
 /**
- * The HTTP door as long as nobody has come: the framework is loaded for the first connection, which costs
- * it some 100 ms, and costs nothing those who only speak HBase's protocol and wait for the server to start.
+ * Starts the HTTP server at its first connection. Loading the framework takes some 100 ms, which
+ * clients of the other protocols should not wait for.
  */
 import type { Socket } from 'node:net';
 import type { Door } from '../door.ts';
@@ -30,7 +30,7 @@ export class LazyHttpDoor implements Door {
     this.#server.then(
       (server) => server.accept(socket),
       (error: unknown) => {
-        this.#options.logger?.error({ err: error }, 'HTTP could not be started');
+        this.#options.logger?.error({ err: error }, 'failed to start the HTTP server');
         socket.destroy();
       },
     );

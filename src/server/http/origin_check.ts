@@ -1,17 +1,48 @@
 /**
- * Web pages in a browser on this machine reach its loopback address, too. Where nobody is asked who they are, what they send
- * must not be taken for the user's own: a page of another site says so in `Origin` (cross-site requests), or comes by a name
- * of its own that leads here (DNS rebinding) and says that in `Host`.
+ * Refuses requests that a browser sends for another site's page. Such a page names its site in
+ * `Origin` (a cross-site request), or reaches a loopback address by a name of its own and has that
+ * name in `Host` (DNS rebinding).
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
+import type { FastifyInstance } from 'fastify';
+import { isLoopback } from '../place.ts';
+import type { Advertiser } from './advertise.ts';
 
-/** Why a request is refused; null: it is not a foreign page's. `advertised`: the host that clients are told, if any. */
-export function foreignPageOf(request: IncomingMessage, advertised: string | null): string | null {
-  const { origin, host } = request.headers;
-  if (origin !== undefined && hostOfOrigin(origin) !== host?.toLowerCase()) {
+/** Monitors may call these by any name. */
+const OPEN_PATHS = /^\/(?:health|metrics)(?:\?|$)/;
+
+/** Adds a hook that responds with 403 where `crossOriginRefusal` gives a reason. */
+export function addOriginCheck(
+  app: FastifyInstance,
+  { isOpen }: { readonly isOpen: boolean },
+  advertiser: Pick<Advertiser, 'advertised'> | undefined,
+): void {
+  app.addHook('onRequest', (request, reply, done) => {
+    if (request.method !== 'POST' && OPEN_PATHS.test(request.url)) return done();
+    const message = crossOriginRefusal(request.raw, isOpen, advertiser?.advertised?.host ?? null);
+    if (message === null) return done();
+    const error = isOpen ? 'AccessDeniedException' : 'FORBIDDEN';
+    void reply.code(403).send({ error, message });
+  });
+}
+
+/**
+ * Returns why a request is refused, or null. `isOpen`: the server has no users. `advertised`: its
+ * advertised host name, if any.
+ */
+export function crossOriginRefusal(
+  request: IncomingMessage,
+  isOpen: boolean,
+  advertised: string | null,
+): string | null {
+  const { origin, host, authorization = '' } = request.headers;
+  const isForeign = origin !== undefined && hostOfOrigin(origin) !== host?.toLowerCase();
+  if (isForeign && (isOpen || mayUseCachedLogin(request, authorization))) {
     return `pages of ${origin.slice(0, 200)} may not use this server`;
   }
+  // A rebound name has no cached login, and fails the check of the server's certificate.
+  if (!isOpen || 'encrypted' in request.socket) return null;
   if (host === undefined || !isLoopback(request.socket.localAddress ?? '')) return null;
   const name = nameOf(host);
   const isOwn = isIP(name) !== 0 || name === 'localhost' || name.endsWith('.localhost');
@@ -20,26 +51,24 @@ export function foreignPageOf(request: IncomingMessage, advertised: string | nul
 }
 
 /**
- * Returns whether a page of another origin sent the request. A proxy may rewrite Host, so a browser's
- * own `Sec-Fetch-Site: same-origin`, which no page can set, also counts.
+ * A browser adds a cached Basic login to any page's requests, but never a token. A page cannot read
+ * the response to its GET. A proxy may rewrite `Host`, so `Sec-Fetch-Site`, which no page can set,
+ * also shows the same origin.
  */
-export function isCrossOrigin({ headers }: IncomingMessage): boolean {
-  if (headers.origin === undefined || headers['sec-fetch-site'] === 'same-origin') return false;
-  return hostOfOrigin(headers.origin) !== headers.host?.toLowerCase();
+function mayUseCachedLogin({ method, headers }: IncomingMessage, authorization: string): boolean {
+  if (method === 'GET' || method === 'HEAD' || /^Bearer /i.test(authorization)) return false;
+  return headers['sec-fetch-site'] !== 'same-origin';
 }
 
-/** `host:port` of an origin, as browsers write it in Host; '' for `null` and what is none. */
+/** Returns `host:port` as browsers write it in `Host`; '' for the origin `null`. */
 function hostOfOrigin(origin: string): string {
   return URL.canParse(origin) ? new URL(origin).host : '';
 }
 
-/** The name in a Host header, without its port and an IPv6 address's brackets. */
+/** Returns the name in a `Host` header, without its port and an IPv6 address's brackets. */
 function nameOf(host: string): string {
   return host
     .toLowerCase()
     .replace(/:\d*$/, '')
     .replace(/^\[(.*)\]$/, '$1');
 }
-
-const isLoopback = (address: string): boolean =>
-  address === '::1' || /^(?:::ffff:)?127\./.test(address);

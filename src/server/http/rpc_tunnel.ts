@@ -10,25 +10,28 @@ import type { Socket } from 'node:net';
 import { TUNNEL_TARGET } from '../../wire/extension/index.ts';
 import type { Authenticator } from './api/index.ts';
 
-/** `accept` gets each admitted socket, paused. */
+/** `accept` gets each admitted socket, paused. Without it, RPC is off and the status is 501. */
 export function addRpcTunnel(
   server: Server,
   authenticator: Authenticator,
-  accept: (socket: Socket) => void,
+  accept: ((socket: Socket) => void) | undefined,
 ): void {
-  const statusOf = ({ url, headers }: IncomingMessage): number => {
+  const statusOf = async ({ url, headers }: IncomingMessage): Promise<number> => {
     if (url !== TUNNEL_TARGET) return 405;
-    const caller = authenticator.callerOf(headers.authorization);
+    const caller = await authenticator.authenticate(headers.authorization);
     if (caller === null) return 401;
-    return caller.isAdmin ? 200 : 403;
+    if (!caller.isAdmin) return 403;
+    return accept === undefined ? 501 : 200;
   };
   server.on('connect', (request: IncomingMessage, socket: Socket, early: Buffer) => {
     socket.pause().on('error', () => socket.destroy());
     if (early.length > 0) socket.unshift(early);
-    const status = statusOf(request);
-    socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n\r\n`, () => {
-      if (status === 200 && !socket.destroyed) accept(socket);
-      else socket.destroy();
-    });
+    const respond = (status: number): void => {
+      socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n\r\n`, () => {
+        if (status === 200 && !socket.destroyed) accept?.(socket);
+        else socket.destroy();
+      });
+    };
+    statusOf(request).then(respond, () => respond(503));
   });
 }

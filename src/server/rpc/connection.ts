@@ -28,7 +28,8 @@ import {
 import { cellCodecOf, compressorOf } from '../../wire/index.ts';
 import type { CellCodec, Compressor } from '../../wire/index.ts';
 import type { RequestLog } from '../request_log.ts';
-import { tableOfCall } from './call_table.ts';
+import { TLS_IS_OFF, isTlsHello } from '../tls.ts';
+import { regionOfCall } from './call_table.ts';
 import { DirectSocket } from './direct_socket.ts';
 import { RemoteException, exceptionOf } from './exceptions.ts';
 import { FrameInput } from './frame_input.ts';
@@ -90,6 +91,7 @@ export class RpcConnection {
   #isResting = false;
   #isFlushing = false;
   #isClosing = false;
+  #hasAskedForSasl = false;
 
   /** Takes the socket over. `closed` is called when it has ended, never within this call. */
   constructor(accepted: Socket, context: ConnectionContext, closed: () => void) {
@@ -197,10 +199,12 @@ export class RpcConnection {
       return false;
     }
     if (text === PREAMBLE_SECURITY) {
+      this.#logSasl();
       const refusal = new RemoteException('SecurityNotEnabledException', 'security is not enabled');
       this.#output.raw(exceptionFrame(CALL_ID_NONE, exceptionOf(refusal)));
       return true;
     }
+    if (isTlsHello(bytes)) throw new RemoteException('FatalConnectionException', TLS_IS_OFF);
     if (!text.startsWith(MAGIC)) {
       throw new RemoteException(
         'FatalConnectionException',
@@ -214,12 +218,22 @@ export class RpcConnection {
     }
     if (authentication === AUTH_SIMPLE) this.#stage = AT_HEADER;
     else if (authentication === AUTH_KERBEROS || authentication === AUTH_DIGEST) {
+      this.#logSasl();
       this.#output.raw(SWITCH_TO_SIMPLE);
       this.#stage = AT_TOKEN;
     } else {
       throw new RemoteException('BadAuthException', `Unknown authentication ${authentication}`);
     }
     return true;
+  }
+
+  #logSasl(): void {
+    if (this.#hasAskedForSasl) return;
+    this.#hasAskedForSasl = true;
+    this.#context.logger.warn(
+      { client: this.#socket.remoteAddress },
+      'a client wants SASL (Kerberos or a token), which this server lacks: set its hbase.security.authentication to simple, or its hbase.ipc.client.fallback-to-simple-auth-allowed to true',
+    );
   }
 
   #answerClusterId(): void {
@@ -249,7 +263,7 @@ export class RpcConnection {
       const { serviceName, codecClass, compressorClass } = header;
       this.#context.logger.warn(
         { service: serviceName, codec: codecClass, compressor: compressorClass },
-        'a connection asked for what is not served',
+        'refused a connection: its service, codec or compressor is not supported',
       );
       this.#drop(); // As HBase does: without an answer.
       return false;
@@ -382,7 +396,7 @@ export class RpcConnection {
       call = this.#callOf(frame, paramAt, deadlineMs);
       answer = run(call);
     } catch (error) {
-      this.#count(method, call, startMs);
+      this.#count(method, call, startMs, null);
       this.#failed(callId, error);
       this.#done(context.callBytes - before);
       return;
@@ -390,21 +404,33 @@ export class RpcConnection {
     if (answer instanceof Promise) {
       this.#answerLater(callId, answer, context.callBytes - before, method, call, startMs);
     } else {
-      this.#count(method, call, startMs);
+      this.#count(method, call, startMs, answer);
       this.#answered(callId, answer);
       this.#done(context.callBytes - before);
     }
   }
 
-  /** Counts a call. It must come before the answer, which ends the life of the call's bytes. */
-  #count(method: string, call: RpcCall | null, startMs: number): void {
+  /** Counts a call; a null `answer` is a failure. Responding ends the life of the call's bytes. */
+  #count(method: string, call: RpcCall | null, startMs: number, answer: RpcAnswer | null): void {
     const { requests, env } = this.#context;
-    if (requests === null) return;
+    if (requests === null || answer?.operation === null) return;
     const durationMs = env.clock.monotonicMs() - startMs;
-    if (!requests.count('rpc', durationMs)) return;
-    const table = call === null ? null : tableOfCall(method, call.param);
-    const client = this.#peer!.remoteAddress;
-    requests.addSlow({ protocol: 'rpc', operation: method, table, client, durationMs });
+    const isKnown = call !== null || this.#service!.methods.has(method);
+    const operation = answer?.operation ?? (isKnown ? method : 'unknown');
+    const hasFailed = answer === null || answer.hasFailed === true;
+    if (!requests.count('rpc', durationMs, operation, hasFailed)) return;
+    const { remoteAddress: client, remotePort: clientPort, user } = this.#peer!;
+    const region = call === null ? null : regionOfCall(method, call.param);
+    const place = region ?? { table: answer?.table ?? null };
+    requests.addSlow({
+      protocol: 'rpc',
+      operation,
+      ...place,
+      client,
+      clientPort,
+      user,
+      durationMs,
+    });
   }
 
   /** Until when the client of the call that was taken last waits; on the steady clock, Infinity for one that does not say. */
@@ -480,11 +506,11 @@ export class RpcConnection {
     answer
       .then(
         (value) => {
-          this.#count(method, call, startMs);
+          this.#count(method, call, startMs, value);
           this.#settled(callId, value, null, bytes);
         },
         (error: unknown) => {
-          this.#count(method, call, startMs);
+          this.#count(method, call, startMs, null);
           this.#settled(callId, null, error, bytes);
         },
       )
@@ -550,7 +576,7 @@ export class RpcConnection {
     const { remoteAddress: from } = this.#socket;
     // Anybody can cause it: a line each, and a stack for faults of ours alone.
     const told = exception.isBug ? { from, err: error } : { from, reason: String(error) };
-    this.#context.logger.warn(told, 'a connection was refused');
+    this.#context.logger.warn(told, 'refused a connection');
     const callId = this.#stage === AT_CALLS ? this.#header.callId : CALL_ID_NONE;
     this.#output.raw(exceptionFrame(callId, exception));
     this.#finish();

@@ -50,6 +50,12 @@ export interface RpcAnswer {
   readonly cells?: readonly Uint8Array[];
   /** Called once the system has taken the bytes of `cells`, if there are any; perhaps never. */
   readonly sent?: () => void;
+  /** The call's name in the request log, if not its method's. Null: a long poll, which is not timed. */
+  readonly operation?: string | null;
+  /** For the request log, where the request names no region. */
+  readonly table?: string;
+  /** The message reports a failure. */
+  readonly hasFailed?: boolean;
 }
 
 /** Errors it throws are sent as HBase's exceptions (`exceptions.ts` beside this file). */

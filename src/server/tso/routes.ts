@@ -34,7 +34,7 @@ export function addOracleRoutes(app: FastifyInstance, parts: OracleParts): void 
       .header('cache-control', 'no-store')
       .send(oracleMetricsText(oracle.metrics, oracle.localSnapshot())),
   );
-  addApiScope(app, (scope) => {
+  addApiScope(app, parts, (scope) => {
     addTsoRoutes(scope, parts, oracle);
     parts.add(scope, ['GET'], '/api/config', async (request) => {
       parts.callerOf(request, true);
@@ -70,11 +70,11 @@ async function changeKnob(parts: OracleParts, request: FastifyRequest): Promise<
   const master = masterOnly && !isForwardedTo(request, oracle.id) ? oracle.remoteMaster() : null;
   if (master !== null) {
     const call = { path: '/api/config', body: { name, value } };
-    const { status, text } = await forward(parts.env, master, request, call);
+    const { status, text } = await forward(parts, master, request, call);
     const body = JSON.parse(text) as Answer['body'];
     return { status, body: { ...body, master_fe_addr: new URL(master.url).host } };
   }
   oracle.setKnob(name, knobValue(name, value));
-  parts.logger?.warn({ who: caller.name, knob: name, value }, 'a knob was changed');
+  parts.logger?.warn({ who: caller.name, knob: name, value }, 'changed a setting');
   return { status: 200, body: { status: 'OK', ...find() } };
 }

@@ -7,13 +7,16 @@ import { FailoverOracle, LEASE_FAMILY } from '../../tso/index.ts';
 import type { TsoKnobs } from '../../tso/index.ts';
 import { routeParts } from '../http/api/api.ts';
 import type { ApiOptions } from '../http/api/index.ts';
-import { Sockets, makeApp, refuseForeignPages } from '../http/app.ts';
+import { Sockets, makeApp } from '../http/app.ts';
 import { BodyDeadlines } from '../http/deadlines.ts';
 import { HTTP_LIMITS } from '../http/limits.ts';
+import { addOriginCheck } from '../http/origin_check.ts';
 import { addWarnings } from '../http/warnings.ts';
 import { Listener } from '../listener.ts';
 import { hostPortText } from '../place.ts';
 import type { HostPort } from '../place.ts';
+import { ServerTls } from '../tls.ts';
+import type { TlsOptions } from '../tls.ts';
 import { addOracleRoutes } from './routes.ts';
 
 export const TSO_PORT = 16040;
@@ -39,12 +42,15 @@ export interface TsoServerOptions {
   readonly floor?: bigint | undefined;
   readonly knobs?: Partial<TsoKnobs>;
   readonly api?: ApiOptions;
+  /** Of its own port. The processes forward requests to each other with the same certificate. */
+  readonly tls?: TlsOptions | undefined;
   readonly logger?: FastifyBaseLogger;
 }
 
 export interface TsoServer {
-  /** As the other processes are told. */
+  /** The advertised URL. */
   readonly url: string;
+  readonly isLoopback: boolean;
   readonly oracle: FailoverOracle;
   /** Lets running requests finish for a bounded time, then frees the lease. */
   close(): Promise<void>;
@@ -53,6 +59,7 @@ export interface TsoServer {
 /** Throws BindException, TsoStateLost, and what creating or reading the table throws. */
 export async function startTsoServer(options: TsoServerOptions): Promise<TsoServer> {
   const { connection, env, table, host, leaseMs, logger } = options;
+  const tls = options.tls === undefined ? null : await ServerTls.create(options.tls);
   // Asked first, so that a user who may not create tables can use an existing one.
   if (!(await connection.admin.tableExists(table))) {
     const spec = { name: table, families: [LEASE_FAMILY] };
@@ -64,6 +71,8 @@ export async function startTsoServer(options: TsoServerOptions): Promise<TsoServ
   const listener = await Listener.start({
     host,
     port: options.port,
+    tls,
+    logger,
     accept: (socket) => {
       if (!isReady || sockets.size >= HTTP_LIMITS.connectionsMax) return void socket.destroy();
       app.server.emit('connection', socket);
@@ -75,7 +84,7 @@ export async function startTsoServer(options: TsoServerOptions): Promise<TsoServ
     host: isWildcard ? hostname() : host,
     port: listener.port,
   };
-  const url = `http://${hostPortText(advertised)}`;
+  const url = `${tls === null ? 'http' : 'https'}://${hostPortText(advertised)}`;
   try {
     const oracle = new FailoverOracle({
       env,
@@ -85,8 +94,8 @@ export async function startTsoServer(options: TsoServerOptions): Promise<TsoServ
       floor: options.floor ?? 0n,
       warn: (text) => logger?.warn({}, text),
     });
-    const parts = routeParts(env, options.api ?? {});
-    if (parts.authenticator.isOpen) refuseForeignPages(app, { advertised });
+    const parts = routeParts(env, options.api ?? {}, tls);
+    addOriginCheck(app, parts.authenticator, { advertised });
     new BodyDeadlines(app.server, env, HTTP_LIMITS);
     addWarnings(app);
     addOracleRoutes(app, { ...parts, oracle, logger });
@@ -99,7 +108,7 @@ export async function startTsoServer(options: TsoServerOptions): Promise<TsoServ
       await sockets.closeWith(app, env, HTTP_LIMITS);
       await oracle.close();
     };
-    return { url, oracle, close };
+    return { url, isLoopback: listener.isLoopback, oracle, close };
   } catch (error) {
     await listener.close();
     await sockets.closeWith(app, env, HTTP_LIMITS);

@@ -3,6 +3,7 @@
  * changes, no watch fires, and a session is as long as its connection; who comes back with one is let in.
  */
 import type { Socket } from 'node:net';
+import type { Logger } from '../../engine/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Door } from '../door.ts';
 import type { Cluster } from '../meta/index.ts';
@@ -13,10 +14,12 @@ const CONNECTIONS_MAX = 4096;
 export class ZooKeeperDoor implements Door {
   readonly #cluster: Cluster;
   readonly #env: Pick<Env, 'timers' | 'random'>;
+  readonly #logger: Logger;
   readonly #sockets = new Set<Socket>();
   #isClosed = false;
 
-  constructor(cluster: Cluster, env: Pick<Env, 'timers' | 'random'>) {
+  constructor(cluster: Cluster, env: Pick<Env, 'timers' | 'random'>, logger: Logger) {
+    this.#logger = logger;
     this.#cluster = cluster;
     this.#env = env;
   }
@@ -28,7 +31,7 @@ export class ZooKeeperDoor implements Door {
     }
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
-    new ZooKeeperSession(socket, this.#cluster, this.#env).begin();
+    new ZooKeeperSession(socket, this.#cluster, this.#env, this.#logger).begin();
   }
 
   close(): Promise<void> {

@@ -1,5 +1,6 @@
 /** One connection to the ZooKeeper endpoint: framing, the handshake and the session timeout. */
 import type { Socket } from 'node:net';
+import type { Logger } from '../../engine/index.ts';
 import { StoreException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import {
@@ -13,6 +14,7 @@ import {
 } from '../../wire/index.ts';
 import type { ZkRequest } from '../../wire/index.ts';
 import type { Cluster } from '../meta/index.ts';
+import { logIfTlsHello } from '../tls.ts';
 import { ZXID, respond } from './zookeeper_reads.ts';
 
 /** Requests of readers are short. */
@@ -26,12 +28,19 @@ export class ZooKeeperSession {
   readonly #socket: Socket;
   readonly #cluster: Cluster;
   readonly #env: Pick<Env, 'timers' | 'random'>;
+  readonly #logger: Logger;
   #input: Buffer = Buffer.alloc(0);
   #isConnected = false;
   #timeoutMs = SETUP_TIMEOUT_MS;
   #timer = { cancel: (): void => undefined };
 
-  constructor(socket: Socket, cluster: Cluster, env: Pick<Env, 'timers' | 'random'>) {
+  constructor(
+    socket: Socket,
+    cluster: Cluster,
+    env: Pick<Env, 'timers' | 'random'>,
+    logger: Logger,
+  ) {
+    this.#logger = logger;
     this.#socket = socket;
     this.#cluster = cluster;
     this.#env = env;
@@ -88,6 +97,7 @@ export class ZooKeeperSession {
     if (this.#input.length < ZK_LENGTH_SIZE) return false;
     const length = this.#input.readInt32BE();
     if (length < 0 || length > PACKET_BYTES_MAX) {
+      logIfTlsHello(this.#input, this.#socket.remoteAddress, this.#logger);
       this.#socket.destroy();
       return false;
     }

@@ -182,7 +182,7 @@ test('a change that may not be what was meant is refused', async () => {
   expect((await table.get('a'))!.toJSON()).toEqual({ 'f:q': 'a', 'g:q': '\\xC3\\xA9' });
 });
 
-test('with users, reads need a user and changes an administrator on no foreign page', async () => {
+test('with users, reads need a user and changes an administrator', async () => {
   const tokens = [
     { name: 'reader', token: 'r' },
     { name: 'root', token: 'a', admin: true },
@@ -206,7 +206,6 @@ test('with users, reads need a user and changes an administrator on no foreign p
     ['delete', { row: 'a' }],
   ] as const) {
     expect(await statusOf(route, 'r', body)).toBe(403);
-    expect(await statusOf(route, 'a', body, { origin: 'http://other.example' })).toBe(403);
     expect(await statusOf(route, 'a', body, { origin: server.addresses.http })).toBe(200);
   }
 });

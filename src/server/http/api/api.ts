@@ -3,7 +3,9 @@ import type { FastifyInstance } from 'fastify';
 import type { Env } from '../../../io/index.ts';
 import type { Fixtures } from '../../fixtures.ts';
 import type { RequestLog } from '../../request_log.ts';
-import { HttpRefusal, shownError } from './answers.ts';
+import type { ServerTls } from '../../tls.ts';
+import { Callers } from '../callers.ts';
+import { shownError } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { Authenticator } from './auth.ts';
 import { addChangesRoute } from './changes.ts';
@@ -24,16 +26,15 @@ import { addXaRoutes } from './xa.ts';
 /** Adds the API to an app, in a scope of its own. */
 export function addApi(
   app: FastifyInstance,
-  dependencies: Pick<ApiParts, 'connection' | 'env' | 'options' | 'deadlines'>,
+  dependencies: Omit<ApiParts, 'loadBodies'>,
   fixtures: Fixtures | undefined,
   requests: RequestLog,
 ): void {
   const parts: ApiParts = {
     ...dependencies,
-    ...routeParts(dependencies.env, dependencies.options),
     loadBodies: new LoadBodies(),
   };
-  addApiScope(app, (scope) => {
+  addApiScope(app, parts, (scope) => {
     addStatusRoute(scope, parts, requests);
     addTsoRoutes(scope, parts, storeTsoSource(parts));
     addTransactionRoutes(scope, parts);
@@ -51,36 +52,28 @@ export function addApi(
 /** Calls `addRoutes` with a scope whose handlers read their bodies, whatever the content type. */
 export function addApiScope(
   app: FastifyInstance,
+  parts: RouteParts,
   addRoutes: (scope: FastifyInstance) => void,
 ): void {
   void app.register(async (scope) => {
     scope.removeAllContentTypeParsers();
     scope.addContentTypeParser('*', (_request, payload, done) => done(null, payload));
+    scope.addHook('onRequest', (request) => parts.identify(request));
     addRoutes(scope);
   });
 }
 
 /** Returns the checks of callers and the JSON answers that all routes use. */
-export function routeParts(env: Env, options: ApiOptions): RouteParts {
+export function routeParts(env: Env, options: ApiOptions, tls: ServerTls | null): RouteParts {
   const authenticator = new Authenticator(options.auth);
+  const callers = new Callers(authenticator);
   const parts: RouteParts = {
     env,
     options,
     authenticator,
-    callerOf: (request, needsAdmin) => {
-      const caller = authenticator.callerOf(request.headers.authorization);
-      if (caller === null) {
-        throw new HttpRefusal(
-          401,
-          'UNAUTHORIZED',
-          'user and password, or a token, are missing or wrong',
-        );
-      }
-      if (needsAdmin && !caller.isAdmin) {
-        throw new HttpRefusal(403, 'FORBIDDEN', `${caller.name} is no administrator`);
-      }
-      return caller;
-    },
+    peerTls: tls?.peerOptions() ?? null,
+    identify: (request) => callers.identify(request),
+    callerOf: (request, needsAdmin) => callers.require(request, needsAdmin),
     add: (scope, methods, path, handler) => {
       scope.route({
         method: [...methods],

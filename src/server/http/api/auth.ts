@@ -1,13 +1,23 @@
 /**
- * Who calls the HTTP API: Basic (user and password) or Bearer (token). Without any credentials configured everybody may do
- * everything: the server then listens on this machine only, unless told otherwise.
+ * Authenticates callers by their Authorization header: Basic (user and password) or Bearer (token).
+ * A server without users and tokens treats every caller as an administrator.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
+import {
+  IllegalArgumentException,
+  RegionTooBusyException,
+  checkOptionNames,
+} from '../../../model/index.ts';
+import { matchesHash, parsePasswordHash } from '../../password_hash.ts';
+import type { PasswordHash } from '../../password_hash.ts';
 
+/** A user has either `password` or `passwordHash`. */
 export interface ApiUser {
   readonly name: string;
-  readonly password: string;
-  /** May use the oracle and decide transactions of others. Default false. */
+  readonly password?: string;
+  /** As `cellar hash-password` prints it. */
+  readonly passwordHash?: string;
+  /** May use the oracle, run tasks and decide the transactions of others. Default false. */
   readonly admin?: boolean;
 }
 
@@ -22,53 +32,112 @@ export interface ApiAuth {
   readonly tokens?: readonly ApiToken[];
 }
 
-/** Somebody whom the server knows. */
+/** An authenticated user or token. */
 export interface Caller {
   readonly name: string;
   readonly isAdmin: boolean;
 }
 
-const ANYBODY: Caller = { name: 'anonymous', isAdmin: true };
+interface Account {
+  readonly caller: Caller;
+  readonly hash: PasswordHash | null;
+  /** SHA-256 of the secret. For a hashed password it is null until the first successful login. */
+  digest: Uint8Array | null;
+}
 
-const digest = (text: string): Uint8Array => createHash('sha256').update(text, 'utf8').digest();
+const ANONYMOUS: Caller = { name: 'anonymous', isAdmin: true };
+const HASH_CHECKS_WAITING_MAX = 64;
 
-/** Compares secrets in a time that tells nothing of them. */
-const isSame = (a: string, b: string): boolean => timingSafeEqual(digest(a), digest(b));
+const digestOf = (text: string): Uint8Array => createHash('sha256').update(text, 'utf8').digest();
 
 export class Authenticator {
-  readonly #users: readonly ApiUser[];
-  readonly #tokens: readonly ApiToken[];
+  readonly #users: readonly Account[];
+  readonly #tokens: readonly Account[];
+  /** Hash checks by header, so that requests with the same credentials share one. */
+  readonly #checks = new Map<string, Promise<Caller | null>>();
+  #lastCheck: Promise<unknown> = Promise.resolve();
 
+  /** Throws IllegalArgumentException for an unknown option or a user without a usable password. */
   constructor(auth: ApiAuth = {}) {
-    this.#users = auth.users ?? [];
-    this.#tokens = auth.tokens ?? [];
+    // A misspelt `users` would otherwise leave the server open.
+    checkOptionNames(auth, new Set(['users', 'tokens']), 'auth');
+    this.#users = (auth.users ?? []).map(userAccount);
+    this.#tokens = (auth.tokens ?? []).map(({ name, token, admin }) => ({
+      caller: { name, isAdmin: admin === true },
+      hash: null,
+      digest: digestOf(token),
+    }));
   }
 
+  /** True if there are no users and no tokens. */
   get isOpen(): boolean {
     return this.#users.length === 0 && this.#tokens.length === 0;
   }
 
-  /** The caller of an Authorization header; null: nobody whom we know. */
-  callerOf(header: string | undefined): Caller | null {
-    if (this.isOpen) return ANYBODY;
-    const match = /^(Basic|Bearer) +([A-Za-z0-9+/=._~-]+) *$/i.exec(header ?? '');
-    if (match === null) return null;
-    const secret = match[2]!;
-    return match[1]!.toLowerCase() === 'bearer' ? this.#ofToken(secret) : this.#ofUser(secret);
-  }
-
-  #ofToken(secret: string): Caller | null {
-    const found = this.#tokens.find(({ token }) => isSame(token, secret));
-    return found === undefined ? null : { name: found.name, isAdmin: found.admin === true };
-  }
-
-  #ofUser(secret: string): Caller | null {
+  /**
+   * Returns the caller of an Authorization header, or null for missing or wrong credentials. Throws
+   * RegionTooBusyException while too many password hashes wait to be checked.
+   */
+  async authenticate(header: string | undefined): Promise<Caller | null> {
+    if (this.isOpen) return ANONYMOUS;
+    const [, scheme, secret] =
+      /^(Basic|Bearer) +([A-Za-z0-9+/=._~-]+) *$/i.exec(header ?? '') ?? [];
+    if (scheme === undefined || secret === undefined) return null;
+    if (scheme.toLowerCase() === 'bearer') {
+      const digest = digestOf(secret);
+      return this.#tokens.find((account) => hasDigest(account, digest))?.caller ?? null;
+    }
     const text = Buffer.from(secret, 'base64').toString('utf8');
     const colon = text.indexOf(':');
     if (colon < 0) return null;
-    const name = text.slice(0, colon);
-    const found = this.#users.find((user) => user.name === name);
-    const isRight = isSame(found?.password ?? '', text.slice(colon + 1)) && found !== undefined;
-    return isRight ? { name, isAdmin: found.admin === true } : null;
+    const [name, password] = [text.slice(0, colon), text.slice(colon + 1)];
+    const account = this.#users.find(({ caller }) => caller.name === name);
+    const digest = digestOf(password);
+    if (account !== undefined && hasDigest(account, digest)) return account.caller;
+    return this.#checks.get(secret) ?? this.#checkHash(secret, account, password);
   }
+
+  /** Checks run one at a time: they share the thread pool with the store's file I/O. */
+  async #checkHash(
+    secret: string,
+    account: Account | undefined,
+    password: string,
+  ): Promise<Caller | null> {
+    // An unknown name costs the same time, so that timing does not reveal which names exist.
+    const hash = account?.hash ?? this.#users.find((user) => user.hash !== null)?.hash ?? null;
+    if (hash === null) return null;
+    if (this.#checks.size >= HASH_CHECKS_WAITING_MAX) {
+      throw new RegionTooBusyException(
+        'cannot check the password: too many logins wait; try again',
+      );
+    }
+    const check = this.#lastCheck
+      .then(async () => {
+        if (!(await matchesHash(password, hash)) || account?.hash !== hash) return null;
+        account.digest = digestOf(password);
+        return account.caller;
+      })
+      .finally(() => this.#checks.delete(secret));
+    this.#checks.set(secret, check);
+    this.#lastCheck = check.catch(() => undefined);
+    return check;
+  }
+}
+
+const hasDigest = (account: Account, digest: Uint8Array): boolean =>
+  account.digest !== null && timingSafeEqual(account.digest, digest);
+
+function userAccount({ name, password, passwordHash, admin }: ApiUser): Account {
+  const caller = { name, isAdmin: admin === true };
+  if (typeof password === 'string' && passwordHash === undefined) {
+    return { caller, hash: null, digest: digestOf(password) };
+  }
+  if (password !== undefined || typeof passwordHash !== 'string') {
+    throw new IllegalArgumentException(`user ${name} needs either a password or a password hash`);
+  }
+  const hash = parsePasswordHash(passwordHash);
+  if (hash !== null) return { caller, hash, digest: null };
+  throw new IllegalArgumentException(
+    `the password hash of user ${name} is malformed: make one with "cellar hash-password"`,
+  );
 }

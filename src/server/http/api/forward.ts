@@ -1,8 +1,9 @@
 /** Passes a request on to the oracle's master. */
 import type { FastifyRequest } from 'fastify';
+import { fetchWithTls } from '../../../client/txn/index.ts';
 import { toError } from '../../../io/index.ts';
-import type { Env } from '../../../io/index.ts';
 import { HttpRefusal } from './answers.ts';
+import type { RouteParts } from './parts.ts';
 import type { Parameters } from './request.ts';
 
 const TIMEOUT_MS = 5_000;
@@ -38,7 +39,7 @@ export function isForwardedTo(request: FastifyRequest, serverId: string): boolea
 
 /** Asks the master with the caller's credentials. Throws HttpRefusal 502, or 504 after 5 s. */
 export async function forward(
-  { timers }: Env,
+  { env: { timers }, peerTls }: RouteParts,
   master: Master,
   request: FastifyRequest,
   { path, body }: { readonly path: string; readonly body?: Parameters },
@@ -50,7 +51,7 @@ export async function forward(
   master.deposed?.addEventListener('abort', onDeposed);
   const { authorization } = request.headers;
   try {
-    const response = await fetch(new URL(path, master.url), {
+    const response = await fetchWithTls(new URL(path, master.url), peerTls, {
       ...(body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) }),
       headers: {
         ...(authorization === undefined ? {} : { authorization }),

@@ -1,4 +1,4 @@
-export { addApi } from './api.ts';
+export { addApi, routeParts } from './api.ts';
 export type { ApiOptions } from './parts.ts';
 export { Authenticator } from './auth.ts';
 export type { ApiAuth, ApiToken, ApiUser } from './auth.ts';

@@ -1,4 +1,5 @@
 /** What the routes of the HTTP API share. */
+import type { ConnectionOptions } from 'node:tls';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { StoreConnection } from '../../../embedded/index.ts';
 import type { Env } from '../../../io/index.ts';
@@ -30,7 +31,11 @@ export interface RouteParts {
   readonly env: Env;
   readonly options: ApiOptions;
   readonly authenticator: Authenticator;
-  /** The caller. Throws HttpRefusal 401; 403 where an administrator is asked for and he is none. */
+  /** For forwarding a request to another server over HTTPS. Null: Node's defaults. */
+  readonly peerTls: ConnectionOptions | null;
+  /** Authenticates the request. It must have settled before `callerOf` is called. */
+  identify(request: FastifyRequest): Promise<void>;
+  /** Returns the caller. Throws HttpRefusal 401, or 403 if an administrator is needed. */
   callerOf(request: FastifyRequest, needsAdmin: boolean): Caller;
   /** Adds a route that takes POST and PUT, or GET, and answers JSON. */
   add(

@@ -6,9 +6,7 @@
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { CellInput, DeleteSpec, HiddenPut } from '../../../model/index.ts';
-import { isCrossOrigin } from '../origin_check.ts';
 import { ROUTE_PARAMETERS } from '../route_parameters.ts';
-import { HttpRefusal } from './answers.ts';
 import { byteTextOf, rowOf, selectionOf } from './byte_text.ts';
 import type { ApiParts } from './parts.ts';
 import { badRequest, bigintOf, jsonBody } from './request.ts';
@@ -39,10 +37,6 @@ export function addRowWriteRoutes(app: FastifyInstance, parts: ApiParts): void {
 /** Refuses unknown parameters: with a misspelt `columns`, a delete would take the whole row. */
 async function checkedBody(parts: ApiParts, request: FastifyRequest): Promise<Parameters> {
   parts.callerOf(request, true);
-  // A browser that was once given a password sends it with the requests of any page.
-  if (isCrossOrigin(request.raw)) {
-    throw new HttpRefusal(403, 'FORBIDDEN', 'pages of another origin may not change rows');
-  }
   const body = await jsonBody(request, BODY_BYTES_MAX);
   const known = ROUTE_PARAMETERS[request.routeOptions.url!]!.body!;
   const unknown =

@@ -1,6 +1,6 @@
 /** `GET /api/status`: health, memory, counters, request latency and slow requests. */
 import type { FastifyInstance } from 'fastify';
-import { REQUEST_BOUNDS_MS, SLOW_REQUEST_MS } from '../../request_log.ts';
+import { REQUEST_BOUNDS_MS } from '../../request_log.ts';
 import type { RequestLog } from '../../request_log.ts';
 import type { Caller } from './auth.ts';
 import type { ApiParts } from './parts.ts';
@@ -8,6 +8,7 @@ import type { StatusJson } from './shapes.ts';
 
 /** Routes that monitors poll, and streams, which last as long as their client wants. */
 const UNCOUNTED = ['/api/status', '/api/changes', '/api/admin/tasks'];
+const SLOW_SHOWN_MAX = 50;
 
 /** Adds the route, and counts the requests of all API routes in `requests`. */
 export function addStatusRoute(app: FastifyInstance, parts: ApiParts, requests: RequestLog): void {
@@ -19,7 +20,8 @@ export function addStatusRoute(app: FastifyInstance, parts: ApiParts, requests: 
     // Not Fastify's onResponse, which misses a request so slow that its client gave up.
     reply.raw.once('close', () => {
       const durationMs = clock.monotonicMs() - startMs;
-      if (!requests.count('http', durationMs)) return;
+      const route = `${request.method} ${request.routeOptions.url}`;
+      if (!requests.count('http', durationMs, route, reply.statusCode >= 400)) return;
       const operation = `${request.method} ${request.url}`;
       const table = (request.params as { table?: string }).table ?? null;
       requests.addSlow({ protocol: 'http', operation, table, client, durationMs });
@@ -60,14 +62,18 @@ function collectStatus(parts: ApiParts, requests: RequestLog, caller: Caller): S
     transactions: { open: transactions?.open ?? 0, prepared: transactions?.prepared ?? 0 },
     counters,
     requests: {
-      ...requests.counts,
+      rpc: requests.total('rpc'),
+      http: requests.total('http'),
       latency_bounds_ms: REQUEST_BOUNDS_MS,
       latency_counts: [...requests.buckets],
-      slow_ms: SLOW_REQUEST_MS,
-      slow: requests.slow.map(({ durationMs, finishedMs, ...request }) => ({
-        ...request,
-        duration_ms: durationMs,
-        finished_at: finishedMs,
+      slow_ms: requests.slowMs,
+      slow: requests.slow.slice(0, SLOW_SHOWN_MAX).map((request) => ({
+        protocol: request.protocol,
+        operation: request.operation,
+        table: request.table,
+        client: request.client,
+        duration_ms: request.durationMs,
+        finished_at: request.finishedMs,
       })),
     },
   };

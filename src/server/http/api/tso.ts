@@ -77,7 +77,7 @@ export function addTsoRoutes(app: FastifyInstance, parts: RouteParts, source: Ts
     if (master === null) return state(await source.snapshot());
     // A master without an id is not told that the request was forwarded.
     const path = master.id === undefined ? '/api/tso?local=true' : '/api/tso';
-    return withAddress(await forward(parts.env, master, request, { path }), master);
+    return withAddress(await forward(parts, master, request, { path }), master);
   });
   route('POST', async (request) => {
     const count = numberOf(await jsonBody(request, BODY_BYTES_MAX), 'count') ?? 1;
@@ -85,7 +85,7 @@ export function addTsoRoutes(app: FastifyInstance, parts: RouteParts, source: Ts
     const master = isForwardedTo(request, source.id) ? null : source.remoteMaster('POST');
     if (master !== null) {
       const call = { path: '/api/tso', body: { count } };
-      return withAddress(await forward(parts.env, master, request, call), master);
+      return withAddress(await forward(parts, master, request, call), master);
     }
     const { first, last } = await source.allocate(count);
     return success(`{"first":"${first}","last":"${last}"}`);

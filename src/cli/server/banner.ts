@@ -1,0 +1,96 @@
+/** The banner that `cellar serve` prints when it is ready, and the same facts as a line of JSON. */
+import type { SyncMeasure } from '../../io/index.ts';
+import type { Connection } from '../../model/index.ts';
+import type { RunningServer } from '../../server/index.ts';
+import { DEMO_TABLE } from '../demo/data.ts';
+import { describeHoldings } from '../demo/demo.ts';
+import { describeGateways } from '../gateway_options.ts';
+import { exposureWarnings } from '../listener_tls.ts';
+
+/** What an acknowledged commit survives, by durability. */
+const GUARANTEES: Readonly<Record<string, string>> = {
+  SKIP_WAL: 'commits are not logged: they are lost when the process ends',
+  ASYNC_WAL: 'a commit reaches the disk shortly after it is acknowledged',
+  SYNC_WAL: 'a commit survives a killed process, not a power cut',
+  FSYNC_WAL: 'a commit is on the disk before it is acknowledged',
+};
+
+export interface ListenerFacts {
+  readonly advertised: string | null;
+  readonly isDemo: boolean;
+  readonly tls: { readonly clientCa?: unknown } | undefined;
+  readonly allowedPaths: readonly string[];
+}
+
+/** Returns the lines under one label; none for no values. */
+const section = (label: string, values: readonly string[]): string[] =>
+  values.map((value, index) => `  ${(index === 0 ? label : '').padEnd(12)}${value}`);
+
+/** Returns the lines about the store. `sync` is null if the disk was not measured. */
+export async function describeStore(
+  connection: Connection,
+  sync: SyncMeasure | null,
+): Promise<string[]> {
+  const { data, durability } = connection.status();
+  const guarantee =
+    data === null
+      ? 'none: a store in memory is gone when the process ends'
+      : `${durability}: ${GUARANTEES[durability] ?? 'set by each table'}`;
+  return [
+    data === null ? 'Cellar: a store in memory' : `Cellar: the store in ${data}`,
+    ...section('durability', [guarantee]),
+    ...section('disk', sync === null ? [] : [describeSync(sync)]),
+    ...section('tables', await describeHoldings(connection)),
+  ];
+}
+
+function describeSync({ medianMs, reallySyncs }: SyncMeasure): string {
+  const took = `a write with its sync takes ${medianMs.toFixed(3)} ms`;
+  return reallySyncs
+    ? `${took}, so it reaches the disk`
+    : `${took}: too fast for any disk, so a power cut may lose what was acknowledged`;
+}
+
+/** Returns the lines about the listeners. */
+export function describeListeners(
+  { addresses, exposed }: RunningServer,
+  { advertised, isDemo, tls, allowedPaths }: ListenerFacts,
+): string[] {
+  const { rpc, zookeeper, http } = addresses;
+  const page = isDemo ? `#/rows?table=${DEMO_TABLE}` : '';
+  const clients = tls?.clientCa === undefined ? 'not required' : 'required';
+  return [
+    ...section('listening', [
+      ...(rpc === null ? [] : [`${rpc} for HBase RPC`]),
+      ...(zookeeper === null ? [] : [`${zookeeper} for ZooKeeper clients`]),
+      ...(http === null ? [] : [`${http} for HTTP (/health, /metrics, /api)`]),
+      ...describeGateways(addresses),
+    ]),
+    ...section('TLS', tls === undefined ? [] : [`on every port; client certificates ${clients}`]),
+    ...section('paths', allowedPaths),
+    ...section('advertised', advertised === null ? [] : [advertised]),
+    ...section('console', http === null ? [] : [`${http}/${page}`]),
+    ...exposureWarnings(exposed, ''),
+    ...section('stop', ['Ctrl-C; press it twice to exit at once']),
+  ];
+}
+
+/** Returns the line of `--json`, which programs parse. */
+export function readyLine(
+  { connection, addresses }: RunningServer,
+  advertised: string | null,
+  sync: SyncMeasure | null,
+): string {
+  const { data, durability, tables } = connection.status();
+  return JSON.stringify({
+    ready: true,
+    ...addresses,
+    advertised,
+    data,
+    durability,
+    syncMedianMs: sync === null ? null : Number(sync.medianMs.toFixed(3)),
+    reallySyncs: sync?.reallySyncs ?? null,
+    tables,
+    pid: process.pid,
+  });
+}

@@ -1,0 +1,58 @@
+/** The process around `cellar serve`, as a parameter, so that tests run the command in process. */
+import type { KnobSet } from '../../embedded/index.ts';
+import type { OpenOptions } from '../../engine/index.ts';
+import type { Env } from '../../io/index.ts';
+import type { Connection } from '../../model/index.ts';
+import { programName } from '../program_name.ts';
+
+/** How a store is opened; without a folder it is in memory. */
+export type OpenStore = (
+  dir?: string,
+  options?: OpenOptions & { readonly knobs?: KnobSet },
+) => Promise<Connection>;
+
+/** The process around the command. */
+export interface ServeHost {
+  readonly env: Env;
+  readonly open: OpenStore;
+  readonly stdout: { write(text: string): unknown };
+  readonly stderr: { write(text: string): unknown };
+  /** The terminal that standard error is, or null. */
+  readonly terminal: NodeJS.WriteStream | null;
+  /** Calls `task` at every request to stop (SIGINT, SIGTERM); returns a function that unsubscribes. */
+  onStop(task: () => void): () => void;
+  /** Calls `task` once standard input ends, as it does when the process at its other end is gone. */
+  onInputEnd(task: () => void): () => void;
+  /** Ends the process at once. */
+  exit(status: number): void;
+  /** How a user calls this program, e.g. `cellar`. */
+  readonly program: string;
+  /** Environment variables; absent: none. */
+  readonly variables?: Readonly<Record<string, string | undefined>>;
+}
+
+/** Returns the host for the running process. */
+export function processHost(env: Env, open: OpenStore): ServeHost {
+  return {
+    env,
+    open,
+    stdout: process.stdout,
+    stderr: process.stderr,
+    terminal: process.stderr.isTTY ? process.stderr : null,
+    onStop: (task) => {
+      process.on('SIGINT', task).on('SIGTERM', task);
+      return () => {
+        process.off('SIGINT', task).off('SIGTERM', task);
+      };
+    },
+    onInputEnd: (task) => {
+      process.stdin.once('end', task).once('error', task).resume();
+      return () => {
+        process.stdin.off('end', task).off('error', task).pause();
+      };
+    },
+    exit: (status) => process.exit(status),
+    program: programName(process.argv[1] ?? ''),
+    variables: process.env,
+  };
+}

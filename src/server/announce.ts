@@ -1,0 +1,49 @@
+/** Records in a data folder how its server is reached, for commands that find the folder locked. */
+import { StoreConnection } from '../embedded/index.ts';
+import { DiskFullException } from '../io/index.ts';
+import type { Connection } from '../model/index.ts';
+import type { ServerTls } from './tls.ts';
+
+/** A store whose folder lock can name the address of its server. */
+export interface Announcing {
+  /** Writes the address beside the lock of the data folder; null removes it. */
+  setAddress(address: string | null): Promise<void>;
+}
+
+/**
+ * Returns the file that holds the server's certificate while a folder is served with TLS. A command
+ * that can read the folder trusts exactly that certificate, whatever name it was issued for.
+ */
+export const servedCertificatePath = (folder: string): string => `${folder}/tmp/server.crt`;
+
+/** Records the address and the certificate; null removes either. */
+export async function announce(
+  connection: Connection,
+  address: string | null,
+  tls: ServerTls | null,
+): Promise<void> {
+  if (connection instanceof StoreConnection && !connection.service.isInMemory) {
+    await writeCertificate(connection, tls?.certificate ?? null);
+  }
+  if (isAnnouncing(connection)) await connection.setAddress(address);
+}
+
+async function writeCertificate({ service }: StoreConnection, pem: string | null): Promise<void> {
+  const { fs } = service.env;
+  const path = servedCertificatePath(service.layout.dir);
+  if ((await fs.stat(path)) !== null) await fs.remove(path);
+  if (pem === null) return;
+  try {
+    await fs.ensureFolder(service.layout.tmp);
+    const file = await fs.open(path, 'create');
+    await file.write(Buffer.from(pem), 0).finally(() => file.close());
+  } catch (error) {
+    // A server must start on a full disk, so that a table can be dropped.
+    if (!(error instanceof DiskFullException)) throw error;
+    await fs.remove(path);
+  }
+}
+
+function isAnnouncing(connection: Connection): connection is Connection & Announcing {
+  return 'setAddress' in connection && typeof connection.setAddress === 'function';
+}

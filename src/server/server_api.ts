@@ -1,0 +1,100 @@
+/** The public options and interface of a server. */
+import type { FastifyBaseLogger } from 'fastify';
+import type { GatewayLimits } from '../gateway/index.ts';
+import type { Env } from '../io/index.ts';
+import type { Connection } from '../model/index.ts';
+import type { ApiAuth, ApiOptions } from './http/api/index.ts';
+import type { HttpLimits } from './http/limits.ts';
+import type { HostPort } from './place.ts';
+import type { RpcLimits } from './rpc/limits.ts';
+import type { TlsOptions } from './tls.ts';
+
+/** Where one protocol listens. */
+export interface DoorOptions {
+  /** Default: the server's `host`. */
+  readonly host?: string;
+  /** 0 takes any free port. Default: HBase's. */
+  readonly port?: number;
+}
+
+export interface GatewayOptions extends DoorOptions {
+  readonly limits?: Partial<GatewayLimits>;
+}
+
+export interface ServerOptions {
+  /** The store to serve; close it after the server. Default: a new store in memory. */
+  readonly connection?: Connection;
+  readonly env?: Env;
+  /** Where to listen; default 127.0.0.1. */
+  readonly host?: string;
+  /**
+   * One port for RPC, ZooKeeper and HTTP, which are recognized by a client's first bytes; 0 takes any
+   * free port. Without it, only the protocols named below listen. If none is named, all share a free
+   * port.
+   */
+  readonly port?: number;
+  readonly rpc?: DoorOptions & { readonly limits?: Partial<RpcLimits> };
+  readonly zookeeper?: DoorOptions;
+  readonly http?: DoorOptions & {
+    readonly limits?: Partial<HttpLimits>;
+    /** The users and settings of the routes under /api. */
+    readonly api?: ApiOptions;
+    /** Lets administrators send RPC through the HTTP port. Default: true if RPC listens. */
+    readonly rpcTunnel?: boolean;
+  };
+  /** HBase's Thrift 1 API on a port of its own, 9090 by default. Absent: off. */
+  readonly thrift?: GatewayOptions;
+  /** HBase's Thrift 2 API, on port 9091 by default. Absent: off. */
+  readonly thrift2?: GatewayOptions;
+  /** HBase's REST API, on port 8080 by default. Absent: off. */
+  readonly rest?: GatewayOptions;
+  /** Users and tokens for HTTP, REST and `connect()`. Default: those of `http.api`. */
+  readonly auth?: ApiAuth;
+  /** TLS on every listener. */
+  readonly tls?: TlsOptions;
+  /**
+   * The folders in which requests may name paths: bulk loads, exports, imports, backups and forks.
+   * Default: any path may be read and written, but a bulk load removes no file.
+   */
+  readonly allowedPaths?: readonly string[];
+  /** A request that takes this long is logged and kept in the slow log. Default 100. */
+  readonly slowRequestMs?: number;
+  /** The address that clients are sent to. Default: the one that each client connected to. */
+  readonly advertise?: HostPort;
+  /** pino or alike. Absent: nothing is logged. */
+  readonly logger?: FastifyBaseLogger;
+}
+
+/** Where the server listens; null for a protocol that is off. */
+export interface ServerAddresses {
+  /** `host:port`. */
+  readonly rpc: string | null;
+  readonly zookeeper: string | null;
+  /** A URL. */
+  readonly http: string | null;
+  /** `host:port`; absent, like the next two, if the gateway is off. */
+  readonly thrift?: string;
+  readonly thrift2?: string;
+  /** A URL. */
+  readonly rest?: string;
+}
+
+export interface RunningServer extends AsyncDisposable {
+  readonly addresses: ServerAddresses;
+  /** The addresses that other machines can reach and use without a password or certificate. */
+  readonly exposed: readonly string[];
+  /** The store that it serves. */
+  readonly connection: Connection;
+  /** Sets the advertised address; null: the one that each client connected to. */
+  advertise(address: HostPort | null): void;
+  /** Names what the store holds now, so that `reset` can return to it. */
+  keepFixture(name: string): Promise<void>;
+  /**
+   * Returns to what the store held when the fixture was named or, without a name, to nothing: no tables, namespaces and
+   * snapshots. Undecided transactions are rolled back. Takes milliseconds; for use between tests, while nobody else works on
+   * the store. Throws IllegalArgumentException.
+   */
+  reset(fixture?: string): Promise<void>;
+  /** Lets running requests finish and stops listening. Idempotent; a store that was given stays open. */
+  close(): Promise<void>;
+}
