@@ -35,6 +35,8 @@ export default defineConfig({
     isolate: false,
     // Every core: by default one is left for the watcher, which half of a small machine is too much for.
     maxWorkers: '100%',
+    // Each run would otherwise transform all of src again.
+    experimental: { fsModuleCache: true },
     testTimeout: 60_000,
     hookTimeout: 60_000,
   },
