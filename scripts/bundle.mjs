@@ -25,6 +25,8 @@ const LATER = [
   'protobufjs',
   /^csv-parse/,
   'iconv-lite',
+  '@rgrove/parse-xml',
+  'negotiator',
 ];
 
 // Node's own are getters of the global object, which V8 calls at each use; `performance` even by way of its runtime.

@@ -1,6 +1,7 @@
 /** The gateways that a server or `cellar gateway` can open. Flags and the banner come from this list. */
 import type { Door } from '../door.ts';
 import type { GatewayContext } from './context.ts';
+import { RestDoor } from './rest/door.ts';
 
 export type GatewayName = 'thrift' | 'thrift2' | 'rest';
 
@@ -16,4 +17,12 @@ export interface GatewayKind {
   open(context: GatewayContext): Door;
 }
 
-export const GATEWAYS: readonly GatewayKind[] = [];
+export const GATEWAYS: readonly GatewayKind[] = [
+  {
+    name: 'rest',
+    title: 'REST',
+    defaultPort: 8080,
+    isHttp: true,
+    open: (context) => new RestDoor(context),
+  },
+];

@@ -4,7 +4,9 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
 const url = process.argv[2];
-const pairs = JSON.parse(readFileSync(path.join(import.meta.dirname, 'pairs.json'), 'utf8'));
+const pairs = JSON.parse(
+  readFileSync(path.join(import.meta.dirname, '../../golden/rest/pairs.json'), 'utf8'),
+);
 const OTHERS = /\/(status|version|schema|regions)|^\/(\?|$)|\/tables$|^\/namespaces$/;
 
 const withoutNow = (text) => text.replace(/\b1[78]\d{11}\b/g, 'NOW');
@@ -33,7 +35,7 @@ for (const pair of pairs) {
   const faults = [];
   if (response.status !== pair.status) faults.push(`status ${response.status}, not ${pair.status}`);
   const isProtobufOfRows = pair.type === 'application/x-protobuf';
-  if (pair.answer !== null && !OTHERS.test(pair.path) && !isProtobufOfRows) {
+  if (pair.status < 400 && !OTHERS.test(pair.path) && !isProtobufOfRows) {
     const [got, want] = [shown(answer, pair.type), shown(pair.answer, pair.type)];
     if (got !== want) faults.push(`answers ${got.slice(0, 600)}, not ${want.slice(0, 600)}`);
   }

@@ -1,0 +1,12 @@
+/** The dependencies that the REST resources share. */
+import type { PortableConnection } from '../../model/index.ts';
+import type { GatewayLimits } from '../limits.ts';
+
+export interface RestDependencies {
+  readonly connection: PortableConnection;
+  readonly limits: GatewayLimits;
+  /** The version of HBase that a Cellar store reports. Apache HBase is asked for its own. */
+  readonly hbaseVersion: string;
+  /** When the gateway started. */
+  readonly startedMs: number;
+}
