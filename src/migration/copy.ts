@@ -8,6 +8,8 @@ import type { Cell, ScanOptions, Scanner, TableSchema } from '../model/index.ts'
 /** The limits of one write. */
 export const BATCH_CELLS = 5_000;
 export const BATCH_BYTES: number = 2 * 1024 * 1024;
+/** How often a copy saves its position. */
+export const SAVE_EVERY_MS = 1_000;
 
 /** Reads every version, wide rows in parts, without filling the block cache. */
 export const EVERY_VERSION: ScanOptions = { versions: Infinity, batch: 1_000, cacheBlocks: false };

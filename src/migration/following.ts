@@ -9,6 +9,8 @@ export interface Following {
   /** The id of the peer on the cluster. */
   readonly peer: string;
   readonly tables: readonly string[];
+  /** The `--follow` address of a pull that has not enabled its peer yet; absent afterwards. */
+  readonly copyingFor?: string;
 }
 
 /** Returns null if the store follows no cluster. */

@@ -9,7 +9,7 @@ import type { CommitChange } from '../feed/index.ts';
 import { SnapshotTooOld, familySettings, isHiddenTable } from '../model/index.ts';
 import type { Cell } from '../model/index.ts';
 import { firstDifference } from './compare.ts';
-import { EVERY_VERSION, copyCells, passesOf } from './copy.ts';
+import { EVERY_VERSION, SAVE_EVERY_MS, copyCells, passesOf } from './copy.ts';
 import { MigrationException } from './errors.ts';
 import { FeedBatch, keyText } from './feed_batch.ts';
 import { readFollowing } from './following.ts';
@@ -17,7 +17,6 @@ import { markLog, nameOf, savePushState } from './push_state.ts';
 import type { PushState, PushedTable, SourceTable } from './push_state.ts';
 import { dropIfPresent, isOccupied, prepareEmpty, retentionOf, specOf } from './schemas.ts';
 
-const SAVE_EVERY_MS = 1_000;
 /** With more changed rows than this, a table is compared whole again. */
 const CHANGED_ROWS_MAX = 100_000;
 const ROWS_PER_GET = 200;

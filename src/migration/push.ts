@@ -9,6 +9,7 @@ import type { ClusterOptions } from './cluster_link.ts';
 import { awaitTransactions, freeze, thaw, writableTables } from './cutover.ts';
 import type { LocalStore } from './cutover.ts';
 import { MigrationException } from './errors.ts';
+import { exclusively } from './exclusive.ts';
 import { Mirror } from './mirror.ts';
 import { nameOf, newPushState, readPushState, removePushState } from './push_state.ts';
 import type { PushState } from './push_state.ts';
@@ -18,9 +19,6 @@ const CAUGHT_UP_MS = 1_000;
 /** Writers that are faster than the cluster must not put off the cut-over for ever. */
 const ROUNDS_MAX = 5;
 const TRANSACTION_WAIT_MS = 10_000;
-/** How long a push waits for an interrupted one to end. */
-const TURN_WAIT_MS = 2_000;
-const RUNNING = 'running push';
 
 export interface PushOptions extends WorkOptions {
   /** Default: all, including those that are created meanwhile. */
@@ -64,7 +62,7 @@ export async function pushStore(
   options: PushOptions = {},
 ): Promise<PushReport> {
   parseClusterUrl(url);
-  return exclusively(store, async () => {
+  return exclusively(store.server, 'push', async () => {
     const state = stateFor(store, url, options);
     if (state.cutoverTso !== null) {
       return { ...statusOf(state), copiedCells: 0, fedCells: 0, gaps: 0, recopied: [] };
@@ -96,7 +94,7 @@ export function pushStatus({ server }: LocalStore): PushStatus | null {
  * it is. Returns the status before; null if there was no push.
  */
 export function cancelPush(store: LocalStore): Promise<PushStatus | null> {
-  return exclusively(store, async () => {
+  return exclusively(store.server, 'push', async () => {
     const state = readPushState(store.server);
     if (state === null) return null;
     const status = statusOf(state);
@@ -111,24 +109,6 @@ function statusOf({ url, tables, frozen, cutoverTso }: PushState): PushStatus {
   const oldest = isCopied ? tables.map(({ tso }) => tso).reduce((a, b) => (a < b ? a : b)) : null;
   const tso = cutoverTso ?? oldest;
   return { url, tables: tables.map(nameOf).sort(), tso, isCutOver: cutoverTso !== null, frozen };
-}
-
-/** Runs `run` as the store's only push. A hold on the log that keeps nothing marks it. */
-async function exclusively<T>({ server }: LocalStore, run: () => Promise<T>): Promise<T> {
-  const { archive, env } = server;
-  const deadlineMs = env.clock.monotonicMs() + TURN_WAIT_MS;
-  while (archive.needs().some(({ owner }) => owner === RUNNING)) {
-    if (env.clock.monotonicMs() > deadlineMs) {
-      throw new MigrationException('a push of this store is running: wait for it, or interrupt it');
-    }
-    await env.timers.sleep(50);
-  }
-  const mark = archive.hold(2n ** 63n - 1n, RUNNING);
-  try {
-    return await run();
-  } finally {
-    mark.release();
-  }
 }
 
 /** Returns the state to resume, or a new one. Throws if the request does not fit it or the store. */

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { connect, encodeCellBlock } from '../../src/client/index.ts';
 import type { RawCell } from '../../src/client/index.ts';
 import { readFollowing } from '../../src/migration/following.ts';
@@ -40,6 +40,45 @@ describe('pull', TIMEOUT, () => {
     );
     await expect(pullTables(s.store, s.url, { range, follow })).rejects.toThrow('no key range');
     await expect(pullTables(s.store, s.url, { tables: [`${name}x`] })).rejects.toThrow(`${name}x`);
+  });
+
+  test('resumes the same pull, and no other', async () => {
+    await using s = await sides();
+    const { name } = s;
+    await s.cluster.admin.createTable({ name, families: ['f'] });
+    await fill(s.cluster.table(name), 300, 10_000);
+    const tables = [name];
+    const range = { prefix: 'r' };
+    // A pull saves its position once a second, so its first batch, 210 cells, is made to seem slow.
+    const clock = s.store.server.env.clock;
+    const realMs = clock.monotonicMs.bind(clock);
+    let skippedMs = 0;
+    using _clock = vi.spyOn(clock, 'monotonicMs').mockImplementation(() => realMs() + skippedMs);
+    const interrupt = async () => {
+      let cells = 0;
+      const { mutations } = s.store.service;
+      const write = mutations.mutateRow.bind(mutations);
+      using _writes = vi.spyOn(mutations, 'mutateRow').mockImplementation((...args) => {
+        if (++cells === 1) skippedMs += 1000;
+        if (cells > 220) throw new Error('cut');
+        return write(...args);
+      });
+      await expect(pullTables(s.store, s.url, { tables, range })).rejects.toThrow('cut');
+    };
+    await interrupt();
+    await s.reopen();
+    await expect(pullTables(s.store, s.url, { tables })).rejects.toThrow('--replace');
+    const resumed = await pullTables(s.store, s.url, { tables, range });
+    expect(resumed.tables).toEqual([{ table: name, cells: 91, isResumed: true }]);
+    const wanted = await dump(s.cluster.table(name));
+    expect(await dump(s.store.table(name))).toEqual(wanted);
+    await expect(pullTables(s.store, s.url, { tables, range })).rejects.toThrow('--replace');
+
+    await s.store.admin.truncateTable(name);
+    await interrupt();
+    await s.store.admin.truncateTable(name);
+    await pullTables(s.store, s.url, { tables, range });
+    expect(await dump(s.store.table(name))).toEqual(wanted);
   });
 
   test('leaves no peer behind when it fails', async () => {

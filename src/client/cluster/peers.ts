@@ -1,5 +1,5 @@
 /** The replication peers of a cluster, as far as `cellar pull --follow` manages its own. */
-import { encodeTableName } from '../../wire/index.ts';
+import { Fields, encodeTableName } from '../../wire/index.ts';
 import type { Limits } from '../options.ts';
 import { AdminCalls } from './admin_calls.ts';
 import type { Cluster } from './cluster.ts';
@@ -31,16 +31,24 @@ export class ReplicationPeers {
     );
   }
 
-  /** Removes the peer, if it exists. `id` must have no special character of a regular expression. */
-  remove(id: string): Promise<void> {
-    const request = { name: Buffer.from(id) };
-    return this.#run(`removing replication peer ${id}`, async (calls) => {
-      const { names } = await calls.read('ListReplicationPeers', request);
-      if (names.length > 0) await calls.procedure('RemoveReplicationPeer', request);
+  /** Returns null if there is no such peer. The master reads `id` as a regular expression. */
+  state(id: string): Promise<'enabled' | 'disabled' | null> {
+    return this.#run(`reading replication peer ${id}`, async (calls) => {
+      const [peer] = (await calls.read('ListReplicationPeers', { name: Buffer.from(id) })).names;
+      if (peer === undefined) return null;
+      return new Fields(peer).message(2)?.int(1, 0) === DISABLED ? 'disabled' : 'enabled';
     });
   }
 
-  #run(what: string, work: (calls: AdminCalls) => Promise<void>): Promise<void> {
+  /** Removes the peer, if it exists. */
+  async remove(id: string): Promise<void> {
+    if ((await this.state(id)) === null) return;
+    return this.#run(`removing replication peer ${id}`, (calls) =>
+      calls.procedure('RemoveReplicationPeer', { name: Buffer.from(id) }),
+    );
+  }
+
+  #run<T>(what: string, work: (calls: AdminCalls) => Promise<T>): Promise<T> {
     const cluster = this.#cluster;
     return cluster.session.run(what, this.#limits, (op) => work(new AdminCalls(cluster, op)));
   }

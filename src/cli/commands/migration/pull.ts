@@ -10,6 +10,7 @@ import type { Printer } from '../../output.ts';
 import { runOrAsk } from '../../task.ts';
 
 const PULL_HELP = `
+Repeat an interrupted pull to resume it.
 With --follow the cluster gets a replication peer for these tables, and ships their edits to the
 store's server at HOST:PORT, its ZooKeeper address. While that server is down, the cluster keeps
 its logs: remove a peer that you no longer need with --unfollow.
@@ -68,7 +69,7 @@ async function pull(
     mustExist: false,
   });
   if (report === null) return;
-  const lines = report.tables.map(({ table, cells }) => `Pulled ${cells} cell(s) of ${table}`);
+  const lines = report.tables.map(({ table, cells, isResumed }) => `Pulled ${cells} ${isResumed ? 'more ' : ''}cell(s) of ${table}`);
   if (report.peer !== null) {
     lines.push(`Following as peer ${report.peer}: keep the store served at ${follow}`);
   }
