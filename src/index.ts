@@ -357,5 +357,6 @@ export type {
   VerifyReport,
 } from './backup/index.ts';
 export { Backups } from './embedded/index.ts';
+export type { ServerBackups } from './embedded/index.ts';
 export { UnsupportedFormatException } from './codec/index.ts';
 export * from './deprecated.ts';

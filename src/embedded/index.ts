@@ -1,4 +1,5 @@
 export { Backups } from './backups.ts';
+export type { ServerBackups } from './served.ts';
 export { StoreConnection, open } from './open.ts';
 export type { StoreOptions } from './open.ts';
 export { OPEN_OPTIONS, findOption, optionValues, parseOptions } from './named_options.ts';

@@ -78,7 +78,24 @@ test('a transaction commits nothing after a bad write or a lost connection', asy
   expect(await table.count()).toBe(0);
 });
 
-test("the server's users guard the oracle, the feed and two-phase transactions", async () => {
+test('every method of an embedded store but getSync is there', async () => {
+  await using proxy = await proxiedServer();
+  await using db = await connectToCellar(proxy.url);
+  const methodsOf = (object: object | null): string[] =>
+    object === null || object === Object.prototype
+      ? []
+      : [...Object.getOwnPropertyNames(object), ...methodsOf(Object.getPrototypeOf(object))];
+  const missing = (local: object, remote: object) => methodsOf(local).filter((name) => !(name in remote));
+  const { store } = proxy;
+  // These expose the engine, which only its own process has.
+  expect(missing(store, db)).toEqual(['server', 'service', 'recovery', 'setAddress']);
+  expect(missing(store.admin, db.admin)).toEqual([]);
+  expect(missing(store.backups, db.backups)).toEqual([]);
+  expect(missing(store.xa, db.xa)).toEqual([]);
+  expect(missing(store.table('t'), db.table('t'))).toEqual(['getSync']);
+});
+
+test("the server's users guard the oracle, settings, backups and two-phase transactions", async () => {
   const auth = {
     users: [{ name: 'u', password: 'p' }],
     tokens: [{ name: 'a', token: 's', admin: true }],
@@ -86,7 +103,7 @@ test("the server's users guard the oracle, the feed and two-phase transactions",
   await using server = await startServer({ port: 0, http: { api: { auth } } });
   const allowed = async (credentials: object) => {
     await using db = await connectToCellar(`hbase+rpc://${server.addresses.rpc}`, { credentials });
-    const calls = [db.admin.listTables(), db.transactions.list(), db.tso()];
+    const calls = [db.admin.listTables(), db.transactions.list(), db.tso(), db.knobs(), db.backups.import('relative')];
     return await Promise.all(
       calls.map((call) =>
         call.then(
@@ -97,7 +114,7 @@ test("the server's users guard the oracle, the feed and two-phase transactions",
     );
   };
   const refused = 'AuthenticationException';
-  expect(await allowed({})).toEqual([true, refused, refused]);
-  expect(await allowed({ user: 'u', password: 'p' })).toEqual([true, true, refused]);
-  expect(await allowed({ token: 's' })).toEqual([true, true, true]);
+  expect(await allowed({})).toEqual([true, refused, refused, refused, refused]);
+  expect(await allowed({ user: 'u', password: 'p' })).toEqual([true, true, refused, refused, refused]);
+  expect(await allowed({ token: 's' })).toEqual([true, true, true, true, 'IllegalArgumentException']);
 });

@@ -26,6 +26,7 @@ import type { ReadableTransactions } from '../../model/transaction_handle.ts';
 import type { ClusterConnection } from '../cluster/connection.ts';
 import { parseLimits } from '../options.ts';
 import type { OperationLimits } from '../options.ts';
+import { serverBackups } from './backups.ts';
 import type { Invoker } from './invoker.ts';
 import { sendableRead } from './reads.ts';
 import { serverReads, serverTable } from './table.ts';
@@ -127,11 +128,13 @@ export class CellarConnection implements ServerConnection {
   readonly xa: XaResource;
   readonly native: ClusterConnection;
   readonly transactions: ReadableTransactions;
+  readonly backups: ServerConnection['backups'];
   readonly #invoker: Invoker;
 
   constructor(invoker: Invoker, native: ClusterConnection, serverId: string) {
     this.#invoker = invoker;
     this.native = native;
+    this.backups = serverBackups(invoker);
     this.admin = invoker.proxy<Admin>(['admin'], ADMIN_METHODS);
     this.xa = invoker.proxy<XaResource>(['xa'], XA_METHODS);
     this.transactions = {
@@ -174,6 +177,14 @@ export class CellarConnection implements ServerConnection {
 
   status(): Promise<StoreStatus> {
     return this.#invoker.read(CONNECTION, 'status');
+  }
+
+  knobs(): ReturnType<ServerConnection['knobs']> {
+    return this.#invoker.read(CONNECTION, 'knobs');
+  }
+
+  setKnob(name: string, value: unknown, options?: { keep?: boolean }): Promise<void> {
+    return this.#invoker.write(CONNECTION, 'setKnob', name, value, options);
   }
 
   httpUrl(): Promise<string | null> {

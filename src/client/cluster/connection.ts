@@ -67,6 +67,8 @@ const CELLAR_METHODS: Readonly<Record<string, string>> = {
   listPins: 'use admin.listSnapshots',
   releasePin: 'use admin.deleteSnapshot',
   status: "use the master's metrics",
+  knobs: "read the servers' configuration",
+  setKnob: "change the servers' configuration",
   sync: 'write with the durability FSYNC_WAL',
   transact: 'use table.transact within one region',
 };
@@ -75,6 +77,7 @@ const CELLAR_MEMBERS: Readonly<Record<string, string>> = {
   transaction: 'it has no two-phase transactions',
   transactions: 'it has no two-phase transactions',
   xa: 'it has no two-phase transactions',
+  backups: 'use admin.snapshot, or cellar export and import',
   changes: "use HBase's replication",
 };
 

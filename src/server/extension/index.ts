@@ -1,7 +1,7 @@
 /**
  * CellarService: the embedded API for `connect()`. `wire/extension` describes the messages. Only the
  * listed methods can be called. Where the server has users or tokens, they guard the same things as
- * over HTTP: the oracle, the change feed and two-phase transactions.
+ * over HTTP: the oracle, settings, backups, the change feed and two-phase transactions.
  */
 import { AuthenticationException } from '../../client/index.ts';
 import type { StoreConnection } from '../../embedded/index.ts';
@@ -20,7 +20,7 @@ import type { RpcAnswer, RpcCall, RpcPeer, RpcService, ServerParts } from '../rp
 import { TABLE, callMethod, methodNames } from './methods.ts';
 import { ClientSession } from './session.ts';
 
-const CONNECTION = methodNames('tso files regions status sync listPins releasePin');
+const CONNECTION = methodNames('tso files regions status sync listPins releasePin knobs setKnob');
 const ADMIN = methodNames(`createNamespace dropNamespace listNamespaces createTable alterTable
   addFamily modifyFamily dropFamily enableTable disableTable isEnabled truncateTable dropTable
   tableExists describeTable flush compact snapshot listSnapshots deleteSnapshot cloneSnapshot
@@ -29,7 +29,8 @@ const ADMIN = methodNames(`createNamespace dropNamespace listNamespaces createTa
 const TRANSACTIONS = methodNames('begin load prepare commit rollback status list fence');
 const XA = methodNames('start end load prepare commit rollback forget recover');
 const SESSION = methodNames(`scanOpen scanNext pin openPin feedOpen feedNext transactBegin
-  transactCall transactEnd reporting release`);
+  transactCall transactEnd reporting taskOpen taskNext release`);
+const FOR_ADMINISTRATORS = methodNames('tso knobs setKnob taskOpen');
 
 const METHODS: ReadonlySet<unknown> = new Set([
   ...[CONNECTION, ADMIN, TRANSACTIONS, XA, SESSION, TABLE].flatMap((names) => [...names]),
@@ -78,6 +79,7 @@ export function extensionService(parts: ServerParts, auth: ApiAuth | undefined):
       const invocation = readInvocation(call);
       logged = describeInvocation(invocation);
       if (!authenticator.isOpen) await authorize(authenticator, invocation);
+      else if (invocation.method === 'taskOpen') requireLocal(call.peer);
       return { message: encodeValues([true, await dispatch(call, invocation)]), ...logged };
     } catch (error) {
       if (!(error instanceof StoreException))
@@ -99,7 +101,7 @@ function readInvocation(call: RpcCall): Invocation {
 
 /** Returns how the request log names the call. */
 function describeInvocation({ table, method }: Invocation): Partial<RpcAnswer> {
-  if (method === 'feedNext') return { operation: null };
+  if (method === 'feedNext' || method === 'taskNext') return { operation: null };
   const operation = METHODS.has(method) ? (method as string) : 'unknown';
   return typeof table === 'string' ? { operation, table } : { operation };
 }
@@ -117,15 +119,23 @@ function callTransactions(
   return callMethod(transactions, TRANSACTIONS, method, args);
 }
 
+/** Tasks write the server's files, and the RPC port is often open where the HTTP port is not. */
+function requireLocal({ remoteAddress }: RpcPeer): void {
+  if (/^(?:::1$|(?:::ffff:)?127\.)/.test(remoteAddress)) return;
+  throw new AuthenticationException(
+    'a server without users runs backups only for clients on its own machine: configure an administrator, and pass the option credentials to connect',
+  );
+}
+
 async function authorize(
   authenticator: Authenticator,
   { authorization: header, kind, method }: Invocation,
 ): Promise<void> {
-  const needsAdmin = method === 'tso';
+  const needsAdmin = FOR_ADMINISTRATORS.has(method);
   if (!needsAdmin && kind !== 'transactions' && kind !== 'xa' && method !== 'feedOpen') return;
   const caller = await authenticator.authenticate(typeof header === 'string' ? header : undefined);
   if (caller !== null && (caller.isAdmin || !needsAdmin)) return;
   throw new AuthenticationException(
-    `${shown(method)} needs ${needsAdmin ? 'an administrator' : 'a user'} of this server: pass the option credentials to connect`,
+    `${shown(method === 'taskOpen' ? 'backups' : method)} needs ${needsAdmin ? 'an administrator' : 'a user'} of this server: pass the option credentials to connect`,
   );
 }

@@ -1,4 +1,4 @@
-/** The scanners, pins, feeds and transactions of one client socket. They end when it closes. */
+/** The scanners, pins, feeds, tasks and transactions of one client socket. They end with it. */
 import { isBytes } from '../../io/index.ts';
 import { ConnectionException } from '../../client/index.ts';
 import type { Change, ChangesOptions } from '../../feed/index.ts';
@@ -13,15 +13,16 @@ import type {
   TransactOptions,
   TransactTarget,
 } from '../../model/index.ts';
-import type { QueuedWrite, TransactStep } from '../../wire/extension/index.ts';
+import type { QueuedWrite, TaskStep, TransactStep } from '../../wire/extension/index.ts';
 import type { ServerParts } from '../rpc/service.ts';
 import { TABLE, callMethod } from './methods.ts';
+import { PolledTask } from './task.ts';
 import { DrivenTransaction } from './transact.ts';
 
 const PAGE_ROWS = 10_000;
 const PAGE_CHANGES = 1000;
 const PAGE_CHANGE_CELLS = 10_000;
-const FEED_WAIT_MS_MAX = 10_000;
+const WAIT_MS_MAX = 10_000;
 
 interface Resource {
   close(): unknown;
@@ -157,7 +158,7 @@ export class ClientSession {
       feed.next ??= feed.changes.next();
       const step = await this.#within(
         feed.next,
-        page.length === 0 ? Math.min(waitMs, FEED_WAIT_MS_MAX) : 0,
+        page.length === 0 ? Math.min(waitMs, WAIT_MS_MAX) : 0,
       ).catch(
         // The changes before a failure go out first; the next call meets it again.
         (error: unknown) => (page.length === 0 ? Promise.reject(error as Error) : null),
@@ -169,6 +170,20 @@ export class ClientSession {
       if (step.value.kind === 'commit') cells += step.value.cells.length;
     }
     return page;
+  }
+
+  taskOpen(request: unknown): string {
+    const id = this.#newId('task');
+    this.#keep(id, new PolledTask(this.#parts.connection, request));
+    return id;
+  }
+
+  /** Waits at most `waitMs` for the task to end. Throws the task's error. */
+  async taskNext(id: string, waitMs: number, stop: boolean): Promise<TaskStep> {
+    const task = this.#find<PolledTask>('task', id);
+    if (stop) task.close();
+    const end = await this.#within(task.ended, Math.min(waitMs, WAIT_MS_MAX));
+    return { figures: task.figures, isDone: end !== null, result: end?.result };
   }
 
   async #within<T>(work: Promise<T>, ms: number): Promise<T | null> {

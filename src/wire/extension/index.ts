@@ -30,3 +30,10 @@ export type TransactStep =
   | { readonly state: 'work'; readonly id: string }
   | { readonly state: 'failed' }
   | { readonly state: 'committed'; readonly tso: bigint | null; readonly attempts: number };
+
+/** The state of a task of `backups`: its latest progress and, once it is done, its result. */
+export interface TaskStep {
+  readonly figures: object | null;
+  readonly isDone: boolean;
+  readonly result: unknown;
+}

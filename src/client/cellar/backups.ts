@@ -1,0 +1,44 @@
+/** Exports, imports, backups, restores and forks that a Cellar server runs for its client. */
+import { requireObject } from '../../model/index.ts';
+import type { TaskStep } from '../../wire/extension/index.ts';
+import type { ServerConnection } from './connection.ts';
+import type { Invoker } from './invoker.ts';
+
+const SESSION = ['session'] as const;
+const POLL_MS = 250;
+
+/** The options that stay on the client, since they are code. */
+interface Callbacks {
+  readonly onProgress?: (figures: never) => void;
+  readonly isStopped?: () => boolean;
+  readonly logger?: unknown;
+}
+
+/** Returns the methods. The time limit applies to each poll, so a task may take any time. */
+export function serverBackups(invoker: Invoker): ServerConnection['backups'] {
+  const run = async <T>(task: object, given: Callbacks = {}): Promise<T> => {
+    requireObject(given, 'options');
+    const { onProgress, isStopped, ...options } = given as Callbacks;
+    // The server writes to its own log.
+    delete options.logger;
+    const id = await invoker.write<string>(SESSION, 'taskOpen', { ...task, options });
+    try {
+      const waitMs = Math.min(invoker.limits.timeoutMs / 2, POLL_MS);
+      for (;;) {
+        const stop = isStopped?.() === true;
+        const step = await invoker.write<TaskStep>(SESSION, 'taskNext', id, waitMs, stop);
+        if (step.figures !== null) onProgress?.(step.figures as never);
+        if (step.isDone) return step.result as T;
+      }
+    } finally {
+      await invoker.release(id);
+    }
+  };
+  return {
+    export: (tables, out, options) => run({ task: 'export', tables, out }, options),
+    import: (dir, options) => run({ task: 'import', dir }, options),
+    create: (dest, options) => run({ task: 'backup', dest }, options),
+    restore: (dest, options) => run({ task: 'restore', dest }, options),
+    fork: (dir, options) => run({ task: 'fork', dir }, options),
+  };
+}

@@ -1,0 +1,33 @@
+/** A method of `backups` that runs for a client, which polls for its progress and its result. */
+import type { WorkFigures } from '../../backup/index.ts';
+import type { StoreConnection } from '../../embedded/index.ts';
+import { IllegalArgumentException } from '../../model/index.ts';
+import { runTask, taskOf } from '../../tasks/index.ts';
+
+const KINDS: ReadonlySet<string> = new Set(['export', 'import', 'backup', 'restore', 'fork']);
+
+export class PolledTask {
+  /** Settles as the task does. */
+  readonly ended: Promise<{ readonly result: unknown }>;
+  figures: WorkFigures | null = null;
+  #isStopped = false;
+
+  /** Starts the task. Throws IllegalArgumentException for another kind or a relative path. */
+  constructor(connection: StoreConnection, request: unknown) {
+    const task = taskOf(request);
+    if (!KINDS.has(task.task)) {
+      throw new IllegalArgumentException(`the task ${task.task} is served over HTTP only`);
+    }
+    this.ended = runTask(connection, task, {
+      isStopped: () => this.#isStopped,
+      onProgress: (figures) => (this.figures = figures),
+    }).then((result) => ({ result }));
+    // The client may be gone before it polls.
+    this.ended.catch(() => undefined);
+  }
+
+  /** Asks the task to stop. It undoes its partial work and fails with InterruptedIOException. */
+  close(): void {
+    this.#isStopped = true;
+  }
+}
