@@ -6,6 +6,8 @@ import type { PortableTable } from '../../src/index.ts';
 import { ROUNDS, sharedCluster } from './shared_cluster.ts';
 
 const CALL_TIMEOUT_MS = 3000;
+/** In HBase 2.4 only a master is a registry. */
+const REGISTRY_SERVER = process.env['HBASE_VERSION']?.startsWith('2.4') === true ? 0 : 2;
 const GROUPS = ['1', '3', '5', '7'];
 const FIXED = GROUPS.flatMap((group) =>
   Array.from({ length: 50 }, (_, i) => `${group}-fixed-${100 + i}`),
@@ -112,7 +114,7 @@ test('no acknowledged write is lost, no scan skips or repeats, counters are exac
   const options = { callTimeoutMs: CALL_TIMEOUT_MS, connectTimeoutMs: 30_000 };
   const dbs = [
     await connect(`hbase+zk://${cluster.zookeeper}/hbase`, options),
-    await connect(`hbase+rpc://${cluster.servers[2]}`, options),
+    await connect(`hbase+rpc://${cluster.servers[REGISTRY_SERVER]}`, options),
   ];
   await using admin = await connect(`hbase+rpc://${cluster.servers[0]}`);
   await admin.admin.createTable({ name: 't', families: ['f', 's'], SPLITS: ['2', '4', '6'] });

@@ -1,6 +1,6 @@
 /**
  * One cluster of three region servers for all test files. Vitest's main process starts it and takes
- * its commands on a Unix socket. The tests find both in CELLAR_HBASE and CELLAR_CLUSTER.
+ * its commands on a Unix socket. The tests find both in CELLAR_CLUSTER.
  */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -32,10 +32,6 @@ export async function setup(): Promise<(() => Promise<void>) | undefined> {
   await once(server.listen(control), 'listening');
   const { servers, zookeeper } = cluster;
   process.env['CELLAR_CLUSTER'] = JSON.stringify({ servers, zookeeper, control });
-  const isZooKeeper = process.env['CLUSTER_REGISTRY'] === 'zk';
-  process.env['CELLAR_HBASE'] = isZooKeeper
-    ? `hbase+zk://${zookeeper}/hbase`
-    : `hbase+rpc://${servers[0]}`;
   return async () => {
     server.close();
     rmSync(folder, { recursive: true });

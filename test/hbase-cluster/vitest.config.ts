@@ -1,22 +1,23 @@
 /**
- * `npm run test:cluster`. These tests start JVMs, so no other configuration includes them. The
+ * `npm run test:cluster`. These tests start JVMs, so the root configuration leaves them out. The
  * projects run one after the other on one cluster; `--project NAME` selects one.
  */
 import { defineConfig } from 'vitest/config';
 import { ROUNDS } from './shared_cluster.ts';
 
-const SHORT = {
-  api: ['test/client/{parity,docs}.slow.test.ts', 'test/migration/{pull,docs}.slow.test.ts'],
-  faults: ['test/hbase-cluster/faults.cluster.ts'],
-};
+const API = ['test/client/{parity,docs}.slow.test.ts', 'test/migration/pull.slow.test.ts'];
+const FAULTS = ['test/hbase-cluster/faults.cluster.ts'];
+const PAGES = 'test/hbase-cluster/pages.cluster.ts';
 
+const SHORT = { rpc: [...API, PAGES], faults: FAULTS };
 const LONG = {
-  api: [
-    ...SHORT.api,
+  rpc: [
+    ...API,
     'test/client/{conformance,copying}.test.ts',
     'test/{migration/push,cli/targets}.slow.test.ts',
   ],
-  faults: SHORT.faults,
+  zk: [...API, PAGES],
+  faults: FAULTS,
   migration: ['test/hbase-cluster/migration.cluster.ts'],
   oracle: ['test/tso/failover.slow.test.ts'],
 };
@@ -29,7 +30,8 @@ export default defineConfig({
         name,
         include,
         sequence: { groupOrder },
-        env: { TSO_FAULTS: process.env['TSO_FAULTS'] ?? '50' },
+        setupFiles: 'test/hbase-cluster/registry.ts',
+        env: { CLUSTER_REGISTRY: name, TSO_FAULTS: process.env['TSO_FAULTS'] ?? '50' },
         // The files mostly wait for the master's procedures.
         maxWorkers: 4,
         pool: 'threads',

@@ -1,28 +1,11 @@
-import { readFileSync } from 'node:fs';
-import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { open } from '../../src/embedded/index.ts';
-import { startServer } from '../../src/server/index.ts';
 import { taskOf } from '../../src/tasks/index.ts';
-import { CliHarness, masked, words } from '../cli/support.ts';
+import { CliHarness, words } from '../cli/support.ts';
 import { OWN_PORTS, onServer } from '../cli/target_support.ts';
 import { TIMEOUT, dump, fill, sides } from './support.ts';
 
 describe('cellar push and pull', TIMEOUT, () => {
-  test('the first example of docs/migration.md prints what the page shows', async () => {
-    const page = readFileSync(path.join(import.meta.dirname, '../../docs/migration.md'), 'utf8');
-    const example = page.split('```console\n')[1]!.split('```')[0]!;
-    await using server = await startServer();
-    const url = `hbase+rpc://${server.addresses.rpc}`;
-    const cli = new CliHarness(open);
-    let transcript = '';
-    for (const [line, command] of example.matchAll(/^\$ cellar (.*)$/gm)) {
-      const { stdout } = await cli.run(words(command!.replace('$CLUSTER', url)));
-      transcript += `${line}\n${stdout.replace(url, '$CLUSTER')}`;
-    }
-    expect(masked(transcript)).toBe(masked(example));
-  });
-
   test('work on a served store', async () => {
     await using s = await sides();
     await using served = await onServer(OWN_PORTS);

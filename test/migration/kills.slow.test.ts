@@ -1,56 +1,12 @@
 /** A push under a writer, while its command, its store's server and the receiving server are killed. */
-import { spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import os from 'node:os';
-import path from 'node:path';
-import { createInterface } from 'node:readline';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { HBASE_URL, dropAll } from '../client/support/backends.ts';
+import { PATIENT, kill, scratchFolder, serve, start } from './processes.ts';
 import { dump, fill, mixedWrite, uniqueName } from './support.ts';
 
-const CLI = path.resolve(import.meta.dirname, '../../dist/cli/main.cjs');
-const PATIENT = { timeout: 90_000, interval: 20 };
-
-async function kill(child: ChildProcess): Promise<void> {
-  if (child.exitCode === null && child.signalCode === null && child.kill('SIGKILL')) {
-    await once(child, 'exit');
-  }
-}
-
-function start(...words: string[]) {
-  const child = spawn(process.execPath, [CLI, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
-  onTestFinished(() => kill(child));
-  let errors = '';
-  child.stderr.on('data', (piece) => (errors += piece));
-  const lines = createInterface(child.stdout);
-  const line = Promise.race([once(lines, 'line'), once(child, 'close')]);
-  const json = async () => {
-    const [text] = await line;
-    if (typeof text !== 'string') throw new Error(`${words.join(' ')}: ${errors}`);
-    return JSON.parse(text);
-  };
-  return { child, json };
-}
-
-/** A server that comes back on the same port after a kill. */
-async function serve(data: string) {
-  const words = (port: string) => ['serve', '--data', data, '--port', port, '--json'];
-  let running = start(...words('0'));
-  const { rpc } = await running.json();
-  const restart = async () => {
-    await kill(running.child);
-    running = start(...words(rpc.split(':')[1]));
-    await running.json();
-  };
-  return { url: `hbase+rpc://${rpc}`, restart };
-}
-
 test('a push under a writer and kills ends equal', { timeout: 280_000 }, async () => {
-  const top = mkdtempSync(path.join(os.tmpdir(), 'cellar-push-'));
-  onTestFinished(() => rmSync(top, { recursive: true }));
+  const top = scratchFolder();
   const [source, target] = await Promise.all([
     serve(`${top}/source`),
     HBASE_URL === undefined ? serve(`${top}/target`) : { url: HBASE_URL, restart: async () => {} },
