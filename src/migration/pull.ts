@@ -89,7 +89,10 @@ async function pullFrom(sides: Sides, url: string, options: PullOptions): Promis
     await checkTable(store, copies.at(-1)!, options);
   }
   const begun = copies.filter(({ remaining }) => remaining === null);
-  await removePositions(server, begun.map(({ source }) => source.name));
+  await removePositions(
+    server,
+    begun.map(({ source }) => source.name),
+  );
   const tables: PulledTable[] = [];
   const copyAll = async (): Promise<void> => {
     for (const copy of copies) tables.push(await copyTable(sides, copy));
@@ -107,7 +110,11 @@ async function hasOwnPeer({ store, cluster }: Sides, wanted: Following): Promise
   const saved = readFollowing(store.server);
   if (saved === null) return false;
   const { url, peer, tables, copyingFor } = saved;
-  if (url === wanted.url && copyingFor === wanted.copyingFor && tables.join() === wanted.tables.join()) {
+  if (
+    url === wanted.url &&
+    copyingFor === wanted.copyingFor &&
+    tables.join() === wanted.tables.join()
+  ) {
     return (await cluster.peers.state(peer)) !== null;
   }
   throw new MigrationException(

@@ -27,7 +27,9 @@ function fingerprint({ manifest, catalog }: RegionServer, request: PullRequest):
   const id = catalog.find(source.name)?.id ?? null;
   const local = [...manifest.all('table')].find((table) => table.id === id);
   const families = source.families.map((family) => [family.name, retentionOf(family)]);
-  return JSON.stringify(plainOf([url, range, families, id, local?.schemas.at(-1)?.familyIds ?? null]));
+  return JSON.stringify(
+    plainOf([url, range, families, id, local?.schemas.at(-1)?.familyIds ?? null]),
+  );
 }
 
 /** Returns the scans that remain of this very copy; null if it has to begin. */

@@ -22,9 +22,14 @@ test('backups and settings', async () => {
   await db.backups.import(at('export'), { create: true, rename: { t: 'imported' } });
   await db.backups.create(at('backups'));
   await db.backups.restore(at('backups'), { tables: ['t'], rename: { t: 'restored' } });
-  expect((await db.backups.fork(at('fork'))).tables).toEqual(expect.arrayContaining(['imported', 'restored']));
+  expect((await db.backups.fork(at('fork'))).tables).toEqual(
+    expect.arrayContaining(['imported', 'restored']),
+  );
   for (const name of ['imported', 'restored']) expect(await store.table(name).count()).toBe(1);
-  const stopped = db.backups.export(null, at('no'), { bytesPerSecondMax: 1, isStopped: () => true });
+  const stopped = db.backups.export(null, at('no'), {
+    bytesPerSecondMax: 1,
+    isStopped: () => true,
+  });
   await expect(stopped).rejects.toMatchObject({ code: 'InterruptedIOException' });
 
   await db.setKnob('txn_intent_wait_ms', 123);
@@ -32,4 +37,3 @@ test('backups and settings', async () => {
   expect(store.knobs().find(({ name }) => name === 'txn_intent_wait_ms')?.value).toBe(123);
   await expect(db.setKnob('nope', 1)).rejects.toMatchObject({ code: 'IllegalArgumentException' });
 });
-

@@ -85,7 +85,8 @@ test('every method of an embedded store but getSync is there', async () => {
     object === null || object === Object.prototype
       ? []
       : [...Object.getOwnPropertyNames(object), ...methodsOf(Object.getPrototypeOf(object))];
-  const missing = (local: object, remote: object) => methodsOf(local).filter((name) => !(name in remote));
+  const missing = (local: object, remote: object) =>
+    methodsOf(local).filter((name) => !(name in remote));
   const { store } = proxy;
   // These expose the engine, which only its own process has.
   expect(missing(store, db)).toEqual(['server', 'service', 'recovery', 'setAddress']);
@@ -103,7 +104,13 @@ test("the server's users guard the oracle, settings, backups and two-phase trans
   await using server = await startServer({ port: 0, http: { api: { auth } } });
   const allowed = async (credentials: object) => {
     await using db = await connectToCellar(`hbase+rpc://${server.addresses.rpc}`, { credentials });
-    const calls = [db.admin.listTables(), db.transactions.list(), db.tso(), db.knobs(), db.backups.import('relative')];
+    const calls = [
+      db.admin.listTables(),
+      db.transactions.list(),
+      db.tso(),
+      db.knobs(),
+      db.backups.import('relative'),
+    ];
     return await Promise.all(
       calls.map((call) =>
         call.then(
@@ -115,6 +122,18 @@ test("the server's users guard the oracle, settings, backups and two-phase trans
   };
   const refused = 'AuthenticationException';
   expect(await allowed({})).toEqual([true, refused, refused, refused, refused]);
-  expect(await allowed({ user: 'u', password: 'p' })).toEqual([true, true, refused, refused, refused]);
-  expect(await allowed({ token: 's' })).toEqual([true, true, true, true, 'IllegalArgumentException']);
+  expect(await allowed({ user: 'u', password: 'p' })).toEqual([
+    true,
+    true,
+    refused,
+    refused,
+    refused,
+  ]);
+  expect(await allowed({ token: 's' })).toEqual([
+    true,
+    true,
+    true,
+    true,
+    'IllegalArgumentException',
+  ]);
 });

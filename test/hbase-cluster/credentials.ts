@@ -25,8 +25,11 @@ export function makeCertificates(folder: string): string[] {
   const local = '-addext subjectAltName=DNS:localhost,IP:127.0.0.1';
   run(request('ca'));
   run(`${request('stranger')} ${local}`);
-  for (const name of ['server', 'client']) run(`${request(name)} ${local} -CA ca.pem -CAkey ca.key`);
-  run(`openssl pkcs12 -export -in server.pem -inkey server.key -out keys.p12 -passout pass:${PASSWORD}`);
+  for (const name of ['server', 'client'])
+    run(`${request(name)} ${local} -CA ca.pem -CAkey ca.key`);
+  run(
+    `openssl pkcs12 -export -in server.pem -inkey server.key -out keys.p12 -passout pass:${PASSWORD}`,
+  );
   run(`keytool -importcert -noprompt -file ca.pem -keystore trust.p12 -storepass ${PASSWORD}`);
   return [
     'hbase.server.netty.tls.enabled=true',

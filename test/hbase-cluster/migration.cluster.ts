@@ -152,7 +152,18 @@ test('a follower ends equal after kills during its copy and afterwards', async (
   const here = local.table(name);
   const writer = startWriter(there);
   const pull = (...more: string[]) =>
-    start('pull', url, '--data', data, '--tables', name, '--follow', follower.address, '--json', ...more);
+    start(
+      'pull',
+      url,
+      '--data',
+      data,
+      '--tables',
+      name,
+      '--follow',
+      follower.address,
+      '--json',
+      ...more,
+    );
   try {
     const first = pull('--bandwidth', '20k');
     await arrival(here, 'r2000');

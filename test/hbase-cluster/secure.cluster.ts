@@ -33,7 +33,11 @@ interface Setup {
 function cellar(line: string, { registry, cli = CLI, variables }: Setup) {
   const url = `hbase+${registry}://${registry === 'zk' ? cluster.zookeeper : cluster.servers[0]}`;
   const args = [cli, ...line.replace('URL', url).split(' ')];
-  const options = { cwd: folder, env: { ...process.env, ...variables }, timeout: COMMAND_TIMEOUT_MS };
+  const options = {
+    cwd: folder,
+    env: { ...process.env, ...variables },
+    timeout: COMMAND_TIMEOUT_MS,
+  };
   return new Promise<string>((resolve) => {
     const child = execFile(process.execPath, args, options, (_, stdout, stderr) =>
       resolve(`${child.exitCode} ${stdout}${stderr}`),
@@ -69,13 +73,18 @@ describe('a cluster that requires TLS', () => {
   });
 
   describe.each(REGISTRIES)('by hbase+%s', (registry) => {
-    test('serves a client with a certificate', () => expectToWork(`tls_${registry}`, TLS, { registry }));
+    test('serves a client with a certificate', () =>
+      expectToWork(`tls_${registry}`, TLS, { registry }));
 
     test.each([
       ['no TLS', '', /requires TLS/],
       ['no certificate', '--tls-ca ca.pem', /cert and key/],
       ['an unknown certificate', TLS.replaceAll('client', 'stranger'), /cert and key/],
-      ['another authority', TLS.replace('ca.pem', 'stranger.pem'), /TLS with .* failed: .*certificate/],
+      [
+        'another authority',
+        TLS.replace('ca.pem', 'stranger.pem'),
+        /TLS with .* failed: .*certificate/,
+      ],
     ])('names the cause for %s', (_, flags, cause) => expectRefusal(flags, { registry }, cause));
   });
 });

@@ -53,4 +53,3 @@ export async function serve(data: string) {
   };
   return { url: `hbase+rpc://${rpc}`, address: rpc as string, restart };
 }
-

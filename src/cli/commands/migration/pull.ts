@@ -69,7 +69,10 @@ async function pull(
     mustExist: false,
   });
   if (report === null) return;
-  const lines = report.tables.map(({ table, cells, isResumed }) => `Pulled ${cells} ${isResumed ? 'more ' : ''}cell(s) of ${table}`);
+  const lines = report.tables.map(
+    ({ table, cells, isResumed }) =>
+      `Pulled ${cells} ${isResumed ? 'more ' : ''}cell(s) of ${table}`,
+  );
   if (report.peer !== null) {
     lines.push(`Following as peer ${report.peer}: keep the store served at ${follow}`);
   }
