@@ -318,9 +318,11 @@ export type {
   ServerTable,
 } from './client/index.ts';
 export { realEnv } from './io/index.ts';
+export type { GatewayLimits } from './gateway/index.ts';
 export { BindException, serverFixture, startServer } from './server/index.ts';
 export type {
   DoorOptions,
+  GatewayOptions,
   HostPort,
   RunningServer,
   ServerAddresses,

@@ -17,6 +17,8 @@ import type { Env } from '../io/index.ts';
 import { closest, IllegalArgumentException } from '../model/index.ts';
 import type { ApiOptions } from '../server/index.ts';
 import { decodeText } from '../text/index.ts';
+import { GATEWAY_SETTINGS, parseGatewayConfig } from './gateway_options.ts';
+import type { GatewayConfig } from './gateway_options.ts';
 import { parseHttpConfig } from './server/http_config.ts';
 
 export interface Config {
@@ -25,6 +27,7 @@ export interface Config {
   readonly hasKnobs: boolean;
   readonly options: OpenOptions;
   readonly api: ApiOptions;
+  readonly gateways: GatewayConfig;
 }
 
 export interface ConfigSources {
@@ -45,17 +48,20 @@ export async function readConfig(sources: ConfigSources): Promise<Config> {
   const values: (readonly [string, unknown])[] = [
     ...Object.entries(named),
     ...Object.entries(knobsOfEnvironment(variables)),
-    ...OPEN_OPTIONS.map(
-      ({ name }) => [name, variables[`CELLAR_${name.toUpperCase()}`] ?? ''] as const,
-    ).filter(([, value]) => value !== ''),
+    ...[...OPEN_OPTIONS.map(({ name }) => name), ...GATEWAY_SETTINGS]
+      .map((name) => [name, variables[`CELLAR_${name.toUpperCase()}`] ?? ''] as const)
+      .filter(([, value]) => value !== ''),
     ...(sources.flags ?? []).map(flagOf),
   ];
-  const knobs = values.filter(([name]) => findOption(name) === undefined);
+  const knobs = values.filter(
+    ([name]) => findOption(name) === undefined && !GATEWAY_SETTINGS.includes(name),
+  );
   for (const [name] of knobs) requireKnob(name, name in named ? ` in ${path}` : '');
   return {
     knobs: knobSet([Object.fromEntries(knobs)]),
     hasKnobs: knobs.length > 0,
     options: parseOptions(values),
+    gateways: parseGatewayConfig(values),
     api: parseHttpConfig(http, path ?? ''),
   };
 }
@@ -64,7 +70,7 @@ function requireKnob(name: string, where: string): void {
   if (KNOBS.some((knob) => knob.name === name)) return;
   const hint = closest(
     name,
-    [...KNOBS, ...OPEN_OPTIONS].map((setting) => setting.name),
+    [...KNOBS, ...OPEN_OPTIONS].map((setting) => setting.name).concat(GATEWAY_SETTINGS),
   );
   const remedy = hint === null ? "'cellar config list' names them all" : `did you mean ${hint}?`;
   throw new IllegalArgumentException(`unknown setting ${name}${where}; ${remedy}`);

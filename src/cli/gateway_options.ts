@@ -1,11 +1,58 @@
-/** The flags of the Thrift and REST gateways, which `cellar serve` and `cellar gateway` share. */
+/** The flags and settings of the gateways, which `cellar serve` and `cellar gateway` share. */
 import type { Command } from 'commander';
+import { parseAmount } from '../embedded/index.ts';
+import { GATEWAY_LIMITS, checkGatewayLimits } from '../gateway/index.ts';
+import type { GatewayLimits } from '../gateway/index.ts';
+import { IllegalArgumentException, shown } from '../model/index.ts';
 import { GATEWAYS } from '../server/index.ts';
 import type { GatewayName, GatewayOptions } from '../server/index.ts';
 
 type Port = number | 'off';
 
 export type GatewayFlags = { readonly [name in GatewayName as `${name}Port`]?: Port };
+
+export interface GatewayConfig {
+  readonly ports: GatewayFlags;
+  readonly limits: Partial<GatewayLimits>;
+}
+
+/** `thriftPort` by `thrift_port`. */
+const PORT_SETTINGS = new Map(GATEWAYS.map(({ name }) => [`${name}_port`, `${name}Port`]));
+/** `idleTimeoutMs` by `gateway_idle_timeout_ms`. */
+const LIMIT_SETTINGS = new Map(
+  Object.keys(GATEWAY_LIMITS).map((limit) => [
+    `gateway_${limit.replaceAll(/[A-Z]/g, '_$&').toLowerCase()}`,
+    limit,
+  ]),
+);
+
+/** The names of the gateways' settings in the config file and in `--set`. */
+export const GATEWAY_SETTINGS: readonly string[] = [
+  ...PORT_SETTINGS.keys(),
+  ...LIMIT_SETTINGS.keys(),
+];
+
+/** Returns the gateways' settings among `values`; the last wins. Throws IllegalArgumentException. */
+export function parseGatewayConfig(values: Iterable<readonly [string, unknown]>): GatewayConfig {
+  const ports: Record<string, Port> = {};
+  const limits: Record<string, unknown> = {};
+  for (const [name, given] of values) {
+    const [port, limit] = [PORT_SETTINGS.get(name), LIMIT_SETTINGS.get(name)];
+    if (port !== undefined) ports[port] = parsePortSetting(name, given);
+    if (limit === undefined) continue;
+    const unit = name.endsWith('_ms') ? 'ms' : name.includes('_bytes') ? 'bytes' : '';
+    limits[limit] = typeof given === 'string' ? parseAmount(name, unit, given) : given;
+  }
+  checkGatewayLimits(limits);
+  return { ports, limits };
+}
+
+function parsePortSetting(name: string, given: unknown): Port {
+  if (given === 'off') return given;
+  const text = typeof given === 'string' || typeof given === 'number' ? String(given) : '';
+  if (/^\d+$/.test(text) && Number(text) <= 65_535) return Number(text);
+  throw new IllegalArgumentException(`${name} must be 0 … 65535 or off, not ${shown(given)}`);
+}
 
 /** Adds `--<gateway>-port` for each gateway. */
 export function addGatewayFlags(command: Command, parsePort: (text: string) => Port): void {
@@ -15,12 +62,22 @@ export function addGatewayFlags(command: Command, parsePort: (text: string) => P
   }
 }
 
-/** Returns the options of the gateways that are on. */
-export function gatewaysOf(flags: GatewayFlags): Partial<Record<GatewayName, GatewayOptions>> {
+/** Returns a gateway's port from the flags or else the settings; undefined if neither names one. */
+export const gatewayPort = (
+  name: GatewayName,
+  flags: GatewayFlags,
+  config: GatewayConfig,
+): Port | undefined => flags[`${name}Port`] ?? config.ports[`${name}Port`];
+
+/** Returns the options of the gateways that have a port. */
+export function gatewaysOf(
+  flags: GatewayFlags,
+  config: GatewayConfig,
+): Partial<Record<GatewayName, GatewayOptions>> {
   return Object.fromEntries(
     GATEWAYS.flatMap(({ name }) => {
-      const port = flags[`${name}Port`] ?? 'off';
-      return port === 'off' ? [] : [[name, { port }]];
+      const port = gatewayPort(name, flags, config) ?? 'off';
+      return port === 'off' ? [] : [[name, { port, limits: config.limits }]];
     }),
   );
 }

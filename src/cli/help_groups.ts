@@ -11,7 +11,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   'Regions and store files:': 'flush compact split merge normalize hfile',
   'Checks and statistics:': 'verify check stats wal',
   'Transactions:': 'txn tso',
-  'Server:': 'serve config advertise fixture reset hash-password',
+  'Server:': 'serve gateway config advertise fixture reset hash-password',
 };
 
 /** Puts each of the program's commands under its heading. */

@@ -24,6 +24,7 @@ import { addResetCommands } from './commands/reset.ts';
 import { addAdvertiseCommand } from './commands/advertise.ts';
 import { serveCommand } from './serve.ts';
 import { addHashPasswordCommand } from './server/hash_password.ts';
+import { addGatewayCommand } from './server/gateway.ts';
 import { ShellSyntaxError } from './shell/ruby/index.ts';
 import { addShellCommand } from './commands/shell.ts';
 import { addSnapshotCommands } from './commands/snapshot.ts';
@@ -148,6 +149,7 @@ function addCommands(program: Command, context: CliContext): void {
   addResetCommands(program, context);
   addHashPasswordCommand(program, context);
   addServe(program, context);
+  addGatewayCommand(program, context);
   addCompletionCommand(program, context);
   groupCommands(program);
 }

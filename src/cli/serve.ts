@@ -19,8 +19,8 @@ import type { HostPort, ServerOptions } from '../server/index.ts';
 import { demoCommands, loadDemo } from './demo/demo.ts';
 import { readConfig } from './config_file.ts';
 import { demoProgress } from './demo/progress.ts';
-import { addGatewayFlags, gatewaysOf } from './gateway_options.ts';
-import type { GatewayFlags } from './gateway_options.ts';
+import { addGatewayFlags, gatewayPort, gatewaysOf } from './gateway_options.ts';
+import type { GatewayConfig, GatewayFlags } from './gateway_options.ts';
 import { addListenerTlsOptions, listenerTlsOf } from './listener_tls.ts';
 import type { ListenerTlsFlags } from './listener_tls.ts';
 import { shellWord } from './program_name.ts';
@@ -31,7 +31,7 @@ export { processHost } from './server/host.ts';
 export type { OpenStore, ServeHost } from './server/host.ts';
 
 const DURABILITIES = ['SKIP_WAL', 'ASYNC_WAL', 'SYNC_WAL', 'FSYNC_WAL'] as const;
-const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'silent'] as const;
+export const LOG_LEVELS: readonly string[] = ['trace', 'debug', 'info', 'warn', 'error', 'silent'];
 
 const SERVE_HELP = `
 Ctrl-C or SIGTERM closes the store and exits with status 0; a second one exits at once with 130.
@@ -86,7 +86,11 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
     .description('open a store and listen until Ctrl-C')
     .argument('[DIR]', 'data folder, created if absent; without one the store is in memory')
     .option('--demo', 'load a week of earthquakes the first time', false)
-    .option('--port <N>', 'one port for RPC, ZooKeeper and HTTP; 0 takes any free port', parsePort)
+    .option(
+      '--port <N>',
+      'one port for RPC, ZooKeeper, HTTP and Thrift 1; 0 takes any free port',
+      parsePort,
+    )
     .option('--rpc-port <N>', 'HBase RPC; 0 takes any free port; or off', parseDoorPort, RPC_PORT)
     .option(
       '--zookeeper-port <N>',
@@ -213,7 +217,6 @@ interface Stop {
 }
 
 async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): Promise<void> {
-  const doors = doorsOf(options);
   const logger = pino(
     { level: options.logLevel },
     { write: (line: string) => void host.stderr.write(line) },
@@ -224,6 +227,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     ...(options.config === undefined ? {} : { file: options.config }),
     ...(options.set === undefined ? {} : { flags: options.set }),
   });
+  const doors = doorsOf(options, config.gateways);
   const tls = await listenerTlsOf(options, host, '');
   const { allowPath: allowedPaths, rpcTunnel, slowRequestMs } = options;
   const connection = await host.open(options.dir, {
@@ -251,7 +255,6 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       ...(tls === undefined ? {} : { tls }),
       ...(allowedPaths === undefined ? {} : { allowedPaths }),
       ...(slowRequestMs === undefined ? {} : { slowRequestMs }),
-      ...gatewaysOf(options),
       ...(options.advertise === undefined ? {} : { advertise: options.advertise }),
       logger,
     });
@@ -279,7 +282,7 @@ async function measureIfRoom(env: Env, dir: string): Promise<SyncMeasure | null>
   }
 }
 
-type Doors = Pick<ServerOptions, 'port' | 'rpc' | 'zookeeper' | 'http'>;
+type Doors = Pick<ServerOptions, 'port' | 'rpc' | 'zookeeper' | 'http' | 'thrift'>;
 
 /** Adds the HTTP settings if HTTP listens: naming `http` at all would open its port. */
 function withHttp(doors: Doors, http: NonNullable<Doors['http']>): Doors {
@@ -295,17 +298,19 @@ function suggestCommands(options: ServeOptions, program: string): string[] {
   return demoCommands(program, `--data ${shellWord(dir)}`, isReached);
 }
 
-function doorsOf({
-  port,
-  rpcPort = 'off',
-  zookeeperPort = 'off',
-  httpPort,
-}: ServeOptions): Pick<ServerOptions, 'port' | 'rpc' | 'zookeeper' | 'http'> {
-  if (port !== undefined) return { port };
-  if (rpcPort === 'off' && zookeeperPort === 'off' && httpPort === 'off') {
+function doorsOf(options: ServeOptions, config: GatewayConfig): Doors {
+  const { port, rpcPort = 'off', zookeeperPort = 'off', httpPort } = options;
+  const gateways = gatewaysOf(options, config);
+  if (port !== undefined) {
+    const isThriftOff = gatewayPort('thrift', options, config) === 'off';
+    return { port, thrift: !isThriftOff && { limits: config.limits }, ...gateways };
+  }
+  const hasGateway = Object.keys(gateways).length > 0;
+  if (rpcPort === 'off' && zookeeperPort === 'off' && httpPort === 'off' && !hasGateway) {
     throw new IllegalArgumentException('every port is off: there is nothing to serve');
   }
   return {
+    ...gateways,
     ...(rpcPort === 'off' ? {} : { rpc: { port: rpcPort } }),
     ...(zookeeperPort === 'off' ? {} : { zookeeper: { port: zookeeperPort } }),
     ...(httpPort === 'off' ? {} : { http: { port: httpPort } }),

@@ -2,7 +2,13 @@ export { Backups } from './backups.ts';
 export type { ServerBackups } from './served.ts';
 export { StoreConnection, open } from './open.ts';
 export type { StoreOptions } from './open.ts';
-export { OPEN_OPTIONS, findOption, optionValues, parseOptions } from './named_options.ts';
+export {
+  OPEN_OPTIONS,
+  findOption,
+  optionValues,
+  parseAmount,
+  parseOptions,
+} from './named_options.ts';
 export type { OptionDescription, OptionValue } from './named_options.ts';
 export { KNOBS, findKnob, knobSet, knobValue, knobsOfEnvironment } from './knobs.ts';
 export type { KnobDescription, KnobSet, KnobValue } from './knobs.ts';

@@ -117,15 +117,7 @@ function parseValue({ name, option, type, unit }: OptionDescription, given: unkn
     if (!/^(?:true|false|1|0)$/.test(given)) throw refusal('true or false');
     return given === 'true' || given === '1';
   }
-  if (type === 'int') {
-    const factors = FACTORS[unit] ?? {};
-    const [, digits, suffix] =
-      /^(\d{1,16}) ?(?:(ms|[a-z])(?:i?b)?)?$/.exec(given.toLowerCase()) ?? [];
-    const factor = suffix === undefined ? 1 : factors[suffix];
-    if (digits !== undefined && factor !== undefined) return Number(digits) * factor;
-    const suffixes = Object.keys(factors).join(', ');
-    throw refusal(suffixes === '' ? 'a whole number' : `a whole number, plain or with ${suffixes}`);
-  }
+  if (type === 'int') return parseAmount(name, unit, given);
   if (option === 'tsoFloor') {
     if (!/^\d+$/.test(given)) throw refusal('a TSO');
     return BigInt(given);
@@ -134,4 +126,15 @@ function parseValue({ name, option, type, unit }: OptionDescription, given: unkn
   const hours = /^(\d+)-(\d+)$/.exec(given);
   if (hours === null) throw refusal('two hours such as 22-6');
   return { start: Number(hours[1]), end: Number(hours[2]) };
+}
+
+/** Parses a whole number, with a suffix if its unit is `bytes` or `ms`. Throws IllegalArgumentException. */
+export function parseAmount(name: string, unit: string, text: string): number {
+  const factors = FACTORS[unit] ?? {};
+  const [, digits, suffix] = /^(\d{1,16}) ?(?:(ms|[a-z])(?:i?b)?)?$/.exec(text.toLowerCase()) ?? [];
+  const factor = suffix === undefined ? 1 : factors[suffix];
+  if (digits !== undefined && factor !== undefined) return Number(digits) * factor;
+  const suffixes = Object.keys(factors).join(', ');
+  const wanted = suffixes === '' ? 'a whole number' : `a whole number, plain or with ${suffixes}`;
+  throw new IllegalArgumentException(`${name} must be ${wanted}, not ${shown(text)}`);
 }

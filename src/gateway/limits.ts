@@ -1,4 +1,6 @@
 /** The limits that the Thrift and REST gateways share. */
+import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
+
 export interface GatewayLimits {
   /** Open connections of one gateway. Further ones are closed at once. */
   readonly connectionsMax: number;
@@ -10,7 +12,7 @@ export interface GatewayLimits {
   readonly responseBytesMax: number;
   /** Open scanners of one gateway. */
   readonly scannersMax: number;
-  /** Milliseconds that a scanner lives without a call. HBase: hbase.thrift.connection.max-idletime. */
+  /** Milliseconds that a scanner lives without a call. */
   readonly scannerLeaseMs: number;
   /** Milliseconds after which a connection without a request is closed; 0: never. */
   readonly idleTimeoutMs: number;
@@ -33,3 +35,19 @@ export const GATEWAY_LIMITS: GatewayLimits = {
   stalledTimeoutMs: 60_000,
   closeTimeoutMs: 5_000,
 };
+
+const NAMES: ReadonlySet<string> = new Set(Object.keys(GATEWAY_LIMITS));
+/** Timers and Thrift's lengths are signed 32-bit integers. */
+const LIMIT_MAX = 2 ** 31 - 1;
+
+/** Throws IllegalArgumentException for an unknown limit, or a value that is out of range. */
+export function checkGatewayLimits(limits: object): asserts limits is Partial<GatewayLimits> {
+  checkOptionNames(limits, NAMES, "a gateway's limits");
+  for (const [name, value] of Object.entries(limits) as [string, number][]) {
+    const min = name === 'idleTimeoutMs' || name === 'closeTimeoutMs' ? 0 : 1;
+    if (Number.isInteger(value) && value >= min && value <= LIMIT_MAX) continue;
+    throw new IllegalArgumentException(
+      `the gateway limit ${name} must be an integer from ${min} to ${LIMIT_MAX}, not ${shown(value)}`,
+    );
+  }
+}

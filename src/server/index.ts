@@ -1,6 +1,7 @@
 export { BindException } from './errors.ts';
 export { GATEWAYS } from './gateway/gateways.ts';
 export type { GatewayName } from './gateway/gateways.ts';
+export { startGateways } from './gateway/standalone.ts';
 export { HTTP_HOST, HTTP_LIMITS, HTTP_PORT } from './http/limits.ts';
 export type { HttpLimits } from './http/limits.ts';
 export { advertiseAt } from './http/advertise.ts';

@@ -2,6 +2,7 @@
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 import type { Logger } from '../engine/index.ts';
+import { FORMAT_HEAD_SIZE, detectFormat } from '../gateway/thrift/index.ts';
 import type { Env } from '../io/index.ts';
 import type { Door } from './door.ts';
 import { bindException } from './errors.ts';
@@ -109,6 +110,7 @@ export interface SharedDoors {
   readonly rpc: Door;
   readonly zookeeper: Door | null;
   readonly http: Door | null;
+  readonly thrift?: Door | null;
 }
 
 /** What decides between the doors: an HTTP verb and HBase's preamble may begin alike ("HE", "HB"). */
@@ -145,11 +147,17 @@ export class PortSharing {
       this.#silent.delete(socket);
     };
     const ignore = (): void => undefined; // The connection closes, too.
+    let size = HEAD_SIZE;
     const read = (): void => {
-      const head = socket.read(HEAD_SIZE) as Buffer | null;
+      const head = socket.read(size) as Buffer | null;
       if (head === null) return;
       // The client has ended its side, which no door would hear of again.
-      if (head.length < HEAD_SIZE) return void socket.destroy();
+      if (head.length < size) return void socket.destroy();
+      if (size === HEAD_SIZE && this.#mayBeThrift(head)) {
+        size = FORMAT_HEAD_SIZE;
+        socket.unshift(head);
+        return read();
+      }
       socket.off('readable', read).off('close', forget).off('error', ignore);
       forget();
       socket.unshift(head);
@@ -159,8 +167,14 @@ export class PortSharing {
     socket.on('readable', read).once('close', forget).on('error', ignore);
   }
 
+  /** Thrift starts with the length of a frame, as ZooKeeper does, or with its protocol's id. */
+  #mayBeThrift([first]: Buffer): boolean {
+    return Boolean(this.#doors.thrift) && (first! < 0x10 || first === 0x80 || first === 0x82);
+  }
+
   #doorOf(head: Buffer): Door {
-    const { rpc, zookeeper, http } = this.#doors;
+    const { rpc, zookeeper, http, thrift = null } = this.#doors;
+    if (thrift !== null && head.length > HEAD_SIZE && detectFormat(head) !== null) return thrift;
     if (http !== null && VERBS.has(head.toString('latin1'))) return http;
     const isWord = head.every((byte) => byte >= 0x61 && byte <= 0x7a);
     if (zookeeper !== null && (head[0] === 0 || isWord)) return zookeeper;

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { StoreConnection, open } from '../embedded/index.ts';
 import type { Logger } from '../engine/index.ts';
-import { GATEWAY_LIMITS } from '../gateway/index.ts';
+import { GATEWAY_LIMITS, checkGatewayLimits } from '../gateway/index.ts';
 import { realEnv } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
@@ -11,7 +11,7 @@ import { announce } from './announce.ts';
 import type { Door } from './door.ts';
 import { Fixtures } from './fixtures.ts';
 import { GATEWAYS } from './gateway/gateways.ts';
-import type { GatewayKind } from './gateway/gateways.ts';
+import type { GatewayName } from './gateway/gateways.ts';
 import { HTTP_HOST, HTTP_LIMITS, HTTP_PORT } from './http/limits.ts';
 import { Authenticator } from './http/api/index.ts';
 import type { ApiAuth } from './http/api/index.ts';
@@ -102,20 +102,22 @@ class Server implements RunningServer {
     this.#hasUsers = !new Authenticator(this.#auth).isOpen;
     if (tls !== undefined) this.#tls = await ServerTls.create(tls);
     this.#place.isSecure = tls !== undefined;
-    const namesNone = rpc === undefined && zookeeper === undefined && http === undefined;
-    if (port !== undefined || namesNone) await this.#startShared(port ?? 0);
+    const gateways = this.#openGateways();
+    const namesNone = (rpc ?? zookeeper ?? http) === undefined && gateways.size === 0;
+    if (port !== undefined || namesNone)
+      await this.#startShared(port ?? 0, gateways.get('thrift') ?? null);
     else await this.#startEach();
-    await this.#startGateways();
+    await this.#startGateways(gateways);
     const { http: httpAddress, rpc: rpcAddress } = this.addresses;
     await announce(this.connection, httpAddress ?? rpcAddress, this.#tls);
     this.#isAnnounced = true;
   }
 
-  async #startShared(port: number): Promise<void> {
+  async #startShared(port: number, thrift: Door | null): Promise<void> {
     const host = this.#options.host ?? HTTP_HOST;
     const { rpc, zookeeper } = await this.#nativeDoors();
     const http = this.#httpDoor(true);
-    const sharing = new PortSharing({ rpc, zookeeper, http }, this.#env);
+    const sharing = new PortSharing({ rpc, zookeeper, http, thrift }, this.#env);
     this.#sharing = sharing;
     const listener = await this.#listen({ host, port, accept: (socket) => sharing.accept(socket) });
     this.#place.rpcPort = listener.port;
@@ -159,30 +161,42 @@ class Server implements RunningServer {
     this.addresses = addresses;
   }
 
-  async #startGateways(): Promise<void> {
+  /** Returns the handler of each gateway that is on. Throws IllegalArgumentException. */
+  #openGateways(): Map<GatewayName, Door> {
+    const gateways = new Map<GatewayName, Door>();
     for (const kind of GATEWAYS) {
-      const options = this.#options[kind.name];
-      if (options === undefined) continue;
-      const door = this.#gatewayDoor(kind);
-      const { address, url } = await this.#listenFor(door, options, kind.defaultPort, kind.isHttp);
-      this.addresses = {
-        ...this.addresses,
-        [kind.name]: kind.isHttp ? url : address,
-      };
+      const isShared = kind.name === 'thrift' && this.#options.port !== undefined;
+      const options = this.#options[kind.name] ?? (isShared && {});
+      if (options === false) continue;
+      checkGatewayLimits(options.limits ?? {});
+      const door = kind.open({
+        connection: this.connection,
+        env: this.#env,
+        limits: { ...GATEWAY_LIMITS, ...options.limits },
+        requests: this.#requests,
+        logger: this.#options.logger,
+        auth: this.#auth,
+        place: this.#place,
+      });
+      this.#doors.push(door);
+      gateways.set(kind.name, door);
     }
+    return gateways;
   }
 
-  #gatewayDoor(kind: GatewayKind): Door {
-    const door = kind.open({
-      connection: this.connection,
-      env: this.#env,
-      limits: { ...GATEWAY_LIMITS, ...this.#options[kind.name]?.limits },
-      requests: this.#requests,
-      logger: this.#options.logger,
-      auth: this.#auth,
-    });
-    this.#doors.push(door);
-    return door;
+  async #startGateways(gateways: ReadonlyMap<GatewayName, Door>): Promise<void> {
+    const { port: shared } = this.#options;
+    for (const { name, defaultPort, isHttp } of GATEWAYS) {
+      const door = gateways.get(name);
+      if (door === undefined) continue;
+      const options = { ...this.#options[name] };
+      const hasOwnPort = options.port !== undefined && (options.port !== shared || shared === 0);
+      const { address, url } =
+        name === 'thrift' && shared !== undefined && !hasOwnPort
+          ? this.#listeners[0]!
+          : await this.#listenFor(door, options, defaultPort, isHttp);
+      this.addresses = { ...this.addresses, [name]: isHttp ? url : address };
+    }
   }
 
   #listenFor(

@@ -28,9 +28,9 @@ export interface ServerOptions {
   /** Where to listen; default 127.0.0.1. */
   readonly host?: string;
   /**
-   * One port for RPC, ZooKeeper and HTTP, which are recognized by a client's first bytes; 0 takes any
-   * free port. Without it, only the protocols named below listen. If none is named, all share a free
-   * port.
+   * One port for RPC, ZooKeeper, HTTP and Thrift 1, which are recognized by a client's first bytes;
+   * 0 takes any free port. Without it, only the protocols named below listen. If none is named, RPC,
+   * ZooKeeper and HTTP share a free port.
    */
   readonly port?: number;
   readonly rpc?: DoorOptions & { readonly limits?: Partial<RpcLimits> };
@@ -42,8 +42,11 @@ export interface ServerOptions {
     /** Lets administrators send RPC through the HTTP port. Default: true if RPC listens. */
     readonly rpcTunnel?: boolean;
   };
-  /** HBase's Thrift 1 API on a port of its own, 9090 by default. Absent: off. */
-  readonly thrift?: GatewayOptions;
+  /**
+   * HBase's Thrift 1 API. The shared `port` serves it, unless this is false. A port of its own is
+   * 9090 by default; beside a shared one, it is opened only if it is named.
+   */
+  readonly thrift?: GatewayOptions | false;
   /** HBase's Thrift 2 API, on port 9091 by default. Absent: off. */
   readonly thrift2?: GatewayOptions;
   /** HBase's REST API, on port 8080 by default. Absent: off. */

@@ -37,7 +37,7 @@ for package in java.lang java.lang.reflect java.nio java.util java.util.concurre
   java_opens="$java_opens --add-opens=java.base/$package=ALL-UNNAMED"
 done
 
-# start_server [OPTION…]: sets rpc, zookeeper, http (host:port). It is stopped when the script ends.
+# start_server [OPTION…]: sets rpc, zookeeper, http, thrift, thrift2 (host:port). It is stopped when the script ends.
 start_server() {
   server_out=$(mktemp)
   node "$here/server.mjs" "$@" > "$server_out" &
@@ -51,6 +51,8 @@ start_server() {
   rpc=$(sed -E 's/.*"rpc":"([^"]*)".*/\1/' "$server_out")
   zookeeper=$(sed -E 's/.*"zookeeper":"([^"]*)".*/\1/' "$server_out")
   http=$(sed -E 's/.*"http":"([^"]*)".*/\1/' "$server_out")
+  thrift=$(sed -E 's/.*"thrift":"([^"]*)".*/\1/' "$server_out")
+  thrift2=$(sed -E 's/.*"thrift2":"([^"]*)".*/\1/' "$server_out")
 }
 
 # python_with PACKAGE…: a Python that has these packages, installed once.
@@ -101,7 +103,8 @@ XML
   java -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 $java_opens -cp "$gateway_dir:$lib/*" "$class" "$@" \
     > "$gateway_dir/log" 2>&1 &
   gateway_pid=$!
-  trap 'kill $gateway_pid $server_pid 2>/dev/null || :; rm -rf "$gateway_dir" "$server_out"' EXIT
+  gateway_pids="${gateway_pids:-} $gateway_pid" gateway_dirs="${gateway_dirs:-} $gateway_dir"
+  trap 'kill $gateway_pids ${server_pid:-} 2>/dev/null || :; rm -rf $gateway_dirs "${server_out:-}"' EXIT
   until node -e "require('node:net').connect($port, '127.0.0.1').on('connect', () => process.exit(0)).on('error', () => process.exit(1))"; do
     kill -0 "$gateway_pid" 2>/dev/null || { cat "$gateway_dir/log" >&2; exit 1; }
     sleep 0.2

@@ -23,7 +23,7 @@ export interface ListenerFacts {
 }
 
 /** Returns the lines under one label; none for no values. */
-const section = (label: string, values: readonly string[]): string[] =>
+export const section = (label: string, values: readonly string[]): string[] =>
   values.map((value, index) => `  ${(index === 0 ? label : '').padEnd(12)}${value}`);
 
 /** Returns the lines about the store. `sync` is null if the disk was not measured. */

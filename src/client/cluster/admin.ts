@@ -29,6 +29,7 @@ import type {
   TableDescription,
   TableSchema,
   TableSpec,
+  TruncateOptions,
 } from '../../model/index.ts';
 import { checkedSwitch, patternOf } from '../../model/admin_arguments.ts';
 import {
@@ -192,14 +193,14 @@ export class HBaseAdmin implements PortableAdmin {
     return this.#change('dropTable', 'DeleteTable', table);
   }
 
-  /** Disables an enabled table first, as HBase's shell does. The splits stay. */
-  async truncateTable(name: string, options: DropOptions = {}): Promise<void> {
-    checkOptionNames(options, DROP_OPTIONS, 'truncateTable');
+  /** Disables an enabled table first, as HBase's shell does. */
+  async truncateTable(name: string, options: TruncateOptions = {}): Promise<void> {
+    checkOptionNames(options, new Set([...DROP_OPTIONS, 'preserveSplits']), 'truncateTable');
     if (await this.isEnabled(name)) await this.disableTable(name);
     return this.#on('truncateTable', name, async (calls, table) => {
       await calls.procedure('truncateTable', {
         name: encodeTableName(table),
-        preserveSplits: true,
+        preserveSplits: options.preserveSplits ?? true,
       });
       this.#cluster.locator.forget(table);
     });

@@ -3,6 +3,7 @@ import type { GatewayLimits } from '../../gateway/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { PortableConnection } from '../../model/index.ts';
 import type { ApiAuth } from '../http/api/index.ts';
+import type { ServerPlace } from '../place.ts';
 import type { RequestLog } from '../request_log.ts';
 
 /** The dependencies of a gateway's listener, in a server and in `cellar gateway` alike. */
@@ -15,4 +16,6 @@ export interface GatewayContext {
   readonly logger: FastifyBaseLogger | undefined;
   /** The users and tokens of the HTTP API, which also guard REST. */
   readonly auth: ApiAuth | undefined;
+  /** The server of this process; null if the connection is a remote one. */
+  readonly place: ServerPlace | null;
 }

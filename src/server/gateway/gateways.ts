@@ -2,6 +2,7 @@
 import type { Door } from '../door.ts';
 import type { GatewayContext } from './context.ts';
 import { RestDoor } from './rest/door.ts';
+import { ThriftDoor } from './thrift/door.ts';
 
 export type GatewayName = 'thrift' | 'thrift2' | 'rest';
 
@@ -18,6 +19,20 @@ export interface GatewayKind {
 }
 
 export const GATEWAYS: readonly GatewayKind[] = [
+  {
+    name: 'thrift',
+    title: 'Thrift 1',
+    defaultPort: 9090,
+    isHttp: false,
+    open: (context) => new ThriftDoor('thrift', context),
+  },
+  {
+    name: 'thrift2',
+    title: 'Thrift 2',
+    defaultPort: 9091,
+    isHttp: false,
+    open: (context) => new ThriftDoor('thrift2', context),
+  },
   {
     name: 'rest',
     title: 'REST',

@@ -1,7 +1,7 @@
 #!/bin/sh
-# HBase's Thrift gateway in front of the server, and happybase's own tests against the gateway.
+# happybase's own tests against the built-in Thrift 1 gateway, in each transport and protocol, and
+# then the pytest recipe. No Java runs. THRIFT=HOST:PORT tests that gateway instead.
 . "$(dirname "$0")/../lib.sh"
-lib=$(maven_jars thrift org.apache.hbase:hbase-thrift:2.6.1 org.slf4j:slf4j-nop:1.7.36)
 python=$(python_with happybase==1.3.0 pytest)
 tests=$cache/happybase
 if [ ! -d "$tests/happybase-1.3.0/tests" ]; then
@@ -9,16 +9,30 @@ if [ ! -d "$tests/happybase-1.3.0/tests" ]; then
   "$python" -m pip -q download --no-deps --no-binary :all: -d "$tests" happybase==1.3.0 >&2
   tar -xzf "$tests"/happybase-1.3.0.tar.gz -C "$tests"
 fi
-# They call a function that they do not define.
+# The tests call a function that they do not define, and can choose neither port nor protocol.
 cat > "$tests/happybase-1.3.0/tests/conftest.py" <<'PYTHON'
 import builtins
+import os
 
+import happybase.connection
 import pytest
 
 builtins.assert_raises = pytest.raises
+happybase.connection.DEFAULT_PORT = int(os.environ["PORT"])
+protocols = happybase.connection.THRIFT_PROTOCOLS
+protocols["binary"] = protocols[os.environ["PROTOCOL"]]
 PYTHON
-start_server
-# The tests know only this port.
-start_gateway org.apache.hadoop.hbase.thrift.ThriftServer 9090 -p 9090 -b 127.0.0.1 start
+[ -n "${THRIFT:-}" ] || start_server
+address=${THRIFT:-$thrift}
 cd "$tests/happybase-1.3.0"
-"$python" -m pytest -q -p no:cacheprovider tests
+for format in ${FORMATS:-buffered/binary framed/binary buffered/compact framed/compact}; do
+  printf '%s: ' "$format"
+  HAPPYBASE_HOST=${address%:*} PORT=${address##*:} HAPPYBASE_TRANSPORT=${format%/*} PROTOCOL=${format#*/} \
+    "$python" -m pytest -q -p no:cacheprovider tests > "$tests/log" || { cat "$tests/log"; exit 1; }
+  tail -1 "$tests/log"
+done
+[ -z "${THRIFT:-}" ] || exit 0
+printf 'examples/pytest: '
+CELLAR="node ${CELLAR_DIST:-$root/dist}/cli/main.cjs" \
+  "$python" -B -m pytest -q -p no:cacheprovider "$root/examples/pytest" > "$tests/log" || { cat "$tests/log"; exit 1; }
+tail -1 "$tests/log"

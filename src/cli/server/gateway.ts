@@ -1,0 +1,103 @@
+/** `cellar gateway URL`: Thrift and REST in front of Apache HBase or a Cellar server. */
+import { Option, type Command } from 'commander';
+import { pino } from 'pino';
+import { GATEWAYS, HTTP_HOST, startGateways } from '../../server/index.ts';
+import { parseCount } from '../arguments.ts';
+import { readConfig } from '../config_file.ts';
+import { addConnectOptions, connectTo } from '../connect_options.ts';
+import type { ConnectFlags } from '../connect_options.ts';
+import { UsageError } from '../context.ts';
+import type { CliContext, GlobalOptions } from '../context.ts';
+import { addGatewayFlags, describeGateways, gatewayPort, gatewaysOf } from '../gateway_options.ts';
+import type { GatewayConfig, GatewayFlags } from '../gateway_options.ts';
+import { addListenerTlsOptions, exposureWarnings, listenerTlsOf } from '../listener_tls.ts';
+import type { ListenerTlsFlags } from '../listener_tls.ts';
+import { LOG_LEVELS, parseDoorPort } from '../serve.ts';
+import { section } from './banner.ts';
+
+const HELP = `
+Name the ports of the gateways that you want. If you name none, all listen on their usual ports.
+The connection options are for the cluster; --listen-tls-… are for the gateways' own ports.
+Ctrl-C (or SIGTERM) lets running calls finish and exits with status 0. With --json, one line on
+standard output says that connections are accepted: ready, thrift, thrift2, rest, pid.
+
+  cellar gateway hbase+zk://zk1:2181/hbase --thrift-port 9090`;
+
+interface Flags extends GatewayFlags, ConnectFlags, ListenerTlsFlags, GlobalOptions {
+  readonly host: string;
+  readonly config?: string;
+  readonly set?: readonly string[];
+  readonly slowRequestMs?: number;
+  readonly logLevel: string;
+}
+
+export function addGatewayCommand(program: Command, context: CliContext): void {
+  const command = program
+    .command('gateway')
+    .description('serve Thrift and REST in front of Apache HBase or a Cellar server')
+    .argument('<URL>', 'hbase+rpc://… or hbase+zk://…');
+  addGatewayFlags(command, parseDoorPort);
+  command
+    .option('--host <HOST>', 'address to listen at', HTTP_HOST)
+    .option('--config <FILE>', 'settings, and the users of REST (or CELLAR_CONFIG)')
+    .option('--set <NAME=VALUE...>', 'a setting of the gateways, such as gateway_idle_timeout_ms')
+    .option('--slow-request-ms <MS>', 'log calls that take this long', (text) =>
+      parseCount(text, 0),
+    )
+    .addOption(
+      new Option('--log-level <LEVEL>', 'of the log on standard error')
+        .choices(LOG_LEVELS)
+        .default('warn'),
+    )
+    .addHelpText('after', HELP)
+    .action((url: string, _: unknown, self: Command) =>
+      serve(url, self.optsWithGlobals<Flags>(), context),
+    );
+  addConnectOptions(addListenerTlsOptions(command, 'listen-'));
+}
+
+/** Returns the flags, with the usual ports if no gateway was asked for. */
+function withDefaultPorts(flags: GatewayFlags, config: GatewayConfig): GatewayFlags {
+  if (Object.keys(gatewaysOf(flags, config)).length > 0) return flags;
+  const unnamed = GATEWAYS.filter(({ name }) => gatewayPort(name, flags, config) === undefined);
+  if (unnamed.length === 0) throw new UsageError('every port is off: there is nothing to serve');
+  const usual = unnamed.map(({ name, defaultPort }) => [`${name}Port`, defaultPort] as const);
+  return { ...flags, ...Object.fromEntries(usual) };
+}
+
+async function serve(url: string, flags: Flags, context: CliContext): Promise<void> {
+  const { io } = context;
+  const config = await readConfig({
+    env: io.env,
+    variables: io.variables,
+    flags: flags.set ?? [],
+    ...(flags.config === undefined ? {} : { file: flags.config }),
+  });
+  const gateways = gatewaysOf(withDefaultPorts(flags, config.gateways), config.gateways);
+  const tls = await listenerTlsOf(flags, io, 'listen-');
+  const logger = pino(
+    { level: flags.logLevel },
+    { write: (line: string) => void io.stderr.write(line) },
+  );
+  await using connection = await connectTo(url, flags, io);
+  let release = (): void => undefined;
+  const interrupted = new Promise<void>((resolve) => (release = io.onInterrupt(resolve)));
+  try {
+    const { host, slowRequestMs } = flags;
+    const shared = { connection, env: io.env, logger, auth: config.api.auth };
+    await using running = await startGateways({ ...shared, host, gateways, tls, slowRequestMs });
+    const banner = [
+      `Cellar: gateways to ${connection.kind === 'hbase' ? 'Apache HBase' : 'the server'} at ${url}`,
+      ...section('listening', describeGateways(running.addresses)),
+      ...exposureWarnings(running.exposed, 'listen-'),
+    ];
+    await io.stderr.write(`${banner.join('\n')}\n`);
+    if (flags.json === true) {
+      const ready = { ready: true, ...running.addresses, pid: process.pid };
+      await io.stdout.write(`${JSON.stringify(ready)}\n`);
+    }
+    await interrupted;
+  } finally {
+    release();
+  }
+}

@@ -1,0 +1,76 @@
+/** A method of a Thrift service: its arguments, its result and the work between them. */
+import type { Env } from '../../io/index.ts';
+import type { PortableConnection } from '../../model/index.ts';
+import type { ScannerLeases } from '../scanner_leases.ts';
+import { struct } from './codecs.ts';
+import type { Codec, Fields, FieldsIn } from './codecs.ts';
+import type { OpenScan } from './open_scan.ts';
+import type { Reader } from './protocols.ts';
+
+/** The server of a store in this process, which a connection does not know. */
+export interface LocalServer {
+  readonly clusterId: string;
+  readonly startCode: number;
+  /** The address of its native RPC, as this client would reach it. */
+  readonly address: () => { readonly host: string; readonly port: number };
+}
+
+/** The dependencies of the calls of one client. */
+export interface CallContext {
+  readonly connection: PortableConnection;
+  readonly env: Pick<Env, 'clock' | 'timers'>;
+  readonly scanners: ScannerLeases<OpenScan>;
+  /** Null in front of a remote server or cluster. */
+  readonly server: LocalServer | null;
+  /** Returns how many bytes of cells a response may have at present. */
+  readonly responseBytesMax: () => number;
+}
+
+export interface Method {
+  readonly read: (reader: Reader) => Readonly<Record<string, unknown>>;
+  /** Null for a method without a result. */
+  readonly result: Codec<unknown, never> | null;
+  readonly run: (args: never, context: CallContext) => unknown;
+  /** The field id of each declared exception, by the `code` of the errors that it stands for. */
+  readonly exceptions: Readonly<Record<string, number>>;
+}
+
+export type Methods = Readonly<Record<string, Method>>;
+
+/** On the wire: every method that declares exceptions has IOError first, then IllegalArgument. */
+export const IO_ERROR_ID = 1;
+export const ILLEGAL_ARGUMENT: Method['exceptions'] = {
+  IllegalArgumentException: 2,
+  UnknownScannerException: 2,
+};
+
+/** Declares a method with a result. Errors that `exceptions` does not list become IOError. */
+export function query<F extends Fields, Out>(
+  fields: F,
+  result: Codec<unknown, Out>,
+  run: (args: FieldsIn<F>, context: CallContext) => NoInfer<Out> | Promise<NoInfer<Out>>,
+  exceptions: Method['exceptions'] = {},
+): Method {
+  return { read: struct('the call', fields).read, result, run, exceptions };
+}
+
+/** Declares a method without a result. */
+export function command<F extends Fields>(
+  fields: F,
+  run: (args: FieldsIn<F>, context: CallContext) => Promise<unknown>,
+  exceptions: Method['exceptions'] = {},
+): Method {
+  return { read: struct('the call', fields).read, result: null, run, exceptions };
+}
+
+/**
+ * Returns a function that declares methods which share `run`. Each has its own fields, and these
+ * must give the arguments that `run` requires.
+ */
+export function variants<Args, Out>(
+  result: Codec<unknown, Out> | null,
+  run: (args: Args, context: CallContext) => NoInfer<Out> | Promise<NoInfer<Out>>,
+  exceptions: Method['exceptions'] = {},
+): <F extends Fields>(fields: F & (FieldsIn<F> extends Args ? unknown : never)) => Method {
+  return (fields) => ({ read: struct('the call', fields).read, result, run, exceptions });
+}

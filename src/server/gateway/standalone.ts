@@ -1,0 +1,66 @@
+/** Gateways without a store of their own, in front of a Cellar server or Apache HBase. */
+import type { RemoteConnection } from '../../client/index.ts';
+import { GATEWAY_LIMITS } from '../../gateway/index.ts';
+import type { Door } from '../door.ts';
+import { Authenticator } from '../http/api/index.ts';
+import { Listener } from '../listener.ts';
+import { RequestLog } from '../request_log.ts';
+import type { GatewayOptions } from '../server_api.ts';
+import { ServerTls } from '../tls.ts';
+import type { TlsOptions } from '../tls.ts';
+import type { GatewayContext } from './context.ts';
+import { GATEWAYS } from './gateways.ts';
+import type { GatewayName } from './gateways.ts';
+
+export interface StandaloneOptions extends Pick<GatewayContext, 'env' | 'logger' | 'auth'> {
+  /** Stays open when the gateways close. */
+  readonly connection: RemoteConnection;
+  readonly host: string;
+  readonly gateways: Partial<Record<GatewayName, GatewayOptions>>;
+  readonly tls: TlsOptions | undefined;
+  readonly slowRequestMs: number | undefined;
+}
+
+export interface RunningGateways extends AsyncDisposable {
+  readonly addresses: Partial<Record<GatewayName, string>>;
+  /** The addresses that other machines can use without authentication. */
+  readonly exposed: readonly string[];
+}
+
+/** Opens the gateways. Throws BindException, or IllegalArgumentException for bad TLS options. */
+export async function startGateways(options: StandaloneOptions): Promise<RunningGateways> {
+  const { connection, env, logger, auth, host } = options;
+  const tls = options.tls === undefined ? null : await ServerTls.create(options.tls);
+  const requests = new RequestLog(env.clock, { logger, slowMs: options.slowRequestMs });
+  const hasUsers = !new Authenticator(auth ?? {}).isOpen;
+  const listeners: Listener[] = [];
+  const doors: Door[] = [];
+  const running = {
+    addresses: {} as Partial<Record<GatewayName, string>>,
+    exposed: [] as string[],
+    [Symbol.asyncDispose]: async () => {
+      await Promise.all(listeners.map((listener) => listener.close()));
+      await Promise.all(doors.map((door) => door.close()));
+    },
+  };
+  try {
+    for (const kind of GATEWAYS) {
+      const own = options.gateways[kind.name];
+      if (own === undefined) continue;
+      const limits = { ...GATEWAY_LIMITS, ...own.limits };
+      const door = kind.open({ connection, env, limits, requests, logger, auth, place: null });
+      doors.push(door);
+      const port = own.port ?? kind.defaultPort;
+      const accept: Door['accept'] = (socket) => door.accept(socket);
+      const listener = await Listener.start({ host, port, accept, tls, logger });
+      listeners.push(listener);
+      running.addresses[kind.name] = kind.isHttp ? listener.url : listener.address;
+      const isGuarded = tls?.requiresClientCertificate === true || (kind.isHttp && hasUsers);
+      if (!listener.isLoopback && !isGuarded) running.exposed.push(listener.address);
+    }
+  } catch (error) {
+    await running[Symbol.asyncDispose]();
+    throw error;
+  }
+  return running;
+}

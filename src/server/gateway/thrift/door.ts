@@ -1,0 +1,94 @@
+/** The connections of one Thrift service, with their scanners and their shared memory budget. */
+import type { Socket } from 'node:net';
+import { ScannerLeases } from '../../../gateway/index.ts';
+import { loadProtocols } from '../../../gateway/thrift/index.ts';
+import type { OpenScan, Protocols, ServiceName } from '../../../gateway/thrift/index.ts';
+import type { Timer } from '../../../io/index.ts';
+import type { Door } from '../../door.ts';
+import type { GatewayContext } from '../context.ts';
+import { Budget } from './budget.ts';
+import { ThriftConnection } from './connection.ts';
+
+const KEEP_ALIVE_MS = 60_000;
+const SWEEP_MS_MAX = 1000;
+
+export class ThriftDoor implements Door {
+  readonly #service: ServiceName;
+  readonly #context: GatewayContext;
+  readonly #scanners: ScannerLeases<OpenScan>;
+  readonly #budget: Budget;
+  /** A connection is null until the protocols are loaded. */
+  readonly #connections = new Map<Socket, ThriftConnection | null>();
+  #protocols: Promise<Protocols> | null = null;
+  #sweeper: Timer | null = null;
+  #closing: Promise<void> | null = null;
+
+  constructor(service: ServiceName, context: GatewayContext) {
+    this.#service = service;
+    this.#context = context;
+    this.#scanners = new ScannerLeases(context.env, context.limits);
+    this.#budget = new Budget(context.limits.pendingBytesMax);
+  }
+
+  accept(socket: Socket): void {
+    const { limits, logger } = this.#context;
+    socket.on('error', () => socket.destroy());
+    if (this.#closing !== null || this.#connections.size >= limits.connectionsMax) {
+      return void socket.destroy();
+    }
+    this.#connections.set(socket, null);
+    socket.once('close', () => this.#connections.delete(socket));
+    socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
+    this.#protocols ??= loadProtocols();
+    this.#protocols.then(
+      (protocols) => this.#start(socket, protocols),
+      (error: unknown) => {
+        logger?.error({ err: error }, 'failed to load the thrift package');
+        socket.destroy();
+      },
+    );
+  }
+
+  #start(socket: Socket, protocols: Protocols): void {
+    if (socket.destroyed) return;
+    const shared = { service: this.#service, scanners: this.#scanners, budget: this.#budget };
+    const connection = new ThriftConnection(socket, this.#context, { ...shared, protocols });
+    this.#connections.set(socket, connection);
+    if (this.#sweeper === null) this.#sweep();
+  }
+
+  /** One timer for all connections, so that a request needs none. */
+  #sweep(): void {
+    const { env, limits } = this.#context;
+    const nowMs = env.clock.monotonicMs();
+    for (const connection of this.#connections.values()) connection?.checkTimeouts(nowMs);
+    const shortestMs = Math.min(limits.stalledTimeoutMs, limits.idleTimeoutMs || Infinity);
+    this.#sweeper =
+      this.#connections.size === 0
+        ? null
+        : env.timers.after(Math.min(SWEEP_MS_MAX, shortestMs / 4), () => this.#sweep());
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    const { env, limits } = this.#context;
+    this.#sweeper?.cancel();
+    const finishing = [...this.#connections].map(async ([socket, connection]) => {
+      await connection?.finish();
+      socket.destroy();
+    });
+    let deadline!: Timer;
+    await Promise.race([
+      Promise.all(finishing),
+      new Promise<void>(
+        (resolve) => (deadline = env.timers.after(limits.closeTimeoutMs, resolve, true)),
+      ),
+    ]);
+    deadline.cancel();
+    for (const socket of this.#connections.keys()) socket.destroy();
+    await this.#scanners.close();
+  }
+}
