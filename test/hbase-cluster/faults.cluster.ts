@@ -1,6 +1,6 @@
-/** `connect()` on three region servers under kills, pauses, moves and splits. */
+/** `connect()` on three region servers under kills, pauses, moves, splits and merges. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { OutcomeUnknownException, connect } from '../../src/client/index.ts';
 import type { PortableTable } from '../../src/index.ts';
 import { ROUNDS, sharedCluster } from './shared_cluster.ts';
@@ -8,7 +8,9 @@ import { ROUNDS, sharedCluster } from './shared_cluster.ts';
 const CALL_TIMEOUT_MS = 3000;
 /** In HBase 2.4 only a master is a registry. */
 const REGISTRY_SERVER = process.env['HBASE_VERSION']?.startsWith('2.4') === true ? 0 : 2;
-const GROUPS = ['1', '3', '5', '7'];
+/** Each of the first four groups has a region. The last spans two, which are merged. */
+const GROUPS = ['1', '3', '5', '7', '9'];
+const SPLITS = ['2', '4', '6', '8', '9-fixed-125'];
 const FIXED = GROUPS.flatMap((group) =>
   Array.from({ length: 50 }, (_, i) => `${group}-fixed-${100 + i}`),
 );
@@ -35,7 +37,7 @@ function workloads(table: () => PortableTable) {
     counted: GROUPS.map(() => ({ sure: 0n, unknown: 0n })),
   };
   let next = 0;
-  const newRow = () => `${GROUPS[next % 4]}-put-${next++}`;
+  const newRow = () => `${GROUPS[next % GROUPS.length]}-put-${next++}`;
   const note = (row: string, isSure: boolean) =>
     isSure ? seen.written.push(row) : seen.unknownPuts++;
   const scan = (reversed: boolean) => async () => {
@@ -98,7 +100,7 @@ async function injectFaults(round: number) {
   await fault(`move t 3 ${(round % 3) + 1}`);
   await fault(`split t ${GROUPS[round % 4]}-fixed-${110 + round}`).catch((error) => {
     // A daughter cannot split until a compaction has removed its references.
-    if (round < GROUPS.length) throw error;
+    if (round < 4) throw error;
   });
   await fault(`move hbase:meta x ${((round + 1) % 3) + 1}`);
   const paused = await cluster.serverOf('t');
@@ -117,7 +119,7 @@ test('no acknowledged write is lost, no scan skips or repeats, counters are exac
     await connect(`hbase+rpc://${cluster.servers[REGISTRY_SERVER]}`, options),
   ];
   await using admin = await connect(`hbase+rpc://${cluster.servers[0]}`);
-  await admin.admin.createTable({ name: 't', families: ['f', 's'], SPLITS: ['2', '4', '6'] });
+  await admin.admin.createTable({ name: 't', families: ['f', 's'], SPLITS });
   const table = admin.table('t');
   const values = { 's:a': 'x'.repeat(100), 's:b': 'y'.repeat(100), 's:c': 'z'.repeat(100) };
   expect((await table.batch(FIXED.map((put) => ({ put, values })))).every(({ ok }) => ok)).toBe(
@@ -134,6 +136,10 @@ test('no acknowledged write is lost, no scan skips or repeats, counters are exac
     }),
   );
   const faults = (async () => {
+    // The clients must know the regions before the merge.
+    await vi.waitUntil(() => seen.scans >= 4, { timeout: 120_000 });
+    const [one, other] = (await admin.regions('t')).slice(-2);
+    await admin.admin.mergeRegions('t', one!.encodedName, other!.encodedName);
     for (let round = 0; round < ROUNDS; round++) {
       await injectFaults(round);
       await table.count({ families: ['s'] });

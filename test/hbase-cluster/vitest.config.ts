@@ -35,6 +35,7 @@ export default defineConfig({
         // The files mostly wait for the master's procedures.
         maxWorkers: 4,
         pool: 'threads',
+        experimental: { fsModuleCache: true },
         testTimeout: 1_800_000,
         hookTimeout: 900_000,
       },
