@@ -38,7 +38,9 @@ export function writePlainEntries(dist) {
 export function writeBundledEntries(dist) {
   // These stay small, since Node parses a CommonJS file a second time when a module imports it.
   for (const name of ['library', 'testing']) {
-    write(dist, `${name}.cjs`, `module.exports = { ...require('./core.cjs').${name} };`);
+    // Node would take `...require()` for a re-export, and parse core.cjs twice as well.
+    const text = `const core = require('./core.cjs');\nmodule.exports = { ...core.${name} };`;
+    write(dist, `${name}.cjs`, text);
   }
   const require = createRequire(path.join(dist, 'bundle', 'core.cjs'));
   for (const name of Object.keys(ENTRIES)) {
