@@ -46,3 +46,4 @@ export { hiddenName } from './state/catalog.ts';
 export { TransactView } from './transact/view.ts';
 export { REGION_TRUNCATED } from './admin/region_changes.ts';
 export { readerStampOf } from './state/file_stamp.ts';
+export { TransactMemory } from './transact/memory.ts';

@@ -88,6 +88,8 @@ export class RegionServer implements TransactionHost, BackupHost {
   readonly recovery: RecoverySummary;
   /** Transactions of a group that had to start over. */
   transactConflicts = 0;
+  /** Memory of the running interactive transactions. */
+  transactBytes = 0;
   readonly #lock: FolderLock | null;
   /** Operations that `close` waits for. */
   #running = 0;

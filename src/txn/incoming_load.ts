@@ -17,7 +17,12 @@ import type { LoadBatch, SharedMemory } from './staging/staging.ts';
 import { Txn } from './txn.ts';
 
 /** The rows of snapshot transactions are kept in memory until they are decided. */
-const SNAPSHOT_BYTES_MAX: number = 16 * 1024 * 1024;
+export const SNAPSHOT_BYTES_MAX: number = 16 * 1024 * 1024;
+/** Cells of all undecided transactions that are never spilled: small ones and snapshot ones. */
+export const RESIDENT_BYTES_MIN: number = 512 * 1024 * 1024;
+const MEMSTORE_MULTIPLE = 8;
+/** Loads of one transaction, each of which is remembered to recognize a repeat. */
+export const LOADS_MAX = 1_000_000;
 
 export interface LoadDependencies {
   readonly server: TransactionHost;
@@ -146,18 +151,19 @@ export class IncomingLoad {
   #checkSpace(): void {
     const { registry, knobs } = this.#dependencies;
     const { txn } = this;
-    const { txn_max_bytes: one, txn_max_staged_bytes: all } = knobs();
+    const { txn_max_bytes: one, txn_max_staged_bytes: all, txn_spill_bytes: spill } = knobs();
     const bytes = txn.bytes + this.#own.bytes;
     const isSnapshot = txn.facts.isolation === 'snapshot';
-    if (bytes > one || (isSnapshot && bytes > SNAPSHOT_BYTES_MAX)) {
-      throw new TransactionException(
-        'TXN_TOO_LARGE',
-        isSnapshot
-          ? `a snapshot transaction of more than ${SNAPSHOT_BYTES_MAX} bytes`
-          : `a transaction of more than txn_max_bytes = ${one} bytes`,
-        { status: txn.status() },
-      );
+    const tooLarge = (message: string): Error =>
+      new TransactionException('TXN_TOO_LARGE', message, { status: txn.status() });
+    if (isSnapshot && bytes > SNAPSHOT_BYTES_MAX) {
+      throw tooLarge(`a snapshot transaction of more than ${SNAPSHOT_BYTES_MAX} bytes`);
     }
+    if (bytes > one) throw tooLarge(`a transaction of more than txn_max_bytes = ${one} bytes`);
+    // No decision of another transaction would make room for it.
+    if (bytes > all) throw tooLarge(`a transaction of more than txn_max_staged_bytes = ${all} bytes`);
+    if (txn.requests.size >= LOADS_MAX) throw tooLarge(`a transaction of more than ${LOADS_MAX} loads`);
+    if (isSnapshot || bytes <= spill) this.#checkMemory(spill);
     const uncounted = registry.incoming.has(this.#own) ? 0 : this.#own.bytes;
     if (registry.stagedBytes + uncounted > all) {
       throw new TransactionException(
@@ -165,6 +171,17 @@ export class IncomingLoad {
         `undecided transactions hold ${registry.stagedBytes} of txn_max_staged_bytes = ${all} bytes`,
       );
     }
+  }
+
+  #checkMemory(spillBytes: number): void {
+    const { registry, server } = this.#dependencies;
+    const max = Math.max(RESIDENT_BYTES_MIN, MEMSTORE_MULTIPLE * server.settings.memstoreBytes);
+    const held = registry.residentBytes(spillBytes);
+    if (held + this.#own.bytes <= max) return;
+    throw new TransactionException(
+      'STAGING_FULL',
+      `undecided transactions hold ${held} of ${max} bytes of memory: commit or roll back some`,
+    );
   }
 }
 

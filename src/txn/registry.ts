@@ -137,6 +137,15 @@ export class Registry {
     return bytes;
   }
 
+  /** Returns the bytes of the transactions that stay in memory until they are decided. */
+  residentBytes(spillBytes: number): number {
+    let sum = 0;
+    for (const { bytes, facts } of this.all()) {
+      if (facts.isolation === 'snapshot' || bytes <= spillBytes) sum += bytes;
+    }
+    return sum;
+  }
+
   /** Null: there is none, or it was forgotten. */
   async find(id: bigint): Promise<Txn | TransactionStatus | null> {
     const active = this.#byId.get(id);

@@ -1,6 +1,6 @@
 /** Reads of an OPEN snapshot transaction: the store as of its start, under what it has loaded (transactions.md section 3). */
 import { timestampAt, highOf, lowOf } from '../cell/index.ts';
-import { TransactView, hasSameVersion } from '../engine/index.ts';
+import { TransactMemory, TransactView, hasSameVersion } from '../engine/index.ts';
 import type { RegionServer } from '../engine/index.ts';
 import { replaceLatest } from '../hfile/index.ts';
 import { TransactionException } from '../model/index.ts';
@@ -56,12 +56,15 @@ export async function readSnapshot<T>(
     const own = table.families.map(
       ({ id: familyId }) => loaded.get(keyOf(table.id, familyId)) ?? null,
     );
-    const view = new TransactView({ server, ...start, isOver: () => false }, table, null, own);
+    const memory = new TransactMemory(server);
+    const view = new TransactView({ server, ...start, isOver: () => false, memory }, table, null, own);
     try {
       const answer = await read(view);
       if (hasSameVersion(view.seen)) return answer;
     } catch (error) {
       if (hasSameVersion(view.seen)) throw error;
+    } finally {
+      memory.release();
     }
     await server.env.timers.sleep(0);
   }

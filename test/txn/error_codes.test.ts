@@ -203,8 +203,10 @@ const CASES: readonly Case[] = [
     code: 'STAGING_FULL',
     status: 429,
     retryable: true,
-    options: { transactions: { txn_max_staged_bytes: 10 } },
-    act: ({ verbs }) => begun(verbs),
+    options: { transactions: { txn_max_staged_bytes: 100 } },
+    act: async ({ verbs }) => {
+      for (const label of 'abcdefgh') await begun(verbs, { label });
+    },
   },
   {
     code: 'TOO_MANY_PREPARED',

@@ -166,7 +166,7 @@ const EFFECTS: Readonly<Record<string, Effect>> = {
     value: 100,
     seen: (c, l) => loaded(c, l, 3),
     before: 'OK',
-    after: 'STAGING_FULL',
+    after: 'TXN_TOO_LARGE',
   },
   txn_max_request_bytes: {
     value: 100,

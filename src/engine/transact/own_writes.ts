@@ -26,6 +26,8 @@ import type { RegionServer } from '../region_server.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 import { Delta, OldCell } from '../write/delta.ts';
 import { columnAt, encodeCells } from '../write/encode_cells.ts';
+import { WRITE_OVERHEAD_BYTES } from './memory.ts';
+import type { TransactMemory } from './memory.ts';
 
 /** The snapshot that a transaction reads. */
 interface Snapshot {
@@ -33,6 +35,7 @@ interface Snapshot {
   readonly high: number;
   readonly low: number;
   readonly nowMs: number;
+  readonly memory: TransactMemory;
 }
 
 interface Write {
@@ -136,6 +139,8 @@ export class OwnWrites {
     const buffer = server.rows.take();
     try {
       write.encode(buffer);
+      // The cells are kept twice: in byte form and in a memstore.
+      this.#snapshot.memory.take(2 * buffer.size + WRITE_OVERHEAD_BYTES);
       for (let i = 0; values !== null && i < buffer.count; i++) values.push(valueOf(buffer, i));
       buffer.stamp(highOf(this.#provisionalTs), lowOf(this.#provisionalTs));
       buffer.settle(false);

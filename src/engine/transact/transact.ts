@@ -34,6 +34,7 @@ import { reportHidden } from '../write/hidden_puts.ts';
 import { hasSameVersion, lockedCommit } from '../write/locked_commit.ts';
 import type { WritePlan } from '../write/locked_commit.ts';
 import type { TableState } from '../state/table_state.ts';
+import { TransactMemory } from './memory.ts';
 import { TransactView } from './view.ts';
 
 const OPTION_NAMES: ReadonlySet<string> = new Set(['durability', 'attemptsMax']);
@@ -171,6 +172,7 @@ class Attempt implements WideTransaction {
   readonly #nowMs: number;
   readonly #views = new Map<TableState, TransactView>();
   readonly #hold: PastHold;
+  readonly #memory: TransactMemory;
   /** A table was changed between the moment and its first use. */
   #isStale = false;
   /** Made while their table was being changed, perhaps by a commit at or below the moment. */
@@ -182,6 +184,7 @@ class Attempt implements WideTransaction {
     this.#server = server;
     this.#isSnapshot = isSnapshot;
     this.#label = label;
+    this.#memory = new TransactMemory(server);
     this.#nowMs = reads.clock.followedMs();
     this.#high = readPoint.appliedHigh;
     this.#low = readPoint.appliedLow;
@@ -195,6 +198,7 @@ class Attempt implements WideTransaction {
 
   release(): void {
     this.#hold.release();
+    this.#memory.release();
   }
 
   table(name: string): TransactTable {
@@ -210,6 +214,7 @@ class Attempt implements WideTransaction {
       low: this.#low,
       nowMs: this.#nowMs,
       isOver: () => this.#isOver,
+      memory: this.#memory,
     };
     const at = joinHalves(this.#high, this.#low);
     if (table.describedTso > at || table.createdTso > at) this.#isStale = true;

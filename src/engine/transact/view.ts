@@ -49,6 +49,8 @@ import { newFilter, oneRowOf, prepareFilter, prepareScan } from '../read/read_fi
 import type { TableState } from '../state/table_state.ts';
 import { isOvertaken, rangeOfRow } from '../read/written_since.ts';
 import type { RowRange } from '../read/written_since.ts';
+import { READ_OVERHEAD_BYTES } from './memory.ts';
+import type { TransactMemory } from './memory.ts';
 import { OwnWrites } from './own_writes.ts';
 
 const SCAN_STEP = { resultsMax: 1000, bytesMax: 1024 * 1024, examinedMax: 20_000 };
@@ -62,6 +64,7 @@ export interface TransactMoment {
   readonly nowMs: number;
   /** The work is done: what still runs of it is refused. */
   readonly isOver: () => boolean;
+  readonly memory: TransactMemory;
 }
 
 export class TransactView implements GroupTransaction, TransactTable {
@@ -129,6 +132,7 @@ export class TransactView implements GroupTransaction, TransactTable {
   }
 
   #noteRead(region: Region, range: RowRange): void {
+    this.#moment.memory.take(range.from.length + range.to.length + READ_OVERHEAD_BYTES);
     const ranges = this.#reads.get(region);
     if (ranges === undefined) this.#reads.set(region, [range]);
     else ranges.push(range);
@@ -214,12 +218,36 @@ export class TransactView implements GroupTransaction, TransactTable {
       filter: newFilter(cut, (below) => this.#moment.server.env.random.int(below)),
     });
     try {
-      const results = await resultsOf(scanner, cut.limit, this.table.settings.maxRowSizeBytes);
-      for (const result of results) this.#writes.noteRead(result);
-      return results;
+      return await this.#collect(scanner, cut.limit);
     } finally {
       scanner.close();
     }
+  }
+
+  /** Returns the scanner's rows, which count as the transaction's memory. Yields between steps. */
+  async #collect(scanner: RegionScanner, limit: number): Promise<Result[]> {
+    const { memory, server } = this.#moment;
+    const batch = new CellBatch();
+    batch.rowBytesMax = this.table.settings.maxRowSizeBytes;
+    const results: Result[] = [];
+    for (let examined = 0; results.length < limit; ) {
+      const resultsMax = Math.min(SCAN_STEP.resultsMax, limit - results.length);
+      const state = scanner.next(batch, { ...SCAN_STEP, resultsMax });
+      memory.take(batch.bytes + batch.size * READ_OVERHEAD_BYTES);
+      for (let i = 0; i < batch.size; i++) {
+        results.push(batch.result(i));
+        this.#writes.noteRead(results.at(-1)!);
+      }
+      batch.clear();
+      examined += batch.examined;
+      if (state === END) break;
+      if (state === WAIT) await scanner.load();
+      else if (examined >= SCAN_STEP.examinedMax) {
+        examined = 0;
+        await server.env.timers.sleep(0);
+      }
+    }
+    return results;
   }
 
   #sources(store: Store, familyIndex: number, points: boolean): CellSource[] {
@@ -355,27 +383,6 @@ const namesOf = (cells: Amounts | Values): string[] | null =>
 
 function named<T>(names: readonly string[] | null, values: T[]): Record<string, T> | T[] {
   return names === null ? values : Object.fromEntries(names.map((name, i) => [name, values[i]!]));
-}
-
-async function resultsOf(
-  scanner: RegionScanner,
-  limit: number,
-  rowBytesMax: number,
-): Promise<Result[]> {
-  const batch = new CellBatch();
-  batch.rowBytesMax = rowBytesMax;
-  const results: Result[] = [];
-  while (results.length < limit) {
-    const state = scanner.next(batch, {
-      ...SCAN_STEP,
-      resultsMax: Math.min(SCAN_STEP.resultsMax, limit - results.length),
-    });
-    for (let i = 0; i < batch.size; i++) results.push(batch.result(i));
-    batch.clear();
-    if (state === END) return results;
-    if (state === WAIT) await scanner.load();
-  }
-  return results;
 }
 
 /** Throws IllegalArgumentException. */
