@@ -62,9 +62,7 @@ export class SingleColumnValueFilter extends BaseFilter {
   override filterRowCells(row: RowCells): void {
     if (!this.#excludes) return;
     const { family, qualifier } = this.#test;
-    for (let i = row.count - 1; i >= 0; i--) {
-      if (isColumn(row.cellAt(i), family, qualifier)) row.remove(i);
-    }
+    retain(row, (cell) => !isColumn(cell, family, qualifier));
   }
 
   override filterRow(): boolean {
@@ -145,10 +143,7 @@ export class DependentColumnFilter extends BaseFilter {
   }
 
   override filterRowCells(row: RowCells): void {
-    for (let i = row.count - 1; i >= 0; i--) {
-      const { block, timestampAt } = row.cellAt(i);
-      if (!this.#has(u32(block, timestampAt), u32(block, timestampAt + 4))) row.remove(i);
-    }
+    retain(row, ({ block, timestampAt }) => this.#has(u32(block, timestampAt), u32(block, timestampAt + 4)));
   }
 
   #add(high: number, low: number): void {
@@ -174,6 +169,12 @@ export class DependentColumnFilter extends BaseFilter {
     }
     return false;
   }
+}
+
+/** Removing cells one by one is quadratic, and is left to rows that a user's own filter passes on. */
+function retain(row: RowCells, keeps: (cell: CellView) => boolean): void {
+  if (row.retain !== undefined) return row.retain(keeps);
+  for (let i = row.count - 1; i >= 0; i--) if (!keeps(row.cellAt(i))) row.remove(i);
 }
 
 function grown(numbers: Uint32Array): Uint32Array {

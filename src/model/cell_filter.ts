@@ -40,6 +40,8 @@ export interface RowCells {
   cellAt(index: number): CellView;
   /** Takes the cell at `index` out; those behind it move up. */
   remove(index: number): void;
+  /** Takes out every cell that `keeps` rejects, in time linear in the row. */
+  retain?(keeps: (cell: CellView) => boolean): void;
 }
 
 /**

@@ -313,6 +313,14 @@ export class CellBatch {
     if (this.size === 0 && this.openCells === 0) this.#at = this.#openFrom = 0;
   }
 
+  /** Releases the memory of a batch that holds no cells. */
+  releaseChunk(): void {
+    if (this.size > 0 || this.openCells > 0) return;
+    this.#chunk = NO_CHUNK;
+    this.#chunkIndex = -1;
+    this.#chunkSize = this.#at = this.#openFrom = 0;
+  }
+
   /** Drops everything: the batch may serve another scanner. */
   reset(): void {
     this.clear();
@@ -464,6 +472,23 @@ class OpenRow implements RowCells {
     if (this.#header === PACKED_CELL_HEADER) this.#view.set(this.#buf, at);
     else this.#view.setKeyValue(this.#buf, at + this.#header, u32(this.#buf, at));
     return this.#view;
+  }
+
+  retain(keeps: (cell: CellView) => boolean): void {
+    const starts = this.#starts;
+    let to = starts[0] ?? this.#end;
+    let count = 0;
+    for (let i = 0; i < starts.length; i++) {
+      if (!keeps(this.cellAt(i))) continue;
+      const from = starts[i]!;
+      const behind = starts[i + 1] ?? this.#end;
+      if (to < from) this.#buf.copyWithin(to, from, behind);
+      starts[count++] = to;
+      to += behind - from;
+    }
+    starts.length = count;
+    this.#end = to;
+    this.#changed(to, count);
   }
 
   remove(index: number): void {
