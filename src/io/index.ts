@@ -17,6 +17,6 @@ export { isLockFileName } from './lock/record.ts';
 export { ViewFs, viewEnv } from './view_fs.ts';
 export { inMicrotask } from './microtask.ts';
 export { offerBytes } from './descriptor.ts';
-export { descriptorLimit } from './real/descriptor_limit.ts';
+export { connectionsAllowed } from './real/descriptor_limit.ts';
 export { nextTick } from './real/timers.ts';
 export { sharedBytes } from './shared_bytes.ts';

@@ -3,6 +3,7 @@ import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 import type { Logger } from '../engine/index.ts';
 import { FORMAT_HEAD_SIZE, detectFormat } from '../gateway/thrift/index.ts';
+import { connectionsAllowed } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import type { Door } from './door.ts';
 import { bindException } from './errors.ts';
@@ -88,6 +89,7 @@ function createSecureServer(
   { accept, logger }: ListenerOptions,
   handshakes: Map<string, Socket>,
 ): Server {
+  const handshakesMax = connectionsAllowed(HANDSHAKES_MAX, 'undecided');
   // Node has no public link from a TLS socket to its TCP socket, but both have the same addresses.
   const keyOf = (socket: Socket): string =>
     `${socket.localAddress} ${socket.remoteAddress} ${socket.remotePort}`;
@@ -98,7 +100,7 @@ function createSecureServer(
   return server.on('connection', (socket: Socket) => {
     const key = keyOf(socket);
     // The oldest goes, so that silent strangers cannot lock out a client that is quick.
-    if (handshakes.size >= HANDSHAKES_MAX) handshakes.values().next().value?.destroy();
+    if (handshakes.size >= handshakesMax) handshakes.values().next().value?.destroy();
     handshakes.set(key, socket);
     socket.once('close', () => {
       if (handshakes.get(key) === socket) handshakes.delete(key);
@@ -128,6 +130,7 @@ const VERBS: ReadonlySet<string> = new Set(['GE', 'HE', 'PO', 'PU', 'DE', 'OP', 
 export class PortSharing {
   readonly #doors: SharedDoors;
   readonly #env: Pick<Env, 'timers'>;
+  readonly #silentMax: number = connectionsAllowed(SILENT_MAX, 'undecided');
   readonly #silent = new Set<Socket>();
 
   constructor(doors: SharedDoors, env: Pick<Env, 'timers'>) {
@@ -136,7 +139,7 @@ export class PortSharing {
   }
 
   accept(socket: Socket): void {
-    if (this.#silent.size >= SILENT_MAX) {
+    if (this.#silent.size >= this.#silentMax) {
       socket.destroy();
       return;
     }

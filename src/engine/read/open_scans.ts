@@ -14,6 +14,8 @@ export interface ReleasableScan {
   reset(reason: string): boolean;
 }
 
+/** The share of `memstoreBytes` above which scanners are suspended. */
+const SUSPEND_SHARE = 1 / 4;
 /** Scanners that keep their cursors. */
 export const SCANS_ACTIVE_MAX = 512;
 /** Scanners that keep their cursors because they stopped inside a row. */
@@ -52,7 +54,7 @@ export class OpenScans {
     const gone = memstoresOf(old).filter((memstore) => !kept.includes(memstore));
     for (const memstore of gone) this.#flushed.add(memstore);
     if (gone.length === 0 || this.#scans.size === 0) return;
-    this.#shrink(this.#memstoreBytes / 4, (scan) => scan.suspend());
+    this.#shrink(this.#memstoreBytes * SUSPEND_SHARE, (scan) => scan.suspend());
     const reason = `idle scanners held more than memstoreBytes = ${this.#memstoreBytes} bytes of flushed memstores`;
     // The last holder stays, so that a single scanner never fails.
     this.#shrink(this.#memstoreBytes, (scan, isLast) => !isLast && scan.reset(reason));

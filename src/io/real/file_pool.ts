@@ -6,13 +6,11 @@
  */
 import path from 'node:path';
 import type { FileHandle } from '../env.ts';
-import { descriptorLimit } from './descriptor_limit.ts';
+import { DESCRIPTOR_SHARES, descriptorLimit } from './descriptor_limit.ts';
 import { systemCode } from './errors.ts';
 import { PooledFile } from './pooled_file.ts';
 import type { DescriptorPool } from './pooled_file.ts';
 
-/** The pool's part of the process's limit. Connections may take half, and writers need the rest. */
-export const FILE_POOL_SHARE: number = 1 / 4;
 const CAPACITY_MIN = 8;
 /** Opens in Node's thread pool hold descriptors that the pool has not seen yet. */
 const OPENS_MAX = 4;
@@ -117,7 +115,7 @@ export class FilePool implements DescriptorPool {
 
   #reachesCapacity(count: number): boolean {
     if (this.#capacity === null && count < CAPACITY_MIN) return false;
-    this.#capacity ??= Math.max(CAPACITY_MIN, Math.floor(descriptorLimit() * FILE_POOL_SHARE));
+    this.#capacity ??= Math.max(CAPACITY_MIN, Math.floor(descriptorLimit() * DESCRIPTOR_SHARES.files));
     return count >= this.#capacity;
   }
 

@@ -17,6 +17,7 @@ import {
 import { Authenticator } from '../http/api/auth.ts';
 import type { ApiAuth } from '../http/api/auth.ts';
 import type { RpcAnswer, RpcCall, RpcPeer, RpcService, ServerParts } from '../rpc/service.ts';
+import { callTable } from './long_calls.ts';
 import { TABLE, callMethod, methodNames } from './methods.ts';
 import { ClientSession } from './session.ts';
 
@@ -49,14 +50,15 @@ export function extensionService(parts: ServerParts, auth: ApiAuth | undefined):
   const { connection, logger } = parts;
   const authenticator = new Authenticator(auth);
   const sessions = new WeakMap<RpcPeer, ClientSession>();
+  const resources = { count: 0 };
   const sessionOf = ({ peer, signal }: RpcCall): ClientSession => {
-    if (!sessions.has(peer)) sessions.set(peer, new ClientSession(parts, signal));
+    if (!sessions.has(peer)) sessions.set(peer, new ClientSession(parts, signal, resources));
     return sessions.get(peer)!;
   };
   const dispatch = (call: RpcCall, { kind, table, method, args }: Invocation): unknown => {
     switch (kind) {
       case 'table':
-        return callMethod(sessionOf(call).table(table as string), TABLE, method, args);
+        return callTable(sessionOf(call).table(table as string), method, args, parts.env.timers);
       case 'session':
         return callMethod(sessionOf(call), SESSION, method, args);
       case 'admin':

@@ -2,7 +2,7 @@
 import { isBytes } from '../../io/index.ts';
 import { ConnectionException } from '../../client/index.ts';
 import type { Change, ChangesOptions } from '../../feed/index.ts';
-import { DoNotRetryIOException } from '../../model/index.ts';
+import { DoNotRetryIOException, RegionTooBusyException } from '../../model/index.ts';
 import type {
   HiddenPut,
   Result,
@@ -49,12 +49,15 @@ export class ClientSession {
   readonly #parts: ServerParts;
   readonly #ended: AbortSignal;
   readonly #resources = new Map<string, Resource>();
+  /** Counts the resources of all sessions. */
+  readonly #all: { count: number };
   /** Makes the ids of another socket unknown here. */
   readonly #prefix: string;
   #count = 0;
   #table: Table | null = null;
 
-  constructor(parts: ServerParts, ended: AbortSignal) {
+  constructor(parts: ServerParts, ended: AbortSignal, all: { count: number }) {
+    this.#all = all;
     this.#parts = parts;
     this.#ended = ended;
     this.#prefix = Buffer.from(parts.env.random.bytes(8)).toString('hex');
@@ -71,7 +74,12 @@ export class ClientSession {
 
   #newId(kind: string): string {
     const { scannersMax } = this.#parts.limits;
-    if (this.#resources.size < scannersMax) return `${kind} ${this.#prefix}-${++this.#count}`;
+    if (this.#all.count < scannersMax) return `${kind} ${this.#prefix}-${++this.#count}`;
+    if (this.#resources.size < scannersMax) {
+      throw new RegionTooBusyException(
+        `cannot open a ${kind}: the server's clients have ${scannersMax} scanners, pins, feeds and transactions open. Try again later`,
+      );
+    }
     throw new DoNotRetryIOException(
       `cannot open a ${kind}: the connection has ${scannersMax} scanners, pins, feeds and transactions open. Close some`,
     );
@@ -79,6 +87,7 @@ export class ClientSession {
 
   #keep(id: string, resource: Resource): void {
     this.#resources.set(id, resource);
+    this.#all.count++;
     if (this.#ended.aborted) void this.release(id);
   }
 
@@ -90,7 +99,7 @@ export class ClientSession {
 
   async release(id: string): Promise<void> {
     const resource = this.#resources.get(id);
-    this.#resources.delete(id);
+    if (this.#resources.delete(id)) this.#all.count--;
     try {
       await resource?.close();
     } catch (error) {

@@ -3,6 +3,7 @@
  * clients of the other protocols should not wait for.
  */
 import type { Socket } from 'node:net';
+import { connectionsAllowed } from '../../io/index.ts';
 import type { Door } from '../door.ts';
 import { HttpServer } from './app.ts';
 import type { HttpServerOptions } from './app.ts';
@@ -10,15 +11,17 @@ import type { HttpServerOptions } from './app.ts';
 export class LazyHttpDoor implements Door {
   readonly #options: HttpServerOptions;
   readonly #sockets = new Set<Socket>();
+  readonly #connectionsMax: number;
   #server: Promise<HttpServer> | null = null;
   #isClosed = false;
 
   constructor(options: HttpServerOptions) {
     this.#options = options;
+    this.#connectionsMax = connectionsAllowed(options.limits.connectionsMax, 'http');
   }
 
   accept(socket: Socket): void {
-    if (this.#isClosed || this.#sockets.size >= this.#options.limits.connectionsMax) {
+    if (this.#isClosed || this.#sockets.size >= this.#connectionsMax) {
       socket.destroy();
       return;
     }

@@ -30,6 +30,8 @@ import type { CellCodec, Compressor } from '../../wire/index.ts';
 import type { RequestLog } from '../request_log.ts';
 import { TLS_IS_OFF, isTlsHello } from '../tls.ts';
 import { regionOfCall } from './call_table.ts';
+import { SMALL_BUFFER_BYTES } from './budget.ts';
+import type { BudgetUser, TrafficBudget } from './budget.ts';
 import { DirectSocket } from './direct_socket.ts';
 import { RemoteException, exceptionOf } from './exceptions.ts';
 import { FrameInput } from './frame_input.ts';
@@ -50,10 +52,7 @@ export interface ConnectionContext {
   readonly scratch: Uint8Array;
   /** See FrameInput. */
   readonly spares: Uint8Array[];
-  /** Bytes of requests of all connections that are not answered yet. */
-  callBytes: number;
-  /** Bytes of all connections that have arrived and were not read yet, mostly parts of frames. */
-  inputBytes: number;
+  readonly budget: TrafficBudget;
 }
 
 const AT_PREAMBLE = 0;
@@ -71,7 +70,7 @@ const REFUSED_START = 1024;
 /** SASL status SUCCESS, then -88: "go on as SIMPLE". */
 const SWITCH_TO_SIMPLE: Uint8Array = Uint8Array.of(0, 0, 0, 0, 0xff, 0xff, 0xff, 0xa8);
 
-export class RpcConnection {
+export class RpcConnection implements BudgetUser {
   readonly #socket: Socket;
   readonly #context: ConnectionContext;
   readonly #input: FrameInput;
@@ -87,6 +86,15 @@ export class RpcConnection {
   #compressor: Compressor | null = null;
   /** Calls that are not answered yet. */
   #calls = 0;
+  /** Of the responses not taken, the bytes that the budget counts. */
+  #countedOutputBytes = 0;
+  #receivedBytes = 0;
+  /** This pass over the input has begun a call. */
+  #hasCalled = false;
+  /** The next request waits for the budget; has been given its turn; is arriving after its turn. */
+  #isQueued = false;
+  #hasTurn = false;
+  #isAdmitted = false;
   #isReading = false;
   #isResting = false;
   #isFlushing = false;
@@ -99,7 +107,8 @@ export class RpcConnection {
     const direct = new DirectSocket(accepted, context.scratch, (bytes, length) => {
       if (this.#isClosing) return;
       this.#input.push(bytes, length, context.env.clock.monotonicMs());
-      context.inputBytes += length;
+      context.budget.inputBytes += length;
+      this.#receivedBytes += length;
       this.#read();
     });
     const { socket } = direct;
@@ -109,7 +118,10 @@ export class RpcConnection {
     this.#timer = context.env.timers.after(context.limits.setupTimeoutMs, () => this.#drop());
     socket.setNoDelay(true);
     socket.setKeepAlive(true, 60_000);
-    socket.on('drain', () => this.#resume());
+    socket.on('drain', () => {
+      this.#countOutput();
+      this.#resume();
+    });
     socket.on('end', () => socket.end());
     socket.on('error', (error) => context.logger.debug({ err: error }, 'a connection broke'));
     socket.once('close', () => this.#closed()).once('close', closed);
@@ -128,7 +140,41 @@ export class RpcConnection {
     this.#drop();
   }
 
+  takeTurn(): void {
+    this.#isQueued = false;
+    this.#hasTurn = true;
+    this.#resume();
+    this.#hasTurn = false;
+  }
+
+  measureBuffers(): { bytes: number; progress: number } {
+    this.#countOutput();
+    // A client cannot be blamed for input that the server does not read.
+    const bytes = this.#countedOutputBytes + (this.#isResting ? 0 : this.#input.size);
+    return { bytes, progress: this.#receivedBytes + this.#output.progress };
+  }
+
+  dropStalled(): void {
+    const { remoteAddress: from } = this.#socket;
+    this.#context.logger.warn({ from }, 'dropped a stalled connection: the buffers are full');
+    this.#drop();
+  }
+
+  #countOutput(): void {
+    const { budget } = this.#context;
+    const bytes = this.#socket.destroyed ? 0 : this.#output.pendingBytes;
+    budget.outputBytes += bytes - this.#countedOutputBytes;
+    this.#countedOutputBytes = bytes;
+    budget.checkBuffers();
+  }
+
+  #flush(): void {
+    this.#output.flush();
+    this.#countOutput();
+  }
+
   #closed(): void {
+    this.#countOutput();
     this.#stopTimer();
     this.#dropInput();
     this.#ended.abort();
@@ -139,8 +185,9 @@ export class RpcConnection {
   }
 
   #dropInput(): void {
-    if (!this.#isReading) this.#context.inputBytes -= this.#input.size;
+    if (!this.#isReading) this.#context.budget.inputBytes -= this.#input.size;
     this.#input.clear();
+    this.#context.budget.release(this);
   }
 
   #finish(): void {
@@ -165,14 +212,15 @@ export class RpcConnection {
     if (this.#isReading || this.#isResting) return;
     this.#isReading = true;
     const before = this.#input.size;
+    this.#hasCalled = false;
     try {
       while (!this.#socket.destroyed && !this.#isClosing && !this.#mustRest() && this.#step());
     } catch (error) {
       this.#refuse(error);
     } finally {
       this.#isReading = false;
-      this.#context.inputBytes -= before - this.#input.size;
-      this.#output.flush();
+      this.#context.budget.inputBytes -= before - this.#input.size;
+      this.#flush();
     }
   }
 
@@ -294,8 +342,7 @@ export class RpcConnection {
   }
 
   #restUntilLoaded(loading: Promise<Compressor>): void {
-    this.#isResting = true;
-    this.#socket.pause();
+    this.#rest();
     loading
       .then((compressor) => {
         this.#compressor = compressor;
@@ -323,19 +370,47 @@ export class RpcConnection {
     if (length > frameBytesMax) {
       return this.#refuseFrame(length, 'RequestTooBigException', frameBytesMax);
     }
+    if (!this.#isAdmitted && !this.#admit(length)) return false;
     if (this.#input.size < 4 + length) {
       if (length <= SMALL_FRAME_MAX) return false;
-      const { callBytes, inputBytes } = this.#context;
+      const { callBytes, inputBytes } = this.#context.budget;
       if (callBytes + inputBytes > callBytesMax) {
         return this.#refuseFrame(length, 'CallQueueTooBigException', callBytesMax);
       }
       if (this.#timer === null) this.#watchArrival(this.#input.size);
       return false;
     }
-    if (length > SMALL_FRAME_MAX) this.#stopTimer();
+    if (length > SMALL_FRAME_MAX) {
+      this.#stopTimer();
+      if (!this.#context.budget.admitArrived(this, this.#hasTurn)) return this.#queue();
+      this.#isAdmitted = false;
+      this.#context.budget.release(this);
+    }
     this.#input.skip(4);
     this.#call(this.#input.take(length));
     return true;
+  }
+
+  /** Returns whether the next request may be read. If not, the connection rests until it may. */
+  #admit(length: number): boolean {
+    const { budget } = this.#context;
+    const isLarge = length > SMALL_FRAME_MAX;
+    const isBulk = isLarge || this.#calls > 0 || this.#hasCalled;
+    if (isBulk && !budget.admit(this, this.#hasTurn)) return this.#queue();
+    if (isLarge) budget.reserve(this, length);
+    this.#isAdmitted = isLarge;
+    return true;
+  }
+
+  #queue(): false {
+    this.#rest();
+    this.#isQueued = true;
+    return false;
+  }
+
+  #rest(): void {
+    this.#isResting = true;
+    this.#socket.pause();
   }
 
   /** A frame that is too large is answered, as soon as its header is there, and ends the connection. HBase does so too. */
@@ -375,21 +450,23 @@ export class RpcConnection {
     const context = this.#context;
     const deadlineMs = this.#deadline();
     const startMs = context.env.clock.monotonicMs();
+    this.#hasCalled = true;
     if (deadlineMs < startMs) {
       // As HBase does: nobody waits for an answer any more.
       context.logger.debug({ method: header.method }, 'a call came to its turn too late');
       return;
     }
     this.#calls++;
-    const before = context.callBytes;
-    context.callBytes += frame.length;
+    context.budget.callCount++;
+    const before = context.budget.callBytes;
+    context.budget.callBytes += frame.length;
     let call: RpcCall | null = null;
     let answer: RpcAnswer | Promise<RpcAnswer>;
     try {
-      if (context.callBytes > context.limits.callBytesMax) {
+      if (context.budget.callBytes > context.limits.callBytesMax) {
         throw new RemoteException(
           'CallQueueTooBigException',
-          `Call queue is full: ${context.callBytes} bytes of requests are not answered yet`,
+          `Call queue is full: ${context.budget.callBytes} bytes of requests are not answered yet`,
         );
       }
       const run = this.#methodOf(method);
@@ -398,15 +475,15 @@ export class RpcConnection {
     } catch (error) {
       this.#count(method, call, startMs, null);
       this.#failed(callId, error);
-      this.#done(context.callBytes - before);
+      this.#done(context.budget.callBytes - before);
       return;
     }
     if (answer instanceof Promise) {
-      this.#answerLater(callId, answer, context.callBytes - before, method, call, startMs);
+      this.#answerLater(callId, answer, context.budget.callBytes - before, method, call, startMs);
     } else {
       this.#count(method, call, startMs, answer);
       this.#answered(callId, answer);
-      this.#done(context.callBytes - before);
+      this.#done(context.budget.callBytes - before);
     }
   }
 
@@ -490,7 +567,7 @@ export class RpcConnection {
     const plain =
       this.#compressor === null ? block : this.#compressor.decompress(block, cellBlockBytesMax);
     // It is held until the answer, like the frame.
-    if (plain !== block) this.#context.callBytes += plain.length;
+    if (plain !== block) this.#context.budget.callBytes += plain.length;
     return codec.decode(plain);
   }
 
@@ -529,7 +606,7 @@ export class RpcConnection {
     // No further call need come that would look at what the client has not taken.
     const isFull = this.#output.pendingBytes > this.#context.limits.outputBytesMax;
     if (isFull && !this.#isClosing && !this.#socket.destroyed) this.#mustRest();
-    if (this.#calls === 0) this.#output.flush();
+    if (this.#calls === 0) this.#flush();
     else this.#flushSoon();
   }
 
@@ -554,7 +631,12 @@ export class RpcConnection {
 
   #done(bytes: number): void {
     this.#calls--;
-    this.#context.callBytes -= bytes;
+    const { budget } = this.#context;
+    budget.callCount--;
+    budget.callBytes -= bytes;
+    budget.wake();
+    // A connection without calls is idle: a small request of it need not wait in line.
+    if (this.#calls === 0) this.#isQueued = false;
     if (this.#isClosing && this.#calls === 0) this.#finish();
     else if (this.#isResting) this.#resume();
   }
@@ -565,7 +647,7 @@ export class RpcConnection {
     this.#isFlushing = true;
     nextTick(() => {
       this.#isFlushing = false;
-      this.#output.flush();
+      this.#flush();
     });
   }
 
@@ -583,23 +665,29 @@ export class RpcConnection {
   }
 
   #mustRest(): boolean {
-    const { callsMax, outputBytesMax } = this.#context.limits;
-    if (this.#output.pendingBytes > outputBytesMax) this.#output.flush();
+    const { callsMax } = this.#context.limits;
+    const outputBytesMax = this.#outputBytesMax();
+    if (this.#output.pendingBytes > outputBytesMax) this.#flush();
     const isFull = this.#output.pendingBytes > outputBytesMax;
     if (!isFull && this.#calls < callsMax) return false;
-    this.#isResting = true;
-    this.#socket.pause();
-    if (isFull) this.#watchStall(this.#output.pendingBytes);
+    this.#rest();
+    if (isFull) this.#watchStall();
     return true;
   }
 
+  #outputBytesMax(): number {
+    const { budget, limits } = this.#context;
+    const { outputBytesMax } = limits;
+    return budget.hasFullBuffers ? Math.min(outputBytesMax, SMALL_BUFFER_BYTES) : outputBytesMax;
+  }
+
   /** A client that takes nothing of what it has asked for is let go. */
-  #watchStall(bytes: number): void {
+  #watchStall(): void {
     const { timers } = this.#context.env;
+    const { progress } = this.#output;
     this.#stopTimer();
     this.#timer = timers.after(this.#context.limits.stalledTimeoutMs, () => {
-      const left = this.#output.pendingBytes;
-      if (left < bytes) this.#watchStall(left);
+      if (this.#output.progress > progress) this.#watchStall();
       else this.#drop();
     });
   }
@@ -614,9 +702,13 @@ export class RpcConnection {
   }
 
   #resume(): void {
-    const { callsMax, outputBytesMax } = this.#context.limits;
+    const { callsMax } = this.#context.limits;
     if (!this.#isResting || this.#isClosing || this.#calls >= callsMax) return;
-    if (this.#output.pendingBytes > outputBytesMax / 2) return;
+    if (this.#isQueued) return;
+    if (this.#output.pendingBytes > this.#outputBytesMax() / 2) {
+      if (this.#timer === null) this.#watchStall();
+      return;
+    }
     this.#isResting = false;
     this.#stopTimer();
     this.#socket.resume();

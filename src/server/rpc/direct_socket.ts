@@ -19,6 +19,11 @@ interface TcpHandle {
   readonly fd: number;
 }
 
+interface StreamHandle {
+  readonly writeQueueSize?: number;
+  readonly _parent?: StreamHandle;
+}
+
 function handleOf(socket: Socket): TcpHandle | null {
   if (socket.constructor !== Socket) return null;
   const handle: unknown = Reflect.get(socket, '_handle');
@@ -59,6 +64,13 @@ export class DirectSocket {
       onread: { buffer: scratch, callback },
     };
     this.socket = new Socket(options);
+  }
+
+  /** Bytes that libuv has not given to the system. Unlike `writableLength` it falls within a write. */
+  get queuedBytes(): number {
+    const { _handle: handle } = this.socket as { _handle?: StreamHandle | null };
+    // A TLS handle lies over the TCP handle.
+    return (handle?.writeQueueSize ?? 0) + (handle?._parent?.writeQueueSize ?? 0);
   }
 
   /** Lets bytes come, perhaps within this call. */

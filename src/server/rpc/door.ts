@@ -1,9 +1,11 @@
 /** The door of HBase's native RPC. */
 import type { Socket } from 'node:net';
+import { connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Logger } from '../../engine/index.ts';
 import type { Door } from '../door.ts';
 import type { RequestLog } from '../request_log.ts';
+import { TrafficBudget } from './budget.ts';
 import { RpcConnection } from './connection.ts';
 import type { ConnectionContext } from './connection.ts';
 import { READ_SIZE } from './direct_socket.ts';
@@ -13,6 +15,7 @@ import type { RpcService } from './service.ts';
 export class RpcDoor implements Door {
   readonly #context: ConnectionContext;
   readonly #connections = new Set<RpcConnection>();
+  readonly #connectionsMax: number;
   #closing: Promise<void> | null = null;
   #whenEmpty: (() => void) | null = null;
 
@@ -36,9 +39,9 @@ export class RpcDoor implements Door {
       requests: parts.requests ?? null,
       scratch,
       spares: [],
-      callBytes: 0,
-      inputBytes: 0,
+      budget: new TrafficBudget(env, limits, this.#connections),
     };
+    this.#connectionsMax = connectionsAllowed(limits.connectionsMax, 'rpc');
   }
 
   get connectionCount(): number {
@@ -47,11 +50,12 @@ export class RpcDoor implements Door {
 
   /** Bytes of requests that are held: not answered yet, or not whole. */
   get heldBytes(): number {
-    return this.#context.callBytes + this.#context.inputBytes;
+    const { callBytes, inputBytes } = this.#context.budget;
+    return callBytes + inputBytes;
   }
 
   accept(socket: Socket): void {
-    if (this.#closing !== null || this.#connections.size >= this.#context.limits.connectionsMax) {
+    if (this.#closing !== null || this.#connections.size >= this.#connectionsMax) {
       socket.destroy();
       return;
     }

@@ -33,6 +33,11 @@ export class FrameOutput {
     return this.#socket.writableLength + this.#pieceBytes + this.#writer.at - this.#from;
   }
 
+  /** A number that changes whenever the client takes bytes, also within one large response. */
+  get progress(): number {
+    return this.#socket.bytesWritten - this.#socket.writableLength - this.#direct.queuedBytes;
+  }
+
   /** Adds the frame of an answer. */
   answer(callId: number, message: Uint8Array, cells: readonly Uint8Array[] | undefined): void {
     const writer = this.#writer;

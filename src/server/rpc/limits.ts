@@ -1,5 +1,6 @@
-/** What clients of the native RPC may take: nothing that they can make the server hold is without bound. */
+/** The limits of HBase's RPC and of `connect()`. `docs/limits.md` says what happens at each. */
 export interface RpcLimits {
+  /** Lowered to a quarter of the process's limit of file descriptors. */
   readonly connectionsMax: number;
   /** A request's frame. HBase: hbase.ipc.max.request.size. */
   readonly frameBytesMax: number;
@@ -7,6 +8,12 @@ export interface RpcLimits {
   readonly headerBytesMax: number;
   /** Bytes of requests of all connections that are not answered yet or not whole. HBase: hbase.ipc.server.max.callqueue.size. */
   readonly callBytesMax: number;
+  /** Bytes of unanswered requests of all connections above which connections are read in turn. */
+  readonly requestBytesMax: number;
+  /** Bytes of partial requests and untaken responses of all connections above which stalled clients are dropped. */
+  readonly bufferBytesMax: number;
+  /** Milliseconds in which a client must make progress while `bufferBytesMax` is exceeded. */
+  readonly overloadTimeoutMs: number;
   /** Calls of one connection that are not answered yet: no more are read until some are. */
   readonly callsMax: number;
   /** Bytes of answers that one connection has not taken: no more calls are read until it has. */
@@ -36,6 +43,9 @@ export const RPC_LIMITS: RpcLimits = {
   frameBytesMax: 256 * 1024 * 1024,
   headerBytesMax: 64 * 1024,
   callBytesMax: 512 * 1024 * 1024,
+  requestBytesMax: 16 * 1024 * 1024,
+  bufferBytesMax: 64 * 1024 * 1024,
+  overloadTimeoutMs: 4_000,
   callsMax: 1000,
   outputBytesMax: 16 * 1024 * 1024,
   cellBlockBytesMax: 256 * 1024 * 1024,

@@ -102,6 +102,8 @@ export interface RowScanner {
   /** Rows read so far, and those of them that were dropped. */
   readonly rowsScanned?: number;
   readonly rowsFiltered?: number;
+  /** Releases the cursors until the next step, if that is possible. */
+  suspend?(): boolean;
   /** Idempotent. */
   close(): void;
 }

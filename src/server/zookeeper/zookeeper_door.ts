@@ -4,18 +4,21 @@
  */
 import type { Socket } from 'node:net';
 import type { Logger } from '../../engine/index.ts';
+import { connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Door } from '../door.ts';
 import type { Cluster } from '../meta/index.ts';
 import { ZooKeeperSession } from './zookeeper_session.ts';
 
-const CONNECTIONS_MAX = 4096;
+export const CONNECTIONS_MAX = 4096;
 
 export class ZooKeeperDoor implements Door {
   readonly #cluster: Cluster;
   readonly #env: Pick<Env, 'timers' | 'random'>;
   readonly #logger: Logger;
   readonly #sockets = new Set<Socket>();
+  readonly #connectionsMax: number = connectionsAllowed(CONNECTIONS_MAX, 'zookeeper');
+  readonly #input = { bytes: 0 };
   #isClosed = false;
 
   constructor(cluster: Cluster, env: Pick<Env, 'timers' | 'random'>, logger: Logger) {
@@ -25,13 +28,13 @@ export class ZooKeeperDoor implements Door {
   }
 
   accept(socket: Socket): void {
-    if (this.#isClosed || this.#sockets.size >= CONNECTIONS_MAX) {
+    if (this.#isClosed || this.#sockets.size >= this.#connectionsMax) {
       socket.destroy();
       return;
     }
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
-    new ZooKeeperSession(socket, this.#cluster, this.#env, this.#logger).begin();
+    new ZooKeeperSession(socket, this.#cluster, this.#env, this.#logger, this.#input).begin();
   }
 
   close(): Promise<void> {

@@ -18,7 +18,10 @@ import { logIfTlsHello } from '../tls.ts';
 import { ZXID, respond } from './zookeeper_reads.ts';
 
 /** Requests of readers are short. */
-const PACKET_BYTES_MAX = 1024 * 1024;
+export const PACKET_BYTES_MAX: number = 1024 * 1024;
+/** Parts of packets of all sessions. Above it, a session inside a large packet is dropped. */
+export const INPUT_BYTES_MAX: number = 16 * 1024 * 1024;
+const SMALL_PACKET_BYTES = 4096;
 const SETUP_TIMEOUT_MS = 20_000;
 /** Bounds of the time-out that a client may ask for. */
 const TIMEOUT_MS_MIN = 4_000;
@@ -29,6 +32,9 @@ export class ZooKeeperSession {
   readonly #cluster: Cluster;
   readonly #env: Pick<Env, 'timers' | 'random'>;
   readonly #logger: Logger;
+  /** Of all sessions, and this one's part. */
+  readonly #allInput: { bytes: number };
+  #countedBytes = 0;
   #input: Buffer = Buffer.alloc(0);
   #isConnected = false;
   #timeoutMs = SETUP_TIMEOUT_MS;
@@ -38,8 +44,8 @@ export class ZooKeeperSession {
     socket: Socket,
     cluster: Cluster,
     env: Pick<Env, 'timers' | 'random'>,
-    logger: Logger,
-  ) {
+    logger: Logger, allInput: { bytes: number }) {
+    this.#allInput = allInput;
     this.#logger = logger;
     this.#socket = socket;
     this.#cluster = cluster;
@@ -53,7 +59,10 @@ export class ZooKeeperSession {
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));
     socket.on('drain', () => socket.resume());
     socket.once('end', () => socket.end());
-    socket.once('close', () => this.#timer.cancel());
+    socket.once('close', () => {
+      this.#timer.cancel();
+      this.#countInput(0);
+    });
     this.#wait();
     socket.resume();
   }
@@ -65,6 +74,8 @@ export class ZooKeeperSession {
   }
 
   #receive(chunk: Buffer): void {
+    // After its last response, a session keeps nothing that the client still sends.
+    if (this.#socket.writableEnded) return;
     this.#wait();
     this.#input = this.#input.length === 0 ? chunk : Buffer.concat([this.#input, chunk]);
     if (!this.#isConnected && this.#answerWord()) return;
@@ -74,8 +85,15 @@ export class ZooKeeperSession {
       if (!(error instanceof StoreException)) throw error;
       this.#socket.destroy();
     }
+    this.#countInput(this.#input.length);
+    if (this.#allInput.bytes > INPUT_BYTES_MAX && this.#input.length > SMALL_PACKET_BYTES) this.#socket.destroy();
     // A client that takes no answers is not heard either, so its session runs out.
     if (this.#socket.writableNeedDrain) this.#socket.pause();
+  }
+
+  #countInput(bytes: number): void {
+    this.#allInput.bytes += bytes - this.#countedBytes;
+    this.#countedBytes = bytes;
   }
 
   /** Four letters ask how the server is, before any session. */

@@ -5,7 +5,7 @@ import type { FastifyRequest } from 'fastify';
 import { TransactionException } from '../../../model/index.ts';
 import { HttpRefusal } from './answers.ts';
 
-export type BodyRequest = Pick<FastifyRequest, 'body'> & Partial<Pick<FastifyRequest, 'headers'>>;
+export type BodyRequest = Pick<FastifyRequest, 'body'> & Partial<Pick<FastifyRequest, 'headers' | 'server'>>;
 
 const GZIP = /^(?:x-)?gzip$/i;
 const OTHER_COMPRESSION = /\b(?:br|compress|deflate|gzip|zstd)\b/i;
@@ -68,13 +68,29 @@ export function readBody(
   });
 }
 
-/** Reads the whole body. Rejects as `readBody` does. */
+/** Bytes of the bodies that one server is collecting. A single body, and a small one, always fit. */
+export const BODIES_BYTES_MAX: number = 64 * 1024 * 1024;
+const SMALL_BODY_BYTES: number = 64 * 1024;
+const collectedBytes = new WeakMap<object, number>();
+
+/** Reads the whole body. Rejects as `readBody` does, and with 503 above `BODIES_BYTES_MAX`. */
 export async function bodyBytes(request: BodyRequest, bytesMax: number): Promise<Uint8Array> {
+  const server = request.server?.server ?? request;
+  const count = (bytes: number): number =>
+    collectedBytes.set(server, (collectedBytes.get(server) ?? 0) + bytes).get(server)!;
   const chunks: Uint8Array[] = [];
-  await readBody(request, bytesMax, (chunk) => {
-    chunks.push(chunk);
-    return null;
-  });
+  let size = 0;
+  try {
+    await readBody(request, bytesMax, (chunk) => {
+      size += chunk.length;
+      const isFull = count(chunk.length) > Math.max(BODIES_BYTES_MAX, size);
+      if (isFull && size > SMALL_BODY_BYTES) throw tooBusy();
+      chunks.push(chunk);
+      return null;
+    });
+  } finally {
+    count(-size);
+  }
   return chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
 }
 
@@ -89,6 +105,9 @@ function isGzip({ headers }: BodyRequest): boolean {
 
 const incomplete = (): Error =>
   new HttpRefusal(400, 'BODY_INCOMPLETE', 'the connection ended within a request', true);
+
+const tooBusy = (): Error =>
+  new HttpRefusal(503, 'SERVER_BUSY', `the bodies under way hold more than ${BODIES_BYTES_MAX} bytes: send this one again`, true);
 
 const tooLarge = (bytesMax: number): Error =>
   new TransactionException('REQUEST_TOO_LARGE', `the body is larger than ${bytesMax} bytes`);

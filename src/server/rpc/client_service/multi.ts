@@ -41,6 +41,9 @@ import type { Mutates, NonceGroup } from './mutate.ts';
 import { checkRowInRegion, isServed, isStoreRegion, notServing } from './regions.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
 
+/** Actions that run before the batch yields to other requests: about 10 ms. */
+export const ACTIONS_PER_TURN = 4096;
+
 /** A batch while it runs. */
 interface Batch {
   readonly call: RpcCall;
@@ -60,6 +63,8 @@ interface Batch {
 /** A part of a batch. One that reads begins only after the writes before it are visible, and vice versa. */
 interface Phase {
   readonly isRead: boolean;
+  /** The number of actions that it goes through. */
+  readonly size: number;
   readonly run: () => void;
 }
 
@@ -155,16 +160,28 @@ export class Multi {
     );
   }
 
-  /** A batch of only reads or only writes begins all of them in this turn. */
+  /** A batch of only reads or only writes begins `ACTIONS_PER_TURN` of them in this turn. */
   async #run(batch: Batch, phases: readonly Phase[]): Promise<void> {
     let wasRead = phases[0]?.isRead;
-    for (const { isRead, run } of phases) {
+    let begun = 0;
+    for (const { isRead, size, run } of phases) {
+      if (begun > 0 && begun + size > ACTIONS_PER_TURN) {
+        await this.#yield(batch);
+        begun = 0;
+      }
+      begun += size;
       const isBusy = batch.hasCommitted || batch.pending.length > 0;
       if (isRead !== wasRead && isBusy) await this.#settle(batch);
       wasRead = isRead;
       run();
     }
     await this.#settle(batch);
+  }
+
+  /** Waiting actions cost far more than their bytes, so no more are begun while some wait. */
+  async #yield(batch: Batch): Promise<void> {
+    await Promise.all(batch.pending.splice(0));
+    await new Promise<void>((resolve) => this.#engine.env.timers.soon(resolve));
   }
 
   /** Waits for everything begun so far. */
@@ -217,12 +234,12 @@ export class Multi {
         skipActions(batch, actions);
         batch.outcomes.push({ actions: [], error, processed: null });
       };
-      return [{ isRead: false, run }];
+      return [{ isRead: false, size: 1, run }];
     }
     if (!isAtomic && condition === null) return this.#nonAtomicPhases(batch, found, actions);
     const run = (): void =>
       void batch.outcomes.push(this.#atomic(batch, found, actions, condition));
-    return [{ isRead: false, run }];
+    return [{ isRead: false, size: actions.count + 1, run }];
   }
 
   #nonAtomicPhases(batch: Batch, found: FoundRegion | SystemRegion, actions: ActionList): Phase[] {
@@ -235,12 +252,15 @@ export class Multi {
       const to = (end = isMixed ? actions.afterNextDelta(from) : actions.count);
       for (const isRead of isMixed ? kindsAmong(actions, from, to) : [actions.hasReads]) {
         const wanted = isMixed ? (at: number) => actions.isRead(at) === isRead : null;
-        const isFirst = phases.length === 0;
-        const run = (): void => {
-          if (isFirst) batch.outcomes.push(outcome);
-          this.#runActions(batch, found, { actions, from, to, wanted }, outcome);
-        };
-        phases.push({ isRead, run });
+        for (let at = from; at === from || at < to; at += ACTIONS_PER_TURN) {
+          const range = { actions, from: at, to: Math.min(to, at + ACTIONS_PER_TURN), wanted };
+          const isFirst = phases.length === 0;
+          const run = (): void => {
+            if (isFirst) batch.outcomes.push(outcome);
+            this.#runActions(batch, found, range, outcome);
+          };
+          phases.push({ isRead, size: range.to - at, run });
+        }
       }
     } while (end < actions.count);
     return phases;

@@ -145,9 +145,18 @@ export class Scanners {
     return this.#env.timers.after(everyMs, () => {
       const nowMs = this.#env.clock.monotonicMs();
       for (const scanner of this.#open.values()) {
-        if (!scanner.isBusy && scanner.untilMs <= nowMs) this.abandon(scanner);
+        if (scanner.isBusy) continue;
+        const idleMs = nowMs - scanner.untilMs + this.#limits.scannerLeaseMs;
+        if (scanner.untilMs <= nowMs) this.abandon(scanner);
+        else if (idleMs >= everyMs) releaseBuffers(scanner);
       }
       this.#sweep = this.#open.size === 0 ? null : this.#sweepLater();
     });
   }
+}
+
+/** A scanner whose client may have vanished keeps its position only, until its lease ends. */
+function releaseBuffers({ scanner, batch }: ClientScanner): void {
+  scanner.suspend?.();
+  batch.releaseChunk();
 }

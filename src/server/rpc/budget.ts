@@ -1,0 +1,166 @@
+/**
+ * What all connections of a server may make it hold, and the back-pressure that keeps them to it.
+ *
+ * Requests: large and pipelined ones wait in line while `requestBytesMax` is unanswered, or the
+ * current turn of the event loop has had `TURN_MS` of them. A connection that waits is not read, so
+ * TCP slows its client. A small request on an idle connection never waits, so reads go on.
+ *
+ * Buffers (parts of requests, and responses that were not taken): above `bufferBytesMax`, no call
+ * begins for a client that has a response to take, and clients that make no progress are dropped.
+ */
+import type { Env, Timer } from '../../io/index.ts';
+import type { RpcLimits } from './limits.ts';
+
+/** A connection, as the budget sees it. */
+export interface BudgetUser {
+  /** Reads on: the connection's turn has come. */
+  takeTurn(): void;
+  /** Returns the bytes that wait for the client, and a number that changes when any of them move. */
+  measureBuffers(): { readonly bytes: number; readonly progress: number };
+  dropStalled(): void;
+}
+
+/** About the heap that an unanswered call takes beside its bytes. */
+export const CALL_OVERHEAD_BYTES = 2048;
+/** Milliseconds after which a turn of the event loop begins no further bulk request. */
+export const TURN_MS = 10;
+/** A client that buffers less is neither paused nor dropped for the others' sake. */
+export const SMALL_BUFFER_BYTES: number = 128 * 1024;
+/** A request that takes longer to arrive gives up its place: its client may have vanished. */
+const RESERVATION_MS = 1000;
+const SWEEPS_PER_TIMEOUT = 4;
+
+export class TrafficBudget {
+  /** Bytes of requests that are not answered yet. */
+  callBytes = 0;
+  callCount = 0;
+  /** Bytes that have arrived and were not read yet, mostly parts of requests. */
+  inputBytes = 0;
+  /** Bytes of responses that clients have not taken. */
+  outputBytes = 0;
+  readonly #env: Pick<Env, 'timers' | 'clock'>;
+  readonly #limits: RpcLimits;
+  readonly #users: ReadonlySet<BudgetUser>;
+  readonly #waiting = new Set<BudgetUser>();
+  readonly #arrived = new Set<BudgetUser>();
+  readonly #reserved = new Map<BudgetUser, { readonly bytes: number; readonly lapse: Timer }>();
+  readonly #stalls = new WeakMap<BudgetUser, { progress: number; sweeps: number }>();
+  #reservedBytes = 0;
+  #turnEndMs: number | null = null;
+  #isWaking = false;
+  #sweep: Timer | null = null;
+
+  /** `users` is the live set of connections. */
+  constructor(
+    env: Pick<Env, 'timers' | 'clock'>,
+    limits: RpcLimits,
+    users: ReadonlySet<BudgetUser>,
+  ) {
+    this.#env = env;
+    this.#limits = limits;
+    this.#users = users;
+  }
+
+  get hasFullBuffers(): boolean {
+    return this.inputBytes + this.outputBytes > this.#limits.bufferBytesMax;
+  }
+
+  /** Returns whether a request may be read now. If not, `takeTurn` is called when it may. */
+  admit(user: BudgetUser, hasTurn: boolean): boolean {
+    const isNext = hasTurn || this.#waiting.size + this.#arrived.size === 0;
+    if (isNext && !this.#isFull() && this.#hasTime()) return true;
+    this.#waiting.add(user);
+    this.wake();
+    return false;
+  }
+
+  /** Counts an admitted request while it arrives, until `release` or for a second. */
+  reserve(user: BudgetUser, requestBytes: number): void {
+    // One huge request must not stop all others while it arrives.
+    const bytes = Math.min(requestBytes, this.#limits.requestBytesMax / 2);
+    const lapse = this.#env.timers.after(RESERVATION_MS, () => this.release(user));
+    this.#reserved.set(user, { bytes, lapse });
+    this.#reservedBytes += bytes;
+  }
+
+  /** As `admit`, for an admitted request that has arrived: it needs time only. */
+  admitArrived(user: BudgetUser, hasTurn: boolean): boolean {
+    if ((hasTurn || this.#arrived.size === 0) && this.#hasTime()) return true;
+    this.#reserved.get(user)?.lapse.cancel();
+    this.#arrived.add(user);
+    this.wake();
+    return false;
+  }
+
+  /** Ends the connection's reservation and its wait, if it has them. */
+  release(user: BudgetUser): void {
+    const reservation = this.#reserved.get(user);
+    reservation?.lapse.cancel();
+    this.#reservedBytes -= reservation?.bytes ?? 0;
+    this.#reserved.delete(user);
+    this.#waiting.delete(user);
+    this.#arrived.delete(user);
+    this.wake();
+  }
+
+  /** Gives waiting connections their turn, in a later turn of the event loop. */
+  wake(): void {
+    if (this.#isWaking || this.#nextInLine() === undefined) return;
+    this.#isWaking = true;
+    this.#env.timers.soon(() => {
+      for (let user = this.#nextInLine(); user && this.#hasTime(); user = this.#nextInLine()) {
+        this.release(user);
+        user.takeTurn();
+      }
+      this.#isWaking = false;
+      this.wake();
+    });
+  }
+
+  /** Starts to look for stalled clients if the buffers are full. */
+  checkBuffers(): void {
+    if (this.#sweep !== null || !this.hasFullBuffers) return;
+    const periodMs = this.#limits.overloadTimeoutMs / SWEEPS_PER_TIMEOUT;
+    this.#sweep = this.#env.timers.after(periodMs, () => {
+      this.#dropStalled();
+      this.#sweep = null;
+      this.checkBuffers();
+    });
+  }
+
+  #nextInLine(): BudgetUser | undefined {
+    if (this.#arrived.size > 0) return this.#arrived.values().next().value;
+    if (this.#waiting.size === 0 || this.#isFull()) return undefined;
+    return this.#waiting.values().next().value;
+  }
+
+  /** Returns whether this turn of the event loop has time for another request. */
+  #hasTime(): boolean {
+    const { clock, timers } = this.#env;
+    if (this.#turnEndMs !== null) return clock.monotonicMs() < this.#turnEndMs;
+    this.#turnEndMs = clock.monotonicMs() + TURN_MS;
+    timers.soon(() => (this.#turnEndMs = null));
+    return true;
+  }
+
+  #isFull(): boolean {
+    const bytes = this.callBytes + this.callCount * CALL_OVERHEAD_BYTES + this.#reservedBytes;
+    return bytes >= this.#limits.requestBytesMax;
+  }
+
+  /** Stalls are counted in sweeps, not by the clock: time in which the server stalls is its own. */
+  #dropStalled(): void {
+    const stalled: BudgetUser[] = [];
+    let holders = 0;
+    for (const user of this.#users) {
+      const { bytes, progress } = user.measureBuffers();
+      if (bytes <= SMALL_BUFFER_BYTES) continue;
+      holders++;
+      const stall = this.#stalls.get(user);
+      if (stall?.progress !== progress) this.#stalls.set(user, { progress, sweeps: 0 });
+      else if (++stall.sweeps >= SWEEPS_PER_TIMEOUT) stalled.push(user);
+    }
+    // A single client takes nothing from others, however large its response is.
+    if (holders > 1 && this.hasFullBuffers) for (const user of stalled) user.dropStalled();
+  }
+}
