@@ -143,7 +143,9 @@ export class DependentColumnFilter extends BaseFilter {
   }
 
   override filterRowCells(row: RowCells): void {
-    retain(row, ({ block, timestampAt }) => this.#has(u32(block, timestampAt), u32(block, timestampAt + 4)));
+    retain(row, ({ block, timestampAt }) =>
+      this.#has(u32(block, timestampAt), u32(block, timestampAt + 4)),
+    );
   }
 
   #add(high: number, low: number): void {

@@ -161,8 +161,10 @@ export class IncomingLoad {
     }
     if (bytes > one) throw tooLarge(`a transaction of more than txn_max_bytes = ${one} bytes`);
     // No decision of another transaction would make room for it.
-    if (bytes > all) throw tooLarge(`a transaction of more than txn_max_staged_bytes = ${all} bytes`);
-    if (txn.requests.size >= LOADS_MAX) throw tooLarge(`a transaction of more than ${LOADS_MAX} loads`);
+    if (bytes > all)
+      throw tooLarge(`a transaction of more than txn_max_staged_bytes = ${all} bytes`);
+    if (txn.requests.size >= LOADS_MAX)
+      throw tooLarge(`a transaction of more than ${LOADS_MAX} loads`);
     if (isSnapshot || bytes <= spill) this.#checkMemory(spill);
     const uncounted = registry.incoming.has(this.#own) ? 0 : this.#own.bytes;
     if (registry.stagedBytes + uncounted > all) {

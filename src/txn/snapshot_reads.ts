@@ -57,7 +57,12 @@ export async function readSnapshot<T>(
       ({ id: familyId }) => loaded.get(keyOf(table.id, familyId)) ?? null,
     );
     const memory = new TransactMemory(server);
-    const view = new TransactView({ server, ...start, isOver: () => false, memory }, table, null, own);
+    const view = new TransactView(
+      { server, ...start, isOver: () => false, memory },
+      table,
+      null,
+      own,
+    );
     try {
       const answer = await read(view);
       if (hasSameVersion(view.seen)) return answer;

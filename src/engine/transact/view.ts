@@ -230,7 +230,7 @@ export class TransactView implements GroupTransaction, TransactTable {
     const batch = new CellBatch();
     batch.rowBytesMax = this.table.settings.maxRowSizeBytes;
     const results: Result[] = [];
-    for (let examined = 0; results.length < limit; ) {
+    for (let examined = 0; results.length < limit;) {
       const resultsMax = Math.min(SCAN_STEP.resultsMax, limit - results.length);
       const state = scanner.next(batch, { ...SCAN_STEP, resultsMax });
       memory.take(batch.bytes + batch.size * READ_OVERHEAD_BYTES);

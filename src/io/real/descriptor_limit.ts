@@ -7,7 +7,14 @@ const LIMIT_DEFAULT = 10_240;
 /** The parts of the limit that each use may take. Each gateway has its own. The rest is for writers. */
 export const DESCRIPTOR_SHARES: Readonly<
   Record<'files' | 'rpc' | 'http' | 'gateway' | 'zookeeper' | 'undecided', number>
-> = { files: 1 / 4, rpc: 1 / 4, http: 1 / 8, gateway: 1 / 16, zookeeper: 1 / 16, undecided: 1 / 16 };
+> = {
+  files: 1 / 4,
+  rpc: 1 / 4,
+  http: 1 / 8,
+  gateway: 1 / 16,
+  zookeeper: 1 / 16,
+  undecided: 1 / 16,
+};
 
 /** Returns `wanted`, or fewer if so many connections would leave the store no descriptors. */
 export function connectionsAllowed(wanted: number, use: keyof typeof DESCRIPTOR_SHARES): number {

@@ -115,7 +115,10 @@ export class FilePool implements DescriptorPool {
 
   #reachesCapacity(count: number): boolean {
     if (this.#capacity === null && count < CAPACITY_MIN) return false;
-    this.#capacity ??= Math.max(CAPACITY_MIN, Math.floor(descriptorLimit() * DESCRIPTOR_SHARES.files));
+    this.#capacity ??= Math.max(
+      CAPACITY_MIN,
+      Math.floor(descriptorLimit() * DESCRIPTOR_SHARES.files),
+    );
     return count >= this.#capacity;
   }
 

@@ -44,7 +44,9 @@ export class ZooKeeperSession {
     socket: Socket,
     cluster: Cluster,
     env: Pick<Env, 'timers' | 'random'>,
-    logger: Logger, allInput: { bytes: number }) {
+    logger: Logger,
+    allInput: { bytes: number },
+  ) {
     this.#allInput = allInput;
     this.#logger = logger;
     this.#socket = socket;
@@ -86,7 +88,8 @@ export class ZooKeeperSession {
       this.#socket.destroy();
     }
     this.#countInput(this.#input.length);
-    if (this.#allInput.bytes > INPUT_BYTES_MAX && this.#input.length > SMALL_PACKET_BYTES) this.#socket.destroy();
+    if (this.#allInput.bytes > INPUT_BYTES_MAX && this.#input.length > SMALL_PACKET_BYTES)
+      this.#socket.destroy();
     // A client that takes no answers is not heard either, so its session runs out.
     if (this.#socket.writableNeedDrain) this.#socket.pause();
   }

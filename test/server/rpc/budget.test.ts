@@ -40,7 +40,8 @@ test('a client that stops within a request delays large requests only, and not f
   await server.client.call('Get', getRequest(server.name, { row: 'r' }));
   const writer = await FrameClient.connect(server.address);
   const written = writer.call('Mutate', put(server.name, 'w', 200 * KIB));
-  for (let i = 0; i < 5; i++) await server.client.call('Get', getRequest(server.name, { row: 'r' }));
+  for (let i = 0; i < 5; i++)
+    await server.client.call('Get', getRequest(server.name, { row: 'r' }));
   expect(await server.store.table('t').count()).toBe(0);
   await written;
   expect(await server.store.table('t').count()).toBe(1);
@@ -73,7 +74,11 @@ test('a client that makes progress, or holds little, is not dropped', async () =
   budget.outputBytes = 2e8;
   budget.checkBuffers();
   await env.drive(env.timers.sleep(2 * RPC_LIMITS.overloadTimeoutMs));
-  expect(users.map(({ dropStalled }) => dropStalled.mock.calls.length > 0)).toEqual([true, false, false]);
+  expect(users.map(({ dropStalled }) => dropStalled.mock.calls.length > 0)).toEqual([
+    true,
+    false,
+    false,
+  ]);
 });
 
 test('a batch longer than one turn applies its puts in order', async () => {

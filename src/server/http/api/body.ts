@@ -5,7 +5,8 @@ import type { FastifyRequest } from 'fastify';
 import { TransactionException } from '../../../model/index.ts';
 import { HttpRefusal } from './answers.ts';
 
-export type BodyRequest = Pick<FastifyRequest, 'body'> & Partial<Pick<FastifyRequest, 'headers' | 'server'>>;
+export type BodyRequest = Pick<FastifyRequest, 'body'> &
+  Partial<Pick<FastifyRequest, 'headers' | 'server'>>;
 
 const GZIP = /^(?:x-)?gzip$/i;
 const OTHER_COMPRESSION = /\b(?:br|compress|deflate|gzip|zstd)\b/i;
@@ -107,7 +108,12 @@ const incomplete = (): Error =>
   new HttpRefusal(400, 'BODY_INCOMPLETE', 'the connection ended within a request', true);
 
 const tooBusy = (): Error =>
-  new HttpRefusal(503, 'SERVER_BUSY', `the bodies under way hold more than ${BODIES_BYTES_MAX} bytes: send this one again`, true);
+  new HttpRefusal(
+    503,
+    'SERVER_BUSY',
+    `the bodies under way hold more than ${BODIES_BYTES_MAX} bytes: send this one again`,
+    true,
+  );
 
 const tooLarge = (bytesMax: number): Error =>
   new TransactionException('REQUEST_TOO_LARGE', `the body is larger than ${bytesMax} bytes`);

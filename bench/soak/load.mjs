@@ -1,0 +1,147 @@
+/** The clients of the soak. Each function starts some and returns the function that stops them. */
+import { randomBytes, randomInt } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { bytes, multi, number, openRpc, openSocket, putFields } from './harness.mjs';
+import { regionField, request } from './harness.mjs';
+
+/** Rows are overwritten, so that a run of any length needs the same disk space. */
+const ROWS = 100_000;
+const VALUE_BYTES = 500;
+const BATCH_ROWS = 200;
+const WRITERS = 200;
+export const BACKLOG_ROWS = WRITERS * BATCH_ROWS;
+const NODE_WRITERS = 4;
+const SLOW_READERS = 40;
+/** A client sheds what it cannot send, rather than keep more than this. */
+const CLIENT_BUFFER_BYTES = 256 * 1024;
+const CLIENT_BATCHES_MAX = 16;
+/** How long a slow or silent client keeps its connection, unless the server drops it. */
+const LINGER_MS = 8000;
+
+const rowOf = (index) => `row${String((index * 7919) % ROWS).padStart(6, '0')}`;
+const value = randomBytes(VALUE_BYTES);
+
+/** Returns a function that yields prepared batches of puts, over all rows in turn. */
+export function prepareBatches(region) {
+  const batches = Array.from({ length: ROWS / BATCH_ROWS }, (_, batch) => {
+    const rows = Array.from({ length: BATCH_ROWS }, (_, i) => rowOf(batch * BATCH_ROWS + i));
+    return multi(
+      region,
+      rows.map((row) => bytes(2, putFields(row, value))),
+    );
+  });
+  let next = 0;
+  return () => batches[next++ % batches.length];
+}
+
+/** Writers that send their next batch when the last is answered: the sustainable load. */
+export function startSteadyWriters({ port, nextBatch, counts }) {
+  const sockets = Array.from({ length: 8 }, () => {
+    const send = () => {
+      counts.offered += BATCH_ROWS;
+      socket.write(nextBatch());
+    };
+    const socket = openRpc(port, (isOk) => {
+      counts[isOk ? 'written' : 'refused'] += BATCH_ROWS;
+      send();
+    });
+    send();
+    return socket;
+  });
+  return () => sockets.forEach((socket) => socket.destroy());
+}
+
+/** Writers that offer `rowsPerSecond` together, whatever the server answers. */
+export async function startFlood({ port, connectClient, nextBatch, counts }, rowsPerSecond) {
+  const count = (isOk) => (counts[isOk ? 'written' : 'refused'] += BATCH_ROWS);
+  const sockets = Array.from({ length: WRITERS }, () => openRpc(port, count));
+  const clients = await Promise.all(Array.from({ length: NODE_WRITERS }, connectClient));
+  const running = clients.map(() => 0);
+  const offerToNode = (index) => {
+    if (running[index] === CLIENT_BATCHES_MAX) return;
+    running[index]++;
+    const put = () => ({ put: rowOf(randomInt(ROWS)), values: { 'f:a': value } });
+    const batch = clients[index].table('soak').batch(Array.from({ length: BATCH_ROWS }, put));
+    const isOk = batch.then((outcomes) => outcomes.every(({ ok }) => ok));
+    void isOk.then(count, () => count(false)).then(() => running[index]--);
+  };
+  const startMs = performance.now();
+  let sent = 0;
+  const timer = setInterval(() => {
+    const due = ((performance.now() - startMs) * rowsPerSecond) / 1000 / BATCH_ROWS;
+    for (; sent < due; sent++) {
+      counts.offered += BATCH_ROWS;
+      const index = sent % (WRITERS + NODE_WRITERS);
+      if (index >= WRITERS) offerToNode(index - WRITERS);
+      else if (sockets[index].writableLength < CLIENT_BUFFER_BYTES)
+        sockets[index].write(nextBatch());
+    }
+  }, 10);
+  return () => {
+    clearInterval(timer);
+    sockets.forEach(vanish);
+    for (const client of clients) void client.close().catch(() => undefined);
+  };
+}
+
+function vanish(socket) {
+  if (socket.connecting || socket.destroyed) socket.destroy();
+  else socket.resetAndDestroy();
+}
+
+/** Slow readers, and clients of every protocol that stop or vanish within their work. */
+export function startBadClients({ port, region }) {
+  const scan = (rows) =>
+    request(
+      'Scan',
+      regionField(region),
+      bytes(2, bytes(3, rowOf(randomInt(ROWS)))),
+      number(4, rows),
+    );
+  const large = request('Mutate', regionField(region), bytes(2, putFields('r', Buffer.alloc(2e6))));
+  const json = Buffer.alloc(300_000, ' ');
+  const post =
+    'POST /api/tables/soak/put HTTP/1.1\r\nhost: 127.0.0.1\r\ncontent-length: 900000\r\n\r\n';
+  const sockets = new Set();
+  const linger = (socket, ms, ...chunks) => {
+    for (const chunk of chunks) socket.write(chunk);
+    const timer = setTimeout(() => vanish(socket), ms);
+    sockets.add(socket.once('close', () => (clearTimeout(timer), sockets.delete(socket))));
+    return socket;
+  };
+  const kinds = [
+    (ms) => linger(openRpc(port), ms, large.subarray(0, 1e6)),
+    (ms) => linger(openRpc(port), ms, scan(100)),
+    (ms) => linger(openSocket(port), ms, post, json),
+    (ms) => linger(openSocket(port), ms, Buffer.of(0, 8, 0, 0), json),
+    (ms) => linger(openSocket(port), ms),
+  ];
+  const readSlowly = () => {
+    const socket = linger(openRpc(port), LINGER_MS, ...Array.from({ length: 3 }, () => scan(2000)));
+    const sip = setInterval(() => socket.read(16_384), 500);
+    socket.once('close', () => clearInterval(sip));
+  };
+  let turn = 0;
+  const timers = [
+    setInterval(() => kinds[turn++ % kinds.length](turn % 2 === 0 ? 200 : LINGER_MS), 50),
+    setInterval(readSlowly, LINGER_MS / SLOW_READERS),
+  ];
+  return () => {
+    timers.forEach(clearInterval);
+    sockets.forEach(vanish);
+  };
+}
+
+/** A reader of one row. `onRead` gets each get's milliseconds, and whether it found the row. */
+export function startReader(table, row, onRead) {
+  let isStopped = false;
+  void (async () => {
+    while (!isStopped) {
+      const startMs = performance.now();
+      const found = await table.get(row).catch(() => null);
+      if (!isStopped) onRead(performance.now() - startMs, found !== null);
+      await sleep(20);
+    }
+  })();
+  return () => void (isStopped = true);
+}

@@ -1,0 +1,154 @@
+/**
+ * The soak: `npm run soak -- [--seconds 300] [--plot FILE]`, on Linux. It measures the sustainable
+ * write rate, offers ten times as much beside slow readers and clients that vanish, and returns to
+ * the first load. It exits with 1 unless every check holds. The checks compare the run with itself
+ * and leave wide margins in time, so that they hold on a slow, shared machine.
+ */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { startTarget } from './harness.mjs';
+import { BACKLOG_ROWS, prepareBatches, startBadClients, startFlood } from './load.mjs';
+import { startReader, startSteadyWriters } from './load.mjs';
+import { plot } from './plot.mjs';
+
+const OVERLOAD = 10;
+/** The store's 128 MiB, the server's budgets, Node with two workers, and garbage not yet collected. */
+const RSS_MIB_MAX = 1024;
+const WAIT_MS_MAX = 10_000;
+const POINTS_MAX = 300;
+
+const { values: flags } = parseArgs({
+  options: {
+    seconds: { type: 'string', default: '300' },
+    plot: { type: 'string', default: 'tmp/soak.svg' },
+  },
+});
+const seconds = Number(flags.seconds);
+if (!(seconds >= 30)) throw new Error(`--seconds must be at least 30, not ${flags.seconds}`);
+
+const counts = { offered: 0, written: 0, refused: 0 };
+const samples = [];
+const reads = [];
+let startMs = null;
+const now = () => (performance.now() - startMs) / 1000;
+const target = await startTarget((sample) => {
+  if (startMs !== null) samples.push({ ...sample, ...counts, second: now() });
+});
+
+/** Returns the rows written a second while `ms` pass. */
+async function measureRate(ms) {
+  const [before, from] = [counts.written, now()];
+  await sleep(ms);
+  return (counts.written - before) / (now() - from);
+}
+
+async function run() {
+  const { client } = target;
+  // Prepared requests name the region, so it must not split.
+  const SPLIT_ENABLED = false;
+  await client.admin.createTable({ name: 'soak', families: ['f'], SPLIT_ENABLED });
+  const table = client.table('soak');
+  await table.put('probe', { 'f:a': 'here' });
+  const [{ name: region }] = await client.regions('soak');
+  const load = { ...target, region, counts, nextBatch: prepareBatches(region) };
+  const calmMs = Math.min(seconds * 150, 60_000);
+  startMs = performance.now();
+  const stopReader = startReader(table, 'probe', (ms, isOk) =>
+    reads.push({ second: now(), ms, isOk }),
+  );
+  let stopSteady = startSteadyWriters(load);
+  await sleep(calmMs / 4);
+  const sustainable = await measureRate((calmMs * 3) / 4);
+  stopSteady();
+  const stops = [await startFlood(load, OVERLOAD * sustainable), startBadClients(load)];
+  const from = now();
+  const overloaded = await measureRate(seconds * 1000 - 2 * calmMs);
+  stops.forEach((stop) => stop());
+  const to = now();
+  await table.put('after', { 'f:a': Buffer.alloc(100_000) });
+  const recoveryMs = (now() - to) * 1000;
+  stopSteady = startSteadyWriters(load);
+  const recovered = await measureRate(calmMs);
+  stopSteady();
+  stopReader();
+  return { sustainable, overloaded, recovered, recoveryMs, from, to };
+}
+
+const between = (list, from, to) => list.filter(({ second }) => second > from && second <= to);
+const maxOf = (list, key) => list.reduce((max, item) => Math.max(max, item[key]), 0);
+const quantile = (list, key, share) =>
+  list.map((item) => item[key]).sort((a, b) => a - b)[Math.floor(list.length * share)] ?? NaN;
+
+/** Returns each check as its name, the measured value and the most that is allowed. */
+function judge({ sustainable, overloaded, recovered, recoveryMs, from, to }) {
+  const third = (to - from) / 3;
+  const early = between(samples, from, to - third);
+  const late = between(samples, to - third, to);
+  const flat = (key, slack) => [quantile(late, key, 0.5), 1.2 * maxOf(early, key) + slack];
+  // The server may have to run one batch of each writer before it learns that the writer is gone.
+  const drainMs = Math.max(WAIT_MS_MAX, (3000 * BACKLOG_ROWS) / sustainable);
+  const before = between(samples, 0, from - 1);
+  return [
+    ['peak memory, MiB', maxOf(samples, 'rssMib'), RSS_MIB_MAX],
+    ['memory in the last third of the overload, MiB', ...flat('rssMib', 32)],
+    ['sockets in the last third', ...flat('sockets', 32)],
+    ['files in the last third', ...flat('files', 32)],
+    ['sockets at the end', samples.at(-1).sockets, maxOf(before, 'sockets') + 8],
+    ['failed gets', reads.filter(({ isOk }) => !isOk).length, 0],
+    ['longest get, ms', maxOf(reads, 'ms'), WAIT_MS_MAX],
+    ['longest time without a get, ms', longestGapMs(), WAIT_MS_MAX],
+    ['sustainable rate over the rate under overload', sustainable / overloaded, 10],
+    ['first large write after the overload, ms', recoveryMs, drainMs],
+    ['sustainable rate over the rate afterwards', sustainable / recovered, 5],
+  ];
+}
+
+function longestGapMs() {
+  const times = [0, ...reads.map(({ second }) => second), samples.at(-1).second];
+  return 1000 * times.reduce((max, time, i) => Math.max(max, time - (times[i - 1] ?? 0)), 0);
+}
+
+/** Returns the samples in groups of a second or more, with rates in place of counts. */
+function toPoints() {
+  const size = Math.max(4, Math.ceil(samples.length / POINTS_MAX));
+  const points = [];
+  for (let at = size; at < samples.length; at += size) {
+    const [first, last] = [samples[at - size], samples[at]];
+    const group = samples.slice(at - size + 1, at + 1);
+    const point = {
+      second: last.second,
+      readMs: maxOf(between(reads, first.second, last.second), 'ms'),
+    };
+    for (const key of ['rssMib', 'heapMib', 'sockets', 'files', 'heldMs'])
+      point[key] = maxOf(group, key);
+    for (const key of Object.keys(counts))
+      point[key] = (last[key] - first[key]) / (last.second - first.second);
+    points.push(point);
+  }
+  return points;
+}
+
+const result = await Promise.race([run(), target.died]).finally(target.stop);
+const { sustainable, overloaded, recovered, from, to } = result;
+const rates = [sustainable, overloaded, recovered].map(Math.round).join(', ');
+const during = between(reads, from, to);
+console.log(
+  `rows a second before, during and after the overload: ${rates}; refused: ${counts.refused}`,
+);
+console.log(
+  `gets during the overload: ${during.length}, median ${quantile(during, 'ms', 0.5).toFixed(0)} ms, 99% within ${quantile(during, 'ms', 0.99).toFixed(0)} ms`,
+);
+const checks = judge(result);
+for (const [name, value, max] of checks) {
+  console.log(
+    `${value <= max ? 'ok  ' : 'FAIL'} ${name}: ${+value.toFixed(1)} (at most ${Math.round(max)})`,
+  );
+}
+const caption = `204 writers, 40 slow readers, 20 vanishing clients a second. Node ${process.versions.node}, ${availableParallelism()} cores for server and clients.`;
+mkdirSync(dirname(flags.plot), { recursive: true });
+writeFileSync(flags.plot, plot(toPoints(), [from, to], caption));
+console.log(`plot: ${flags.plot}`);
+process.exit(checks.every(([, value, max]) => value <= max) ? 0 : 1);
