@@ -93,6 +93,10 @@ export function cellPrinter(printer: Printer, read: 'get' | 'scan', style: CellS
 export const exactText = (bytes: Uint8Array): string =>
   isUtf8(bytes) ? Buffer.from(bytes).toString('utf8') : toStringBinary(bytes);
 
+/** As `exactText`, but a literal `\x` is escaped too, so that `fromStringBinary` returns the bytes. */
+export const reversibleText = (bytes: Uint8Array): string =>
+  isUtf8(bytes) ? exactText(bytes).replaceAll('\\x', '\\x5Cx') : toStringBinary(bytes);
+
 /** Returns a typed value for `toJson`. JSON has no NaN or Infinity, so these are strings. */
 export function jsonValue(value: TypedValue | null): unknown {
   if (typeof value === 'bigint') {

@@ -30,6 +30,23 @@ const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 export const escapeControls = (text: string): string =>
   text.replaceAll(CONTROLS, (character) => toStringBinary(Buffer.from(character)));
 
+/** Returns JSON with the same value, whose strings have every control character as `\uNNNN`. */
+export const escapeJsonControls = (json: string): string =>
+  json.replaceAll(CONTROLS, (character) =>
+    character < ' ' ? character : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+
+/**
+ * Returns the output, with control characters escaped if it is a terminal. Line ends and tabs pass.
+ * This covers stored text wherever a command prints it: in attributes, labels and error messages.
+ */
+export function guardTerminal(output: Output): Output {
+  if (output.isTerminal !== true) return output;
+  const write = (text: string): Promise<boolean> =>
+    output.write(text.replaceAll(/[^\n\t]+/g, escapeControls));
+  return { isTerminal: true, write };
+}
+
 /** Gathers lines and writes them in large pieces. Call `flush` (or `flushIfFull` in loops) to let them out. */
 export class Printer {
   readonly json: boolean;
@@ -105,9 +122,10 @@ export function toJson(value: unknown): string {
   if (typeof value === 'object' && value !== null) {
     const members = Object.entries(value)
       .filter(([, member]) => member !== undefined)
-      .map(([name, member]) => `${JSON.stringify(name)}:${toJson(member)}`);
+      .map(([name, member]) => `${toJson(name)}:${toJson(member)}`);
     return `{${members.join(',')}}`;
   }
+  if (typeof value === 'string') return escapeJsonControls(JSON.stringify(value));
   return JSON.stringify(value) ?? 'null';
 }
 

@@ -1,7 +1,7 @@
 /** `--format` and `--as` of `get` and `scan`. */
 import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../cell/index.ts';
-import { FORMATS, cellPrinter, exactText } from './cell_output.ts';
+import { FORMATS, cellPrinter, reversibleText } from './cell_output.ts';
 import type { CellPrinter, CellStyle, Format } from './cell_output.ts';
 import { UsageError } from './context.ts';
 import type { Printer } from './output.ts';
@@ -42,6 +42,6 @@ export function resultPrinter(
     throw new UsageError(`--format ${format} shows one version of a column: leave out --versions`);
   }
   const named = columns.filter((name) => name.includes(':'));
-  const names = named.map((name) => exactText(fromStringBinary(name)));
+  const names = named.map((name) => reversibleText(fromStringBinary(name)));
   return rowPrinter(printer, format, style, names);
 }

@@ -1,8 +1,9 @@
 /** The formats of `get` and `scan` that print a row, or a bare value, a line. */
 import type { Cell, Result } from '../model/index.ts';
-import { exactText, jsonValue, type CellPrinter, type CellStyle } from './cell_output.ts';
+import { escapeFormulas } from '../text/index.ts';
+import { exactText, jsonValue, reversibleText, type CellPrinter, type CellStyle } from './cell_output.ts';
 import { UsageError } from './context.ts';
-import { toJson, type Printer } from './output.ts';
+import { escapeControls, toJson, type Printer } from './output.ts';
 
 /** Rows that are held back to find the columns and their widths. */
 const PAGE_ROWS = 1000;
@@ -20,7 +21,8 @@ export function rowPrinter(
   style: CellStyle,
   columns: readonly string[],
 ): CellPrinter {
-  const text = (cell: Cell): string => String(style.typed(cell) ?? exactText(cell.value));
+  const show = format === 'value' ? exactText : reversibleText;
+  const text = (cell: Cell): string => String(style.typed(cell) ?? show(cell.value));
   switch (format) {
     case 'value':
       return {
@@ -37,7 +39,7 @@ export function rowPrinter(
             ([name, cell]) => [name, jsonValue(style.typed(cell)) ?? text(cell)] as const,
           );
           printer.line(
-            printer.text(toJson({ row: exactText(key), ...Object.fromEntries(values) })),
+            toJson({ row: reversibleText(key), ...Object.fromEntries(values) }),
           );
         }
       });
@@ -72,7 +74,7 @@ function pages(size: number, print: (rows: readonly Row[]) => void): CellPrinter
         rows.push(open);
       }
       for (const cell of result.cells) {
-        const name = `${cell.family}:${exactText(cell.qualifier)}`;
+        const name = `${cell.family}:${reversibleText(cell.qualifier)}`;
         if (!open.cells.has(name)) open.cells.set(name, cell);
       }
     },
@@ -92,7 +94,7 @@ function csvPage(
 ): (rows: readonly Row[]) => void {
   let header: string[] | null = null;
   const line = (fields: readonly string[]): void => {
-    const quoted = fields.map((field) =>
+    const quoted = fields.map(escapeFormulas).map((field) =>
       /[",\r\n]|^\s|\s$/.test(field) ? `"${field.replaceAll('"', '""')}"` : field,
     );
     printer.line(printer.text(quoted.join(',')));
@@ -109,7 +111,7 @@ function csvPage(
     }
     for (const { key, cells } of rows) {
       const values = header.map((name) => cells.get(name));
-      line([exactText(key), ...values.map((cell) => (cell === undefined ? '' : text(cell)))]);
+      line([reversibleText(key), ...values.map((cell) => (cell === undefined ? '' : text(cell)))]);
     }
   };
 }
@@ -128,7 +130,7 @@ function printTable(
     return shown(typed === null ? cell.value : Buffer.from(String(typed)));
   };
   const lines = [
-    ['ROW', ...columns.map((name) => shown(Buffer.from(name)))],
+    ['ROW', ...columns.map(escapeControls)],
     ...rows.map(({ key, cells }) => [shown(key), ...columns.map((name) => value(cells.get(name)))]),
   ];
   const widths = lines[0]!.map((_, i) => Math.max(...lines.map((line) => widthOf(line[i]!))));

@@ -16,7 +16,7 @@ import { addForkCommands } from './commands/fork.ts';
 import { addLoadCommand } from './commands/load.ts';
 import { addNamespaceCommands } from './commands/namespace.ts';
 import { groupCommands, groupItems } from './help_groups.ts';
-import { errorText, toJson } from './output.ts';
+import { errorText, guardTerminal, toJson } from './output.ts';
 import { addPullCommand } from './commands/migration/pull.ts';
 import { addPushCommand } from './commands/migration/push.ts';
 import { addRegionCommands } from './commands/region.ts';
@@ -51,7 +51,13 @@ numbers are strings of digits; only \`ts\` of a cell is a number, which may be a
   cellar scan people --data DIR`;
 
 /** Runs `argv` (without the program's own name). Never throws for a failure of the command. */
-export async function runCli(argv: readonly string[], io: CliIo): Promise<number> {
+export async function runCli(argv: readonly string[], given: CliIo): Promise<number> {
+  // Not a spread, which would call the getter that opens standard input.
+  const io = Object.defineProperties({}, {
+    ...Object.getOwnPropertyDescriptors(given),
+    stdout: { value: guardTerminal(given.stdout), enumerable: true },
+    stderr: { value: guardTerminal(given.stderr), enumerable: true },
+  }) as CliIo;
   const context = new CliContext(io);
   const json = isJson(argv);
   const told: Promise<unknown>[] = [];

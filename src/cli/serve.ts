@@ -1,6 +1,5 @@
 /** `cellar serve`: opens a store, prints a banner, and listens until it is stopped. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { pino } from 'pino';
 import { DiskFullException, measureSync } from '../io/index.ts';
 import type { Env, SyncMeasure } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
@@ -26,6 +25,7 @@ import type { ListenerTlsFlags } from './listener_tls.ts';
 import { shellWord } from './program_name.ts';
 import { describeListeners, describeStore, readyLine } from './server/banner.ts';
 import type { ServeHost } from './server/host.ts';
+import { createLogger } from './store.ts';
 
 export { processHost } from './server/host.ts';
 export type { OpenStore, ServeHost } from './server/host.ts';
@@ -217,10 +217,7 @@ interface Stop {
 }
 
 async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): Promise<void> {
-  const logger = pino(
-    { level: options.logLevel },
-    { write: (line: string) => void host.stderr.write(line) },
-  );
+  const logger = createLogger(options.logLevel, (line) => host.stderr.write(line));
   const config = await readConfig({
     env: host.env,
     variables: host.variables ?? {},
@@ -294,7 +291,8 @@ function withHttp(doors: Doors, http: NonNullable<Doors['http']>): Doors {
 function suggestCommands(options: ServeOptions, program: string): string[] {
   const { demo, dir, port, httpPort, rpcPort = 'off' } = options;
   if (!demo || dir === undefined) return [];
-  const isReached = port !== undefined || httpPort !== 'off' || rpcPort !== 'off';
+  const hasTunnel = httpPort !== 'off' && options.rpcTunnel === true;
+  const isReached = port !== undefined || rpcPort !== 'off' || hasTunnel;
   return demoCommands(program, `--data ${shellWord(dir)}`, isReached);
 }
 

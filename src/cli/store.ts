@@ -5,7 +5,8 @@ import type { Env } from '../io/index.ts';
 import type { Connection } from '../model/index.ts';
 import { readConfig } from './config_file.ts';
 import type { StoreAccess } from './context.ts';
-import type { OpenStore } from './serve.ts';
+import { escapeJsonControls } from './output.ts';
+import type { OpenStore } from './server/host.ts';
 
 /** Opens the store in `folder`, telling what goes wrong on the way to `logger`. */
 export async function openFolder(
@@ -32,5 +33,10 @@ export function cliLogger(
 ): Logger {
   const wanted = variables['CELLAR_LOG_LEVEL'] ?? 'warn';
   const level = wanted === 'silent' || wanted in pino.levels.values ? wanted : 'warn';
-  return pino({ level }, { write });
+  return createLogger(level, write);
+}
+
+/** Returns a logger of JSON lines, in which no stored text can move a terminal's cursor. */
+export function createLogger(level: string, write: (line: string) => unknown): Logger {
+  return pino({ level }, { write: (line) => void write(escapeJsonControls(line)) });
 }

@@ -32,7 +32,7 @@ import type {
 import type { FamilyOrigin } from '../../txn/index.ts';
 import type { LogPlace } from '../../wal/index.ts';
 import type { FileEntry } from '../common/checked_file.ts';
-import { readSealed, writeSealed } from '../common/sealed_json.ts';
+import { leavesFolder, readSealed, writeSealed } from '../common/sealed_json.ts';
 
 export const BACKUP_MANIFEST = 'backup.json';
 export const PARTIAL_PREFIX = '.partial-';
@@ -187,9 +187,9 @@ function isBackup(body: unknown): body is Backup {
 function isPart(part: unknown): boolean {
   const { toTso, files, log, catalog } = part as Readonly<Record<string, unknown>>;
   const { tables } = (catalog ?? {}) as Readonly<Record<string, unknown>>;
-  return (
-    typeof toTso === 'bigint' && Array.isArray(files) && Array.isArray(log) && Array.isArray(tables)
-  );
+  if (typeof toTso !== 'bigint' || !Array.isArray(files) || !Array.isArray(log)) return false;
+  const entries = [files, log].flat() as readonly ({ path?: unknown } | null)[];
+  return Array.isArray(tables) && !entries.some((entry) => leavesFolder(entry?.path));
 }
 
 /** Every file of a backup, relative to its folder. */

@@ -75,3 +75,7 @@ export async function readSealed(
   }
   return body;
 }
+
+/** Returns whether a path in a manifest climbs out of its folder. A seal is no proof of origin. */
+export const leavesFolder = (path: unknown): boolean =>
+  typeof path === 'string' && path.split(/[/\\]/).includes('..');

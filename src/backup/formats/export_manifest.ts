@@ -1,7 +1,8 @@
 /**
  * The manifest of an export: `_cellar.json` in its folder (sealed_json.ts). Hadoop's tools pass over names that begin with `_`.
  *
- *     format "cellar-export", version 1; 2 if a folder has an encoded name (disk_names.ts)
+ *     format "cellar-export", version 1; 2 if a folder has an encoded name (disk_names.ts);
+ *                    3 if CSV has an escaped family name (text_cells.ts)
  *     id             16 hex digits
  *     tso, time      the moment that was exported
  *     exportFormat   sequencefile, hfile, jsonl, csv;  compress
@@ -13,9 +14,10 @@ import type { Env } from '../../io/index.ts';
 import type { TableSchema } from '../../model/index.ts';
 import { exchangeName } from '../../manifest/index.ts';
 import { parseTableName } from '../../model/index.ts';
+import { escapeFormulas } from '../../text/index.ts';
 import type { FileEntry } from '../common/checked_file.ts';
 import { ExportFormatException } from '../common/errors.ts';
-import { readSealed, writeSealed } from '../common/sealed_json.ts';
+import { leavesFolder, readSealed, writeSealed } from '../common/sealed_json.ts';
 
 export type ExportFormat = 'sequencefile' | 'hfile' | 'jsonl' | 'csv';
 export const EXPORT_FORMATS: readonly ExportFormat[] = ['sequencefile', 'hfile', 'jsonl', 'csv'];
@@ -23,7 +25,7 @@ export const EXPORT_FORMATS: readonly ExportFormat[] = ['sequencefile', 'hfile',
 export const EXPORT_MANIFEST = '_cellar.json';
 /** Lies in the folder of an export that is under way, or was broken off. */
 export const EXPORT_MARKER = '_cellar.partial';
-const SEAL = { format: 'cellar-export', version: 2 };
+const SEAL = { format: 'cellar-export', version: 3 };
 
 export interface ExportedFile extends FileEntry {
   readonly rows: number;
@@ -76,8 +78,8 @@ function hasEncodedFolder({ name, dir, schema }: ExportedTable, format: ExportFo
 }
 
 /**
- * Writes the manifest and returns it as written. It gets version 2 only if a reader of version 1
- * would take an encoded folder name for the name itself.
+ * Writes the manifest and returns it as written. It gets a later version only if an older reader
+ * would take an encoded folder or family name for the name itself.
  */
 export async function writeExportManifest(
   env: Env,
@@ -85,7 +87,10 @@ export async function writeExportManifest(
   manifest: Omit<ExportManifest, 'format' | 'version'>,
 ): Promise<ExportManifest> {
   const isEncoded = manifest.tables.some((table) => hasEncodedFolder(table, manifest.exportFormat));
-  const sealed = { ...SEAL, version: isEncoded ? 2 : 1, ...manifest };
+  const isEscaped =
+    manifest.exportFormat === 'csv' &&
+    manifest.tables.some(({ schema }) => schema.families.some(({ name }) => escapeFormulas(name) !== name));
+  const sealed = { ...SEAL, version: isEscaped ? 3 : isEncoded ? 2 : 1, ...manifest };
   await writeSealed(env, `${dir}/${EXPORT_MANIFEST}`, sealed);
   return sealed;
 }
@@ -111,6 +116,8 @@ function isManifest(body: unknown): body is ExportManifest {
 }
 
 function isTable(table: unknown): boolean {
-  const { name, files } = table as Readonly<Record<string, unknown>>;
-  return typeof name === 'string' && Array.isArray(files);
+  const { name, dir, files } = table as Readonly<Record<string, unknown>>;
+  if (typeof name !== 'string' || !Array.isArray(files)) return false;
+  const paths = [dir, ...(files as readonly ({ path?: unknown } | null)[]).map((file) => file?.path)];
+  return paths.every((path) => !leavesFolder(path));
 }

@@ -5,9 +5,11 @@
  *     jsonl   {"row":"…","family":"…","qualifier":"…","ts":123,"type":"Put","value":"…","tags":"…"}
  *             `ts` is a number with all its digits; `value` only of puts, `tags` only if there are any
  *     csv     row,family,qualifier,ts,type,value,tags     a header line; RFC 4180 quotes where a field needs them
+ *             a character that would begin a spreadsheet formula is `\xNN` too, also in `family`
  */
 import { fromStringBinary } from '../../cell/index.ts';
 import { closest, type Cell, type CellType } from '../../model/index.ts';
+import { escapeFormulas } from '../../text/index.ts';
 import { keyValueOf, MessageFault } from './result_message.ts';
 
 export const CSV_HEADER = 'row,family,qualifier,ts,type,value,tags';
@@ -80,10 +82,12 @@ export function csvLine(cell: Cell): string {
   ].join(',');
 }
 
-const field = (text: string): string =>
-  /[",\r\n]/.test(text) || text.startsWith(' ') || text.endsWith(' ')
+function field(plain: string): string {
+  const text = escapeFormulas(plain);
+  return /[",\r\n]/.test(text) || text.startsWith(' ') || text.endsWith(' ')
     ? `"${text.replaceAll('"', '""')}"`
     : text;
+}
 
 const NAMES = ['row', 'family', 'qualifier', 'ts', 'type', 'value', 'tags'] as const;
 type Name = (typeof NAMES)[number];
@@ -174,7 +178,8 @@ function buildCell(textOfField: (name: Name) => string): Uint8Array {
     throw new MessageFault(`timestamp '${ts}' is not a whole number with all its digits`);
   return keyValueOf({
     row: fromStringBinary(textOfField('row')),
-    family: Buffer.from(textOfField('family'), 'latin1'),
+    // A family's name is ASCII without backslashes, so no literal name reads as an escape.
+    family: fromStringBinary(textOfField('family')),
     qualifier: fromStringBinary(textOfField('qualifier')),
     timestamp: BigInt(ts),
     type,

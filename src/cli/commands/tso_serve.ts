@@ -1,6 +1,5 @@
 /** `cellar tso serve URL`: one process of an oracle that fails over. */
 import type { Command } from 'commander';
-import { pino } from 'pino';
 import { HTTP_HOST, TSO_LEASE_MS, TSO_PORT, TSO_TABLE } from '../../server/index.ts';
 import { startTsoServer } from '../../server/index.ts';
 import type { HostPort } from '../../server/index.ts';
@@ -14,6 +13,7 @@ import type { CliContext, GlobalOptions } from '../context.ts';
 import { addListenerTlsOptions, exposureWarnings, listenerTlsOf } from '../listener_tls.ts';
 import type { ListenerTlsFlags } from '../listener_tls.ts';
 import { parseAdvertised, parsePort } from '../serve.ts';
+import { createLogger } from '../store.ts';
 
 const LEASE_MS_MIN = 100;
 const LEASE_MS_MAX = 3_600_000;
@@ -79,7 +79,7 @@ async function serve(url: string, flags: ServeFlags, context: CliContext): Promi
     ...(flags.config === undefined ? {} : { file: flags.config }),
   });
   const tls = await listenerTlsOf(flags, io, 'listen-');
-  const logger = pino({ level: 'warn' }, { write: (line: string) => void io.stderr.write(line) });
+  const logger = createLogger('warn', (line) => io.stderr.write(line));
   const connection = await connectTo(url, flags, io);
   let release = (): void => undefined;
   const interrupted = new Promise<void>((resolve) => (release = io.onInterrupt(resolve)));
