@@ -23,6 +23,7 @@ const LATER = [
   'snappyjs',
   'fastify',
   'protobufjs',
+  'prom-client',
   /^csv-parse/,
   'iconv-lite',
   '@rgrove/parse-xml',

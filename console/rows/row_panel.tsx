@@ -89,7 +89,9 @@ const whenOf = ({ ts, tso }: CellJson): JSX.Element => (
 function Versions({ view, row, column }: { view: View; row: string; column: string }): JSX.Element {
   const { format, edit } = view;
   const { as_of } = view.parameters;
-  const query = { row, column, as_of, versions: VERSIONS_MAX, max_value_bytes: VALUE_BYTES_MAX };
+  // The route takes a plain comma for the end of a name.
+  const name = column.replaceAll(',', '\\x2C');
+  const query = { row, column: name, as_of, versions: VERSIONS_MAX, max_value_bytes: VALUE_BYTES_MAX };
   const { data, error } = useApi<RowJson>(tablePath(view.table, '/row', query), 0, view.version);
   if (data === null || error !== null) return <Problem error={error} />;
   const { cells } = data;

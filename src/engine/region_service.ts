@@ -86,7 +86,7 @@ export interface RegionService
   readonly isInMemory: boolean;
   readonly catalog: Part<'catalog', 'find' | 'get' | 'enabled' | 'userTables'>;
   readonly manifest: Part<'manifest', 'get' | 'store'>;
-  readonly oracle: Part<'oracle', 'allocate' | 'snapshot' | 'metrics'>;
+  readonly oracle: Part<'oracle', 'allocate' | 'snapshot' | 'metrics' | 'refusal'>;
 }
 
 /** Returns the service of an open engine. It is a view: there is nothing to close. */

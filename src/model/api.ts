@@ -533,6 +533,10 @@ export interface StoreStatus {
   readonly fatal: string | null;
   /** Set while memory cannot be brought to the disk: why the last flush failed, a full disk say. It is tried again. */
   readonly flushFailure?: string;
+  /** Set while the WAL cannot grow, on a full disk for example: the last error. Each write tries again. */
+  readonly logFailure?: string;
+  /** The errors of live store files that a read or a compaction found damaged or missing. */
+  readonly damagedFiles?: readonly string[];
   readonly counters: Readonly<Record<string, number>>;
 }
 

@@ -4,7 +4,7 @@
  */
 import { CellFields, END, READY, WAIT, compareRanges } from '../cell/index.ts';
 import type { CellSource, CellView, NewestTimestamp, SeekKey, SourceState } from '../cell/index.ts';
-import { IoException, invariant } from '../io/index.ts';
+import { CorruptionException, FileNotFoundException, IoException, invariant } from '../io/index.ts';
 import type { FileSystem } from '../io/index.ts';
 import { HFileReader, PROBE_ABSENT, PROBE_WAIT, WatchedFile } from '../hfile/index.ts';
 import type {
@@ -38,6 +38,8 @@ export class RetiredFileException extends IoException {
 
 export class StoreFile {
   readonly info: StoreFileInfo;
+  /** The error with which the file was found damaged or missing; null if it never was. */
+  damage: string | null = null;
   readonly #context: FileContext;
   #reader: HFileReader | null = null;
   #opening: Promise<HFileReader> | null = null;
@@ -110,12 +112,20 @@ export class StoreFile {
       const { path, stamp, inMemory } = this.info;
       const options = { ...readerOptions, stamp, inMemory, identity: identityOf(this.info) };
       this.#reader = await HFileReader.open(fs, path, cache, options);
+      this.damage = null;
       return this.#reader;
     } catch (error) {
+      this.noteFailure(error);
       // The next reader tries again: what failed may have been the machine, not the file.
       this.#opening = null;
       throw error;
     }
+  }
+
+  /** Records the error of a read if it shows damage, so that the store's status reports it. */
+  noteFailure(error: unknown): void {
+    const isDamage = error instanceof CorruptionException || error instanceof FileNotFoundException;
+    if (isDamage) this.damage = error.message;
   }
 
   /** Keeps the file on disk until `released` is called. */
@@ -237,10 +247,16 @@ class LazySource implements CellSource {
   }
 
   async load(): Promise<void> {
-    if (this.cursor !== null) await this.cursor.load();
-    else {
+    if (this.cursor === null) {
       if (this.tally !== null) this.tally.opened = true;
       await this.file.open();
+      return;
+    }
+    try {
+      await this.cursor.load();
+    } catch (error) {
+      this.file.noteFailure(error);
+      throw error;
     }
   }
 

@@ -31,3 +31,9 @@ export function bindException(
   const message = why ?? `cannot listen at ${where}: ${String(error)}`;
   return new BindException(message, { host, port }, { cause: error });
 }
+
+/** A request named a path that the server does not allow. */
+export class AccessDeniedException extends StoreException {
+  readonly code: string = 'AccessDeniedException';
+  readonly retryable: boolean = false;
+}

@@ -4,9 +4,10 @@ import { StoreConnection, open } from '../embedded/index.ts';
 import type { Logger } from '../engine/index.ts';
 import { GATEWAY_LIMITS, checkGatewayLimits } from '../gateway/index.ts';
 import { realEnv } from '../io/index.ts';
-import type { Env } from '../io/index.ts';
+import type { Env, FileSystem } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
 import type { Connection } from '../model/index.ts';
+import { AllowedPaths } from './allowed_paths.ts';
 import { announce } from './announce.ts';
 import type { Door } from './door.ts';
 import { Fixtures } from './fixtures.ts';
@@ -71,7 +72,10 @@ class Server implements RunningServer {
   readonly #doors: Door[] = [];
   readonly #logger: Logger | undefined;
   readonly #auth: ApiAuth;
+  /** Holds the paths that requests name. */
+  readonly #fs: FileSystem;
   #tls: ServerTls | null = null;
+  #paths: AllowedPaths;
   #hasUsers = false;
   #sharing: PortSharing | null = null;
   #served: Served | null = null;
@@ -86,6 +90,8 @@ class Server implements RunningServer {
     const store = connection instanceof StoreConnection ? connection.service : null;
     const logger = options.logger ?? store?.logger;
     this.#logger = logger;
+    this.#fs = store === null || store.isInMemory ? env.fs : store.env.fs;
+    this.#paths = AllowedPaths.unconfined(this.#fs);
     this.#auth = options.auth ?? options.http?.api?.auth ?? {};
     this.#requests = new RequestLog(env.clock, { logger, slowMs: options.slowRequestMs });
     this.#env = env;
@@ -98,7 +104,8 @@ class Server implements RunningServer {
   }
 
   async start(): Promise<void> {
-    const { port, rpc, zookeeper, http, tls } = this.#options;
+    const { port, rpc, zookeeper, http, tls, allowedPaths } = this.#options;
+    if (allowedPaths !== undefined) this.#paths = await AllowedPaths.confined(this.#fs, allowedPaths);
     this.#hasUsers = !new Authenticator(this.#auth).isOpen;
     if (tls !== undefined) this.#tls = await ServerTls.create(tls);
     this.#place.isSecure = tls !== undefined;
@@ -252,6 +259,8 @@ class Server implements RunningServer {
         place: this.#place,
         logger: this.#options.logger ?? connection.service.logger,
         limits: this.#rpcLimits(),
+        paths: this.#paths,
+        requests: this.#requests,
       },
       this.#auth,
     );
@@ -290,6 +299,7 @@ class Server implements RunningServer {
       fixtures: this.#fixtures,
       ...((http?.rpcTunnel ?? isRpcOn) ? { acceptRpc } : {}),
       tls: this.#tls,
+      paths: this.#paths,
       requests: this.#requests,
       ...(logger === undefined ? {} : { logger }),
     });

@@ -1,6 +1,6 @@
 /** Where the next record goes, and that there always is such a place: segments are grown and made ahead of need. */
 import type { Env } from '../io/index.ts';
-import { DiskFullException, invariant } from '../io/index.ts';
+import { DiskFullException, toError, invariant } from '../io/index.ts';
 import { align8, NONCE_SIZE, RECORD_HEADER_SIZE, SEGMENT_HEADER_SIZE } from './format.ts';
 import { openSegment, writeZeros, type OpenSegment, type SegmentInfo } from './segment.ts';
 import type { SegmentStore } from './segment_store.ts';
@@ -38,6 +38,8 @@ export class LogSpace {
   #next: OpenSegment | null = null;
   #allocating: Promise<void> | null = null;
   #isAheadFailed = false;
+  /** The error of the last allocation; null if it succeeded. */
+  failure: Error | null = null;
 
   constructor(env: Env, store: SegmentStore, options: LogSpaceOptions) {
     this.#env = env;
@@ -94,6 +96,10 @@ export class LogSpace {
     const run = async (): Promise<void> => {
       try {
         await this.#allocateOrLeast(need);
+        this.failure = null;
+      } catch (error) {
+        this.failure = toError(error);
+        throw error;
       } finally {
         this.#allocating = null;
       }

@@ -242,6 +242,11 @@ export class LogWriter {
     return this.#store.bytes;
   }
 
+  /** Why the log could not grow at the last attempt; null if it could. */
+  get spaceFailure(): Error | null {
+    return this.#space.failure;
+  }
+
   /** Where the log ends, once it is closed cleanly; null if nothing was written since it was opened. */
   get endPlace(): LogPlace | null {
     const { current, position } = this.#space;

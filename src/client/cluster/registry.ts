@@ -34,6 +34,7 @@ export const copyMessage = (reader: ProtoReader): Uint8Array =>
 /** Each method makes one attempt on all nodes at once, and throws Unanswered if none responds. */
 export class Registry {
   readonly #session: Session;
+  #isZooKeeperSecure = false;
   readonly #url: ClusterUrl;
   #learned: readonly Address[] = [];
 
@@ -89,9 +90,25 @@ export class Registry {
     return new Fields(await channel.call(request, copyMessage, connectTimeoutMs, signal));
   }
 
+  /** HBase's TLS does not cover ZooKeeper, but a Cellar server's does: it drops the plain attempt. */
+  async #readZnode(node: Address, path: string, signal: AbortSignal): Promise<Uint8Array | null> {
+    const { tls } = this.#session.settings;
+    if (this.#isZooKeeperSecure) return readZnode(node, path, signal, tls);
+    try {
+      return await readZnode(node, path, signal);
+    } catch (error) {
+      if (tls === null || !(error instanceof ConnectionException)) throw error;
+      const message = await readZnode(node, path, signal, tls).catch((second: unknown) => {
+        throw second instanceof ConnectionException ? error : second;
+      });
+      this.#isZooKeeperSecure = true;
+      return message;
+    }
+  }
+
   async #znode(node: Address, name: string, signal: AbortSignal): Promise<Fields> {
     const path = `${this.#url.path}/${name}`;
-    const message = await readZnode(node, path, signal);
+    const message = await this.#readZnode(node, path, signal);
     if (message !== null) return new Fields(message);
     throw new ConnectionException(
       `ZooKeeper at ${node.key} has no ${path}: HBase is not running, or the path of the URL is not its zookeeper.znode.parent`,

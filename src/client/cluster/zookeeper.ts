@@ -2,6 +2,7 @@
  * Reads one znode in a session of its own. HBase's registry needs no watches, pings or writes, so a
  * session lasts two round trips and nothing stays open. `wire/zookeeper.ts` describes the packets.
  */
+import type { ConnectionOptions } from 'node:tls';
 import { JuteWriter, ZK_CLOSE, ZK_GET_DATA, ZK_NO_NODE, ZK_OK } from '../../wire/index.ts';
 import { ConnectionException } from '../errors.ts';
 import type { Address } from '../options.ts';
@@ -20,8 +21,9 @@ export async function readZnode(
   address: Address,
   path: string,
   signal: AbortSignal,
+  tls: ConnectionOptions | null = null,
 ): Promise<Uint8Array | null> {
-  const socket = await openSocket(address, null, signal);
+  const socket = await openSocket(address, tls, signal);
   const foreign = (): Error =>
     new ConnectionException(`${address.key} does not speak ZooKeeper's protocol: check the port`);
   const exchange = async (request: JuteWriter): Promise<Buffer> => {

@@ -34,10 +34,13 @@ export function collectStatus(sources: StatusSources, data: string | null): Stor
   const regions = [...catalog.tables()].flatMap((table) => table.regions);
   let cells = 0;
   let bytes = 0;
+  const damage = new Set<string>();
   for (const store of regions.flatMap((region) => region.stores)) {
     cells += store.memstoreCells;
     bytes += store.memstoreCellBytes;
+    for (const file of store.files) if (file.damage !== null) damage.add(file.damage);
   }
+  const logFailure = log?.spaceFailure?.message;
   return {
     data,
     durability: settings.durability,
@@ -53,6 +56,8 @@ export function collectStatus(sources: StatusSources, data: string | null): Stor
     history: background.history.status(),
     fatal: sources.fatal?.message ?? null,
     ...(queue.flushFailure === null ? {} : { flushFailure: queue.flushFailure.message }),
+    ...(logFailure === undefined ? {} : { logFailure }),
+    ...(damage.size === 0 ? {} : { damagedFiles: [...damage] }),
     counters: collectCounters(sources),
   };
 }

@@ -295,6 +295,7 @@ export class Compactor {
     const file = chosen.find(({ info }) => info.path === error.path);
     if (file === undefined || this.#damaged.has(file)) return;
     this.#damaged.add(file);
+    file.noteFailure(error);
     if (this.#parts.isAutomatic) this.consider(place.table, place.region);
   }
 

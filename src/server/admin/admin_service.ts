@@ -12,7 +12,7 @@ import {
 import type { RegionInfo } from '../../wire/index.ts';
 import { nested, schemaService } from '../master/service.ts';
 import type { AdminHandlers } from '../master/service.ts';
-import { boolMessage, noLogEntries, nothing } from '../meta/handlers.ts';
+import { nothing } from '../meta/handlers.ts';
 import type { Handlers } from '../meta/handlers.ts';
 import { regionInfosOf } from '../meta/index.ts';
 import type { Cluster } from '../meta/index.ts';
@@ -20,6 +20,7 @@ import { regionLoads } from '../meta/loads.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
 import { replicaOf } from '../rpc/replicas.ts';
 import type { RpcService, ServerParts } from '../rpc/service.ts';
+import { slowLogHandlers } from '../slow_log.ts';
 import { CompactionStates } from './compaction_states.ts';
 import { replicationSink } from './replication_sink.ts';
 
@@ -30,7 +31,7 @@ export function adminService(cluster: Cluster, parts: ServerParts): RpcService {
     ...serverHandlers(cluster),
     ReplicateWALEntry: replicationSink(parts),
   };
-  return schemaService('AdminService', handlers, fixedHandlers());
+  return schemaService('AdminService', handlers, { ...fixedHandlers(), ...slowLogHandlers(parts.requests) });
 }
 
 const COMPACTION_SHOWN_MS = 1_500;
@@ -170,11 +171,8 @@ function fixedHandlers(): Handlers {
     UpdateFavoredNodes: nothing,
     WarmupRegion: nothing,
     GetSpaceQuotaSnapshots: nothing,
-    GetSlowLogResponses: nothing,
     GetLargeLogResponses: nothing,
-    ClearSlowLogsResponses: () => boolMessage(1, true),
     GetCachedFilesList: nothing,
-    GetLogEntries: noLogEntries,
     StopServer: () => {
       throw new DoNotRetryIOException('the server is stopped where it was started');
     },

@@ -6,7 +6,7 @@
 import { AuthenticationException } from '../../client/index.ts';
 import type { StoreConnection } from '../../embedded/index.ts';
 import { StoreException } from '../../io/index.ts';
-import { IllegalArgumentException, requireArray, shown } from '../../model/index.ts';
+import { IllegalArgumentException, requireArray, requireText, shown } from '../../model/index.ts';
 import type { Bytes, ReadOptions, ScanOptions, TransactionName } from '../../model/index.ts';
 import {
   EXTENSION_METHOD,
@@ -14,8 +14,10 @@ import {
   decodeValues,
   encodeValues,
 } from '../../wire/extension/index.ts';
+import { AccessDeniedException } from '../errors.ts';
 import { Authenticator } from '../http/api/auth.ts';
 import type { ApiAuth } from '../http/api/auth.ts';
+import { isLoopback } from '../place.ts';
 import type { RpcAnswer, RpcCall, RpcPeer, RpcService, ServerParts } from '../rpc/service.ts';
 import { callTable } from './long_calls.ts';
 import { TABLE, callMethod, methodNames } from './methods.ts';
@@ -62,6 +64,7 @@ export function extensionService(parts: ServerParts, auth: ApiAuth | undefined):
       case 'session':
         return callMethod(sessionOf(call), SESSION, method, args);
       case 'admin':
+        if (method === 'bulkLoad') return bulkLoad(parts, args);
         return callMethod(connection.admin, ADMIN, method, args);
       case 'connection':
         if (method === 'serverId') return connection.transactions.serverId;
@@ -108,6 +111,18 @@ function describeInvocation({ table, method }: Invocation): Partial<RpcAnswer> {
   return typeof table === 'string' ? { operation, table } : { operation };
 }
 
+async function bulkLoad({ connection, paths }: ServerParts, args: readonly unknown[]): Promise<unknown> {
+  const [, dir, options] = args as [unknown, string, { move?: unknown } | undefined];
+  requireText('The folder of a bulk load', dir);
+  await paths.checkSource(dir);
+  if (options?.move === true && !(await paths.mayRemove(dir))) {
+    throw new AccessDeniedException(
+      `cannot move the files in ${dir}: the server removes files only inside its --allow-path folders. Load them without move`,
+    );
+  }
+  return callMethod(connection.admin, ADMIN, 'bulkLoad', args);
+}
+
 function callTransactions(
   { transactions }: StoreConnection,
   method: unknown,
@@ -123,7 +138,7 @@ function callTransactions(
 
 /** Tasks write the server's files, and the RPC port is often open where the HTTP port is not. */
 function requireLocal({ remoteAddress }: RpcPeer): void {
-  if (/^(?:::1$|(?:::ffff:)?127\.)/.test(remoteAddress)) return;
+  if (isLoopback(remoteAddress)) return;
   throw new AuthenticationException(
     'a server without users runs backups only for clients on its own machine: configure an administrator, and pass the option credentials to connect',
   );

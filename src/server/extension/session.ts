@@ -183,7 +183,7 @@ export class ClientSession {
 
   taskOpen(request: unknown): string {
     const id = this.#newId('task');
-    this.#keep(id, new PolledTask(this.#parts.connection, request));
+    this.#keep(id, new PolledTask(this.#parts, request));
     return id;
   }
 

@@ -1,30 +1,31 @@
 /**
- * The HTTP door: `/health` for whoever watches over the process, `/metrics` for Prometheus, `/advertise`, the API
- * and the web console. Everything a client can make the server hold is bounded: sizes, times, connections.
+ * The HTTP server: `/health`, `/metrics`, `/advertise`, the API and the web console. Everything that
+ * a client can make it hold is bounded: sizes, times and connections.
  */
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
-import type { FastifyBaseLogger, FastifyInstance, FastifyReply } from 'fastify';
+import type { FastifyBaseLogger, FastifyInstance } from 'fastify';
 import { StoreConnection } from '../../embedded/index.ts';
 import { StoreException, toError } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Connection } from '../../model/index.ts';
 import { addAdvertiseRoutes } from './advertise.ts';
 import type { Advertiser } from './advertise.ts';
+import { AllowedPaths } from '../allowed_paths.ts';
 import type { Door } from '../door.ts';
 import type { Fixtures } from '../fixtures.ts';
+import { ProcessWatch } from '../metrics/process_metrics.ts';
 import { RequestLog } from '../request_log.ts';
 import { logIfTlsHello } from '../tls.ts';
 import type { ServerTls } from '../tls.ts';
 import { addConsoleRoutes } from './console.ts';
 import { BodyDeadlines } from './deadlines.ts';
 import { addOriginCheck } from './origin_check.ts';
-import { addApi, routeParts, transactionMetricsText } from './api/index.ts';
+import { addApi, routeParts } from './api/index.ts';
 import type { ApiOptions } from './api/index.ts';
 import type { HttpLimits } from './limits.ts';
-import { METRICS_CONTENT_TYPE, metricsText } from './metrics.ts';
+import { addMonitoringRoutes } from './monitoring.ts';
 import { openApiDocument } from './openapi/document.ts';
-import { ProcessWatch } from './process_metrics.ts';
 import { addRpcTunnel } from './rpc_tunnel.ts';
 import { addWarnings } from './warnings.ts';
 
@@ -32,9 +33,9 @@ export interface HttpServerOptions {
   readonly connection: Connection;
   readonly env: Env;
   readonly limits: HttpLimits;
-  /** Of /api/…: who may call it, and what it answers. */
+  /** The users and settings of the routes under /api. */
   readonly api?: ApiOptions;
-  /** What clients are told can be changed here. Absent: it cannot. */
+  /** Holds the advertised address. Absent: there is no route for it. */
   readonly advertiser?: Advertiser;
   /** The store can be reset through these. Absent: it cannot. */
   readonly fixtures?: Fixtures;
@@ -42,6 +43,8 @@ export interface HttpServerOptions {
   readonly requests?: RequestLog;
   /** Takes a socket that CONNECT has turned into one for the RPC. Absent: there is no tunnel. */
   readonly acceptRpc?: (socket: Socket) => void;
+  /** Confines the paths of tasks. Absent: they may name any. */
+  readonly paths?: AllowedPaths;
   /** The listener's, for requests that are forwarded to another server. */
   readonly tls?: ServerTls | null;
   /** Absent: nothing is logged. */
@@ -78,13 +81,15 @@ export class HttpServer implements Door {
     addOriginCheck(app, authenticator, options.advertiser);
     addRpcTunnel(app.server, authenticator, options.acceptRpc);
     addWarnings(app);
-    addRoutes(app, options.connection, watch);
+    addErrorHandlers(app);
     addConsoleRoutes(app);
     app.get('/api/openapi.json', () => openApiDocument(routes));
     const { connection, env, fixtures, requests = new RequestLog(env.clock) } = options;
+    const { paths = AllowedPaths.unconfined(env.fs) } = options;
+    addMonitoringRoutes(app, connection, watch, requests);
     const deadlines = new BodyDeadlines(app.server, env, options.limits);
     if (connection instanceof StoreConnection)
-      addApi(app, { ...parts, connection, deadlines }, fixtures, requests);
+      addApi(app, { ...parts, connection, deadlines, paths }, fixtures, requests);
     if (options.advertiser !== undefined)
       addAdvertiseRoutes(app, options.advertiser, authenticator);
     try {
@@ -195,17 +200,7 @@ export async function makeApp({
   return app;
 }
 
-function addRoutes(app: FastifyInstance, connection: Connection, watch: ProcessWatch): void {
-  app.get('/health', (_request, reply) => sendHealth(reply, connection));
-  app.get('/metrics', (_request, reply) =>
-    reply
-      .header('content-type', METRICS_CONTENT_TYPE)
-      .header('cache-control', 'no-store')
-      .send(
-        metricsText(connection.status(), watch.read()) +
-          (connection instanceof StoreConnection ? transactionMetricsText(connection) : ''),
-      ),
-  );
+function addErrorHandlers(app: FastifyInstance): void {
   app.setNotFoundHandler((request, reply) =>
     reply.code(404).send({
       error: 'NotFound',
@@ -219,23 +214,4 @@ function addRoutes(app: FastifyInstance, connection: Connection, watch: ProcessW
     const { name, message } = toError(error);
     return reply.code(status).send({ error: name, message });
   });
-}
-
-/** 200 while the store takes writes, 503 with the reason when it does not any more. */
-function sendHealth(reply: FastifyReply, connection: Connection): FastifyReply {
-  const { fatal, data, durability, readPoint, tables, transactions } = connection.status();
-  return reply
-    .code(fatal === null ? 200 : 503)
-    .header('cache-control', 'no-store')
-    .send({
-      status: fatal === null ? 'ok' : 'read-only',
-      reason: fatal,
-      data,
-      durability,
-      tables,
-      readPoint: readPoint.toString(),
-      serverId:
-        connection instanceof StoreConnection ? connection.transactions.serverId : undefined,
-      ...(transactions?.damage === undefined ? {} : { transactions: transactions.damage }),
-    });
 }

@@ -29,6 +29,7 @@ const xa = (...names: string[]): RouteParameters => ({
 /** By the path that the route is registered with. A route that is not listed takes none. */
 export const ROUTE_PARAMETERS: Readonly<Record<string, RouteParameters>> = {
   '/advertise': { body: ['address'] },
+  '/metrics': { query: ['legacy'] },
   '/api/admin/fixture': anywhere('fixture'),
   '/api/admin/reset': anywhere('fixture'),
   '/api/admin/tasks': {

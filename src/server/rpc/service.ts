@@ -8,7 +8,9 @@ import type { StoreConnection } from '../../embedded/index.ts';
 import type { BatchLimits, CellBatch } from '../../region/index.ts';
 import type { SourceState } from '../../cell/index.ts';
 import type { ScanSpec } from '../../model/index.ts';
+import type { AllowedPaths } from '../allowed_paths.ts';
 import type { ServerPlace } from '../place.ts';
+import type { RequestLog } from '../request_log.ts';
 import type { RpcLimits } from './limits.ts';
 
 /** The client at the other end of a connection. */
@@ -79,6 +81,9 @@ export interface ServerParts {
   readonly place: ServerPlace;
   readonly logger: Logger;
   readonly limits: RpcLimits;
+  /** Every path that a request names must pass these checks. */
+  readonly paths: AllowedPaths;
+  readonly requests: RequestLog;
   /** Regions that are made up when they are read: hbase:meta and its like. ClientService serves them beside the store's. */
   readonly systemRegions: readonly SystemRegion[];
 }

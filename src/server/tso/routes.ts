@@ -9,10 +9,10 @@ import type { Answer } from '../http/api/answers.ts';
 import { addApiScope } from '../http/api/api.ts';
 import { readKnobChange } from '../http/api/config.ts';
 import { forward, isForwardedTo } from '../http/api/forward.ts';
-import { oracleMetricsText } from '../http/api/metrics.ts';
 import type { RouteParts } from '../http/api/parts.ts';
 import { addTsoRoutes } from '../http/api/tso.ts';
-import { METRICS_CONTENT_TYPE } from '../http/metrics.ts';
+import { addMetricsRoute } from '../http/monitoring.ts';
+import { oracleMetrics } from '../metrics/txn_metrics.ts';
 
 export interface OracleParts extends RouteParts {
   readonly oracle: FailoverOracle;
@@ -28,12 +28,7 @@ export function addOracleRoutes(app: FastifyInstance, parts: OracleParts): void 
       .header('cache-control', 'no-store')
       .send({ status: problem === null ? 'ok' : 'failing', reason: problem, role, term });
   });
-  app.get('/metrics', (_request, reply) =>
-    reply
-      .header('content-type', METRICS_CONTENT_TYPE)
-      .header('cache-control', 'no-store')
-      .send(oracleMetricsText(oracle.metrics, oracle.localSnapshot())),
-  );
+  addMetricsRoute(app, () => oracleMetrics(oracle.metrics, oracle.localSnapshot()));
   addApiScope(app, parts, (scope) => {
     addTsoRoutes(scope, parts, oracle);
     parts.add(scope, ['GET'], '/api/config', async (request) => {

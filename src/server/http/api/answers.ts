@@ -17,6 +17,7 @@ import type {
   TransactionErrorCode,
   TransactionStatus,
 } from '../../../model/index.ts';
+import { AccessDeniedException } from '../../errors.ts';
 
 export interface Answer {
   readonly status: number;
@@ -158,6 +159,7 @@ export function shownError(error: unknown): Answer {
   if (error instanceof TableNotFoundException) return failed(404, 'TABLE_NOT_FOUND', false);
   if (error instanceof NamespaceNotFoundException) return failed(404, 'NAMESPACE_NOT_FOUND', false);
   if (error instanceof SnapshotTooOld) return failed(410, 'SNAPSHOT_TOO_OLD', false);
+  if (error instanceof AccessDeniedException) return failed(403, error.code, false);
   if (error instanceof HttpRefusal) return failed(error.statusCode, error.error, error.retryable);
   if (error instanceof StoreException) {
     return failed(error.retryable ? 503 : 400, error.code, error.retryable);

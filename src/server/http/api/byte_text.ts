@@ -68,8 +68,10 @@ export function selectionOf(names: readonly unknown[], text: ByteText): Selectio
   for (const name of names) {
     if (typeof name !== 'string') throw badRequest('a column is "family" or "family:qualifier"');
     const colon = name.indexOf(':');
-    if (colon < 0) selection.families.push(name);
-    else selection.columns.push([name.slice(0, colon), text.read(name.slice(colon + 1), name)]);
+    // No family has a backslash in its name.
+    const family = (colon < 0 ? name : name.slice(0, colon)).replace(/\\x2C/gi, ',');
+    if (colon < 0) selection.families.push(family);
+    else selection.columns.push([family, text.read(name.slice(colon + 1), name)]);
   }
   return selection;
 }

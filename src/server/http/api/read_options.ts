@@ -11,7 +11,10 @@ const PAGE_ROWS_MAX = 1000;
 const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?(?:Z|[+-]\d\d:\d\d)$/;
 
 export function readOptionsOf(query: Parameters): ReadOptions {
-  const names = [query['column'] ?? []].flat();
+  // Commas separate columns, as on the command line. A comma within a name is written \x2C.
+  const names = [query['column'] ?? []]
+    .flat()
+    .flatMap((list: unknown) => (typeof list === 'string' ? list.split(',') : [list]));
   const { families, columns } = selectionOf(names, byteTextOf(query));
   const filter = textOf(query, 'filter')?.trim() ?? '';
   const versions = numberOf(query, 'versions');

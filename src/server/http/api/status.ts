@@ -1,5 +1,6 @@
 /** `GET /api/status`: health, memory, counters, request latency and slow requests. */
 import type { FastifyInstance } from 'fastify';
+import { judgeHealth } from '../../health.ts';
 import { REQUEST_BOUNDS_MS } from '../../request_log.ts';
 import type { RequestLog } from '../../request_log.ts';
 import type { Caller } from './auth.ts';
@@ -37,12 +38,13 @@ export function addStatusRoute(app: FastifyInstance, parts: ApiParts, requests: 
 function collectStatus(parts: ApiParts, requests: RequestLog, caller: Caller): StatusJson {
   const { connection, authenticator } = parts;
   const status = connection.status();
-  const { fatal, flushFailure, transactions, counters } = status;
+  const { transactions, counters } = status;
+  const health = judgeHealth(connection, status);
   return {
     caller: { name: authenticator.isOpen ? null : caller.name, admin: caller.isAdmin },
     now_ms: parts.env.clock.nowMs(),
-    problems: [fatal, flushFailure, transactions?.damage].flatMap((problem) => problem ?? []),
-    writable: fatal === null,
+    problems: health.problems,
+    writable: health.status !== 'read-only',
     data: status.data,
     durability: status.durability,
     read_point: String(status.readPoint),

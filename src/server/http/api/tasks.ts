@@ -6,7 +6,7 @@
  *     {"item":…}                                                             what a comparison or a read finds, one by one
  *     {"result":…}   or   {"error":"Class","message":…,"retryable":…}         the last line
  *
- * Who goes away stops the work: what it began is undone, or can be resumed, as the task says.
+ * If the client disconnects, the task is cancelled. Its partial work is rolled back or can be resumed.
  */
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
@@ -33,6 +33,7 @@ export function addTaskRoute(app: FastifyInstance, parts: ApiParts): void {
     try {
       parts.callerOf(request, true);
       task = taskOf(richOf(await jsonBody(request, BODY_BYTES_MAX)));
+      await parts.paths.checkTask(task);
     } catch (error) {
       const answer = shownError(error);
       if (answer.status === 401) reply.header('www-authenticate', 'Basic realm="cellar"');

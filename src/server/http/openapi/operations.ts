@@ -42,7 +42,7 @@ function serverOperations(): Operations {
   return {
     'GET /': anyone('The web console', 'text/html'),
     ...Object.fromEntries(files),
-    'GET /health': anyone('200 while the store takes writes, else 503', 'Health'),
+    'GET /health': anyone('200 if ok or degraded; 503 while writes are refused for good', 'Health'),
     'GET /metrics': anyone("Metrics in Prometheus' text format", 'text/plain'),
     'GET /advertise': anyone('The address that is advertised to clients', 'Address'),
     'PUT /advertise': admin('Set the advertised address', 'Address', { required: ['address'] }),

@@ -41,7 +41,8 @@ function serverSchemas(): Members {
     Error: object(all(text, 'error message'), { status: { const: 'FAILED' }, retryable: flag }),
     Health: object(
       {
-        status: { enum: ['ok', 'read-only'] },
+        status: { enum: ['ok', 'degraded', 'read-only'] },
+        problems: { type: 'array', items: text },
         ...all(textOrNull, 'reason data'),
         durability: text,
         tables: number,

@@ -11,6 +11,7 @@ import type { RegionService } from '../../../engine/index.ts';
 import type { FileSystem } from '../../../io/index.ts';
 import { WrongRegionException } from '../../../model/index.ts';
 import { ProtoReader, ProtoWriter, latin1 } from '../../../wire/index.ts';
+import type { AllowedPaths } from '../../allowed_paths.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
@@ -21,10 +22,12 @@ const NOT_LOADED: Uint8Array = Uint8Array.of(0x08, 0);
 export class BulkLoads {
   readonly #engine: RegionService;
   readonly #regions: RegionFinder;
+  readonly #paths: AllowedPaths;
   /** Where clients have their files. */
   readonly #from: FileSystem;
 
-  constructor(engine: RegionService, regions: RegionFinder, machine: FileSystem) {
+  constructor(engine: RegionService, regions: RegionFinder, machine: FileSystem, paths: AllowedPaths) {
+    this.#paths = paths;
     this.#engine = engine;
     this.#regions = regions;
     this.#from = engine.isInMemory ? machine : engine.env.fs;
@@ -84,7 +87,8 @@ export class BulkLoads {
       );
     };
     const engine = this.#engine;
-    const options = { move: !copies, from: this.#from, within };
+    const isRemovable = await this.#checkFiles(files);
+    const options = { move: !copies && isRemovable, from: this.#from, within };
     try {
       await engine.track(() => engine.bulkLoad.loadFiles(table.name, files, options));
     } catch (error) {
@@ -93,6 +97,20 @@ export class BulkLoads {
       throw error;
     }
     return { message: LOADED };
+  }
+
+  /**
+   * Returns whether all files may be moved. Others are copied, since HBase's clients ask for a move
+   * by default. Throws AccessDeniedException for a file that may not be read.
+   */
+  async #checkFiles(files: readonly { readonly path: string }[]): Promise<boolean> {
+    let isRemovable = true;
+    for (const { path } of files) {
+      if (await this.#paths.isInside(path, `${this.#engine.layout.tmp}/bulk`)) continue;
+      await this.#paths.check(path);
+      isRemovable &&= await this.#paths.mayRemove(path);
+    }
+    return isRemovable;
   }
 }
 

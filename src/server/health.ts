@@ -1,0 +1,33 @@
+/** Judges a store's health. `/health`, `/api/status` and the metrics all report this one judgement. */
+import { StoreConnection } from '../embedded/index.ts';
+import type { Connection, StoreStatus } from '../model/index.ts';
+
+export interface Health {
+  /** `read-only`: writes are refused until an operator acts. `degraded`: it serves, with problems. */
+  readonly status: 'ok' | 'degraded' | 'read-only';
+  /** Most serious first; empty if the status is `ok`. */
+  readonly problems: readonly string[];
+}
+
+const DAMAGED_FILES_SHOWN_MAX = 10;
+
+export function judgeHealth(connection: Connection, status: StoreStatus): Health {
+  const { fatal, flushFailure, logFailure, transactions, damagedFiles = [] } = status;
+  const oracle = connection instanceof StoreConnection ? connection.service.oracle : null;
+  const refusal = oracle?.refusal()?.message ?? null;
+  // The oracle retries saving its state, so that refusal ends when the disk has space again.
+  const isTemporary = refusal !== null && oracle?.snapshot().reason === 'STATE_NOT_SAVED';
+  const stopped = fatal ?? (isTemporary ? null : refusal);
+  const hidden = damagedFiles.length - DAMAGED_FILES_SHOWN_MAX;
+  const problems = [
+    stopped,
+    isTemporary ? refusal : null,
+    logFailure === undefined ? null : `the WAL cannot grow: ${logFailure}`,
+    flushFailure === undefined ? null : `flushes fail: ${flushFailure}`,
+    transactions?.damage,
+    ...damagedFiles.slice(0, DAMAGED_FILES_SHOWN_MAX).map((text) => `damaged store file: ${text}`),
+    hidden > 0 ? `${hidden} more store files are damaged` : null,
+  ].filter((problem) => typeof problem === 'string');
+  if (stopped !== null) return { status: 'read-only', problems };
+  return { status: problems.length === 0 ? 'ok' : 'degraded', problems };
+}

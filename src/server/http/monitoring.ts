@@ -1,0 +1,61 @@
+/** `/health` and `/metrics`. Neither asks for a user, and neither shows rows. */
+import type { FastifyInstance } from 'fastify';
+import { StoreConnection } from '../../embedded/index.ts';
+import type { Connection } from '../../model/index.ts';
+import { judgeHealth } from '../health.ts';
+import { METRICS_CONTENT_TYPE, renderMetrics } from '../metrics/metric.ts';
+import type { Metric } from '../metrics/metric.ts';
+import type { ProcessWatch } from '../metrics/process_metrics.ts';
+import { requestMetrics } from '../metrics/request_metrics.ts';
+import { storeMetrics } from '../metrics/store_metrics.ts';
+import { transactionMetrics } from '../metrics/txn_metrics.ts';
+import type { RequestLog } from '../request_log.ts';
+
+export function addMonitoringRoutes(
+  app: FastifyInstance,
+  connection: Connection,
+  watch: ProcessWatch,
+  requests: RequestLog,
+): void {
+  const store = connection instanceof StoreConnection ? connection : null;
+  app.get('/health', (_request, reply) => {
+    const now = connection.status();
+    const { status, problems } = judgeHealth(connection, now);
+    const { data, durability, readPoint, tables, transactions } = now;
+    return reply
+      .code(status === 'read-only' ? 503 : 200)
+      .header('cache-control', 'no-store')
+      .send({
+        status,
+        reason: problems[0] ?? null,
+        problems,
+        data,
+        durability,
+        tables,
+        readPoint: readPoint.toString(),
+        serverId: store?.transactions.serverId,
+        transactions: transactions?.damage,
+      });
+  });
+  addMetricsRoute(app, () => {
+    const status = connection.status();
+    return [
+      ...storeMetrics(status, judgeHealth(connection, status).status),
+      ...requestMetrics(requests),
+      ...watch.read(),
+      ...(store === null ? [] : transactionMetrics(store)),
+    ];
+  });
+}
+
+/** With `legacy=false`, the route leaves out the released names in `_ms`, which promtool objects to. */
+export function addMetricsRoute(app: FastifyInstance, collect: () => readonly Metric[]): void {
+  app.get('/metrics', async (request, reply) => {
+    const hasLegacy = (request.query as { legacy?: unknown }).legacy !== 'false';
+    const metrics = collect().filter(({ name }) => hasLegacy || !name.endsWith('_ms'));
+    return reply
+      .header('content-type', METRICS_CONTENT_TYPE)
+      .header('cache-control', 'no-store')
+      .send(await renderMetrics(metrics));
+  });
+}

@@ -1,0 +1,59 @@
+/**
+ * Metrics of the process. prom-client's default collectors are not used: their observers cannot be
+ * stopped when a server closes, and several of their names fail `promtool check metrics`.
+ */
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import type { IntervalHistogram } from 'node:perf_hooks';
+import type { Clock } from '../../io/index.ts';
+import { counter, gauge } from './metric.ts';
+import type { Metric } from './metric.ts';
+
+const RESOLUTION_MS = 20;
+
+/** Watches the event loop from its construction to `close`. */
+export class ProcessWatch {
+  readonly #clock: Clock;
+  readonly #delays: IntervalHistogram = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#delays.enable();
+  }
+
+  /** Returns the metrics, and starts a new interval for the event loop's delays. */
+  read(): Metric[] {
+    const memory = process.memoryUsage();
+    const cpu = process.cpuUsage();
+    const delays = this.#delays;
+    const startSeconds = this.#clock.nowMs() / 1000 - process.uptime();
+    const values = [
+      { labels: { quantile: 0.5 }, value: delaySeconds(delays.percentile(50)) },
+      { labels: { quantile: 0.99 }, value: delaySeconds(delays.percentile(99)) },
+      { labels: { quantile: 1 }, value: delaySeconds(delays.max) },
+    ];
+    delays.reset();
+    return [
+      counter('process_cpu_seconds_total', 'User and system time.', (cpu.user + cpu.system) / 1e6),
+      gauge('process_start_time_seconds', 'Start of the process, in Unix time.', startSeconds),
+      gauge('process_resident_memory_bytes', 'Resident memory.', memory.rss),
+      gauge('nodejs_heap_size_used_bytes', 'Heap in use.', memory.heapUsed),
+      gauge('nodejs_heap_size_total_bytes', 'Heap allocated.', memory.heapTotal),
+      gauge('nodejs_external_memory_bytes', 'Memory outside the heap.', memory.external),
+      {
+        name: 'nodejs_eventloop_delay_seconds',
+        help: 'Delay of the event loop since the last scrape.',
+        type: 'summary',
+        values,
+      },
+    ];
+  }
+
+  close(): void {
+    this.#delays.disable();
+  }
+}
+
+/** The histogram counts nanoseconds from one tick to the next, the asked-for interval included. */
+function delaySeconds(ns: number): number {
+  return Math.max(0, ns / 1e6 - RESOLUTION_MS) / 1000;
+}
