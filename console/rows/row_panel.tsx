@@ -91,7 +91,13 @@ function Versions({ view, row, column }: { view: View; row: string; column: stri
   const { as_of } = view.parameters;
   // The route takes a plain comma for the end of a name.
   const name = column.replaceAll(',', '\\x2C');
-  const query = { row, column: name, as_of, versions: VERSIONS_MAX, max_value_bytes: VALUE_BYTES_MAX };
+  const query = {
+    row,
+    column: name,
+    as_of,
+    versions: VERSIONS_MAX,
+    max_value_bytes: VALUE_BYTES_MAX,
+  };
   const { data, error } = useApi<RowJson>(tablePath(view.table, '/row', query), 0, view.version);
   if (data === null || error !== null) return <Problem error={error} />;
   const { cells } = data;

@@ -1,7 +1,13 @@
 /** The formats of `get` and `scan` that print a row, or a bare value, a line. */
 import type { Cell, Result } from '../model/index.ts';
 import { escapeFormulas } from '../text/index.ts';
-import { exactText, jsonValue, reversibleText, type CellPrinter, type CellStyle } from './cell_output.ts';
+import {
+  exactText,
+  jsonValue,
+  reversibleText,
+  type CellPrinter,
+  type CellStyle,
+} from './cell_output.ts';
 import { UsageError } from './context.ts';
 import { escapeControls, toJson, type Printer } from './output.ts';
 
@@ -38,9 +44,7 @@ export function rowPrinter(
           const values = [...cells].map(
             ([name, cell]) => [name, jsonValue(style.typed(cell)) ?? text(cell)] as const,
           );
-          printer.line(
-            toJson({ row: reversibleText(key), ...Object.fromEntries(values) }),
-          );
+          printer.line(toJson({ row: reversibleText(key), ...Object.fromEntries(values) }));
         }
       });
     case 'csv':
@@ -94,9 +98,11 @@ function csvPage(
 ): (rows: readonly Row[]) => void {
   let header: string[] | null = null;
   const line = (fields: readonly string[]): void => {
-    const quoted = fields.map(escapeFormulas).map((field) =>
-      /[",\r\n]|^\s|\s$/.test(field) ? `"${field.replaceAll('"', '""')}"` : field,
-    );
+    const quoted = fields
+      .map(escapeFormulas)
+      .map((field) =>
+        /[",\r\n]|^\s|\s$/.test(field) ? `"${field.replaceAll('"', '""')}"` : field,
+      );
     printer.line(printer.text(quoted.join(',')));
   };
   return (rows) => {

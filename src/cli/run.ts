@@ -53,11 +53,14 @@ numbers are strings of digits; only \`ts\` of a cell is a number, which may be a
 /** Runs `argv` (without the program's own name). Never throws for a failure of the command. */
 export async function runCli(argv: readonly string[], given: CliIo): Promise<number> {
   // Not a spread, which would call the getter that opens standard input.
-  const io = Object.defineProperties({}, {
-    ...Object.getOwnPropertyDescriptors(given),
-    stdout: { value: guardTerminal(given.stdout), enumerable: true },
-    stderr: { value: guardTerminal(given.stderr), enumerable: true },
-  }) as CliIo;
+  const io = Object.defineProperties(
+    {},
+    {
+      ...Object.getOwnPropertyDescriptors(given),
+      stdout: { value: guardTerminal(given.stdout), enumerable: true },
+      stderr: { value: guardTerminal(given.stderr), enumerable: true },
+    },
+  ) as CliIo;
   const context = new CliContext(io);
   const json = isJson(argv);
   const told: Promise<unknown>[] = [];

@@ -105,7 +105,8 @@ class Server implements RunningServer {
 
   async start(): Promise<void> {
     const { port, rpc, zookeeper, http, tls, allowedPaths } = this.#options;
-    if (allowedPaths !== undefined) this.#paths = await AllowedPaths.confined(this.#fs, allowedPaths);
+    if (allowedPaths !== undefined)
+      this.#paths = await AllowedPaths.confined(this.#fs, allowedPaths);
     this.#hasUsers = !new Authenticator(this.#auth).isOpen;
     if (tls !== undefined) this.#tls = await ServerTls.create(tls);
     this.#place.isSecure = tls !== undefined;

@@ -36,7 +36,7 @@ test.each([
   ['list --server hbase+rpc://127.0.0.1:99999', 'port 99999'],
   ['create t f --data hbase+zk://127.0.0.1:1', 'is a URL, not a data folder'],
   ['shell dir --server hbase+zk://127.0.0.1:1', 'give one'],
-  ['list --server http://127.0.0.1:1 --tls', 'need an hbase+rpc or hbase+zk URL'],
+  ['list --server http://127.0.0.1:1 --tls', 'need an https, hbase+rpc or hbase+zk URL'],
   ['list --server hbase+rpc://127.0.0.1:1 --tls-cert c.pem', 'both --tls-cert and --tls-key'],
 ])('%s is a usage error', async (command, cause) => {
   const ran = await new CliHarness().run(words(command));
@@ -114,7 +114,9 @@ test("over HTTP, a server's users guard the commands", async () => {
     { name: 'root', password: 'a', admin: true },
     { name: 'job', password: 'b' },
   ];
-  await using target = await onServer({ http: { port: 0, api: { auth: { users } } } });
+  await using target = await onServer({
+    http: { port: 0, rpcTunnel: true, api: { auth: { users } } },
+  });
   for (const caller of ['', '--user root:wrong', '--user job:b']) {
     const { status, stderr } = await target.run(`create t f ${caller}`);
     expect([status, stderr]).toEqual([1, expect.stringMatching(/^Authentication.*administrator/)]);

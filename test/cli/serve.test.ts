@@ -104,7 +104,7 @@ test('one line when ready, a banner beside it, a clean end', async () => {
   expect(run.err).toMatch(/console +http:\/\/127.0.0.1:\d+\/#\/rows\?table=quakes\n/);
   expect(run.err).toContain(`cellar count quakes --data ${dir}`);
   expect(run.err).toMatch(
-    /another terminal:\n.* count .*\n.* get .*\n.* scan .*\n.* describe .*\n.* shell /,
+    /try it.*:\n.* count .*\n.* get .*\n.* scan .*\n.* describe .*\n.* shell /,
   );
   expect(run.err).not.toContain('has stopped');
   expect(run.err).toContain(ready.http);
@@ -115,7 +115,7 @@ test('one line when ready, a banner beside it, a clean end', async () => {
   again.stop();
   expect(await again.status).toBe(0);
   expect(again.err).not.toContain('loading earthquakes');
-  expect(again.err).toMatch(/holds +quakes: 2,367 rows/);
+  expect(again.err).toMatch(/tables +quakes: 2,367 rows/);
 });
 
 test.each([

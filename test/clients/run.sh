@@ -4,7 +4,7 @@
 set -u
 cd "$(dirname "$0")"
 [ -n "${CELLAR_DIST:-}" ] || npm run --silent build --prefix ../.. || exit 1
-names=${*:-java java-old java-edges compression shell hbase-driver hbase-rpc-client asynchbase happybase thbase thrift-connection thrift-random mapreduce synctable rest janusgraph spark opentsdb}
+names=${*:-java java-old java-edges java-tls compression shell hbase-driver hbase-rpc-client asynchbase happybase thbase thrift-connection thrift-random mapreduce synctable rest janusgraph spark opentsdb}
 failed=
 for name in $names; do
   echo "== $name"

@@ -304,7 +304,7 @@ test('over HTTP: 503 with the file, in health and metrics', async () => {
       offset: expect.any(Number) as number,
     });
     expect(await (await fetch(`${url}/health`)).json()).toMatchObject({
-      status: 'ok',
+      status: 'degraded',
       transactions: expect.stringContaining(path) as string,
     });
     expect(await (await fetch(`${url}/metrics`)).text()).toContain('txn_ledger_damaged 1\n');

@@ -89,7 +89,9 @@ export async function writeExportManifest(
   const isEncoded = manifest.tables.some((table) => hasEncodedFolder(table, manifest.exportFormat));
   const isEscaped =
     manifest.exportFormat === 'csv' &&
-    manifest.tables.some(({ schema }) => schema.families.some(({ name }) => escapeFormulas(name) !== name));
+    manifest.tables.some(({ schema }) =>
+      schema.families.some(({ name }) => escapeFormulas(name) !== name),
+    );
   const sealed = { ...SEAL, version: isEscaped ? 3 : isEncoded ? 2 : 1, ...manifest };
   await writeSealed(env, `${dir}/${EXPORT_MANIFEST}`, sealed);
   return sealed;
@@ -118,6 +120,9 @@ function isManifest(body: unknown): body is ExportManifest {
 function isTable(table: unknown): boolean {
   const { name, dir, files } = table as Readonly<Record<string, unknown>>;
   if (typeof name !== 'string' || !Array.isArray(files)) return false;
-  const paths = [dir, ...(files as readonly ({ path?: unknown } | null)[]).map((file) => file?.path)];
+  const paths = [
+    dir,
+    ...(files as readonly ({ path?: unknown } | null)[]).map((file) => file?.path),
+  ];
   return paths.every((path) => !leavesFolder(path));
 }

@@ -31,7 +31,10 @@ export function adminService(cluster: Cluster, parts: ServerParts): RpcService {
     ...serverHandlers(cluster),
     ReplicateWALEntry: replicationSink(parts),
   };
-  return schemaService('AdminService', handlers, { ...fixedHandlers(), ...slowLogHandlers(parts.requests) });
+  return schemaService('AdminService', handlers, {
+    ...fixedHandlers(),
+    ...slowLogHandlers(parts.requests),
+  });
 }
 
 const COMPACTION_SHOWN_MS = 1_500;

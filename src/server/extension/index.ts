@@ -111,7 +111,10 @@ function describeInvocation({ table, method }: Invocation): Partial<RpcAnswer> {
   return typeof table === 'string' ? { operation, table } : { operation };
 }
 
-async function bulkLoad({ connection, paths }: ServerParts, args: readonly unknown[]): Promise<unknown> {
+async function bulkLoad(
+  { connection, paths }: ServerParts,
+  args: readonly unknown[],
+): Promise<unknown> {
   const [, dir, options] = args as [unknown, string, { move?: unknown } | undefined];
   requireText('The folder of a bulk load', dir);
   await paths.checkSource(dir);

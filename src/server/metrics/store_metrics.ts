@@ -19,7 +19,11 @@ export function storeMetrics(status: StoreStatus, health: Health['status']): Met
   const { durability, readPoint, durablePoint } = status;
   return [
     gauge('cellar_info', 'Settings of the store.', [{ labels: { durability }, value: 1 }]),
-    gauge('cellar_writable', '0 while writes are refused for good.', Number(health !== 'read-only')),
+    gauge(
+      'cellar_writable',
+      '0 while writes are refused for good.',
+      Number(health !== 'read-only'),
+    ),
     gauge('cellar_healthy', '1 while /health reports ok.', Number(health === 'ok')),
     gauge('cellar_damaged_files', 'Store files found damaged.', status.damagedFiles?.length ?? 0),
     gauge('cellar_tables', 'Tables.', status.tables),

@@ -43,7 +43,11 @@ export function transactionMetrics({ service, transactions }: StoreConnection): 
     gauge('tso_pending_transactions', 'Prepared transactions.', prepared),
     gauge('tso_oldest_pending_age_ms', 'txn_prepared_oldest_age_seconds in ms.', ageMs),
     gauge('txn_state', 'Undecided transactions.', labelled('state', states)),
-    gauge('txn_ledger_damaged', '1 while the status table is damaged.', Number(damage !== undefined)),
+    gauge(
+      'txn_ledger_damaged',
+      '1 while the status table is damaged.',
+      Number(damage !== undefined),
+    ),
     counter('txn_begin_total', 'Transactions begun.', metrics.begins),
     counter('txn_commit_total', 'Transactions committed.', metrics.commits),
     counter('txn_abort_total', 'Transactions aborted.', labelled('reason', metrics.aborts)),

@@ -236,3 +236,13 @@ test('regions, files, history and explain describe the storage', async () => {
   });
   expect((await get('explain', { row: 'x' }))['explanation']).toMatchObject({ operation: 'get' });
 });
+
+test('commas separate columns, and \\x2C is a comma in a name', async () => {
+  const { connection, send } = await served();
+  await connection.table('t').put('r', { 'f:a': 'v1', 'f:b': 'v2', 'f:a,b': 'v3', 'g:c': 'v4' });
+  const valuesOf = async (list: string): Promise<unknown> =>
+    JSON.stringify(await send('GET', `/api/tables/t/rows?column=${list}`)).match(/\bv\d/g);
+  expect(await valuesOf('f:a,f:b')).toEqual(['v1', 'v2']);
+  expect(await valuesOf('f:a%5Cx2Cb,g')).toEqual(['v3', 'v4']);
+  expect(await send('GET', '/api/tables/t/rows?column=f:a,b')).toMatchObject({ code: 400 });
+});

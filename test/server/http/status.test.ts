@@ -62,7 +62,7 @@ test('the log sorts durations into buckets and keeps the newest slow requests', 
     [128, 2],
     [undefined, 1],
   ]);
-  for (let i = 1; i <= 60; i++) {
+  for (let i = 1; i <= 300; i++) {
     log.addSlow({
       protocol: 'http',
       operation: 'x'.repeat(999),
@@ -72,6 +72,6 @@ test('the log sorts durations into buckets and keeps the newest slow requests', 
     });
   }
   expect([log.slow.length, log.slow[0]!.durationMs, log.slow[0]!.operation.length]).toEqual([
-    50, 60, 200,
+    256, 300, 200,
   ]);
 });

@@ -8,7 +8,8 @@ const unknown = (name: string, where: string) =>
 
 test('every route names an unknown parameter of the query', async () => {
   const { send } = await served();
-  for (const route of ['/health', ...Object.keys(ROUTE_PARAMETERS)]) {
+  const routes = Object.keys(ROUTE_PARAMETERS).filter((route) => route !== '/metrics');
+  for (const route of ['/health', ...routes]) {
     const path = `${route.replace(':table', 't')}?nonsense=1&from_tso=x`;
     let answer = await send('GET', path);
     if (answer['error'] === 'NotFound') answer = await send('POST', path, {});

@@ -47,7 +47,10 @@ function rowSchemas(): Record<string, Schema> {
     after: text('Only rows above this key: the next_after of the previous page.'),
     as_of: text('Reads as of this TSO or ISO 8601 time.'),
     cells: object('Values by family:qualifier.', { additionalProperties: { type: 'string' } }),
-    column: list('Families or family:qualifier to return, repeated or separated by commas. In a name, write a comma as \\x2C.', names),
+    column: list(
+      'Families or family:qualifier to return, repeated or separated by commas. In a name, write a comma as \\x2C.',
+      names,
+    ),
     columns: list('Families and family:qualifier columns to delete. Absent: the row.', names),
     encoding: oneOf('Default text: UTF-8, with \\xNN for other bytes.', 'text', 'base64'),
     filter: text("A filter in HBase's filter language."),

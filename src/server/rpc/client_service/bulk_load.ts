@@ -26,7 +26,12 @@ export class BulkLoads {
   /** Where clients have their files. */
   readonly #from: FileSystem;
 
-  constructor(engine: RegionService, regions: RegionFinder, machine: FileSystem, paths: AllowedPaths) {
+  constructor(
+    engine: RegionService,
+    regions: RegionFinder,
+    machine: FileSystem,
+    paths: AllowedPaths,
+  ) {
     this.#paths = paths;
     this.#engine = engine;
     this.#regions = regions;
