@@ -85,6 +85,23 @@ export class CellFields implements CellView {
   writeLow = 0;
 }
 
+/**
+ * The cells that one source has of one row. A move returns END after the row's last cell, and WAIT
+ * if the run cannot tell cheaply what comes next: the caller then reads the row through the source.
+ */
+export interface RowRun {
+  readonly cell: CellView;
+  next(): SourceState;
+  /** Moves to the first cell of the next column. It never passes a delete marker: it returns WAIT. */
+  nextColumn(): SourceState;
+}
+
+/** Collects the runs of one row, the newest source first. */
+export interface RunSink {
+  /** Returns false to give the row up. */
+  add(run: RowRun): boolean;
+}
+
 export interface CellSource {
   /** The current cell; the same object for the life of the source, or of the current source of a merge: read it after each move. */
   readonly cell: CellView;
@@ -111,6 +128,13 @@ export interface CellSource {
    * before, but other cells of its column may have been passed. Only after READY.
    */
   passColumn?(): boolean;
+  /**
+   * Gives `sink` the runs of the current row, without moving. Returns false if that is not
+   * possible, or if the sink gives up. Only on the first cell of a row.
+   */
+  openRow?(sink: RunSink): boolean;
+  /** Moves to the next row, without WAIT. Only once the runs of `openRow` were read to their END. */
+  passRow?(): SourceState;
   /** True only if it is known to have no marker that reaches below its own timestamp: versions may be passed unseen. */
   hidesNothingOlder?(): boolean;
   /**
@@ -123,6 +147,8 @@ export interface CellSource {
   load(): Promise<void>;
   /** As `load` where that needs no wait, and throws what it rejects with. False, or absent: nothing was done. */
   loadNow?(): boolean;
+  /** As `load`, blocking the thread. False, or absent: that is not possible, and nothing was done. */
+  loadSync?(): boolean;
   /** Lets go of the blocks that it stands on; its next move is a `seek`. Absent: it holds none. */
   rest?(): void;
   /** Frees what is pinned. Idempotent. */

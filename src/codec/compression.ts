@@ -104,6 +104,17 @@ export function loadChunkCodec(name: ChunkCodecName): Promise<ChunkCodec> {
 export class Codecs {
   readonly #loaded: Map<CompressionName, Codec | null> = new Map();
 
+  /** Returns a codec that was loaded; null for NONE, undefined if it needs `load`. */
+  loaded(name: CompressionName): Codec | null | undefined {
+    return name === 'NONE' ? null : this.#loaded.get(name);
+  }
+
+  /** Loads every codec that can be loaded. The failure of another is left to its first use. */
+  async loadAll(): Promise<void> {
+    const names = Object.keys(COMPRESSION_IDS) as CompressionName[];
+    await Promise.allSettled(names.map((name) => this.load(name)));
+  }
+
   async load(name: CompressionName): Promise<Codec | null> {
     const known = this.#loaded.get(name);
     if (known !== undefined) return known;

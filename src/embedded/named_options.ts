@@ -15,7 +15,7 @@ export interface OptionDescription {
   readonly type: 'bool' | 'int' | 'text';
   /** Empty: a plain number, truth value or text. */
   readonly unit: string;
-  /** Null: none, or one that depends on the data. */
+  /** Null: none, or one that depends on the data or the machine. */
   readonly default: boolean | number | string | null;
   /** Always false: an option is fixed while the store is open. */
   readonly changeable: false;
@@ -34,7 +34,7 @@ const ROWS: Readonly<Record<NamedOption, Row>> = {
   durability: ['text', '', 'of commits that ask for none'],
   memstoreBytes: ['int', 'bytes', 'memory of all memstores'],
   regionMemstoreBytes: ['int', 'bytes', "memory of one region's memstores"],
-  blockCacheBytes: ['int', 'bytes', 'memory of the block cache'],
+  blockCacheBytes: ['int', 'bytes', 'block cache; by default an eighth of the memory, up to 1 GiB'],
   logBytesMax: ['int', 'bytes', 'log size above which the oldest region is flushed'],
   logSegmentBytes: ['int', 'bytes', 'size of a log segment'],
   compactionBytesPerSecond: ['int', 'bytes', 'write rate of compactions; 0: no limit'],
@@ -46,6 +46,7 @@ const ROWS: Readonly<Record<NamedOption, Row>> = {
   busyTimeoutMs: ['int', 'ms', 'how long a write waits for memory'],
   asyncSyncMs: ['int', 'ms', 'longest time for which a logged commit stays unsynced'],
   blockingSync: ['bool', '', 'let a single writer block the thread for its sync'],
+  blockingReads: ['bool', '', 'let getSync block the thread to read the disk'],
   salvage: ['bool', '', 'skip damaged parts of the log instead of refusing to open'],
   tsoFloor: ['text', '', "repair the oracle's state; stamps start above this TSO"],
   mustExist: ['bool', '', 'fail if the folder holds no store'],
@@ -71,7 +72,7 @@ function describeOptions(): OptionDescription[] {
       option,
       type,
       unit,
-      default: plain(defaults[option]),
+      default: option === 'blockCacheBytes' ? null : plain(defaults[option]),
       changeable: false,
       kept,
       what,

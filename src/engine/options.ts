@@ -19,7 +19,10 @@ export interface OpenOptions {
   readonly memstoreBytes?: number;
   /** Memory of one region's memstores. Default: as `memstoreBytes`. */
   readonly regionMemstoreBytes?: number;
-  /** Memory of the block cache. Default 64 MiB. */
+  /**
+   * Memory of the block cache, taken only as reads need it. Default: an eighth of the memory that
+   * the process may use, at most 1 GiB; 64 MiB for a store without a folder.
+   */
   readonly blockCacheBytes?: number;
   /** Bytes of log on the disk beyond which the region that holds the oldest is flushed. Default 256 MiB. */
   readonly logBytesMax?: number;
@@ -46,6 +49,8 @@ export interface OpenOptions {
   readonly asyncSyncMs?: number;
   /** Let a lone writer block the thread for its sync while the disk is quick. Default true. */
   readonly blockingSync?: boolean;
+  /** Lets `getSync` block the thread to read the disk, where it would throw NotInMemoryException. Default false. */
+  readonly blockingReads?: boolean;
   /** Skip damaged places of the log instead of refusing to open; what was lost is reported to the logger. */
   readonly salvage?: boolean;
   /**
@@ -81,6 +86,7 @@ const OPTION_NAMES: ReadonlySet<string> = new Set([
   'logSegmentBytes',
   'asyncSyncMs',
   'blockingSync',
+  'blockingReads',
   'salvage',
   'tsoFloor',
   'mustExist',
@@ -99,6 +105,8 @@ const DURABILITIES: ReadonlySet<string> = new Set([
 const MEBIBYTE = 1024 * 1024;
 const HOUR_MS: number = 60 * 60 * 1000;
 const MEMSTORE_BYTES = 64 * MEBIBYTE;
+const CACHE_BYTES = 64 * MEBIBYTE;
+const CACHE_BYTES_MAX = 1024 * MEBIBYTE;
 const MEMSTORE_BYTES_MIN = MEBIBYTE;
 
 export interface Settings {
@@ -122,6 +130,7 @@ export interface Settings {
   readonly logSegmentBytes: number;
   readonly asyncSyncMs: number;
   readonly blockingSync: boolean;
+  readonly blockingReads: boolean;
   readonly salvage: boolean;
   /** Null: a lost state is an error. */
   readonly tsoFloor: bigint | null;
@@ -130,8 +139,8 @@ export interface Settings {
   readonly address: string | null;
 }
 
-/** Throws IllegalArgumentException, naming the option. */
-export function settingsOf(options: OpenOptions): Settings {
+/** `memoryBytes` is `Env#memoryBytes`. Throws IllegalArgumentException, naming the option. */
+export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings {
   checkOptionNames(options, OPTION_NAMES, 'open');
   const durability = options.durability ?? 'FSYNC_WAL';
   if (!DURABILITIES.has(durability)) {
@@ -144,7 +153,7 @@ export function settingsOf(options: OpenOptions): Settings {
     durability,
     memstoreBytes,
     regionMemstoreBytes: bytesOf('regionMemstoreBytes', options.regionMemstoreBytes, memstoreBytes),
-    blockCacheBytes: countOf('blockCacheBytes', options.blockCacheBytes, 64 * MEBIBYTE, 0),
+    blockCacheBytes: countOf('blockCacheBytes', options.blockCacheBytes, cacheBytesFor(memoryBytes), 0),
     logBytesMax: countOf('logBytesMax', options.logBytesMax, 256 * MEBIBYTE, MEBIBYTE),
     compactionBytesPerSecond: countOf(
       'compactionBytesPerSecond',
@@ -168,12 +177,19 @@ export function settingsOf(options: OpenOptions): Settings {
     logSegmentBytes: countOf('logSegmentBytes', options.logSegmentBytes, 16 * MEBIBYTE, 64 * 1024),
     asyncSyncMs: countOf('asyncSyncMs', options.asyncSyncMs, 200, 1),
     blockingSync: flagOf('blockingSync', options.blockingSync, true),
+    blockingReads: flagOf('blockingReads', options.blockingReads, false),
     salvage: flagOf('salvage', options.salvage, false),
     tsoFloor: floorOf(options.tsoFloor),
     mustExist: flagOf('mustExist', options.mustExist, false),
     oracle: knobsOf(options.oracle),
     address: addressOf(options.address),
   };
+}
+
+/** Returns the default size of the block cache. */
+function cacheBytesFor(memoryBytes: number | undefined): number {
+  if (memoryBytes === undefined) return CACHE_BYTES;
+  return Math.min(Math.floor(memoryBytes / 8 / MEBIBYTE) * MEBIBYTE, CACHE_BYTES_MAX);
 }
 
 function flagOf(name: string, value: boolean | undefined, otherwise: boolean): boolean {

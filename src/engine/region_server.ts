@@ -139,8 +139,8 @@ export class RegionServer implements TransactionHost, BackupHost {
       visibleTimeoutMs: () => this.oracle.knobs.change_visible_timeout_ms,
       sleep: (ms) => this.env.timers.sleep(ms),
       random: (below) => this.env.random.int(below),
-      rowCache: this.files.rowCache,
       memstoreBytes: this.settings.memstoreBytes,
+      mayBlock: this.settings.blockingReads,
     });
     this.archive = new LogArchive(this);
     this.lateSyncs = new LateSyncs({

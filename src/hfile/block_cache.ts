@@ -8,7 +8,8 @@
  *     index       index blocks and Bloom chunks; at most INDEX_SHARE are preferred.
  *     outlines    of data blocks that were read for one row while the cache was full; at most OUTLINE_SHARE are preferred.
  * Room is made from index, inMemory or outlines if over its share, else from probation while it is over its own, else from
- * protected, inMemory, outlines, index, probation, in this order.
+ * protected, inMemory, outlines, index, probation, in this order. Row indexes (row_index.ts) take up
+ * to ROW_INDEX_SHARE of the same budget.
  *
  * A block taken out stays alive while a cursor refers to it: cursors need no pins. A hit looks in one map by number and
  * allocates nothing; it moves the block in its list only when something was added since its last move.
@@ -19,6 +20,7 @@ import type { BlockOutline } from './block_outline.ts';
 import type { DataBlock } from './data_block.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';
+import { RowIndexBudget } from './row_index_budget.ts';
 
 export type CachedBlock = DataBlock | IndexChunk | BloomChunk;
 
@@ -49,6 +51,7 @@ const STALE_FACTOR = 16;
 const IN_MEMORY_SHARE = 0.25;
 const INDEX_SHARE = 1 / 3;
 const OUTLINE_SHARE = 1 / 3;
+const ROW_INDEX_SHARE = 1 / 4;
 
 export interface BlockCacheMetrics {
   readonly hits: number;
@@ -127,12 +130,14 @@ export interface BlockLookup {
 
 /** The blocks of one file. Made by `BlockCache#file`, closed by the reader. */
 export class CacheFile {
+  readonly indexes: RowIndexBudget;
   readonly #cache: BlockCache;
   readonly #entries: Map<number, Entry> = new Map();
   #isClosed = false;
 
   constructor(cache: BlockCache) {
     this.#cache = cache;
+    this.indexes = cache.indexes;
   }
 
   /** The block at an offset of the file; undefined counts as a miss. */
@@ -161,11 +166,14 @@ export class CacheFile {
     return this.#cache.wantsWhole(outline, sizeBytes);
   }
 
-  /** The block's place, for a caller that has another way: a block that is not there counts as nothing. */
-  handle(offset: number): BlockHandle | undefined {
-    const entry = this.#entries.get(offset);
-    if (entry !== undefined) this.#cache.touch(entry);
-    return entry;
+  /** Returns the block's entry, or null. It counts neither as a use nor as a miss. */
+  handle(offset: number): BlockHandle | null {
+    return this.#entries.get(offset) ?? null;
+  }
+
+  /** Counts a miss that `get` has not seen. */
+  countMiss(): void {
+    this.#cache.countMiss();
   }
 
   /** For handles only. */
@@ -203,13 +211,13 @@ export class CacheFile {
 }
 
 export class BlockCache {
+  readonly indexes: RowIndexBudget;
   readonly #budgetBytes: number;
   readonly #probation: List = new List();
   readonly #protected: List = new List();
   readonly #inMemory: List = new List();
   readonly #index: List = new List();
   readonly #outlines: List = new List();
-  #lentBytes = 0;
   #tick = 0;
   #hits = 0;
   #misses = 0;
@@ -219,6 +227,7 @@ export class BlockCache {
   /** `budgetBytes` 0 keeps nothing: every block is read when it is needed. */
   constructor(budgetBytes: number = CACHE_SIZE_DEFAULT) {
     this.#budgetBytes = budgetBytes;
+    this.indexes = new RowIndexBudget(ROW_INDEX_SHARE * budgetBytes, () => this.#makeRoom());
   }
 
   /** A place for the blocks of one open file. */
@@ -234,17 +243,6 @@ export class BlockCache {
       this.#index.sizeBytes +
       this.#outlines.sizeBytes
     );
-  }
-
-  /** Leaves so many bytes more of the budget, or fewer if negative, to the row cache. Blocks go as that asks for it. */
-  lend(bytes: number): void {
-    this.#lentBytes += bytes;
-    invariant(
-      this.#lentBytes >= 0 && this.#lentBytes <= this.#budgetBytes,
-      'a part is lent',
-      bytes,
-    );
-    this.#makeRoom();
   }
 
   metrics(): BlockCacheMetrics {
@@ -281,7 +279,7 @@ export class BlockCache {
 
   lacksRoom(sizeBytes: number): boolean {
     // What has just gone may have left up to its own size free.
-    return this.sizeBytes + this.#lentBytes + 2 * sizeBytes > this.#budgetBytes;
+    return this.sizeBytes + this.indexes.sizeBytes + 2 * sizeBytes > this.#budgetBytes;
   }
 
   wantsWhole(outline: BlockOutline, sizeBytes: number): boolean {
@@ -294,7 +292,7 @@ export class BlockCache {
     const list = this.#listFor(priority);
     this.#tick++;
     const entry = new Entry(file, block, list, this.#tick);
-    if (entry.sizeBytes + this.#lentBytes > this.#budgetBytes) return null;
+    if (entry.sizeBytes + this.indexes.sizeBytes > this.#budgetBytes) return null;
     list.addFirst(entry);
     this.#blockCount++;
     this.#makeRoom();
@@ -329,7 +327,7 @@ export class BlockCache {
   }
 
   #makeRoom(): void {
-    while (this.sizeBytes + this.#lentBytes > this.#budgetBytes) {
+    while (this.sizeBytes + this.indexes.sizeBytes > this.#budgetBytes) {
       const victim = this.#victim();
       invariant(victim !== null, 'a cache over its budget has a block');
       this.drop(victim);

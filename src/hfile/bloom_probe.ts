@@ -22,6 +22,7 @@ interface ProbeParts {
   readonly deleteFamilyBloom: BloomMeta | null;
   readonly cached: BlockLookup;
   readonly load: (request: BlockRequest) => Promise<CachedBlock>;
+  readonly loadSync?: (request: BlockRequest) => CachedBlock;
 }
 
 export class BloomProbe {
@@ -62,6 +63,15 @@ export class BloomProbe {
     const length = this.#rowKeyLength(rowLength);
     if (bloom === null || length < 0) return;
     await this.#load(bloom, findRowChunk(bloom.chunks, row, rowAt, length));
+  }
+
+  /** As `loadForRow` after PROBE_WAIT, blocking the thread. Returns false if the file cannot do that. */
+  loadForRowSync(row: Uint8Array, rowAt: number, rowLength: number): boolean {
+    const { bloom, loadSync } = this.#parts;
+    if (bloom === null || loadSync === undefined) return false;
+    const chunk = findRowChunk(bloom.chunks, row, rowAt, this.#rowKeyLength(rowLength));
+    this.#loaded = loadSync(requestFor(bloom, chunk));
+    return true;
   }
 
   /** Whether the file may hold a cell of the column. Delete-family markers of the row are another question. */
@@ -165,9 +175,10 @@ export class BloomProbe {
   }
 
   async #load(bloom: BloomMeta, chunk: number): Promise<void> {
-    if (chunk < 0) return;
-    const offset = bloom.chunks.offsets[chunk]!;
-    const sizeOnDisk = bloom.chunks.sizes[chunk]!;
-    this.#loaded = await this.#parts.load({ kind: 'bloom', offset, sizeOnDisk });
+    if (chunk >= 0) this.#loaded = await this.#parts.load(requestFor(bloom, chunk));
   }
+}
+
+function requestFor({ chunks }: BloomMeta, chunk: number): BlockRequest {
+  return { kind: 'bloom', offset: chunks.offsets[chunk]!, sizeOnDisk: chunks.sizes[chunk]! };
 }

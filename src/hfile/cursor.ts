@@ -10,15 +10,15 @@
  * scan has the run behind those read, as `#coming`, while it works on them.
  */
 import { CellFields, END, NO_BYTES, READY, WAIT, sameColumnAt, u16, u32 } from '../cell/index.ts';
-import type { CellSource, SeekKey, SourceState } from '../cell/index.ts';
+import type { CellSource, RunSink, SeekKey, SourceState } from '../cell/index.ts';
 import { CorruptionException, invariant } from '../io/index.ts';
 import type { BlockKind, BlockLookup, BlockRequest, CachedBlock } from './block_cache.ts';
+import { BlockRun, enterBlock, placeCell } from './block_run.ts';
 import { compareCellToKey } from './data_block.ts';
 import type { DataBlock, FileStamp } from './data_block.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import { PieceFinder } from './piece_finder.ts';
 import type { PieceSource } from './piece_finder.ts';
-import { vlongHigh, vlongLow } from '../codec/index.ts';
 
 /** Bytes read at once when a scan runs through a file whose blocks are not in memory. */
 export const READ_AHEAD_DEFAULT: number = 256 * 1024;
@@ -32,9 +32,6 @@ const LONG_MIN = 16;
 /** So many versions are stepped over for the price of a search. */
 const VERSIONS_NEAR = 8;
 
-/** First byte of a vlong that eight follow, as those of every TSO since 1978 do. */
-const VLONG_OF_EIGHT = 0x88;
-
 /** What a cursor needs of its reader. */
 export interface BlockSource extends PieceSource {
   readonly path: string;
@@ -43,6 +40,7 @@ export interface BlockSource extends PieceSource {
   readonly stamp: FileStamp | null;
   readonly cached: BlockLookup & PieceSource['cached'];
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
+  loadSync?(request: BlockRequest, isKept: boolean): CachedBlock;
   loadRun(requests: readonly BlockRequest[], isKept: boolean): Promise<CachedBlock[]>;
   keep(block: CachedBlock): void;
 }
@@ -104,6 +102,7 @@ export class HFileCursor implements CellSource {
   readonly #sequentialFrom: number;
   #rowKey: RowKey | null = null;
   #pieces: PieceFinder | null;
+  #run: BlockRun | null = null;
 
   constructor(reader: BlockSource, options: CursorOptions) {
     this.#reader = reader;
@@ -205,6 +204,16 @@ export class HFileCursor implements CellSource {
     return false;
   }
 
+  openRow(sink: RunSink): boolean {
+    const run = (this.#run ??= new BlockRun());
+    run.start(this.#block!, this.cell.at, this.#reader.stamp, true);
+    return sink.add(run);
+  }
+
+  passRow(): SourceState {
+    return this.#place(this.#run!.nextAt);
+  }
+
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
     if (this.#reader.root.entries.count === 0) return END;
     const key = this.#keyOf(row, rowAt, rowLength);
@@ -232,11 +241,8 @@ export class HFileCursor implements CellSource {
     const pieces = this.#pieces;
     const run = wanted.kind === 'data' ? this.#runFrom(wanted) : null;
     if (pieces?.wantsPiece === true) await pieces.load();
-    else if (run === null) {
-      const block = await this.#reader.load(wanted, this.#cacheBlocks);
-      if (pieces !== null && block.kind === 'data') this.#reader.outline(block);
-      (this.#held ??= new Map()).set(wanted.offset, block);
-    } else {
+    else if (run === null) this.#hold(await this.#reader.load(wanted, this.#cacheBlocks));
+    else {
       const blocks = await this.#loadRun(run);
       this.#ahead ??= new Map();
       for (const block of blocks) {
@@ -249,7 +255,22 @@ export class HFileCursor implements CellSource {
   }
 
   loadNow(): boolean {
-    return this.#pieces?.loadNow() === true;
+    return this.#pieces?.loadNow(false) === true;
+  }
+
+  loadSync(): boolean {
+    const wanted = this.#wanted;
+    if (wanted === null || this.#reader.loadSync === undefined) return false;
+    if (this.#pieces?.loadNow(true) !== true) {
+      this.#hold(this.#reader.loadSync(wanted, this.#cacheBlocks));
+    }
+    this.#wanted = null;
+    return true;
+  }
+
+  #hold(block: CachedBlock): void {
+    if (this.#pieces !== null && block.kind === 'data') this.#reader.noteRowRead(block);
+    (this.#held ??= new Map()).set(block.offset, block);
   }
 
   async #loadRun(run: readonly BlockRequest[]): Promise<CachedBlock[]> {
@@ -282,51 +303,14 @@ export class HFileCursor implements CellSource {
     this.#block = null;
     this.#held = null;
     this.#ahead = null;
+    this.#run = null;
     this.cell.block = NO_BYTES;
     this.cell.words = null;
   }
 
   /** The current cell becomes that at `at` of the current block. */
   #place(at: number): SourceState {
-    const block = this.#block!;
-    const { bytes, words } = block;
-    const cell = this.cell;
-    const keyEnd = at + 8 + words.getInt32(at);
-    const valueLength = words.getInt32(at + 4);
-    const rowLength = words.getUint16(at + 8);
-    const qualifierAt = at + 11 + rowLength + bytes[at + 10 + rowLength]!;
-    cell.at = at;
-    cell.rowAt = at + 10;
-    cell.rowLength = rowLength;
-    cell.qualifierAt = qualifierAt;
-    cell.timestampAt = keyEnd - 9;
-    cell.qualifierLength = keyEnd - 9 - qualifierAt;
-    cell.valueAt = keyEnd;
-    cell.valueLength = valueLength;
-    let end = keyEnd + valueLength;
-    let tagsLength = 0;
-    cell.length = end - at;
-    cell.tagsAt = end;
-    if (block.hasTags) {
-      tagsLength = u16(bytes, end);
-      end += 2 + tagsLength;
-      if (tagsLength > 0) {
-        // In a file every cell has a tags length; the cells of the engine have it only before tags.
-        cell.length = end - at;
-        cell.tagsAt = end - tagsLength;
-      }
-    }
-    cell.tagsLength = tagsLength;
-    if (block.hasWriteNumbers) {
-      const first = bytes[end]!;
-      if (!this.#hasStamp) {
-        const isFull = first === VLONG_OF_EIGHT;
-        cell.writeHigh = isFull ? words.getUint32(end + 1) : vlongHigh(bytes, end);
-        cell.writeLow = isFull ? words.getUint32(end + 5) : vlongLow(bytes, end);
-      }
-      end += first <= 0x7f ? 1 : 0x91 - first;
-    }
-    this.#nextAt = end;
+    this.#nextAt = placeCell(this.cell, this.#block!, at, this.#hasStamp);
     return READY;
   }
 
@@ -339,12 +323,7 @@ export class HFileCursor implements CellSource {
       this.#pathAt[level] = this.#nextPathAt[level]!;
     }
     this.#block = block;
-    this.cell.block = block.bytes;
-    this.cell.words = block.words;
-    if (this.#hasStamp) {
-      this.cell.writeHigh = this.#reader.stamp!.writeHigh;
-      this.cell.writeLow = this.#reader.stamp!.writeLow;
-    }
+    enterBlock(this.cell, block, this.#reader.stamp);
   }
 
   /** Forgets the blocks read ahead up to the one entered; all of them, if the scan has left the run. */

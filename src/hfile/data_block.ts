@@ -23,6 +23,7 @@ import {
 import type { SeekKey } from '../cell/index.ts';
 import { check, isVlongNegative, vlongSize } from '../codec/index.ts';
 import type { CellsShape, PlainCells } from './block_decoding.ts';
+import { cellEnd } from './block_run.ts';
 
 /**
  * What stands for all cells of a file whose own numbers do not count (bulk load, staged transactions). The halves are
@@ -257,11 +258,7 @@ export class DataBlock {
 
   /** Offset after the cell at `at`. */
   after(at: number): number {
-    const bytes = this.bytes;
-    let end = at + 8 + u32(bytes, at) + u32(bytes, at + 4);
-    if (this.hasTags) end += 2 + u16(bytes, end);
-    if (this.hasWriteNumbers) end += vlongSize(bytes[end]!);
-    return end;
+    return cellEnd(this, at);
   }
 
   /** Offset of the cell before the one at `at` (which may be `end`); -1 if `at` is the first. */

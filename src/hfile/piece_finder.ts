@@ -12,8 +12,10 @@ export interface PieceSource {
   loadPiece(request: PieceRequest): Promise<DataBlock>;
   /** The same where it needs no wait, else null. */
   loadPieceNow?(request: PieceRequest): DataBlock | null;
-  /** Remembers the outline of a block that was read for one row, if that is of use. */
-  outline(block: DataBlock): void;
+  /** The same, blocking the thread. */
+  loadPieceSync?(request: PieceRequest): DataBlock;
+  /** Notes a block that was read for one row, for the row index and the sub-block index. */
+  noteRowRead(block: DataBlock): void;
 }
 
 interface WantedPiece {
@@ -26,7 +28,7 @@ interface HeldPiece extends WantedPiece {
 }
 
 /**
- * One a cursor. Pieces do not go to the cache: rows that are read again do. A `key` names the piece that has its row; null, the
+ * One a cursor. Pieces do not go to the cache. A `key` names the piece that has its row; null, the
  * block's first.
  */
 export class PieceFinder {
@@ -69,10 +71,12 @@ export class PieceFinder {
   }
 
   /** False: no piece is wanted, or it has to be waited for. */
-  loadNow(): boolean {
+  loadNow(mayBlock: boolean): boolean {
     const wanted = this.#wanted;
     if (wanted === null) return false;
-    const piece = this.#source.loadPieceNow?.(wanted.outline.pieceAt(wanted.index));
+    const request = wanted.outline.pieceAt(wanted.index);
+    const source = this.#source;
+    const piece = mayBlock ? source.loadPieceSync?.(request) : source.loadPieceNow?.(request);
     if (!piece) return false;
     this.#hold(wanted, piece);
     return true;

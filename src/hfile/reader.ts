@@ -1,7 +1,6 @@
 /**
  * An open HFile: its metadata, its blocks through the cache, its Bloom filters, and cursors over its cells.
  *
- * Opening reads the end of the file only: trailer, root index, file info, Bloom meta blocks; one read for most files.
  * Every block is checked when it is read and never again. Damage rejects with CorruptionException naming file and offset;
  * no input makes it hang, crash, or allocate far beyond the size of the block it claims to be.
  * A reader may be used by any number of cursors at once. Closing it while cursors move is the caller's mistake.
@@ -21,10 +20,8 @@ import {
   MAGIC_DATA,
   MAGIC_DELETE_FAMILY_BLOOM_META,
   MAGIC_ENCODED_DATA,
-  MAGIC_FILE_INFO,
   MAGIC_INTERMEDIATE_INDEX,
   MAGIC_LEAF_INDEX,
-  MAGIC_ROOT_INDEX,
   expectMagic,
   openBlock,
 } from './block.ts';
@@ -36,62 +33,21 @@ import type { PieceRequest } from './block_outline.ts';
 import { BloomChunk, decodeBloomMeta } from './bloom.ts';
 import type { BloomMeta } from './bloom.ts';
 import { BloomProbe } from './bloom_probe.ts';
-import { javascriptChecksums } from './checksums.ts';
-import type { Checksums } from './checksums.ts';
 import { hasIdentity, type HFileIdentity } from './identity.ts';
-import {
-  ByteReader,
-  COMPRESSION_IDS,
-  Codecs,
-  UNSUPPORTED_COMPRESSIONS,
-  UnsupportedFormatException,
-  check,
-  compressionOfId,
-  locate,
-} from '../codec/index.ts';
+import { check, locate } from '../codec/index.ts';
 import type { CompressionName } from '../codec/index.ts';
 import { HFileCursor } from './cursor.ts';
 import type { BlockSource, CursorOptions } from './cursor.ts';
 import { DataBlock, OffsetList } from './data_block.ts';
 import type { FileStamp } from './data_block.ts';
-import { IndexChunk, readNonRootEntries, readRootEntries } from './index_chunk.ts';
+import { IndexChunk, readNonRootEntries } from './index_chunk.ts';
 import type { IndexEntries } from './index_chunk.ts';
 import { readProperties } from './properties.ts';
 import type { HFileProperties } from './properties.ts';
-import { TRAILER_SIZE, decodeFileInfo, decodeTrailer } from './metadata.ts';
+import { RowFinder } from './row_finder.ts';
+import { fill, fillSync, ownCopyOf, readFully, readFullySync, readParts, readPartsSync } from './open_file.ts';
+import type { HFileReaderOptions, Parts } from './open_file.ts';
 import type { FileInfo, Trailer } from './metadata.ts';
-
-/** Read from the end of a file at opening: trailer and, in most files, the whole load-on-open section. */
-const TAIL_SIZE = 32 * 1024;
-/** No real load-on-open section comes near. */
-const LOAD_ON_OPEN_SIZE_MAX = 256 * 1024 * 1024;
-const MID_KEY_SIZE = 16;
-
-export interface HFileReaderOptions {
-  /** From `loadChecksums`; the JavaScript ones by default. */
-  readonly checksums?: Checksums;
-  /** Loaded codecs to share between files. */
-  readonly codecs?: Codecs;
-  /** Write number, and timestamp in place of LATEST, that stand for those in the file. */
-  readonly stamp?: FileStamp | null;
-  /** The family is IN_MEMORY. */
-  readonly inMemory?: boolean;
-  /** The file is refused as damaged unless it matches. Default: any file is taken. */
-  readonly identity?: HFileIdentity;
-}
-
-interface Parts {
-  readonly handle: FileHandle;
-  readonly sizeBytes: number;
-  readonly trailer: Trailer;
-  readonly context: BlockContext;
-  readonly compression: CompressionName;
-  readonly info: FileInfo;
-  readonly root: IndexChunk;
-  readonly metaIndex: IndexEntries;
-  readonly blooms: readonly PlainBlock[];
-  readonly stamp: FileStamp | null;
-}
 
 export class HFileReader implements BlockSource {
   readonly path: string;
@@ -109,6 +65,7 @@ export class HFileReader implements BlockSource {
   readonly deleteFamilyBloom: BloomMeta | null;
   readonly probe: BloomProbe;
   readonly cached: CacheFile;
+  readonly rows: RowFinder;
   readonly #handle: FileHandle;
   readonly context: BlockContext;
   readonly shape: CellsShape;
@@ -137,12 +94,14 @@ export class HFileReader implements BlockSource {
       hasCompressedTags: this.properties.hasCompressedTags,
     };
     this.#isInMemory = isInMemory;
+    this.rows = new RowFinder(this);
     this.probe = new BloomProbe({
       properties: this.properties,
       bloom: this.bloom,
       deleteFamilyBloom: this.deleteFamilyBloom,
       cached: this.cached,
       load: (request) => this.load(request),
+      loadSync: (request) => this.loadSync(request),
     });
   }
 
@@ -158,17 +117,40 @@ export class HFileReader implements BlockSource {
   ): Promise<HFileReader> {
     const handle = await fs.open(path, 'read');
     try {
-      const parts = await readParts(handle, options);
-      try {
-        const reader = new HFileReader(parts, cache, options.inMemory ?? false);
-        if (options.identity !== undefined) checkIdentity(reader, options.identity);
-        return reader;
-      } catch (error) {
-        throw locate(error, path, parts.trailer.fileInfoOffset);
-      }
+      return HFileReader.#of(await readParts(handle, options), cache, options);
     } catch (error) {
       await handle.close();
       throw error;
+    }
+  }
+
+  /** As `open`, blocking the thread. Returns null if the file system or the file's codec cannot do that. */
+  static openSync(
+    fs: FileSystem,
+    path: string,
+    cache: BlockCache,
+    options: HFileReaderOptions = {},
+  ): HFileReader | null {
+    const file = fs.openToReadSync?.(path);
+    if (file === undefined) return null;
+    let reader: HFileReader | null = null;
+    try {
+      const parts = readPartsSync(file, options);
+      if (parts !== null) reader = HFileReader.#of(parts, cache, options);
+      return reader;
+    } finally {
+      // Nothing was written, so a failure to close loses nothing.
+      if (reader === null) file.handle.close().catch(() => undefined);
+    }
+  }
+
+  static #of(parts: Parts, cache: BlockCache, options: HFileReaderOptions): HFileReader {
+    try {
+      const reader = new HFileReader(parts, cache, options.inMemory ?? false);
+      if (options.identity !== undefined) checkIdentity(reader, options.identity);
+      return reader;
+    } catch (error) {
+      throw locate(error, parts.handle.path, parts.trailer.fileInfoOffset);
     }
   }
 
@@ -184,6 +166,7 @@ export class HFileReader implements BlockSource {
 
   /** Takes this file's blocks out of the cache and closes the file. Idempotent. */
   async close(): Promise<void> {
+    this.rows.close();
     this.cached.close();
     await this.#handle.close();
   }
@@ -203,6 +186,14 @@ export class HFileReader implements BlockSource {
     } finally {
       if (under === undefined) this.#loading.delete(request.offset);
     }
+  }
+
+  /** As `load`, blocking the thread. */
+  loadSync(request: BlockRequest, isKept: boolean = true): CachedBlock {
+    const buf = readFullySync(this.#handle, request.offset, request.sizeOnDisk);
+    const block = this.#parse(request, buf);
+    if (isKept) this.keep(block);
+    return block;
   }
 
   /** Reads data blocks that stand side by side, in one read. They do not go to the cache by themselves; `isKept`: they will. */
@@ -228,26 +219,47 @@ export class HFileReader implements BlockSource {
   }
 
   async loadPiece(request: PieceRequest): Promise<DataBlock> {
-    return this.#pieceOf(request, await readFully(this.#handle, request.offset, request.size));
+    const bytes = await readFully(this.#handle, request.offset, request.size);
+    this.#checkPiece(request, bytes);
+    return this.#pieceOf(request, bytes);
+  }
+
+  loadPieceSync(request: PieceRequest): DataBlock {
+    const bytes = fillSync(this.#handle, Buffer.allocUnsafe(request.size), request.offset);
+    this.#checkPiece(request, bytes);
+    return this.#pieceOf(request, bytes);
   }
 
   loadPieceNow(request: PieceRequest): DataBlock | null {
     // Of Node's pool: pieces are soon garbage.
     const bytes = Buffer.allocUnsafe(request.size);
-    const count = this.#handle.readIfQuick?.(bytes, request.offset);
-    return count === request.size ? this.#pieceOf(request, bytes) : null;
+    return this.readPieceNow(request, bytes) ? this.#pieceOf(request, bytes) : null;
   }
 
-  #pieceOf({ offset, size, crc, isCut }: PieceRequest, bytes: Uint8Array): DataBlock {
+  /**
+   * Reads and checks a sub-block into `bytes`, which has its size. Returns false if that might
+   * wait for the disk. Throws IoException and CorruptionException.
+   */
+  readPieceNow(request: PieceRequest, bytes: Uint8Array): boolean {
+    if (this.#handle.readIfQuick?.(bytes, request.offset) !== request.size) return false;
+    this.#checkPiece(request, bytes);
+    return true;
+  }
+
+  #checkPiece({ offset, size, crc }: PieceRequest, bytes: Uint8Array): void {
     if (this.context.checksums.crc32c(bytes, 0, size) !== crc) {
       throw new CorruptionException('a block has changed since it was checked', this.path, offset);
     }
+  }
+
+  #pieceOf({ offset, size, isCut }: PieceRequest, bytes: Uint8Array): DataBlock {
     const cells = { bytes, end: size };
     return new DataBlock(offset, cells, this.shape, null, this.#scratch, isCut ? 'cut' : 'last');
   }
 
-  outline(block: DataBlock): void {
+  noteRowRead(block: DataBlock): void {
     const { cached } = this;
+    this.rows.learn(block);
     if (block.form !== 'plain' || this.#isInMemory || !cached.lacksRoom(block.end)) return;
     if (cached.outlineOf(block.offset) !== null) return;
     const outline = BlockOutline.of(block, this.context.checksums);
@@ -272,7 +284,7 @@ export class HFileReader implements BlockSource {
 
   /** As `readInto`, blocking the thread. */
   readIntoSync(buf: Uint8Array, offset: number): void {
-    if (this.#handle.readSync(buf, offset) !== buf.length) throw endsEarly(this.path, offset);
+    fillSync(this.#handle, buf, offset);
   }
 
   #priority(block: CachedBlock): CachePriority {
@@ -326,167 +338,11 @@ export class HFileReader implements BlockSource {
   }
 }
 
-function ownCopyOf(bytes: Uint8Array): Buffer {
-  const copy = Buffer.allocUnsafeSlow(bytes.length);
-  copy.set(bytes);
-  return copy;
-}
-
 function checkIdentity(reader: HFileReader, identity: HFileIdentity): void {
   check(
     hasIdentity(reader, identity),
     "the file is not the one that the manifest describes (see 'cellar check')",
   );
-}
-
-function readFully(handle: FileHandle, offset: number, size: number): Promise<Buffer> {
-  return fill(handle, Buffer.allocUnsafeSlow(size), offset);
-}
-
-async function fill<T extends Uint8Array>(handle: FileHandle, buf: T, offset: number): Promise<T> {
-  const count = await handle.read(buf, offset);
-  if (count !== buf.length) throw endsEarly(handle.path, offset);
-  return buf;
-}
-
-const endsEarly = (path: string, offset: number): CorruptionException =>
-  new CorruptionException('the file ends early', path, offset);
-
-async function readParts(handle: FileHandle, options: HFileReaderOptions): Promise<Parts> {
-  const path = handle.path;
-  const sizeBytes = await handle.size();
-  const trailerOffset = sizeBytes - TRAILER_SIZE;
-  const tailOffset = Math.max(0, sizeBytes - TAIL_SIZE);
-  const tail = await readFully(handle, tailOffset, sizeBytes - tailOffset);
-  const trailer = trailerOf(tail, path, sizeBytes);
-  const compression = compressionOfId(trailer.compressionId);
-  if (compression === null) throw await unknownCompression(handle, trailer, trailerOffset);
-  const codec = await (options.codecs ?? new Codecs()).load(compression);
-  const context = { path, checksums: options.checksums ?? javascriptChecksums, codec };
-  const loadAt = trailer.loadOnOpenOffset;
-  let section: Buffer;
-  if (loadAt >= tailOffset) {
-    // Index and file info are views of it for as long as the file is open, and mostly a small part of the tail.
-    section = ownCopyOf(tail.subarray(loadAt - tailOffset, trailerOffset - tailOffset));
-  } else {
-    if (trailerOffset - loadAt > LOAD_ON_OPEN_SIZE_MAX) {
-      throw new CorruptionException('the load-on-open section is too large', path, trailerOffset);
-    }
-    section = await readFully(handle, loadAt, trailerOffset - loadAt);
-  }
-  const blocks = openSection(context, section, loadAt);
-  const stamp = options.stamp ?? null;
-  return {
-    ...decodeSection(context, blocks, trailer, sizeBytes, stamp),
-    handle,
-    sizeBytes,
-    trailer,
-    context,
-    compression,
-    stamp,
-  };
-}
-
-function trailerOf(tail: Buffer, path: string, sizeBytes: number): Trailer {
-  try {
-    return decodeTrailer(tail.subarray(-TRAILER_SIZE), sizeBytes);
-  } catch (error) {
-    throw locate(error, path, Math.max(0, sizeBytes - TRAILER_SIZE));
-  }
-}
-
-/**
- * Returns the error for a codec that we do not have. No checksum covers the trailer, so the id is
- * damaged if the blocks open with one of our own codecs.
- */
-async function unknownCompression(
-  handle: FileHandle,
-  { compressionId, loadOnOpenOffset }: Trailer,
-  trailerOffset: number,
-): Promise<Error> {
-  const { path } = handle;
-  const damage = new CorruptionException(
-    `unknown compression ${compressionId}`,
-    path,
-    trailerOffset,
-  );
-  const name = UNSUPPORTED_COMPRESSIONS.get(compressionId);
-  if (name === undefined) return damage;
-  const size = Math.min(trailerOffset - loadOnOpenOffset, LOAD_ON_OPEN_SIZE_MAX);
-  const section = await readFully(handle, loadOnOpenOffset, size);
-  for (const known of Object.keys(COMPRESSION_IDS) as CompressionName[]) {
-    const codec = await new Codecs().load(known);
-    try {
-      openSection({ path, checksums: javascriptChecksums, codec }, section, loadOnOpenOffset);
-      return damage;
-    } catch (error) {
-      if (!(error instanceof CorruptionException)) throw error;
-    }
-  }
-  return new UnsupportedFormatException(`compression ${name}`, path);
-}
-
-/** The blocks of the load-on-open section: they must fill it. */
-function openSection(context: BlockContext, section: Buffer, offset: number): PlainBlock[] {
-  const blocks: PlainBlock[] = [];
-  for (let at = 0; at < section.length;) {
-    const block = openBlock(context, section, at, section.length, offset + at);
-    blocks.push(block);
-    at += block.sizeOnDisk;
-  }
-  return blocks;
-}
-
-function decodeSection(
-  context: BlockContext,
-  blocks: readonly PlainBlock[],
-  trailer: Trailer,
-  sizeBytes: number,
-  stamp: FileStamp | null,
-): Pick<Parts, 'root' | 'metaIndex' | 'info' | 'blooms'> {
-  const [rootBlock, metaBlock, infoBlock, ...blooms] = blocks;
-  const { path } = context;
-  if (rootBlock === undefined || metaBlock === undefined || infoBlock === undefined) {
-    throw new CorruptionException('the load-on-open section is cut off', path, sizeBytes);
-  }
-  expectMagic(context, rootBlock, MAGIC_ROOT_INDEX);
-  expectMagic(context, metaBlock, MAGIC_ROOT_INDEX);
-  expectMagic(context, infoBlock, MAGIC_FILE_INFO);
-  for (const block of blooms) {
-    expectMagic(context, block, MAGIC_BLOOM_META, MAGIC_DELETE_FAMILY_BLOOM_META);
-  }
-  if (infoBlock.offset !== trailer.fileInfoOffset) {
-    throw new CorruptionException('the trailer misplaces the file info', path, infoBlock.offset);
-  }
-  let offset = rootBlock.offset;
-  try {
-    const root = readRoot(rootBlock, trailer, sizeBytes, stamp);
-    offset = metaBlock.offset;
-    const metaReader = new ByteReader(metaBlock.data);
-    const metaIndex = readRootEntries(metaReader, trailer.metaIndexCount, sizeBytes);
-    check(metaReader.at === metaReader.end, 'the meta index has a wrong count');
-    offset = infoBlock.offset;
-    return { root, metaIndex, info: decodeFileInfo(infoBlock.data), blooms };
-  } catch (error) {
-    throw locate(error, path, offset);
-  }
-}
-
-function readRoot(
-  block: PlainBlock,
-  trailer: Trailer,
-  sizeBytes: number,
-  stamp: FileStamp | null,
-): IndexChunk {
-  const reader = new ByteReader(block.data);
-  const entries = readRootEntries(reader, trailer.dataIndexCount, sizeBytes);
-  const rest = reader.end - reader.at;
-  // Files of one level have no mid-key; other writers may leave it out of the rest too.
-  check(
-    rest === 0 || (rest === MID_KEY_SIZE && trailer.dataIndexLevels > 1),
-    'the root index has a wrong count',
-  );
-  return new IndexChunk(block.offset, entries, stamp);
 }
 
 function bloomOf(parts: Parts, magic: string): BloomMeta | null {

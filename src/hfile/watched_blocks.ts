@@ -76,8 +76,8 @@ export class WatchedFile implements BlockSource {
     return piece;
   }
 
-  outline(block: DataBlock): void {
-    this.#reader.outline(block);
+  noteRowRead(block: DataBlock): void {
+    this.#reader.noteRowRead(block);
   }
 
   keep(block: CachedBlock): void {

@@ -37,6 +37,12 @@ export interface FileHandle {
   close(): Promise<void>;
 }
 
+/** An open file, and its size when it was opened. */
+export interface SizedFile {
+  readonly handle: FileHandle;
+  readonly sizeBytes: number;
+}
+
 /** A held folder lock. `release` is idempotent. */
 export interface FolderLock {
   /** Rewrites the note for whoever comes second, e.g. once the HTTP port is known. */
@@ -51,6 +57,8 @@ export interface FolderLock {
 /** Paths are absolute or relative to the process, with '/' between parts on every platform. */
 export interface FileSystem {
   open(path: string, mode: OpenMode): Promise<FileHandle>;
+  /** As `open` for reading, blocking the thread. Absent: files cannot be opened that way. */
+  openToReadSync?(path: string): SizedFile;
   /** Reads a whole file; throws `FileNotFoundException` if it is absent. */
   readFile(path: string): Promise<Uint8Array>;
   /** Names (not paths) of the entries of a folder, sorted; an absent folder throws `FileNotFoundException`. */
@@ -161,6 +169,8 @@ export interface Env {
   readonly random: Random;
   readonly timers: Timers;
   readonly executor: Executor;
+  /** Bytes of memory that the process may use, within its control group. Absent: not known. */
+  readonly memoryBytes?: number;
   /** Where `fs` is a store's own, in memory: the one that has the folders which its user names. */
   readonly machine?: Env;
 }

@@ -13,8 +13,9 @@ import type {
   LockHolder,
   LockNote,
   OpenMode,
+  SizedFile,
 } from './env.ts';
-import { ReadOnlyException } from './errors.ts';
+import { IoException, ReadOnlyException } from './errors.ts';
 import { InlineExecutor } from './inline_executor.ts';
 import { SimFs } from './sim/fs.ts';
 import { SeededRandom } from './sim/random.ts';
@@ -53,6 +54,13 @@ export class ViewFs implements FileSystem {
     await handle.write(content, 0);
     this.#links.delete(path);
     return handle;
+  }
+
+  openToReadSync(path: string): SizedFile {
+    const target = this.#isOwn(path) ? this.#links.get(path) : path;
+    const fs = target === undefined ? this.#memory : this.#base;
+    if (fs.openToReadSync !== undefined) return fs.openToReadSync(target ?? path);
+    throw new IoException(`cannot open ${path}: its file system has no blocking reads`, path);
   }
 
   readFile(path: string): Promise<Uint8Array> {

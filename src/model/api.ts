@@ -161,7 +161,10 @@ export interface Table extends PortableTable {
   put(row: Bytes, values: Values, options?: PutOptions): Promise<bigint>;
   /** The row's visible cells, or null if it has none. */
   get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
-  /** As `get`, answered from memory; throws NotInMemoryException when the disk would have to be asked. */
+  /**
+   * As `get`, synchronously. If the row is not in memory it throws NotInMemoryException, or, in a
+   * store opened with `blockingReads`, blocks the thread while it reads the disk.
+   */
   getSync(row: Bytes, options?: ReadOptions): Result | null;
   getMany(rows: readonly Bytes[], options?: ReadOptions): Promise<(Result | null)[]>;
   exists(row: Bytes, options?: ReadOptions): Promise<boolean>;

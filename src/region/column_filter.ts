@@ -65,6 +65,13 @@ export class ColumnFilter {
     this.#qualifiers = qualifiers;
   }
 
+  /** Instead of `load`: the same question is answered with PROBE_MAYBE. */
+  giveUp(row: Uint8Array, rowAt: number, rowLength: number, qualifiers: readonly Uint8Array[]): void {
+    this.#answer = PROBE_MAYBE;
+    this.#row = Uint8Array.prototype.slice.call(row, rowAt, rowAt + rowLength);
+    this.#qualifiers = qualifiers;
+  }
+
   async #ask(row: Uint8Array, qualifiers: readonly Uint8Array[]): Promise<ProbeAnswer> {
     const probe = this.#probe;
     const length = row.length;

@@ -168,6 +168,11 @@ export class DroppedAfter implements CellSource {
     this.#isLoaded = true;
   }
 
+  loadSync(): boolean {
+    this.#isLoaded = this.#source.loadSync?.() === true;
+    return this.#isLoaded;
+  }
+
   close(): void {
     this.#source.close();
   }

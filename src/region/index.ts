@@ -5,8 +5,6 @@ export { Store } from './store.ts';
 export type { HistoryFile, SourceWishes } from './store.ts';
 export { StoreTally } from './explain_sources.ts';
 export { FileWindow } from './file_window.ts';
-export { FileRows } from './file_rows.ts';
-export { RowCache } from './row_cache.ts';
 export { RetiredFileException, StoreFile } from './store_file.ts';
 export type { FileContext } from './store_file.ts';
 export type { StoreFileInfo } from './store_file_info.ts';

@@ -1,6 +1,6 @@
 /** The rows [from, to) of a source: a half of a split file, or the part of a file that lies in a region. */
 import { END, READY, compareRanges } from '../cell/index.ts';
-import type { CellSource, CellView, SeekKey, SourceState } from '../cell/index.ts';
+import type { CellSource, CellView, RunSink, SeekKey, SourceState } from '../cell/index.ts';
 
 /** The source itself if it is not bounded. Empty bounds are open. */
 export function rowRangeOf(source: CellSource, from: Uint8Array, to: Uint8Array): CellSource {
@@ -63,6 +63,14 @@ class RowRangeSource implements CellSource {
     return this.#source.endsColumn?.() === true;
   }
 
+  openRow(sink: RunSink): boolean {
+    return this.#source.openRow?.(sink) === true;
+  }
+
+  passRow(): SourceState {
+    return this.#within(this.#source.passRow!());
+  }
+
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
     const to = this.#to;
     const isPast = to.length > 0 && compareRanges(row, rowAt, rowLength, to, 0, to.length) > 0;
@@ -81,6 +89,10 @@ class RowRangeSource implements CellSource {
 
   load(): Promise<void> {
     return this.#source.load();
+  }
+
+  loadSync(): boolean {
+    return this.#source.loadSync?.() === true;
   }
 
   close(): void {

@@ -3,7 +3,7 @@
  * data), ruled out without opening by key range, time range or Bloom filter, kept on the disk while a reader holds it.
  */
 import { CellFields, END, READY, WAIT, compareRanges } from '../cell/index.ts';
-import type { CellSource, CellView, NewestTimestamp, SeekKey, SourceState } from '../cell/index.ts';
+import type { CellSource, CellView, NewestTimestamp, RunSink, SeekKey, SourceState } from '../cell/index.ts';
 import { CorruptionException, FileNotFoundException, IoException, invariant } from '../io/index.ts';
 import type { FileSystem } from '../io/index.ts';
 import { HFileReader, PROBE_ABSENT, PROBE_WAIT, WatchedFile } from '../hfile/index.ts';
@@ -14,6 +14,7 @@ import type {
   HFileCursor,
   HFileReaderOptions,
   KeyHash,
+  RowLookup,
 } from '../hfile/index.ts';
 import { ColumnFilter } from './column_filter.ts';
 import type { SourceTally } from './explain_sources.ts';
@@ -89,37 +90,59 @@ export class StoreFile {
     return new PointSource(this, { ...options, singleRows: true }, window, hash, tally);
   }
 
+  /** As `RowFinder#find`, for the rows of this region. Returns WAIT, too, if the file is not open. */
+  findRow(key: SeekKey, hash: KeyHash, lookup: RowLookup): SourceState {
+    if (!this.mayHoldRow(key.row, key.rowAt, key.rowLength)) return END;
+    return this.#reader === null ? WAIT : this.#reader.rows.find(key, hash, lookup);
+  }
+
   /** The open reader, or null: `open` first. */
   get reader(): HFileReader | null {
     return this.#reader;
   }
 
   /** For who holds a cursor. Rejects with RetiredFileException if that came too late. */
-  open(): Promise<HFileReader> {
-    if (this.#isGone) {
-      const { path } = this.info;
-      return Promise.reject(
-        new RetiredFileException(`${path} has left its region: try again`, path),
-      );
-    }
-    this.#opening ??= this.#open();
-    return this.#opening;
+  async open(): Promise<HFileReader> {
+    this.#checkPresent();
+    return (this.#opening ??= this.#open());
+  }
+
+  /** As `open`, blocking the thread. Returns false if the file cannot be opened that way. */
+  openSync(): boolean {
+    this.#checkPresent();
+    const { fs, cache } = this.#context;
+    const reader = (this.#reader ??= HFileReader.openSync(fs, this.info.path, cache, this.#options));
+    if (reader !== null) this.#opening ??= Promise.resolve(reader);
+    return reader !== null;
+  }
+
+  #checkPresent(): void {
+    const { path } = this.info;
+    if (this.#isGone) throw new RetiredFileException(`${path} has left its region: try again`, path);
+  }
+
+  get #options(): HFileReaderOptions {
+    const { stamp, inMemory } = this.info;
+    return { ...this.#context.readerOptions, stamp, inMemory, identity: identityOf(this.info) };
   }
 
   async #open(): Promise<HFileReader> {
-    const { fs, cache, readerOptions } = this.#context;
+    const { fs, cache } = this.#context;
+    let opened: HFileReader;
     try {
-      const { path, stamp, inMemory } = this.info;
-      const options = { ...readerOptions, stamp, inMemory, identity: identityOf(this.info) };
-      this.#reader = await HFileReader.open(fs, path, cache, options);
+      opened = await HFileReader.open(fs, this.info.path, cache, this.#options);
       this.damage = null;
-      return this.#reader;
     } catch (error) {
+      if (this.#reader !== null) return this.#reader;
       this.noteFailure(error);
       // The next reader tries again: what failed may have been the machine, not the file.
       this.#opening = null;
       throw error;
     }
+    // `openSync` may have overtaken this call.
+    const reader = (this.#reader ??= opened);
+    if (reader !== opened) await opened.close();
+    return reader;
   }
 
   /** Records the error of a read if it shows damage, so that the store's status reports it. */
@@ -233,6 +256,14 @@ class LazySource implements CellSource {
     return this.cursor !== null && this.cursor.passColumn();
   }
 
+  openRow(sink: RunSink): boolean {
+    return this.cursor!.openRow(sink);
+  }
+
+  passRow(): SourceState {
+    return this.cursor!.passRow();
+  }
+
   hidesNothingOlder(): boolean {
     const { minTimestampHigh, minTimestampLow } = this.file.info;
     return minTimestampHigh > 0 || minTimestampLow > 0;
@@ -258,6 +289,10 @@ class LazySource implements CellSource {
       this.file.noteFailure(error);
       throw error;
     }
+  }
+
+  loadSync(): boolean {
+    return this.cursor === null ? this.file.openSync() : this.cursor.loadSync();
   }
 
   close(): void {
@@ -333,6 +368,14 @@ class PointSource extends LazySource {
       return this.#columns!.load(row, rowAt, rowLength, qualifiers);
     }
     await this.probe!.loadForRow(row, rowAt, rowLength);
+  }
+
+  override loadSync(): boolean {
+    if (this.#key === null || !(this.#waitsForBloom || this.#waitsForColumns)) return super.loadSync();
+    const { row, rowAt, rowLength } = this.#key;
+    if (this.#waitsForBloom) return this.probe!.loadForRowSync(row, rowAt, rowLength);
+    this.#columns!.giveUp(row, rowAt, rowLength, this.#window!.qualifiers!);
+    return true;
   }
 
   loadNow(): boolean {

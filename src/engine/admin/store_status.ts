@@ -86,8 +86,9 @@ function collectCounters(sources: StatusSources): StoreStatus['counters'] {
     split_failures: sources.splitter.failures,
     transact_conflicts: sources.transactConflicts,
     block_cache_bytes: files.cache.sizeBytes,
-    row_cache_hits: files.rowCache.hits,
-    row_cache_bytes: files.rowCache.sizeBytes,
+    // Released names: they count the files' row indexes.
+    row_cache_hits: files.cache.indexes.hits,
+    row_cache_bytes: files.cache.indexes.sizeBytes,
     block_cache_hits: cache.hits,
     block_cache_misses: cache.misses,
   };

@@ -51,13 +51,14 @@ export async function openServer(
   dir: string | undefined,
   options: OpenOptions = {},
 ): Promise<RegionServer> {
-  const settings = settingsOf(options);
+  const checked = settingsOf(options);
   const logger = options.logger ?? SILENT;
-  if (dir === undefined) return openInMemory(options.env ?? folderlessEnv(), settings, logger);
+  if (dir === undefined) return openInMemory(options.env ?? folderlessEnv(), checked, logger);
   if (typeof dir !== 'string' || dir === '') {
     throw new IllegalArgumentException(`The data folder must be a path, not ${shown(dir)}`);
   }
   const env = options.env ?? realEnv();
+  const settings = settingsOf(options, env.memoryBytes);
   // Resolved once, so that a later chdir cannot move the store.
   const folder = env.fs.absolute?.(dir) ?? dir;
   await prepareFolder(env, folder, settings.mustExist);
@@ -82,7 +83,7 @@ async function openInMemory(env: Env, settings: Settings, logger: Logger): Promi
     layout,
     manifest,
     logger,
-    cacheBytes: settings.blockCacheBytes,
+    settings,
     nativeChecksums: false,
   });
   const readPoint = new ReadPoint();
@@ -149,7 +150,7 @@ async function recover(opened: Opened): Promise<RegionServer> {
     layout,
     manifest,
     logger,
-    cacheBytes: settings.blockCacheBytes,
+    settings,
     nativeChecksums,
   });
   const catalog = new Catalog();

@@ -56,10 +56,11 @@ export function readOneRow(
   return drive(rowInSteps(scanner, sleep, rowBytesMax));
 }
 
-/** As `readOneRow`; 'absent' when bytes are not in memory. */
+/** As `readOneRow`; 'absent' when bytes are not in memory, unless it `mayBlock` to read them. */
 export function readOneRowSync(
   scanner: RegionScanner,
   rowBytesMax: number,
+  mayBlock: boolean,
 ): Result | null | 'absent' {
   const batch = new CellBatch();
   batch.rowBytesMax = rowBytesMax;
@@ -68,7 +69,7 @@ export function readOneRowSync(
       const state = scanner.next(batch, ONE_ROW);
       if (batch.size > 0) return batch.result(0);
       if (state === END) return null;
-      if (state === WAIT) return 'absent';
+      if (state === WAIT && !(mayBlock && scanner.loadSync())) return 'absent';
     }
   } finally {
     scanner.close();

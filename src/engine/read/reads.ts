@@ -42,7 +42,6 @@ import type {
   ReadableStore,
   Region,
   RegionVersion,
-  RowCache,
   Store,
   StoreTally,
 } from '../../region/index.ts';
@@ -117,7 +116,8 @@ export class Reads {
   readonly #visibleTimeoutMs: () => number;
   readonly #sleep: (ms: number) => Promise<void>;
   readonly #random: (below: number) => number;
-  readonly #readers: RowReaders;
+  readonly #mayBlock: boolean;
+  readonly #readers: RowReaders = new RowReaders();
   /** One reader a store serves read-modify-write. */
   readonly #newestReaders = new KeptReaders<Store, NewestReader>(
     (store) => new NewestReader(this.#readers.wholeStoreOf(store)),
@@ -133,8 +133,9 @@ export class Reads {
     readonly sleep: (ms: number) => Promise<void>;
     /** Chance for filters: a number in [0, below). */
     readonly random: (below: number) => number;
-    readonly rowCache: RowCache;
     readonly memstoreBytes: number;
+    /** `getSync` reads the disk. */
+    readonly mayBlock: boolean;
   }) {
     this.scans = new OpenScans(parts.memstoreBytes);
     this.#catalog = parts.catalog;
@@ -146,7 +147,7 @@ export class Reads {
     this.#visibleTimeoutMs = parts.visibleTimeoutMs;
     this.#sleep = parts.sleep;
     this.#random = parts.random;
-    this.#readers = new RowReaders(parts.rowCache);
+    this.#mayBlock = parts.mayBlock;
   }
 
   /** Throws NotInMemoryException; as-of reads that would have to wait throw SnapshotNotVisible. */
@@ -161,13 +162,13 @@ export class Reads {
     if (spec.filter !== null) {
       const scanner = this.#openRow(table, region, spec, row, moment);
       const result =
-        scanner === null ? null : readOneRowSync(scanner, table.settings.maxRowSizeBytes);
+        scanner === null ? null : readOneRowSync(scanner, table.settings.maxRowSizeBytes, this.#mayBlock);
       if (result === 'absent') throw notInMemory(table.name);
       return result;
     }
     const cached = this.#readers.of(region, spec, high, low, table.settings.maxRowSizeBytes);
     const { reader } = cached;
-    const state = this.#readFirst(cached, row, spec, moment);
+    const state = this.#readFirst(cached, row, spec, moment, this.#mayBlock);
     if (state === WAIT) reader.abandon();
     this.#readers.done(cached);
     if (state === WAIT) throw notInMemory(table.name);
@@ -178,6 +179,7 @@ export class Reads {
   forget(old: RegionVersion, next: RegionVersion | null): void {
     this.#readers.forget(old, next);
     this.scans.retire(old, next);
+    this.#readers.forget(old);
     for (const store of old.stores) {
       if (next?.stores.includes(store) !== true) this.#newestReaders.forget(store);
     }
@@ -216,9 +218,11 @@ export class Reads {
     }
     const cached = this.#readers.of(region, spec, high, low, table.settings.maxRowSizeBytes);
     const { reader } = cached;
-    if (this.#readFirst(cached, row, spec, moment) !== WAIT) {
+    if (this.#readFirst(cached, row, spec, moment, false) !== WAIT) {
       this.#readers.done(cached);
-      return reader.takeResult();
+      const result = reader.takeResult();
+      // Without this wait, gets that never yield to the event loop would starve the indexing.
+      return reader.takeIndexing()?.then(() => result) ?? result;
     }
     // From here on the reader is in the middle of this row: others make their own.
     cached.isBusy = true;
@@ -226,11 +230,15 @@ export class Reads {
   }
 
   /** A reader that throws is in the middle of its row, where the next get must not go on. */
-  #readFirst(cached: RowReader, row: Uint8Array, spec: ReadSpec, at: ReadMoment): SourceState {
+  #readFirst(cached: RowReader, row: Uint8Array, spec: ReadSpec, at: ReadMoment, mayBlock: boolean): SourceState {
+    const { reader } = cached;
     try {
-      return cached.reader.read(row, spec, at.high, at.low, at.nowMs);
+      for (;;) {
+        const state = reader.read(row, spec, at.high, at.low, at.nowMs);
+        if (state !== WAIT || !mayBlock || !reader.loadSync()) return state;
+      }
     } catch (error) {
-      cached.reader.abandon();
+      reader.abandon();
       this.#readers.done(cached);
       throw error;
     }
@@ -538,7 +546,7 @@ async function countRegion(
 }
 
 const notInMemory = (table: string): NotInMemoryException =>
-  new NotInMemoryException(`the row of table ${table} is not wholly in memory: use get`);
+  new NotInMemoryException(`the row of table ${table} is not wholly in memory: use get, or open the store with blockingReads`);
 
 function readableStores(
   region: ReadableRegion,

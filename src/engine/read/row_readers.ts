@@ -1,14 +1,9 @@
-/** The readers of single rows: a region's own makes nothing for a get, and goes by the row cache. */
+/** Hands out point readers: a pooled one for the current version of a region, else one for a single read. */
 import { KeyHash } from '../../hfile/index.ts';
+import type { RowLookup } from '../../hfile/index.ts';
 import type { ReadSpec } from '../../model/index.ts';
-import { FileRows, WarmStores } from '../../region/index.ts';
-import type {
-  PointReader,
-  PointStoreParts,
-  RegionVersion,
-  RowCache,
-  Store,
-} from '../../region/index.ts';
+import { WarmStores } from '../../region/index.ts';
+import type { PointReader, PointStoreParts, RegionVersion, Store } from '../../region/index.ts';
 import { POINTS_NOW, openPointReader, pointStoreOf } from './point_readers.ts';
 import { KeptReaders } from './reader_pool.ts';
 import type { KeptReader } from './reader_pool.ts';
@@ -17,21 +12,14 @@ import type { ReadableRegion } from '../state/past_tables.ts';
 export type RowReader = KeptReader<PointReader>;
 
 export class RowReaders {
-  readonly #kept: KeptReaders<RegionVersion, PointReader>;
-  readonly #cache: RowCache;
-  /** By list of store files, so that cached rows outlive a memstore rotation. */
-  readonly #rows = new WeakMap<Store['files'], FileRows>();
+  readonly #kept = new KeptReaders<RegionVersion, PointReader>((version) =>
+    openPointReader(
+      version.stores.map((store) => this.#pooledStoreOf(store)),
+      Infinity,
+    ),
+  );
   readonly #warm: WarmStores = new WarmStores();
-
-  constructor(cache: RowCache) {
-    this.#cache = cache;
-    this.#kept = new KeptReaders((version) =>
-      openPointReader(
-        version.stores.map((store) => this.#cachedStoreOf(store)),
-        Infinity,
-      ),
-    );
-  }
+  readonly #lookups: RowLookup[] = [];
 
   /**
    * The region's reader, or one for this read alone: for reads of the past,
@@ -64,39 +52,24 @@ export class RowReaders {
     this.#kept.done(used);
   }
 
-  /** Drops the pooled readers of `old`, and the cached rows of file lists that `next` lacks. */
-  forget(old: RegionVersion, next: RegionVersion | null): void {
+  /** Drops the pooled readers of a version that is no longer current. */
+  forget(old: RegionVersion): void {
     this.#kept.forget(old);
-    for (const { files } of old.stores) {
-      if (next?.stores.some((store) => store.files === files) === true) continue;
-      this.#rows.get(files)?.forget();
-      this.#rows.delete(files);
-    }
   }
 
-  /** What read-modify-write reads of a family. Without a window: it has to meet every marker. */
+  /** Opens a family for read-modify-write. It has no window, because that must meet every marker. */
   wholeStoreOf(store: Store): PointStoreParts {
-    const hash = new KeyHash();
-    const hasFiles = store.files.length > 0;
-    const known = hasFiles ? { rows: this.#rowsOf(store), hash, warm: this.#warm } : null;
-    return { settings: store.settings, sources: store.sources({ ...POINTS_NOW, hash }), known };
+    const pooled = this.#pooledOf(store);
+    const sources = store.sources({ ...POINTS_NOW, hash: pooled.hash });
+    return { settings: store.settings, sources, pooled };
   }
 
-  #cachedStoreOf(store: Store): PointStoreParts {
-    if (store.files.length === 0) return pointStoreOf(store, POINTS_NOW);
-    const hash = new KeyHash();
-    return {
-      ...pointStoreOf(store, { ...POINTS_NOW, hash }),
-      known: { rows: this.#rowsOf(store), hash, warm: this.#warm },
-    };
+  #pooledStoreOf(store: Store): PointStoreParts {
+    const pooled = this.#pooledOf(store);
+    return { ...pointStoreOf(store, { ...POINTS_NOW, hash: pooled.hash }), pooled };
   }
 
-  #rowsOf(store: Store): FileRows {
-    let rows = this.#rows.get(store.files);
-    if (rows === undefined) {
-      rows = new FileRows(store.files, store.familyId, this.#cache);
-      this.#rows.set(store.files, rows);
-    }
-    return rows;
+  #pooledOf({ files }: Store): NonNullable<PointStoreParts['pooled']> {
+    return { files, hash: new KeyHash(), warm: this.#warm, lookups: this.#lookups };
   }
 }

@@ -11,7 +11,7 @@ import { Codecs } from '../../codec/index.ts';
 import type { HFileSummary } from '../../hfile/index.ts';
 import type { DataLayout, FileRecord, Manifest } from '../../manifest/index.ts';
 import type { FamilySettings, FileDescription } from '../../model/index.ts';
-import { RowCache, StoreFile } from '../../region/index.ts';
+import { StoreFile } from '../../region/index.ts';
 import type { FileContext, HistoryFile, Region, RegionVersion, Store } from '../../region/index.ts';
 import type { Logger } from '../logger.ts';
 import type { TableState } from './table_state.ts';
@@ -36,7 +36,6 @@ type Borders = Pick<Region, 'startKey' | 'endKey'>;
 
 export class StoreFiles {
   readonly cache: BlockCache;
-  readonly rowCache: RowCache;
   readonly #env: Env;
   readonly #layout: DataLayout;
   readonly #manifest: Manifest;
@@ -63,7 +62,6 @@ export class StoreFiles {
     this.#logger = parts.logger;
     this.#context = parts.context;
     this.cache = parts.context.cache;
-    this.rowCache = new RowCache(this.cache);
   }
 
   static async create(parts: {
@@ -71,16 +69,19 @@ export class StoreFiles {
     readonly layout: DataLayout;
     readonly manifest: Manifest;
     readonly logger: Logger;
-    readonly cacheBytes: number;
+    readonly settings: { readonly blockCacheBytes: number; readonly blockingReads: boolean };
     /** Load the machine's own checksums; not in a simulation, where nothing may wait for the real world. */
     readonly nativeChecksums: boolean;
   }): Promise<StoreFiles> {
+    const codecs = new Codecs();
+    // A blocking read cannot wait for a package to be imported.
+    if (parts.settings.blockingReads) await codecs.loadAll();
     const context: FileContext = {
       fs: parts.env.fs,
-      cache: new BlockCache(parts.cacheBytes),
+      cache: new BlockCache(parts.settings.blockCacheBytes),
       readerOptions: {
         checksums: parts.nativeChecksums ? await loadChecksums() : javascriptChecksums,
-        codecs: new Codecs(),
+        codecs,
       },
     };
     return new StoreFiles({ ...parts, context });

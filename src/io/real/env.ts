@@ -1,5 +1,6 @@
 /** The machine itself: the `Env` of a store in production. */
 import { randomBytes, randomInt } from 'node:crypto';
+import { totalmem } from 'node:os';
 import type { Clock, Env, Executor, Random, Timer, Timers } from '../env.ts';
 import { InlineExecutor } from '../inline_executor.ts';
 import { RealFs } from './fs.ts';
@@ -82,6 +83,8 @@ export function realEnv(options: RealEnvOptions = {}): Env {
     random: new RealRandom(),
     timers: new RealTimers(),
     executor,
+    // Without a limit, Node reports 0, undefined or a huge number, depending on its version.
+    memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Infinity),
   };
   return env;
 }

@@ -16,6 +16,7 @@ import type {
   LockHolder,
   LockNote,
   OpenMode,
+  SizedFile,
 } from '../env.ts';
 import {
   CrossDeviceException,
@@ -112,6 +113,15 @@ export class SimFs implements FileSystem, SimDisk {
       }
       return new SimFileHandle(this, path, node ?? this.#createFile(path), mode === 'read');
     });
+  }
+
+  openToReadSync(path: string): SizedFile {
+    const fault = this.begin('open', path);
+    if (fault !== null) throw faultError(fault, 'open', path);
+    const node = this.#tree.find(path);
+    if (node === null) throw absent('open', path);
+    if (node.kind === 'folder') throw new IoException(`cannot open ${path}: a folder`, path);
+    return { handle: new SimFileHandle(this, path, node, true), sizeBytes: node.sizeBytes };
   }
 
   readFile(path: string): Promise<Uint8Array> {

@@ -6,7 +6,7 @@
  * readers filter by write number. Cells before the cursor never come up again.
  */
 import { END, READY, TYPE_MINIMUM, compareRanges } from '../../cell/index.ts';
-import type { CellSource, SeekKey, SourceState } from '../../cell/index.ts';
+import type { CellSource, RunSink, SeekKey, SourceState } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import type { Backlog } from './backlog.ts';
 import { IndexCursor } from './index_cursor.ts';
@@ -47,6 +47,8 @@ export class MemstoreCursor implements CellSource {
   readonly #order: IndexCursor;
   /** Made at the first wide row. */
   #wide: IndexCursor | null = null;
+  /** Made at the first `openRow`. */
+  #run: MemstoreCursor | null = null;
   #place = FRESH;
   /** Set by `seekRow`: the end of the row is the end of the source. */
   #isConfined = false;
@@ -159,6 +161,18 @@ export class MemstoreCursor implements CellSource {
     if (!hasColumn && (this.#isConfined || this.#order.peek() === NO_REF)) return false;
     this.nextColumn();
     return true;
+  }
+
+  openRow(sink: RunSink): boolean {
+    if (!this.rowIsPlain) return false;
+    const run = (this.#run ??= new MemstoreCursor(this.#parts));
+    run.#isConfined = true;
+    run.#enter(this.#row);
+    return sink.add(run);
+  }
+
+  passRow(): SourceState {
+    return this.#nextRow();
   }
 
   hidesNothingOlder(): boolean {

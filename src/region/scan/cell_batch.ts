@@ -152,6 +152,12 @@ export class CellBatch {
   append(cell: CellView, words: DataView | null | undefined = cell.words): boolean {
     const cut = this.openCells > 0 && this.#mustCut();
     if (cut) this.closeRow(true);
+    this.appendUncut(cell, words);
+    return cut && this.isFull;
+  }
+
+  /** As `append`, but never cuts the row: see `wouldCut`. */
+  appendUncut(cell: CellView, words: DataView | null | undefined): void {
     const header = this.#header;
     const hidden = this.#dropsTags && cell.tagsLength > 0 ? 2 + cell.tagsLength : 0;
     const length = cell.length - hidden;
@@ -168,7 +174,17 @@ export class CellBatch {
     else copyBytes(cell.block, cell.at, this.#chunk.bytes, at + header, length);
     this.#at = at + need;
     this.openCells++;
-    return cut && this.isFull;
+  }
+
+  /** Whether the open row has reached a limit at which rows are cut into parts. */
+  get wouldCut(): boolean {
+    return this.#mustCut();
+  }
+
+  /** Takes the open row back to an earlier `openBytes` and `openCells`. */
+  truncateRow(bytes: number, cells: number): void {
+    this.#at = this.#openFrom + bytes;
+    this.openCells = cells;
   }
 
   /** The open row goes on: cuts it if it must be. True when that makes the batch full. */

@@ -15,7 +15,7 @@ import type { CellView, SeekKey } from '../../cell/index.ts';
  * Negative: `a` comes first.
  */
 export function compareInRow(a: CellView, b: CellView): number {
-  let order = compareRanges(
+  const order = compareRanges(
     a.block,
     a.qualifierAt,
     a.qualifierLength,
@@ -23,10 +23,14 @@ export function compareInRow(a: CellView, b: CellView): number {
     b.qualifierAt,
     b.qualifierLength,
   );
-  if (order !== 0) return order;
+  return order !== 0 ? order : compareVersions(a, b);
+}
+
+/** As `compareInRow`, for two cells of one column. */
+export function compareVersions(a: CellView, b: CellView): number {
   // Timestamp and type are 9 bytes that fall together.
   for (let i = 0; i < 9; i++) {
-    order = b.block[b.timestampAt + i]! - a.block[a.timestampAt + i]!;
+    const order = b.block[b.timestampAt + i]! - a.block[a.timestampAt + i]!;
     if (order !== 0) return order;
   }
   return a.writeHigh === b.writeHigh ? b.writeLow - a.writeLow : b.writeHigh - a.writeHigh;

@@ -26,6 +26,7 @@ import type {
   CellSource,
   CellView,
   NewestTimestamp,
+  RunSink,
   SeekKey,
   SourceState,
 } from '../../cell/index.ts';
@@ -97,6 +98,8 @@ export class MergeSource implements CellSource {
   /** Progress of the step under way: slots below it are done. */
   #step = 0;
   #waiting: CellSource | null = null;
+  /** The first so many of `#order` stand in the row of the last `openRow`. */
+  #rowSlots = 0;
   /** Reversed: the row being read, and whether slots stand relative to it. */
   readonly #row: KeptBytes = new KeptBytes();
   #inRow = false;
@@ -163,7 +166,7 @@ export class MergeSource implements CellSource {
       this.#waiting = front.source;
       return WAIT;
     }
-    this.#dropFront();
+    this.#drop(0);
     return this.#inRow ? this.#answerInRow() : this.#answer();
   }
 
@@ -187,7 +190,7 @@ export class MergeSource implements CellSource {
         this.#waiting = front.source;
         return WAIT;
       }
-      if (state === END) this.#dropFront();
+      if (state === END) this.#drop(0);
       else {
         front.cell = front.source.cell;
         if (this.#live > 1) this.#settle(front, 0);
@@ -228,6 +231,42 @@ export class MergeSource implements CellSource {
     }
     this.cell = order[0]!.cell;
     return true;
+  }
+
+  openRow(sink: RunSink): boolean {
+    if (this.#inRow) return false;
+    const order = this.#order;
+    const front = order[0]!;
+    let count = 1;
+    while (count < this.#live && this.#sameRow(front, order[count]!)) count++;
+    this.#rowSlots = count;
+    // By age, which decides between equal cells.
+    for (let added = 0, age = -1; added < count; added++) {
+      let next: Slot | null = null;
+      for (let i = 0; i < count; i++) {
+        const slot = order[i]!;
+        if (slot.age > age && (next === null || slot.age < next.age)) next = slot;
+      }
+      if (next!.isLazy || next!.source.openRow?.(sink) !== true) return false;
+      age = next!.age;
+    }
+    return true;
+  }
+
+  passRow(): SourceState {
+    const order = this.#order;
+    // From the last to the front: each finds its place among those that have left the row.
+    for (let at = this.#rowSlots - 1; at >= 0; at--) {
+      const slot = order[at]!;
+      if (slot.source.passRow!() === END) this.#drop(at);
+      else {
+        slot.cell = slot.source.cell;
+        if (this.#live > 1) this.#settle(slot, at);
+      }
+    }
+    // A postponed seek is to a column of the row that was read, so none is left here.
+    this.#hasPutOff = false;
+    return this.#answer();
   }
 
   #sameRow(a: Slot, b: Slot): boolean {
@@ -284,6 +323,10 @@ export class MergeSource implements CellSource {
     return this.#waiting?.loadNow?.() === true;
   }
 
+  loadSync(): boolean {
+    return this.#waiting?.loadSync?.() === true;
+  }
+
   close(): void {
     for (const slot of this.#slots) slot.source.close();
     this.#live = 0;
@@ -332,7 +375,7 @@ export class MergeSource implements CellSource {
       }
       front.isLazy = false;
       if (this.#tally !== null) this.#tally.seeksMade++;
-      if (state === END) this.#dropFront();
+      if (state === END) this.#drop(0);
       else {
         front.cell = front.source.cell;
         if (this.#live > 1) this.#settle(front, 0);
@@ -402,12 +445,12 @@ export class MergeSource implements CellSource {
     return low - 1;
   }
 
-  #dropFront(): void {
+  #drop(at: number): void {
     const order = this.#order;
-    const front = order[0]!;
+    const slot = order[at]!;
     this.#live--;
-    for (let i = 0; i < this.#live; i++) order[i] = order[i + 1]!;
-    order[this.#live] = front;
+    for (let i = at; i < this.#live; i++) order[i] = order[i + 1]!;
+    order[this.#live] = slot;
   }
 
   #insert(slot: Slot): void {

@@ -11,7 +11,7 @@ import { KeptBytes, SeekTarget } from './keys.ts';
 import { PointStore } from './point_store.ts';
 import type { PointStoreParts } from './point_store.ts';
 import { ROW_WAIT } from './store_scanner.ts';
-import type { StoreScanSpec } from './store_scanner.ts';
+import type { StoreScanSpec } from './store_matcher.ts';
 
 const NO_LIMITS = { resultsMax: Infinity, bytesMax: Infinity };
 
@@ -27,7 +27,8 @@ export class NewestReader {
   readonly #column: SeekTarget = new SeekTarget();
   #isReading = false;
   #isInRow = false;
-  #isOfMemory = false;
+  /** The last read took a fast path, which meets no marker. */
+  #isFast = false;
   #spec: StoreScanSpec | null = null;
 
   /** The sources are closed by this reader. A new one is needed when the store gets other settings or sources. */
@@ -53,11 +54,13 @@ export class NewestReader {
     const store = this.#store;
     const isFresh = !this.#isReading;
     if (isFresh) this.#begin(row);
-    this.#isOfMemory = isFresh && timeRange.isAllTime && this.#takeOfMemory(qualifier, readHigh);
-    if (this.#isOfMemory) return READY;
+    this.#isFast = isFresh && timeRange.isAllTime && this.#takeOfMemory(qualifier, readHigh);
+    if (this.#isFast) return READY;
     if (!this.#isInRow) {
       const spec = this.#specOf(qualifier, timeRange);
-      const state = isFresh ? store.find(spec, readHigh, readLow, nowMs) : store.seek();
+      this.#isFast = isFresh && store.takeNewest(this.#batch, spec, readHigh, readLow, nowMs);
+      if (this.#isFast) return this.#finish();
+      const state = isFresh ? store.find(spec, nowMs) : store.seek();
       if (state === WAIT) return WAIT;
       if (state === READY) {
         store.scanner.begin(spec, readHigh, readLow, nowMs);
@@ -67,6 +70,10 @@ export class NewestReader {
     }
     if (this.#isInRow && store.scanner.readRow(this.#batch) === ROW_WAIT) return WAIT;
     store.finish();
+    return this.#finish();
+  }
+
+  #finish(): SourceState {
     this.#isReading = false;
     const batch = this.#batch;
     if (batch.openCells === 0) return END;
@@ -90,7 +97,7 @@ export class NewestReader {
 
   /** After READY: the read met no delete marker, so none stands at or above the cell's timestamp. */
   get isUnmarked(): boolean {
-    return this.#isOfMemory || !this.#store.scanner.metMarker;
+    return this.#isFast || !this.#store.scanner.metMarker;
   }
 
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
@@ -137,6 +144,7 @@ export class NewestReader {
     this.#isInRow = false;
     this.#row.set(row, 0, row.length);
     this.#target.toRow(this.#row.buf, 0, row.length);
+    this.#store.hashRow();
     this.#batch.reset();
   }
 }

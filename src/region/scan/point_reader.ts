@@ -32,6 +32,7 @@ export class PointReader {
   #isReading = false;
   #storeAt = 0;
   #stage: Stage = FRESH;
+  #indexing: Promise<void> | null = null;
 
   /**
    * `stores` in byte order of the families; `sources` newest first, closed by this reader. A new reader is needed when a store gets
@@ -62,10 +63,19 @@ export class PointReader {
     for (; this.#storeAt < stores.length; this.#storeAt++) {
       const store = stores[this.#storeAt]!;
       if (store.spec === null) continue;
+      if (this.#stage === FRESH) {
+        store.hashRow();
+        const isTaken = store.takeNewest(this.#batch, store.spec, readHigh, readLow, nowMs);
+        if (store.indexing !== null) {
+          this.#indexing = store.indexing;
+          store.indexing = null;
+        }
+        if (isTaken) continue;
+      }
       const { scanner } = store;
       if (this.#stage !== IN_ROW) {
         const state =
-          this.#stage === FRESH ? store.find(store.spec, readHigh, readLow, nowMs) : store.seek();
+          this.#stage === FRESH ? store.find(store.spec, nowMs) : store.seek();
         this.#stage = SEEKING;
         if (state === WAIT) return WAIT;
         if (state === READY) {
@@ -95,6 +105,13 @@ export class PointReader {
     return result;
   }
 
+  /** Returns, once, the indexing of a block that a read has begun (`RowFinder`); else null. */
+  takeIndexing(): Promise<void> | null {
+    const indexing = this.#indexing;
+    this.#indexing = null;
+    return indexing;
+  }
+
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
   async load(): Promise<void> {
     await this.#stores[this.#storeAt]?.load();
@@ -103,6 +120,11 @@ export class PointReader {
   /** As `CellSource#loadNow`. */
   loadNow(): boolean {
     return this.#stores[this.#storeAt]?.loadNow() === true;
+  }
+
+  /** As `CellSource#loadSync`. */
+  loadSync(): boolean {
+    return this.#stores[this.#storeAt]?.loadSync() === true;
   }
 
   /** Gives up a read that met WAIT. */

@@ -1,5 +1,8 @@
-/** One family as a point reader keeps it: finds a row in the fewest sources that can have cells of it. */
-import { END, READY, u32 } from '../../cell/index.ts';
+/**
+ * One family of a point reader. `takeNewest` is the fast path: it looks the row up in each source
+ * by its hash. `find` is the slow path: it seeks the row with cursors, for the store scanner.
+ */
+import { END, READY, WAIT, u32 } from '../../cell/index.ts';
 import type {
   CellSource,
   CellView,
@@ -7,20 +10,21 @@ import type {
   SeekKey,
   SourceState,
 } from '../../cell/index.ts';
+import { RowLookup } from '../../hfile/index.ts';
 import type { KeyHash } from '../../hfile/index.ts';
-import { invariant } from '../../io/index.ts';
-import { ALL_TIME, TTL_FOREVER } from '../../model/index.ts';
+import { TTL_FOREVER } from '../../model/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
-import { CachedRow } from '../cached_row.ts';
-import type { FileRows } from '../file_rows.ts';
 import type { FileWindow } from '../file_window.ts';
 import { MemstoreCursor } from '../memstore/index.ts';
+import type { StoreFile } from '../store_file.ts';
+import type { CellBatch } from './cell_batch.ts';
 import type { CellTally } from './explain_cells.ts';
 import { sameBytes, sameRowAs } from './keys.ts';
 import type { KeptBytes } from './keys.ts';
 import { MergeSource, mergeOf } from './merge_source.ts';
+import { RunMerge, readsNewest } from './run_merge.ts';
 import { StoreScanner } from './store_scanner.ts';
-import type { StoreScanSpec } from './store_scanner.ts';
+import type { StoreScanSpec } from './store_matcher.ts';
 import type { WarmStore, WarmStores } from './warm_stores.ts';
 
 /** What a point reader reads of a family. */
@@ -31,14 +35,17 @@ export interface PointStoreParts {
   /** What the sources were made with: set for each read. */
   readonly window?: FileWindow;
   readonly tally?: CellTally | null;
-  /** Where the sources are the memstores and then just these files, made with this hash. */
-  readonly known?: KnownRows | null;
+  /** Set for a pooled reader, whose sources are the memstores and then just these files. */
+  readonly pooled?: PooledStore | null;
 }
 
-interface KnownRows {
-  readonly rows: FileRows;
+interface PooledStore {
+  readonly files: readonly StoreFile[];
+  /** The file cursors were made with it. */
   readonly hash: KeyHash;
   readonly warm: WarmStores;
+  /** Shared by all stores of an engine, so that only the last get keeps blocks alive. */
+  readonly lookups: RowLookup[];
 }
 
 export class PointStore implements WarmStore {
@@ -47,38 +54,31 @@ export class PointStore implements WarmStore {
   readonly tally: CellTally | null;
   /** What the current spec reads of it; null for nothing. */
   spec: StoreScanSpec | null = null;
+  /** Set by `takeNewest` when it has begun to index a block. The caller resets it. */
+  indexing: Promise<void> | null = null;
   readonly #row: KeptBytes;
   readonly #start: SeekKey;
   readonly #window: FileWindow | null;
-  readonly #known: KnownRows | null;
+  readonly #pooled: PooledStore | null;
   readonly #all: CellSource;
   readonly #memory: readonly MemstoreCursor[];
   readonly #fileSources: readonly CellSource[];
-  readonly #cached: CachedRow = new CachedRow();
-  /** A trimmed row would do for the read under way. */
-  #takesTrimmed = false;
+  readonly #merge: RunMerge = new RunMerge();
   /** The read under way searches the files; and whether the store is among the warm ones. */
   #isInFiles = false;
   #isWarm = false;
-  /** Other merges of the same cursors, made when they are first needed. */
-  #memoryAndCached: MergeSource | null = null;
-  #files: MergeSource | null = null;
 
   /** `row` and its `start` are the reader's, set for each read. */
   constructor(parts: PointStoreParts, row: KeptBytes, start: SeekKey) {
-    const { settings, sources, window = null, known = null, tally = null } = parts;
+    const { settings, sources, window = null, pooled = null, tally = null } = parts;
     this.settings = settings;
     this.tally = tally;
     this.#row = row;
     this.#start = start;
     this.#window = window;
-    this.#known = known;
+    this.#pooled = pooled;
     this.#memory = sources.filter((source) => source instanceof MemstoreCursor);
     this.#fileSources = sources.slice(this.#memory.length);
-    invariant(
-      known === null || known.rows.files.length === this.#fileSources.length,
-      'cached rows stand for all files that are read',
-    );
     this.#all = mergeOf(sources, false, tally);
     this.scanner = new StoreScanner(this.#all, row, 'point');
   }
@@ -87,23 +87,64 @@ export class PointStore implements WarmStore {
     return this.#fileSources.length;
   }
 
-  /** Brings the scanner's source to the row's first cell; END if it has none. After WAIT: `load`, then `seek`. */
-  find(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): SourceState {
-    const known = this.#known;
-    if (known !== null) {
-      const row = this.#row;
-      known.hash.set(row.buf, 0, row.length);
-      const isKnown = known.rows.find(row, known.hash, this.#cached);
-      if (isKnown && !this.#cached.isTrimmed) return this.#findBesideCached();
-      this.#takesTrimmed = this.#readsNewest(spec) && known.rows.seesCovers(readHigh, readLow);
-      if (isKnown && this.#takesTrimmed) return this.#findBesideCached();
+  /** Hashes the reader's row. Call it first in each read. */
+  hashRow(): void {
+    this.#pooled?.hash.set(this.#row.buf, 0, this.#row.length);
+  }
+
+  /**
+   * Appends the row's cells to the batch, synchronously. Returns false, with the batch as it was,
+   * if the row needs `find`. Throws IoException, CorruptionException and RowTooBigException.
+   */
+  takeNewest(
+    batch: CellBatch,
+    spec: StoreScanSpec,
+    readHigh: number,
+    readLow: number,
+    nowMs: number,
+  ): boolean {
+    const pooled = this.#pooled;
+    if (pooled === null || !readsNewest(spec)) return false;
+    const merge = this.#merge;
+    merge.begin(spec, readHigh, readLow, nowMs);
+    merge.clear();
+    return this.#addMemory(pooled.hash) && this.#addFiles(pooled) && merge.copyTo(batch);
+  }
+
+  #addMemory(hash: KeyHash): boolean {
+    const memory = this.#memory;
+    const row = this.#row;
+    for (let i = 0; i < memory.length; i++) {
+      const cursor = memory[i]!;
+      if (cursor.isEmpty || cursor.seekRow(row.buf, 0, row.length, hash.first) === END) continue;
+      if (!cursor.rowIsPlain || !this.#merge.add(cursor)) return false;
     }
+    return true;
+  }
+
+  #addFiles({ files, hash, lookups }: PooledStore): boolean {
+    let used = 0;
+    for (let i = 0; i < files.length; i++) {
+      const lookup = (lookups[used] ??= new RowLookup());
+      const state = files[i]!.findRow(this.#start, hash, lookup);
+      if (lookup.indexing !== null) {
+        this.indexing = lookup.indexing;
+        lookup.indexing = null;
+      }
+      if (state === END) continue;
+      if (state === WAIT || !this.#merge.add(lookup.run)) return false;
+      used++;
+    }
+    return true;
+  }
+
+  /** Brings the scanner's source to the row's first cell; END if it has none. After WAIT: `load`, then `seek`. */
+  find(spec: StoreScanSpec, nowMs: number): SourceState {
     if (this.#window !== null) {
       this.#window.setTimes(this.settings, spec.timeRange, false, nowMs);
       this.#window.qualifiers = spec.qualifiers;
     }
     this.#isInFiles = true;
-    this.scanner.readFrom(this.#all);
     return this.seek();
   }
 
@@ -115,14 +156,15 @@ export class PointStore implements WarmStore {
     const cursor = this.#memory[0];
     const { newVersionBehavior, ttlSeconds } = this.settings;
     if (cursor === undefined || this.#memory.length > 1 || cursor.hasMarkers) return null;
-    if (newVersionBehavior || ttlSeconds !== TTL_FOREVER || cursor.seek(column) !== READY)
-      return null;
+    if (newVersionBehavior || ttlSeconds !== TTL_FOREVER || this.#pooled === null) return null;
+    const row = this.#row;
+    if (cursor.seekRow(row.buf, 0, row.length, this.#pooled.hash.first) !== READY) return null;
+    if (cursor.reseek(column) !== READY) return null;
     const { cell } = cursor;
     const { block, qualifierAt, qualifierLength } = cell;
     const isOfColumn =
       qualifierLength === column.qualifierLength &&
-      sameBytes(block, qualifierAt, column.qualifier!, column.qualifierAt, qualifierLength) &&
-      sameRowAs(cell, this.#row.buf, 0, this.#row.length);
+      sameBytes(block, qualifierAt, column.qualifier!, column.qualifierAt, qualifierLength);
     if (!isOfColumn || cell.tagsLength > 0) return null;
     for (const { newest } of this.#fileSources) if (!newest || !isAbove(cell, newest)) return null;
     return cell;
@@ -136,29 +178,16 @@ export class PointStore implements WarmStore {
     return state === READY && !sameRowAs(source.cell, row.buf, 0, row.length) ? END : state;
   }
 
-  /** The row is read. If the files were searched for it, and not for the first time, what they have goes to the row cache. */
+  /** Ends the read of a row that `find` began. */
   finish(): void {
-    const known = this.#known;
-    if (known === null || !this.#isInFiles) return;
-    if (known.rows.searched(known.hash)) this.#keep(known);
-    this.#leaveFiles();
-  }
-
-  #keep(known: KnownRows): void {
-    if (this.#window !== null) {
-      this.#window.setTimes(this.settings, ALL_TIME, true, 0);
-      this.#window.qualifiers = null;
-    }
-    this.#files ??= new MergeSource(this.#fileSources);
-    known.rows.keep(this.#row, known.hash, this.#files, this.#start, this.#takesTrimmed);
-    this.#files.reset();
+    if (this.#isInFiles) this.#leaveFiles();
   }
 
   #leaveFiles(): void {
     this.#isInFiles = false;
     if (this.#isWarm) return;
     this.#isWarm = true;
-    this.#known?.warm.add(this);
+    if (this.fileCount > 0) this.#pooled?.warm.add(this);
   }
 
   rest(): void {
@@ -176,6 +205,11 @@ export class PointStore implements WarmStore {
     return this.#all.loadNow?.() === true;
   }
 
+  /** As `CellSource#loadSync`. */
+  loadSync(): boolean {
+    return this.#all.loadSync?.() === true;
+  }
+
   /** Gives up a move that met WAIT. */
   abandon(): void {
     if (this.#all instanceof MergeSource) this.#all.reset();
@@ -184,27 +218,8 @@ export class PointStore implements WarmStore {
 
   close(): void {
     this.#isInFiles = false;
-    this.#known?.warm.delete(this);
+    this.#pooled?.warm.delete(this);
     this.#all.close();
-    this.#cached.close();
-  }
-
-  /** One version of any time is wanted, and no marker in memory could take the newest away and leave an older one. */
-  #readsNewest({ settings, versions, timeRange }: StoreScanSpec): boolean {
-    if (!timeRange.isAllTime || settings.newVersionBehavior) return false;
-    if (Math.min(versions, settings.versions) !== 1) return false;
-    return !this.#memory.some((cursor) => cursor.hasMarkers);
-  }
-
-  #findBesideCached(): SourceState {
-    const memory = this.#memory;
-    const cached = this.#cached;
-    if (memory.length === 1 && memory[0]!.isEmpty) {
-      this.scanner.readFrom(cached);
-      return cached.seekToFirst();
-    }
-    this.scanner.readFrom((this.#memoryAndCached ??= new MergeSource([...memory, cached])));
-    return this.seek();
   }
 }
 

@@ -54,7 +54,7 @@ export class RegionScanner {
   readonly #stores: readonly StoreScanner[];
   /** Families that are read only for rows that the filter has passed. */
   readonly #lazy: LazyStores;
-  /** The only store, where rows of one cell may be taken as they come. */
+  /** The only store, if rows may be taken without the matcher. */
   readonly #plain: StoreScanner | null;
   readonly #spec: ScanSpec;
   readonly #filter: CellFilter | null;
@@ -132,7 +132,7 @@ export class RegionScanner {
         this.#finishLazy(batch);
       } else {
         if (this.#seekStores() === WAIT) return WAIT;
-        const taken = this.#plain === null ? END : this.#takeAlone(this.#plain, batch);
+        const taken = this.#plain === null ? END : this.#takePlainRows(this.#plain, batch);
         if (taken === WAIT) return WAIT;
         if (taken === READY) continue;
         this.#chooseRow();
@@ -188,6 +188,11 @@ export class RegionScanner {
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
   async load(): Promise<void> {
     await this.#waiting?.load();
+  }
+
+  /** As `CellSource#loadSync`. */
+  loadSync(): boolean {
+    return this.#waiting?.loadSync?.() === true;
   }
 
   /** Frees the sources. Idempotent. */
@@ -251,19 +256,21 @@ export class RegionScanner {
     this.#stage = IN_ROW;
   }
 
-  /** The next rows, as long as each has but one cell and that asks for no decision. END: there was none. */
-  #takeAlone(store: StoreScanner, batch: CellBatch): SourceState {
+  /** Takes rows for as long as they need no matcher. Returns END if the next row does. */
+  #takePlainRows(store: StoreScanner, batch: CellBatch): SourceState {
     const { source } = store;
     let count = 0;
     let state: SourceState = READY;
     const hasEnd = this.#spec.to.length > 0;
     while (store.state === READY && !(hasEnd && this.#isPastEnd(source.cell))) {
-      if (!store.takeAlone(batch)) break;
+      const isAlone = store.takeAlone(batch);
+      if (!isAlone && !store.takeRuns(batch)) break;
       count++;
       batch.examined++;
       batch.closeRow(false);
       this.#countRow();
       if (this.#stage === ENDED || batch.isFull) break;
+      if (!isAlone) continue;
       state = store.leaveAlone();
       if (state === WAIT) this.#waiting = source;
       if (state !== READY) break;

@@ -79,6 +79,12 @@ export interface MatchSpec {
   readonly tally?: CellTally | null;
 }
 
+export interface StoreScanSpec extends MatchSpec {
+  /** Cells at most of one row after `storeOffset` skipped ones. */
+  readonly storeLimit: number;
+  readonly storeOffset: number;
+}
+
 const UNLIMITED = 0x7fffffff;
 
 export class StoreMatcher {

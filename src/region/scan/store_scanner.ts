@@ -12,6 +12,7 @@ import { HIDDEN_FILTER, HIDDEN_READ_POINT, HIDDEN_STORE_LIMIT } from './explain_
 import type { CellTally } from './explain_cells.ts';
 import { KeptBytes, SeekTarget, compareCellToKey, sameRowAs } from './keys.ts';
 import { MergeSource } from './merge_source.ts';
+import { RunMerge, readsNewest } from './run_merge.ts';
 import {
   MATCH_DONE,
   MATCH_HINT,
@@ -24,7 +25,7 @@ import {
   MATCH_TOO_NEW,
   StoreMatcher,
 } from './store_matcher.ts';
-import type { MatchSpec } from './store_matcher.ts';
+import type { StoreScanSpec } from './store_matcher.ts';
 
 /** What `readRow` answers. */
 export const ROW_DONE = 0;
@@ -41,6 +42,9 @@ const STEPS_MAX = 8;
 /** The same where a seek over a few cells is cheap: most columns have but one version. */
 const STEPS_NEAR = 1;
 
+const RUN_FAILURES_MAX = 3;
+const RUN_RETRY_ROWS = 16;
+
 /** The move that is due before the next cell is looked at. */
 const STAY = 0;
 const NEXT = 1;
@@ -50,20 +54,14 @@ const TO_NEXT_ROW = 3;
 const OFF_ROW = 4;
 type Move = typeof STAY | typeof NEXT | typeof TO_TARGET | typeof TO_NEXT_ROW | typeof OFF_ROW;
 
-export interface StoreScanSpec extends MatchSpec {
-  /** Cells at most of one row after `storeOffset` skipped ones. */
-  readonly storeLimit: number;
-  readonly storeOffset: number;
-}
-
 /** One row at a time: the next row is asked for by a seek, so the row just read need not be left cell by cell. */
 export type RowOrder = 'forward' | 'reversed' | 'point';
 
 export class StoreScanner {
   /** READY: the source stands on a cell of the row being read or of one still to come. */
   state: SourceState = END;
-  source: CellSource;
-  #merge: MergeSource | null;
+  readonly source: CellSource;
+  readonly #merge: MergeSource | null;
   readonly #matcher: StoreMatcher = new StoreMatcher();
   readonly #order: RowOrder;
   #filter: CellFilter | null = null;
@@ -92,19 +90,16 @@ export class StoreScanner {
   #wantsAll = false;
   /** A scan for one version: behind the newest put the rest of its column is passed unseen, in all sources at once. */
   #passesColumns = false;
+  /** Set if rows may be taken by `takeRuns`. */
+  #runs: RunMerge | null = null;
+  /** Attempts of `takeRuns` since it last took a row. */
+  #runAttempts = 0;
 
   constructor(source: CellSource, row: KeptBytes, order: RowOrder) {
     this.source = source;
     this.#merge = source instanceof MergeSource ? source : null;
     this.#row = row;
     this.#order = order;
-  }
-
-  /** Between two rows: reads the next from another source. */
-  readFrom(source: CellSource): void {
-    if (source === this.source) return;
-    this.source = source;
-    this.#merge = source instanceof MergeSource ? source : null;
   }
 
   /** Sets what to read. May be called again. Cells with a write number above (readHigh, readLow) are not seen. */
@@ -124,6 +119,8 @@ export class StoreScanner {
     this.#isPlain = this.#matcher.isPlain && spec.storeOffset === 0;
     this.#wantsAll = spec.qualifiers === null;
     this.#passesColumns = this.#order === 'forward' && this.#matcher.wantsOneVersion;
+    this.#runs = this.#order === 'forward' && readsNewest(spec) ? new RunMerge() : null;
+    this.#runs?.begin(spec, readHigh, readLow, nowMs);
   }
 
   /**
@@ -151,6 +148,29 @@ export class StoreScanner {
     this.#move = STAY;
     this.state = state;
     return state;
+  }
+
+  /**
+   * Instead of `startRow`, `readRow` and `advance`: copies the row into `batch`, whose open row is
+   * empty, and moves to the next one. Returns false, having done nothing, if the row needs the
+   * matcher, gives no cell or would be cut into parts. The source stands on the row's first cell.
+   */
+  takeRuns(batch: CellBatch): boolean {
+    const runs = this.#runs;
+    if (runs === null) return false;
+    // Where row after row needs the matcher, few are tried.
+    const attempt = this.#runAttempts++;
+    if (attempt >= RUN_FAILURES_MAX && attempt % RUN_RETRY_ROWS !== 0) return false;
+    runs.clear();
+    if (this.source.openRow?.(runs) !== true || !runs.copyTo(batch)) return false;
+    if (batch.openCells === 0 || batch.wouldCut) {
+      batch.dropRow();
+      return false;
+    }
+    this.#runAttempts = 0;
+    batch.examined += batch.openCells;
+    this.state = this.source.passRow!();
+    return true;
   }
 
   #isSeen({ writeHigh, writeLow }: CellView): boolean {

@@ -1,0 +1,152 @@
+/**
+ * A hash table from row to position for one file, in memory only. One probe replaces the Bloom
+ * filter, the block index and the search in the block. Blocks are added as gets touch them, and
+ * their entries outlive them in the cache. Once every block is in, the table also proves absence.
+ *
+ * Open addressing with linear probing. The high bits of the hash choose the slot, which has two words:
+ *
+ *     0   number of the block, from 1, « 12 | low 12 bits of the hash; 0: the slot is free
+ *     1   offset of the row's first cell in the block; EDGE for a block's first and last row,
+ *         which may have cells in a neighbouring block
+ */
+import { END, KEY_AT, READY, ROW_AT, WAIT } from '../cell/index.ts';
+import type { SeekKey, SourceState } from '../cell/index.ts';
+import type { BlockHandle } from './block_cache.ts';
+import { cellEnd, sameRowAt } from './block_run.ts';
+import type { BlockRun } from './block_run.ts';
+import type { DataBlock, FileStamp } from './data_block.ts';
+import { murmur } from './hashes.ts';
+import type { IndexMemory } from './row_index_budget.ts';
+
+const TAG_BITS = 12;
+const TAG_MASK = (1 << TAG_BITS) - 1;
+const BLOCKS_MAX = 2 ** (31 - TAG_BITS);
+const EDGE = -1;
+/** An absent row costs 3.6 slots at this load, mostly in one line of the processor's cache. */
+const LOAD = 0.6;
+const SLOT_BYTES = 8;
+/** Only rows that were made to collide come this far. They are left out, and found by search. */
+const PROBES_MAX = 512;
+/** A block's entries in `#numbers` and `#handles`, roughly. */
+const BLOCK_BYTES = 64;
+const OBJECT_BYTES = 600;
+
+const slotsFor = (rowCount: number): number => Math.ceil(rowCount / LOAD) + 1;
+
+export class RowIndex implements IndexMemory {
+  readonly sizeBytes: number;
+  usedAt = 0;
+  isDropped = false;
+  /** Every row of the file has a slot. */
+  isComplete = false;
+  #table: Int32Array;
+  readonly #slots: number;
+  /** Block numbers by offset in the file. */
+  readonly #numbers = new Map<number, number>();
+  /** The blocks in the cache, by number. */
+  readonly #handles: (BlockHandle | null)[] = [null];
+  #hasLeftOut = false;
+
+  /** The counts size the table. If they are too low, lookups are slower but still correct. */
+  constructor(rowCount: number, blockCount: number) {
+    this.sizeBytes = RowIndex.sizeOf(rowCount, blockCount);
+    this.#slots = slotsFor(rowCount);
+    this.#table = new Int32Array(2 * this.#slots);
+  }
+
+  /** Returns the bytes that an index of these counts occupies. */
+  static sizeOf(rowCount: number, blockCount: number): number {
+    return OBJECT_BYTES + SLOT_BYTES * slotsFor(rowCount) + BLOCK_BYTES * blockCount;
+  }
+
+  /**
+   * Looks a row up by its `murmur` hash. READY: `run` stands on its first cell. END: it has no
+   * slot, so no added block has it. WAIT: the file probably has it, but it must be searched for.
+   */
+  find(key: SeekKey, hash: number, run: BlockRun, stamp: FileStamp | null): SourceState {
+    const table = this.#table;
+    const tag = hash & TAG_MASK;
+    let slot = this.#homeOf(hash);
+    for (let probes = 0; probes < PROBES_MAX; probes++) {
+      const word = table[slot]!;
+      if (word === 0) break;
+      if ((word & TAG_MASK) === tag) {
+        const handle = this.#handles[word >> TAG_BITS]!;
+        const block = handle === null ? null : (handle.block as DataBlock | null);
+        const at = table[slot + 1]!;
+        if (block === null || at === EDGE) return WAIT;
+        if (hasRow(block, at, key)) {
+          handle.touch();
+          run.start(block, at, stamp, false);
+          return READY;
+        }
+      }
+      slot = slot + 2 === table.length ? 0 : slot + 2;
+    }
+    return END;
+  }
+
+  /** Returns whether the block at this offset of the file was added. */
+  has(offset: number): boolean {
+    return this.#numbers.has(offset);
+  }
+
+  /** Adds the rows of a whole block, unless they are in. `handle` is the block's in the cache, if it is there. */
+  add(block: DataBlock, handle: BlockHandle | null): void {
+    const known = this.#numbers.get(block.offset);
+    if (known !== undefined) this.#handles[known] = handle;
+    else if (this.isDropped || this.#handles.length === BLOCKS_MAX) this.#hasLeftOut = true;
+    else {
+      const number = this.#handles.push(handle) - 1;
+      this.#numbers.set(block.offset, number);
+      this.#addRows(block, number);
+    }
+  }
+
+  /** Notes that every block of the file was offered to `add`. */
+  finish(): void {
+    this.isComplete = !this.#hasLeftOut;
+  }
+
+  drop(): void {
+    this.isDropped = true;
+    this.#table = new Int32Array(0);
+  }
+
+  #addRows(block: DataBlock, number: number): void {
+    const { bytes, words, end } = block;
+    for (let at = 0; at < end;) {
+      let next = cellEnd(block, at);
+      while (next < end && sameRowAt(words, at, next)) next = cellEnd(block, next);
+      const hash = murmur(bytes, at + ROW_AT, words.getUint16(at + KEY_AT), 0);
+      this.#insert(hash, number, at === 0 || next === end ? EDGE : at);
+      at = next;
+    }
+  }
+
+  #insert(hash: number, number: number, at: number): void {
+    const table = this.#table;
+    let slot = this.#homeOf(hash);
+    for (let probes = 0; probes < PROBES_MAX; probes++) {
+      if (table[slot] === 0) {
+        table[slot] = (number << TAG_BITS) | (hash & TAG_MASK);
+        table[slot + 1] = at;
+        return;
+      }
+      slot = slot + 2 === table.length ? 0 : slot + 2;
+    }
+    this.#hasLeftOut = true;
+  }
+
+  /** Returns the index of the first word of the hash's own slot. */
+  #homeOf(hash: number): number {
+    return (((hash >>> 0) * this.#slots * 2 ** -32) | 0) << 1;
+  }
+}
+
+function hasRow({ bytes, words }: DataBlock, at: number, key: SeekKey): boolean {
+  const { row, rowAt, rowLength } = key;
+  if (words.getUint16(at + KEY_AT) !== rowLength) return false;
+  for (let i = 0; i < rowLength; i++) if (bytes[at + ROW_AT + i] !== row[rowAt + i]) return false;
+  return true;
+}

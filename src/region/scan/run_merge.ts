@@ -1,0 +1,174 @@
+/**
+ * The fast path of gets and scans: merges the runs of cells that a store's sources have of one
+ * row, a column at a time.
+ *
+ * It serves reads of the newest version at any time. There, HBase's rules come down to one: of a
+ * row without delete markers, each column gives its first visible put. A marker, a tag or an
+ * expired cell ends the attempt, and the row is left to `StoreMatcher`.
+ */
+import { END, READY, TYPE_PUT, WAIT, compareRanges, u32 } from '../../cell/index.ts';
+import type { CellView, RowRun, SourceState } from '../../cell/index.ts';
+import { STORE_LIMIT_NONE } from '../../model/index.ts';
+import type { CellBatch } from './cell_batch.ts';
+import { compareVersions } from './keys.ts';
+import type { StoreScanSpec } from './store_matcher.ts';
+import { oldestUnexpired } from './time_checks.ts';
+
+/** One bit for each in a small integer. */
+const RUNS_MAX = 30;
+/** A seek is cheaper than stepping over more unwanted columns or invisible cells than these. */
+const SKIPS_MAX = 64;
+
+/** Returns whether `RunMerge` can serve a read. */
+export function readsNewest(spec: StoreScanSpec): boolean {
+  const { settings } = spec;
+  return (
+    spec.filter === null &&
+    (spec.tally ?? null) === null &&
+    !spec.raw &&
+    !settings.newVersionBehavior &&
+    spec.timeRange.isAllTime &&
+    Math.min(spec.versions, settings.versions) === 1 &&
+    spec.storeLimit === STORE_LIMIT_NONE &&
+    spec.storeOffset === 0
+  );
+}
+
+/** Reusable: `begin` a read, then for each row `clear`, `add` its runs and `copyTo` a batch. */
+export class RunMerge {
+  readonly #runs: RowRun[] = [];
+  #count = 0;
+  #qualifiers: readonly Uint8Array[] | null = null;
+  /** Index of the first of `#qualifiers` that the row has not passed. */
+  #wanted = 0;
+  #skips = 0;
+  #readHigh = 0;
+  #readLow = 0;
+  #oldestHigh = -1;
+  #oldestLow = 0;
+
+  /** Sets what to read, by a spec that `readsNewest`. */
+  begin(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
+    const oldest = oldestUnexpired(spec.settings.ttlSeconds, nowMs);
+    this.#qualifiers = spec.qualifiers;
+    this.#readHigh = readHigh;
+    this.#readLow = readLow;
+    this.#oldestHigh = oldest.high;
+    this.#oldestLow = oldest.low;
+  }
+
+  clear(): void {
+    this.#count = 0;
+    this.#wanted = 0;
+    this.#skips = 0;
+  }
+
+  /** Adds a run that stands on its first cell. Of equal cells, that of the run added first is taken. False: give up. */
+  add(run: RowRun): boolean {
+    const state = this.#toVisible(run);
+    if (state === READY) this.#runs[this.#count++] = run;
+    return state !== WAIT && this.#count <= RUNS_MAX;
+  }
+
+  /**
+   * Appends the row's cells to the batch's open row, and leaves every run at its END. Returns
+   * false, with the batch as it was, if the row needs the slow path. Throws RowTooBigException.
+   */
+  copyTo(batch: CellBatch): boolean {
+    const { openBytes, openCells } = batch;
+    if (this.#merge(batch) && (this.#count === 0 || this.#copyRest(this.#runs[0]!, batch))) {
+      return true;
+    }
+    batch.truncateRow(openBytes, openCells);
+    return false;
+  }
+
+  /** Merges until at most one run is left. */
+  #merge(batch: CellBatch): boolean {
+    const runs = this.#runs;
+    while (this.#count > 1) {
+      let first = runs[0]!.cell;
+      let inColumn = 1;
+      for (let i = 1; i < this.#count; i++) {
+        const { cell } = runs[i]!;
+        const order = compareQualifiers(cell, first);
+        if (order > 0) continue;
+        inColumn = order < 0 ? 1 << i : inColumn | (1 << i);
+        if (order < 0 || compareVersions(cell, first) < 0) first = cell;
+      }
+      if (!this.#take(first, batch)) return false;
+      let kept = 0;
+      for (let i = 0; i < this.#count; i++) {
+        const run = runs[i]!;
+        const state = (inColumn & (1 << i)) === 0 ? READY : this.#nextColumn(run);
+        if (state === WAIT) return false;
+        if (state === END) continue;
+        if (kept !== i) runs[kept] = run;
+        kept++;
+      }
+      this.#count = kept;
+    }
+    return true;
+  }
+
+  #copyRest(run: RowRun, batch: CellBatch): boolean {
+    for (;;) {
+      if (!this.#take(run.cell, batch)) return false;
+      const state = this.#nextColumn(run);
+      if (state !== READY) return state === END;
+    }
+  }
+
+  /** Copies the newest put of a column, if the column is wanted. */
+  #take(cell: CellView, batch: CellBatch): boolean {
+    if (this.#qualifiers !== null && !this.#isWanted(this.#qualifiers, cell)) {
+      return ++this.#skips <= SKIPS_MAX;
+    }
+    if (cell.tagsLength > 0 || (this.#oldestHigh >= 0 && this.#isExpired(cell))) return false;
+    batch.appendUncut(cell, cell.words);
+    return true;
+  }
+
+  #nextColumn(run: RowRun): SourceState {
+    const state = run.nextColumn();
+    return state === READY ? this.#toVisible(run) : state;
+  }
+
+  /** Passes cells above the read point. Returns WAIT at a marker. */
+  #toVisible(run: RowRun): SourceState {
+    for (;;) {
+      const { writeHigh, writeLow, block, timestampAt } = run.cell;
+      if (writeHigh < this.#readHigh || (writeHigh === this.#readHigh && writeLow <= this.#readLow)) {
+        return block[timestampAt + 8] === TYPE_PUT ? READY : WAIT;
+      }
+      const state = ++this.#skips > SKIPS_MAX ? WAIT : run.next();
+      if (state !== READY) return state;
+    }
+  }
+
+  #isWanted(qualifiers: readonly Uint8Array[], cell: CellView): boolean {
+    const { block, qualifierAt, qualifierLength } = cell;
+    for (; this.#wanted < qualifiers.length; this.#wanted++) {
+      const wanted = qualifiers[this.#wanted]!;
+      const order = compareRanges(block, qualifierAt, qualifierLength, wanted, 0, wanted.length);
+      if (order <= 0) return order === 0;
+    }
+    return false;
+  }
+
+  #isExpired({ block, timestampAt }: CellView): boolean {
+    const high = u32(block, timestampAt);
+    if (high !== this.#oldestHigh) return high < this.#oldestHigh;
+    return u32(block, timestampAt + 4) < this.#oldestLow;
+  }
+}
+
+function compareQualifiers(a: CellView, b: CellView): number {
+  const { block, qualifierAt, qualifierLength } = a;
+  const common = Math.min(qualifierLength, b.qualifierLength);
+  for (let i = 0; i < common; i++) {
+    const order = block[qualifierAt + i]! - b.block[b.qualifierAt + i]!;
+    if (order !== 0) return order;
+  }
+  return qualifierLength - b.qualifierLength;
+}

@@ -1,0 +1,114 @@
+/**
+ * Gets and scans that merge runs of cells, against the same reads through the matcher. A time
+ * range that holds every cell changes no result, but keeps a read off the fast path.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { open } from '../../../src/engine/index.ts';
+import type { OpenOptions } from '../../../src/engine/index.ts';
+import { memoryEnv, realEnv, seeded } from '../../../src/io/index.ts';
+import type { SeededRandom } from '../../../src/io/index.ts';
+import { NotInMemoryException } from '../../../src/model/index.ts';
+import type { Operation, ReadOptions, Result } from '../../../src/model/index.ts';
+
+const ROWS = 300;
+const COLUMNS = ['f:', 'f:a', 'f:ab', 'f:b', 'f:c', 'g:a', 'g:b'];
+const SLOW = { timeRange: { min: 0, max: 2 ** 50 } };
+
+function randomWrite(random: SeededRandom): Operation {
+  const row = `r${random.int(random.chance(0.2) ? 4 : ROWS)}`;
+  const ts = 1 + random.int(6);
+  const columns = COLUMNS.filter(() => random.chance(0.5));
+  if (columns.length === 0) columns.push('f:a');
+  if (random.chance(0.02)) return { delete: row, spec: { ts } };
+  if (random.chance(0.02)) return { delete: row, spec: { columns, ts } };
+  const entries = columns.map((name) => [name, `${random.int(1000)}.`.repeat(random.int(30))]);
+  const options = random.chance(0.02) ? { ts, ttlMs: 1 } : { ts };
+  return { put: row, values: Object.fromEntries(entries) as Record<string, string>, options };
+}
+
+const textOf = (result: Result | null): string | null =>
+  result === null ? null : `${result.partial} ${Buffer.from(result.packed).toString('latin1')}`;
+
+async function openStore(options: OpenOptions, family: object, dir = '/data') {
+  const store = await open(dir, { env: memoryEnv(), autoCompact: false, ...options });
+  onTestFinished(() => store.close());
+  const families = [{ name: 'f', VERSIONS: 3, ...family }, 'g'];
+  await store.admin.createTable({ name: 't', families });
+  return store;
+}
+
+function realFolder(): string {
+  const dir = mkdtempSync(path.join(tmpdir(), 'cellar-runs-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  return dir;
+}
+
+test.each<[string, OpenOptions, object]>([
+  ['small blocks', {}, { BLOCKSIZE: 1024 }],
+  ['encoded blocks', {}, { BLOCKSIZE: 4096, DATA_BLOCK_ENCODING: 'FAST_DIFF', BLOOMFILTER: 'NONE' }],
+  ['sub-blocks', { blockCacheBytes: 200_000, env: realEnv({ workersMax: 0 }) }, { BLOCKSIZE: 16_384 }],
+])('gets and scans give what the matcher gives: %s', async (name, options, family) => {
+  const random = seeded(name.length);
+  const store = await openStore(options, family, options.env ? realFolder() : undefined);
+  const table = store.table('t');
+  for (let round = 0; round < 3; round++) {
+    const written = await table.batch(Array.from({ length: 400 }, () => randomWrite(random)));
+    const middle = written[200]!;
+    const past = middle.ok && middle.tso !== null ? { asOf: middle.tso } : {};
+    for (const read of [{}, { columns: ['f:ab', 'f:c', 'g:b'] }, past] satisfies ReadOptions[]) {
+      const rows = Array.from({ length: 200 }, () => `r${random.int(ROWS + 30)}`);
+      const gets = async (more: ReadOptions) =>
+        (await table.getMany(rows, { ...read, ...more })).map(textOf);
+      const wanted = await gets(SLOW);
+      expect(await gets({})).toEqual(wanted);
+      const range = { ...read, start: rows[0]!, batch: random.chance(0.3) ? 3 : 100 };
+      const scan = async (more: ReadOptions) =>
+        (await table.scan({ ...range, ...('columns' in read ? { columns: ['f:ab', 'f:c'] } : { families: ['f'] }), ...more }).toArray()).map(textOf);
+      expect(await scan({})).toEqual(await scan(SLOW));
+    }
+    if (round < 2) await store.admin.flush('t');
+    if (round === 0) await store.admin.split('t', 'r2');
+  }
+});
+
+test.each<[object, number]>([
+  [{ BLOCKSIZE: 1024 }, 0],
+  [{ BLOCKSIZE: 1024, COMPRESSION: 'SNAPPY', BLOOMFILTER: 'ROWCOL' }, 20_000],
+])('getSync reads the disk with blockingReads: %o, cache of %i', async (family, blockCacheBytes) => {
+  const options = { blockingReads: true, blockCacheBytes, env: realEnv({ workersMax: 0 }) };
+  const store = await openStore(options, family, realFolder());
+  const table = store.table('t');
+  const random = seeded(7);
+  const asOf = await table.put('r0', { 'f:a': 'first' });
+  for (let file = 0; file < 2; file++) {
+    await table.batch(Array.from({ length: 200 }, () => randomWrite(random)));
+    await store.admin.flush('t');
+  }
+  const reads = [{}, { columns: ['f:a', 'f:c'] }, { asOf }, { filter: 'KeyOnlyFilter()' }];
+  const rows = Array.from({ length: 40 }, (_, i) => `r${i}`);
+  // This get is still opening the files when getSync needs them.
+  const overtaken = table.get('r1');
+  const found = reads.map((read) => rows.map((row) => textOf(table.getSync(row, read))));
+  expect(textOf(await overtaken)).toBe(found[0]![1]);
+  for (const [i, read] of reads.entries()) {
+    expect(found[i]).toEqual((await table.getMany(rows, read)).map(textOf));
+  }
+});
+
+test('getSync reads no unopened file by default', async () => {
+  const store = await openStore({}, {});
+  await store.table('t').put('r', { 'f:a': '1' });
+  await store.admin.flush('t');
+  expect(() => store.table('t').getSync('r')).toThrow(NotInMemoryException);
+});
+
+test.each([
+  [512, 64],
+  [65_536, 1024],
+])('a process with %i MiB has a block cache of %i MiB', async (memory, cache) => {
+  const store = await openStore({ env: { ...memoryEnv(), memoryBytes: memory * 2 ** 20 } }, {});
+  expect(store.service.settings.blockCacheBytes).toBe(cache * 2 ** 20);
+});
