@@ -8,7 +8,7 @@
  *     index       index blocks and Bloom chunks; at most INDEX_SHARE are preferred.
  *     outlines    of data blocks that were read for one row while the cache was full; at most OUTLINE_SHARE are preferred.
  * Room is made from index, inMemory or outlines if over its share, else from probation while it is over its own, else from
- * protected, inMemory, outlines, index, probation, in this order. Row indexes (row_index.ts) take up
+ * protected, inMemory, outlines, index, probation, in this order. Row indexes (rows/row_index.ts) take up
  * to ROW_INDEX_SHARE of the same budget.
  *
  * A block taken out stays alive while a cursor refers to it: cursors need no pins. A hit looks in one map by number and
@@ -20,7 +20,7 @@ import type { BlockOutline } from './block_outline.ts';
 import type { DataBlock } from './data_block.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';
-import { RowIndexBudget } from './row_index_budget.ts';
+import { RowIndexBudget } from './rows/row_index_budget.ts';
 
 export type CachedBlock = DataBlock | IndexChunk | BloomChunk;
 

@@ -13,7 +13,7 @@ import { CellFields, END, NO_BYTES, READY, WAIT, sameColumnAt, u16, u32 } from '
 import type { CellSource, RunSink, SeekKey, SourceState } from '../cell/index.ts';
 import { CorruptionException, invariant } from '../io/index.ts';
 import type { BlockKind, BlockLookup, BlockRequest, CachedBlock } from './block_cache.ts';
-import { BlockRun, enterBlock, placeCell } from './block_run.ts';
+import { BlockRun, enterBlock, placeCell } from './rows/block_run.ts';
 import { compareCellToKey } from './data_block.ts';
 import type { DataBlock, FileStamp } from './data_block.ts';
 import type { IndexChunk } from './index_chunk.ts';

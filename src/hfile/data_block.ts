@@ -23,7 +23,7 @@ import {
 import type { SeekKey } from '../cell/index.ts';
 import { check, isVlongNegative, vlongSize } from '../codec/index.ts';
 import type { CellsShape, PlainCells } from './block_decoding.ts';
-import { cellEnd } from './block_run.ts';
+import { cellEnd } from './rows/block_run.ts';
 
 /**
  * What stands for all cells of a file whose own numbers do not count (bulk load, staged transactions). The halves are

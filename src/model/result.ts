@@ -85,6 +85,9 @@ export class Result {
   readonly #buf: Uint8Array;
   readonly #from: number;
   readonly #to: number;
+  /** The column that was found last by its text, and the packed cell after its first one. */
+  #lastColumn = '';
+  #nextAt: number;
   /** Cells in this result. */
   readonly size: number;
   /** True when more cells of the same row follow in the next result (scan with `batch`). */
@@ -103,6 +106,7 @@ export class Result {
     this.#buf = buf;
     this.#from = from;
     this.#to = to;
+    this.#nextAt = from;
     this.size = size;
     this.partial = partial;
     (this as { [CONTENT]?: unknown })[CONTENT] = lazyContent(this);
@@ -204,10 +208,16 @@ export class Result {
   #find(column: Column): number {
     if (typeof column !== 'string') return this.#findBytes(column);
     const buf = this.#buf;
-    for (let at = this.#from; at < this.#to; at += PACKED_CELL_HEADER + u32(buf, at)) {
-      if (isNamed(buf, at + PACKED_CELL_HEADER, column)) return at + PACKED_CELL_HEADER;
+    // Columns are mostly read in their order. The next cell of the same column is an older version.
+    let at = this.#nextAt;
+    if (at >= this.#to || column === this.#lastColumn || !isNamed(buf, at, column)) {
+      at = this.#from;
+      while (at < this.#to && !isNamed(buf, at, column)) at += PACKED_CELL_HEADER + u32(buf, at);
+      if (at >= this.#to) return isPlainName(column) ? -1 : this.#findBytes(column);
     }
-    return isPlainName(column) ? -1 : this.#findBytes(column);
+    this.#lastColumn = column;
+    this.#nextAt = at + PACKED_CELL_HEADER + u32(buf, at);
+    return at + PACKED_CELL_HEADER;
   }
 
   #findBytes(column: Column): number {
@@ -247,8 +257,9 @@ function sameText(buf: Uint8Array, at: number, text: string, from: number, to: n
   return true;
 }
 
-/** Whether the text is `family:qualifier` of the KeyValue at `at`, all in ASCII. No family has a ':' in its name. */
-function isNamed(buf: Uint8Array, at: number, column: string): boolean {
+/** Whether the text is `family:qualifier` of the packed cell, all in ASCII. No family has a ':' in its name. */
+function isNamed(buf: Uint8Array, packedAt: number, column: string): boolean {
+  const at = packedAt + PACKED_CELL_HEADER;
   const familyAt = at + 11 + u16(buf, at + 8);
   const colon = buf[familyAt - 1]!;
   const { length } = column;

@@ -42,6 +42,8 @@ export class StoreFile {
   /** The error with which the file was found damaged or missing; null if it never was. */
   damage: string | null = null;
   readonly #context: FileContext;
+  /** The file also has rows of other regions. */
+  readonly #isPart: boolean;
   #reader: HFileReader | null = null;
   #opening: Promise<HFileReader> | null = null;
   #holders = 0;
@@ -53,6 +55,7 @@ export class StoreFile {
   constructor(info: StoreFileInfo, context: FileContext) {
     this.info = info;
     this.#context = context;
+    this.#isPart = info.fromRow.length + info.toRow.length > 0;
   }
 
   /** The number of cursors and pins that hold the file. */
@@ -92,8 +95,11 @@ export class StoreFile {
 
   /** As `RowFinder#find`, for the rows of this region. Returns WAIT, too, if the file is not open. */
   findRow(key: SeekKey, hash: KeyHash, lookup: RowLookup): SourceState {
-    if (!this.mayHoldRow(key.row, key.rowAt, key.rowLength)) return END;
-    return this.#reader === null ? WAIT : this.#reader.rows.find(key, hash, lookup);
+    const reader = this.#reader;
+    // A whole file's row index makes the test of the key range unnecessary.
+    const needsRange = reader === null || this.#isPart;
+    if (needsRange && !this.mayHoldRow(key.row, key.rowAt, key.rowLength)) return END;
+    return reader === null ? WAIT : reader.rows.find(key, hash, lookup, this);
   }
 
   /** The open reader, or null: `open` first. */

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { END, READY, WAIT } from '../../src/cell/index.ts';
 import { BlockCache, HFileReader, HFileWriter, KeyHash, RowLookup } from '../../src/hfile/index.ts';
-import { RowIndexBudget } from '../../src/hfile/row_index_budget.ts';
+import { RowIndexBudget } from '../../src/hfile/rows/row_index_budget.ts';
 import { memoryEnv, seeded } from '../../src/io/index.ts';
 import { keyOf, plainOf, settle, viewOf, type PlainCell } from './support.ts';
 
@@ -24,7 +24,7 @@ const cellsOf = (i: number): PlainCell[] =>
 
 test.each([
   ['holds the file', 1 << 24],
-  ['evicts blocks', 60_000],
+  ['evicts blocks', 100_000],
 ])('a finder returns whole rows or WAIT, with a cache that %s', async (_, cacheBytes) => {
   const { fs } = memoryEnv();
   const layout = { blockSizeBytes: 2048, indexChunkBytes: 256, indexEntriesMin: 2 };
@@ -42,7 +42,7 @@ test.each([
   const find = async (i: number): Promise<number> => {
     const key = keyOf(rowOf(i));
     hash.set(key.row, key.rowAt, key.rowLength);
-    const state = reader.rows.find(key, hash, lookup);
+    const state = reader.rows.find(key, hash, lookup, { mayHoldRow: () => true });
     const found: PlainCell[] = [];
     for (let at = state; at === READY; at = lookup.run.next()) found.push(plainOf(lookup.run.cell));
     if (state !== WAIT) expect(found).toEqual(cellsOf(i));

@@ -177,9 +177,8 @@ export class Reads {
 
   /** Drops the pooled readers of a version that `next` replaces; null if its region is gone. */
   forget(old: RegionVersion, next: RegionVersion | null): void {
-    this.#readers.forget(old, next);
-    this.scans.retire(old, next);
     this.#readers.forget(old);
+    this.scans.retire(old, next);
     for (const store of old.stores) {
       if (next?.stores.includes(store) !== true) this.#newestReaders.forget(store);
     }

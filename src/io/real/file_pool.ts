@@ -4,8 +4,9 @@
  * again. A file that this process removes or replaces keeps its descriptor, as it would without
  * the pool.
  */
+import { fstatSync } from 'node:fs';
 import path from 'node:path';
-import type { FileHandle } from '../env.ts';
+import type { FileHandle, SizedFile } from '../env.ts';
 import { DESCRIPTOR_SHARES, descriptorLimit } from './descriptor_limit.ts';
 import { systemCode } from './errors.ts';
 import { PooledFile } from './pooled_file.ts';
@@ -55,6 +56,21 @@ export class FilePool implements DescriptorPool {
         next();
       }
     }
+  }
+
+  /** As `open`, blocking the thread. Throws the system's errors. */
+  openSync(file: string, openDescriptor: () => number): SizedFile {
+    let fd: number;
+    try {
+      fd = openDescriptor();
+    } catch (error) {
+      if (this.relieve(error)) return this.openSync(file, openDescriptor);
+      throw error;
+    }
+    const handle = new PooledFile(this, file, path.resolve(file), fd);
+    this.#files.add(handle);
+    this.opened(handle);
+    return { handle, sizeBytes: fstatSync(fd).size };
   }
 
   /** Runs `work`, again after releasing descriptors if the process has none left. */

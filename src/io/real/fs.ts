@@ -3,7 +3,7 @@
  * lock's fence. fs-extra copies and removes trees; it is loaded on first use, which a plain open
  * and close does not reach.
  */
-import { constants, open, promises } from 'node:fs';
+import { constants, open, openSync, promises } from 'node:fs';
 import path from 'node:path';
 import type {
   FileHandle,
@@ -13,6 +13,7 @@ import type {
   LockHolder,
   LockNote,
   OpenMode,
+  SizedFile,
 } from '../env.ts';
 import { systemCode, toIoException } from './errors.ts';
 import { FilePool } from './file_pool.ts';
@@ -137,6 +138,14 @@ export class RealFs implements FileSystem {
       const fd = await this.#pool.retrying(() => openDescriptor(path, mode));
       return new RealFileHandle(path, fd, fence);
     });
+  }
+
+  openToReadSync(path: string): SizedFile {
+    try {
+      return this.#pool.openSync(path, () => openSync(path, 'r'));
+    } catch (error) {
+      throw toIoException(error, 'open', path);
+    }
   }
 
   readFile(path: string): Promise<Uint8Array> {

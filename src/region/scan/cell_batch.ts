@@ -178,7 +178,7 @@ export class CellBatch {
 
   /** Whether the open row has reached a limit at which rows are cut into parts. */
   get wouldCut(): boolean {
-    return this.#mustCut();
+    return this.openCells > 0 && this.#mustCut();
   }
 
   /** Takes the open row back to an earlier `openBytes` and `openCells`. */
@@ -249,6 +249,16 @@ export class CellBatch {
   /** Bytes of the open row's cells. */
   get openBytes(): number {
     return this.#at - this.#openFrom;
+  }
+
+  /** The chunk that the open row lies in, until the next `append`. */
+  get openChunk(): Uint8Array {
+    return this.#chunk.bytes;
+  }
+
+  /** Offset of the open row in `openChunk`. */
+  get openAt(): number {
+    return this.#openFrom;
   }
 
   /** The open row's cells: a view, valid until it is dropped. */

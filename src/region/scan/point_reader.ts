@@ -66,9 +66,9 @@ export class PointReader {
       if (this.#stage === FRESH) {
         store.hashRow();
         const isTaken = store.takeNewest(this.#batch, store.spec, readHigh, readLow, nowMs);
-        if (store.indexing !== null) {
-          this.#indexing = store.indexing;
-          store.indexing = null;
+        if (store.runs?.indexing) {
+          this.#indexing = store.runs.indexing;
+          store.runs.indexing = null;
         }
         if (isTaken) continue;
       }

@@ -2,7 +2,7 @@
  * One family of a point reader. `takeNewest` is the fast path: it looks the row up in each source
  * by its hash. `find` is the slow path: it seeks the row with cursors, for the store scanner.
  */
-import { END, READY, WAIT, u32 } from '../../cell/index.ts';
+import { END, READY, u32 } from '../../cell/index.ts';
 import type {
   CellSource,
   CellView,
@@ -10,19 +10,18 @@ import type {
   SeekKey,
   SourceState,
 } from '../../cell/index.ts';
-import { RowLookup } from '../../hfile/index.ts';
-import type { KeyHash } from '../../hfile/index.ts';
 import { TTL_FOREVER } from '../../model/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
 import type { FileWindow } from '../file_window.ts';
 import { MemstoreCursor } from '../memstore/index.ts';
-import type { StoreFile } from '../store_file.ts';
 import type { CellBatch } from './cell_batch.ts';
 import type { CellTally } from './explain_cells.ts';
 import { sameBytes, sameRowAs } from './keys.ts';
 import type { KeptBytes } from './keys.ts';
 import { MergeSource, mergeOf } from './merge_source.ts';
-import { RunMerge, readsNewest } from './run_merge.ts';
+import { RowRuns } from './row_runs.ts';
+import type { RowRunSources } from './row_runs.ts';
+import { readsNewest } from './run_merge.ts';
 import { StoreScanner } from './store_scanner.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 import type { WarmStore, WarmStores } from './warm_stores.ts';
@@ -39,13 +38,9 @@ export interface PointStoreParts {
   readonly pooled?: PooledStore | null;
 }
 
-interface PooledStore {
-  readonly files: readonly StoreFile[];
-  /** The file cursors were made with it. */
-  readonly hash: KeyHash;
+/** The file cursors were made with its `hash`. */
+interface PooledStore extends RowRunSources {
   readonly warm: WarmStores;
-  /** Shared by all stores of an engine, so that only the last get keeps blocks alive. */
-  readonly lookups: RowLookup[];
 }
 
 export class PointStore implements WarmStore {
@@ -54,8 +49,8 @@ export class PointStore implements WarmStore {
   readonly tally: CellTally | null;
   /** What the current spec reads of it; null for nothing. */
   spec: StoreScanSpec | null = null;
-  /** Set by `takeNewest` when it has begun to index a block. The caller resets it. */
-  indexing: Promise<void> | null = null;
+  /** Null unless the reader is pooled. */
+  readonly runs: RowRuns | null;
   readonly #row: KeptBytes;
   readonly #start: SeekKey;
   readonly #window: FileWindow | null;
@@ -63,7 +58,6 @@ export class PointStore implements WarmStore {
   readonly #all: CellSource;
   readonly #memory: readonly MemstoreCursor[];
   readonly #fileSources: readonly CellSource[];
-  readonly #merge: RunMerge = new RunMerge();
   /** The read under way searches the files; and whether the store is among the warm ones. */
   #isInFiles = false;
   #isWarm = false;
@@ -79,6 +73,7 @@ export class PointStore implements WarmStore {
     this.#pooled = pooled;
     this.#memory = sources.filter((source) => source instanceof MemstoreCursor);
     this.#fileSources = sources.slice(this.#memory.length);
+    this.runs = pooled === null ? null : new RowRuns(this.#memory, pooled, start);
     this.#all = mergeOf(sources, false, tally);
     this.scanner = new StoreScanner(this.#all, row, 'point');
   }
@@ -103,39 +98,12 @@ export class PointStore implements WarmStore {
     readLow: number,
     nowMs: number,
   ): boolean {
-    const pooled = this.#pooled;
-    if (pooled === null || !readsNewest(spec)) return false;
-    const merge = this.#merge;
-    merge.begin(spec, readHigh, readLow, nowMs);
-    merge.clear();
-    return this.#addMemory(pooled.hash) && this.#addFiles(pooled) && merge.copyTo(batch);
-  }
-
-  #addMemory(hash: KeyHash): boolean {
-    const memory = this.#memory;
-    const row = this.#row;
-    for (let i = 0; i < memory.length; i++) {
-      const cursor = memory[i]!;
-      if (cursor.isEmpty || cursor.seekRow(row.buf, 0, row.length, hash.first) === END) continue;
-      if (!cursor.rowIsPlain || !this.#merge.add(cursor)) return false;
-    }
-    return true;
-  }
-
-  #addFiles({ files, hash, lookups }: PooledStore): boolean {
-    let used = 0;
-    for (let i = 0; i < files.length; i++) {
-      const lookup = (lookups[used] ??= new RowLookup());
-      const state = files[i]!.findRow(this.#start, hash, lookup);
-      if (lookup.indexing !== null) {
-        this.indexing = lookup.indexing;
-        lookup.indexing = null;
-      }
-      if (state === END) continue;
-      if (state === WAIT || !this.#merge.add(lookup.run)) return false;
-      used++;
-    }
-    return true;
+    const { runs } = this;
+    if (runs === null || !readsNewest(spec)) return false;
+    const window = this.settings.ttlSeconds === TTL_FOREVER ? null : this.#window;
+    window?.setTimes(this.settings, spec.timeRange, false, nowMs);
+    runs.merge.begin(spec, readHigh, readLow, nowMs);
+    return runs.copyTo(batch, spec, window);
   }
 
   /** Brings the scanner's source to the row's first cell; END if it has none. After WAIT: `load`, then `seek`. */

@@ -57,6 +57,11 @@ export class RunMerge {
     this.#oldestLow = oldest.low;
   }
 
+  /** Runs that have a visible cell left. */
+  get count(): number {
+    return this.#count;
+  }
+
   clear(): void {
     this.#count = 0;
     this.#wanted = 0;
@@ -125,6 +130,7 @@ export class RunMerge {
       return ++this.#skips <= SKIPS_MAX;
     }
     if (cell.tagsLength > 0 || (this.#oldestHigh >= 0 && this.#isExpired(cell))) return false;
+    if (batch.wouldCut) return false;
     batch.appendUncut(cell, cell.words);
     return true;
   }

@@ -8,9 +8,9 @@ import {
   TYPE_PUT,
   WAIT,
   sameWords,
-} from '../cell/index.ts';
-import type { RowRun, SourceState } from '../cell/index.ts';
-import { vlongHigh, vlongLow, vlongSize } from '../codec/index.ts';
+} from '../../cell/index.ts';
+import type { RowRun, SourceState } from '../../cell/index.ts';
+import { vlongHigh, vlongLow, vlongSize } from '../../codec/index.ts';
 
 /** First byte of a vlong that eight follow, as those of every TSO since 1978 do. */
 const VLONG_OF_EIGHT = 0x88;

@@ -6,22 +6,23 @@
  * adds one more block to the row index, so that building the index costs about as much as the
  * searches that were made without it.
  */
-import { END, KEY_AT, READY, ROW_AT, WAIT, u16, wordsOf } from '../cell/index.ts';
-import type { SeekKey, SourceState } from '../cell/index.ts';
-import type { BlockRequest, CacheFile, CachedBlock } from './block_cache.ts';
-import type { CellsShape } from './block_decoding.ts';
-import type { PieceRequest } from './block_outline.ts';
+import { END, KEY_AT, READY, ROW_AT, WAIT, u16, wordsOf } from '../../cell/index.ts';
+import type { SeekKey, SourceState } from '../../cell/index.ts';
+import type { BlockRequest, CacheFile, CachedBlock } from '../block_cache.ts';
+import type { CellsShape } from '../block_decoding.ts';
+import type { PieceRequest } from '../block_outline.ts';
 import { BlockRun, cellEnd } from './block_run.ts';
 import type { CellRange } from './block_run.ts';
-import type { BloomMeta, KeyHash } from './bloom.ts';
-import { PROBE_ABSENT, PROBE_WAIT } from './bloom_probe.ts';
-import type { BloomProbe } from './bloom_probe.ts';
-import { compareShort } from './data_block.ts';
-import type { DataBlock, FileStamp } from './data_block.ts';
-import type { IndexChunk } from './index_chunk.ts';
-import type { Trailer } from './metadata.ts';
-import type { HFileProperties } from './properties.ts';
+import type { BloomMeta, KeyHash } from '../bloom.ts';
+import { PROBE_ABSENT, PROBE_WAIT } from '../bloom_probe.ts';
+import type { BloomProbe } from '../bloom_probe.ts';
+import { compareShort } from '../data_block.ts';
+import type { DataBlock, FileStamp } from '../data_block.ts';
+import type { IndexChunk } from '../index_chunk.ts';
+import type { Trailer } from '../metadata.ts';
+import type { HFileProperties } from '../properties.ts';
 import { RowIndex } from './row_index.ts';
+import type { RowIndexBudget } from './row_index_budget.ts';
 
 /** Searches that cost as much as reading and indexing one block. */
 const SEARCHES_PER_BLOCK = 64;
@@ -45,6 +46,11 @@ export interface SearchedFile {
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
   readPieceNow(request: PieceRequest, bytes: Uint8Array): boolean;
   noteRowRead(block: DataBlock): void;
+}
+
+/** Rules rows out before a search. */
+export interface KeyRange {
+  mayHoldRow(row: Uint8Array, rowAt: number, rowLength: number): boolean;
 }
 
 /** Scratch space for one `find`. The run's cells are valid until the lookup is used again. */
@@ -77,6 +83,8 @@ interface Level {
 /** One for each open file. */
 export class RowFinder {
   readonly #reader: SearchedFile;
+  readonly #stamp: FileStamp | null;
+  readonly #budget: RowIndexBudget;
   #index: RowIndex | null = null;
   #searches = 0;
   /** The path to the next block to offer to the index. Empty when there is none left. */
@@ -85,6 +93,19 @@ export class RowFinder {
 
   constructor(reader: SearchedFile) {
     this.#reader = reader;
+    this.#stamp = reader.stamp;
+    this.#budget = reader.cached.indexes;
+  }
+
+  /** As `RowIndex#qualifiers`. */
+  get qualifiers(): readonly Uint8Array[] | null {
+    return this.#index?.qualifiers ?? null;
+  }
+
+  /** As `RowIndex#prefetch`. */
+  prefetch(hash: number): number {
+    const index = this.#index;
+    return index === null || index.isDropped ? 0 : index.prefetch(hash);
   }
 
   /**
@@ -92,16 +113,16 @@ export class RowFinder {
    * and WAIT if a cursor must read it: it needs a block from the disk, or it spans blocks.
    * `key` is the start of the row. Throws IoException and CorruptionException.
    */
-  find(key: SeekKey, hash: KeyHash, lookup: RowLookup): SourceState {
+  find(key: SeekKey, hash: KeyHash, lookup: RowLookup, range: KeyRange): SourceState {
     const index = this.#index;
     let state: SourceState = END;
     if (index !== null && !index.isDropped) {
-      const { cached, stamp } = this.#reader;
-      state = index.find(key, hash.first, lookup.run, stamp);
+      state = index.find(key, hash.first, lookup.run, this.#stamp);
       const isKnown = state === READY || (state === END && index.isComplete);
-      cached.indexes.use(index, isKnown);
+      this.#budget.use(index, isKnown);
       if (isKnown) return state;
-    } else this.#reader.cached.indexes.use(null, false);
+    } else this.#budget.use(null, false);
+    if (!range.mayHoldRow(key.row, key.rowAt, key.rowLength)) return END;
     return this.#search(key, hash, lookup, state === WAIT);
   }
 

@@ -9,13 +9,14 @@
  *     1   offset of the row's first cell in the block; EDGE for a block's first and last row,
  *         which may have cells in a neighbouring block
  */
-import { END, KEY_AT, READY, ROW_AT, WAIT } from '../cell/index.ts';
-import type { SeekKey, SourceState } from '../cell/index.ts';
-import type { BlockHandle } from './block_cache.ts';
+import { END, KEY_AT, READY, ROW_AT, WAIT } from '../../cell/index.ts';
+import type { SeekKey, SourceState } from '../../cell/index.ts';
+import type { BlockHandle } from '../block_cache.ts';
 import { cellEnd, sameRowAt } from './block_run.ts';
 import type { BlockRun } from './block_run.ts';
-import type { DataBlock, FileStamp } from './data_block.ts';
-import { murmur } from './hashes.ts';
+import { ColumnSet } from './column_set.ts';
+import type { DataBlock, FileStamp } from '../data_block.ts';
+import { murmur } from '../hashes.ts';
 import type { IndexMemory } from './row_index_budget.ts';
 
 const TAG_BITS = 12;
@@ -45,6 +46,7 @@ export class RowIndex implements IndexMemory {
   readonly #numbers = new Map<number, number>();
   /** The blocks in the cache, by number. */
   readonly #handles: (BlockHandle | null)[] = [null];
+  readonly #columns: ColumnSet = new ColumnSet();
   #hasLeftOut = false;
 
   /** The counts size the table. If they are too low, lookups are slower but still correct. */
@@ -86,6 +88,16 @@ export class RowIndex implements IndexMemory {
     return END;
   }
 
+  /** Reads the hash's own slot, so that the cache misses of several files overlap. Returns any number. */
+  prefetch(hash: number): number {
+    return this.#table[this.#homeOf(hash)]!;
+  }
+
+  /** The qualifiers of all puts of the file, in byte order; null if they are many or not known yet. */
+  get qualifiers(): readonly Uint8Array[] | null {
+    return this.isComplete ? this.#columns.qualifiers : null;
+  }
+
   /** Returns whether the block at this offset of the file was added. */
   has(offset: number): boolean {
     return this.#numbers.has(offset);
@@ -116,8 +128,11 @@ export class RowIndex implements IndexMemory {
   #addRows(block: DataBlock, number: number): void {
     const { bytes, words, end } = block;
     for (let at = 0; at < end;) {
-      let next = cellEnd(block, at);
-      while (next < end && sameRowAt(words, at, next)) next = cellEnd(block, next);
+      let next = at;
+      do {
+        this.#columns.add(block, next);
+        next = cellEnd(block, next);
+      } while (next < end && sameRowAt(words, at, next));
       const hash = murmur(bytes, at + ROW_AT, words.getUint16(at + KEY_AT), 0);
       this.#insert(hash, number, at === 0 || next === end ? EDGE : at);
       at = next;

@@ -1,0 +1,167 @@
+/**
+ * The fast path of a get in one store: looks the row up by its hash in each source, newest first,
+ * and merges the runs that it finds.
+ *
+ * An overwritten row is mostly whole in its newest source. If that has every column that the older
+ * files could give, with timestamps above all of theirs, those files are not asked: their puts
+ * would lose, and their delete markers cannot reach that high.
+ */
+import { END, WAIT, compareBytes, u16, u32 } from '../../cell/index.ts';
+import type { SeekKey } from '../../cell/index.ts';
+import { RowLookup } from '../../hfile/index.ts';
+import type { KeyHash } from '../../hfile/index.ts';
+import { PACKED_CELL_HEADER } from '../../model/index.ts';
+import type { FileWindow } from '../file_window.ts';
+import type { MemstoreCursor } from '../memstore/index.ts';
+import type { StoreFile } from '../store_file.ts';
+import type { CellBatch } from './cell_batch.ts';
+import { sameBytes } from './keys.ts';
+import { RunMerge } from './run_merge.ts';
+import type { StoreScanSpec } from './store_matcher.ts';
+
+/** After this many rows in a row that older files had to complete, few are tested. */
+const FAILURES_MAX = 8;
+const RETRY_ROWS = 16;
+
+export interface RowRunSources {
+  /** Newest first. */
+  readonly files: readonly StoreFile[];
+  /** Of the row that is read. */
+  readonly hash: KeyHash;
+  /** Shared by all stores of an engine, so that only the last get keeps blocks alive. */
+  readonly lookups: RowLookup[];
+}
+
+export class RowRuns {
+  /** Set when a read has begun to index a block. The caller resets it. */
+  indexing: Promise<void> | null = null;
+  readonly merge: RunMerge = new RunMerge();
+  readonly #memory: readonly MemstoreCursor[];
+  readonly #files: readonly StoreFile[];
+  readonly #hash: KeyHash;
+  readonly #lookups: RowLookup[];
+  readonly #start: SeekKey;
+  /** By file: the newest timestamp and, once known, the qualifiers of it and all older files. */
+  readonly #newestFrom: number[] = [];
+  readonly #qualifiersFrom: (readonly Uint8Array[] | null)[];
+  /** The next file to ask, and the lookups that hold a run. */
+  #fileAt = 0;
+  #used = 0;
+  #failures = 0;
+  /** Only written, so that the compiler keeps the reads of `prefetch`. */
+  prefetched = 0;
+
+  /** `start` is the reader's: the start of the row that is read. */
+  constructor(memory: readonly MemstoreCursor[], sources: RowRunSources, start: SeekKey) {
+    this.#memory = memory;
+    this.#files = sources.files;
+    this.#hash = sources.hash;
+    this.#lookups = sources.lookups;
+    this.#start = start;
+    this.#qualifiersFrom = sources.files.map(() => null);
+    for (const { info } of sources.files.toReversed()) {
+      const newest = info.maxTimestampHigh * 2 ** 32 + info.maxTimestampLow;
+      this.#newestFrom.unshift(Math.max(newest, this.#newestFrom[0] ?? 0));
+    }
+  }
+
+  /**
+   * Appends the row's cells to the batch, by a spec that `merge` has begun. `window` rules out
+   * expired files. Returns false, with the batch as it was, if the row needs the slow path.
+   */
+  copyTo(batch: CellBatch, spec: StoreScanSpec, window: FileWindow | null): boolean {
+    const files = this.#files;
+    const { merge } = this;
+    for (let i = 0; i < files.length; i++) {
+      this.prefetched ^= files[i]!.reader?.rows.prefetch(this.#hash.first) ?? 0;
+    }
+    if (!this.#addMemory() || !this.#addFiles(window, 1)) return false;
+    if (this.#fileAt === files.length) return merge.copyTo(batch);
+    const wanted = spec.qualifiers ?? this.#qualifiersOf(this.#fileAt);
+    const isTested = this.#failures < FAILURES_MAX || this.#failures % RETRY_ROWS === 0;
+    this.#failures++;
+    if (wanted !== null && isTested) {
+      const { openBytes, openCells } = batch;
+      if (!merge.copyTo(batch)) return false;
+      if (covers(batch, openBytes, wanted, this.#newestFrom[this.#fileAt]!)) {
+        this.#failures = 0;
+        return true;
+      }
+      batch.truncateRow(openBytes, openCells);
+      if (!this.#addMemory()) return false;
+    }
+    return this.#addFiles(window, Infinity) && merge.copyTo(batch);
+  }
+
+  /** Begins the row with the runs of the memstores. Returns false to give up. */
+  #addMemory(): boolean {
+    const memory = this.#memory;
+    const { row, rowAt, rowLength } = this.#start;
+    this.merge.clear();
+    this.#fileAt = this.#used = 0;
+    for (let i = 0; i < memory.length; i++) {
+      const cursor = memory[i]!;
+      if (cursor.isEmpty || cursor.seekRow(row, rowAt, rowLength, this.#hash.first) === END) continue;
+      if (!cursor.rowIsPlain || !this.merge.add(cursor)) return false;
+    }
+    return true;
+  }
+
+  /** Asks further files until the merge has `runsMax` runs. Returns false to give up. */
+  #addFiles(window: FileWindow | null, runsMax: number): boolean {
+    const files = this.#files;
+    while (this.#fileAt < files.length && this.merge.count < runsMax) {
+      const file = files[this.#fileAt++]!;
+      if (window !== null && window.refusesTimes(file.info) !== null) continue;
+      const lookup = (this.#lookups[this.#used] ??= new RowLookup());
+      const state = file.findRow(this.#start, this.#hash, lookup);
+      if (lookup.indexing !== null) {
+        this.indexing = lookup.indexing;
+        lookup.indexing = null;
+      }
+      if (state === END) continue;
+      if (state === WAIT || !this.merge.add(lookup.run)) return false;
+      this.#used++;
+    }
+    return true;
+  }
+
+  /** Returns the qualifiers of the files from `index` on, in byte order; null if they are not known. */
+  #qualifiersOf(index: number): readonly Uint8Array[] | null {
+    if (index === this.#files.length) return [];
+    const known = this.#qualifiersFrom[index];
+    if (known) return known;
+    const own = this.#files[index]!.reader?.rows.qualifiers ?? null;
+    const older = own === null ? null : this.#qualifiersOf(index + 1);
+    if (own === null || older === null) return null;
+    const all = [...own, ...older].sort(compareBytes);
+    const distinct = all.filter((one, i) => i === 0 || compareBytes(one, all[i - 1]!) !== 0);
+    return (this.#qualifiersFrom[index] = distinct);
+  }
+}
+
+/**
+ * Returns whether the open row, from byte `from` on, has each of these columns, and only
+ * timestamps above `newest`. Rounding of timestamps beyond 2^53 can only make it return false.
+ */
+function covers(
+  batch: CellBatch,
+  from: number,
+  qualifiers: readonly Uint8Array[],
+  newest: number,
+): boolean {
+  const { openChunk: buf, openAt, openBytes } = batch;
+  let found = 0;
+  for (let at = openAt + from; at < openAt + openBytes;) {
+    const cellAt = at + PACKED_CELL_HEADER;
+    const familyAt = cellAt + 11 + u16(buf, cellAt + 8);
+    const qualifierAt = familyAt + buf[familyAt - 1]!;
+    const timestampAt = cellAt + u32(buf, cellAt) - 1;
+    if (u32(buf, timestampAt) * 2 ** 32 + u32(buf, timestampAt + 4) <= newest) return false;
+    const wanted = qualifiers[found];
+    const length = timestampAt - qualifierAt;
+    if (wanted?.length === length && sameBytes(buf, qualifierAt, wanted, 0, length)) found++;
+    at = cellAt + u32(buf, at);
+  }
+  return found === qualifiers.length;
+}
