@@ -24,11 +24,11 @@ const cellsOf = (i: number): PlainCell[] =>
 
 test.each([
   ['holds the file', 1 << 24],
-  ['evicts blocks', 100_000],
+  ['evicts blocks', 60_000],
 ])('a finder returns whole rows or WAIT, with a cache that %s', async (_, cacheBytes) => {
   const { fs } = memoryEnv();
   const layout = { blockSizeBytes: 2048, indexChunkBytes: 256, indexEntriesMin: 2 };
-  const writer = await HFileWriter.create(fs, '/f', { createdMs: 1, ...layout });
+  const writer = await HFileWriter.create(fs, '/f', { createdMs: 1, bloomType: 'ROW', ...layout });
   for (let i = 0; i < ROWS; i++) {
     for (const cell of cellsOf(i)) if (writer.append(viewOf(cell))) await writer.drain();
   }

@@ -53,12 +53,8 @@ export function withFiles(
     const made = files.make(records, store.settings, region);
     // A compaction's output takes the place of its newest input. Other files are the newest.
     const at = store.files.findIndex((file) => !isKept(file));
-    const hasSameFiles = at < 0 && made.files.length === 0;
     return store.with({
-      // The row cache goes by the identity of this list.
-      files: hasSameFiles
-        ? store.files
-        : store.files.filter(isKept).toSpliced(Math.max(at, 0), 0, ...made.files),
+      files: store.files.filter(isKept).toSpliced(Math.max(at, 0), 0, ...made.files),
       history: [...made.history, ...store.history.filter(({ file }) => isKept(file))],
     });
   };

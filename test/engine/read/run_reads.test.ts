@@ -74,6 +74,38 @@ test.each<[string, OpenOptions, object]>([
   }
 });
 
+test('a newer source hides older files only if it has all their columns at later times', async () => {
+  const store = await openStore({}, {});
+  const table = store.table('t');
+  await table.put('whole', { 'f:a': 'old', 'f:b': 'old' }, { ts: 5 });
+  await table.put('part', { 'f:a': 'old', 'f:b': 'old' }, { ts: 5 });
+  await table.put('early', { 'f:a': 'old', 'f:b': 'old' }, { ts: 5 });
+  await table.delete('marked', { ts: 5 });
+  await store.admin.flush('t');
+  // Searches for an absent row complete the file's row index, which then knows its columns.
+  for (let i = 0; i < 200; i++) await table.get('f');
+  await table.put('whole', { 'f:a': 'new', 'f:b': 'new' }, { ts: 6 });
+  await table.put('part', { 'f:a': 'new', 'f:c': 'new' }, { ts: 6 });
+  await table.put('early', { 'f:a': 'new', 'f:b': 'new' }, { ts: 4 });
+  await table.put('marked', { 'f:a': 'new', 'f:b': 'new' }, { ts: 6 });
+  await table.put('marked', { 'f:c': 'hidden' }, { ts: 5 });
+  const results = await table.getMany(['whole', 'part', 'early', 'marked']);
+  expect(results.map((result) => result?.toObject())).toEqual([
+    { 'f:a': 'new', 'f:b': 'new' },
+    { 'f:a': 'new', 'f:b': 'old', 'f:c': 'new' },
+    { 'f:a': 'old', 'f:b': 'old' },
+    { 'f:a': 'new', 'f:b': 'new' },
+  ]);
+});
+
+test('value returns the newest version, in whatever order columns are asked for', async () => {
+  const table = (await openStore({}, {})).table('t');
+  for (const ts of [1, 2]) await table.put('r', { 'f:a': `a${ts}`, 'f:b': `b${ts}` }, { ts });
+  const result = (await table.get('r', { versions: 2 }))!;
+  const texts = ['a', 'a', 'b', 'b', 'c', 'b', 'a'].map((name) => result.text(`f:${name}`));
+  expect(texts).toEqual(['a2', 'a2', 'b2', 'b2', null, 'b2', 'a2']);
+});
+
 test.each<[object, number]>([
   [{ BLOCKSIZE: 1024 }, 0],
   [{ BLOCKSIZE: 1024, COMPRESSION: 'SNAPPY', BLOOMFILTER: 'ROWCOL' }, 20_000],
