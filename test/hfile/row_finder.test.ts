@@ -1,12 +1,13 @@
 /** Rows found by the row index and by search, against the cells that were written. */
 import { expect, test } from 'vitest';
-import { END, READY, WAIT } from '../../src/cell/index.ts';
+import { END, NO_BYTES, READY, WAIT } from '../../src/cell/index.ts';
 import { BlockCache, HFileReader, HFileWriter, KeyHash, RowLookup } from '../../src/hfile/index.ts';
 import { RowIndexBudget } from '../../src/hfile/rows/row_index_budget.ts';
 import { memoryEnv, seeded } from '../../src/io/index.ts';
 import { keyOf, plainOf, settle, viewOf, type PlainCell } from './support.ts';
 
 const ROWS = 1200;
+const WHOLE_FILE = { info: { fromRow: NO_BYTES, toRow: NO_BYTES }, mayHoldRow: () => true };
 const rowOf = (i: number): string => `r${String(i).padStart(4, '0')}`;
 
 /** The even rows have one to four cells. */
@@ -42,7 +43,7 @@ test.each([
   const find = async (i: number): Promise<number> => {
     const key = keyOf(rowOf(i));
     hash.set(key.row, key.rowAt, key.rowLength);
-    const state = reader.rows.find(key, hash, lookup, { mayHoldRow: () => true });
+    const state = reader.rows.find(key, hash, lookup, WHOLE_FILE);
     const found: PlainCell[] = [];
     for (let at = state; at === READY; at = lookup.run.next()) found.push(plainOf(lookup.run.cell));
     if (state !== WAIT) expect(found).toEqual(cellsOf(i));

@@ -12,12 +12,14 @@ import type { ReadableRegion } from '../state/past_tables.ts';
 export type RowReader = KeptReader<PointReader>;
 
 export class RowReaders {
-  readonly #kept = new KeptReaders<RegionVersion, PointReader>((version) =>
-    openPointReader(
-      version.stores.map((store) => this.#pooledStoreOf(store)),
-      Infinity,
-    ),
-  );
+  readonly #kept = new KeptReaders<RegionVersion, PointReader>((version) => {
+    const hash = new KeyHash();
+    const stores = version.stores.map((store) => ({
+      ...pointStoreOf(store, { ...POINTS_NOW, hash }),
+      pooled: this.#pooledOf(store, hash),
+    }));
+    return openPointReader(stores, Infinity);
+  });
   readonly #warm: WarmStores = new WarmStores();
   readonly #lookups: RowLookup[] = [];
 
@@ -59,17 +61,12 @@ export class RowReaders {
 
   /** Opens a family for read-modify-write. It has no window, because that must meet every marker. */
   wholeStoreOf(store: Store): PointStoreParts {
-    const pooled = this.#pooledOf(store);
+    const pooled = this.#pooledOf(store, new KeyHash());
     const sources = store.sources({ ...POINTS_NOW, hash: pooled.hash });
     return { settings: store.settings, sources, pooled };
   }
 
-  #pooledStoreOf(store: Store): PointStoreParts {
-    const pooled = this.#pooledOf(store);
-    return { ...pointStoreOf(store, { ...POINTS_NOW, hash: pooled.hash }), pooled };
-  }
-
-  #pooledOf({ files }: Store): NonNullable<PointStoreParts['pooled']> {
-    return { files, hash: new KeyHash(), warm: this.#warm, lookups: this.#lookups };
+  #pooledOf({ files }: Store, hash: KeyHash): NonNullable<PointStoreParts['pooled']> {
+    return { files, hash, warm: this.#warm, lookups: this.#lookups };
   }
 }

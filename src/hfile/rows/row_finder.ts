@@ -48,8 +48,11 @@ export interface SearchedFile {
   noteRowRead(block: DataBlock): void;
 }
 
-/** Rules rows out before a search. */
+/** The rows that a finder is asked for: the same in every call. */
 export interface KeyRange {
+  /** The part of the file that counts after a split; empty bounds are open. No other block is indexed. */
+  readonly info: { readonly fromRow: Uint8Array; readonly toRow: Uint8Array };
+  /** Rules rows out before a search. */
   mayHoldRow(row: Uint8Array, rowAt: number, rowLength: number): boolean;
 }
 
@@ -123,6 +126,7 @@ export class RowFinder {
       if (isKnown) return state;
     } else this.#budget.use(null, false);
     if (!range.mayHoldRow(key.row, key.rowAt, key.rowLength)) return END;
+    this.#countSearch(lookup, range);
     return this.#search(key, hash, lookup, state === WAIT);
   }
 
@@ -139,7 +143,6 @@ export class RowFinder {
 
   #search(key: SeekKey, hash: KeyHash, lookup: RowLookup, isLikely: boolean): SourceState {
     const reader = this.#reader;
-    this.#countSearch(lookup);
     if (!isLikely) {
       const answer = reader.probe.mightContainRow(key.row, key.rowAt, key.rowLength, hash);
       if (answer === PROBE_ABSENT) return END;
@@ -188,13 +191,13 @@ export class RowFinder {
     return READY;
   }
 
-  #countSearch(lookup: RowLookup): void {
+  #countSearch(lookup: RowLookup, range: KeyRange): void {
     const count = this.#searches++;
     if (this.#index?.isDropped === true) this.#index = null;
     if (this.#index === null) {
       if (count % SEARCHES_PER_REQUEST === 0) this.#makeIndex();
     } else if (count % SEARCHES_PER_BLOCK === 0 && this.#sweep.length > 0) {
-      lookup.indexing = this.#indexing ??= this.#indexNext(this.#index, this.#sweep);
+      lookup.indexing = this.#indexing ??= this.#indexNext(this.#index, this.#sweep, range);
     }
   }
 
@@ -209,9 +212,9 @@ export class RowFinder {
     this.#sweep = [{ chunk: root, next: 0 }];
   }
 
-  async #indexNext(index: RowIndex, sweep: Level[]): Promise<void> {
+  async #indexNext(index: RowIndex, sweep: Level[], range: KeyRange): Promise<void> {
     try {
-      await this.#sweepOn(index, sweep);
+      await this.#sweepOn(index, sweep, range);
     } catch {
       // The index stays incomplete. The get that needs the unreadable block reports the error.
       sweep.length = 0;
@@ -220,7 +223,7 @@ export class RowFinder {
   }
 
   /** Adds the next block that the index lacks, or finishes the index. */
-  async #sweepOn(index: RowIndex, sweep: Level[]): Promise<void> {
+  async #sweepOn(index: RowIndex, sweep: Level[], range: KeyRange): Promise<void> {
     const reader = this.#reader;
     for (let level = sweep.at(-1); level !== undefined; level = sweep.at(-1)) {
       const { count, offsets, sizes } = level.chunk.entries;
@@ -228,8 +231,10 @@ export class RowFinder {
         sweep.pop();
         continue;
       }
-      const offset = offsets[level.next]!;
-      const sizeOnDisk = sizes[level.next++]!;
+      const entry = level.next++;
+      if (liesOutside(level.chunk, entry, range)) continue;
+      const offset = offsets[entry]!;
+      const sizeOnDisk = sizes[entry]!;
       const kind = sweep.length === reader.indexLevels ? 'data' : 'index';
       if (kind === 'data' && index.has(offset)) continue;
       const block = await this.#fetch({ kind, offset, sizeOnDisk });
@@ -249,11 +254,28 @@ export class RowFinder {
 }
 
 /** Returns whether the block of this entry may have cells of the key's row, or of an earlier one. */
-function reaches({ entries }: IndexChunk, entry: number, key: SeekKey): boolean {
-  if (entry >= entries.count) return false;
-  const { keys } = entries;
+function reaches(chunk: IndexChunk, entry: number, key: SeekKey): boolean {
+  return entry < chunk.entries.count && compareEntry(chunk, entry, key.row, key.rowAt, key.rowLength) <= 0;
+}
+
+/** Returns whether the blocks of this entry have no row of the range. */
+function liesOutside(chunk: IndexChunk, entry: number, { info }: KeyRange): boolean {
+  const { fromRow, toRow } = info;
+  if (toRow.length > 0 && compareEntry(chunk, entry, toRow, 0, toRow.length) >= 0) return true;
+  const next = entry + 1;
+  return next < chunk.entries.count && compareEntry(chunk, next, fromRow, 0, fromRow.length) < 0;
+}
+
+/** Orders the row of an index key against another row. */
+function compareEntry(
+  { entries }: IndexChunk,
+  entry: number,
+  row: Uint8Array,
+  rowAt: number,
+  rowLength: number,
+): number {
   const at = entries.keysAt[entry]!;
-  return compareShort(keys, at + 2, u16(keys, at), key.row, key.rowAt, key.rowLength) <= 0;
+  return compareShort(entries.keys, at + 2, u16(entries.keys, at), row, rowAt, rowLength);
 }
 
 function compareRow({ bytes, words }: CellRange, at: number, key: SeekKey): number {

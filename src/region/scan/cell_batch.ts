@@ -29,9 +29,6 @@ const CHUNK_SIZE_REUSED = 256 * 1024;
 const ROW_BYTES_MAX: number = 1024 * 1024 * 1024;
 const NO_LIMIT: number = Infinity;
 const SPAN_FIELDS = 5;
-const NO_SPANS: Int32Array = new Int32Array(0);
-const SPANS_MIN = 8;
-const SPANS_WANTED_MAX = 128;
 
 /** When a scanner stops filling a batch. Reached limits never lose cells: the next step goes on behind them. */
 export interface BatchLimits {
@@ -99,7 +96,7 @@ export class CellBatch {
   /** Of `#chunk` among them; -1 while it has no finished result. */
   #chunkIndex = -1;
   /** SPAN_FIELDS numbers a result: index of its chunk, from, to, cells, partial. */
-  #spans: Int32Array = NO_SPANS;
+  readonly #spans: number[] = [];
   #resultsMax = NO_LIMIT;
   #bytesMax = NO_LIMIT;
   /** Charged for each cell beyond the bytes that it takes here. */
@@ -214,7 +211,6 @@ export class CellBatch {
     if (this.#at - this.#openFrom > this.rowBytesMax) this.#checkOpenRow();
     if (this.#chunkIndex < 0) this.#chunkIndex = this.#chunks.push(this.#chunk) - 1;
     const at = this.size * SPAN_FIELDS;
-    if (at === this.#spans.length) this.#growSpans();
     const spans = this.#spans;
     spans[at] = this.#chunkIndex;
     spans[at + 1] = this.#openFrom;
@@ -385,15 +381,6 @@ export class CellBatch {
     }
   }
 
-  #growSpans(): void {
-    // A step that says how many results it wants mostly gets them.
-    const wanted = this.#resultsMax <= SPANS_WANTED_MAX ? this.#resultsMax : SPANS_MIN;
-    const count = Math.max(SPANS_MIN, wanted, (2 * this.#spans.length) / SPAN_FIELDS);
-    const grown = new Int32Array(count * SPAN_FIELDS);
-    grown.set(this.#spans);
-    this.#spans = grown;
-  }
-
   /** HBase counts a cell as a block has it, whatever the layout is here. */
   #checkOpenRow(): void {
     const size = this.openBytes - this.openCells * (this.#header - BLOCK_CELL_HEADER);
@@ -413,8 +400,9 @@ export class CellBatch {
     const open = this.#at - this.#openFrom;
     if (open + need > ROW_BYTES_MAX) this.#refuseOpenRow(ROW_BYTES_MAX);
     this.#checkOpenRow();
-    // A step that says how many results it wants mostly gets them, each about as large as this one.
-    const expected = this.#resultsMax === NO_LIMIT ? 0 : need * (this.#resultsMax - this.size);
+    // A step that says how many results it wants mostly gets them, each about as large as those before.
+    const resultBytes = this.size === 0 ? need : Math.ceil(this.bytes / this.size);
+    const expected = this.#resultsMax === NO_LIMIT ? 0 : resultBytes * (this.#resultsMax - this.size);
     const doubled = Math.max(CHUNK_SIZE_MIN, this.#chunkSize * 2, expected);
     // A row that outgrows its chunk gets twice the room each time.
     const size = Math.max(

@@ -64,7 +64,6 @@ export class PointReader {
       const store = stores[this.#storeAt]!;
       if (store.spec === null) continue;
       if (this.#stage === FRESH) {
-        store.hashRow();
         const isTaken = store.takeNewest(this.#batch, store.spec, readHigh, readLow, nowMs);
         if (store.runs?.indexing) {
           this.#indexing = store.runs.indexing;
@@ -167,6 +166,7 @@ export class PointReader {
     this.#storeAt = 0;
     this.#row.set(row, 0, row.length);
     this.#target.toRow(this.#row.buf, 0, row.length);
+    this.#stores[0]?.hashRow();
     this.#batch.dropRow();
   }
 

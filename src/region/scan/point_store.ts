@@ -82,7 +82,7 @@ export class PointStore implements WarmStore {
     return this.#fileSources.length;
   }
 
-  /** Hashes the reader's row. Call it first in each read. */
+  /** Hashes the reader's row, for all its stores: they share one hash. Call it first in each read. */
   hashRow(): void {
     this.#pooled?.hash.set(this.#row.buf, 0, this.#row.length);
   }

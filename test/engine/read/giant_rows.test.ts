@@ -9,11 +9,11 @@ const GIB = 1024 * 1024 * 1024;
 
 /** The second cell that is collected from now on claims a gibibyte. */
 function swellSecondCell(): void {
-  const spy = vi.spyOn(CellBatch.prototype, 'append');
-  spy.mockImplementationOnce(() => false);
+  const spy = vi.spyOn(CellBatch.prototype, 'appendUncut');
+  spy.mockImplementationOnce(() => undefined);
   spy.mockImplementationOnce(function (this: CellBatch) {
     spy.mockRestore();
-    return this.append(Object.assign(new PackedCell(), { length: GIB }));
+    this.appendUncut(Object.assign(new PackedCell(), { length: GIB }), null);
   });
 }
 

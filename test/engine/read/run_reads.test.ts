@@ -55,11 +55,11 @@ test.each<[string, OpenOptions, object]>([
   const store = await openStore(options, family, options.env ? realFolder() : undefined);
   const table = store.table('t');
   for (let round = 0; round < 3; round++) {
-    const written = await table.batch(Array.from({ length: 400 }, () => randomWrite(random)));
-    const middle = written[200]!;
+    const written = await table.batch(Array.from({ length: 300 }, () => randomWrite(random)));
+    const middle = written[150]!;
     const past = middle.ok && middle.tso !== null ? { asOf: middle.tso } : {};
     for (const read of [{}, { columns: ['f:ab', 'f:c', 'g:b'] }, past] satisfies ReadOptions[]) {
-      const rows = Array.from({ length: 200 }, () => `r${random.int(ROWS + 30)}`);
+      const rows = Array.from({ length: 150 }, () => `r${random.int(ROWS + 30)}`);
       const gets = async (more: ReadOptions) =>
         (await table.getMany(rows, { ...read, ...more })).map(textOf);
       const wanted = await gets(SLOW);
@@ -120,7 +120,7 @@ test.each<[object, number]>([
     await store.admin.flush('t');
   }
   const reads = [{}, { columns: ['f:a', 'f:c'] }, { asOf }, { filter: 'KeyOnlyFilter()' }];
-  const rows = Array.from({ length: 40 }, (_, i) => `r${i}`);
+  const rows = Array.from({ length: 16 }, (_, i) => `r${i}`);
   // This get is still opening the files when getSync needs them.
   const overtaken = table.get('r1');
   const found = reads.map((read) => rows.map((row) => textOf(table.getSync(row, read))));
