@@ -153,7 +153,12 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     durability,
     memstoreBytes,
     regionMemstoreBytes: bytesOf('regionMemstoreBytes', options.regionMemstoreBytes, memstoreBytes),
-    blockCacheBytes: countOf('blockCacheBytes', options.blockCacheBytes, cacheBytesFor(memoryBytes), 0),
+    blockCacheBytes: countOf(
+      'blockCacheBytes',
+      options.blockCacheBytes,
+      cacheBytesFor(memoryBytes),
+      0,
+    ),
     logBytesMax: countOf('logBytesMax', options.logBytesMax, 256 * MEBIBYTE, MEBIBYTE),
     compactionBytesPerSecond: countOf(
       'compactionBytesPerSecond',

@@ -78,7 +78,8 @@ export async function readParts(handle: FileHandle, options: HFileReaderOptions)
   }
   const codec = await (options.codecs ?? new Codecs()).load(compression);
   const size = sectionSizeOf(file, trailer);
-  const section = sectionIn(tail, size) ?? (await readFully(handle, trailer.loadOnOpenOffset, size));
+  const section =
+    sectionIn(tail, size) ?? (await readFully(handle, trailer.loadOnOpenOffset, size));
   return decodeParts(file, { trailer, compression, codec, section }, options);
 }
 
@@ -101,7 +102,11 @@ function sectionSizeOf({ handle, sizeBytes }: SizedFile, trailer: Trailer): numb
   const trailerOffset = sizeBytes - TRAILER_SIZE;
   const size = trailerOffset - trailer.loadOnOpenOffset;
   if (size <= LOAD_ON_OPEN_SIZE_MAX) return size;
-  throw new CorruptionException('the load-on-open section is too large', handle.path, trailerOffset);
+  throw new CorruptionException(
+    'the load-on-open section is too large',
+    handle.path,
+    trailerOffset,
+  );
 }
 
 /** Returns a copy, because index and file info are views of it for as long as the file is open. */
@@ -253,7 +258,11 @@ export function fillSync<T extends Uint8Array>(handle: FileHandle, buf: T, offse
 }
 
 /** Fills `buf` and returns it. Throws CorruptionException at the end of the file. */
-export async function fill<T extends Uint8Array>(handle: FileHandle, buf: T, offset: number): Promise<T> {
+export async function fill<T extends Uint8Array>(
+  handle: FileHandle,
+  buf: T,
+  offset: number,
+): Promise<T> {
   const count = await handle.read(buf, offset);
   if (count !== buf.length) throw endsEarly(handle.path, offset);
   return buf;
@@ -261,4 +270,3 @@ export async function fill<T extends Uint8Array>(handle: FileHandle, buf: T, off
 
 const endsEarly = (path: string, offset: number): CorruptionException =>
   new CorruptionException('the file ends early', path, offset);
-

@@ -45,7 +45,15 @@ import type { IndexEntries } from './index_chunk.ts';
 import { readProperties } from './properties.ts';
 import type { HFileProperties } from './properties.ts';
 import { RowFinder } from './rows/row_finder.ts';
-import { fill, fillSync, ownCopyOf, readFully, readFullySync, readParts, readPartsSync } from './open_file.ts';
+import {
+  fill,
+  fillSync,
+  ownCopyOf,
+  readFully,
+  readFullySync,
+  readParts,
+  readPartsSync,
+} from './open_file.ts';
 import type { HFileReaderOptions, Parts } from './open_file.ts';
 import type { FileInfo, Trailer } from './metadata.ts';
 

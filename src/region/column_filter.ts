@@ -66,7 +66,12 @@ export class ColumnFilter {
   }
 
   /** Instead of `load`: the same question is answered with PROBE_MAYBE. */
-  giveUp(row: Uint8Array, rowAt: number, rowLength: number, qualifiers: readonly Uint8Array[]): void {
+  giveUp(
+    row: Uint8Array,
+    rowAt: number,
+    rowLength: number,
+    qualifiers: readonly Uint8Array[],
+  ): void {
     this.#answer = PROBE_MAYBE;
     this.#row = Uint8Array.prototype.slice.call(row, rowAt, rowAt + rowLength);
     this.#qualifiers = qualifiers;

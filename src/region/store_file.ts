@@ -3,7 +3,14 @@
  * data), ruled out without opening by key range, time range or Bloom filter, kept on the disk while a reader holds it.
  */
 import { CellFields, END, READY, WAIT, compareRanges } from '../cell/index.ts';
-import type { CellSource, CellView, NewestTimestamp, RunSink, SeekKey, SourceState } from '../cell/index.ts';
+import type {
+  CellSource,
+  CellView,
+  NewestTimestamp,
+  RunSink,
+  SeekKey,
+  SourceState,
+} from '../cell/index.ts';
 import { CorruptionException, FileNotFoundException, IoException, invariant } from '../io/index.ts';
 import type { FileSystem } from '../io/index.ts';
 import { HFileReader, PROBE_ABSENT, PROBE_WAIT, WatchedFile } from '../hfile/index.ts';
@@ -99,7 +106,12 @@ export class StoreFile {
     // A whole file's row index makes the test of the key range unnecessary.
     const needsRange = reader === null || this.#isPart;
     if (needsRange && !this.mayHoldRow(key.row, key.rowAt, key.rowLength)) return END;
-    return reader === null ? WAIT : reader.rows.find(key, hash, lookup, this);
+    try {
+      return reader === null ? WAIT : reader.rows.find(key, hash, lookup, this);
+    } catch (error) {
+      this.noteFailure(error);
+      throw error;
+    }
   }
 
   /** The open reader, or null: `open` first. */
@@ -117,14 +129,20 @@ export class StoreFile {
   openSync(): boolean {
     this.#checkPresent();
     const { fs, cache } = this.#context;
-    const reader = (this.#reader ??= HFileReader.openSync(fs, this.info.path, cache, this.#options));
+    const reader = (this.#reader ??= HFileReader.openSync(
+      fs,
+      this.info.path,
+      cache,
+      this.#options,
+    ));
     if (reader !== null) this.#opening ??= Promise.resolve(reader);
     return reader !== null;
   }
 
   #checkPresent(): void {
     const { path } = this.info;
-    if (this.#isGone) throw new RetiredFileException(`${path} has left its region: try again`, path);
+    if (this.#isGone)
+      throw new RetiredFileException(`${path} has left its region: try again`, path);
   }
 
   get #options(): HFileReaderOptions {
@@ -298,7 +316,12 @@ class LazySource implements CellSource {
   }
 
   loadSync(): boolean {
-    return this.cursor === null ? this.file.openSync() : this.cursor.loadSync();
+    try {
+      return this.cursor === null ? this.file.openSync() : this.cursor.loadSync();
+    } catch (error) {
+      this.file.noteFailure(error);
+      throw error;
+    }
   }
 
   close(): void {
@@ -377,7 +400,8 @@ class PointSource extends LazySource {
   }
 
   override loadSync(): boolean {
-    if (this.#key === null || !(this.#waitsForBloom || this.#waitsForColumns)) return super.loadSync();
+    if (this.#key === null || !(this.#waitsForBloom || this.#waitsForColumns))
+      return super.loadSync();
     const { row, rowAt, rowLength } = this.#key;
     if (this.#waitsForBloom) return this.probe!.loadForRowSync(row, rowAt, rowLength);
     this.#columns!.giveUp(row, rowAt, rowLength, this.#window!.qualifiers!);

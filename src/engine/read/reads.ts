@@ -162,7 +162,9 @@ export class Reads {
     if (spec.filter !== null) {
       const scanner = this.#openRow(table, region, spec, row, moment);
       const result =
-        scanner === null ? null : readOneRowSync(scanner, table.settings.maxRowSizeBytes, this.#mayBlock);
+        scanner === null
+          ? null
+          : readOneRowSync(scanner, table.settings.maxRowSizeBytes, this.#mayBlock);
       if (result === 'absent') throw notInMemory(table.name);
       return result;
     }
@@ -229,7 +231,13 @@ export class Reads {
   }
 
   /** A reader that throws is in the middle of its row, where the next get must not go on. */
-  #readFirst(cached: RowReader, row: Uint8Array, spec: ReadSpec, at: ReadMoment, mayBlock: boolean): SourceState {
+  #readFirst(
+    cached: RowReader,
+    row: Uint8Array,
+    spec: ReadSpec,
+    at: ReadMoment,
+    mayBlock: boolean,
+  ): SourceState {
     const { reader } = cached;
     try {
       for (;;) {
@@ -545,7 +553,9 @@ async function countRegion(
 }
 
 const notInMemory = (table: string): NotInMemoryException =>
-  new NotInMemoryException(`the row of table ${table} is not wholly in memory: use get, or open the store with blockingReads`);
+  new NotInMemoryException(
+    `the row of table ${table} is not wholly in memory: use get, or open the store with blockingReads`,
+  );
 
 function readableStores(
   region: ReadableRegion,

@@ -204,7 +204,10 @@ export class RowFinder {
   #makeIndex(): void {
     const { bloom, properties, trailer, cached, root, sizeBytes } = this.#reader;
     const hasKeyPerRow = properties.bloomType === 'ROW' || properties.bloomType === 'ROWCOL';
-    const rowCount = Math.max(0, bloom !== null && hasKeyPerRow ? bloom.keyCount : trailer.cellCount);
+    const rowCount = Math.max(
+      0,
+      bloom !== null && hasKeyPerRow ? bloom.keyCount : trailer.cellCount,
+    );
     const blockCount = Math.max(root.entries.count, Math.ceil(sizeBytes / 65_536));
     if (!cached.indexes.admits(RowIndex.sizeOf(rowCount, blockCount))) return;
     this.#index = new RowIndex(rowCount, blockCount);
@@ -255,7 +258,10 @@ export class RowFinder {
 
 /** Returns whether the block of this entry may have cells of the key's row, or of an earlier one. */
 function reaches(chunk: IndexChunk, entry: number, key: SeekKey): boolean {
-  return entry < chunk.entries.count && compareEntry(chunk, entry, key.row, key.rowAt, key.rowLength) <= 0;
+  return (
+    entry < chunk.entries.count &&
+    compareEntry(chunk, entry, key.row, key.rowAt, key.rowLength) <= 0
+  );
 }
 
 /** Returns whether the blocks of this entry have no row of the range. */

@@ -402,7 +402,8 @@ export class CellBatch {
     this.#checkOpenRow();
     // A step that says how many results it wants mostly gets them, each about as large as those before.
     const resultBytes = this.size === 0 ? need : Math.ceil(this.bytes / this.size);
-    const expected = this.#resultsMax === NO_LIMIT ? 0 : resultBytes * (this.#resultsMax - this.size);
+    const expected =
+      this.#resultsMax === NO_LIMIT ? 0 : resultBytes * (this.#resultsMax - this.size);
     const doubled = Math.max(CHUNK_SIZE_MIN, this.#chunkSize * 2, expected);
     // A row that outgrows its chunk gets twice the room each time.
     const size = Math.max(

@@ -73,8 +73,7 @@ export class PointReader {
       }
       const { scanner } = store;
       if (this.#stage !== IN_ROW) {
-        const state =
-          this.#stage === FRESH ? store.find(store.spec, nowMs) : store.seek();
+        const state = this.#stage === FRESH ? store.find(store.spec, nowMs) : store.seek();
         this.#stage = SEEKING;
         if (state === WAIT) return WAIT;
         if (state === READY) {

@@ -101,7 +101,8 @@ export class RowRuns {
     this.#fileAt = this.#used = 0;
     for (let i = 0; i < memory.length; i++) {
       const cursor = memory[i]!;
-      if (cursor.isEmpty || cursor.seekRow(row, rowAt, rowLength, this.#hash.first) === END) continue;
+      if (cursor.isEmpty || cursor.seekRow(row, rowAt, rowLength, this.#hash.first) === END)
+        continue;
       if (!cursor.rowIsPlain || !this.merge.add(cursor)) return false;
     }
     return true;

@@ -144,7 +144,10 @@ export class RunMerge {
   #toVisible(run: RowRun): SourceState {
     for (;;) {
       const { writeHigh, writeLow, block, timestampAt } = run.cell;
-      if (writeHigh < this.#readHigh || (writeHigh === this.#readHigh && writeLow <= this.#readLow)) {
+      if (
+        writeHigh < this.#readHigh ||
+        (writeHigh === this.#readHigh && writeLow <= this.#readLow)
+      ) {
         return block[timestampAt + 8] === TYPE_PUT ? READY : WAIT;
       }
       const state = ++this.#skips > SKIPS_MAX ? WAIT : run.next();

@@ -48,8 +48,16 @@ function realFolder(): string {
 
 test.each<[string, OpenOptions, object]>([
   ['small blocks', {}, { BLOCKSIZE: 1024 }],
-  ['encoded blocks', {}, { BLOCKSIZE: 4096, DATA_BLOCK_ENCODING: 'FAST_DIFF', BLOOMFILTER: 'NONE' }],
-  ['sub-blocks', { blockCacheBytes: 200_000, env: realEnv({ workersMax: 0 }) }, { BLOCKSIZE: 16_384 }],
+  [
+    'encoded blocks',
+    {},
+    { BLOCKSIZE: 4096, DATA_BLOCK_ENCODING: 'FAST_DIFF', BLOOMFILTER: 'NONE' },
+  ],
+  [
+    'sub-blocks',
+    { blockCacheBytes: 200_000, env: realEnv({ workersMax: 0 }) },
+    { BLOCKSIZE: 16_384 },
+  ],
 ])('gets and scans give what the matcher gives: %s', async (name, options, family) => {
   const random = seeded(name.length);
   const store = await openStore(options, family, options.env ? realFolder() : undefined);
@@ -66,7 +74,15 @@ test.each<[string, OpenOptions, object]>([
       expect(await gets({})).toEqual(wanted);
       const range = { ...read, start: rows[0]!, batch: random.chance(0.3) ? 3 : 100 };
       const scan = async (more: ReadOptions) =>
-        (await table.scan({ ...range, ...('columns' in read ? { columns: ['f:ab', 'f:c'] } : { families: ['f'] }), ...more }).toArray()).map(textOf);
+        (
+          await table
+            .scan({
+              ...range,
+              ...('columns' in read ? { columns: ['f:ab', 'f:c'] } : { families: ['f'] }),
+              ...more,
+            })
+            .toArray()
+        ).map(textOf);
       expect(await scan({})).toEqual(await scan(SLOW));
     }
     if (round < 2) await store.admin.flush('t');
@@ -109,26 +125,29 @@ test('value returns the newest version, in whatever order columns are asked for'
 test.each<[object, number]>([
   [{ BLOCKSIZE: 1024 }, 0],
   [{ BLOCKSIZE: 1024, COMPRESSION: 'SNAPPY', BLOOMFILTER: 'ROWCOL' }, 20_000],
-])('getSync reads the disk with blockingReads: %o, cache of %i', async (family, blockCacheBytes) => {
-  const options = { blockingReads: true, blockCacheBytes, env: realEnv({ workersMax: 0 }) };
-  const store = await openStore(options, family, realFolder());
-  const table = store.table('t');
-  const random = seeded(7);
-  const asOf = await table.put('r0', { 'f:a': 'first' });
-  for (let file = 0; file < 2; file++) {
-    await table.batch(Array.from({ length: 200 }, () => randomWrite(random)));
-    await store.admin.flush('t');
-  }
-  const reads = [{}, { columns: ['f:a', 'f:c'] }, { asOf }, { filter: 'KeyOnlyFilter()' }];
-  const rows = Array.from({ length: 16 }, (_, i) => `r${i}`);
-  // This get is still opening the files when getSync needs them.
-  const overtaken = table.get('r1');
-  const found = reads.map((read) => rows.map((row) => textOf(table.getSync(row, read))));
-  expect(textOf(await overtaken)).toBe(found[0]![1]);
-  for (const [i, read] of reads.entries()) {
-    expect(found[i]).toEqual((await table.getMany(rows, read)).map(textOf));
-  }
-});
+])(
+  'getSync reads the disk with blockingReads: %o, cache of %i',
+  async (family, blockCacheBytes) => {
+    const options = { blockingReads: true, blockCacheBytes, env: realEnv({ workersMax: 0 }) };
+    const store = await openStore(options, family, realFolder());
+    const table = store.table('t');
+    const random = seeded(7);
+    const asOf = await table.put('r0', { 'f:a': 'first' });
+    for (let file = 0; file < 2; file++) {
+      await table.batch(Array.from({ length: 200 }, () => randomWrite(random)));
+      await store.admin.flush('t');
+    }
+    const reads = [{}, { columns: ['f:a', 'f:c'] }, { asOf }, { filter: 'KeyOnlyFilter()' }];
+    const rows = Array.from({ length: 16 }, (_, i) => `r${i}`);
+    // This get is still opening the files when getSync needs them.
+    const overtaken = table.get('r1');
+    const found = reads.map((read) => rows.map((row) => textOf(table.getSync(row, read))));
+    expect(textOf(await overtaken)).toBe(found[0]![1]);
+    for (const [i, read] of reads.entries()) {
+      expect(found[i]).toEqual((await table.getMany(rows, read)).map(textOf));
+    }
+  },
+);
 
 test('getSync reads no unopened file by default', async () => {
   const store = await openStore({}, {});
