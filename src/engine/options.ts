@@ -41,7 +41,10 @@ export interface OpenOptions {
   readonly historyBytesMax?: number;
   /** History files of one store beyond which small ones are merged. At least 2, default 8. */
   readonly historyFilesMax?: number;
-  /** How long a write waits for memory before RegionTooBusyException. Default 5000. */
+  /**
+   * A write that waits for memory gets RegionTooBusyException when none was freed for this long, or
+   * for twelve times as long while a flush is running. Default 5000.
+   */
   readonly busyTimeoutMs?: number;
   /** Size of a log segment, allocated ahead. Default 16 MiB. */
   readonly logSegmentBytes?: number;

@@ -114,6 +114,7 @@ export class RegionServer implements TransactionHost, BackupHost {
     for (const table of this.catalog.tables()) this.queue.grew(table.memstoreHeapBytes);
     this.#listen();
     this.rows = new RowWriter({
+      env: this.env,
       catalog: this.catalog,
       queue: this.queue,
       readPoint: this.readPoint,
@@ -312,7 +313,7 @@ function commitQueueOf({ log, oracle, readPoint, env, settings }: Parts): Commit
     log: log ?? new MemoryLog(readPoint),
     clock: oracle,
     readPoint,
-    timers: env.timers,
+    env,
     limits: {
       serverBytes: settings.memstoreBytes,
       regionBytes: settings.regionMemstoreBytes,

@@ -22,6 +22,7 @@ import {
   copyWords,
   putU16,
   putU32,
+  sameColumnAt,
   timestampAt,
   u16,
   u32,
@@ -31,6 +32,7 @@ import {
 const INITIAL_SIZE = 1024;
 /** A buffer that grew past this is not worth keeping in a pool. */
 export const POOLED_SIZE_MAX: number = 256 * 1024;
+const PAIRWISE_CELLS_MAX = 24;
 const TTL_TAG_SIZE = 2 + 2 + 1 + 8;
 
 /** What was visible of the rows before the commit: KeyValues by family, ascending, for the log alone. */
@@ -208,8 +210,20 @@ export class MutationBuffer {
    * replaces the earlier before it is logged. After `stamp`. `distinct` says that the caller knows no key repeats.
    */
   settle(distinct: boolean): void {
-    if (!distinct && this.count > 1) this.#dropReplaced();
+    if (!distinct && this.#mayRepeatKey()) this.#dropReplaced();
     if (!this.#ordered) this.#orderByFamily();
+  }
+
+  /** Compares few cells pairwise, which is far cheaper than sorting them. */
+  #mayRepeatKey(): boolean {
+    const { count, words } = this;
+    if (count > PAIRWISE_CELLS_MAX) return true;
+    for (let i = 1; i < count; i++) {
+      for (let j = 0; j < i; j++) {
+        if (sameColumnAt(words, this.at[i]!, words, this.at[j]!)) return true;
+      }
+    }
+    return false;
   }
 
   #dropReplaced(): void {

@@ -9,6 +9,13 @@ import type { Operation, OperationOutcome, Result } from '../../model/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import type { PutsAny } from '../write/batch_time.ts';
 
+/** The result of an operation that ran alone. `processed` counts only for a checkAndMutate. */
+export interface OperationAnswer {
+  readonly tso: bigint | null;
+  readonly result: Result | null;
+  readonly processed?: boolean;
+}
+
 export interface BatchParts {
   /** Commits a blind write without nonce now and gives its TSO; null if it is none, or has to wait. Throws what is wrong with it. */
   readonly writeNow: (operation: Operation) => bigint | null;
@@ -19,12 +26,8 @@ export interface BatchParts {
   readonly share: (putsAny: PutsAny | null) => void;
   /** What those commits have to wait, together, where memory is short; null: nothing. */
   readonly slowed: () => Promise<void> | null;
-  /** Runs an operation alone. */
-  readonly run: (operation: Operation) => Promise<{
-    tso: bigint | null;
-    result: Result | null;
-    processed?: boolean;
-  }>;
+  /** Runs an operation alone. May throw. */
+  readonly run: (operation: Operation) => Promise<OperationAnswer>;
   /** Waits until the commits so far, the last of them `tso`, may be acknowledged. */
   readonly acknowledged: (tso: bigint) => Promise<void>;
 }
@@ -54,27 +57,32 @@ export async function runBatch(
         }),
       );
     }
-    await Promise.all(waiting);
+    // None rejects. `Promise.all` would add a closure for each, and refuses more than two million.
+    for (const one of waiting) await one;
   };
   const begin = (index: number): void => {
     const operation = operations[index]!;
     try {
       const tso = parts.writeNow(operation);
-      if (tso !== null) {
-        lastTso = tso;
-        committed.push(index);
-        outcomes[index] = { ok: true, tso, result: null };
+      if (tso === null) {
+        pending.push(record(parts.run(operation), index));
         return;
       }
+      lastTso = tso;
+      committed.push(index);
+      outcomes[index] = { ok: true, tso, result: null };
     } catch (error) {
       outcomes[index] = failed(error);
-      return;
     }
-    pending.push(
-      parts.run(operation).then(
-        (answer) => void (outcomes[index] = { ok: true, ...answer }),
-        (error: unknown) => void (outcomes[index] = failed(error)),
-      ),
+  };
+  const record = (answer: Promise<OperationAnswer>, index: number): Promise<void> => {
+    const isConditional = 'checkAndMutate' in operations[index]!;
+    return answer.then(
+      (own) => {
+        const { tso, result } = own;
+        outcomes[index] = isConditional ? { ok: true, ...own } : { ok: true, tso, result };
+      },
+      (error: unknown) => void (outcomes[index] = failed(error)),
     );
   };
   for (let index = 0; index < operations.length;) {

@@ -56,13 +56,11 @@ import { sharedMs } from '../write/batch_time.ts';
 import { CellEncoder, RowScratch } from '../write/encode_values.ts';
 import { IncrementNow } from '../write/fast_increment.ts';
 import { reportHidden, watchedPuts } from '../write/hidden_puts.ts';
-import type { EncodeRow } from '../write/row_writer.ts';
 import { ByteRows } from '../write/rows.ts';
 import { runBatch } from './batch.ts';
+import type { OperationAnswer } from './batch.ts';
 import { explainRead } from './explain.ts';
 import { EmbeddedScanner } from './scanner.ts';
-
-type PutOrDelete = Extract<Mutation, { put: Bytes } | { delete: Bytes }>;
 
 export class EmbeddedTable implements Table {
   readonly name: string;
@@ -82,46 +80,75 @@ export class EmbeddedTable implements Table {
   }
 
   put(row: Bytes, values: Values, options?: PutOptions): Promise<bigint> {
-    return this.#putOrDelete({ put: row, values, options });
-  }
-
-  delete(row: Bytes, spec?: DeleteSpec): Promise<bigint> {
-    return this.#putOrDelete({ delete: row, spec });
-  }
-
-  #putOrDelete(write: PutOrDelete): Promise<bigint> {
     try {
-      const { rows, readPoint } = this.#server;
       this.#server.checkOpen();
-      if (!isPlain(write)) return this.#mutate(write).then(({ tso }) => tso);
-      const options = this.#writeNow(write, false);
-      if (options !== null) return rows.answered(options, readPoint.appliedTso);
-      return this.#byteRows.write(this.name, toByteMutation(write)).then(({ tso }) => tso!);
+      const commit = isPlainPut(options) ? this.#writeNow(true, row, values, options, false) : null;
+      return commit ? this.#answered(commit) : this.#write({ put: row, values, options }).then(tsoOf);
     } catch (error) {
       return rejected(error);
     }
   }
 
-  /** Commits a plain write synchronously and returns its options, or null if it would have to wait. */
-  #writeNow(write: PutOrDelete, isOnCredit: boolean): CommitOptions | null {
-    const encode: EncodeRow = (buffer, table, row) => {
-      if ('put' in write) return this.#encoder.put(buffer, table, row, write.values, write.options);
-      this.#encoder.delete(buffer, table, row, write.spec);
-      return false;
-    };
-    const optionsOf = (table: TableState, buffer: MutationBuffer): CommitOptions => {
-      const requested = toDurability(('put' in write ? write.options : write.spec)?.durability);
-      return this.#byteRows.optionsOf(table, buffer, requested, this.#batchMs);
-    };
-    const row = this.#rows.of('put' in write ? write.put : write.delete);
-    return this.#server.rows.writeNow(this.name, row, encode, optionsOf, isOnCredit);
+  delete(row: Bytes, spec?: DeleteSpec): Promise<bigint> {
+    try {
+      this.#server.checkOpen();
+      const commit = isPlainDelete(spec) ? this.#writeNow(false, row, null, spec, false) : null;
+      return commit ? this.#answered(commit) : this.#write({ delete: row, spec }).then(tsoOf);
+    } catch (error) {
+      return rejected(error);
+    }
+  }
+
+  /**
+   * Commits a plain put or delete synchronously and returns its options, or null if it would have to
+   * wait. `isOnCredit`: see `CommitQueue#canAdmitOnCredit`.
+   */
+  #writeNow(
+    isPut: boolean,
+    given: Bytes,
+    values: Values | null,
+    spec: PutOptions | DeleteSpec | undefined,
+    isOnCredit: boolean,
+  ): CommitOptions | null {
+    const { catalog, rows, queue } = this.#server;
+    const row = this.#rows.of(given);
+    const table = catalog.writable(this.name);
+    const region = rows.freeRegionOf(table, row);
+    if (region === null) return null;
+    const buffer = rows.take();
+    try {
+      let distinct = false;
+      if (isPut) distinct = this.#encoder.put(buffer, table, row, values!, spec);
+      else this.#encoder.delete(buffer, table, row, spec);
+      const isAdmitted = isOnCredit
+        ? queue.canAdmitOnCredit(region, buffer)
+        : queue.canAdmit(region, buffer);
+      if (!isAdmitted) return null;
+      const requested = toDurability(spec?.durability);
+      const options = this.#byteRows.optionsOf(table, buffer, requested, this.#batchMs);
+      queue.commit(table, region, buffer, options, distinct);
+      return options;
+    } finally {
+      rows.release(buffer);
+    }
+  }
+
+  #answered(commit: CommitOptions): Promise<bigint> {
+    return this.#server.rows.answered(commit, this.#server.readPoint.appliedTso);
+  }
+
+  /** Runs a mutation in byte form. A plain put or delete comes here only if it has to wait. */
+  #write(mutation: Mutation): Promise<CheckAndMutateResult> {
+    const bytes = toByteMutation(mutation);
+    if (isPlain(mutation)) return this.#byteRows.write(this.name, bytes);
+    return this.#mutateRow([mutation], [bytes], null);
   }
 
   increment(row: Bytes, amounts: Amounts, options?: IncrementOptions): Promise<MutationResult> {
     try {
       this.#server.checkOpen();
       const answer = options === undefined ? this.#incrementPlain(row, amounts) : null;
-      return answer ?? this.#mutate({ increment: row, amounts, options });
+      return answer ?? this.#write({ increment: row, amounts, options }).then(committed);
     } catch (error) {
       return rejected(error);
     }
@@ -143,30 +170,34 @@ export class EmbeddedTable implements Table {
   append(row: Bytes, values: Values, options?: IncrementOptions): Promise<MutationResult> {
     try {
       this.#server.checkOpen();
-      return this.#mutate({ append: row, values, options });
+      return this.#write({ append: row, values, options }).then(committed);
     } catch (error) {
       return rejected(error);
     }
   }
 
-  #mutate(mutation: Mutation): Promise<MutationResult> {
-    return this.#mutateRow([mutation], [toByteMutation(mutation)], null).then(committed);
+  mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<MutationResult> {
+    try {
+      this.#server.checkOpen();
+      return this.#mutateRow(mutations, toRowMutations(row, mutations), null).then(committed);
+    } catch (error) {
+      return rejected(error);
+    }
   }
 
-  async mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<MutationResult> {
-    this.#server.checkOpen();
-    return committed(await this.#mutateRow(mutations, toRowMutations(row, mutations), null));
-  }
-
-  async checkAndMutate(
+  checkAndMutate(
     row: Bytes,
     condition: Condition,
     action: Mutation | readonly Mutation[],
   ): Promise<CheckAndMutateResult> {
-    this.#server.checkOpen();
-    const given = isList(action) ? action : [action];
-    const mutations = toRowMutations(row, given);
-    return this.#mutateRow(given, mutations, toByteCondition(mutations[0]!.row, condition));
+    try {
+      this.#server.checkOpen();
+      const given = isList(action) ? action : [action];
+      const mutations = toRowMutations(row, given);
+      return this.#mutateRow(given, mutations, toByteCondition(mutations[0]!.row, condition));
+    } catch (error) {
+      return rejected(error);
+    }
   }
 
   #mutateRow(
@@ -243,7 +274,10 @@ export class EmbeddedTable implements Table {
       writeNow: (operation) => {
         checkOperation(operation);
         if (!('put' in operation || 'delete' in operation) || !isPlain(operation)) return null;
-        const options = this.#writeNow(operation, true);
+        const options =
+          'put' in operation
+            ? this.#writeNow(true, operation.put, operation.values, operation.options, true)
+            : this.#writeNow(false, operation.delete, null, operation.spec, true);
         if (options === null) return null;
         weakest = Math.min(weakest, options.durability);
         return readPoint.appliedTso;
@@ -261,19 +295,18 @@ export class EmbeddedTable implements Table {
     });
   }
 
-  async #operation(
-    operation: Operation,
-  ): Promise<{ tso: bigint | null; result: Result | null; processed?: boolean }> {
+  /** Not async: a waiting operation would hold the function's frame. May throw. */
+  #operation(operation: Operation): Promise<OperationAnswer> {
     if ('checkAndMutate' in operation) {
       const { checkAndMutate, condition, action } = operation;
       return this.checkAndMutate(checkAndMutate, condition, action);
     }
     if ('get' in operation) {
-      return { tso: null, result: await this.get(operation.get, operation.options) };
+      return this.get(operation.get, operation.options).then((result) => ({ tso: null, result }));
     }
     if ('mutateRow' in operation) return this.mutateRow(operation.mutateRow, operation.mutations);
-    if ('increment' in operation || 'append' in operation) return this.#mutate(operation);
-    return { tso: await this.#putOrDelete(operation), result: null };
+    this.#server.checkOpen();
+    return this.#write(operation);
   }
 
   get(row: Bytes, options?: ReadOptions): Promise<Result | null> {
@@ -323,10 +356,18 @@ export class EmbeddedTable implements Table {
 }
 
 /** Returns whether a write needs no read, has no nonce and reports no hidden cells. */
-function isPlain(write: PutOrDelete): boolean {
-  if ('delete' in write) return write.spec?.nonce === undefined && !needsNewest(write.spec);
-  return write.options?.nonce === undefined && write.options?.onHidden === undefined;
+function isPlain(write: Operation): boolean {
+  if ('put' in write) return isPlainPut(write.options);
+  return 'delete' in write && isPlainDelete(write.spec);
 }
+
+const isPlainPut = (options: PutOptions | undefined): boolean =>
+  options?.nonce === undefined && options?.onHidden === undefined;
+
+const isPlainDelete = (spec: DeleteSpec | undefined): boolean =>
+  spec?.nonce === undefined && !needsNewest(spec);
+
+const tsoOf = ({ tso }: CheckAndMutateResult): bigint => tso!;
 
 /** Returns the result of an unconditional write, which always has a TSO. */
 const committed = ({ tso, result }: CheckAndMutateResult): MutationResult => ({

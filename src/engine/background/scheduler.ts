@@ -127,6 +127,7 @@ export class Background {
     });
     installer.onLoaded = (table, region) => this.consider(table, region);
     queue.onPressure = () => this.#relieve();
+    queue.isFlushing = () => this.flusher.runningCount > 0;
   }
 
   /** Files are being written: the log's syncs may take long. */

@@ -4,7 +4,7 @@
  * event loop. The step is short: it copies the cells twice, to the log and to the slabs.
  */
 import { StoreException, invariant } from '../../io/index.ts';
-import type { Timers } from '../../io/index.ts';
+import type { Env } from '../../io/index.ts';
 import {
   DoNotRetryIOException,
   LogFailedException,
@@ -17,6 +17,7 @@ import { BEFORE_GROUP, KIND_COMMIT, KIND_CONTROL } from '../../wal/index.ts';
 import { FSYNC_WAL, SKIP_WAL } from '../../mutation/index.ts';
 import type { RecordHead } from '../../wal/index.ts';
 import { Indexer } from './indexer.ts';
+import { MemoryWaits } from './memory_waits.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import { WritePacer } from './write_pacer.ts';
 import type { FamilyState, TableState } from '../state/table_state.ts';
@@ -90,7 +91,7 @@ export interface ControlStamp {
 export interface MemstoreLimits {
   readonly serverBytes: number;
   readonly regionBytes: number;
-  /** How long a writer waits for memory before it gets RegionTooBusyException. */
+  /** A writer gets RegionTooBusyException after this long without progress (memory_waits.ts). */
   readonly busyTimeoutMs: number;
 }
 
@@ -125,29 +126,46 @@ const PRESSURE_SHARE = 0.4;
 /** While memory stays short, that is told after so many commits, or when it has changed by one in so many of its limit. */
 const TELL_STEPS = 256;
 
+/** A commit counts as at most this share of a limit: even empty memstores take some memory. */
+const COMMIT_SHARE_MAX = 7 / 8;
+/** Memory is held back for a waiting commit of this share of the limit, or small ones would starve it. */
+const LARGE_SHARE = 1 / 16;
+
 /** Bytes of memory at which one region is flushed: what HBase calls its flush size. */
 export const flushSizeOf = (limits: Pick<MemstoreLimits, 'serverBytes' | 'regionBytes'>): number =>
   PRESSURE_SHARE * Math.min(limits.serverBytes, limits.regionBytes);
+
+/** Returns whether a commit of `bytes` may be added to `used` bytes under a limit. */
+const fits = (used: number, bytes: number, limit: number): boolean =>
+  bytes <= limit && used + Math.min(bytes, COMMIT_SHARE_MAX * limit) <= limit;
+
+const tooLarge = (bytes: number, setting: string, limit: number): DoNotRetryIOException =>
+  new DoNotRetryIOException(
+    `Cannot commit ${bytes} bytes of cells at once: ${setting} is ${limit}. Split the write, or raise ${setting}`,
+  );
 
 export class CommitQueue {
   readonly #log: CommitLog;
   readonly #clock: CommitClock;
   readonly #readPoint: ReadPoint;
   readonly #limits: MemstoreLimits;
-  readonly #timers: Timers;
   readonly #indexer: Indexer;
   /** Slows writers before memory stops them. */
   readonly pacer: WritePacer;
   /** Hashes of the rows that got a marker without timestamp in millisecond `#markerMs`. */
   readonly #markedRows = new Set<number>();
   #markerMs = 0;
-  #memoryWaiters: (() => void)[] = [];
+  readonly #memoryWaits: MemoryWaits;
+  /** The size of a large commit that waits for memory; 0 if none does. */
+  #heldBackBytes = 0;
   #stopped: StoreException | null = null;
   /** Bytes of all memstores, indexes included. */
   memstoreHeapBytes = 0;
   commits = 0;
   /** Asked when memory gets short, in time before writers have to wait: starts flushes. */
   onPressure: (() => void) | null = null;
+  /** Whether a flush is running. Set by the scheduler. */
+  isFlushing: () => boolean = () => false;
   /** What keeps memory from being freed: why the last flush failed; null once one succeeds. Set by the flusher. */
   flushFailure: Error | null = null;
   /** Told of each commit that has a nonce. */
@@ -175,7 +193,7 @@ export class CommitQueue {
     readonly clock: CommitClock;
     readonly readPoint: ReadPoint;
     readonly limits: MemstoreLimits;
-    readonly timers: Timers;
+    readonly env: Pick<Env, 'clock' | 'timers'>;
   }) {
     this.#log = parts.log;
     this.#clock = parts.clock;
@@ -183,15 +201,21 @@ export class CommitQueue {
     this.#limits = parts.limits;
     this.#pressureBytes = parts.limits.serverBytes * PRESSURE_SHARE;
     this.#regionPressureBytes = parts.limits.regionBytes * PRESSURE_SHARE;
-    this.#timers = parts.timers;
-    this.#indexer = new Indexer(parts.timers);
-    this.pacer = new WritePacer(parts.timers);
+    const { clock, timers } = parts.env;
+    this.#indexer = new Indexer(timers);
+    this.pacer = new WritePacer(timers);
+    this.#memoryWaits = new MemoryWaits({
+      clock,
+      timers,
+      timeoutMs: parts.limits.busyTimeoutMs,
+      isFlushing: () => this.flushFailure === null && this.isFlushing(),
+    });
   }
 
   /** From now on every write is refused with this error. The first reason stays. */
   stop(reason: StoreException): void {
     this.#stopped ??= reason;
-    this.#wakeMemoryWaiters();
+    this.#memoryWaits.wake();
   }
 
   get stopped(): StoreException | null {
@@ -214,7 +238,7 @@ export class CommitQueue {
   }
 
   #hasRoom(region: Region, mutation: MutationBuffer): boolean {
-    this.#checkTakesWrites();
+    this.checkTakesWrites();
     return (
       this.#clock.hasRoom() &&
       this.#hasMemory(region, mutation.size) &&
@@ -225,22 +249,24 @@ export class CommitQueue {
   /**
    * Null when a commit of this mutation to this region may be made at once, in the same turn; otherwise what to wait
    * for before asking again. Throws or rejects with why writes are refused, beside `canAdmit`'s reasons: too busy, disk
-   * full.
+   * full, or too large for the memstores ever to take. `sinceMs`: see `MemoryWaits#until`.
    */
-  admit(region: Region, mutation: MutationBuffer): Promise<void> | null {
+  admit(region: Region, mutation: MutationBuffer, sinceMs?: number): Promise<void> | null {
     if (this.#hasRoom(region, mutation)) {
       const share = this.#shareUsed(region);
       if (this.pacer.mayGo(share) || this.pacer.takeGrant()) return null;
       return this.pacer.wait(share);
     }
     if (!this.#clock.hasRoom()) return this.#clock.waitForRoom();
-    if (!this.#hasMemory(region, mutation.size)) return this.#waitForMemory(region, mutation.size);
+    if (!this.#hasMemory(region, mutation.size)) {
+      return this.#waitForMemory(region, mutation.size, sinceMs);
+    }
     return this.#log.makeRoom(logBytesOf(region, mutation));
   }
 
   /** As `admit`, for `commitParts`. */
   admitParts(parts: readonly CommitPart[]): Promise<void> | null {
-    this.#checkTakesWrites();
+    this.checkTakesWrites();
     if (!this.#clock.hasRoom()) return this.#clock.waitForRoom();
     let cellBytes = 0;
     let logBytes = 0;
@@ -250,9 +276,8 @@ export class CommitQueue {
       if (!this.#hasMemory(region, mutation.size))
         return this.#waitForMemory(region, mutation.size);
     }
-    const heapBytes = this.memstoreHeapBytes + cellBytes;
-    if (heapBytes > this.#limits.serverBytes && cellBytes <= this.#limits.serverBytes) {
-      return this.#waitForMemory(parts[0]!.region, cellBytes);
+    if (cellBytes <= this.#limits.serverBytes && !this.#fitsServer(cellBytes)) {
+      return this.#waitForMemory(null, cellBytes);
     }
     return this.#log.roomFor(logBytes) ? null : this.#log.makeRoom(logBytes);
   }
@@ -266,7 +291,8 @@ export class CommitQueue {
   #hasMemory(region: Region, bytes: number): boolean {
     const heapBytes = this.memstoreHeapBytes + bytes;
     const regionBytes = region.memstoreHeapBytes + bytes;
-    if (heapBytes <= this.#pressureBytes && regionBytes <= this.#regionPressureBytes) {
+    const isRelaxed = heapBytes <= this.#pressureBytes && regionBytes <= this.#regionPressureBytes;
+    if (isRelaxed && this.#heldBackBytes === 0) {
       this.#untold = TELL_STEPS;
       return true;
     }
@@ -277,10 +303,20 @@ export class CommitQueue {
       this.#untold = 0;
       this.onPressure?.();
     }
-    return heapBytes <= this.#limits.serverBytes && regionBytes <= this.#limits.regionBytes;
+    return this.#fitsServer(bytes) && this.#fitsRegion(region, bytes);
   }
 
-  #checkTakesWrites(): void {
+  #fitsServer(bytes: number): boolean {
+    const wanted = Math.max(bytes, this.#heldBackBytes);
+    return fits(this.memstoreHeapBytes, wanted, this.#limits.serverBytes);
+  }
+
+  #fitsRegion(region: Region, bytes: number): boolean {
+    return fits(region.memstoreHeapBytes, bytes, this.#limits.regionBytes);
+  }
+
+  /** Throws why writes are refused: closed, log failed, oracle not calibrated. */
+  checkTakesWrites(): void {
     if (this.#stopped !== null) throw this.#refusal();
     const refusal = this.#clock.refusal();
     if (refusal !== null) throw refusal;
@@ -297,33 +333,39 @@ export class CommitQueue {
     );
   }
 
-  async #waitForMemory(region: Region, bytes: number): Promise<void> {
-    let timedOut = false;
-    const onTimeout = (): void => {
-      timedOut = true;
-      this.#wakeMemoryWaiters();
+  /** `region` is null for the parts of several regions together. */
+  async #waitForMemory(region: Region | null, bytes: number, sinceMs?: number): Promise<void> {
+    const { serverBytes, regionBytes } = this.#limits;
+    if (bytes > serverBytes) throw tooLarge(bytes, 'memstoreBytes', serverBytes);
+    if (region && bytes > regionBytes) throw tooLarge(bytes, 'regionMemstoreBytes', regionBytes);
+    const hasRoom = (): boolean =>
+      this.#fitsServer(bytes) && (region === null || this.#fitsRegion(region, bytes));
+    // Without flushes, as in a store in memory, nothing frees memory.
+    const isOver = (): boolean => {
+      this.onPressure?.();
+      return this.#stopped !== null || this.onPressure === null || hasRoom();
     };
-    // A write that waits keeps the process alive: it is answered, if only by the refusal.
-    const timer = this.#timers.after(this.#limits.busyTimeoutMs, onTimeout, true);
+    const holdsBack = this.#heldBackBytes === 0 && bytes > LARGE_SHARE * serverBytes;
+    if (holdsBack) this.#heldBackBytes = bytes;
+    let isLate: boolean;
     try {
-      for (;;) {
-        this.onPressure?.();
-        const serverFull = this.memstoreHeapBytes + bytes > this.#limits.serverBytes;
-        const regionFull = region.memstoreHeapBytes + bytes > this.#limits.regionBytes;
-        if (this.#stopped !== null || (!serverFull && !regionFull)) return;
-        if (timedOut || this.onPressure === null) throw this.#tooBusy(region, serverFull);
-        await new Promise<void>((resolve) => this.#memoryWaiters.push(resolve));
-      }
+      isLate = !(await this.#memoryWaits.until(isOver, sinceMs));
     } finally {
-      timer.cancel();
+      if (holdsBack) {
+        this.#heldBackBytes = 0;
+        this.#memoryWaits.wake();
+      }
     }
+    if (this.#stopped !== null || hasRoom()) return;
+    // Otherwise another writer was quicker, and the caller asks again.
+    if (isLate || this.onPressure === null) throw this.#tooBusy(region, bytes);
   }
 
-  #tooBusy(region: Region, serverFull: boolean): RegionTooBusyException {
-    const [used, limit] = serverFull
-      ? [this.memstoreHeapBytes, this.#limits.serverBytes]
-      : [region.memstoreHeapBytes, this.#limits.regionBytes];
-    const who = serverFull ? 'the server' : `region ${region.encodedName}`;
+  #tooBusy(region: Region | null, bytes: number): RegionTooBusyException {
+    const [who, used, limit] =
+      region === null || !this.#fitsServer(bytes)
+        ? ['the server', this.memstoreHeapBytes, this.#limits.serverBytes]
+        : [`region ${region.encodedName}`, region.memstoreHeapBytes, this.#limits.regionBytes];
     const cause = this.flushFailure;
     const why = cause === null ? '' : `; it cannot be flushed: ${cause.message}`;
     return new RegionTooBusyException(
@@ -342,13 +384,8 @@ export class CommitQueue {
     this.memstoreHeapBytes -= heapBytes;
     invariant(this.memstoreHeapBytes >= 0, 'memstore bytes are not negative', heapBytes);
     this.#indexer.released();
-    this.#wakeMemoryWaiters();
-  }
-
-  #wakeMemoryWaiters(): void {
-    const waiters = this.#memoryWaiters;
-    this.#memoryWaiters = [];
-    for (const wake of waiters) wake();
+    if (heapBytes > 0) this.#memoryWaits.freed();
+    this.#memoryWaits.wake();
   }
 
   /**
@@ -401,7 +438,7 @@ export class CommitQueue {
   /** As `admit`, for a control record. */
   admitControl(bodyLength: number, isCheckpoint = false): Promise<void> | null {
     const isExempt = isCheckpoint && this.#clock.isClockBehind === true && this.#stopped === null;
-    if (!isExempt) this.#checkTakesWrites();
+    if (!isExempt) this.checkTakesWrites();
     if (!this.#clock.hasRoom()) return this.#clock.waitForRoom();
     const bytes = RECORD_OVERHEAD + bodyLength;
     return this.#log.roomFor(bytes) ? null : this.#log.makeRoom(bytes);

@@ -1,6 +1,6 @@
 /**
- * The fast path of a single mutation that reads its row: a put or delete under a column condition,
- * an increment or an append. It runs from call to commit synchronously, without generators and
+ * The fast path of the mutations of one row: puts and deletes, with or without a column condition,
+ * increments and appends. It runs from call to commit synchronously, without generators and
  * without copying what it reads. It calls the same rules as read_modify_write.ts, and leaves to
  * that whatever would have to wait and every error that depends on stored data.
  */

@@ -88,7 +88,7 @@ export async function lockedCommit<T>(
       if (!plan.tables.every(hasSameVersion)) continue;
       const parts = await prepareParts(queue, plan, rows);
       if (parts === null) continue;
-      while (parts.length > 0) {
+      while (parts.length > 0 && plan.tables.every(hasSameVersion)) {
         const wait = barrierOf(plan) ?? plan.admit(parts);
         if (wait === null) break;
         await wait;

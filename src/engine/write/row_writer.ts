@@ -2,12 +2,14 @@
  * Runs row writes and acknowledges them once the read point has passed their commit.
  *
  * An uncontended write runs from call to commit synchronously and takes no lock. A write that has
- * to wait, for a lock, a block or admission, goes through `lockedCommit`.
+ * to wait, for a lock, a block or admission, goes through `lockedCommit`, after its turn in the
+ * table's `WriteLine`.
  */
+import type { Env } from '../../io/index.ts';
 import { SharedOptions } from '../commit/commit_options.ts';
 import type { CommitOptions, CommitQueue } from '../commit/commit_queue.ts';
 import type { Catalog } from '../state/catalog.ts';
-import { highOf, lowOf } from '../../cell/index.ts';
+import { highOf, lowOf, mapKeyOf } from '../../cell/index.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import { MutationBuffer, POOLED_SIZE_MAX } from '../../region/index.ts';
 import type { Region } from '../../region/index.ts';
@@ -17,6 +19,7 @@ import type { Steps } from '../read/steps.ts';
 import type { TableState } from '../state/table_state.ts';
 import { isIntended, lockedCommit, seeTable } from './locked_commit.ts';
 import type { WritePlan } from './locked_commit.ts';
+import { WriteLine } from './write_line.ts';
 
 /** The outcome of an operation's reads: a commit to make, or a result without one. */
 export type Prepared<T> =
@@ -31,11 +34,14 @@ export type Prepared<T> =
       readonly answer: (high: number, low: number) => T;
     };
 
-/** Fills the buffer with the cells of a blind write of `row` and says whether their keys are distinct. */
-export type EncodeRow = (mutation: MutationBuffer, table: TableState, row: Uint8Array) => boolean;
-
 export interface RowOperation<T> {
+  readonly tableName: string;
+  /** Selects the region. */
   readonly row: Uint8Array;
+  /** All rows to lock, or null if that is `row` alone. `prepare` throws for rows of other regions. */
+  readonly rows: readonly Uint8Array[] | null;
+  /** Runs synchronously on a free row. Returns null, with nothing written, if it cannot. */
+  runFast(table: TableState, region: Region): Promise<T> | null;
   prepare(table: TableState, region: Region, mutation: MutationBuffer): Steps<Prepared<T>>;
   /** The result does not contain the TSO, so it need not wait until the oracle has made that durable. */
   readonly hidesStamp: boolean;
@@ -48,14 +54,18 @@ interface Begun<T> {
   readonly wait: Promise<void>;
 }
 
+type Line = WriteLine<RowOperation<unknown>>;
+
 const POOL_MAX = 64;
 
 export class RowWriter {
+  readonly #env: Env;
   readonly #catalog: Catalog;
   readonly #queue: CommitQueue;
   readonly #readPoint: ReadPoint;
   readonly #publish: ((tso: bigint) => Promise<void>) | null;
   readonly #pool: MutationBuffer[] = [];
+  readonly #lines = new WeakMap<TableState, Line>();
   /** For the commits that ask for nothing special. */
   readonly sharedOptions: SharedOptions = new SharedOptions();
 
@@ -63,11 +73,13 @@ export class RowWriter {
    * `publish` waits until a stamp may leave the process (Oracle#publish); null where no crash can make the oracle forget.
    */
   constructor(parts: {
+    readonly env: Env;
     readonly catalog: Catalog;
     readonly queue: CommitQueue;
     readonly readPoint: ReadPoint;
     readonly publish: ((tso: bigint) => Promise<void>) | null;
   }) {
+    this.#env = parts.env;
     this.#catalog = parts.catalog;
     this.#queue = parts.queue;
     this.#readPoint = parts.readPoint;
@@ -86,40 +98,11 @@ export class RowWriter {
     }
   }
 
-  /**
-   * Commits a blind write now, its TSO being the read point's `applied`; null if it would have to wait. The caller
-   * acknowledges it (`acknowledged`). The row may change after the call. `isOnCredit`: see `CommitQueue#canAdmitOnCredit`.
-   */
-  writeNow(
-    tableName: string,
-    row: Uint8Array,
-    encode: EncodeRow,
-    optionsOf: (table: TableState, mutation: MutationBuffer) => CommitOptions,
-    isOnCredit: boolean = false,
-  ): CommitOptions | null {
-    const table = this.#catalog.writable(tableName);
-    const region = this.freeRegionOf(table, row);
-    if (region === null) return null;
-    const mutation = this.take();
-    try {
-      const distinct = encode(mutation, table, row);
-      const queue = this.#queue;
-      const isAdmitted = isOnCredit
-        ? queue.canAdmitOnCredit(region, mutation)
-        : queue.canAdmit(region, mutation);
-      if (!isAdmitted) return null;
-      const options = optionsOf(table, mutation);
-      this.#queue.commit(table, region, mutation, options, distinct);
-      return options;
-    } finally {
-      this.release(mutation);
-    }
-  }
-
   /** The region of a row that may be written at once; null if something has to be waited for or read before. */
   freeRegionOf(table: TableState, row: Uint8Array): Region | null {
     // What was there before has to be read first.
     if (table.gate !== null || table.settings.changeBefore) return null;
+    if (this.#lines.get(table)?.isOpen === false) return null;
     const region = table.regionOf(row);
     return region.locks.isFree(row) && !isIntended(table, row) ? region : null;
   }
@@ -130,11 +113,16 @@ export class RowWriter {
     await this.#publish?.(tso);
   }
 
-  /** Runs a read-modify-write of one row: synchronously and without a lock, unless it has to wait. */
-  run<T>(tableName: string, operation: RowOperation<T>): Promise<T> {
-    const table = this.#catalog.writable(tableName);
-    const region = this.freeRegionOf(table, operation.row);
-    if (region === null) return this.runRows(tableName, [operation.row], operation);
+  /**
+   * Runs an operation as one commit: synchronously and without a lock, unless it has to wait or
+   * names several rows. `sinceMs` is when it joined the line. Throws as `Catalog#writable` does.
+   */
+  run<T>(operation: RowOperation<T>, sinceMs?: number): Promise<T> {
+    const table = this.#catalog.writable(operation.tableName);
+    const region = operation.rows === null ? this.freeRegionOf(table, operation.row) : null;
+    if (region === null) return this.runLocked(operation, sinceMs);
+    const answer = operation.runFast(table, region);
+    if (answer !== null) return answer;
     const mutation = this.take();
     let begun: Begun<T> | null = null;
     try {
@@ -149,31 +137,56 @@ export class RowWriter {
     } finally {
       if (begun === null) this.release(mutation);
     }
-    return this.#locked(tableName, [operation.row], operation, begun);
+    return this.#locked(this.#lineOf(table), operation, begun, sinceMs);
   }
 
-  /**
-   * Runs an operation on rows of one region as one commit, under the locks of all of them.
-   * `operation.row` selects the region; `operation.prepare` throws for rows outside it.
-   */
-  runRows<T>(
-    tableName: string,
-    rows: readonly Uint8Array[],
-    operation: RowOperation<T>,
-  ): Promise<T> {
-    return this.#locked(tableName, rows, operation, null);
+  /** Runs an operation under its row locks, after the table's writes that already wait in line. */
+  runLocked<T>(operation: RowOperation<T>, sinceMs?: number): Promise<T> {
+    const table = this.#catalog.writable(operation.tableName);
+    const line = this.#lineOf(table);
+    if (!line.isOpen) return line.join(operation, this.#nowMs());
+    const intended = intendedRowOf(table, operation);
+    if (intended === undefined) return this.#locked(line, operation, null, sinceMs);
+    const wait = (): Promise<void> => table.intents!.free(intended);
+    return line.park(operation, sinceMs ?? this.#nowMs(), mapKeyOf(intended), wait);
+  }
+
+  /** Whole milliseconds need no heap number in each waiting write. */
+  #nowMs(): number {
+    return Math.floor(this.#env.clock.monotonicMs());
+  }
+
+  #lineOf(table: TableState): Line {
+    let line = this.#lines.get(table);
+    if (line === undefined) {
+      line = new WriteLine(this.#env.timers, (operation, sinceMs) => {
+        this.#queue.checkTakesWrites();
+        return this.run(operation, sinceMs);
+      });
+      this.#lines.set(table, line);
+    }
+    return line;
   }
 
   /** `begun` was started in this turn on a free row, so the first attempt can continue it. */
   async #locked<T>(
-    tableName: string,
-    rows: readonly Uint8Array[],
+    line: Line,
     operation: RowOperation<T>,
     begun: Begun<T> | null,
+    sinceMs: number | undefined,
   ): Promise<T> {
+    const rows = operation.rows ?? [operation.row];
     const mutation = begun?.mutation ?? this.take();
+    let isRunning = true;
+    const leave = (): void => {
+      if (isRunning) line.leave();
+      isRunning = false;
+    };
+    line.enter();
     const makePlan = (): WritePlan<{ readonly answer: Promise<T> }> => {
-      const table = this.#catalog.writable(tableName);
+      const table = this.#catalog.writable(operation.tableName);
+      // A wait for another transaction must not hold up the writes of other rows.
+      if (intendedRowOf(table, operation) !== undefined) leave();
       const region = table.regionOf(operation.row);
       let prepared: Prepared<T>;
       return {
@@ -188,7 +201,7 @@ export class RowWriter {
           prepared = await drive(steps, resumed?.wait);
           return prepared.writes ? [{ table, region, mutation }] : [];
         },
-        admit: () => this.#queue.admit(region, mutation),
+        admit: () => this.#queue.admit(region, mutation, sinceMs),
         // Wrapped, so that the buffer is released before the wait for the read point.
         commit: () => ({ answer: this.#finish(table, region, mutation, operation, prepared) }),
       };
@@ -198,6 +211,7 @@ export class RowWriter {
     } catch (error) {
       return this.#failedOnData(error);
     } finally {
+      leave();
       this.release(mutation);
     }
   }
@@ -247,4 +261,10 @@ export class RowWriter {
     await this.#publish?.(appliedTso);
     return answer;
   }
+}
+
+/** Returns a row of the operation on which a prepared transaction has a write intent, if any. */
+function intendedRowOf(table: TableState, operation: RowOperation<unknown>): Uint8Array | undefined {
+  if (table.intents === null) return undefined;
+  return (operation.rows ?? [operation.row]).find((row) => isIntended(table, row));
 }

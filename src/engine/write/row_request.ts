@@ -1,0 +1,126 @@
+/**
+ * One atomic write in byte form. A write that waits in line is this object and its bytes, so it
+ * holds no closure.
+ */
+import { equalBytes } from '../../cell/index.ts';
+import type { CheckAndMutateResult, Result } from '../../model/index.ts';
+import { isDelta } from '../../mutation/index.ts';
+import type { ByteCondition, ByteMutation } from '../../mutation/index.ts';
+import type { MutationBuffer, Region } from '../../region/index.ts';
+import { chooseDurability } from '../commit/commit_options.ts';
+import type { CommitOptions } from '../commit/commit_queue.ts';
+import type { Steps } from '../read/steps.ts';
+import type { TableState } from '../state/table_state.ts';
+import type { WriteDependencies } from './dependencies.ts';
+import type { FastChange } from './fast_change.ts';
+import { newCellsOf, resultOf } from './new_cells.ts';
+import type { NewCell } from './new_cells.ts';
+import { prepareMutations } from './read_modify_write.ts';
+import type { Prepared, RowOperation } from './row_writer.ts';
+
+/** The state that all requests of one table handle or RPC service share. */
+export interface RequestContext {
+  readonly server: WriteDependencies;
+  readonly returnsTso: boolean;
+  readonly defaultDurability: number;
+  readonly fast: FastChange;
+}
+
+export const returnsCells = (mutation: ByteMutation): boolean =>
+  isDelta(mutation) && mutation.returnResults;
+
+export class RowRequest implements RowOperation<CheckAndMutateResult> {
+  readonly tableName: string;
+  readonly mutations: readonly ByteMutation[];
+  readonly conditions: readonly ByteCondition[];
+  rows: readonly Uint8Array[] | null = null;
+  nonce: Uint8Array | null = null;
+  /** Called with the size of the cells just before their commit. Throws to refuse it. */
+  admit: ((bytes: number) => void) | null = null;
+  /** Reset to 0 once the request waits: by then a marker that it has read may cover that time. */
+  batchMs = 0;
+  readonly #context: RequestContext;
+
+  constructor(
+    context: RequestContext,
+    tableName: string,
+    mutations: readonly ByteMutation[],
+    conditions: readonly ByteCondition[],
+  ) {
+    this.#context = context;
+    this.tableName = tableName;
+    this.mutations = mutations;
+    this.conditions = conditions;
+  }
+
+  get row(): Uint8Array {
+    return (this.mutations[0] ?? this.conditions[0]!).row;
+  }
+
+  get hidesStamp(): boolean {
+    return !this.#context.returnsTso;
+  }
+
+  runFast(table: TableState, region: Region): Promise<CheckAndMutateResult> | null {
+    const { server, fast, defaultDurability } = this.#context;
+    const { rows, queue, readPoint } = server;
+    const { mutations, row } = this;
+    const holds = fast.holds(table, region, this.conditions[0] ?? null);
+    if (holds === null) return null;
+    if (!holds) return rows.whenReadsVisible({ processed: false, tso: null, result: null });
+    const buffer = rows.take();
+    try {
+      const returned: NewCell[] = [];
+      let distinct: boolean | null = false;
+      let durability = 0;
+      for (const mutation of mutations) {
+        if (mutation.row !== row && !equalBytes(mutation.row, row)) return null;
+        const from = buffer.count;
+        distinct = fast.encode(table, region, mutation, buffer);
+        if (distinct === null) return null;
+        if (returnsCells(mutation)) for (const cell of newCellsOf(buffer, from)) returned.push(cell);
+        const own = chooseDurability(table, buffer, from, mutation.durability, defaultDurability);
+        durability = Math.max(durability, own);
+      }
+      if (!queue.canAdmit(region, buffer)) return null;
+      const options = this.#options(buffer, durability);
+      queue.commit(table, region, buffer, options, distinct && mutations.length === 1);
+      const { appliedHigh: high, appliedLow: low } = readPoint;
+      const answer = this.#processed(resultOf(buffer, returned, high, low));
+      return this.hidesStamp ? rows.whenReadsVisible(answer) : rows.answered(options, answer);
+    } finally {
+      rows.release(buffer);
+    }
+  }
+
+  *prepare(
+    table: TableState,
+    region: Region,
+    buffer: MutationBuffer,
+  ): Steps<Prepared<CheckAndMutateResult>> {
+    const { server, defaultDurability } = this.#context;
+    const context = { table, region, buffer, reads: server.reads, defaultDurability };
+    const prepared = yield* prepareMutations(context, this.mutations, this.conditions);
+    if (prepared === null || buffer.count === 0) {
+      return { writes: false, answer: { processed: prepared !== null, tso: null, result: null } };
+    }
+    const { distinct, durability, returned } = prepared;
+    return {
+      writes: true,
+      distinct,
+      options: () => this.#options(buffer, durability),
+      answer: (high, low) => this.#processed(resultOf(buffer, returned, high, low)),
+    };
+  }
+
+  #options(buffer: MutationBuffer, durability: number): CommitOptions {
+    this.admit?.(buffer.size);
+    return this.#context.server.rows.sharedOptions.of(durability, this.batchMs, this.nonce);
+  }
+
+  /** Returns the result of the commit just made. */
+  #processed(result: Result | null): CheckAndMutateResult {
+    const { returnsTso, server } = this.#context;
+    return { processed: true, tso: returnsTso ? server.readPoint.appliedTso : null, result };
+  }
+}
