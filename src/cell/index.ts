@@ -4,3 +4,4 @@ export * from './key_value.ts';
 export * from './cell_source.ts';
 export * from './words.ts';
 export * from './halves.ts';
+export * from './kept_key.ts';

@@ -1,5 +1,6 @@
 /** Compression codecs and variable-length integers, shared by store files, exports and RPC. */
 export * from './compression.ts';
+export * from './fast_crc.ts';
 export * from './format_error.ts';
 export * from './hadoop_codecs.ts';
 export * from './varlen.ts';

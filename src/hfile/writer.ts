@@ -9,7 +9,7 @@
  */
 import { invariant } from '../io/index.ts';
 import type { FileHandle, FileSystem } from '../io/index.ts';
-import { TYPE_DELETE_FAMILY, TYPE_DELETE_FAMILY_VERSION, u16 } from '../cell/index.ts';
+import { KeptKey, TYPE_DELETE_FAMILY, TYPE_DELETE_FAMILY_VERSION, u16 } from '../cell/index.ts';
 import type { CellView } from '../cell/index.ts';
 import {
   BlockOutput,
@@ -122,9 +122,8 @@ export class HFileWriter {
   readonly #deleteFamilyBloom: BloomWriter | null;
   readonly #statistics: CellStatistics = new CellStatistics();
   readonly #hasTags: boolean;
-  /** Flat key of the cell before, and where its parts are. */
-  #last: Buffer = Buffer.allocUnsafeSlow(1024);
-  #lastLength = 0;
+  /** The key of the cell before. */
+  readonly #last: KeptKey = new KeptKey();
   #lastWriteHigh = 0;
   #lastWriteLow = 0;
   #family: Uint8Array = new Uint8Array(0);
@@ -220,7 +219,6 @@ export class HFileWriter {
       'a file without tags takes no cell with tags',
     );
     const keyLength = cell.timestampAt + 9 - cell.at - 8;
-    this.#checkFamily(cell);
     const shared = this.#orderAfterLast(cell);
     const block = this.#block;
     // Cells of equal keys are kept in one block, as HBase does, while readers can take it.
@@ -240,7 +238,7 @@ export class HFileWriter {
     block.append(cell, startsRow);
     this.#statistics.add(cell, keyLength, startsRow);
     this.#addToBlooms(cell, shared);
-    if (shared !== SAME_KEY) this.#keepLast(cell, keyLength);
+    if (shared !== SAME_KEY) this.#last.set(cell);
     this.#lastWriteHigh = cell.writeHigh;
     this.#lastWriteLow = cell.writeLow;
     return this.#output.bufferedSize >= this.#syncStepBytes;
@@ -309,15 +307,16 @@ export class HFileWriter {
 
   /** Checks the order and says what the cell shares with the one before. */
   #orderAfterLast(cell: CellView): Shared {
-    if (this.#lastLength === 0) return OTHER_ROW;
-    const last = this.#last;
+    const last = this.#last.buf;
     const { block } = cell;
-    const lastRowLength = u16(last, 0);
-    const rows = compareShort(block, cell.rowAt, cell.rowLength, last, 2, lastRowLength);
-    invariant(rows >= 0, 'cells come in order of their rows', this.path);
-    if (rows > 0) return OTHER_ROW;
+    if (!this.#last.hasRowOf(cell)) {
+      this.#checkFamily(cell);
+      const rows = compareShort(block, cell.rowAt, cell.rowLength, last, 2, u16(last, 0));
+      invariant(rows > 0 || this.#last.length === 0, 'cells come in order of their rows', this.path);
+      return OTHER_ROW;
+    }
     const lastQualifierAt = cell.qualifierAt - cell.at - 8;
-    const lastTimestampAt = this.#lastLength - 9;
+    const lastTimestampAt = this.#last.length - 9;
     const qualifiers = compareShort(
       block,
       cell.qualifierAt,
@@ -340,16 +339,6 @@ export class HFileWriter {
       this.path,
     );
     return SAME_KEY;
-  }
-
-  #keepLast(cell: CellView, keyLength: number): void {
-    if (this.#last.length < keyLength) this.#last = Buffer.allocUnsafeSlow(2 * keyLength);
-    const last = this.#last;
-    const { block } = cell;
-    const from = cell.at + 8;
-    if (keyLength >= 64) last.set(block.subarray(from, from + keyLength), 0);
-    else for (let i = 0; i < keyLength; i++) last[i] = block[from + i]!;
-    this.#lastLength = keyLength;
   }
 
   #addToBlooms(cell: CellView, shared: Shared): void {
@@ -397,7 +386,7 @@ export class HFileWriter {
     const key = indexKeyBetween(this.#blockBeforeLastKey, this.#blockFirstKey);
     this.#index.add(key, offset, sizes.sizeOnDisk);
     this.#plainSize += sizes.plainSizeWithHeader;
-    this.#blockBeforeLastKey = Uint8Array.from(this.#last.subarray(0, this.#lastLength));
+    this.#blockBeforeLastKey = Uint8Array.from(this.#last.buf.subarray(0, this.#last.length));
     if (this.#firstDataBlockOffset < 0) this.#firstDataBlockOffset = offset;
     this.#lastDataBlockOffset = offset;
     this.#dataBlockCount++;
@@ -418,17 +407,17 @@ export class HFileWriter {
 
   #fileInfo(): Map<string, Uint8Array> {
     return fileInfoOf(this.#statistics, this.#options, {
-      lastKey: this.#last.subarray(0, this.#lastLength),
+      lastKey: this.#last.buf.subarray(0, this.#last.length),
       lastBloomKey: this.#lastBloomKey(),
       hasBloom: this.#bloom !== null && this.#bloom.keyCount > 0,
     });
   }
 
   #lastBloomKey(): Uint8Array {
-    if (this.#bloom === null || this.#lastLength === 0) return new Uint8Array(0);
+    if (this.#bloom === null || this.#last.length === 0) return new Uint8Array(0);
     if (this.#bloomType === 'ROWCOL') return this.#bloomKey.subarray(0, this.#bloomKeyLength);
     if (this.#bloomType === 'ROWPREFIX_FIXED_LENGTH') return this.#bloom.lastKey;
-    return this.#last.subarray(2, 2 + u16(this.#last, 0));
+    return this.#last.buf.subarray(2, 2 + u16(this.#last.buf, 0));
   }
 
   #trailer(index: IndexSummary, fileInfoOffset: number): Uint8Array {
@@ -455,7 +444,7 @@ export class HFileWriter {
       sizeBytes: this.#writtenSize,
       dataBlockCount: this.#dataBlockCount,
       firstKey: this.#firstKey,
-      lastKey: isEmpty ? null : Uint8Array.from(this.#last.subarray(0, this.#lastLength)),
+      lastKey: isEmpty ? null : Uint8Array.from(this.#last.buf.subarray(0, this.#last.length)),
       hasTags: this.#hasTags,
     };
   }

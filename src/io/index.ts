@@ -1,3 +1,4 @@
+export * from './collection.ts';
 export * from './env.ts';
 export * from './errors.ts';
 export { InlineExecutor } from './inline_executor.ts';

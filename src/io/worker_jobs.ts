@@ -1,5 +1,6 @@
 /** What a worker thread does: it runs one job after another. */
 import { parentPort } from 'node:worker_threads';
+import { COLLECTED_BYTES_MIN, urgeCollection } from './collection.ts';
 import { invariant } from './errors.ts';
 import { errorToData } from './job_errors.ts';
 import { realEnv } from './real/env.ts';
@@ -10,23 +11,6 @@ export interface WorkerOptions {
   readonly modules?: ReadonlyMap<string, object>;
   /** Called when the answer to a job has been sent. */
   readonly onAnswered?: () => void;
-}
-
-/** Shared memory of finished jobs that is worth a collection. */
-const SHARED_BYTES_MAX = 8 * 1024 * 1024;
-/** More than V8 lets memory outside its heap grow between two collections. */
-const WEIGHT_BYTES = 70 * 1024 * 1024;
-
-/**
- * Has V8 start a collection, without a flag for the whole process. The system gives a resizable buffer no memory until it is
- * written to. Where this does nothing, or there are no addresses for it, the memory goes later.
- */
-function urgeCollection(): void {
-  try {
-    for (let i = 0; i < 2; i++) new ArrayBuffer(WEIGHT_BYTES, { maxByteLength: WEIGHT_BYTES });
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-  }
 }
 
 /** Serves the thread's parent from now on. Throws on the main thread. */
@@ -64,7 +48,7 @@ export function serveJobs({ modules, onAnswered }: WorkerOptions = {}): void {
     }
     onAnswered?.();
     sharedBytes += order.sharedBytes;
-    if (sharedBytes < SHARED_BYTES_MAX) return;
+    if (sharedBytes < COLLECTED_BYTES_MIN) return;
     sharedBytes = 0;
     // When nothing refers to the order any more.
     setImmediate(urgeCollection);

@@ -94,19 +94,27 @@ export class MutationBuffer {
     readonly ttlMs: number;
     readonly floorHigh: number;
     readonly floorLow: number;
+    /** The cell added last has the same row and family, so they are copied from it by words. */
+    readonly sharesRow?: boolean;
   }): number {
     const { row, family, qualifier, valueLength, ttlMs } = cell;
     const keyLength = KEY_OVERHEAD + row.length + family.length + qualifier.length;
     const length = KEY_AT + keyLength + valueLength + (ttlMs > 0 ? TTL_TAG_SIZE : 0);
     const at = this.#begin(cell.familyIndex, length, cell.floorHigh, cell.floorLow);
     const { buf, words } = this;
+    const familyAt = at + ROW_AT + row.length + 1;
+    const startLength = familyAt + family.length - at;
+    if (cell.sharesRow === true && startLength >= 16) {
+      copyWords(words, this.at[this.count - 2]!, words, at, startLength);
+    } else {
+      words.setUint16(at + KEY_AT, row.length);
+      copySmall(row, buf, at + ROW_AT);
+      buf[familyAt - 1] = family.length;
+      copySmall(family, buf, familyAt);
+    }
     words.setUint32(at, keyLength);
     words.setUint32(at + 4, valueLength);
-    words.setUint16(at + KEY_AT, row.length);
-    let end = copySmall(row, buf, at + ROW_AT);
-    buf[end] = family.length;
-    end = copySmall(family, buf, end + 1);
-    end = copySmall(qualifier, buf, end);
+    const end = copySmall(qualifier, buf, at + startLength);
     words.setUint32(end, cell.timestampHigh);
     words.setUint32(end + 4, cell.timestampLow);
     buf[end + 8] = cell.type;

@@ -44,6 +44,7 @@
  * A segment that is followed by another ends with a record of kind 250.
  */
 import { crc32c, crc32cOfWords, putU32, u16, u32 } from '../cell/index.ts';
+import { NATIVE_CRC_MIN } from '../codec/index.ts';
 import { CorruptionException } from '../io/index.ts';
 import { LogVersionException } from './errors.ts';
 
@@ -176,7 +177,10 @@ export function decodeSegmentHeader(bytes: Uint8Array, path: string): SegmentHea
   };
 }
 
-/** Completes records that lie end to end in `words`: writes `synced to` and the CRC of each. */
+/**
+ * Completes records that lie end to end in `words`: writes `synced to` and the CRC of each. `native`
+ * computes the CRCs of long records.
+ */
 export function sealRecords(
   words: DataView,
   from: number,
@@ -184,13 +188,19 @@ export function sealRecords(
   seed: number,
   syncedSegment: number,
   syncedOffset: number,
+  native: Crc32c | null = null,
 ): void {
+  const buf = native && new Uint8Array(words.buffer, words.byteOffset, words.byteLength);
   let at = from;
   while (at < to) {
     const size = align8(words.getUint32(at + LENGTH_AT));
     words.setUint32(at + SYNCED_TO_AT, syncedSegment);
     words.setUint32(at + SYNCED_TO_AT + 4, syncedOffset);
-    words.setUint32(at + CRC_AT, crc32cOfWords(words, at + 8, size - 8, seed));
+    const crc =
+      native && size > NATIVE_CRC_MIN
+        ? native(buf!, at + 8, size - 8, seed)
+        : crc32cOfWords(words, at + 8, size - 8, seed);
+    words.setUint32(at + CRC_AT, crc);
     at += size;
   }
 }

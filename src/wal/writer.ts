@@ -6,6 +6,7 @@
  * they differ while a batch that crosses the boundary waits or is written. `#rolledTo` then holds the segments behind
  * `#written`, the current one last. A segment is synced whole before the next takes its first record.
  */
+import { NATIVE_CRC_MIN, loadCrc32c } from '../codec/index.ts';
 import type { Env, Timer } from '../io/index.ts';
 import { DiskFullException, inMicrotask, invariant } from '../io/index.ts';
 import { Batch } from './batch.ts';
@@ -21,6 +22,7 @@ import {
   sealRecords,
   SEGMENT_HEADER_SIZE,
   STORE_ID_SIZE,
+  type Crc32c,
 } from './format.ts';
 import { ASYNC_WAL, FSYNC_WAL } from '../mutation/index.ts';
 import type { LogMetrics, LogOptions } from './log_options.ts';
@@ -35,6 +37,8 @@ import { TurnWaiters } from './turn_waiters.ts';
 
 /** A lone commit larger than this is written asynchronously. */
 const BLOCKING_BYTES_MAX = 256 * 1024;
+/** Bytes logged before the native CRC is worth its loading time. */
+const NATIVE_CRC_AFTER_BYTES = 4 * 1024 * 1024;
 
 /**
  * Not to be shared between engines; calls may come at any time from the one thread. See `recoverLog` for how to get
@@ -74,6 +78,8 @@ export class LogWriter {
   #syncTimer: Timer | null = null;
   #failure: LogFailedException | null = null;
   #closing: Promise<void> | null = null;
+  #nativeCrc: Crc32c | null = null;
+  #isCrcRequested = false;
 
   constructor(
     env: Env,
@@ -493,7 +499,13 @@ export class LogWriter {
 
   #seal(batch: Batch, from: number, to: number): void {
     const { seed } = this.#written!;
-    sealRecords(batch.words, from, to, seed, this.#syncedSegment, this.#syncedOffset);
+    const hasLongRecords = batch.length > batch.recordCount * NATIVE_CRC_MIN;
+    if (hasLongRecords && !this.#isCrcRequested && this.metrics.bytes > NATIVE_CRC_AFTER_BYTES) {
+      this.#isCrcRequested = true;
+      void loadCrc32c().then((native) => (this.#nativeCrc = native));
+    }
+    const native = hasLongRecords ? this.#nativeCrc : null;
+    sealRecords(batch.words, from, to, seed, this.#syncedSegment, this.#syncedOffset, native);
   }
 
   async #write(batch: Batch, from: number, to: number): Promise<void> {

@@ -7,7 +7,7 @@ import {
   verifyBackups,
 } from '../../src/backup/index.ts';
 import type { WorkOptions } from '../../src/backup/index.ts';
-import { loadCrc32 } from '../../src/backup/common/fast_crc.ts';
+import { loadCrc32 } from '../../src/codec/fast_crc.ts';
 import { open } from '../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../src/engine/index.ts';
 import { seeded, simEnv } from '../../src/io/index.ts';

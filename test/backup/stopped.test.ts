@@ -1,6 +1,6 @@
 /** Work that is stopped, and begun again at once, or elsewhere at the same time: nobody harms another's output. */
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { loadCrc32 } from '../../src/backup/common/fast_crc.ts';
+import { loadCrc32 } from '../../src/codec/fast_crc.ts';
 import { restoreBackup, verifyExport } from '../../src/backup/index.ts';
 import { open } from '../../src/embedded/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';

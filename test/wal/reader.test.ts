@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { loadCrc32c } from '../../src/backup/common/fast_crc.ts';
+import { loadCrc32c } from '../../src/codec/fast_crc.ts';
 import { CorruptionException, type Env } from '../../src/io/index.ts';
 import {
   describeRecord,

@@ -10,8 +10,8 @@ import {
   syncFile,
 } from '../../io/index.ts';
 import type { Env, FileHandle } from '../../io/index.ts';
-import { loadCrc32 } from './fast_crc.ts';
-import type { Crc32 } from './fast_crc.ts';
+import { loadCrc32 } from '../../codec/index.ts';
+import type { Crc32 } from '../../codec/index.ts';
 import type { Work } from './work.ts';
 
 /**

@@ -20,7 +20,7 @@ import type { SkippedRange } from '../chain/format.ts';
 import { CheckedWriter, SYNC_OFTEN, pieceSize, syncFolders } from '../common/checked_file.ts';
 import type { FileEntry } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
-import { loadCrc32c } from '../common/fast_crc.ts';
+import { loadCrc32c } from '../../codec/index.ts';
 import type { Work } from '../common/work.ts';
 
 export interface LogCopy {

@@ -34,9 +34,7 @@ import type {
   TransactTarget,
   Values,
 } from '../../model/index.ts';
-import { highOf, lowOf } from '../../cell/index.ts';
 import {
-  FSYNC_WAL,
   checkMutations,
   checkOperation,
   isBlind,
@@ -58,7 +56,7 @@ import { IncrementNow } from '../write/fast_increment.ts';
 import { reportHidden, watchedPuts } from '../write/hidden_puts.ts';
 import { ByteRows } from '../write/rows.ts';
 import { runBatch } from './batch.ts';
-import type { OperationAnswer } from './batch.ts';
+import type { BatchTarget, OperationAnswer } from './batch.ts';
 import { explainRead } from './explain.ts';
 import { EmbeddedScanner } from './scanner.ts';
 
@@ -71,6 +69,7 @@ export class EmbeddedTable implements Table {
   readonly #byteRows: ByteRows;
   /** While a batch begins operations: the millisecond that they share. Else 0. */
   #batchMs = 0;
+  #batchTarget: BatchTarget | null = null;
 
   constructor(server: RegionServer, name: string) {
     this.#server = server;
@@ -264,35 +263,33 @@ export class EmbeddedTable implements Table {
     return batchWith(options, () => this.#batch(operations));
   }
 
-  async #batch(operations: readonly Operation[]): Promise<OperationOutcome[]> {
-    const { catalog, rows, readPoint } = this.#server;
-    this.#server.checkOpen();
-    requireArray(operations, 'operations');
-    // Only stamps that do not lie in synced records have to be published.
-    let weakest: number = FSYNC_WAL;
-    return runBatch(operations, {
+  #batch(operations: readonly Operation[]): Promise<OperationOutcome[]> {
+    try {
+      this.#server.checkOpen();
+      requireArray(operations, 'operations');
+      return runBatch(operations, (this.#batchTarget ??= this.#newBatchTarget()));
+    } catch (error) {
+      return rejected(error);
+    }
+  }
+
+  #newBatchTarget(): BatchTarget {
+    const server = this.#server;
+    return {
+      server,
       writeNow: (operation) => {
         checkOperation(operation);
         if (!('put' in operation || 'delete' in operation) || !isPlain(operation)) return null;
-        const options =
-          'put' in operation
-            ? this.#writeNow(true, operation.put, operation.values, operation.options, true)
-            : this.#writeNow(false, operation.delete, null, operation.spec, true);
-        if (options === null) return null;
-        weakest = Math.min(weakest, options.durability);
-        return readPoint.appliedTso;
+        return 'put' in operation
+          ? this.#writeNow(true, operation.put, operation.values, operation.options, true)
+          : this.#writeNow(false, operation.delete, null, operation.spec, true);
       },
       share: (putsAny) => {
-        const table = catalog.find(this.name);
-        this.#batchMs = putsAny && table ? sharedMs(this.#server, table, putsAny) : 0;
+        const table = server.catalog.find(this.name);
+        this.#batchMs = putsAny && table ? sharedMs(server, table, putsAny) : 0;
       },
-      slowed: () => this.#server.queue.pacer.repay(),
       run: (operation) => this.#operation(operation),
-      acknowledged: (tso) =>
-        weakest === FSYNC_WAL
-          ? readPoint.whenPassed(highOf(tso), lowOf(tso), undefined)
-          : rows.acknowledged(tso),
-    });
+    };
   }
 
   /** Not async: a waiting operation would hold the function's frame. May throw. */

@@ -3,8 +3,8 @@
  * in one synchronous step that cannot fail: whoever calls `commit` has been admitted (`admit`), in the same turn of the
  * event loop. The step is short: it copies the cells twice, to the log and to the slabs.
  */
-import { StoreException, invariant } from '../../io/index.ts';
-import type { Env } from '../../io/index.ts';
+import { COLLECTED_BYTES_MIN, StoreException, invariant, urgeCollection } from '../../io/index.ts';
+import type { Env, Timers } from '../../io/index.ts';
 import {
   DoNotRetryIOException,
   LogFailedException,
@@ -149,6 +149,7 @@ export class CommitQueue {
   readonly #clock: CommitClock;
   readonly #readPoint: ReadPoint;
   readonly #limits: MemstoreLimits;
+  readonly #timers: Timers;
   readonly #indexer: Indexer;
   /** Slows writers before memory stops them. */
   readonly pacer: WritePacer;
@@ -158,6 +159,8 @@ export class CommitQueue {
   readonly #memoryWaits: MemoryWaits;
   /** The size of a large commit that waits for memory; 0 if none does. */
   #heldBackBytes = 0;
+  /** Bytes of the memstores that were freed since a collection was last asked for. */
+  #garbageBytes = 0;
   #stopped: StoreException | null = null;
   /** Bytes of all memstores, indexes included. */
   memstoreHeapBytes = 0;
@@ -202,6 +205,7 @@ export class CommitQueue {
     this.#pressureBytes = parts.limits.serverBytes * PRESSURE_SHARE;
     this.#regionPressureBytes = parts.limits.regionBytes * PRESSURE_SHARE;
     const { clock, timers } = parts.env;
+    this.#timers = timers;
     this.#indexer = new Indexer(timers);
     this.pacer = new WritePacer(timers);
     this.#memoryWaits = new MemoryWaits({
@@ -386,6 +390,11 @@ export class CommitQueue {
     this.#indexer.released();
     if (heapBytes > 0) this.#memoryWaits.freed();
     this.#memoryWaits.wake();
+    // A flush reports 0 at its very end, when it no longer refers to its memstores.
+    this.#garbageBytes += heapBytes;
+    if (heapBytes > 0 || this.#garbageBytes < COLLECTED_BYTES_MIN) return;
+    this.#garbageBytes = 0;
+    this.#timers.soon(urgeCollection);
   }
 
   /**

@@ -48,6 +48,7 @@ export function newCellFields(): CellFieldsToAdd {
     ttlMs: 0,
     floorHigh: 0,
     floorLow: 0,
+    sharesRow: false,
   };
 }
 

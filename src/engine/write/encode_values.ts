@@ -42,6 +42,8 @@ export class CellEncoder implements CellSink {
     this.#buffer = buffer;
     this.#table = table;
     this.#cell.row = row;
+    this.#cell.familyIndex = -1;
+    this.#cell.sharesRow = false;
   }
 
   stamp(ts: bigint | null, ttlMs: number): void {
@@ -56,6 +58,7 @@ export class CellEncoder implements CellSink {
     const table = this.#table!;
     const column = table.column(name);
     const cell = this.#cell;
+    cell.sharesRow = cell.familyIndex === column.familyIndex;
     cell.familyIndex = column.familyIndex;
     cell.family = column.familyBytes;
     cell.qualifier = column.qualifier;

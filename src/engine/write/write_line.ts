@@ -7,7 +7,7 @@
 import { toError } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 
-export const RUNNING_MAX = 512;
+export const RUNNING_MAX = 128;
 /** Writes started in one turn of the event loop: about 10 ms of work. */
 const STARTS_PER_TURN = 1024;
 

@@ -6,11 +6,10 @@
  *
  * Where HBase seeks to the next column this matcher says DROP for each cell on the way, so that every cell dropped is seen.
  */
-import { TYPE_PUT, u32 } from '../../cell/index.ts';
+import { KeptKey, TYPE_PUT, u32 } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
 import { COLUMN_DELETED, DeleteTracker, NOT_DELETED } from './delete_tracker.ts';
-import { KeptBytes, sameRowAs } from './keys.ts';
 import { NewVersionTracker } from './new_version_tracker.ts';
 import { isCellTtlExpired, oldestUnexpired } from './time_checks.ts';
 
@@ -42,9 +41,8 @@ export class CompactionMatcher {
   readonly #oldestLow: number;
   readonly #deletes: DeleteTracker = new DeleteTracker();
   readonly #newVersions: NewVersionTracker | null;
-  readonly #row: KeptBytes = new KeptBytes();
-  readonly #column: KeptBytes = new KeptBytes();
-  #hasRow = false;
+  /** The first key of the current column. */
+  readonly #column: KeptKey = new KeptKey();
   #count = 0;
   /** The rest of the column goes. Never set in the empty column, where the family's markers stand. */
   #dropsColumn = false;
@@ -110,14 +108,11 @@ export class CompactionMatcher {
   }
 
   #enter(cell: CellView): void {
-    const { block, qualifierAt, qualifierLength } = cell;
-    if (!this.#hasRow || !sameRowAs(cell, this.#row.buf, 0, this.#row.length)) {
-      this.#hasRow = true;
-      this.#row.set(block, cell.rowAt, cell.rowLength);
+    if (!this.#column.hasRowOf(cell)) {
       this.#deletes.reset();
       this.#newVersions?.reset();
-    } else if (this.#column.equals(block, qualifierAt, qualifierLength)) return;
-    this.#column.set(block, qualifierAt, qualifierLength);
+    } else if (this.#column.hasQualifierOf(cell)) return;
+    this.#column.set(cell);
     this.#count = 0;
     this.#lastType = -1;
     this.#dropsColumn = false;

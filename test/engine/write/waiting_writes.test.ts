@@ -8,8 +8,9 @@ import { simEnv } from '../../../src/io/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
 import type { Table } from '../../../src/model/index.ts';
 
-const MANY = 3 * RUNNING_MAX;
+const MANY = 6 * RUNNING_MAX;
 const KIB = 1024;
+const MIB = 1024 * KIB;
 
 interface Rig {
   readonly env: SimEnv;
@@ -32,14 +33,14 @@ const times = <T>(count: number, make: (i: number) => T): T[] =>
   Array.from({ length: count }, (_, i) => make(i));
 
 test('waiting writes of every kind keep their order within a row, and few hold locks', () =>
-  simulate({ memstoreBytes: 256 * KIB }, async ({ store, table }) => {
+  simulate({ memstoreBytes: MIB }, async ({ store, table }) => {
     const expected = new Map<string, string>();
     const writes = times(MANY + 500, (i): Promise<unknown> => {
-      const row = `r${i % 601}`;
+      const row = `r${i % 151}`;
       const before = expected.get(row) ?? null;
       const text = `${before ?? ''}${i},`;
       expected.set(row, text);
-      const values = { 'f:q': text, 'f:fill': Buffer.alloc(200) };
+      const values = { 'f:q': text, 'f:fill': Buffer.alloc(2 * KIB) };
       const put = { put: row, values };
       const kinds = [
         () => table.put(row, values),
@@ -79,11 +80,11 @@ test('writes of a row that a transaction holds let others pass, and then run in 
   }));
 
 test('when no flush succeeds, the whole line is refused after one timeout', () =>
-  simulate({ memstoreBytes: 64 * KIB, busyTimeoutMs: 10_000 }, async ({ env, table }) => {
+  simulate({ memstoreBytes: MIB, busyTimeoutMs: 10_000 }, async ({ env, table }) => {
     env.fs.failWhen = ({ kind, path }) =>
       kind === 'write' && path.includes('/data/data/') ? 'full' : null;
     const startMs = env.clock.monotonicMs();
-    const puts = times(MANY, (i) => table.put(`r${i}`, { 'f:q': Buffer.alloc(KIB) }));
+    const puts = times(MANY, (i) => table.put(`r${i}`, { 'f:q': Buffer.alloc(8 * KIB) }));
     const outcomes = await Promise.allSettled(puts);
     const tookMs = env.clock.monotonicMs() - startMs;
     expect(tookMs).toBeGreaterThanOrEqual(10_000);
@@ -110,30 +111,30 @@ test.each([
 test.each(['memstoreBytes', 'regionMemstoreBytes'] as const)(
   'a commit above %s is refused at once and for good, and one just below it succeeds',
   (setting) =>
-    simulate({ [setting]: 128 * KIB }, async ({ env, table }) => {
+    simulate({ [setting]: MIB }, async ({ env, table }) => {
       await table.put('small', { 'f:q': 'v' });
       const startMs = env.clock.monotonicMs();
-      const half = Buffer.alloc(64 * KIB);
+      const half = Buffer.alloc(MIB / 2);
       await expect(table.put('r', { 'f:a': half, 'f:b': half })).rejects.toMatchObject({
         code: 'DoNotRetryIOException',
         retryable: false,
         message: expect.stringContaining(`raise ${setting}`) as string,
       });
       expect(env.clock.monotonicMs() - startMs).toBeLessThan(100);
-      await table.put('r', { 'f:a': Buffer.alloc(128 * KIB - 100) });
+      await table.put('r', { 'f:a': Buffer.alloc(MIB - 100) });
       expect(await table.count()).toBe(2);
     }),
 );
 
 test('small writes do not starve a large one', () =>
-  simulate({ memstoreBytes: 256 * KIB }, async ({ table }) => {
+  simulate({ memstoreBytes: MIB }, async ({ table }) => {
     let isDone = false;
     let count = 0;
     const writers = times(16, async () => {
-      while (!isDone && count < 5000) await table.put(`r${count++}`, { 'f:q': Buffer.alloc(KIB) });
+      while (!isDone && count < 3000) await table.put(`r${count++}`, { 'f:q': Buffer.alloc(4 * KIB) });
     });
     while (count < 100) await table.put('wait', { 'f:q': 'v' });
-    await table.put('large', { 'f:q': Buffer.alloc(240 * KIB) });
+    await table.put('large', { 'f:q': Buffer.alloc(960 * KIB) });
     isDone = true;
     await Promise.all(writers);
     expect(count).toBeLessThan(1000);

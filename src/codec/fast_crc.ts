@@ -1,7 +1,6 @@
 /** CRCs by the fastest code at hand: that of `@node-rs/crc32`, which is optional (10 GB/s), else zlib's (4 GB/s) and our own. */
 import { crc32 as zlibCrc32 } from 'node:zlib';
-import { crc32c } from '../../cell/index.ts';
-import type { Crc32c } from '../../wal/index.ts';
+import { crc32c } from '../cell/index.ts';
 
 /** The CRC-32 of `data` behind bytes of which `crc` is that; 0 at the start. */
 export type Crc32 = (data: Uint8Array, crc: number) => number;
@@ -24,14 +23,14 @@ export async function loadCrc32(): Promise<Crc32> {
 }
 
 /** On shorter ranges a call into native code costs more than it saves. */
-const NATIVE_MIN = 384;
+export const NATIVE_CRC_MIN = 384;
 
 /** For the log's records (1 KB: 0.4 us against 1.1). */
-export async function loadCrc32c(): Promise<Crc32c> {
+export async function loadCrc32c(): Promise<typeof crc32c> {
   const native = await loadNative();
   if (native === null) return crc32c;
   return (buf, at, length, seed) =>
-    length < NATIVE_MIN
+    length < NATIVE_CRC_MIN
       ? crc32c(buf, at, length, seed)
       : native.crc32c(buf.subarray(at, at + length), seed) >>> 0;
 }

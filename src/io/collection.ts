@@ -1,0 +1,25 @@
+/**
+ * Early garbage collections. Shared memory, in which memstores keep their cells, cannot be freed by
+ * hand, and V8 on its own collects only after another 64 MiB were allocated.
+ */
+
+/** Freed shared memory that is worth a collection. */
+export const COLLECTED_BYTES_MIN: number = 8 * 1024 * 1024;
+/** More than V8 lets memory outside its heap grow between two collections. */
+const WEIGHT_BYTES = 70 * 1024 * 1024;
+/** Beside a larger heap the garbage matters little, and a collection costs the application much. */
+const HEAP_BYTES_MAX = 96 * 1024 * 1024;
+
+/**
+ * Makes V8 start a collection in this thread if its heap is small, without a flag for the whole
+ * process. The system gives a resizable buffer no memory until it is written to. Where this has no
+ * effect, or there are no addresses for it, the memory is freed later.
+ */
+export function urgeCollection(): void {
+  if (process.memoryUsage().heapUsed > HEAP_BYTES_MAX) return;
+  try {
+    for (let i = 0; i < 2; i++) new ArrayBuffer(WEIGHT_BYTES, { maxByteLength: WEIGHT_BYTES });
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+  }
+}
