@@ -312,7 +312,11 @@ export class HFileWriter {
     if (!this.#last.hasRowOf(cell)) {
       this.#checkFamily(cell);
       const rows = compareShort(block, cell.rowAt, cell.rowLength, last, 2, u16(last, 0));
-      invariant(rows > 0 || this.#last.length === 0, 'cells come in order of their rows', this.path);
+      invariant(
+        rows > 0 || this.#last.length === 0,
+        'cells come in order of their rows',
+        this.path,
+      );
       return OTHER_ROW;
     }
     const lastQualifierAt = cell.qualifierAt - cell.at - 8;

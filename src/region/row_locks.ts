@@ -3,7 +3,7 @@
  * reading and applying; what reads and applies in one synchronous step needs none, and a blind write only has to know
  * that nobody else holds the row. So the common case costs one look at an empty map.
  *
- * Locks are granted in the order of asking. Several rows are taken in key order, so that no two can wait for each other.
+ * Locks are granted in the order of asking. A write asks for all its rows in one step, so no two wait for each other.
  */
 import { mapKeyOf } from '../cell/index.ts';
 import { invariant } from '../io/index.ts';

@@ -82,7 +82,9 @@ export class EmbeddedTable implements Table {
     try {
       this.#server.checkOpen();
       const commit = isPlainPut(options) ? this.#writeNow(true, row, values, options, false) : null;
-      return commit ? this.#answered(commit) : this.#write({ put: row, values, options }).then(tsoOf);
+      return commit
+        ? this.#answered(commit)
+        : this.#write({ put: row, values, options }).then(tsoOf);
     } catch (error) {
       return rejected(error);
     }

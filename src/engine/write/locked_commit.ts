@@ -1,6 +1,6 @@
 /**
  * The commit loop of every write that may wait: row writes, interactive transactions and the
- * commit of a two-phase transaction. It locks the rows in order, prepares the cells, waits for
+ * commit of a two-phase transaction. It locks the rows, prepares the cells, waits for
  * admission, and then validates and commits in one synchronous step. If a table changed during a
  * wait, the write is planned again.
  *
@@ -78,13 +78,10 @@ export async function lockedCommit<T>(
       await barrier;
       continue;
     }
-    const rows = inLockOrder(plan.rows);
-    let held = 0;
+    const rows = distinctRows(plan.rows);
+    const waits = requestLocks(rows);
     try {
-      for (const { region, row } of rows) {
-        if (!region.locks.tryAcquire(row)) await region.locks.acquire(row);
-        held++;
-      }
+      for (const wait of waits) await wait;
       if (!plan.tables.every(hasSameVersion)) continue;
       const parts = await prepareParts(queue, plan, rows);
       if (parts === null) continue;
@@ -95,7 +92,7 @@ export async function lockedCommit<T>(
       }
       if (isValid(plan, parts)) return plan.commit(parts);
     } finally {
-      for (let i = 0; i < held; i++) rows[i]!.region.locks.release(rows[i]!.row);
+      for (const { region, row } of rows) region.locks.release(row);
     }
   }
 }
@@ -116,8 +113,20 @@ function intendedRow({ rows, ownsIntents }: WritePlan<unknown>): LockedRow | und
   return ownsIntents ? undefined : rows.find(({ table, row }) => isIntended(table, row));
 }
 
-/** Returns each row once, by table id and key. One global order rules out deadlocks. */
-function inLockOrder(rows: readonly LockedRow[]): readonly LockedRow[] {
+/**
+ * Takes the free locks and returns the waits for the others. A write joins the queues of all its
+ * rows in one step, so it waits only for earlier writes: there is no deadlock and no overtaking.
+ */
+function requestLocks(rows: readonly LockedRow[]): Promise<void>[] {
+  const waits: Promise<void>[] = [];
+  for (const { region, row } of rows) {
+    if (!region.locks.tryAcquire(row)) waits.push(region.locks.acquire(row));
+  }
+  return waits;
+}
+
+/** Returns each row once, by table id and key. */
+function distinctRows(rows: readonly LockedRow[]): readonly LockedRow[] {
   if (rows.length <= 1) return rows;
   const sorted = [...rows].sort(compareRows);
   return sorted.filter((row, i) => i === 0 || compareRows(sorted[i - 1]!, row) !== 0);

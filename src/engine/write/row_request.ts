@@ -78,7 +78,8 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
         const from = buffer.count;
         distinct = fast.encode(table, region, mutation, buffer);
         if (distinct === null) return null;
-        if (returnsCells(mutation)) for (const cell of newCellsOf(buffer, from)) returned.push(cell);
+        if (returnsCells(mutation))
+          for (const cell of newCellsOf(buffer, from)) returned.push(cell);
         const own = chooseDurability(table, buffer, from, mutation.durability, defaultDurability);
         durability = Math.max(durability, own);
       }

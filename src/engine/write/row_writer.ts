@@ -264,7 +264,10 @@ export class RowWriter {
 }
 
 /** Returns a row of the operation on which a prepared transaction has a write intent, if any. */
-function intendedRowOf(table: TableState, operation: RowOperation<unknown>): Uint8Array | undefined {
+function intendedRowOf(
+  table: TableState,
+  operation: RowOperation<unknown>,
+): Uint8Array | undefined {
   if (table.intents === null) return undefined;
   return (operation.rows ?? [operation.row]).find((row) => isIntended(table, row));
 }

@@ -90,7 +90,9 @@ test('when no flush succeeds, the whole line is refused after one timeout', () =
     expect(tookMs).toBeGreaterThanOrEqual(10_000);
     expect(tookMs).toBeLessThan(15_000);
     expect(outcomes.at(-1)).toMatchObject({ reason: { code: 'RegionTooBusyException' } });
-    expect(await table.count()).toBe(outcomes.filter(({ status }) => status === 'fulfilled').length);
+    expect(await table.count()).toBe(
+      outcomes.filter(({ status }) => status === 'fulfilled').length,
+    );
     env.fs.failWhen = null;
   }));
 
@@ -101,7 +103,12 @@ test.each([
 ])('a wait for memory times out only without progress: $name', async (given) => {
   const env = simEnv({ seed: 1 });
   const { clock, timers } = env;
-  const waits = new MemoryWaits({ clock, timers, timeoutMs: 100, isFlushing: () => given.isFlushing });
+  const waits = new MemoryWaits({
+    clock,
+    timers,
+    timeoutMs: 100,
+    isFlushing: () => given.isFlushing,
+  });
   const startMs = clock.monotonicMs();
   for (let i = 1; i <= given.frees; i++) timers.after(80 * i, () => waits.freed());
   expect(await env.drive(waits.until(() => false))).toBe(false);
@@ -131,7 +138,8 @@ test('small writes do not starve a large one', () =>
     let isDone = false;
     let count = 0;
     const writers = times(16, async () => {
-      while (!isDone && count < 3000) await table.put(`r${count++}`, { 'f:q': Buffer.alloc(4 * KIB) });
+      while (!isDone && count < 3000)
+        await table.put(`r${count++}`, { 'f:q': Buffer.alloc(4 * KIB) });
     });
     while (count < 100) await table.put('wait', { 'f:q': 'v' });
     await table.put('large', { 'f:q': Buffer.alloc(960 * KIB) });
