@@ -1,6 +1,6 @@
 import { StoreException } from '../io/index.ts';
 
-/** The server could not listen where it was told to; names host and port. `cause` is the system's error. */
+/** The server could not listen on this host and port. `cause` is the system's error. */
 export class BindException extends StoreException {
   readonly code: string = 'BindException';
   readonly retryable: boolean = true;

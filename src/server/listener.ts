@@ -115,7 +115,7 @@ export interface SharedDoors {
   readonly thrift?: Door | null;
 }
 
-/** What decides between the doors: an HTTP verb and HBase's preamble may begin alike ("HE", "HB"). */
+/** One byte is not enough: an HTTP method and HBase's preamble may begin alike ("HE", "HB"). */
 const HEAD_SIZE = 2;
 const HEAD_TIMEOUT_MS = 20_000;
 /** Connections of which nothing has arrived yet. */
@@ -123,9 +123,8 @@ const SILENT_MAX = 1024;
 const VERBS: ReadonlySet<string> = new Set(['GE', 'HE', 'PO', 'PU', 'DE', 'OP', 'PA', 'TR', 'CO']);
 
 /**
- * Tells by the first bytes which door a connection is for: HTTP by its verb, ZooKeeper by the high byte 0 of the length that
- * its packets begin with (or a word of four small letters), anything else is for the native RPC, which says what is
- * wrong with it.
+ * Picks a connection's protocol by its first bytes. HTTP begins with a method. ZooKeeper begins with
+ * a length, whose high byte is 0, or a four-letter command. Unknown bytes go to RPC, which reports them.
  */
 export class PortSharing {
   readonly #doors: SharedDoors;
@@ -154,7 +153,7 @@ export class PortSharing {
     const read = (): void => {
       const head = socket.read(size) as Buffer | null;
       if (head === null) return;
-      // The client has ended its side, which no door would hear of again.
+      // The client has ended its side, and no protocol handler would get that event again.
       if (head.length < size) return void socket.destroy();
       if (size === HEAD_SIZE && this.#mayBeThrift(head)) {
         size = FORMAT_HEAD_SIZE;

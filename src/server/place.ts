@@ -10,7 +10,7 @@ export class ServerPlace {
   readonly startCode: number;
   /** A UUID, the store's own. */
   readonly clusterId: string;
-  /** Told to every client instead of the address at which it arrived; null: not so. May be set at any time. */
+  /** The address that clients are sent to; null: the one they connected to. May change at any time. */
   advertised: HostPort | null;
   /** Where the native RPC listens; 0 as long as it does not. */
   rpcPort = 0;

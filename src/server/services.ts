@@ -1,4 +1,4 @@
-/** What a server serves: the services of the native RPC and the ZooKeeper door, over one cluster. */
+/** Creates a server's RPC services and its ZooKeeper handler, which share one view of the cluster. */
 import { adminService } from './admin/index.ts';
 import type { Door } from './door.ts';
 import { extensionService } from './extension/index.ts';
@@ -16,7 +16,7 @@ const SERVICES: readonly RpcServiceFactory[] = [clientService];
 export interface Served {
   readonly services: readonly RpcService[];
   readonly zookeeper: Door;
-  /** To be called when the doors are closed. */
+  /** Call it after the connections are closed. */
   close(): Promise<void>;
 }
 

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { SILENT } from '../../src/engine/logger.ts';
 import { realEnv } from '../../src/io/index.ts';
 import { startServer } from '../../src/server/index.ts';
 import type { RunningServer } from '../../src/server/index.ts';
@@ -86,7 +87,7 @@ describe('sessions', () => {
       },
     });
     socket.cork();
-    const door = new ZooKeeperDoor({} as Cluster, realEnv());
+    const door = new ZooKeeperDoor({} as Cluster, realEnv(), SILENT);
     door.accept(Object.assign(socket, { setNoDelay: () => socket }) as unknown as Socket);
     socket.push(connectPacket(true));
     const ping = new JuteWriter().int(-2).int(11).packet();

@@ -1,6 +1,5 @@
 /** `cellar gateway URL`: Thrift and REST in front of Apache HBase or a Cellar server. */
 import { Option, type Command } from 'commander';
-import { pino } from 'pino';
 import { GATEWAYS, HTTP_HOST, startGateways } from '../../server/index.ts';
 import { parseCount } from '../arguments.ts';
 import { readConfig } from '../config_file.ts';
@@ -13,6 +12,7 @@ import type { GatewayConfig, GatewayFlags } from '../gateway_options.ts';
 import { addListenerTlsOptions, exposureWarnings, listenerTlsOf } from '../listener_tls.ts';
 import type { ListenerTlsFlags } from '../listener_tls.ts';
 import { LOG_LEVELS, parseDoorPort } from '../serve.ts';
+import { createLogger } from '../store.ts';
 import { section } from './banner.ts';
 
 const HELP = `
@@ -75,10 +75,7 @@ async function serve(url: string, flags: Flags, context: CliContext): Promise<vo
   });
   const gateways = gatewaysOf(withDefaultPorts(flags, config.gateways), config.gateways);
   const tls = await listenerTlsOf(flags, io, 'listen-');
-  const logger = pino(
-    { level: flags.logLevel },
-    { write: (line: string) => void io.stderr.write(line) },
-  );
+  const logger = createLogger(flags.logLevel, (line) => io.stderr.write(line));
   await using connection = await connectTo(url, flags, io);
   let release = (): void => undefined;
   const interrupted = new Promise<void>((resolve) => (release = io.onInterrupt(resolve)));

@@ -121,7 +121,7 @@ function regionHandlers(cluster: Cluster): AdminHandlers {
       );
       const work = shown(engine, compaction);
       states.begin(place?.region ?? table, isMajor, work, (error) =>
-        engine.logger.warn({ err: error, table: table.name }, 'a compaction asked for failed'),
+        engine.logger.warn({ err: error, table: table.name }, 'a requested compaction failed'),
       );
       return {};
     },

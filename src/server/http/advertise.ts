@@ -1,10 +1,10 @@
 /**
- * Telling a running server what its clients shall be told: behind a port mapping only who made the mapping knows it.
+ * Reads and sets the advertised address, which behind a port mapping is known only after the start.
  *
  *     GET /advertise    {"address": "host:port" or null}
- *     PUT /advertise    the same; null: each client is told the address at which it has arrived
+ *     PUT /advertise    the same; null: the address that each client connected to
  *
- * Whoever sets it leads all clients where they like: where users are configured, only administrators may.
+ * It redirects all clients, so only an administrator may set it.
  */
 import type { FastifyInstance } from 'fastify';
 import type { ApiClient } from '../../client/txn/index.ts';

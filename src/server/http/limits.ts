@@ -2,7 +2,7 @@
 
 /** The default port, HBase's own range (16000 master, 16020 region server). */
 export const HTTP_PORT = 16030;
-/** Only this machine, unless told otherwise: the endpoint asks nobody who they are. */
+/** Loopback by default, because a server without users or client certificates trusts everyone. */
 export const HTTP_HOST = '127.0.0.1';
 
 /** What one client, or all together, may take. */

@@ -285,6 +285,9 @@ function warnOfCoprocessors({ engine }: Master, { name, attributes }: TableSchem
   for (const [key, coprocessor] of Object.entries(attributes)) {
     if (otherTableKey(key)?.startsWith('coprocessor') !== true || BUILT_IN.test(coprocessor))
       continue;
-    engine.logger.warn({ table: name, coprocessor }, 'a coprocessor is named, and will not run');
+    engine.logger.warn(
+      { table: name, coprocessor },
+      'the table names a coprocessor, which will not run',
+    );
   }
 }

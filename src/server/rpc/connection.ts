@@ -453,7 +453,10 @@ export class RpcConnection implements BudgetUser {
     this.#hasCalled = true;
     if (deadlineMs < startMs) {
       // As HBase does: nobody waits for an answer any more.
-      context.logger.debug({ method: header.method }, 'a call came to its turn too late');
+      context.logger.debug(
+        { method: header.method },
+        'dropped a call that timed out while it waited',
+      );
       return;
     }
     this.#calls++;

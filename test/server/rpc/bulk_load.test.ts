@@ -103,7 +103,7 @@ test('a store in memory loads files of the machine', async () => {
   await using memory = await open();
   await memory.admin.createTable({ name: 't', families: ['f'] });
   const at = (await memory.regions('t'))[0]!.name;
-  await using own = await startServer({ connection: memory, port: 0 });
+  await using own = await startServer({ connection: memory, port: 0, allowedPaths: [dir] });
   const loader = await FrameClient.connect(own.addresses.rpc!);
   const file = `${dir}/three`;
   copyFileSync(path.join(GOLDEN, 'minimal.hfile'), file);

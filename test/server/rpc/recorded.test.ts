@@ -11,6 +11,8 @@ import { u32 } from '../../../src/cell/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { realEnv } from '../../../src/io/index.ts';
+import { AllowedPaths } from '../../../src/server/allowed_paths.ts';
+import { RequestLog } from '../../../src/server/request_log.ts';
 import { ServerPlace } from '../../../src/server/place.ts';
 import { clientService } from '../../../src/server/rpc/client_service/index.ts';
 import { RpcDoor } from '../../../src/server/rpc/door.ts';
@@ -45,7 +47,8 @@ beforeAll(async () => {
   const logger = connection.server.logger;
   const place = new ServerPlace({ startCode: 1, clusterId: 'id', advertised: null });
   const parts = { connection, engine: connection.service, env, place, logger, limits: RPC_LIMITS };
-  const services = [clientService({ ...parts, systemRegions: [] })];
+  const [paths, requests] = [AllowedPaths.unconfined(env.fs), new RequestLog(env.clock)];
+  const services = [clientService({ ...parts, paths, requests, systemRegions: [] })];
   door = new RpcDoor({ services, env, limits: RPC_LIMITS, clusterId: 'id', logger });
 });
 

@@ -153,7 +153,7 @@ async function* piecesOf(
     if (change.kind === 'gap' && ++page.gaps === 1 && lines.length === 0) {
       parts.connection.service.logger.warn(
         { first: String(change.first), last: String(change.last) },
-        'a feed passed a gap that its format cannot tell',
+        'the change feed skipped a gap that its format cannot report',
       );
     }
     const isWhole = change.kind === 'commit' && change.isLast;

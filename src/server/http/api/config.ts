@@ -17,7 +17,7 @@ export function addConfigRoutes(app: FastifyInstance, parts: ApiParts): void {
     const { name, value, keep } = await readKnobChange(request);
     await parts.connection.setKnob(name, value, { keep });
     const { logger } = parts.connection.service;
-    logger.warn({ who: caller.name, knob: name, value }, 'a knob was changed');
+    logger.warn({ who: caller.name, knob: name, value }, 'changed a setting');
     const knob = parts.connection.knobs().find((one) => one.name === name);
     return { status: 200, body: { status: 'OK', ...knob } };
   });

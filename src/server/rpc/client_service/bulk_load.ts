@@ -109,9 +109,10 @@ export class BulkLoads {
    * by default. Throws AccessDeniedException for a file that may not be read.
    */
   async #checkFiles(files: readonly { readonly path: string }[]): Promise<boolean> {
+    const { isInMemory, layout } = this.#engine;
     let isRemovable = true;
     for (const { path } of files) {
-      if (await this.#paths.isInside(path, `${this.#engine.layout.tmp}/bulk`)) continue;
+      if (!isInMemory && (await this.#paths.isInside(path, `${layout.tmp}/bulk`))) continue;
       await this.#paths.check(path);
       isRemovable &&= await this.#paths.mayRemove(path);
     }
