@@ -1,21 +1,30 @@
 /** Exports, imports, backups, restores and forks that a Cellar server runs for its client. */
 import { requireObject } from '../../model/index.ts';
 import type { TaskStep } from '../../wire/extension/index.ts';
-import type { ServerConnection } from './connection.ts';
 import type { Invoker } from './invoker.ts';
 
 const SESSION = ['session'] as const;
 const POLL_MS = 250;
 
 /** The options that stay on the client, since they are code. */
-interface Callbacks {
+export interface Callbacks {
   readonly onProgress?: (figures: never) => void;
   readonly isStopped?: () => boolean;
   readonly logger?: unknown;
 }
 
+type FolderTask = <T>(folder: string, options?: Callbacks) => Promise<T>;
+
+/** The methods of `backups`. `embedded/served.ts` gives them their public types. */
+export interface RemoteBackups extends Record<
+  'import' | 'create' | 'restore' | 'fork',
+  FolderTask
+> {
+  export<T>(tables: readonly string[] | null, out: string, options?: Callbacks): Promise<T>;
+}
+
 /** Returns the methods. The time limit applies to each poll, so a task may take any time. */
-export function serverBackups(invoker: Invoker): ServerConnection['backups'] {
+export function serverBackups(invoker: Invoker): RemoteBackups {
   const run = async <T>(task: object, given: Callbacks = {}): Promise<T> => {
     requireObject(given, 'options');
     const { onProgress, isStopped, ...options } = given as Callbacks;
