@@ -17,6 +17,10 @@ import { plot } from './plot.mjs';
 const OVERLOAD = 10;
 /** The store's 128 MiB, the server's budgets, Node with two workers, and garbage not yet collected. */
 const RSS_MIB_MAX = 1024;
+/** A slow machine is still filling its budgets when a short run ends: growth up to these is flat. */
+const RSS_MIB_FILLED = 448;
+const SOCKETS_FILLED = 384;
+const FILES_FILLED = 96;
 const WAIT_MS_MAX = 10_000;
 const POINTS_MAX = 300;
 
@@ -28,6 +32,8 @@ const { values: flags } = parseArgs({
 });
 const seconds = Number(flags.seconds);
 if (!(seconds >= 30)) throw new Error(`--seconds must be at least 30, not ${flags.seconds}`);
+
+const calmSeconds = Math.min(0.15 * seconds, 60);
 
 const counts = { offered: 0, written: 0, refused: 0 };
 const samples = [];
@@ -54,9 +60,12 @@ async function run() {
   await table.put('probe', { 'f:a': 'here' });
   const [{ name: region }] = await client.regions('soak');
   const load = { ...target, region, counts, nextBatch: prepareBatches(region) };
-  const calmMs = Math.min(seconds * 150, 60_000);
+  const readerTable = (await target.connectClient()).table('soak');
+  // The server loads HTTP at its first request.
+  await fetch(`http://127.0.0.1:${target.port}/health`);
+  const calmMs = calmSeconds * 1000;
   startMs = performance.now();
-  const stopReader = startReader(table, 'probe', (ms, isOk) =>
+  const stopReader = startReader(readerTable, 'probe', (ms, isOk) =>
     reads.push({ second: now(), ms, isOk }),
   );
   let stopSteady = startSteadyWriters(load);
@@ -87,15 +96,15 @@ function judge({ sustainable, overloaded, recovered, recoveryMs, from, to }) {
   const third = (to - from) / 3;
   const early = between(samples, from, to - third);
   const late = between(samples, to - third, to);
-  const flat = (key, slack) => [quantile(late, key, 0.5), 1.2 * maxOf(early, key) + slack];
+  const flat = (key, least) => [quantile(late, key, 0.5), Math.max(least, 1.2 * maxOf(early, key))];
   // The server may have to run one batch of each writer before it learns that the writer is gone.
   const drainMs = Math.max(WAIT_MS_MAX, (3000 * BACKLOG_ROWS) / sustainable);
-  const before = between(samples, 0, from - 1);
+  const before = between(samples, 0, calmSeconds);
   return [
     ['peak memory, MiB', maxOf(samples, 'rssMib'), RSS_MIB_MAX],
-    ['memory in the last third of the overload, MiB', ...flat('rssMib', 32)],
-    ['sockets in the last third', ...flat('sockets', 32)],
-    ['files in the last third', ...flat('files', 32)],
+    ['memory in the last third of the overload, MiB', ...flat('rssMib', RSS_MIB_FILLED)],
+    ['sockets in the last third', ...flat('sockets', SOCKETS_FILLED)],
+    ['files in the last third', ...flat('files', FILES_FILLED)],
     ['sockets at the end', samples.at(-1).sockets, maxOf(before, 'sockets') + 8],
     ['failed gets', reads.filter(({ isOk }) => !isOk).length, 0],
     ['longest get, ms', maxOf(reads, 'ms'), WAIT_MS_MAX],

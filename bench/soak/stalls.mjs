@@ -1,6 +1,6 @@
 /**
  * Measures how long single large requests hold a server's event loop, in processor time of its
- * main thread: `node bench/soak/stalls.mjs [PART OF A NAME]`, on Linux, after a build.
+ * main thread: `node bench/soak/stalls.mjs [PATTERN OF NAMES]`, on Linux, after a build.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bytes, multi, number, openRpc, putFields, regionField } from './harness.mjs';
@@ -55,7 +55,7 @@ const anyOf = (count) => ({
   operator: 'MUST_PASS_ONE',
   filters: times(count, (i) => valueIs(`x${i}`)),
 });
-const ranges = times(20_000, (i) => ({ startRow: `${rowOf(i)}a`, stopRow: `${rowOf(i)}b` }));
+const ranges = times(20_000, (i) => ({ start: `${rowOf(i)}a`, stop: `${rowOf(i)}b` }));
 const rowCount = bytes(
   2,
   bytes(1, ''),
@@ -73,7 +73,7 @@ const CASES = {
   'count of 200,000 rows': () => rows.count(),
   'aggregate over 200,000 rows': () => call(request('ExecService', regionField(region), rowCount)),
   'list of 2,000 filters over 5,000 rows': () =>
-    rows.scan({ filter: anyOf(2000), stopRow: rowOf(5000) }).toArray(),
+    rows.scan({ filter: anyOf(2000), stop: rowOf(5000) }).toArray(),
   'filter of 20,000 row ranges': () => scan(rows, { type: 'MultiRowRangeFilter', ranges }),
   'get of a row of 200,000 cells': () => wide.get('row'),
   'DependentColumnFilter on that row': () =>
@@ -110,10 +110,10 @@ async function awaitSamples() {
 
 try {
   for (const [name, run] of Object.entries(CASES)) {
-    if (!name.includes(process.argv[2] ?? '')) continue;
+    if (!new RegExp(process.argv[2] ?? '').test(name)) continue;
     await awaitSamples();
     heldMs = 0;
-    const outcome = await run().then(
+    const outcome = await Promise.resolve().then(run).then(
       (result) => (result === 'refused' ? ', refused' : ''),
       (error) => `, refused: ${error.message.slice(0, 80)}`,
     );

@@ -1,4 +1,4 @@
-export { GATEWAY_LIMITS, checkGatewayLimits } from './limits.ts';
+export { GATEWAY_LIMITS, checkGatewayLimits, resolveGatewayLimits } from './limits.ts';
 export type { GatewayLimits } from './limits.ts';
 export {
   ScannerLeases,

@@ -1,4 +1,5 @@
 /** The limits that the Thrift and REST gateways share. */
+import { connectionsAllowed } from '../io/index.ts';
 import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
 
 export interface GatewayLimits {
@@ -35,6 +36,12 @@ export const GATEWAY_LIMITS: GatewayLimits = {
   stalledTimeoutMs: 60_000,
   closeTimeoutMs: 5_000,
 };
+
+/** Returns the defaults with these changes, and no more connections than descriptors allow. */
+export function resolveGatewayLimits(given: Partial<GatewayLimits> = {}): GatewayLimits {
+  const limits = { ...GATEWAY_LIMITS, ...given };
+  return { ...limits, connectionsMax: connectionsAllowed(limits.connectionsMax, 'gateway') };
+}
 
 const NAMES: ReadonlySet<string> = new Set(Object.keys(GATEWAY_LIMITS));
 /** Timers and Thrift's lengths are signed 32-bit integers. */

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { StoreConnection, open } from '../embedded/index.ts';
 import type { Logger } from '../engine/index.ts';
-import { GATEWAY_LIMITS, checkGatewayLimits } from '../gateway/index.ts';
+import { checkGatewayLimits, resolveGatewayLimits } from '../gateway/index.ts';
 import { realEnv } from '../io/index.ts';
 import type { Env, FileSystem } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
@@ -180,7 +180,7 @@ class Server implements RunningServer {
       const door = kind.open({
         connection: this.connection,
         env: this.#env,
-        limits: { ...GATEWAY_LIMITS, ...options.limits },
+        limits: resolveGatewayLimits(options.limits),
         requests: this.#requests,
         logger: this.#options.logger,
         auth: this.#auth,

@@ -1,6 +1,6 @@
 /** Gateways without a store of their own, in front of a Cellar server or Apache HBase. */
 import type { RemoteConnection } from '../../client/index.ts';
-import { GATEWAY_LIMITS } from '../../gateway/index.ts';
+import { resolveGatewayLimits } from '../../gateway/index.ts';
 import type { Door } from '../door.ts';
 import { Authenticator } from '../http/api/index.ts';
 import { Listener } from '../listener.ts';
@@ -47,7 +47,7 @@ export async function startGateways(options: StandaloneOptions): Promise<Running
     for (const kind of GATEWAYS) {
       const own = options.gateways[kind.name];
       if (own === undefined) continue;
-      const limits = { ...GATEWAY_LIMITS, ...own.limits };
+      const limits = resolveGatewayLimits(own.limits);
       const door = kind.open({ connection, env, limits, requests, logger, auth, place: null });
       doors.push(door);
       const port = own.port ?? kind.defaultPort;

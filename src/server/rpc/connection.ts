@@ -71,6 +71,7 @@ const REFUSED_START = 1024;
 const SWITCH_TO_SIMPLE: Uint8Array = Uint8Array.of(0, 0, 0, 0, 0xff, 0xff, 0xff, 0xa8);
 
 export class RpcConnection implements BudgetUser {
+  readonly #direct: DirectSocket;
   readonly #socket: Socket;
   readonly #context: ConnectionContext;
   readonly #input: FrameInput;
@@ -112,6 +113,7 @@ export class RpcConnection implements BudgetUser {
       this.#read();
     });
     const { socket } = direct;
+    this.#direct = direct;
     this.#socket = socket;
     this.#context = context;
     this.#output = new FrameOutput(direct);
@@ -141,6 +143,8 @@ export class RpcConnection implements BudgetUser {
   }
 
   takeTurn(): void {
+    // The requests of clients that gave up while they waited would delay the recovery.
+    this.#direct.probe();
     this.#isQueued = false;
     this.#hasTurn = true;
     this.#resume();

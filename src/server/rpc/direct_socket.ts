@@ -7,6 +7,7 @@
  * another runtime, another kind of socket) the socket is used as the stream it is.
  */
 import { Socket } from 'node:net';
+import { NO_BYTES } from '../../cell/index.ts';
 import { offerBytes } from '../../io/index.ts';
 
 /** What is read at once. */
@@ -71,6 +72,11 @@ export class DirectSocket {
     const { _handle: handle } = this.socket as { _handle?: StreamHandle | null };
     // A TLS handle lies over the TCP handle.
     return (handle?.writeQueueSize ?? 0) + (handle?._parent?.writeQueueSize ?? 0);
+  }
+
+  /** Ends the connection if the client has reset it, which a paused socket does not notice. */
+  probe(): void {
+    this.writeNow(NO_BYTES, 0, 0);
   }
 
   /** Lets bytes come, perhaps within this call. */
