@@ -55,6 +55,7 @@ import type { FuzzyPattern } from './fuzzy_row_filter.ts';
 import { parseFilter } from './language.ts';
 import { Meter } from './meter.ts';
 import { MultiRowRangeFilter, sortAndMerge } from './multi_row_range_filter.ts';
+import type { RowRange } from './multi_row_range_filter.ts';
 import {
   FilterAllFilter,
   InclusiveStopFilter,
@@ -118,9 +119,13 @@ export function filterMaker(input: FilterInput): FilterMaker {
     const filter = checkFilter(input);
     return () => filter;
   }
-  buildFilter(input, { reversed: false, random: () => 0 }, true);
-  return (context) => buildFilter(input, context, false);
+  const ranges: SortedRanges = new Map();
+  buildFilter(input, { reversed: false, random: () => 0 }, true, ranges);
+  return (context) => buildFilter(input, context, false, ranges);
 }
+
+/** The ranges of each MultiRowRangeFilter of a read, sorted once for all its regions. */
+type SortedRanges = Map<FilterSpec, readonly RowRange[]>;
 
 const FILTER_METHODS = [
   'reset',
@@ -152,9 +157,9 @@ function checkFilter(filter: CellFilter): CellFilter {
  * A filter for one scanner. Throws IllegalArgumentException for a spec that HBase would refuse. With `isTrial` functions of
  * the user's own are not called.
  */
-function buildFilter(spec: FilterSpec, context: FilterContext, isTrial: boolean): CellFilter {
+function buildFilter(spec: FilterSpec, context: FilterContext, isTrial: boolean, ranges: SortedRanges): CellFilter {
   const meter = new Meter();
-  const filter = new Builder(context, meter, isTrial).build(spec, 0);
+  const filter = new Builder(context, meter, isTrial, ranges).build(spec, 0);
   if (filter instanceof BaseFilter) filter.takeWork = () => meter.take();
   return filter;
 }
@@ -163,8 +168,10 @@ class Builder {
   readonly #context: FilterContext;
   readonly #meter: Meter;
   readonly #isTrial: boolean;
+  readonly #ranges: SortedRanges;
 
-  constructor(context: FilterContext, meter: Meter, isTrial: boolean) {
+  constructor(context: FilterContext, meter: Meter, isTrial: boolean, ranges: SortedRanges) {
+    this.#ranges = ranges;
     this.#context = context;
     this.#meter = meter;
     this.#isTrial = isTrial;
@@ -234,10 +241,10 @@ class Builder {
         return new FuzzyRowFilter(patterns, reversed);
       }
       case 'MultiRowRangeFilter':
-        return new MultiRowRangeFilter(
-          sortAndMerge(listOf(spec.ranges, 'ranges').map(rangeOf)),
-          reversed,
-        );
+        if (!this.#ranges.has(spec)) {
+          this.#ranges.set(spec, sortAndMerge(listOf(spec.ranges, 'ranges').map(rangeOf)));
+        }
+        return new MultiRowRangeFilter(this.#ranges.get(spec)!, reversed);
       case 'SkipFilter':
         return new SkipFilter(this.#within(spec.filter, depth));
       case 'WhileMatchFilter':
@@ -261,7 +268,7 @@ class Builder {
   /** HBase does not tell a filter within another of a reversed scan. */
   #within(spec: FilterSpec, depth: number): CellFilter {
     const context = { reversed: false, random: (below: number) => this.#context.random(below) };
-    return new Builder(context, this.#meter, this.#isTrial).build(spec, depth + 1);
+    return new Builder(context, this.#meter, this.#isTrial, this.#ranges).build(spec, depth + 1);
   }
 
   #list(spec: FilterListSpec, depth: number): CellFilter {

@@ -19,7 +19,7 @@ test('a linear search is refused when the steps of its cell are used up', () => 
   expect(() => find('a{50}b', text, REGEX_STEPS_MAX)).toThrow(/given up after \d+ steps/);
 });
 
-test.each(['needle', '.*needle', '^.*?needle$', '(?<=a)needle'])(
+test.each(['needle', '.*needle', 'a.*needle', '^.*?needle$', '(?<=a)needle'])(
   '%s needs no steps beyond those for each character',
   (pattern) => expect(find(pattern, `${'a'.repeat(20_000)}needle`, REGEX_STEPS_MAX)).toBe(true),
 );

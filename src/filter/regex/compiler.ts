@@ -76,7 +76,8 @@ class Compiler {
   }
 
   compile(): Program {
-    const { root, needsBacktracking } = this.#expression;
+    const { needsBacktracking } = this.#expression;
+    const root = needsBacktracking ? this.#expression.root : withoutOptionalStart(this.#expression.root);
     this.#node(root);
     this.#emit(DONE);
     return {
@@ -227,6 +228,13 @@ class Compiler {
     if (isLazy) this.#xs[split] = target;
     else this.#ys[split] = target;
   }
+}
+
+/** A search may start anywhere, so `.*x` finds what `x` finds, which can skip to its first character. */
+function withoutOptionalStart(root: Node): Node {
+  if (root.kind !== 'all') return root;
+  const first = root.items.findIndex((item) => item.kind !== 'repeat' || item.min > 0);
+  return first > 0 ? { ...root, items: root.items.slice(first) } : root;
 }
 
 /** Most characters that the node takes. */

@@ -2,7 +2,7 @@
 import { DoNotRetryIOException } from '../../model/index.ts';
 
 /** Steps that the expressions of one filter may take on a cell: about 100 ms. */
-export const REGEX_STEPS_MAX = 10_000_000;
+export const REGEX_STEPS_MAX = 5_000_000;
 /** Further steps for each character, so that a simple expression can search a cell of any size. */
 export const REGEX_STEPS_PER_CHARACTER = 12;
 /** Choices and group bounds that a backtracking search may remember, at 8 bytes each. */
