@@ -23,12 +23,15 @@ const value = randomBytes(VALUE_BYTES);
 
 /** Returns a function that yields prepared batches of puts, over all rows in turn. */
 export function prepareBatches(region) {
+  const blank = 'x'.repeat(rowOf(0).length);
+  const template = multi(region, Array(BATCH_ROWS).fill(bytes(2, putFields(blank, value))));
   const batches = Array.from({ length: ROWS / BATCH_ROWS }, (_, batch) => {
-    const rows = Array.from({ length: BATCH_ROWS }, (_, i) => rowOf(batch * BATCH_ROWS + i));
-    return multi(
-      region,
-      rows.map((row) => bytes(2, putFields(row, value))),
-    );
+    const frame = Buffer.from(template);
+    for (let i = 0, at = 0; i < BATCH_ROWS; i++) {
+      at = frame.indexOf(blank, at);
+      frame.write(rowOf(batch * BATCH_ROWS + i), at);
+    }
+    return frame;
   });
   let next = 0;
   return () => batches[next++ % batches.length];

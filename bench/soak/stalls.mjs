@@ -80,7 +80,7 @@ const CASES = {
     scan(wide, `DependentColumnFilter('f','${rowOf(ROWS - 1)}')`),
   'substring search in cells of 1 MB': () => scan(large, "ValueFilter(=,'substring:abababz')"),
   'linear regular expression on cells of 1 MB': () =>
-    scan(large, "ValueFilter(=,'regexstring:.*z')"),
+    scan(large, "ValueFilter(=,'regexstring:a.*z')"),
   'backtracking regular expression on them': () =>
     scan(large, "ValueFilter(=,'regexstring:(a|b)*\\1z')"),
   'Multi of 100,000 gets': () =>
