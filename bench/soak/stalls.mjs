@@ -113,10 +113,12 @@ try {
     if (!new RegExp(process.argv[2] ?? '').test(name)) continue;
     await awaitSamples();
     heldMs = 0;
-    const outcome = await Promise.resolve().then(run).then(
-      (result) => (result === 'refused' ? ', refused' : ''),
-      (error) => `, refused: ${error.message.slice(0, 80)}`,
-    );
+    const outcome = await Promise.resolve()
+      .then(run)
+      .then(
+        (result) => (result === 'refused' ? ', refused' : ''),
+        (error) => `, refused: ${error.message.slice(0, 80)}`,
+      );
     await awaitSamples();
     console.log(`${heldMs.toFixed(0).padStart(6)} ms  ${name}${outcome}`);
   }

@@ -157,7 +157,12 @@ function checkFilter(filter: CellFilter): CellFilter {
  * A filter for one scanner. Throws IllegalArgumentException for a spec that HBase would refuse. With `isTrial` functions of
  * the user's own are not called.
  */
-function buildFilter(spec: FilterSpec, context: FilterContext, isTrial: boolean, ranges: SortedRanges): CellFilter {
+function buildFilter(
+  spec: FilterSpec,
+  context: FilterContext,
+  isTrial: boolean,
+  ranges: SortedRanges,
+): CellFilter {
   const meter = new Meter();
   const filter = new Builder(context, meter, isTrial, ranges).build(spec, 0);
   if (filter instanceof BaseFilter) filter.takeWork = () => meter.take();

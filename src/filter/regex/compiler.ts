@@ -77,7 +77,9 @@ class Compiler {
 
   compile(): Program {
     const { needsBacktracking } = this.#expression;
-    const root = needsBacktracking ? this.#expression.root : withoutOptionalStart(this.#expression.root);
+    const root = needsBacktracking
+      ? this.#expression.root
+      : withoutOptionalStart(this.#expression.root);
     this.#node(root);
     this.#emit(DONE);
     return {
