@@ -16,7 +16,7 @@ const { values } = parseArgs({
 const zookeeperPort = values['zookeeper-port'];
 const server = await startServer(
   zookeeperPort === undefined
-    ? { port: 0, thrift2: { port: 0 } }
+    ? { port: 0, thrift2: { port: 0 }, rest: { port: 0 } }
     : { rpc: { port: 0 }, zookeeper: { port: Number(zookeeperPort) } },
 );
 for (const table of values.table) {

@@ -6,6 +6,7 @@
 import { splitColumn, toValueBytes } from '../../src/model/index.ts';
 import { needsNewest } from '../../src/mutation/index.ts';
 import { cellText, cellsOf, destroy, isDelta, kindOf } from './harness.ts';
+import { REST_PATH } from './rest_paths.ts';
 import { RPC_PATHS } from './rpc_paths.ts';
 
 const isSingle = ({ mutations, condition }) => mutations.length === 1 && !condition;
@@ -161,4 +162,5 @@ export const PATHS = [
   ),
   TWO_PHASE_LOAD,
   ...RPC_PATHS,
+  REST_PATH,
 ];

@@ -1,9 +1,10 @@
 /** One request as the resources see it: its parameters, its decoded body, its response's format. */
 import { StoreException, toError } from '../../io/index.ts';
+import type { Timers } from '../../io/index.ts';
 import { RestError } from './exchange.ts';
 import type { RestRequest, RestResponse } from './exchange.ts';
 import { parseJson, readJson, writeJson } from './formats/json.ts';
-import type { Members, Message } from './formats/messages.ts';
+import type { ListMapper, Members, Message } from './formats/messages.ts';
 import { readProtobuf, writeProtobuf } from './formats/protobuf.ts';
 import { bufferOf } from './formats/scalars.ts';
 import { XML_DECLARATION, parseXml, writeXml } from './formats/xml.ts';
@@ -15,6 +16,9 @@ export const BINARY = 'application/octet-stream';
 const PROTOBUF_TYPES = ['application/x-protobuf', 'application/protobuf'];
 /** The media types of messages. A client without a preference gets the first. */
 export const MESSAGE_TYPES: readonly string[] = [XML, JSON_TYPE, ...PROTOBUF_TYPES];
+
+/** Rows of a body that are handled in one turn of the event loop. */
+const SLICE_LENGTH = 1000;
 
 export const isProtobuf = (type: string): boolean => PROTOBUF_TYPES.includes(type);
 
@@ -41,8 +45,10 @@ export class Call {
   /** What follows the resource's name in the path, still percent-encoded. */
   tail = '';
   readonly #query: readonly string[];
+  readonly #timers: Timers;
 
-  constructor(request: RestRequest) {
+  constructor(request: RestRequest, timers: Timers) {
+    this.#timers = timers;
     this.request = request;
     const [path, ...query] = request.target.replace(/^https?:\/\/[^/]*/i, '').split('?');
     this.path = path!;
@@ -97,14 +103,41 @@ export class Call {
       throw new RestError(415, `send a ${message.name} as ${MESSAGE_TYPES.join(', ')}`);
     }
     try {
-      if (isProtobuf(type)) return readProtobuf(message, body) as T;
-      const text = body.toString().replace(/^\ufeff/, '');
-      return readJson(message, type === XML ? await parseXml(message, text) : parseJson(text)) as T;
+      return (await this.#decode(message, type, body)) as T;
     } catch (error) {
       const reason = `cannot read the ${message.name}: ${toError(error).message}`;
       // HBase's status for JSON that does not parse.
       if (error instanceof SyntaxError) throw new RestError(500, reason);
       throw error instanceof StoreException ? new RestError(400, reason) : error;
+    }
+  }
+
+  async #decode(message: Message, type: string, body: Buffer): Promise<Members> {
+    const fills: (() => Promise<void>)[] = [];
+    const mapLater: ListMapper = (items, read) => {
+      const list: unknown[] = [];
+      fills.push(() => this.inSlices(items, (slice) => void list.push(...slice.map(read))));
+      return list;
+    };
+    let members: Members;
+    if (isProtobuf(type)) members = readProtobuf(message, body, mapLater);
+    else {
+      const text = body.toString().replace(/^\ufeff/, '');
+      const json = type === XML ? await parseXml(message, text) : parseJson(text);
+      members = readJson(message, json, mapLater);
+    }
+    for (const fill of fills) await fill();
+    return members;
+  }
+
+  /** Runs `work` on consecutive slices of `items`, and lets other requests run between them. */
+  async inSlices<T>(
+    items: readonly T[],
+    work: (slice: T[]) => Promise<void> | void,
+  ): Promise<void> {
+    for (let at = 0; at < items.length; at += SLICE_LENGTH) {
+      if (at > 0) await new Promise<void>((resolve) => this.#timers.soon(resolve));
+      await work(items.slice(at, at + SLICE_LENGTH));
     }
   }
 

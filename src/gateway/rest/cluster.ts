@@ -21,8 +21,6 @@ const COUNTER_LABELS: Readonly<Record<string, string>> = {
   memStoreSizeMB: 'memstoreSizeMB',
 };
 
-const addressOf = ({ request }: Call): string => request.origin.replace(/^\w+:\/\//, '');
-
 /** `GET /version`: the gateway's software. */
 export function getVersion(deps: RestDependencies, call: Call): RestResponse {
   const parts = {
@@ -50,7 +48,7 @@ export async function getClusterVersion(deps: RestDependencies, call: Call): Pro
 
 /** `GET /status/cluster`. */
 export async function getStatus(deps: RestDependencies, call: Call): Promise<RestResponse> {
-  const load = await readLoad(deps, addressOf(call));
+  const load = await readLoad(deps, call.request.serverAddress);
   return call.respond(CLUSTER_STATUS, load, { text: statusText(load), headers: NO_CACHE });
 }
 
@@ -73,7 +71,7 @@ function statusText({ LiveNodes: live, DeadNodes: dead, averageLoad }: ClusterLo
   return text + dead.map((name) => `    ${name}\n`).join('');
 }
 
-/** `GET /table/regions`. The location of Cellar's regions is the gateway's own address. */
+/** `GET /table/regions`.  */
 export async function getRegions(deps: RestDependencies, call: Call): Promise<RestResponse> {
   const { connection } = deps;
   if (!(await connection.admin.tableExists(call.name))) throw new RestError(404);
@@ -81,7 +79,7 @@ export async function getRegions(deps: RestDependencies, call: Call): Promise<Re
     const [, id = 0] = /,(\d+)(?:\.\w+\.)?$/.exec(bufferOf(region.name).toString('latin1')) ?? [];
     const { startKey, endKey } = region;
     const location =
-      'server' in region ? ((region.server as string | null) ?? '') : addressOf(call);
+      'server' in region ? ((region.server as string | null) ?? '') : call.request.serverAddress;
     return { id: BigInt(id), startKey, endKey, location, name: toStringBinary(region.name) };
   });
   const texts = Region.map(

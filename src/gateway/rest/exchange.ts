@@ -7,6 +7,8 @@ export interface RestRequest {
   readonly target: string;
   /** `http(s)://host:port` as the client addressed the gateway. */
   readonly origin: string;
+  /** `host:port` that is reported as the region server of a Cellar store. */
+  readonly serverAddress: string;
   /** By lower-case name. A character stands for one byte. */
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly caller: { readonly name: string; readonly isAdmin: boolean };

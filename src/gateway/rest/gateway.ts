@@ -71,18 +71,20 @@ export interface RestOutcome {
 
 export class RestGateway {
   readonly #deps: RestDependencies;
+  readonly #timers: Env['timers'];
   readonly #scanners: Scanners;
   readonly #resources: readonly Resource[];
 
   constructor(deps: RestDependencies, env: Pick<Env, 'timers' | 'random'>) {
     this.#deps = deps;
+    this.#timers = env.timers;
     this.#scanners = new Scanners(deps, env);
     this.#resources = listResources(this.#scanners);
   }
 
   /** Runs a request. Never throws: an error becomes its response. */
   async handle(request: RestRequest): Promise<RestOutcome> {
-    const call = new Call(request);
+    const call = new Call(request, this.#timers);
     const method = request.method === 'HEAD' ? 'GET' : request.method;
     const found = this.#resources.find(({ path }) => path.test(call.path));
     const operation = found?.methods.has(method) ? `${method} ${found.name}` : 'unknown';

@@ -18,8 +18,13 @@ const NOT_FOUND = textResponse(404, 'Not found\r\n');
 
 /** `GET /table/row/columns/times`: one row, a range or a prefix. */
 export async function getRows(deps: RestDependencies, call: Call): Promise<RestResponse> {
-  const type = call.accept([...MESSAGE_TYPES, BINARY]);
   const spec = parseRowSpec(call, call.tail);
+  // As in HBase, a client without a preference gets one column's value raw.
+  const type = call.accept([
+    ...(spec.columns.length === 1 ? [BINARY] : []),
+    ...MESSAGE_TYPES,
+    BINARY,
+  ]);
   const options = readOptions(call, spec);
   if (type === BINARY && spec.columns.length !== 1) {
     throw new RestError(400, `a raw value needs exactly 1 column; or accept ${MESSAGE_TYPES[1]}`);

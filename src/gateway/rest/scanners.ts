@@ -115,7 +115,7 @@ export class Scanners {
 
   /** `GET /table/scanner/id?n=rows&c=cells`: the next cells, or 204 at the end. */
   async next(call: Call): Promise<RestResponse> {
-    const type = call.accept([...MESSAGE_TYPES, BINARY]);
+    const type = call.accept([BINARY, ...MESSAGE_TYPES]);
     if (type === BINARY) return this.#nextValue(call);
     const batch = await this.#use(call, (scanner) => Promise.resolve(scanner.batch));
     const left = {

@@ -7,7 +7,7 @@ import type { RestDependencies } from './dependencies.ts';
 import { OK, RestError } from './exchange.ts';
 import type { RestResponse } from './exchange.ts';
 import { CELL_SET } from './formats/messages.ts';
-import type { CellSet, RestRow } from './formats/messages.ts';
+import type { RestRow } from './formats/messages.ts';
 import { bufferOf, mustBe, parseBoolean, parseLong } from './formats/scalars.ts';
 import { parseColumn, parseRowSpec, selectColumns } from './row_spec.ts';
 import type { RowSpec } from './row_spec.ts';
@@ -38,13 +38,13 @@ export async function write({ connection }: RestDependencies, call: Call): Promi
   if (!['', 'put', 'delete', 'append', 'increment'].includes(check)) {
     throw mustBe('the parameter check', 'put, delete, append or increment', check);
   }
-  const body: CellSet = await call.read(CELL_SET);
-  const rows = body.Row.map((row) => withDefaults(row, spec));
-  if (check === '') return putRows(table, rows);
+  const { Row: rows } = await call.read(CELL_SET);
+  if (check === '') return putRows(table, call, spec, rows);
   if (rows.length !== 1) throw mustBe(`the number of rows of check=${check}`, '1', rows.length);
-  if (check === 'put') return checkAndPut(table, rows[0]!);
-  if (check === 'delete') return checkAndDelete(table, rows[0]!);
-  return change(table, call, check === 'append', rows[0]!);
+  const row = withDefaults(rows[0]!, spec);
+  if (check === 'put') return checkAndPut(table, row);
+  if (check === 'delete') return checkAndDelete(table, row);
+  return change(table, call, check === 'append', row);
 }
 
 /** `DELETE /table/row/columns/timestamp`: all versions up to and including the timestamp. */
@@ -98,14 +98,26 @@ async function putRaw(table: PortableTable, call: Call, spec: RowSpec): Promise<
     $: await call.request.readBody(),
   };
   const key = row === undefined ? spec.row : Buffer.from(row, 'latin1');
-  return putRows(table, [withDefaults({ key, Cell: [cell] }, spec)]);
+  return putRows(table, call, spec, [{ key, Cell: [cell] }]);
 }
 
-/** Each row is atomic. The first failure is thrown after all rows were tried. */
-async function putRows(table: PortableTable, rows: readonly GivenRow[]): Promise<RestResponse> {
-  const puts = rows.map(({ row, cells }) => ({ put: row, values: cells.map(toCellInput) }));
-  if (puts.length === 1) await table.put(puts[0]!.put, puts[0]!.values);
-  else await table.batch(puts, { throwOnError: true });
+/** Each row is atomic. A malformed row stops all; after a refusal of the store, others may stay. */
+async function putRows(
+  table: PortableTable,
+  call: Call,
+  spec: RowSpec,
+  rows: readonly RestRow[],
+): Promise<RestResponse> {
+  const puts: { put: Uint8Array; values: CellInput[] }[] = [];
+  await call.inSlices(rows, (slice) => {
+    for (const { row, cells } of slice.map((one) => withDefaults(one, spec))) {
+      puts.push({ put: row, values: cells.map(toCellInput) });
+    }
+  });
+  await call.inSlices(puts, async (slice) => {
+    if (slice.length === 1) await table.put(slice[0]!.put, slice[0]!.values);
+    else await table.batch(slice, { throwOnError: true });
+  });
   return OK;
 }
 

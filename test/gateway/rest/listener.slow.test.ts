@@ -142,7 +142,7 @@ async function endlessScans(rest: Rest, failAt = Infinity) {
 }
 
 test.each(['leaves', 'stalls'])('a scan waits for its reader, and ends if that %s', async (how) => {
-  await using rest = await limited({ stalledTimeoutMs: how === 'stalls' ? 100 : 0 });
+  await using rest = await limited({ stalledTimeoutMs: how === 'stalls' ? 100 : 60_000 });
   const seen = await endlessScans(rest);
   const socket = await dial(rest, head('GET /t/*'));
   for (let before = -1; seen.batches === 0 || seen.batches !== before; await sleep(20)) {

@@ -18,6 +18,26 @@ test('keys of any bytes, percent-encoded or in base64', async () => {
   expect(cellsOf(await rest.send('GET /t/*/f'))).toEqual(['a b/f:q=w@7', ...want]);
 });
 
+test('a client without a preference gets a value raw, and a row as XML', async () => {
+  await using rest = await startRest();
+  await rest.table.put('r', { 'f:q': 'v' });
+  expect((await rest.send('GET /t/r/f:q', undefined, { accept: '*/*' })).text).toBe('v');
+  expect((await rest.send('GET /t/r', undefined, {})).headers['content-type']).toBe('text/xml');
+});
+
+test('a put of many rows writes all, or none if the last is malformed', async () => {
+  await using rest = await startRest();
+  const Cell = [{ column: base64('f:q'), $: '' }];
+  const Row = Array.from({ length: 2001 }, (_, i) => ({ key: base64(`r${i}`), Cell }));
+  expect((await rest.send('PUT /t/r', { Row: [...Row, { Cell: [] }] })).status).toBe(400);
+  expect(await rest.table.count()).toBe(0);
+  await rest.send('PUT /t/r', { Row });
+  const { location } = (await rest.send('PUT /t/scanner', {})).headers;
+  for (const path of ['/t/*', new URL(location!).pathname]) {
+    expect(new Set(cellsOf(await rest.send(`GET ${path}`))).size).toBe(2001);
+  }
+});
+
 test('timestamps keep all 64 bits in JSON', async () => {
   await using rest = await startRest();
   const ts = '9223372036854775001';

@@ -1,6 +1,7 @@
 /** REST messages as JSON. */
 import { IllegalArgumentException, shown } from '../../../model/index.ts';
-import type { Field, Kind, Members, Message, Texts } from './messages.ts';
+import { mapAtOnce } from './messages.ts';
+import type { Field, Kind, ListMapper, Members, Message, Texts } from './messages.ts';
 import { PARSERS, checkMarks, formatScalar, mustBe, parseText } from './scalars.ts';
 
 /** A string or a number. The closing quote is optional, so that no text is searched twice. */
@@ -11,7 +12,7 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*/g;
  * them. Throws SyntaxError, IllegalArgumentException.
  */
 export function parseJson(text: string): unknown {
-  checkMarks(text, [',', '{', '[']);
+  checkMarks(text, /[,{[]/g);
   const rounded: unknown = JSON.parse(text);
   if (!/[:[,]\s*-?\d{16}/.test(text)) return rounded;
   return JSON.parse(text.replace(TOKEN, (one) => (/^-?\d{16,}$/.test(one) ? `"${one}"` : one)));
@@ -30,22 +31,28 @@ const isMember = (field: Field | undefined): boolean =>
  * Converts parsed JSON to a message. Throws IllegalArgumentException, also for an unknown member:
  * a misspelt `startRow` would otherwise scan the whole table.
  */
-export function readJson({ name, fields }: Message, json: unknown): Members {
+export function readJson(
+  { name, fields }: Message,
+  json: unknown,
+  mapList: ListMapper = mapAtOnce,
+): Members {
   const given = parseObject(json, name);
   const members: Record<string, unknown> = {};
   for (const [key, field] of fields) {
     if (!isMember(field)) continue;
     const value = given[key] ?? undefined;
     const read = (one: unknown): unknown => readValue(field.kind, one, `${key} of ${name}`);
-    if (field.isList) members[key] = [value ?? []].flat().map(read);
+    if (field.isList)
+      members[key] = mapList(Array.isArray(value) ? value : [value ?? []].flat(), read);
     else if (field.kind === 'properties') members[key] = read(value ?? {});
     else if (value !== undefined) members[key] = read(value);
   }
-  const others = Object.entries(given).filter(([key]) => !isMember(fields.get(key)));
-  if (fields.has('attributes')) members['attributes'] = readTexts(others);
+  const others = Object.keys(given).filter((key) => !isMember(fields.get(key)));
+  if (fields.has('attributes'))
+    members['attributes'] = readTexts(others.map((key) => [key, given[key]]));
   else if (others.length > 0) {
     throw new IllegalArgumentException(
-      `${name} has no member ${shown(others[0]![0])}; it has ${[...fields.keys()].join(', ')}`,
+      `${name} has no member ${shown(others[0])}; it has ${[...fields.keys()].join(', ')}`,
     );
   }
   return members;

@@ -30,6 +30,11 @@ export type Texts = Readonly<Record<string, string>>;
 /** A value of any message. */
 export type Members = Readonly<Record<string, unknown>>;
 
+/** Decodes the items of a message's lists. A caller passes its own to spread that work over time. */
+export type ListMapper = <T>(items: readonly T[], read: (item: T) => unknown) => unknown[];
+
+export const mapAtOnce: ListMapper = (items, read) => items.map(read);
+
 /** A request with more is refused: each value becomes an object, many times its size. */
 export const VALUES_MAX = 400_000;
 

@@ -1,17 +1,24 @@
 /** REST messages as protobuf. A map is a list of pairs: 1 name, 2 value. */
 import { Fields, MessageWriter } from '../../../wire/index.ts';
-import type { Field, Members, Message, Texts } from './messages.ts';
+import { mapAtOnce } from './messages.ts';
+import type { Field, ListMapper, Members, Message, Texts } from './messages.ts';
 import { checkValueCount } from './scalars.ts';
 
 /** Throws DoNotRetryIOException for malformed bytes, IllegalArgumentException for too many values. */
-export function readProtobuf(message: Message, bytes: Uint8Array, seen = { count: 0 }): Members {
+export function readProtobuf(
+  message: Message,
+  bytes: Uint8Array,
+  mapList: ListMapper = mapAtOnce,
+  seen = { count: 0 },
+): Members {
   const given = new Fields(bytes);
   const members: Record<string, unknown> = {};
   for (const [key, { number, kind, isList }] of message.fields) {
     if (isList || kind === 'attributes' || kind === 'properties') {
       const items = given.allBytes(number);
       checkValueCount((seen.count += items.length));
-      if (typeof kind === 'object') members[key] = items.map((v) => readProtobuf(kind, v, seen));
+      if (typeof kind === 'object')
+        members[key] = mapList(items, (item) => readProtobuf(kind, item, mapAtOnce, seen));
       else if (kind === 'bytes') members[key] = items;
       else if (kind === 'text') members[key] = items.map((item) => Buffer.from(item).toString());
       else members[key] = Object.fromEntries(items.map(readPair));

@@ -79,12 +79,7 @@ export function checkValueCount(count: number): void {
   );
 }
 
-/** Checks the number of values before a text is parsed, by the `marks` that begin one. */
-export function checkMarks(text: string, marks: readonly string[]): void {
-  let count = 0;
-  for (const mark of marks) {
-    for (let at = text.indexOf(mark); at >= 0; at = text.indexOf(mark, at + 1)) {
-      checkValueCount(++count);
-    }
-  }
+/** Checks the number of values before a text is parsed, by a global pattern of their starts. */
+export function checkMarks(text: string, marks: RegExp): void {
+  for (let count = 1; marks.test(text); count++) checkValueCount(count);
 }

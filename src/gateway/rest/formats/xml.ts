@@ -12,7 +12,7 @@ export const XML_DECLARATION = '<?xml version="1.0" encoding="UTF-8" standalone=
 
 /** Returns the document in the shape of its JSON form. Throws IllegalArgumentException. */
 export async function parseXml(message: Message, text: string): Promise<Members> {
-  checkMarks(text, ['<', '="', "='"]);
+  checkMarks(text, /<|=\s*["']/g);
   const library = await import('@rgrove/parse-xml');
   let root: XmlElement;
   try {

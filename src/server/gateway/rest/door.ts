@@ -76,11 +76,8 @@ export class RestDoor implements Door {
   /** Checks the time limits periodically while there are connections. */
   #watch(): void {
     const { limits, env } = this.#context;
-    const shortestMs = Math.min(
-      limits.idleTimeoutMs || Infinity,
-      limits.stalledTimeoutMs || Infinity,
-    );
-    if (this.#timer !== null || this.#connections.size === 0 || shortestMs === Infinity) return;
+    const shortestMs = Math.min(limits.idleTimeoutMs || Infinity, limits.stalledTimeoutMs);
+    if (this.#timer !== null || this.#connections.size === 0) return;
     const periodMs = shortestMs / CHECKS_PER_TIMEOUT;
     this.#timer = env.timers.after(periodMs, () => {
       this.#timer = null;
@@ -143,7 +140,9 @@ export class RestDoor implements Door {
   async #handle(client: RestConnection, request: IncomingMessage): Promise<RestOutcome> {
     const Negotiator = (this.#negotiator ??= (await import('negotiator')).default);
     const { method = '', url: target = '', headers } = request;
-    const refusal = crossOriginRefusal(request, this.#authenticator.isOpen, null);
+    const { place } = this.#context;
+    const advertised = place?.advertised?.host ?? null;
+    const refusal = crossOriginRefusal(request, this.#authenticator.isOpen, advertised);
     if (refusal !== null) throw new RestError(403, refusal);
     const caller = await this.#authenticator.authenticate(headers.authorization);
     if (caller === null) {
@@ -160,7 +159,12 @@ export class RestDoor implements Door {
         headers: { accept: (headers.accept || '*/*').replace(/;\s*charset=[^;,]*/gi, '') },
       }).mediaType([...offered]);
     const origin = originOf(request);
-    return this.#gateway.handle({ method, target, origin, headers, caller, readBody, chooseType });
+    const rpc = place?.rpcPort
+      ? place.addressFor({ localAddress: request.socket.localAddress ?? '' })
+      : null;
+    const serverAddress = rpc === null ? origin.split('//')[1]! : `${rpc.host}:${rpc.port}`;
+    const line = { method, target, origin, serverAddress };
+    return this.#gateway.handle({ ...line, headers, caller, readBody, chooseType });
   }
 
   close(): Promise<void> {

@@ -40,6 +40,7 @@ export async function send(
     ...(isGzip && { 'Content-Encoding': 'gzip', Vary: 'Accept-Encoding' }),
   };
   try {
+    if (options.connection.socket.destroyed) return;
     if (rest === undefined && body.length <= SLICE_BYTES) {
       const bytes = isGzip ? gzipSync(body, GZIP) : body;
       const hasLength = status !== 204 && status !== 304;
