@@ -49,7 +49,7 @@ const UNCHECKED = [
 ];
 
 export default tseslint.config(
-  { ignores: ['dist/**', 'bench/peers/**', 'data/**', '**/target/**', ...UNCHECKED] },
+  { ignores: ['**/dist/**', 'bench/peers/**', 'data/**', '**/target/**', ...UNCHECKED] },
   js.configs.recommended,
   {
     languageOptions: { globals: globals.node },

@@ -1,5 +1,6 @@
 /** An HFile in words, for `cellar hfile dump`: what HBase's HFilePrettyPrinter tells, and where the blocks are. */
 import { toStringBinary, u32, u64 } from '../../cell/index.ts';
+import { locate } from '../../codec/index.ts';
 import type { BloomMeta } from '../bloom.ts';
 import { readNonRootEntries } from '../index_chunk.ts';
 import type { IndexEntries } from '../index_chunk.ts';
@@ -131,7 +132,11 @@ async function describeBlocks(reader: HFileReader): Promise<BlockDescription[]> 
   for (let level = 1; level < reader.indexLevels; level++) {
     const below: IndexEntries[] = [];
     for (const { block } of await readBlocks(reader, entries)) {
-      below.push(readNonRootEntries(block.data, reader.sizeBytes));
+      try {
+        below.push(readNonRootEntries(block.data, reader.sizeBytes));
+      } catch (error) {
+        throw locate(error, reader.path, block.offset);
+      }
     }
     entries = below;
   }
