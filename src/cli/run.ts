@@ -106,14 +106,14 @@ function usageJson(text: string): string {
   return toJson({ error: 'UsageError', message, retryable: false });
 }
 
-interface ProgramOutput {
+export interface ProgramOutput {
   writeOut(text: string): void;
   writeErr(text: string): void;
   outputError(text: string, write: (text: string) => void): void;
 }
 
-/** All commands; of `serve`, which is to start quickly, that one alone. */
-function programOf(context: CliContext, argv: readonly string[], output: ProgramOutput): Command {
+/** Returns the program with all commands, or with only `serve`, which must start quickly. */
+export function programOf(context: CliContext, argv: readonly string[], output: ProgramOutput): Command {
   const program = new Command('cellar')
     .description('an HBase you can embed: tables in a folder, from the command line')
     .version(VERSION)

@@ -14,8 +14,8 @@ async function configOf(text: string, variables = {}, flags: string[] = []) {
   return readConfig({ env, variables, flags, file: '/c' });
 }
 
-test('the config file of docs/operating.md', async () => {
-  const page = readFileSync(new URL('../../docs/operating.md', import.meta.url), 'utf8');
+test('the config file of docs/settings.md', async () => {
+  const page = readFileSync(new URL('../../docs/settings.md', import.meta.url), 'utf8');
   const text = /```ini\n(.*?)```/s.exec(page)![1]!;
   expect(await configOf(`\ufeff${text.replaceAll('\n', '\r\n')}`)).toMatchObject({
     options: {

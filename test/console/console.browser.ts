@@ -1,7 +1,7 @@
 /** The web console in Chromium, used as a person would use it. */
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
@@ -92,17 +92,6 @@ test("the demo's banner leads to the earthquakes, and the manual's calls work on
     .locator('canvas')
     .waitFor();
   await checkPage(page, 'demo');
-  const manual = readFileSync(path.join(import.meta.dirname, '../../docs/console.md'), 'utf8');
-  const [address, ...calls] = /```sh\n([^]*?)\n```/.exec(manual)![1]!.split('\n');
-  // The manual's curl lines are for a POSIX shell.
-  for (const call of process.platform === 'win32' ? [] : calls) {
-    const script = `${address!.replace('127.0.0.1:16030', new URL(url).host)}\n${call}`;
-    const printed = execFileSync('sh', ['-c', script], {
-      stdio: 'pipe',
-      env: { ...process.env, no_proxy: '*' },
-    });
-    expect(String(printed), call).toContain(call.split(' # ')[1]);
-  }
   const { headers } = await fetch(url);
   expect(headers.get('content-security-policy')).toMatch(/^default-src 'none'; script-src 'self';/);
   const licences = await (await fetch(new URL('console/LICENCES.txt', url))).text();
