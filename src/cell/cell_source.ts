@@ -1,7 +1,7 @@
 /**
  * The one way in which ordered cells are read: a cursor over memstore, store file, or a merge of several.
  *
- * Order (protocol/semantics.md section 1): row, family, qualifier ascending, timestamp descending, type code
+ * Order: row, family, qualifier ascending, timestamp descending, type code
  * descending, write number descending. A source holds cells of one store (one family), so the family never decides.
  *
  * Moving is synchronous. When bytes are not in memory a move answers WAIT, changes nothing that can be seen, and the

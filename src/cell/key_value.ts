@@ -1,6 +1,6 @@
 /**
  * A cell in memory, in the log, in store-file blocks and on the wire: HBase's KeyValue layout
- * (source: org.apache.hadoop.hbase.KeyValue; protocol/rpc.md section 3). All integers big-endian.
+ * (source: org.apache.hadoop.hbase.KeyValue). All integers big-endian.
  *
  *     offset             size  field
  *          0                4  key length

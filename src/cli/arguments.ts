@@ -9,7 +9,7 @@ import { hashObject } from './shell/table_arguments.ts';
 
 /** A 64-bit number in decimal digits. */
 export function parseInteger(text: string): bigint {
-  if (!/^[+-]?\d{1,19}$/.test(text)) throw new UsageError(`'${text}' is no integer`);
+  if (!/^[+-]?\d{1,19}$/.test(text)) throw new UsageError(`'${text}' is not an integer`);
   return BigInt(text);
 }
 
@@ -17,7 +17,7 @@ export function parseInteger(text: string): bigint {
 export function parseCount(text: string, min: number = 0): number {
   const number = Number(text);
   if (!/^\d{1,15}$/.test(text) || number < min) {
-    throw new UsageError(`'${text}' is no integer from ${min} up`);
+    throw new UsageError(`'${text}' is not an integer of at least ${min}`);
   }
   return number;
 }
@@ -30,7 +30,7 @@ export function parseVersions(text: string): number {
 /** `MIN,MAX`: [MIN, MAX); either may be left out. */
 export function parseTimeRange(text: string): TimeRange {
   const parts = text.split(',');
-  if (parts.length !== 2) throw new UsageError(`'${text}' is no time range: MIN,MAX`);
+  if (parts.length !== 2) throw new UsageError(`'${text}' is not a time range: MIN,MAX`);
   const [min, max] = parts.map((part) => part.trim());
   return {
     ...(min === '' ? {} : { min: parseInteger(min!) }),
@@ -133,7 +133,7 @@ function setOption(into: Record<string, unknown>, key: string, text: string): vo
 function familyOfHash(word: string): Record<string, unknown> {
   const [hash, ...more] = parseProgram(word).map(constantValue);
   if (more.length > 0 || !isHash(hash)) {
-    throw new UsageError(`'${word}' is no description such as {NAME => 'f', VERSIONS => 3}`);
+    throw new UsageError(`'${word}' is not a description such as {NAME => 'f', VERSIONS => 3}`);
   }
   return hashObject(hash);
 }

@@ -103,7 +103,7 @@ function parseJson(text: string, path: string): Record<string, unknown> {
   } catch {
     const lines = text.slice(0, findJsonError(text)).split('\n');
     throw new IllegalArgumentException(
-      `${path} is no JSON: syntax error at line ${lines.length}, column ${lines.at(-1)!.length + 1}`,
+      `${path} is not JSON: syntax error at line ${lines.length}, column ${lines.at(-1)!.length + 1}`,
     );
   }
 }
@@ -129,6 +129,6 @@ function findJsonError(text: string): number {
 
 function flagOf(text: string): [string, string] {
   const at = text.indexOf('=');
-  if (at < 1) throw new IllegalArgumentException(`'${text}' is no NAME=VALUE`);
+  if (at < 1) throw new IllegalArgumentException(`'${text}' is not NAME=VALUE`);
   return [text.slice(0, at), text.slice(at + 1)];
 }

@@ -35,7 +35,7 @@ export interface ScanFlags extends ReadFlags {
 /** Adds the options of every read. */
 export function addReadOptions(command: Command): Command {
   return command
-    .option('--versions <N>', 'versions a column at most, or ALL', parseVersions)
+    .option('--versions <N>', 'maximum versions of each column, or ALL', parseVersions)
     .option('--ts <MS>', 'only cells of this timestamp', parseInteger)
     .option('--time-range <MIN,MAX>', 'only timestamps from MIN to before MAX', parseTimeRange)
     .option('--as-of <TIME>', 'as of a TSO or a time: ISO 8601, milliseconds, or -5m', parseAsOf)
@@ -56,8 +56,8 @@ export function addScanOptions(command: Command): Command {
     .option('--stop-inclusive', 'take the last row too')
     .option('--prefix <BYTES>', 'rows that begin with these bytes')
     .option('--reversed', 'from the last row to the first')
-    .option('--limit <N>', 'rows at most', (text: string) => parseCount(text))
-    .option('--raw', 'delete markers and hidden cells too');
+    .option('--limit <N>', 'maximum number of rows', (text: string) => parseCount(text))
+    .option('--raw', 'include delete markers and hidden cells');
 }
 
 /** Flags as options of a read of these columns. */

@@ -155,7 +155,7 @@ async function openServer(url: string, flags: ConnectFlags, io: CliIo): Promise<
   if (/^hbase\+/i.test(url)) return rpcTarget(await connectTo(url, flags, io), flags, io);
   if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
     throw new UsageError(
-      `'${url}' is no URL such as http://host:16030, hbase+rpc://host:16020 or hbase+zk://host:2181/hbase`,
+      `'${url}' is not a URL such as http://host:16030, hbase+rpc://host:16020 or hbase+zk://host:2181/hbase`,
     );
   }
   const { tls, kerberos } = await connectOptionsOf(flags, io);
@@ -242,5 +242,5 @@ export async function apiOf(
 /** Returns the store of a folder with its engine. Throws UsageError for a view such as `at` opens. */
 export function engineOf({ store }: { readonly store: Connection }): StoreConnection {
   if (store instanceof StoreConnection) return store;
-  throw new UsageError('this needs a store of this program');
+  throw new UsageError('this command needs a local store');
 }

@@ -121,7 +121,7 @@ async function ask(client: ApiClient, task: Task, work: RunningWork): Promise<un
     stop.abort();
     throw new InterruptedIOException('interrupted');
   }
-  throw new NoAnswerException(`${client.url}: the answer broke off`);
+  throw new NoAnswerException(`${client.url}: the response was cut off`);
 }
 
 /** The server has another working directory, so paths are made absolute here. */

@@ -1,5 +1,5 @@
 /**
- * Writes exactly once for programs that keep their own checkpoints (transactions.md section 5). Between two checkpoints all
+ * Writes exactly once for programs that keep their own checkpoints. Between two checkpoints all
  * writes go into one transaction on one server; at the checkpoint it is prepared, and what names it, the committable, is kept
  * with the checkpoint; only then is it committed. After a crash the program opens a writer with what its last checkpoint
  * holds: that is committed, everything later is rolled back, and the program reads its source again from there.
@@ -16,7 +16,10 @@ import { IllegalArgumentException, TransactionException } from '../model/index.t
 import type { LoadOperation, TransactionName, Transactions } from '../model/index.ts';
 import { retrying } from './txn/retry.ts';
 
-/** Names a prepared transaction wherever it is; JSON as it stands. It resolves by server id: addresses may change. */
+/**
+ * Identifies a prepared transaction, and can be stored as JSON. Its server is found by id, so
+ * addresses may change.
+ */
 export interface Committable {
   readonly version: 1;
   readonly serverId: string;
@@ -29,7 +32,9 @@ export interface Committable {
   readonly checkpointId: number;
 }
 
-/** What the last complete checkpoint holds of all subtasks' writers that this one takes over. */
+/**
+ * The last complete checkpoint, with the committables of all subtasks that this writer takes over.
+ */
 export interface RestoredState {
   readonly checkpointId: number;
   readonly committables: readonly Committable[];
@@ -40,9 +45,9 @@ export type WriteMode = 'random' | 'round_robin' | 'hash';
 export interface ExactlyOnceOptions {
   /** Addresses of the servers, each given to `connect`. */
   readonly servers: readonly string[];
-  /** The verbs of the server at an address. Rejects while it cannot be reached. */
+  /** Connects to the server at an address. Rejects while it is unreachable. */
   readonly connect: (address: string) => Promise<Transactions>;
-  /** Of all labels of the job; unique among jobs. */
+  /** The prefix of the job's labels. It must be unique among jobs. */
   readonly prefix: string;
   /** This writer's number of `parallelism`, from 0. Default 0 of 1. */
   readonly subtask?: number;
@@ -56,16 +61,19 @@ export interface ExactlyOnceOptions {
   readonly preparedTimeoutMs?: number;
   /** Operations of one request. Default 1000. */
   readonly batchRows?: number;
-  /** How long a verb before prepare is repeated while no answer comes. Default 30000. */
+  /** How long an operation before `prepare` is retried without a response. Default 30000. */
   readonly retryForMs?: number;
   /** How long commits are repeated. Default: the prepared time-out, or a day. */
   readonly commitForMs?: number;
-  /** Goes on although the job went back past its own output: a later checkpoint's transaction was committed. */
+  /** Continues even if a later checkpoint was already committed, which writes its rows again. */
   readonly allowsReplay?: boolean;
   readonly env: Pick<Env, 'clock' | 'random' | 'timers'>;
 }
 
-/** The job went back past its own output, or its transactions are gone: going on would lose or double rows. */
+/**
+ * The restored checkpoint is older than committed output, or its transactions are gone. Continuing
+ * would duplicate or lose rows.
+ */
 export class ExactlyOnceException extends StoreException {
   readonly code: string = 'ExactlyOnceException';
   readonly retryable: boolean = false;
@@ -114,8 +122,8 @@ export class ExactlyOnceWriter {
   }
 
   /**
-   * Shuts out earlier attempts of this subtask, commits what the checkpoint holds, rolls back what came after. Servers that
-   * cannot be reached are left for their first use. Throws ExactlyOnceException.
+   * Fences earlier attempts of this subtask, commits the restored checkpoint and rolls back later
+   * transactions. An unreachable server is handled at its first use. Throws ExactlyOnceException.
    */
   static async open(options: ExactlyOnceOptions): Promise<ExactlyOnceWriter> {
     if (options.servers.length === 0) throw new IllegalArgumentException('name a server');
@@ -196,7 +204,7 @@ export class ExactlyOnceWriter {
           await this.#retry(() => transactions.rollback(this.#nameOf(label, txnId)));
         } else if (this.#options.allowsReplay !== true) {
           throw new ExactlyOnceException(
-            `${label} is committed, but the checkpoint restored is ${restoredId}: the job went back past its own output`,
+            `${label} is committed, but the checkpoint restored is ${restoredId}: the job would write rows twice; restore a later checkpoint, or set allowsReplay`,
           );
         }
       }
@@ -241,13 +249,16 @@ export class ExactlyOnceWriter {
 
   // ---- writing ------------------------------------------------------------------------------------------------------
 
-  /** Adds a write to the transaction of the next checkpoint. Await it: it sends when enough has gathered. */
+  /**
+   * Adds a write to the next checkpoint's transaction. Await it: it sends a batch when the buffer
+   * is full.
+   */
   async write(operation: LoadOperation): Promise<void> {
     this.#buffer.push(operation);
     if (this.#buffer.length >= (this.#options.batchRows ?? BATCH_ROWS)) await this.flush();
   }
 
-  /** Sends what has gathered. Rejects when the server is gone for too long: go back to the last checkpoint. */
+  /** Sends the buffered writes. If it rejects, restart from the last checkpoint. */
   flush(): Promise<void> {
     const operations = this.#buffer.splice(0);
     return this.#inOrder(() => this.#send(operations));
@@ -317,8 +328,8 @@ export class ExactlyOnceWriter {
   // ---- checkpoints --------------------------------------------------------------------------------------------------
 
   /**
-   * Prepares what was written since the last checkpoint. Keep the answer with the checkpoint, durably, before `commit`. Ids
-   * grow. Rejects when that fails: go back to the last checkpoint.
+   * Prepares the writes since the last checkpoint. Save the result durably with the checkpoint
+   * before `commit`. Checkpoint ids must grow. If it rejects, restart from the last checkpoint.
    */
   prepareCommit(checkpointId: number): Promise<Committable[]> {
     // What is written from this call on is of the next checkpoint.
@@ -359,8 +370,8 @@ export class ExactlyOnceWriter {
   }
 
   /**
-   * Commits what a complete checkpoint holds, repeating while servers are away; again and again is harmless. Throws
-   * ExactlyOnceException when a transaction is gone: its rows are in no place.
+   * Commits a complete checkpoint, retrying while servers are down. Idempotent. Throws
+   * ExactlyOnceException if a transaction is gone, so that its rows are lost.
    */
   async commit(committables: readonly Committable[]): Promise<void> {
     // In order on each server; one that is away holds no other back.
@@ -418,7 +429,7 @@ export class ExactlyOnceWriter {
     throw failure;
   }
 
-  /** Rolls back what was not handed over. What was stays: the checkpoint holds it. */
+  /** Rolls back the open transaction. Prepared ones stay, because a checkpoint may name them. */
   async close(): Promise<void> {
     await this.#working.catch(() => undefined); // Its caller was told.
     const current = this.#current;

@@ -1,5 +1,5 @@
 /**
- * Block compression (protocol/files.md section 1.6).
+ * Block compression.
  *
  *     codec   trailer id   stored data
  *     GZ               1   one gzip stream

@@ -23,7 +23,10 @@ import type {
 import type { EmbeddedConnection } from '../engine/index.ts';
 import { machineOf } from '../io/index.ts';
 
-/** Writers go on under all of these. What fails or is stopped leaves nothing half done. */
+/**
+ * Writers continue during all of these operations. One that fails or is stopped leaves its target
+ * unchanged.
+ */
 export class Backups {
   readonly #connection: EmbeddedConnection;
 
@@ -31,7 +34,10 @@ export class Backups {
     this.#connection = connection;
   }
 
-  /** Writes tables, all as of one moment, into the folder `out`; null: all tables. */
+  /**
+   * Exports tables (null: all) as of one TSO into the folder `out`, and returns the export's
+   * manifest.
+   */
   export(
     tables: readonly string[] | null,
     out: string,
@@ -43,7 +49,7 @@ export class Backups {
     return server.track(() => exportTables(connection, env, tables, out, options));
   }
 
-  /** Brings an export, ours or HBase's, back into tables. */
+  /** Imports an export of Cellar or HBase, and returns the counts for each table. */
   import(dir: string, options: ImportOptions = {}): Promise<ImportedTable[]> {
     const connection = this.#connection;
     const { server } = connection;
@@ -51,20 +57,26 @@ export class Backups {
     return server.track(() => importTables(connection, env, dir, options));
   }
 
-  /** Takes a full or incremental backup into the folder `dest`. */
+  /**
+   * Takes a full or incremental backup into the folder `dest`, and returns its summary. Throws
+   * BackupException if an incremental one is impossible.
+   */
   create(dest: string, options: BackupOptions = {}): Promise<BackupSummary> {
     const { server } = this.#connection;
     return server.track(async () => summaryOf(await createBackup(server, dest, options)));
   }
 
-  /** Brings tables of backups, as of any moment that they cover, into this store. */
+  /**
+   * Restores tables from the backups in `dest` into this store. Throws TableExistsException without
+   * `overwrite`.
+   */
   restore(dest: string, options: RestoreOptions = {}): Promise<RestoreReport> {
     const { server } = this.#connection;
     const manager = managerOf(this.#connection);
     return server.track(() => restoreIntoServer(server, dest, options, manager));
   }
 
-  /** Makes a writable copy in `dir`, in a time that does not depend on how much the store holds. */
+  /** Creates a writable copy of the store in `dir`, by hard links where possible. */
   fork(dir: string, options: ForkOptions = {}): Promise<ForkReport> {
     const { server } = this.#connection;
     return server.track(() => forkStore(server, dir, options));

@@ -1,7 +1,6 @@
 /**
- * The knobs of oracle and transactions in one list: name, type, unit, default, whether they may change while the store is open.
- * A value comes from, the later wins: the default, the store (`cellar config set` on a folder), a config file, the environment
- * (`CELLAR_` and the name in capitals), a flag.
+ * The settings of the oracle and of transactions in one list. docs/settings.md has their sources
+ * and is generated from it.
  */
 import { IllegalArgumentException, shown } from '../model/index.ts';
 import { MASTER_ONLY_KNOBS, TSO_KNOB_DEFAULTS, checkKnobs } from '../tso/index.ts';
@@ -36,38 +35,38 @@ export const KNOB_SETTING = 'knob.';
 type Row = readonly [unit: string, changeable: boolean, what: string];
 
 const TSO_ROWS: Readonly<Record<keyof TsoKnobs, Row>> = {
-  enable_feature_binlog: ['', false, 'keep archived log for the change feed'],
-  binlog_ttl_seconds: ['s', true, 'how long archived log is kept for the feed'],
-  binlog_max_bytes: ['bytes', true, 'archived log that is kept for the feed; 0: no bound'],
-  tso_service_update_interval_ms: ['ms', false, 'between two ticks of the oracle'],
-  tso_max_update_retry_count: ['', true, 'tries of one save of the oracle’s state'],
-  tso_max_get_retry_count: ['', true, 'tries of one allocation that finds no room'],
-  tso_service_window_duration_ms: ['ms', true, 'stamps for outside are reserved so far ahead'],
-  tso_clock_backward_startup_threshold_ms: ['ms', true, 'a clock further back stops writing'],
-  tso_clock_forward_threshold_second: ['s', true, 'a larger leap is followed late; 0: off'],
+  enable_feature_binlog: ['', false, 'archive the WAL for the change feed'],
+  binlog_ttl_seconds: ['s', true, 'retention of the WAL for the change feed'],
+  binlog_max_bytes: ['bytes', true, 'maximum WAL kept for the change feed; 0: no limit'],
+  tso_service_update_interval_ms: ['ms', false, 'interval of the oracle’s clock updates'],
+  tso_max_update_retry_count: ['', true, 'attempts to save the oracle’s state'],
+  tso_max_get_retry_count: ['', true, 'attempts to allocate when the counter is full'],
+  tso_service_window_duration_ms: ['ms', true, 'how far ahead TSOs are reserved on the disk'],
+  tso_clock_backward_startup_threshold_ms: ['ms', true, 'writes are refused if the clock is this far behind'],
+  tso_clock_forward_threshold_second: ['s', true, 'a larger clock leap is ignored for 10 minutes; 0: off'],
   tso_time_offset_debug_mode: ['ms', true, 'added to the clock; tests only'],
-  enable_tso_forward_when_counter_full: ['', true, 'go on in the next millisecond'],
+  enable_tso_forward_when_counter_full: ['', true, 'move to the next millisecond when the counter is full'],
   change_visible_timeout_ms: ['ms', true, 'longest wait of a read as of a later TSO'],
 };
 
 const TXN_ROWS: Readonly<Record<keyof TransactionKnobs, Row>> = {
-  max_running_txn_num_per_db: ['', true, 'undecided transactions of a namespace'],
-  txn_max_prepared: ['', true, 'prepared transactions of the server'],
-  txn_max_bytes: ['bytes', true, 'of one transaction'],
-  txn_max_staged_bytes: ['bytes', true, 'of all undecided transactions'],
-  txn_max_request_bytes: ['bytes', true, 'of one load'],
-  txn_max_rows_per_request: ['', true, 'rows of one load'],
-  stream_load_default_timeout_second: ['s', true, 'from begin to prepare'],
-  idle_transaction_timeout: ['s', true, 'since the last load; 0: off'],
-  prepared_transaction_default_timeout_second: ['s', true, 'from prepare to the decision'],
-  txn_snapshot_prepared_timeout_second: ['s', true, 'the same for snapshot transactions'],
-  label_keep_max_second: ['s', true, 'how long labels are kept after the end'],
-  label_num_threshold: ['', true, 'labels kept at most'],
-  txn_spill_bytes: ['bytes', true, 'above this a transaction is staged as files'],
-  txn_intent_wait_ms: ['ms', true, 'a write waits so long for a prepared snapshot transaction'],
+  max_running_txn_num_per_db: ['', true, 'maximum undecided transactions in a namespace'],
+  txn_max_prepared: ['', true, 'maximum prepared transactions'],
+  txn_max_bytes: ['bytes', true, 'maximum size of a transaction'],
+  txn_max_staged_bytes: ['bytes', true, 'maximum size of all undecided transactions'],
+  txn_max_request_bytes: ['bytes', true, 'maximum size of a load'],
+  txn_max_rows_per_request: ['', true, 'maximum rows of a load'],
+  stream_load_default_timeout_second: ['s', true, 'time-out from begin to prepare'],
+  idle_transaction_timeout: ['s', true, 'time-out since the last load; 0: off'],
+  prepared_transaction_default_timeout_second: ['s', true, 'time-out from prepare to the decision'],
+  txn_snapshot_prepared_timeout_second: ['s', true, 'that time-out for snapshot transactions'],
+  label_keep_max_second: ['s', true, 'how long the label of a decided transaction stays taken'],
+  label_num_threshold: ['', true, 'maximum labels of decided transactions'],
+  txn_spill_bytes: ['bytes', true, 'size above which a transaction is staged in files'],
+  txn_intent_wait_ms: ['ms', true, 'how long a write waits for a row of a prepared snapshot transaction'],
 };
 
-/** Every knob, in the order of the specification. */
+/** Every setting, the oracle's first. */
 export const KNOBS: readonly KnobDescription[] = [
   ...describe(TSO_ROWS, TSO_KNOB_DEFAULTS),
   ...describe(TXN_ROWS, TRANSACTION_KNOB_DEFAULTS),
@@ -91,7 +90,7 @@ export const isTsoKnob = (name: string): boolean => Object.hasOwn(TSO_KNOB_DEFAU
 /** Throws IllegalArgumentException. */
 export function findKnob(name: string): KnobDescription {
   const found = KNOBS.find((knob) => knob.name === name);
-  if (found === undefined) throw new IllegalArgumentException(`no knob is named ${name}`);
+  if (found === undefined) throw new IllegalArgumentException(`unknown setting ${name}`);
   return found;
 }
 

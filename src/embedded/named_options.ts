@@ -31,7 +31,7 @@ export interface OptionValue extends OptionDescription {
 type Row = readonly [type: OptionDescription['type'], unit: string, what: string];
 
 const ROWS: Readonly<Record<NamedOption, Row>> = {
-  durability: ['text', '', 'of commits that ask for none'],
+  durability: ['text', '', 'durability of commits that set none'],
   memstoreBytes: ['int', 'bytes', 'memory of all memstores'],
   regionMemstoreBytes: ['int', 'bytes', "memory of one region's memstores"],
   blockCacheBytes: ['int', 'bytes', 'block cache; by default an eighth of the memory, up to 1 GiB'],
@@ -48,7 +48,7 @@ const ROWS: Readonly<Record<NamedOption, Row>> = {
   blockingSync: ['bool', '', 'let a single writer block the thread for its sync'],
   blockingReads: ['bool', '', 'let getSync block the thread to read the disk'],
   salvage: ['bool', '', 'skip damaged parts of the log instead of refusing to open'],
-  tsoFloor: ['text', '', "repair the oracle's state; stamps start above this TSO"],
+  tsoFloor: ['text', '', "repair the oracle's state; new TSOs start above this one"],
   mustExist: ['bool', '', 'fail if the folder holds no store'],
 };
 const KEPT: ReadonlySet<NamedOption> = new Set(['historyRetentionMs', 'historyBytesMax']);

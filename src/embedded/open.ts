@@ -1,7 +1,4 @@
-/**
- * `open` as users have it: the engine with what the layers above it add (transactions, the change feed, backups) on one
- * connection. Lies below `server` and `cli`, which serve and drive such a connection.
- */
+/** The public `open`: the engine, transactions, the change feed and backups on one connection. */
 import { changesOf } from '../feed/index.ts';
 import type { Change, ChangesOptions } from '../feed/index.ts';
 import { EmbeddedConnection, openServer, transactOverAll } from '../engine/index.ts';
@@ -32,7 +29,7 @@ import type { TransactionKnobs } from '../txn/index.ts';
 
 /** Options of the store as a whole. */
 export interface StoreOptions extends OpenOptions {
-  /** Knobs of two-phase transactions, by the names of the specification. */
+  /** Settings of two-phase transactions; see docs/settings.md. */
   readonly transactions?: Partial<TransactionKnobs>;
 }
 
@@ -50,15 +47,15 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
     return super.table(name);
   }
 
-  /** A two-phase transaction; nothing happens before its `begin`. */
+  /** Returns a handle of a two-phase transaction. Call its `begin` first. */
   transaction(options: TransactionOptions): Transaction {
     return new TransactionHandle(this.transactions, options);
   }
 
   /**
-   * Runs `work` over any rows and tables and commits what it wrote, all at once or nothing; does it again when others wrote
-   * what it has read (serializable, the default) or is to write (snapshot). Throws what `work` throws,
-   * RowLockedByTransaction, TransactionConflictException after too many attempts.
+   * Runs `work` over any rows and tables and commits its writes atomically. `work` runs again after
+   * a conflict. Throws what `work` throws, RowLockedByTransaction, or TransactionConflictException
+   * after `attemptsMax` conflicts.
    */
   transact<T>(
     work: (tx: WideTransaction) => Promise<T>,
@@ -72,20 +69,20 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
     return { ...super.status(), transactions: this.transactions.pending() };
   }
 
-  /** XA's verbs on the same transactions. */
+  /** The XA interface to two-phase transactions. */
   get xa(): XaResource {
     return new XaVerbs(this.transactions);
   }
 
   /**
-   * The commits of the log in the order of their TSOs, each whole, up to what is on the disk. A consumer that has taken a
-   * commit goes on from its TSO + 1. Leaving the loop closes it. Throws SnapshotTooOld.
+   * Returns the change feed: durable commits in TSO order. After a commit, resume from its TSO + 1.
+   * Leaving the loop closes it. Throws SnapshotTooOld.
    */
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
     return changesOf(this.server, options);
   }
 
-  /** The knobs of oracle and transactions as they are. */
+  /** Returns the settings of the oracle and of transactions, with their current values. */
   knobs(): KnobValue[] {
     const values: Readonly<Record<string, boolean | number>> = {
       ...this.server.oracle.knobs,
@@ -95,8 +92,9 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   }
 
   /**
-   * Changes a knob now; with `keep` for later openings, too, where neither file, environment nor flag says otherwise. Throws
-   * IllegalArgumentException for one that may not change while the store is open.
+   * Changes a setting. With `keep` the store remembers it, below config file, environment and
+   * flags. Throws IllegalArgumentException if the setting is unknown or fixed while the store is
+   * open.
    */
   async setKnob(name: string, given: unknown, options: { keep?: boolean } = {}): Promise<void> {
     const { changeable } = findKnob(name);
@@ -120,8 +118,10 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
 }
 
 /**
- * Opens a store: in `dir` (made if absent), or in memory without one. See `openServer` for the errors. The connection
- * must be closed.
+ * Opens the store in `dir`, creating it if absent, or a new store in memory without `dir`. Close
+ * the connection when done. Throws FolderLockedException if the folder is in use,
+ * CorruptionException if it is damaged, NewerVersionException for a newer format, and
+ * IllegalArgumentException for a bad option.
  */
 export async function open(dir?: string, options: StoreOptions = {}): Promise<StoreConnection> {
   requireObject(options, 'Options of open');

@@ -288,7 +288,7 @@ export class RegionServer implements TransactionHost, BackupHost {
       await this.manifest.commit([putLogEnd(end)]);
     } catch (error) {
       // The log is whole without it.
-      this.logger.warn({ err: error }, 'the end of the log could not be noted');
+      this.logger.warn({ err: error }, 'failed to record the end of the WAL in the manifest');
     }
   }
 

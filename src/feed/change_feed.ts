@@ -44,7 +44,7 @@ export async function* changesOf(
     throw new IllegalArgumentException('a store in memory keeps no log: it has no change feed');
   }
   if ((options.from ?? 0n) < 0n || (options.to ?? 0n) < 0n) {
-    throw new IllegalArgumentException('a TSO is not below 0');
+    throw new IllegalArgumentException('a TSO must not be negative');
   }
   const feed = new Feed(server, options);
   const hold = server.archive.hold(options.from ?? 0n, 'change feed');

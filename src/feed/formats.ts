@@ -51,7 +51,7 @@ export class FeedFormatter {
   constructor(options: FormatOptions) {
     const { format, wrapped, mode } = options;
     if (mode === 'MIN_DELTA' && (format === 'cloudevents' ? wrapped : format) === 'cell') {
-      throw new IllegalArgumentException('MIN_DELTA is of rows: ask for debezium or doris');
+      throw new IllegalArgumentException('MIN_DELTA needs a row format: use debezium or doris');
     }
     this.#options = options;
   }

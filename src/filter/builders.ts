@@ -1,6 +1,7 @@
 /**
- * Filters and comparators in TypeScript: each function gives the spec of HBase's class of that name. Specs are plain data;
- * they are checked when a read takes them.
+ * Builders of filters and comparators. Each returns the spec of HBase's class of that name, as
+ * plain data that is checked when a read uses it. A comparator compares a *part* of a cell: its
+ * row, family, qualifier or value.
  */
 import { isBytes } from '../io/index.ts';
 import type {
@@ -25,12 +26,12 @@ import type {
   Timestamp,
 } from '../model/index.ts';
 
-/** Whole parts, as bytes. */
+/** Compares the bytes of the whole part. */
 export function binaryComparator(value: Bytes): ComparatorSpec {
   return { type: 'BinaryComparator', value };
 }
 
-/** The beginning of parts. */
+/** Compares the first bytes of the part. */
 export function binaryPrefixComparator(value: Bytes): ComparatorSpec {
   return { type: 'BinaryPrefixComparator', value };
 }
@@ -80,29 +81,29 @@ function comparatorFor(value: Comparable): ComparatorSpec {
   return typeof value === 'string' || isBytes(value) ? binaryComparator(value) : value;
 }
 
-/** Rows whose key compares. */
+/** Passes rows whose key satisfies the comparison. */
 export function rowFilter(operator: CompareOperator, value: Comparable): CompareFilterSpec {
   return { type: 'RowFilter', operator, comparator: comparatorFor(value) };
 }
 
-/** Families that compare. */
+/** Passes families whose name satisfies the comparison. */
 export function familyFilter(operator: CompareOperator, value: Comparable): CompareFilterSpec {
   return { type: 'FamilyFilter', operator, comparator: comparatorFor(value) };
 }
 
-/** Cells whose qualifier compares. */
+/** Passes cells whose qualifier satisfies the comparison. */
 export function qualifierFilter(operator: CompareOperator, value: Comparable): CompareFilterSpec {
   return { type: 'QualifierFilter', operator, comparator: comparatorFor(value) };
 }
 
-/** Cells whose value compares. */
+/** Passes cells whose value satisfies the comparison. */
 export function valueFilter(operator: CompareOperator, value: Comparable): CompareFilterSpec {
   return { type: 'ValueFilter', operator, comparator: comparatorFor(value) };
 }
 
 export type ColumnName = readonly [family: Bytes, qualifier: Bytes];
 
-/** Cells with a timestamp of the column's. */
+/** Passes cells that share a timestamp with the reference column. */
 export function dependentColumnFilter(
   [family, qualifier]: ColumnName,
   options: Omit<DependentColumnFilterSpec, 'type' | 'family' | 'qualifier'> = {},
@@ -115,7 +116,7 @@ export interface SingleColumnOptions {
   readonly latestVersionOnly?: boolean;
 }
 
-/** Whole rows whose column compares. */
+/** Passes whole rows in which the column's value satisfies the comparison. */
 export function singleColumnValueFilter(
   [family, qualifier]: ColumnName,
   operator: CompareOperator,
@@ -126,7 +127,7 @@ export function singleColumnValueFilter(
   return { type: 'SingleColumnValueFilter', family, qualifier, operator, comparator, ...options };
 }
 
-/** Whole rows whose column compares, without that column. */
+/** As `singleColumnValueFilter`, but leaves the tested column out of the result. */
 export function singleColumnValueExcludeFilter(
   column: ColumnName,
   operator: CompareOperator,
@@ -137,7 +138,7 @@ export function singleColumnValueExcludeFilter(
   return { ...spec, type: 'SingleColumnValueExcludeFilter' };
 }
 
-/** Only the cells of the column that compare. */
+/** Passes only that column's cells, if their value satisfies the comparison. */
 export function columnValueFilter(
   [family, qualifier]: ColumnName,
   operator: CompareOperator,
@@ -234,17 +235,17 @@ export function skipFilter(filter: FilterSpec): FilterSpec {
   return { type: 'SkipFilter', filter };
 }
 
-/** Ends with the first thing that `filter` drops. */
+/** Ends the scan at the first row or cell that `filter` drops. */
 export function whileMatchFilter(filter: FilterSpec): FilterSpec {
   return { type: 'WhileMatchFilter', filter };
 }
 
-/** What passes all of these. */
+/** Passes what all of the filters pass. */
 export function mustPassAll(...filters: FilterSpec[]): FilterListSpec {
   return { type: 'FilterList', operator: 'MUST_PASS_ALL', filters };
 }
 
-/** What passes one of these. */
+/** Passes what at least one of the filters passes. */
 export function mustPassOne(...filters: FilterSpec[]): FilterListSpec {
   return { type: 'FilterList', operator: 'MUST_PASS_ONE', filters };
 }

@@ -229,15 +229,27 @@ class BaseFilterSample extends BaseFilter {}
 
 const HEAD = `# Filters
 
-This page is made from the code (\`src/filter/catalog.ts\`) by \`npm run build && node scripts/filter_docs.mjs\`; a test holds
-that it is current.
+\`\`\`js
+import { describeFilter, filterFromJson, filterToJson, mustPassAll, open, parseFilter, prefixFilter, valueFilter } from 'cellardb';
 
-A filter reaches a read as \`filter: …\` of \`get\`, \`getMany\`, \`exists\`, \`scan\` or \`count\`, in three ways: built in TypeScript
-(\`prefixFilter('r1')\`, plain data that JSON can carry, see \`filterToJson\`), as text in HBase's filter language
-(\`"PrefixFilter('r1') AND KeyOnlyFilter()"\`; \`--filter\` of the commands, \`FILTER =>\` in the shell), or as an object of your own
-that implements \`CellFilter\`, best given as a function that makes one for each region.
+const db = await open();
+await db.admin.createTable({ name: 'people', families: ['info'] });
+const people = db.table('people');
+await people.put('alice', { 'info:city': 'Oslo' });
+await people.put('alan', { 'info:city': 'Rome' });
 
-- **Hint**: whether it gives seek hints. A hint moves the scanner: what lies between is not looked at.
+const built = mustPassAll(prefixFilter('al'), valueFilter('EQUAL', 'Oslo'));
+const text = "PrefixFilter('al') AND ValueFilter(=, 'binary:Oslo')";
+console.log(await people.count({ filter: built }), await people.count({ filter: text })); // 1 1
+console.log(describeFilter(filterFromJson(filterToJson(built))) === describeFilter(parseFilter(text))); // true
+await db.close();
+\`\`\`
+
+Every read takes a \`filter\`: built by the function named after HBase's class, written in [the filter
+language](#the-language), or [your own object](api.md#filters). \`mustPassAll\` and \`mustPassOne\` build
+a FilterList. The commands take the language as \`--filter\`, and the shell as \`FILTER =>\`.
+
+- **Hint**: whether the filter makes the scanner seek, so that the cells in between are not read.
 - **Whole rows**: whether it decides on whole rows; such filters and \`batch\` exclude each other.
 - **Language**: whether the filter language knows it.
 

@@ -1,6 +1,5 @@
 /**
- * Comparators: each orders a value of its own against a part of a cell. HBase: ByteArrayComparable and its subclasses
- * (protocol/filters.md section 2).
+ * Comparators: each orders a value of its own against a part of a cell. HBase: ByteArrayComparable and its subclasses.
  */
 import { compareRanges, u32 } from '../cell/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
@@ -148,7 +147,7 @@ export class LongComparator implements Comparator {
 
   compare(buf: Uint8Array, at: number, length: number): number {
     if (length !== 8) {
-      throw new IllegalArgumentException(`LongComparator wants 8 bytes, not ${length}`);
+      throw new IllegalArgumentException(`LongComparator needs 8 bytes, not ${length}`);
     }
     return this.#high - (u32(buf, at) | 0) || this.#low - u32(buf, at + 4);
   }
@@ -197,7 +196,7 @@ export function readDecimal(
 ): { unscaled: bigint; scale: number } {
   if (length < 5) {
     throw new IllegalArgumentException(
-      `BigDecimalComparator wants a scale and a number in at least 5 bytes, not ${length}`,
+      `BigDecimalComparator needs a scale and a number in at least 5 bytes, not ${length}`,
     );
   }
   if (length > DECIMAL_LENGTH_MAX) {

@@ -1,4 +1,4 @@
-/** FilterList with both operators: how codes, hints and rows of several filters become one (protocol/filters.md section 4). */
+/** FilterList with both operators: how codes, hints and rows of several filters become one. */
 import { LATEST_HIGH, LATEST_LOW, compareRanges } from '../cell/index.ts';
 import type { CellView, SeekKey } from '../cell/index.ts';
 import {

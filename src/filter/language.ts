@@ -1,5 +1,5 @@
 /**
- * HBase's filter language, as shell, Thrift and REST take it (protocol/filters.md section 5; HBase: ParseFilter):
+ * HBase's filter language, as shell, Thrift and REST take it (HBase: ParseFilter):
  *
  *     expr   := term (OR term)*
  *     term   := factor (AND factor)*

@@ -1,5 +1,5 @@
 /**
- * The frame around every block of an HFile (HBase: HFileBlock; protocol/files.md section 1.3). Integers big-endian.
+ * The frame around every block of an HFile (HBase: HFileBlock). Integers big-endian.
  *
  *     offset  size  field
  *          0     8  magic

@@ -1,5 +1,5 @@
 /**
- * Encoded data blocks back to plain ones (HBase: DataBlockEncoding and its encoders; protocol/files.md section 1.5).
+ * Encoded data blocks back to plain ones (HBase: DataBlockEncoding and its encoders).
  *
  * Every decoder gives cells as an unencoded block has them: KeyValue · [u16 tags length · tags] · [vlong write number].
  * PREFIX, DIFF and FAST_DIFF begin with a u32: the size of exactly that. `common` is the count of leading bytes of the

@@ -1,5 +1,5 @@
 /**
- * Compound Bloom filters (HBase: CompoundBloomFilter, BloomFilterUtil; protocol/files.md section 1.9).
+ * Compound Bloom filters (HBase: CompoundBloomFilter, BloomFilterUtil).
  *
  * Meta block, integers big-endian: u32 version 3 · i64 bytes · u32 hash count · u32 hash type · i64 key count · i64 key limit ·
  * u32 chunk count · vint comparator name length · name · root-style index entries, each with the first key of a chunk.

@@ -1,5 +1,5 @@
 /**
- * One block of an index in memory (HBase: HFileBlockIndex; protocol/files.md section 1.7). Integers big-endian.
+ * One block of an index in memory (HBase: HFileBlockIndex). Integers big-endian.
  *
  *     root      entries { u64 offset · u32 size on disk · vint key length · key }, their count known from elsewhere
  *     non-root  u32 count n · (n+1) × u32 relative offset · entries { u64 offset · u32 size on disk · key }

@@ -1,5 +1,5 @@
 /**
- * Trailer and file info of an HFile (HBase: FixedFileTrailer, HFileInfo; HFile.proto; protocol/files.md sections 1.8, 1.10).
+ * Trailer and file info of an HFile (HBase: FixedFileTrailer, HFileInfo; HFile.proto).
  *
  * Trailer, the last 4096 bytes:
  *     offset  size  field

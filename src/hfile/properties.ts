@@ -1,4 +1,4 @@
-/** The file info that the engine acts on, decoded (protocol/files.md section 1.8). */
+/** The file info that the engine acts on, decoded. */
 import { TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY, u32, u64 } from '../cell/index.ts';
 import type { BloomType } from './bloom.ts';
 import { check, UnsupportedFault } from '../codec/index.ts';

@@ -1,7 +1,6 @@
 /**
  * Writes an HFile of version 3: cells in order, one after the other. For the same cells and settings the bytes are those of
- * HBase's writer, but for the text of compressed blocks (HBase: HFileWriterImpl, StoreFileWriter; protocol/files.md
- * section 1).
+ * HBase's writer, but for the text of compressed blocks (HBase: HFileWriterImpl, StoreFileWriter).
  *
  * `append` is synchronous and fills a buffer; when it answers true the caller awaits `drain` before the next cell. The
  * file is synced in steps while it grows, so that its last sync is short and none holds up the log's for long; the next cells

@@ -1,5 +1,6 @@
 /**
- * The base of every error that a user can meet, the error of our own broken promises, and the errors of the outside world.
+ * The base class of expected errors, the error for internal bugs, and the errors of files and
+ * locks.
  */
 
 /** Characters of an error message. Messages quote rows, filters and names, which may be megabytes. */
@@ -28,7 +29,7 @@ export abstract class StoreException extends Error {
   }
 }
 
-/** A promise of our own code was broken. Nobody catches it but the engine, which then stops writing. */
+/** An internal invariant was violated: a bug in Cellar. The engine stops writing. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }

@@ -153,7 +153,7 @@ export interface FlushedRecord {
   readonly tso: bigint;
 }
 
-/** The durable state of the timestamp oracle (transactions.md section 1). */
+/** The durable state of the timestamp oracle. */
 export interface OracleRecord {
   /** Version of the record: 1. */
   readonly v: number;

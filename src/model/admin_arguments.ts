@@ -19,7 +19,7 @@ export function patternOf(pattern: string | undefined): (name: string) => boolea
     const expression = new RegExp(`^(?:${pattern})$`);
     return (name) => expression.test(name);
   } catch (error) {
-    throw new IllegalArgumentException(`pattern '${pattern}' is no regular expression`, {
+    throw new IllegalArgumentException(`pattern '${pattern}' is not a regular expression`, {
       cause: error,
     });
   }

@@ -126,40 +126,48 @@ export type PortableRegion = Pick<
 export type PortableSnapshot = Pick<SnapshotDescription, 'name' | 'createdMs' | 'tables'>;
 
 export interface Connection extends PortableConnection {
-  /** No I/O: an unknown table is found out by the first operation (TableNotFoundException). */
+  /**
+   * Returns a handle, without I/O. Its first operation throws TableNotFoundException if there is no
+   * such table.
+   */
   table(name: string): Table;
   readonly admin: Admin;
-  /** A fresh stamp from the oracle, greater than every stamp given before and never the stamp of a commit. */
+  /** Returns a new TSO, greater than all earlier ones. No commit has this TSO. */
   tso(): Promise<bigint>;
-  /** The store files of a table, or of all, newest first for each store. */
+  /** Returns the store files of a table, or of all tables, newest first within each family. */
   files(table?: string): Promise<FileDescription[]>;
-  /** The regions of a table, or of all, in the order of their rows: borders, sizes, load. */
+  /**
+   * Returns the regions of a table, or of all tables, in row order, with sizes and request counts.
+   */
   regions(table?: string): Promise<RegionDescription[]>;
   /**
-   * Pins this moment: everything acknowledged so far, over all tables, stays readable until the release or the end of the
-   * lease, whatever is written, compacted, altered or dropped meanwhile. Flushes nothing. (`admin.snapshot` is another
-   * thing: it names a table's files.) Throws SnapshotExistsException.
+   * Pins the current TSO: all tables stay readable as of now until the pin is released or its lease
+   * ends. Copies and flushes nothing. For HBase's table snapshots, see `admin.snapshot`. Throws
+   * SnapshotExistsException.
    */
   snapshot(options?: SnapshotOptions): Promise<PinnedSnapshot>;
-  /** The snapshot pinned under this name, by this process or an earlier one. Throws SnapshotDoesNotExistException. */
+  /** Returns a named pin, also one made before a restart. Throws SnapshotDoesNotExistException. */
   openSnapshot(name: string): Promise<PinnedSnapshot>;
-  /** The named pins, by name. */
+  /** Returns the named pins, sorted by name. */
   listPins(): Promise<PinDescription[]>;
-  /** Throws SnapshotDoesNotExistException. */
+  /** Releases a named pin. Throws SnapshotDoesNotExistException. */
   releasePin(name: string): Promise<void>;
-  /** Figures for people and metrics. */
+  /** Returns the store's current statistics. */
   status(): StoreStatus;
-  /** Waits until every commit so far is on the disk, whatever its durability (skipped ones excepted). */
+  /** Waits until all earlier commits are on the disk, except those with SKIP_WAL. */
   sync(): Promise<void>;
-  /** Finishes running operations, syncs, frees the folder. Idempotent. */
+  /** Waits for running operations, syncs the WAL and releases the folder. Idempotent. */
   close(): Promise<void>;
 }
 
 export interface Table extends PortableTable {
   readonly name: string;
-  /** Writes cells of one row in one commit and answers the commit's TSO. */
+  /**
+   * Writes cells of one row atomically and returns the commit's TSO. Throws
+   * NoSuchColumnFamilyException, or RegionTooBusyException if memory stays full.
+   */
   put(row: Bytes, values: Values, options?: PutOptions): Promise<bigint>;
-  /** The row's visible cells, or null if it has none. */
+  /** Returns the row's visible cells, or null if it has none. */
   get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
   /**
    * As `get`, synchronously. If the row is not in memory it throws NotInMemoryException, or, in a
@@ -169,20 +177,29 @@ export interface Table extends PortableTable {
   getMany(rows: readonly Bytes[], options?: ReadOptions): Promise<(Result | null)[]>;
   exists(row: Bytes, options?: ReadOptions): Promise<boolean>;
   delete(row: Bytes, spec?: DeleteSpec): Promise<bigint>;
-  /** Reads as of the moment of the first fetch. Leaving a `for await` loop closes it. */
+  /** Returns a scanner, which reads as of its first fetch. Leaving a `for await` loop closes it. */
   scan(options?: ScanOptions): Scanner;
-  /** Rows with at least one visible cell. */
+  /** Returns the number of rows that this scan would return. */
   count(options?: ScanOptions): Promise<number>;
   /**
-   * Runs a read and answers, in place of its results, what it took: regions, memstores and files looked at or ruled out and
-   * why, blocks, seeks, and what became of the cells.
+   * Runs a read and returns its cost instead of its rows: the regions, files, blocks and cells that
+   * it read or skipped, and why.
    */
   explain(target: ExplainTarget): Promise<ReadExplanation>;
-  /** Operations that succeed or fail one by one, in order for each row. Only with `throwOnError` does one's failure throw. */
+  /**
+   * Runs operations independently, in order for each row, and returns an outcome for each. A failed
+   * operation throws only with `throwOnError`.
+   */
   batch(operations: readonly Operation[]): Promise<OperationOutcome[]>;
-  /** Mutations of one row, all or nothing, one commit. */
+  /**
+   * Applies mutations of one row atomically. Returns the TSO and the cells of increments and
+   * appends.
+   */
   mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<MutationResult>;
-  /** Puts and deletes of several rows of one region, all or nothing, one commit. */
+  /**
+   * Applies puts and deletes to rows of one region atomically, and returns the TSO. Throws
+   * WrongRegionException for rows of several regions.
+   */
   mutateRows(mutations: readonly Mutation[]): Promise<bigint>;
   /**
    * Adds to 8-byte big-endian counters and returns the new cells. An absent cell counts as 0. If a
@@ -190,10 +207,10 @@ export interface Table extends PortableTable {
    */
   increment(row: Bytes, amounts: Amounts, options?: IncrementOptions): Promise<MutationResult>;
   /**
-   * A transaction over rows of one region: that of a key prefix, of a row, or the region named. Reads see its own writes; all
-   * is committed at once, serializably, with one TSO, or nothing. `work` may be run several times: what it has read is
-   * checked in the commit, and if others wrote it meanwhile all begins again. Throws what `work` throws (then nothing was
-   * written), WrongRegionException for a row outside the region, TransactionConflictException after too many attempts.
+   * Runs `work` as a serializable transaction in one region: that of a key prefix or row, or the
+   * one named. `work` sees its own writes, and runs again after a conflict. Throws what `work`
+   * throws (then nothing is written), WrongRegionException for a row outside the region, and
+   * TransactionConflictException after `attemptsMax` conflicts.
    */
   transact<T>(
     target: TransactTarget,
@@ -202,15 +219,18 @@ export interface Table extends PortableTable {
   ): Promise<TransactResult<T>>;
   /** Appends bytes to values and returns the new cells. An absent cell counts as empty. */
   append(row: Bytes, values: Values, options?: IncrementOptions): Promise<MutationResult>;
-  /** Checks and, if the condition holds, applies the mutation (or several, atomically), under the row's lock. */
+  /**
+   * Applies the mutations atomically if the condition holds. The result's `processed` says whether
+   * it did.
+   */
   checkAndMutate(
     row: Bytes,
     condition: Condition,
     action: Mutation | readonly Mutation[],
   ): Promise<CheckAndMutateResult>;
   /**
-   * Conditional changes that succeed or fail one by one, in order for each row; each sees what those before it wrote. Never
-   * throws for a single one's fault.
+   * Runs conditional mutations independently, in order for each row, and returns an outcome for
+   * each. One failure does not throw.
    */
   checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]>;
 }
@@ -227,21 +247,22 @@ export interface TransactOptions {
 export interface TransactResult<T> {
   /** Null when nothing was written. */
   readonly tso: bigint | null;
-  /** What `work` answered. */
+  /** The value that `work` returned. */
   readonly value: T;
   readonly attempts: number;
 }
 
 /**
- * Reads and writes of a transaction, valid while its work runs. Reads take no `asOf`, `filter` or `isolation`. All writes
- * have one timestamp, so, as in `mutateRow`, a delete hides puts of the same columns, earlier and later ones.
+ * The reads and writes of a transaction, valid while its `work` runs. Reads take no `asOf` or
+ * `isolation`. All writes share a timestamp, so a delete hides the transaction's puts of the same
+ * columns, in either order.
  */
 export interface GroupTransaction {
   get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
   exists(row: Bytes, options?: ReadOptions): Promise<boolean>;
-  /** The rows of the region within these bounds, all at once. */
+  /** Returns all matching rows of the region. */
   scan(options?: ScanOptions): Promise<Result[]>;
-  /** Whether the condition holds; it still will at the commit. */
+  /** Returns whether the condition holds. The commit is validated against this read. */
   check(row: Bytes, condition: Condition): Promise<boolean>;
   put(row: Bytes, values: Values, options?: PutOptions): void;
   delete(row: Bytes, spec?: DeleteSpec): void;
@@ -269,20 +290,24 @@ export interface GroupTransaction {
   ): Promise<Uint8Array[]>;
 }
 
-/** A running scan. `for await` gives results one by one; the other forms avoid a promise a row. */
+/**
+ * An open scan. `for await` yields one result at a time; `nextBatch` avoids a promise for each row.
+ */
 export interface Scanner extends AsyncIterable<Result>, AsyncDisposable {
   [Symbol.asyncIterator](): AsyncIterator<Result>;
-  /** Up to `count` further results (default 1000); an empty array at the end. */
+  /** Returns up to `count` more results (default 1000), or an empty array at the end. */
   nextBatch(count?: number): Promise<Result[]>;
   /** Returns all remaining results, and closes the scan. */
   toArray(): Promise<Result[]>;
-  /** Idempotent. */
+  /** Closes the scan. Idempotent. */
   close(): Promise<void>;
 }
 
 export interface MutationResult {
   readonly tso: bigint;
-  /** The new cells of increments and appends; null where there are none or they were not wanted. */
+  /**
+   * The new cells of increments and appends; null if there are none or `returnResults` is false.
+   */
   readonly result: Result | null;
 }
 
@@ -293,7 +318,7 @@ export interface CheckAndMutateResult {
   readonly result: Result | null;
 }
 
-/** `error` is a StoreException, with its `code`, unless it comes out of the caller's own code (a filter, say). */
+/** `error` is a StoreException unless the caller's own code, such as a filter, threw it. */
 export interface FailedOperation {
   readonly ok: false;
   readonly error: Error & { readonly code?: string };
@@ -307,14 +332,14 @@ export type OperationOutcome =
       readonly ok: true;
       readonly tso: bigint | null;
       readonly result: Result | null;
-      /** Of a conditional operation: whether the condition held. */
+      /** For a conditional operation: whether the condition held. */
       readonly processed?: boolean;
     }
   | FailedOperation;
 
 export interface Admin {
   createNamespace(name: string, attributes?: Readonly<Record<string, string>>): Promise<void>;
-  /** Refused while it has tables. */
+  /** Drops an empty namespace. Throws ConstraintException if it has tables. */
   dropNamespace(name: string): Promise<void>;
   listNamespaces(): Promise<string[]>;
   /** Returns the attributes of a namespace. Throws NamespaceNotFoundException. */
@@ -326,63 +351,76 @@ export interface Admin {
   alterTable(spec: TableSpec): Promise<void>;
   addFamily(table: string, family: FamilySpec | string): Promise<void>;
   modifyFamily(table: string, family: FamilySpec): Promise<void>;
-  /** Throws TableHasPreparedTransactions; so do `truncateTable` and `dropTable`. */
+  /** Drops a family and its cells. Throws TableHasPreparedTransactions unless `force` is set. */
   dropFamily(table: string, family: string, options?: DropOptions): Promise<void>;
   enableTable(table: string): Promise<void>;
   disableTable(table: string): Promise<void>;
   isEnabled(table: string): Promise<boolean>;
-  /** Empties the table: it gets a new id, its old data stays readable as of before for the retention. */
+  /**
+   * Empties and enables the table. Its old content stays readable with `asOf` for the retention
+   * time. Throws TableHasPreparedTransactions.
+   */
   truncateTable(table: string, options?: TruncateOptions): Promise<void>;
-  /** HBase asks for the table to be disabled first; so do we. */
+  /** Drops a disabled table. Throws TableNotDisabledException or TableHasPreparedTransactions. */
   dropTable(table: string, options?: DropOptions): Promise<void>;
   tableExists(table: string): Promise<boolean>;
   describeTable(table: string): Promise<TableDescription>;
-  /** Brings what the table has in memory into store files; of all tables without a name. */
+  /** Writes the memstores of a table, or of all tables, to store files. */
   flush(table?: string): Promise<void>;
-  /** Merges store files by the ratio rules, or, with `major`, all of each store into one without what nobody may see. */
+  /**
+   * Merges the store files that HBase's ratio rules select. With `major`, merges all files of each
+   * family and removes deleted and expired cells.
+   */
   compact(table: string, options?: { major?: boolean }): Promise<void>;
   /**
-   * Names the content of a table, or of several at one moment. Writers go on. Throws SnapshotExistsException,
-   * TableNotFoundException.
+   * Takes a table snapshot: of one table, or of several at one TSO. Copies no data and blocks no
+   * writers. Throws SnapshotExistsException or TableNotFoundException.
    */
   snapshot(name: string, tables: string | readonly string[]): Promise<void>;
-  /** In byte order of their names; `pattern` is a regular expression over the whole name. */
+  /**
+   * Returns the table snapshots, sorted by name. `pattern` is a regular expression for the whole
+   * name.
+   */
   listSnapshots(options?: { pattern?: string }): Promise<SnapshotDescription[]>;
-  /** The files go when nothing else needs them. Throws SnapshotDoesNotExistException. */
+  /**
+   * Deletes a table snapshot, and the files that only it needs. Throws
+   * SnapshotDoesNotExistException.
+   */
   deleteSnapshot(name: string): Promise<void>;
   /**
-   * Makes a new table of a snapshot's content, without copying it. A snapshot of several tables takes a name for each:
-   * `{ table: 'its clone' }`. Throws SnapshotDoesNotExistException, TableExistsException.
+   * Creates a table from a snapshot without copying data. A snapshot of several tables needs `{
+   * table: 'clone' }` for each. Throws SnapshotDoesNotExistException or TableExistsException.
    */
   cloneSnapshot(name: string, table: string | Readonly<Record<string, string>>): Promise<void>;
   /**
-   * Gives the snapshot's tables the content and the description they had. A table must be disabled, and stays so; one that
-   * was dropped comes back enabled. Throws SnapshotDoesNotExistException, TableNotDisabledException.
+   * Restores the content and schema of the snapshot's tables. An existing table must be disabled
+   * and stays so; a dropped one comes back enabled. Throws SnapshotDoesNotExistException or
+   * TableNotDisabledException.
    */
   restoreSnapshot(name: string): Promise<void>;
   /**
-   * Loads HFiles `dir`/<family>/<file>, made by HBase's tools or ours, as one commit: all of them or none. They are checked
-   * and copied (with `move`: moved). Names that begin with `_` or `.` are passed over.
+   * Verifies the HFiles `dir`/<family>/<file> and adds them to the table in one commit. They are
+   * copied, or moved with `move`. Names that start with `_` or `.` are skipped.
    */
   bulkLoad(table: string, dir: string, options?: { move?: boolean }): Promise<BulkLoadResult>;
   /**
-   * Splits a region in two: the one that holds `row`, there; without a row every region of the table that can be split, in
-   * the middle of its largest file. A prefix policy of the table cuts the row. `target` may also be the name of a region.
-   * Throws DoNotRetryIOException where that cannot be, or the switches forbid it.
+   * Splits a table or a named region at `row`. Without a row, splits each region at the middle of
+   * its largest file. A prefix split policy shortens the row. Throws DoNotRetryIOException if the
+   * split is impossible or switched off.
    */
   split(target: string, row?: Bytes): Promise<void>;
   /** Merges two neighbours, named by their encoded or full names. */
   mergeRegions(table: string, one: string, other: string): Promise<void>;
-  /** Whether regions may be split, merged, normalized at all; all three are on at first. */
+  /** Returns whether splits, merges or the normalizer are allowed. All are by default. */
   isSwitchOn(name: RegionSwitch): Promise<boolean>;
-  /** Answers what it was. Splits and merges by hand are forbidden, too. */
+  /** Sets a switch and returns its previous value. It also applies to manual splits and merges. */
   setSwitch(name: RegionSwitch, on: boolean): Promise<boolean>;
   /**
    * Splits regions of more than twice the average and merges small neighbours, once, in this table, or in all that have
    * NORMALIZATION_ENABLED.
    */
   normalize(table?: string): Promise<NormalizeResult>;
-  /** Names, in byte order; `pattern` is a regular expression over the whole name. */
+  /** Returns the table names, sorted. `pattern` is a regular expression for the whole name. */
   listTables(options?: { namespace?: string; pattern?: string }): Promise<string[]>;
 }
 
@@ -397,7 +435,7 @@ export interface CreateTableOptions {
 }
 
 export interface DropOptions {
-  /** Aborts the prepared transactions that hold cells of what goes, instead of refusing. */
+  /** Aborts the prepared transactions that write the table or family, instead of throwing. */
   readonly force?: boolean;
 }
 
@@ -420,13 +458,13 @@ export interface RegionDescription {
   /** `<table>,<start key>,<region id>.<encoded>.` */
   readonly name: Uint8Array;
   readonly startKey: Uint8Array;
-  /** Empty: no end. */
+  /** Empty for the last region. */
   readonly endKey: Uint8Array;
   readonly storeFiles: number;
-  /** Parts of files that other regions have, too, are estimated. */
+  /** An estimate for files that are shared with other regions. */
   readonly storeFileBytes: number;
   readonly storeFileCells: number;
-  /** Of the store files: those that are parts of a parent's. */
+  /** The number of store files that are ranges of a parent region's file. */
   readonly references: number;
   readonly historyFiles: number;
   readonly historyBytes: number;
@@ -439,17 +477,17 @@ export interface RegionDescription {
 
 export interface SnapshotDescription {
   readonly name: string;
-  /** The commits up to here are in it. */
+  /** The snapshot holds the commits up to this TSO. */
   readonly tso: bigint;
   readonly createdMs: number;
   readonly tables: readonly string[];
   readonly files: number;
-  /** Of its files, whoever else needs them. */
+  /** The size of its files, including those shared with tables. */
   readonly sizeBytes: number;
 }
 
 export interface BulkLoadResult {
-  /** The commit; null when there was nothing to load. */
+  /** The commit's TSO; null if there was nothing to load. */
   readonly tso: bigint | null;
   readonly files: number;
   readonly cells: number;
@@ -459,25 +497,25 @@ export interface BulkLoadResult {
 }
 
 export interface SnapshotOptions {
-  /** Survives closing and reopening; by default it lives in memory, as long as the connection. */
+  /** A named pin survives a restart. Without a name, the pin ends with the connection. */
   readonly name?: string;
-  /** For whom it is kept; shown by `listPins` and status. */
+  /** A free text that `listPins` and `status` show. */
   readonly owner?: string;
-  /** After this it holds nothing any more. Default: one hour, for a named one no end. */
+  /** The pin expires after this time. Default: one hour, or never for a named pin. */
   readonly leaseMs?: number;
 }
 
-/** A moment that stays readable. Disposing of it releases one without a name; a named one waits for `release`. */
+/** A pinned TSO. `await using` releases an unnamed pin; a named one needs `release`. */
 export interface PinnedSnapshot extends AsyncDisposable {
   readonly tso: bigint;
   readonly name: string | null;
-  /** The table as of the snapshot. No I/O: what is wrong with the name is found out by the first read. */
+  /** Returns a read-only handle as of the pin, without I/O. */
   table(name: string): SnapshotTable;
-  /** Idempotent; its tables cannot be read any more. */
+  /** Releases the pin; later reads through it throw. Idempotent. */
   release(): Promise<void>;
 }
 
-/** A table to read only, by default as of one moment. */
+/** A read-only table whose reads default to the pin's TSO. */
 export type SnapshotTable = Pick<
   Table,
   'name' | 'get' | 'getSync' | 'getMany' | 'exists' | 'scan' | 'count' | 'explain'
@@ -532,9 +570,9 @@ export interface StoreStatus {
   readonly history: HistoryStatus;
   /** Absent: the store is open without transactions. */
   readonly transactions?: PendingTransactions;
-  /** Set when the store takes no writes any more: why. */
+  /** The reason why the store refuses writes until it is reopened; null while it accepts them. */
   readonly fatal: string | null;
-  /** Set while memory cannot be brought to the disk: why the last flush failed, a full disk say. It is tried again. */
+  /** The error of the last flush, such as a full disk, while flushes are being retried. */
   readonly flushFailure?: string;
   /** Set while the WAL cannot grow, on a full disk for example: the last error. Each write tries again. */
   readonly logFailure?: string;
@@ -549,22 +587,22 @@ export interface PendingTransactions {
   readonly prepared: number;
   /** For how long the oldest prepared one has waited; null when none does. */
   readonly oldestPreparedMs: number | null;
-  /** Set when their ledger is damaged: what and where. Prepared ones that are not counted wait until it is whole. */
+  /** Describes damage to the transaction status table. The counts may then be too low. */
   readonly damage?: string;
 }
 
-/** What is kept of the past. */
+/** Statistics of the history that reads with `asOf` use. */
 export interface HistoryStatus {
-  /** Of history files; also part of each table's figures. */
+  /** The size of all history files. */
   readonly bytes: number;
   readonly files: number;
   readonly merges: number;
   /** Tables dropped or truncated that are still kept, and the bytes of their files. */
   readonly droppedTables: number;
   readonly droppedBytes: number;
-  /** Where no table says otherwise. */
+  /** The oldest readable TSO, unless `tables` gives another for a table. */
   readonly oldestReadableTso: bigint;
-  /** The oldest moment that a running scan, a pin or a hold needs, and who; null when nobody does. */
+  /** The oldest TSO that a scan, pin, backup or feed still needs; null if there is none. */
   readonly oldestReaderTso: bigint | null;
   readonly oldestReader: string | null;
   readonly tables: readonly TableHistory[];
@@ -574,7 +612,7 @@ export interface TableHistory {
   readonly table: string;
   readonly bytes: number;
   readonly files: number;
-  /** Reads as of an older moment throw SnapshotTooOld. */
+  /** Reads as of an older TSO throw SnapshotTooOld. */
   readonly oldestReadableTso: bigint;
 }
 

@@ -38,7 +38,7 @@ export interface RowCells {
   readonly count: number;
   /** The kept cell at `index` (0 … count-1), as a view that the next call changes. */
   cellAt(index: number): CellView;
-  /** Takes the cell at `index` out; those behind it move up. */
+  /** Removes the cell at `index`; later cells move up. */
   remove(index: number): void;
   /** Takes out every cell that `keeps` rejects, in time linear in the row. */
   retain?(keeps: (cell: CellView) => boolean): void;
@@ -74,16 +74,16 @@ export interface CellFilter {
    */
   isFamilyEssential?(family: Uint8Array): boolean;
   /**
-   * Work done since the last call beyond what a cell usually costs, counted in cells: a scan gives way to others the
-   * sooner. Absent: none.
+   * Returns the extra work since the last call, in cells, so that a costly filter yields the event
+   * loop sooner.
    */
   takeWork?(): number;
 }
 
-/** What a filter is made for. */
+/** The context in which a filter is created. */
 export interface FilterContext {
   readonly reversed: boolean;
-  /** A number in [0, below), from the engine's source of chance. */
+  /** Returns a random integer in [0, below) from the store's `Env`. */
   random(below: number): number;
 }
 

@@ -1,7 +1,7 @@
 /** The events of the change feed. */
 export type ChangeType = 'Put' | 'Delete' | 'DeleteColumn' | 'DeleteFamily' | 'DeleteFamilyVersion';
 
-/** One cell of a commit. The bytes are the consumer's. */
+/** One cell of a commit. The consumer may keep the bytes. */
 export interface ChangeCell {
   readonly table: string;
   readonly row: Uint8Array;
@@ -11,11 +11,11 @@ export interface ChangeCell {
   /** Milliseconds. */
   readonly ts: bigint;
   readonly value: Uint8Array;
-  /** Milliseconds that the cell lives; null: as long as its family says. */
+  /** The cell's time to live in milliseconds; null for the family's. */
   readonly ttl: number | null;
 }
 
-/** A table as a commit met it. */
+/** A table's schema at the time of a commit. */
 export interface ChangedTable {
   /** A row is deleted by a marker for each of them. */
   readonly families: readonly string[];
@@ -24,36 +24,38 @@ export interface ChangedTable {
 }
 
 /**
- * Cells of one commit, in its order; all of it, or, of a large transaction, a piece. `isLast`: the commit is complete. A
- * consumer that has taken it goes on from `tso + 1`.
+ * The cells of one commit, in order. A large transaction comes in pieces, the last with `isLast`;
+ * after it a consumer resumes from `tso + 1`.
  */
 export interface CommitChange {
   readonly kind: 'commit';
   readonly tso: bigint;
   /** Number of the first cell within the commit. */
   readonly seq: number;
-  /** Of its transaction; null for none. */
+  /** The label of its transaction, or null. */
   readonly label: string | null;
   readonly txnId: bigint | null;
   readonly cells: readonly ChangeCell[];
-  /** Those of the cells, by name. */
+  /** The tables of the cells, by name. */
   readonly tables: ReadonlyMap<string, ChangedTable>;
   /**
-   * Old cells of the rows, where their table has CHANGE_BEFORE: what was visible of each row before; where single versions are
-   * deleted, older versions follow the newest. Null: not kept.
+   * For tables with CHANGE_BEFORE, the rows' visible cells before the commit; otherwise null. If
+   * single versions are deleted, older versions follow the newest.
    */
   readonly before: readonly ChangeCell[] | null;
   readonly isLast: boolean;
 }
 
-/** Commits in [first, last] that the log does not hold: what they brought or took shows in the store, not in the feed. */
+/**
+ * Commits in [first, last] changed tables without cells in the WAL, so the feed cannot show them.
+ */
 export interface GapChange {
   readonly kind: 'gap';
   readonly first: bigint;
   readonly last: bigint;
 }
 
-/** Everything below was given. */
+/** All earlier commits have been returned. */
 export interface WatermarkChange {
   readonly kind: 'watermark';
   readonly tso: bigint;
@@ -64,13 +66,13 @@ export type Change = CommitChange | GapChange | WatermarkChange;
 export interface ChangesOptions {
   /** From this TSO on, inclusive. Default: the oldest that the log holds. */
   readonly from?: bigint;
-  /** Up to this TSO, exclusive. Default: what is on the disk when the feed is asked. */
+  /** The end, exclusive. Default: after the last durable commit. */
   readonly to?: bigint;
   /** Default: all. */
   readonly tables?: readonly string[];
-  /** Goes on with what is committed later, until it is closed or `signal` is aborted. Default false. */
+  /** Keeps returning new commits until the feed is closed or `signal` is aborted. */
   readonly follow?: boolean;
   readonly signal?: AbortSignal;
-  /** Gives a watermark when there is nothing else for so many milliseconds; 0, the default: only at the end. */
+  /** Returns a watermark after this many idle milliseconds. Default 0: only at the end. */
   readonly heartbeatMs?: number;
 }

@@ -1,10 +1,7 @@
-/**
- * Errors named as HBase names them (protocol/exceptions.md), and Cellar's own for what HBase does not have. Each carries
- * the table, row or name that matters in its text.
- */
+/** The errors of the data model, with HBase's class names where HBase has one. */
 import { StoreException } from '../io/index.ts';
 
-/** HBase refuses the request for good; the text says why. */
+/** The request is refused, and a retry will not help. */
 export class DoNotRetryIOException extends StoreException {
   readonly code: string = 'DoNotRetryIOException';
   readonly retryable: boolean = false;
@@ -30,7 +27,7 @@ export class ScannerResetException extends DoNotRetryIOException {
   override readonly code: string = 'ScannerResetException';
 }
 
-/** What HBase answers with a java.io.IOException of no kind of its own: its clients try again, in vain. */
+/** An error that HBase reports as a plain java.io.IOException. */
 export class PlainIOException extends StoreException {
   readonly code: string = 'IOException';
   readonly retryable: boolean = true;
@@ -108,7 +105,7 @@ export class UnknownRegionException extends StoreException {
   readonly retryable: boolean = false;
 }
 
-/** Others wrote what a transaction had read, again and again: nothing was written. */
+/** A transaction conflicted with other commits on every attempt. Nothing was written. */
 export class TransactionConflictException extends StoreException {
   readonly code: string = 'TransactionConflictException';
   readonly retryable: boolean = true;
@@ -126,7 +123,7 @@ export class TableHasPreparedTransactions extends StoreException {
   readonly retryable: boolean = false;
 }
 
-/** The memstore limit is reached and did not go down in time. */
+/** The memstores stayed full for longer than `busyTimeoutMs`. Retryable. */
 export class RegionTooBusyException extends StoreException {
   readonly code: string = 'RegionTooBusyException';
   readonly retryable: boolean = true;
@@ -156,13 +153,13 @@ export class NewerVersionException extends StoreException {
   readonly retryable: boolean = false;
 }
 
-/** The oracle gives no stamps: the clock is too far behind. */
+/** The oracle allocates no TSOs, because the clock is too far behind the last one. */
 export class TsoNotCalibrated extends StoreException {
   readonly code: string = 'TsoNotCalibrated';
   readonly retryable: boolean = true;
 }
 
-/** No stamp is free in this millisecond and the window could not be moved in time. */
+/** The TSOs of this millisecond are used up, and the oracle could not move on in time. */
 export class TsoExhausted extends StoreException {
   readonly code: string = 'TsoExhausted';
   readonly retryable: boolean = true;
@@ -186,13 +183,15 @@ export class SnapshotDoesNotExistException extends StoreException {
   readonly retryable: boolean = false;
 }
 
-/** Below the history that is kept; names the earliest readable TSO. */
+/**
+ * The requested TSO is older than the retained history. The message names the oldest readable one.
+ */
 export class SnapshotTooOld extends StoreException {
   readonly code: string = 'SnapshotTooOld';
   readonly retryable: boolean = false;
 }
 
-/** Above every stamp given so far. */
+/** The requested TSO is newer than every TSO allocated so far. */
 export class SnapshotInFuture extends StoreException {
   readonly code: string = 'SnapshotInFuture';
   readonly retryable: boolean = false;

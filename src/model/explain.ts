@@ -1,4 +1,4 @@
-/** What `table.explain` answers: what a read looked at, what it could leave alone, and why. */
+/** The result of `table.explain`: what a read examined, what it skipped, and why. */
 import type { Bytes } from './primitives.ts';
 import type { ReadOptions, ScanOptions } from './requests.ts';
 
@@ -6,15 +6,12 @@ import type { ReadOptions, ScanOptions } from './requests.ts';
 export type ExplainTarget =
   { readonly get: Bytes; readonly options?: ReadOptions } | { readonly scan: ScanOptions };
 
-/**
- * Why a region was not read: its rows lie outside those asked for; the rows that were wanted had been found before it; or
- * (of a get) it does not hold the row.
- */
+/** Why a region was skipped: it is outside the key range, or the limit was reached before it. */
 export type RegionRuledOut = 'key range' | 'limit';
 
 /**
- * Why a file or a memstore had nothing for the read. `empty`: it has no cells. `drop TSO`: a history file whose cells had not
- * yet left the live files at the moment of the read. `write number`: everything in it was committed later.
+ * Why a file or memstore was skipped. `drop TSO`: a history file whose cells were still live at the
+ * read's TSO. `write number`: all its cells were committed later.
  */
 export type SourceRuledOut =
   | 'empty'
@@ -57,9 +54,9 @@ export interface HiddenCells {
   readonly timeRange: number;
   /** By the filter: cell by cell, or with their row. */
   readonly filter: number;
-  /** Committed later than the moment of the read. */
+  /** Committed after the read point. */
   readonly readPoint: number;
-  /** Of columns that nobody asked for. */
+  /** In columns that were not requested. */
   readonly column: number;
   /** An older write of the same row, column, timestamp and type. */
   readonly duplicate: number;
@@ -82,9 +79,9 @@ export interface HintCounts {
   readonly followed: number;
 }
 
-/** One place that has cells of a family. */
+/** A memstore or file of one family. */
 export interface SourceExplanation {
-  /** `frozen` is a memstore on its way into a file, `history` a file of what left the live ones. */
+  /** `frozen` is a memstore that is being flushed. */
   readonly kind: 'memstore' | 'frozen' | 'store' | 'history';
   /** Relative to the data folder; null for memstores. */
   readonly path: string | null;
@@ -94,7 +91,7 @@ export interface SourceExplanation {
   readonly ruledOut: SourceRuledOut | null;
   /** The read had to open the file. */
   readonly opened: boolean;
-  /** Searches for a place, and steps from a cell to the next. */
+  /** The number of seeks; `steps` counts moves to the next cell. */
   readonly seeks: number;
   readonly steps: number;
   readonly blocks: BlocksRead;
@@ -107,7 +104,7 @@ export interface FamilyExplanation {
   readonly onDemand: boolean;
   readonly cells: CellCounts;
   readonly hints: HintCounts;
-  /** Seeks in older files that were put off, and never made since a newer one had the cell. */
+  /** Deferred seeks in older files that a newer file made unnecessary. */
   readonly lazySeeksSaved: number;
   /** Newest first. */
   readonly sources: readonly SourceExplanation[];
@@ -120,7 +117,7 @@ export interface RegionExplanation {
   readonly endKey: Uint8Array;
   /** Null: it was read. */
   readonly ruledOut: RegionRuledOut | null;
-  /** Rows begun, and those of them that were dropped: by the filter, or since nothing of them is seen. */
+  /** The rows examined, including those that the filter dropped or that had no visible cell. */
   readonly rowsLookedAt: number;
   readonly rowsDropped: number;
   readonly families: readonly FamilyExplanation[];

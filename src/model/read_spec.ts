@@ -325,7 +325,7 @@ export function parseReadColumn(column: Column): {
     const qualifier = colon < 0 ? null : toArgumentBytes(column.slice(colon + 1), 'A qualifier');
     return { family, qualifier };
   }
-  requireArray(column, 'A column that is no string');
+  requireArray(column, 'A column that is not a string');
   const [family, qualifier] = column;
   checkFamilyName(family);
   return {

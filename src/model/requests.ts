@@ -1,7 +1,7 @@
 /**
- * What a caller asks for, as plain objects. Bytes are `Uint8Array` or a string (its UTF-8); a column is `family:qualifier`
- * (the first ':' ends the family) or, for binary qualifiers, a `[family, qualifier]` pair. Timestamps are milliseconds,
- * a `bigint` or a safe integer, or a Date.
+ * The arguments of reads and writes. Bytes are a `Uint8Array` or a string (UTF-8). A column is
+ * `family:qualifier`, split at the first colon, or a `[family, qualifier]` pair. A timestamp is
+ * milliseconds, as a `bigint` or a safe integer, or a Date.
  */
 
 import type { FilterInput } from './filter_spec.ts';
@@ -12,20 +12,20 @@ export { COMPARE_OPERATORS, isCompareOperator } from './primitives.ts';
 
 export type Durability = 'USE_DEFAULT' | 'SKIP_WAL' | 'ASYNC_WAL' | 'SYNC_WAL' | 'FSYNC_WAL';
 
-/** One cell to put, when a plain `{ 'f:q': value }` does not say enough. */
+/** One cell to put, for a binary qualifier or a timestamp or TTL of its own. */
 export interface CellInput {
   readonly family: string;
   readonly qualifier: Bytes;
   readonly value: Value;
-  /** Absent: the commit's own time. */
+  /** Default: the time of the commit. */
   readonly ts?: Timestamp;
-  /** Milliseconds this cell lives; it can only shorten the family's TTL. */
+  /** The cell's time to live in milliseconds. It can only shorten the family's TTL. */
   readonly ttl?: number;
 }
 
 export type Values = Readonly<Record<string, Value>> | readonly CellInput[];
 
-/** One counter to add to, when `{ 'f:q': amount }` does not say enough: a binary qualifier, say. */
+/** One counter to increment, for a binary qualifier or a timestamp or TTL of its own. */
 export interface AmountInput {
   readonly family: string;
   readonly qualifier: Bytes;
@@ -33,29 +33,29 @@ export interface AmountInput {
   readonly amount: bigint | number;
   /** Timestamp of the cell if the column has none yet; see `IncrementOptions`. */
   readonly ts?: Timestamp;
-  /** Milliseconds the new cell lives. */
+  /** The new cell's time to live in milliseconds. */
   readonly ttl?: number;
 }
 
 export type Amounts = Readonly<Record<string, bigint | number>> | readonly AmountInput[];
 
 export interface MutationOptions {
-  /** Timestamp of every cell that carries none of its own; absent: the commit's time. */
+  /** The timestamp of cells that have none. Default: the time of the commit. */
   readonly ts?: Timestamp;
-  /** Milliseconds every cell lives. */
+  /** The time to live of all cells, in milliseconds. */
   readonly ttl?: number;
   readonly durability?: Durability;
-  /** Makes a repeat harmless: the second request with the same nonce answers as the first did (kept 30 minutes). */
+  /** Makes the write idempotent: a repeat within 30 minutes returns the first result. */
   readonly nonce?: Nonce;
 }
 
-/** A cell that was put although a marker written before hides it. */
+/** A cell that was written but is hidden by an earlier delete marker. */
 export interface HiddenPut {
   readonly row: Uint8Array;
   readonly family: string;
   readonly qualifier: Uint8Array;
   readonly ts: bigint;
-  /** The marker; a family's has an empty qualifier. Of several, the one that hides most. */
+  /** The marker that hides the most. A family marker has an empty qualifier. */
   readonly marker: {
     readonly type: 'Delete' | 'DeleteFamilyVersion' | 'DeleteColumn' | 'DeleteFamily';
     readonly qualifier: Uint8Array;
@@ -68,9 +68,8 @@ export interface HiddenPut {
 /** Options of `put`. */
 export interface PutOptions extends MutationOptions {
   /**
-   * Called, before the write resolves, for each of its cells that nobody will see, because a marker hides it until a major compaction
-   * has taken that away. Costs a read of the row. Not of families with NEW_VERSION_BEHAVIOR: there markers hide older writes
-   * only.
+   * Called before the write resolves, for each cell that an earlier delete marker hides. Costs a
+   * read of the row. Never called for families with NEW_VERSION_BEHAVIOR.
    */
   readonly onHidden?: (hidden: HiddenPut) => void;
 }
@@ -80,7 +79,9 @@ export interface Nonce {
   readonly nonce: bigint;
 }
 
-/** What to delete of a row. With no member but `ts`: every family (up to `ts`, or now). Members add up. */
+/**
+ * What to delete from a row; the members combine. Without any but `ts`, the whole row is deleted.
+ */
 export interface DeleteSpec {
   /** All versions of these columns with timestamp <= ts (HBase: DeleteColumn). */
   readonly columns?: readonly Column[];
@@ -107,11 +108,11 @@ export type Isolation = 'READ_COMMITTED' | 'READ_UNCOMMITTED';
 export type AsOf = bigint | Date | 'now';
 
 export interface ReadOptions {
-  /** Columns to return; absent with `families`: all. */
+  /** The columns to return. Default, unless `families` is given: all. */
   readonly columns?: readonly Column[];
   /** Whole families to return. */
   readonly families?: readonly string[];
-  /** Versions a column at most, bounded by the family's VERSIONS; default 1. */
+  /** The maximum number of versions of each column, up to the family's VERSIONS. Default 1. */
   readonly versions?: number;
   readonly timeRange?: TimeRange;
   /** Exactly this timestamp: the range [ts, ts + 1). */
@@ -119,21 +120,24 @@ export interface ReadOptions {
   /** Replaces `timeRange` for the families it names. */
   readonly familyTimeRanges?: Readonly<Record<string, TimeRange>>;
   /**
-   * Which rows and cells are returned: a filter built or parsed (HBase's filter language), or one of your own. A filter
-   * object of your own keeps its state from region to region; a function makes a fresh one for each.
+   * A filter: built, as text in HBase's filter language, or your own. Your own object keeps its
+   * state across regions; a function is called once for each region.
    */
   readonly filter?: FilterInput;
   /**
-   * False: all families are read at once, also those that the filter does not need for its decision on a row. Default true,
-   * as HBase's servers have it; reversed reads always do.
+   * Whether families that the filter does not test are read only for rows that pass. Default true;
+   * reversed scans always read all families.
    */
   readonly loadColumnFamiliesOnDemand?: boolean;
-  /** Cells at most of one row and family, and how many to skip first (HBase: store limit and offset). A limit of 0 acts as 1. */
+  /**
+   * The maximum number of cells of each row and family; 0 acts as 1. `storeOffset` cells are
+   * skipped first.
+   */
   readonly storeLimit?: number;
   readonly storeOffset?: number;
   readonly isolation?: Isolation;
   readonly asOf?: AsOf;
-  /** False: blocks read stay out of the cache. */
+  /** Whether the blocks that are read enter the cache. Default true. */
   readonly cacheBlocks?: boolean;
 }
 
@@ -145,13 +149,13 @@ export interface ScanOptions extends ReadOptions {
   /** Rows that begin with these bytes. `start` and `stop` narrow that range. */
   readonly prefix?: Bytes;
   readonly reversed?: boolean;
-  /** Rows at most. */
+  /** The maximum number of rows. */
   readonly limit?: number;
-  /** Cells a result at most: a row may come in parts. */
+  /** The maximum number of cells in a result. A wider row comes in several results. */
   readonly batch?: number;
-  /** Bytes of cells fetched ahead in one step; a row is never cut by it unless `batch` allows. */
+  /** The bytes fetched in one step. Default 2 MiB. Only `batch` splits a row. */
   readonly maxResultSizeBytes?: number;
-  /** Markers and hidden cells too; no qualifiers may be named. */
+  /** Also returns delete markers and the cells that they hide. Columns cannot be named. */
   readonly raw?: boolean;
 }
 
@@ -189,7 +193,7 @@ export interface IncrementOptions extends MutationOptions {
   readonly timeRange?: TimeRange;
 }
 
-/** What `checkAndMutate` asks of the row before it writes. */
+/** The condition of `checkAndMutate`. */
 export type Condition = ColumnCondition | FilterCondition;
 
 /** The newest visible cell of `column` is compared as HBase does: "value OP stored". A null value asks for absent or empty. */
@@ -198,11 +202,11 @@ export interface ColumnCondition {
   /** Default EQUAL. */
   readonly operator?: CompareOperator;
   readonly value: Value | null;
-  /** Only cells within it are looked at. */
+  /** Only cells in this range are compared. */
   readonly timeRange?: TimeRange;
 }
 
-/** Whether the filter passes any cell of the row: the newest version of each column is shown to it. */
+/** Holds if the filter passes any of the row's newest cells. */
 export interface FilterCondition {
   readonly filter: FilterInput;
   readonly timeRange?: TimeRange;
@@ -212,6 +216,6 @@ export interface FilterCondition {
 export interface CheckAndMutate {
   readonly checkAndMutate: Bytes;
   readonly condition: Condition;
-  /** Several are applied all or none. */
+  /** Several mutations are applied atomically. */
   readonly action: Mutation | readonly Mutation[];
 }

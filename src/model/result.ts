@@ -1,6 +1,6 @@
 /**
- * What a read answers: the cells of one row (or a part of it), lazily decoded. A result owns its bytes: they stay
- * valid after the scan moves on, and changing them changes nothing else.
+ * The result of a read: the cells of one row, or of a part of it, decoded on demand. Its bytes stay
+ * valid after the scan moves on.
  */
 import { inspect, type InspectOptions } from 'node:util';
 import { LATEST, compareRanges, toBytes, toStringBinary, u16, u32, u64 } from '../cell/index.ts';
@@ -131,7 +131,7 @@ export class Result {
     return cells;
   }
 
-  /** The newest returned value of the column; null if it has none. A view, not a copy. */
+  /** Returns the column's newest value, as a view of the result's bytes, or null. */
   value(column: Column): Uint8Array | null {
     const at = this.#find(column);
     if (at < 0) return null;
@@ -139,7 +139,7 @@ export class Result {
     return this.#range(valueAt, u32(this.#buf, at + 4));
   }
 
-  /** The value as UTF-8. */
+  /** Returns the column's value as UTF-8 text, or null. */
   text(column: Column): string | null {
     const value = this.value(column);
     return value === null
@@ -147,7 +147,9 @@ export class Result {
       : Buffer.from(value.buffer, value.byteOffset, value.length).toString();
   }
 
-  /** The value as a signed 64-bit number; throws RangeError unless it has 8 bytes. */
+  /**
+   * Returns the value as a signed 64-bit integer, or null. Throws RangeError unless it has 8 bytes.
+   */
   int64(column: Column): bigint | null {
     const value = this.value(column);
     if (value === null) return null;
@@ -155,7 +157,10 @@ export class Result {
     return BigInt.asIntN(64, u64(value, 0));
   }
 
-  /** The value as an IEEE double (HBase's `Bytes.toBytes(double)`); throws RangeError unless it has 8 bytes. */
+  /**
+   * Returns the value as HBase's `Bytes.toDouble` does, or null. Throws RangeError unless it has 8
+   * bytes.
+   */
   double(column: Column): number | null {
     const value = this.value(column);
     if (value === null) return null;

@@ -1,6 +1,6 @@
 /**
- * Two-phase transactions and those over many tables, as callers see them. Ids and TSOs are `bigint`; times are Unix
- * milliseconds; durations say their unit.
+ * The public types of two-phase, interactive and XA transactions. Ids and TSOs are `bigint`, and
+ * times are Unix milliseconds.
  */
 import { StoreException } from '../io/index.ts';
 import type { Table, TransactResult } from './api.ts';
@@ -26,7 +26,7 @@ export type TransactionPhase = 'OPEN' | 'PREPARED' | 'COMMITTED' | 'ABORTED';
 /** `blind`: nothing is checked, the later commit wins. `snapshot`: the first committer of a row wins. */
 export type TransactionIsolation = 'blind' | 'serializable' | 'snapshot';
 
-/** What cells without a timestamp get: the commit's millisecond, or the load's. */
+/** Whether cells without a timestamp get the time of the commit or of their load. */
 export type TransactionTimestamps = 'commit' | 'load';
 
 export type AbortReason =
@@ -56,10 +56,10 @@ export interface TransactionOptions {
   readonly isolation?: TransactionIsolation;
   /** Default `commit`. */
   readonly timestamps?: TransactionTimestamps;
-  /** Whose it is, with the epoch that `fence` answered. */
+  /** The writer's name, used with the `epoch` that `fence` returned. */
   readonly producer?: string;
   readonly epoch?: number;
-  /** A begin repeated with the same id answers as the first. */
+  /** A `begin` that is repeated with this id returns the first result. */
   readonly requestId?: string;
 }
 
@@ -82,21 +82,27 @@ export type LoadOperation =
 
 export interface LoadOptions {
   readonly table?: string;
-  /** An error aborts the transaction. Default false: the request leaves nothing, the transaction stays open. */
+  /**
+   * Whether a refused load aborts the transaction. By default it has no effect and the transaction
+   * stays open.
+   */
   readonly abortOnError?: boolean;
   readonly epoch?: number;
 }
 
 export interface LoadResult {
   readonly seq: number;
-  /** Operations. */
+  /** The number of operations. */
   readonly rows: number;
   readonly cells: number;
   readonly bytes: number;
   readonly duplicate: boolean;
 }
 
-/** What prepare is to find, or it refuses with COUNT_MISMATCH and the transaction stays open. */
+/**
+ * The counts that `prepare` verifies. If they differ it throws COUNT_MISMATCH, and the transaction
+ * stays open.
+ */
 export interface ExpectedCounts {
   readonly rows?: number;
   readonly cells?: number;
@@ -108,14 +114,14 @@ export interface PrepareOptions {
   readonly epoch?: number;
 }
 
-/** A transaction as it stands. */
+/** The current state of a transaction. */
 export interface TransactionStatus {
   readonly txnId: bigint;
   readonly namespace: string;
   readonly label: string;
   readonly state: TransactionPhase;
   readonly reason: AbortReason | null;
-  /** Of the commit. */
+  /** The commit's TSO; null unless committed. */
   readonly tso: bigint | null;
   readonly digest: string | null;
   readonly rows: number;
@@ -125,24 +131,27 @@ export interface TransactionStatus {
   readonly timestamps: TransactionTimestamps;
   readonly producer: string | null;
   readonly epoch: number | null;
-  /** What a snapshot transaction reads as of. */
+  /** The TSO that a snapshot transaction reads as of. */
   readonly startTso: bigint | null;
   readonly createdMs: number;
   readonly preparedMs: number | null;
   readonly finishedMs: number | null;
-  /** When it is aborted, or its record forgotten; null: never. */
+  /** When it times out or, once decided, when its record is removed; null for never. */
   readonly expiresMs: number | null;
   /** Set on a prepared XA branch that was decided without its coordinator. */
   readonly heuristic?: true;
 }
 
-/** `already`: nothing was done now. `empty`: it held nothing, and was never committed. */
+/**
+ * `already`: the call was a repeat and changed nothing. `empty`: the transaction had no cells, so
+ * there is no commit.
+ */
 export interface TransactionAnswer extends TransactionStatus {
   readonly already: boolean;
   readonly empty: boolean;
 }
 
-/** `txn` null: there was none. */
+/** `status` is null if there was no such transaction. */
 export interface RollbackAnswer {
   readonly notFound: boolean;
   readonly already: boolean;
@@ -151,35 +160,35 @@ export interface RollbackAnswer {
 }
 
 export interface CommitRequestOptions {
-  /** Prepares, too. */
+  /** Commits an open transaction without a separate `prepare`. */
   readonly onePhase?: boolean;
 }
 
 export interface RollbackOptions {
-  /** Where there is none: leaves a record that refuses a later begin of this label. */
+  /** For an unknown label, records a tombstone that refuses a later `begin`. */
   readonly tombstone?: boolean;
 }
 
 export interface TransactionFilter {
   readonly namespace?: string;
   readonly state?: TransactionPhase;
-  /** Of the label. */
+  /** A prefix of the label. */
   readonly prefix?: string;
   /** Default 100. */
   readonly limit?: number;
-  /** Ids above this. */
+  /** Returns only transactions with a greater id, for paging. */
   readonly after?: bigint;
 }
 
 export interface FenceAnswer {
   readonly epoch: number;
-  /** Labels of the open transactions that it ended. */
+  /** The labels of the open transactions that were aborted. */
   readonly aborted: readonly string[];
 }
 
 /**
- * The verbs of two-phase transactions, each of which may be repeated without harm. On one transaction they run one after the
- * other. All throw TransactionException.
+ * The operations of two-phase transactions. Each is idempotent, and those on one transaction run in
+ * order. All throw TransactionException.
  */
 export interface Transactions {
   readonly serverId: string;
@@ -195,11 +204,13 @@ export interface Transactions {
   rollback(name: TransactionName, options?: RollbackOptions): Promise<RollbackAnswer>;
   status(name: TransactionName): Promise<TransactionStatus>;
   list(filter?: TransactionFilter): Promise<TransactionStatus[]>;
-  /** A new, durable epoch of the producer; its open transactions are aborted, its prepared ones stay. */
+  /**
+   * Gives the producer a new, durable epoch and aborts its open transactions. Prepared ones stay.
+   */
   fence(producer: string): Promise<FenceAnswer>;
 }
 
-/** A two-phase transaction in the hand of its writer. */
+/** A handle of one two-phase transaction. See `Transactions` for the operations. */
 export interface Transaction {
   readonly label: string;
   /** 0 before `begin`. */
@@ -210,9 +221,12 @@ export interface Transaction {
     operations: readonly LoadOperation[],
     options?: LoadOptions & { readonly seq?: number },
   ): Promise<LoadResult>;
-  /** With isolation `snapshot`, while OPEN: the row as of the start, under what was loaded. Its own timestamps are provisional. */
+  /**
+   * Returns the row as of the transaction's start, with its own loads applied. Needs an open
+   * transaction with isolation `snapshot`.
+   */
   get(table: string, row: Bytes, options?: ReadOptions): Promise<Result | null>;
-  /** As `get`: the rows within these bounds, all at once. */
+  /** Returns all matching rows, under the same rules as `get`. */
   scan(table: string, options?: ScanOptions): Promise<Result[]>;
   prepare(options?: PrepareOptions): Promise<TransactionAnswer>;
   commit(options?: CommitRequestOptions): Promise<TransactionAnswer>;
@@ -225,7 +239,7 @@ export interface WorkOptions {
   readonly durability?: Durability;
   /** Default 50. */
   readonly attemptsMax?: number;
-  /** For the feed. */
+  /** A label for the commit in the change feed. */
   readonly label?: string;
 }
 
@@ -234,9 +248,9 @@ export interface TransactTable {
   readonly name: string;
   get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
   exists(row: Bytes, options?: ReadOptions): Promise<boolean>;
-  /** The rows within these bounds, all at once. */
+  /** Returns all matching rows. */
   scan(options?: ScanOptions): Promise<Result[]>;
-  /** Whether the condition holds; it still will at the commit (serializable). */
+  /** Returns whether the condition holds. A serializable commit is validated against this read. */
   check(row: Bytes, condition: Condition): Promise<boolean>;
   put(row: Bytes, values: Values, options?: PutOptions): void;
   delete(row: Bytes, spec?: DeleteSpec): void;
@@ -264,12 +278,12 @@ export interface TransactTable {
   ): Promise<Uint8Array[]>;
 }
 
-/** Reads and writes over all tables, valid while its work runs. */
+/** The reads and writes of `connection.transact`, valid while its `work` runs. */
 export interface WideTransaction {
   table(name: string): TransactTable;
 }
 
-/** What a connection to a store with transactions offers beside `Connection`. */
+/** The transaction methods of a connection to a Cellar store. */
 export interface TransactionalConnection {
   table(name: string): Table;
   readonly transactions: Transactions;
@@ -316,17 +330,23 @@ const RETRYABLE: ReadonlySet<string> = new Set([
 
 export interface TransactionErrorFacts {
   readonly status?: TransactionStatus;
-  /** Begin of the oldest terminal record that is kept: an older id may have been committed and forgotten. */
+  /**
+   * The id of the oldest retained record. An older transaction may have been committed and
+   * forgotten.
+   */
   readonly recordsSince?: bigint;
   readonly line?: number;
   readonly column?: number;
   readonly serverId?: string;
-  /** Of damage: where it was found. */
+  /** The damaged file, with `offset`. */
   readonly path?: string;
   readonly offset?: number;
 }
 
-/** A verb was refused; `code` says why, `status` how the transaction stands. */
+/**
+ * A transaction operation was refused. `code` gives the cause and `facts.status` the transaction's
+ * state.
+ */
 export class TransactionException extends StoreException {
   readonly code: TransactionErrorCode;
   readonly retryable: boolean;
@@ -365,7 +385,7 @@ export type XaCode =
   | 'XA_RBROLLBACK'
   | 'XA_RBTIMEOUT';
 
-/** An XA verb was refused. XAER_RMFAIL: the same verb may be repeated. */
+/** An XA operation was refused. After XAER_RMFAIL it may be repeated. */
 export class XaException extends StoreException {
   readonly code: XaCode;
   readonly retryable: boolean;
@@ -377,7 +397,7 @@ export class XaException extends StoreException {
   }
 }
 
-/** Of an xid, which names a transaction of the whole server: it has neither label nor namespace. */
+/** Options of `start`. An xid is unique in the store, so there is no label or namespace. */
 export type XaStartOptions = Omit<TransactionOptions, 'label' | 'namespace'>;
 
 /** A branch that `recover` lists. */
@@ -388,10 +408,10 @@ export interface XaBranch {
   readonly heuristic?: true;
 }
 
-/** The verbs of XA's resource manager. All throw XaException. */
+/** The operations of an XA resource manager. All throw XaException. */
 export interface XaResource {
   start(xid: Xid, options?: XaStartOptions): Promise<TransactionAnswer>;
-  /** No more loads; `resume` goes back. */
+  /** Ends the branch's loads; with `resume`, allows them again. */
   end(xid: Xid, options?: { readonly resume?: boolean }): Promise<void>;
   load(
     xid: Xid,
@@ -399,13 +419,13 @@ export interface XaResource {
     operations: readonly LoadOperation[],
     options?: LoadOptions,
   ): Promise<LoadResult>;
-  /** XA_RDONLY: it held nothing, and is over. */
+  /** Prepares the branch. Returns XA_RDONLY, and ends it, if it has no cells. */
   prepare(xid: Xid): Promise<'XA_OK' | 'XA_RDONLY'>;
   /** Throws XA_HEURRB if the branch was heuristically rolled back. */
   commit(xid: Xid, options?: { readonly onePhase?: boolean }): Promise<TransactionAnswer>;
   /** Throws XA_HEURCOM if the branch was heuristically committed. */
   rollback(xid: Xid): Promise<void>;
-  /** Drops a terminal record. */
+  /** Removes the record of a completed branch. */
   forget(xid: Xid): Promise<void>;
   /** Returns the prepared and the heuristically completed branches, by a prefix of the gtrid. */
   recover(options?: {

@@ -39,7 +39,7 @@ export function toArgumentBytes(value: Bytes, what: string): Uint8Array {
 export function checkText(text: string, what: string): void {
   if (text.isWellFormed()) return;
   throw new IllegalArgumentException(
-    `${what} has half a surrogate pair, which is no text: pass bytes`,
+    `${what} has half a surrogate pair, which is not text: pass bytes`,
   );
 }
 

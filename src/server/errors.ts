@@ -25,7 +25,7 @@ export function bindException(
   const why = new Map<string | undefined, string>([
     ['EADDRINUSE', `${where} is in use; choose another (0 takes any free one)`],
     ['EACCES', `${where} may not be used by this user; choose one from 1024 up`],
-    ['EADDRNOTAVAIL', `${host} is no address of this machine (port ${port})`],
+    ['EADDRNOTAVAIL', `${host} is not an address of this machine (port ${port})`],
     ['ENOTFOUND', `host ${host} is not known (port ${port})`],
   ]).get(code);
   const message = why ?? `cannot listen at ${where}: ${String(error)}`;

@@ -46,7 +46,7 @@ export async function engineLines(
   const { currentTso, reason } = oracle.snapshot();
   const note =
     manifest.oracle?.stampsMayBeLost === true
-      ? '; it was repaired: stamps given outside before that may be given again'
+      ? '; it was repaired: TSOs allocated earlier for outside use may recur'
       : '';
   const lines: CheckLine[] = [
     reason === null

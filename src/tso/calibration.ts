@@ -76,7 +76,7 @@ export function clockBackward(
   thresholdMs: number,
 ): TsoNotCalibrated {
   return new TsoNotCalibrated(
-    `the clock shows ${iso(nowMs)} (${nowMs}), ${lastMs - nowMs} ms behind the last stamp at ${iso(lastMs)} (${lastMs}); ` +
+    `the clock shows ${iso(nowMs)} (${nowMs}), ${lastMs - nowMs} ms behind the last TSO at ${iso(lastMs)} (${lastMs}); ` +
       `more than tso_clock_backward_startup_threshold_ms = ${thresholdMs}: correct the clock or, if it is right, run "cellar check --repair"`,
   );
 }

@@ -86,7 +86,7 @@ export function changeKnob(knobs: TsoKnobs, name: string, value: unknown): TsoKn
 
 function checkKnob(name: string, value: unknown): void {
   if (!Object.hasOwn(TSO_KNOB_DEFAULTS, name)) {
-    throw new IllegalArgumentException(`no knob is named ${name}`);
+    throw new IllegalArgumentException(`unknown setting ${name}`);
   }
   const wanted = typeof TSO_KNOB_DEFAULTS[name as keyof TsoKnobs];
   if (typeof value !== wanted) throw new IllegalArgumentException(`${name} must be a ${wanted}`);

@@ -42,7 +42,7 @@ export class LeapGuard {
         this.#leapSinceMs = monotonicMs;
         this.#warn(
           `the clock leapt ahead by ${wallMs - expectedMs} ms, more than tso_clock_forward_threshold_second; ` +
-            `stamps follow it only if it stays there for ${PROBATION_MS / 60_000} minutes: correct it before then`,
+            `TSOs follow it only if it stays there for ${PROBATION_MS / 60_000} minutes: correct it before then`,
         );
       }
       if (monotonicMs - this.#leapSinceMs < PROBATION_MS) return expectedMs;

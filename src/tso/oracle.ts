@@ -298,7 +298,7 @@ export class Oracle {
   #exhausted(): TsoExhausted {
     this.metrics.tso_exhausted++;
     return new TsoExhausted(
-      `all ${LOGICAL_MAX} stamps of millisecond ${this.#physicalMs} are given and the clock does not move on ` +
+      `all ${LOGICAL_MAX} TSOs of millisecond ${this.#physicalMs} are used and the clock stands still ` +
         `(enable_tso_forward_when_counter_full is ${this.#knobs.enable_tso_forward_when_counter_full})`,
     );
   }
@@ -541,7 +541,7 @@ export class Oracle {
     if (isBehind && !this.#clockIsBehind) {
       this.metrics.tso_clock_backward_detected++;
       this.#options.warn?.(
-        `the clock went back to ${now}, ${this.#clockMaxMs - now} ms below what it showed; stamps go on from ${this.#physicalMs}`,
+        `the clock went back to ${now}, ${this.#clockMaxMs - now} ms below what it showed; TSOs continue from ${this.#physicalMs}`,
       );
     }
     this.#clockIsBehind = isBehind;
@@ -555,7 +555,7 @@ export class Oracle {
     const isAhead = aheadMs >= this.#knobs.tso_service_window_duration_ms;
     if (isAhead) {
       this.#options.warn?.(
-        `the clock drifts: at ${now} it has run ahead by ${Math.round(aheadMs)} ms; stamps follow it`,
+        `the clock drifts: at ${now} it has run ahead by ${Math.round(aheadMs)} ms; TSOs follow it`,
       );
     }
     if (isAhead || aheadMs < 0 || this.#clockOffsetMs === null) this.#clockOffsetMs = offsetMs;

@@ -50,7 +50,7 @@ async function reset(
   const record = repairedRecord(largestTso, floor);
   await persistence.save(record);
   warn?.(
-    `the oracle's state ${why} and is set above ${record.committedTso}; stamps that were given outside may be given again`,
+    `the oracle's state ${why} and is set above ${record.committedTso}; TSOs allocated for outside use may recur`,
   );
   return record;
 }

@@ -139,7 +139,7 @@ export class Adopter {
       const { label } = record;
       server.logger.warn(
         { label, error },
-        'a transaction of a broken-off restore stays until the next opening',
+        'failed to remove a transaction of an interrupted restore; the next open retries',
       );
     }
   }

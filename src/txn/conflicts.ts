@@ -1,5 +1,5 @@
 /**
- * What stands between a transaction and its prepare, or its commit in one phase (transactions.md, isolation): for a snapshot
+ * What stands between a transaction and its prepare, or its commit in one phase: for a snapshot
  * transaction commits to its rows since its start, and others that are prepared for them; for a blind one intents.
  *
  * Files cannot be read in the step of a commit. So `look` comes before and may wait; `confirm`, in the step, judges what has

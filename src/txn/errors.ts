@@ -8,7 +8,7 @@ import { LogClosedException, LogFailedException as LogFailure } from '../wal/ind
 export function outcomeUnknown(what: string, cause: unknown): TransactionException {
   return new TransactionException(
     'OUTCOME_UNKNOWN',
-    `${what} may be on the disk or not: repeat it after the store was opened again`,
+    `${what} has an unknown outcome: repeat it after the store is reopened`,
     {},
     { cause },
   );

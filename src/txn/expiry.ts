@@ -101,7 +101,7 @@ export class Expiry {
       await decider.abort(txn, reason);
       server.logger.warn(
         { label: txn.facts.label, txnId: String(txn.facts.id), reason },
-        'a transaction was aborted: its time is over',
+        'a transaction timed out and was aborted',
       );
     });
   }
@@ -112,7 +112,7 @@ export class Expiry {
     txn.warnedAtHalf = true;
     this.#parts.server.logger.warn(
       { label: txn.facts.label, txnId: String(txn.facts.id), expiresMs: txn.expiresMs },
-      'a prepared transaction is not decided and half of its time is over',
+      'a prepared transaction is undecided after half of its time-out',
     );
   }
 

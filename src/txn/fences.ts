@@ -54,7 +54,7 @@ export class Fences {
     if (epoch >= current) return;
     throw new TransactionException(
       'FENCED',
-      `producer ${producer} has epoch ${current}: who comes with ${epoch} is shut out`,
+      `producer ${producer} has epoch ${current}: epoch ${epoch} is fenced`,
     );
   }
 }

@@ -1,4 +1,4 @@
-/** The transactions' knobs, named as Apache Doris and StarRocks name theirs (transactions.md section 3). */
+/** The transactions' knobs, named as Apache Doris and StarRocks name theirs. */
 import { IllegalArgumentException } from '../model/index.ts';
 
 export interface TransactionKnobs {
@@ -70,7 +70,7 @@ export function changeTransactionKnob(
 
 function checkKnob(name: string, value: unknown): void {
   if (!Object.hasOwn(TRANSACTION_KNOB_DEFAULTS, name)) {
-    throw new IllegalArgumentException(`no knob is named ${name}`);
+    throw new IllegalArgumentException(`unknown setting ${name}`);
   }
   const least = ZERO_ALLOWED.has(name) ? 0 : 1;
   if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < least) {

@@ -221,7 +221,7 @@ export class Ledger {
   #asDamage(error: unknown): unknown {
     const isDamage = error instanceof CorruptionException || error instanceof FileNotFoundException;
     if (!isDamage) return error;
-    const message = `the ledger of transactions is damaged: ${error.message}; ${LEDGER_REMEDY}`;
+    const message = `the transaction status table is damaged: ${error.message}; ${LEDGER_REMEDY}`;
     this.#damage ??= message;
     const { path } = error;
     const at = error instanceof CorruptionException ? { path, offset: error.offset } : { path };

@@ -21,7 +21,7 @@ export function requireWholeLedger({ manifest }: Pick<TransactionHost, 'manifest
   if (manifest.get('setting', SINCE_SETTING) === undefined) return;
   throw new TransactionException(
     'TXN_LEDGER_CORRUPT',
-    'the ledger of transactions is damaged, and a copy of the store would hold it: export the tables, or bring its file back first',
+    'the transaction status table is damaged, and a copy of the store would hold it: export the tables, or restore its file first',
   );
 }
 
@@ -73,7 +73,7 @@ export class LedgerDamage {
     const { path, offset } = refusal.facts;
     server.logger.error(
       { path, offset },
-      `${refusal.message}; transactions are refused until it is whole, everything else is served, and what is prepared is kept`,
+      `${refusal.message}; transactions are refused until it is restored; tables are served and prepared transactions are kept`,
     );
     if (isNew && server.oracle.refusal() === null) {
       const record = { name: SINCE_SETTING, value: String(clockMs(server)) };
@@ -82,7 +82,7 @@ export class LedgerDamage {
     for (const label of await stager.finishKnown()) {
       server.logger.error(
         { label },
-        'it is not known whether this staged transaction was committed: its rows are not visible until the ledger is whole',
+        'it is not known whether this staged transaction was committed: its rows are not visible until the status table is restored',
       );
     }
   }

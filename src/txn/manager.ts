@@ -1,5 +1,5 @@
 /**
- * The transactions of one server: the verbs, exactly as the table of transactions.md section 3 has them.
+ * The transactions of one server: their operations and state transitions.
  *
  * What is OPEN lives in memory; PREPARED, decisions and aborts are commits of the ledger (ledger.ts). Verbs on one label
  * run one after the other; a state changes in the very step of its commit, which looks at the state once more. So whoever
@@ -387,7 +387,7 @@ export class TransactionManager implements Transactions {
         if (options.onePhase !== true) {
           throw new TransactionException(
             'NOT_PREPARED',
-            `transaction ${txn.facts.label} is OPEN: prepare it first, or ask for one_phase`,
+            `transaction ${txn.facts.label} is OPEN: prepare it first, or commit with one_phase`,
             { status: txn.status() },
           );
         }

@@ -74,7 +74,7 @@ export function checkBegin(options: TransactionOptions, knobs: TransactionKnobs)
   const producer = options.producer === undefined ? null : checkProducer(options.producer);
   const epoch = options.epoch ?? null;
   if (epoch !== null && (!Number.isSafeInteger(epoch) || epoch < 0 || producer === null)) {
-    throw badRequest('epoch is a number that fence answered, and goes with its producer');
+    throw badRequest('epoch must be a number that fence returned, and needs its producer');
   }
   const preparedSeconds =
     isolation === 'snapshot'

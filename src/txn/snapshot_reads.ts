@@ -1,4 +1,4 @@
-/** Reads of an OPEN snapshot transaction: the store as of its start, under what it has loaded (transactions.md section 3). */
+/** Reads of an OPEN snapshot transaction: the store as of its start, under what it has loaded. */
 import { timestampAt, highOf, lowOf } from '../cell/index.ts';
 import { TransactMemory, TransactView, hasSameVersion } from '../engine/index.ts';
 import type { RegionServer } from '../engine/index.ts';

@@ -160,7 +160,7 @@ export function decodeSegmentHeader(bytes: Uint8Array, path: string): SegmentHea
     );
   }
   if (!SEGMENT_MAGIC.every((byte, i) => bytes[i] === byte)) {
-    throw new CorruptionException('this is no log segment', path, 0);
+    throw new CorruptionException('this is not a log segment', path, 0);
   }
   const version = u32(bytes, 8);
   if (version > LOG_VERSION) throw new LogVersionException(path, version, LOG_VERSION);

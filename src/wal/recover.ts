@@ -405,7 +405,7 @@ class Recovery {
       createdMs: segment.header?.createdMs ?? this.#env.clock.nowMs(),
       storeId: segment.header?.storeId ?? this.#anyStoreId(),
     });
-    this.#notes.push(`${segment.path}: header written anew`);
+    this.#notes.push(`${segment.path}: header rewritten`);
     await this.#withFile(segment.path, async (handle) => {
       await handle.write(header, 0);
       await handle.sync();
@@ -425,7 +425,7 @@ class Recovery {
     const removed = [...transient, ...[...unlinked, ...behind].map((segment) => segment.path)];
     for (const path of removed) await fs.remove(path);
     for (const { path } of behind)
-      this.#notes.push(`${path} is behind the end of the log: removed`);
+      this.#notes.push(`${path} is after the end of the log: removed`);
     // Also for what stays: a process that was killed may have made a segment whose entry is not on the disk yet.
     if (removed.length > 0 || chain.length > 0) await fs.syncFolder(this.#dir);
   }

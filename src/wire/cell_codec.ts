@@ -1,5 +1,5 @@
 /**
- * Cell blocks (protocol/rpc.md section 3). Inside the server cells are always KeyValues, each behind its 4-byte length,
+ * Cell blocks. Inside the server cells are always KeyValues, each behind its 4-byte length,
  * which is what KeyValueCodec sends; the other codecs are turned into it and from it. No count stands in front: a block is
  * read until it ends. Integers big-endian.
  *

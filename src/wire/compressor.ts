@@ -1,6 +1,5 @@
 /**
- * Compression of cell blocks: the block is the codec's stream over the cells, with nothing around it (protocol/rpc.md
- * section 3). Both directions of a connection use the same. Which classes are known: codec/hadoop_codecs.ts.
+ * Compression of cell blocks: the block is the codec's stream over the cells, with nothing around it. Both directions of a connection use the same. Which classes are known: codec/hadoop_codecs.ts.
  */
 import zlib from 'node:zlib';
 import { hadoopStreamOf, loadHadoopCodec } from '../codec/index.ts';

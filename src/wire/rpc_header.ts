@@ -1,5 +1,5 @@
 /**
- * What surrounds the messages of HBase's native RPC (protocol/rpc.md sections 1 and 2; RPC.proto). Integers outside of
+ * What surrounds the messages of HBase's native RPC (RPC.proto). Integers outside of
  * messages are big-endian; "delimited" is a varint length and the message.
  *
  *     preamble   "HBas" · u8 version 0 · u8 authentication (80 SIMPLE, 81 Kerberos, 82 digest)

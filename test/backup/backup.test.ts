@@ -299,12 +299,12 @@ describe('chains', () => {
     );
     await env.fs.remove(`backups/${one!.id}`);
     await expect(restoreBackup(env, 'backups', 'x')).rejects.toThrow(
-      `backup ${two!.id} hangs on ${one!.id}, which is missing from backups`,
+      `backup ${two!.id} depends on ${one!.id}, which is missing from backups`,
     );
     expect((await verifyBackups(env, 'backups', null)).faults).toEqual([
       {
         path: `backups/${two!.id}`,
-        what: `backup ${two!.id} hangs on ${one!.id}, which is missing from backups`,
+        what: `backup ${two!.id} depends on ${one!.id}, which is missing from backups`,
       },
     ]);
     await expect(createBackup(store.server, 'backups', { incremental: true })).rejects.toThrow(

@@ -200,7 +200,7 @@ describe('what HBase users met', () => {
     expect(manifest.tables[0]!.cells).toBe(1);
     expect(manifest.options).toMatchObject({ startTime: '0' });
     expect(manifest.notes[0]).toBe('start time -2147483648 is below 0 and counts as 0');
-    expect(manifest.notes[1]).toMatch(/^end time 10000000000000000 is after the export's moment/);
+    expect(manifest.notes[1]).toMatch(/^end time 10000000000000000 is after the export's start/);
   });
 
   test('86: both family markers of a row survive', async () => {

@@ -39,7 +39,7 @@ async function cellsOf(env: Env): Promise<string[]> {
   return cells;
 }
 
-/** What the golden files hold: protocol/golden/README.md. */
+/** The cells of the golden files. */
 function wanted(): string[] {
   return Array.from({ length: 40 }, (_, i) => {
     const row = `exp-${String(i).padStart(3, '0')}`;

@@ -1,4 +1,4 @@
-/** Public reports about exports and transactions, by their number in docs/cases.md: those that no other test is about. */
+/** Public reports about exports and transactions: those that no other test is about. */
 import { expect, test } from 'vitest';
 import { exportTables, importTables } from '../../src/backup/index.ts';
 import { open } from '../../src/embedded/index.ts';

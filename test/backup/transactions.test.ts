@@ -1,5 +1,5 @@
 /**
- * Crash point 26 of transactions.md section 7: what was PREPARED at the moment of a restore or fork comes back PREPARED, with its
+ * Crash point 26: what was PREPARED at the moment of a restore or fork comes back PREPARED, with its
  * label, id and digest, and can be decided; what was committed is there, what was aborted is not.
  */
 import { describe, expect, test } from 'vitest';

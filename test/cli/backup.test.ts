@@ -111,7 +111,7 @@ test('time travel, forks and the log', async () => {
   await ok(cli, 'fork copy second');
   expect(await ok(cli, 'count people --data second')).toBe('3 row(s)\n');
   expect(await ok(cli, 'count people')).toBe('2 row(s)\n');
-  expect(await ok(cli, 'wal verify')).toContain('The log is whole\n');
+  expect(await ok(cli, 'wal verify')).toContain('The log is intact\n');
   expect(await ok(cli, 'wal archive --on')).toMatch(/needed {4}above \d+ by wal archive/);
   expect(await ok(cli, 'wal archive --off')).toContain('needed    by nobody');
   await ok(cli, 'create again info');

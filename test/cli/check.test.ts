@@ -86,7 +86,7 @@ test('a lost state of the oracle is repaired above every TSO found, or above a f
   expect(await put()).toBeGreaterThan(floor);
   // What is whole is left alone, and what was done is remembered.
   const later = await cli.run(words(`check --repair --tso-floor ${floor + (900_000n << 18n)}`));
-  expect(later.stdout).toMatch(/oracle +ok +at \d+; it was repaired: stamps given outside before/);
+  expect(later.stdout).toMatch(/oracle +ok +at \d+; it was repaired: TSOs allocated earlier/);
   expect(await put()).toBeLessThan(floor + (900_000n << 18n));
   await expect(open('store', { env: cli.env, tsoFloor: -1n })).rejects.toThrow('tsoFloor');
 });

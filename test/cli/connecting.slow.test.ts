@@ -30,8 +30,8 @@ async function silentListener() {
 }
 
 test.each([
-  ['list --server 127.0.0.1:1', 'is no URL such as http://host:16030, hbase+rpc://'],
-  ['list --server http://', 'is no URL'],
+  ['list --server 127.0.0.1:1', 'is not a URL such as http://host:16030, hbase+rpc://'],
+  ['list --server http://', 'is not a URL'],
   ['list --server hbase+thrift://127.0.0.1:1', 'the scheme is unknown'],
   ['list --server hbase+rpc://127.0.0.1:99999', 'port 99999'],
   ['create t f --data hbase+zk://127.0.0.1:1', 'is a URL, not a data folder'],

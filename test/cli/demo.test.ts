@@ -47,7 +47,7 @@ test('row keys: area, time counted down, id', () => {
 test('a quake that is not as expected is named', () => {
   const broken = JSON.parse(text()) as { features: { geometry: unknown }[] };
   broken.features[3]!.geometry = {};
-  expect(() => parseQuakes(JSON.stringify(broken))).toThrow('longitude of quake 3 is no number');
+  expect(() => parseQuakes(JSON.stringify(broken))).toThrow('longitude of quake 3 is not a number');
 });
 
 test('loading, once; versions and timestamps are those of the feed', async () => {

@@ -116,7 +116,7 @@ test('columns, filters, and what does not fit', async () => {
   expect(await run('explain', 't', 'a', 'f:none')).toContain('0 row(s), 0 cell(s)');
   const wrong = await harness.run(['explain', 't', 'a', '--limit', '2']);
   expect(wrong.status).toBe(2);
-  expect(wrong.stderr).toContain('--limit is of scans: leave the row out');
+  expect(wrong.stderr).toContain('--limit applies to scans: leave the row out');
   const absent = await harness.run(['explain', 'nothing']);
   expect(absent.status).toBe(1);
   expect(absent.stderr).toContain('TableNotFoundException');

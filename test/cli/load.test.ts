@@ -42,7 +42,7 @@ test('a gzip file that was cut off is an error that names it', async () => {
   const ran = await harness.run(['load', 't', 'data.csv.gz', ...COLUMNS]);
   expect(ran.status).toBe(1);
   expect(ran.stderr).toMatch(
-    /^IoException: data\.csv\.gz is no whole gzip file: unexpected end of file$/m,
+    /^IoException: data\.csv\.gz is not a complete gzip file: unexpected end of file$/m,
   );
 });
 

@@ -215,7 +215,7 @@ test('a stamp explained', async () => {
   expect(out).toBe('468412345646579753 = 2026-08-16T03:34:54.123Z+41\n');
 });
 
-/** The knobs of transactions.md sections 1 and 3: unit, default, whether changeable while open. */
+/** The knobs: unit, default, whether changeable while open. */
 const SPECIFIED: Readonly<Record<string, readonly [string, boolean | number, boolean]>> = {
   enable_feature_binlog: ['', false, false],
   tso_service_update_interval_ms: ['ms', 50, false],
@@ -240,7 +240,7 @@ const SPECIFIED: Readonly<Record<string, readonly [string, boolean | number, boo
   txn_spill_bytes: ['bytes', 256 * 1024, true],
   txn_intent_wait_ms: ['ms', 5000, true],
 };
-/** Not of the specification: how long and how much of the feed's log is kept, and snapshot transactions' own time-out of 600 s. */
+/** How long and how much of the feed's log is kept, and snapshot transactions' own time-out of 600 s. */
 const ADDED = [
   'binlog_ttl_seconds',
   'binlog_max_bytes',
@@ -249,7 +249,7 @@ const ADDED = [
   ...OPEN_OPTIONS.map(({ name }) => name),
 ];
 
-test('config lists every knob of the specification with type, unit, default, changeable', async () => {
+test('config lists every documented knob with type, unit, default, changeable', async () => {
   const dir = folder();
   await (await open(dir)).close();
   const { out } = await cellar(['config', 'list', '--json', '--data', dir]);

@@ -1,5 +1,5 @@
 /**
- * Exactly once through the client's crash points (transactions.md section 7, 29 to 37): lost answers, killed and zombie tasks,
+ * Exactly once through the client's crash points: lost answers, killed and zombie tasks,
  * repeated restores, rescaling, servers that restart or are away. Every record of the source is in the store once, in the feed
  * once, whatever happened.
  */

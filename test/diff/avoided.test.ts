@@ -1,4 +1,4 @@
-/** Rounds keep out of what HBase does wrong: rules that docs/differential.md states, each as narrow as it says there. */
+/** Rounds keep out of what HBase does wrong: rules that README.md states, each as narrow as it says there. */
 import { expect, test } from 'vitest';
 import { seeded } from '../../src/io/index.ts';
 import { leavesEmptyColumn, showsExpired } from './avoided.ts';

@@ -1,5 +1,5 @@
 /**
- * Public reports of small, checkable faults in stores of this kind, by their number in docs/cases.md: those that no other test is
+ * Public reports of small, checkable faults in stores of this kind: those that no other test is
  * about. What is read is read in memory, after a flush, and after reopening.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';

@@ -60,7 +60,7 @@ test.each([
     for (const to of [`/db/${place}`, `/other/${place}`]) {
       await expect(db.backups.export(['t'], to)).rejects.toThrow('is managed by');
       await expect(db.backups.fork(to)).rejects.toThrow(/is managed by|not empty/);
-      await expect(db.backups.create(to)).rejects.toThrow(/is managed by|must lie outside/);
+      await expect(db.backups.create(to)).rejects.toThrow(/is managed by|must be outside/);
     }
     await db.backups.export(['t'], '/db/exports');
   });

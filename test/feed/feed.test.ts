@@ -371,5 +371,5 @@ test('MIN_DELTA gives its rows out when they are too many to hold, and has no ce
       'MIN_DELTA',
     ).length;
   expect([early(2), early(40)]).toEqual([0, 32]);
-  expect(() => linesOf([], 'cell', 'MIN_DELTA')).toThrow('MIN_DELTA is of rows');
+  expect(() => linesOf([], 'cell', 'MIN_DELTA')).toThrow('MIN_DELTA needs a row format');
 });

@@ -1,5 +1,5 @@
 /**
- * The outcomes that Apache HBase 2.6.3 gave (testdata/outcomes, from protocol/filter-cases.md): scans by name, and filter
+ * The outcomes that Apache HBase 2.6.3 gave (testdata/outcomes): scans by name, and filter
  * language with the filter that it was parsed into.
  */
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** The hashes of HBase's Bloom filters: values computed by HBase (protocol/files.md section 1.9). */
+/** The hashes of HBase's Bloom filters: values computed by HBase. */
 import { expect, test } from 'vitest';
 import { HASH_JENKINS, HASH_MURMUR, HASH_MURMUR3, hashBytes } from '../../src/hfile/hashes.ts';
 

@@ -151,7 +151,7 @@ describe('sanity checks', () => {
     const family = { name: 'f', attributes: { TTL: 'x' }, configuration: {} };
     expect(() =>
       checkTable({ name: 't', attributes: {}, configuration: {}, families: [family] }),
-    ).toThrow(/TTL of column family f is no number: 'x'/);
+    ).toThrow(/TTL of column family f is not a number: 'x'/);
   });
 });
 

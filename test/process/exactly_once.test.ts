@@ -1,5 +1,5 @@
 /**
- * The client's crash points (transactions.md section 7, 29 to 37) with real processes, one by one: a task that kills itself at the
+ * The client's crash points with real processes, one by one: a task that kills itself at the
  * point, or a server, and what comes after it from the last complete checkpoint. After each the sum over the source is in the store,
  * in reads as of each checkpoint, and in the feed. The built output is what runs. CELLAR_KILLS=100: so many kills more, at random
  * points.

@@ -1,4 +1,4 @@
-/** Registry, MasterService and AdminService over a socket, with what HBase 2.6.3 answered (protocol/golden/wire). */
+/** Registry, MasterService and AdminService over a socket, with what HBase 2.6.3 answered. */
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startServer } from '../../src/server/index.ts';

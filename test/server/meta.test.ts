@@ -1,4 +1,4 @@
-/** hbase:meta as a table: its rows, their order, and how they follow the catalog (protocol/bootstrap.md section 5). */
+/** hbase:meta as a table: its rows, their order, and how they follow the catalog. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { END, WAIT } from '../../src/cell/index.ts';
 import { open } from '../../src/embedded/index.ts';

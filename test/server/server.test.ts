@@ -80,7 +80,7 @@ test('a port in use is named', async () => {
 test('an address of another machine is refused by name', async () => {
   // 192.0.2.0/24 is for documentation: no machine has it.
   await expect(start(new FakeConnection(), { host: '192.0.2.1' })).rejects.toThrow(
-    '192.0.2.1 is no address of this machine',
+    '192.0.2.1 is not an address of this machine',
   );
 });
 

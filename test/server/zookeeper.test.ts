@@ -1,4 +1,4 @@
-/** The ZooKeeper door, byte by byte (protocol/bootstrap.md section 3). */
+/** The ZooKeeper door, byte by byte. */
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';

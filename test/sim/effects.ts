@@ -1,6 +1,6 @@
 /**
  * What mutations do, by definition: the cells that a commit writes and what it answers, computed from the model as it was
- * just below the commit's TSO (protocol/semantics.md sections 3, 4, 8, 9 and 11).
+ * just below the commit's TSO.
  */
 import type {
   CellInput,

@@ -1,6 +1,6 @@
 /**
  * The naive model of a store: tables with their descriptors by TSO, and every cell ever written in plain lists with its
- * commit. Reads follow HBase's visible rules by their definition (protocol/semantics.md sections 4, 5 and 7): all cells of
+ * commit. Reads follow HBase's visible rules by their definition: all cells of
  * the row are looked at each time, and nothing is remembered between them.
  */
 import type { TimeRange, ReadOptions, ScanOptions } from '../../src/model/index.ts';

@@ -1,5 +1,5 @@
 /**
- * HBase's rules for what a flush or compaction may drop and must drop, said on lists (protocol/semantics.md section 6) and
+ * HBase's rules for what a flush or compaction may drop and must drop, said on lists and
  * with nothing of the engine's matcher. Where a rule is not definite, nothing is asked.
  */
 import type { FamilySettings } from '../../src/model/index.ts';

@@ -154,7 +154,7 @@ test('a process whose clock is far behind leaves the lease to another', async ()
   const [behind, b] = [await start(T0 - 3_600_000), await start()];
   await behind.pass(LEASE_MS);
   expect(behind.oracle.localSnapshot().reason).toBe('CLOCK_BACKWARD');
-  await expect(behind.next()).rejects.toThrow(/behind the last stamp/);
+  await expect(behind.next()).rejects.toThrow(/behind the last TSO/);
   await behind.pass(1);
   await b.pass(0);
   expect(await b.next()).toBeGreaterThan(last);

@@ -1,5 +1,5 @@
 /**
- * The crash points of transactions (transactions.md section 7, 8 to 28): power cuts and kills before each change of the disk, in
+ * The crash points of transactions: power cuts and kills before each change of the disk, in
  * the middle of verbs, flushes, compactions, splits, backups and the log's archive, and once more in the recovery. What was answered holds; a transaction is
  * there wholly or not at all, and if not decided, it can be.
  */

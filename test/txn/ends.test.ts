@@ -1,5 +1,5 @@
 /**
- * Crash points 22 and 23 of transactions.md section 7: a rollback, and a time-out that races a commit, cut off at each change of
+ * Crash points 22 and 23: a rollback, and a time-out that races a commit, cut off at each change of
  * the disk. A transaction is PREPARED, or ended one way, with all of its rows or none; never a mix.
  */
 import { describe, expect, test } from 'vitest';

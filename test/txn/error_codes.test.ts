@@ -1,5 +1,5 @@
 /**
- * Every error code of transactions.md, brought about through the API and through REST: what is thrown here and what is answered there
+ * Every error code, brought about through the API and through REST: what is thrown here and what is answered there
  * say the same, with the HTTP status, and whether to repeat.
  */
 import { afterEach, describe, expect, test } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * Crash points 26 to 28 of transactions.md section 7, and a decision whose sync fails: damaged cells of a prepared transaction are
+ * Crash points 26 to 28, and a decision whose sync fails: damaged cells of a prepared transaction are
  * never committed, a full disk keeps nothing of a verb by halves, and who is not told the outcome finds it out.
  */
 import { describe, expect, test } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * Crash point 28 of transactions.md section 7, beside faults.test.ts: loads that go to the disk, a prepare that merges what they left,
+ * Crash point 28, beside faults.test.ts: loads that go to the disk, a prepare that merges what they left,
  * and the verbs around. A full disk is told as such, nothing of the verb is half done, and once there is space again it succeeds.
  */
 import { describe, expect, test } from 'vitest';

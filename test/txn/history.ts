@@ -1,5 +1,5 @@
 /**
- * The checker of transactions.md section 7: writers of every kind at once, then all commits are replayed in the order of their TSOs
+ * The checker: writers of every kind at once, then all commits are replayed in the order of their TSOs
  * against a plain model. Every read must have seen the model's state at its moment, and what began after another had ended
  * has the greater TSO. The replay sorts once and then looks at each commit and each value read once.
  */

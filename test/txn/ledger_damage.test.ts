@@ -179,7 +179,7 @@ describe('damage found at the opening', () => {
           const status = connection.status();
           expect(status.transactions?.damage).toContain(path);
           expect(statusLines(status).join('\n')).toContain(
-            `refused: the ledger of transactions is damaged`,
+            `refused: the transaction status table is damaged`,
           );
           expect(errors[0]!.facts['path']).toBe(path);
           expect(errors[0]!.text).toContain('transactions are refused until it is whole');

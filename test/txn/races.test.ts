@@ -1,5 +1,5 @@
 /**
- * First committer wins (transactions.md, isolation): no commit to a row lies between the start and the commit of a snapshot
+ * First committer wins: no commit to a row lies between the start and the commit of a snapshot
  * transaction that writes it, whatever happens between its look for conflicts and its step.
  */
 import { describe, expect, test } from 'vitest';

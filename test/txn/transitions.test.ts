@@ -1,5 +1,5 @@
 /**
- * The transition table of transactions.md section 3, state by state and action by action, through the API and REST. XA's table is in
+ * The transition table, state by state and action by action, through the API and REST. XA's table is in
  * xa.test.ts, every error code through each door in error_codes.test.ts.
  */
 import { afterEach, describe, expect, test } from 'vitest';

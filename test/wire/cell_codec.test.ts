@@ -1,4 +1,4 @@
-/** Cell blocks in each codec: what HBase's codecs write (protocol/rpc.md section 3), back and forth, and cut anywhere. */
+/** Cell blocks in each codec: what HBase's codecs write, back and forth, and cut anywhere. */
 import { describe, expect, test } from 'vitest';
 import { keyValueSize, putU32, writeKeyValue } from '../../src/cell/index.ts';
 import { MalformedMessageException, cellCodecOf, compressorOf } from '../../src/wire/index.ts';

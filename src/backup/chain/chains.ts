@@ -74,17 +74,17 @@ export function chainOf(set: BackupSet, backup: Backup): Backup[] {
     const broken = set.broken.find((other) => other.id === parentId);
     if (broken !== undefined) {
       throw new BackupException(
-        `backup ${at.id} hangs on ${parentId}, which is damaged: ${broken.what}`,
+        `backup ${at.id} depends on ${parentId}, which is damaged: ${broken.what}`,
       );
     }
     if (parent === undefined) {
       throw new BackupException(
-        `backup ${at.id} hangs on ${parentId}, which is missing from ${set.dir}`,
+        `backup ${at.id} depends on ${parentId}, which is missing from ${set.dir}`,
       );
     }
     if (parent.storeId !== at.storeId || parent.toTso !== at.fromTso || chain.includes(parent)) {
       throw new BackupException(
-        `backup ${at.id} begins at ${at.fromTso}, but ${parent.id}, on which it hangs, ends at ${parent.toTso}`,
+        `backup ${at.id} begins at ${at.fromTso}, but ${parent.id}, its parent, ends at ${parent.toTso}`,
       );
     }
     chain.unshift(parent);
@@ -129,7 +129,7 @@ export function chooseChain(
   if (newest === undefined) {
     throw new BackupException(
       candidates.length === 0
-        ? `${set.dir} holds no whole backup${brokenText(set)}`
+        ? `${set.dir} holds no complete backup${brokenText(set)}`
         : `no backup in ${set.dir} has tables ${(options.tables ?? []).join(', ')}`,
     );
   }

@@ -321,7 +321,7 @@ export async function linkSynced(env: Env, from: string, to: string): Promise<vo
 /** Throws FileNotFoundException unless the folder is there. */
 export async function requireFolder(env: Env, dir: string): Promise<void> {
   const stat = await env.fs.stat(dir);
-  if (stat?.isDirectory !== true) throw new FileNotFoundException(`${dir} is no folder`, dir);
+  if (stat?.isDirectory !== true) throw new FileNotFoundException(`${dir} is not a folder`, dir);
 }
 
 /** Makes a folder, its name on the disk, unless it is there. */

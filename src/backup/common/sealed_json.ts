@@ -50,10 +50,10 @@ export async function readSealed(
   try {
     parsed = JSON.parse(text);
   } catch (error) {
-    throw new CorruptionException('this is no whole JSON object', path, 0, { cause: error });
+    throw new CorruptionException('this is not a complete JSON object', path, 0, { cause: error });
   }
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
-    throw new CorruptionException('this is no JSON object', path, 0);
+    throw new CorruptionException('this is not a JSON object', path, 0);
   }
   const { crc32: seal, ...body } = parsed as Record<string, unknown>;
   if (seal !== sealOf(body)) {

@@ -1,4 +1,4 @@
-/** What long work shares: its world, how it is stopped, how fast it may be, whom it tells how far it is. */
+/** Context of a long-running job: its `Env`, cancellation, rate limit and progress callback. */
 import { EmbeddedTable } from '../../engine/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { PortableTable, ScanOptions, Scanner } from '../../model/index.ts';
@@ -19,10 +19,10 @@ export interface WorkFigures {
 }
 
 export interface WorkOptions {
-  /** Bytes a second read and written at most; 0 or absent: as fast as it goes. */
+  /** The maximum bytes read and written in a second. Default 0: no limit. */
   readonly bytesPerSecondMax?: number;
   readonly onProgress?: (figures: WorkFigures) => void;
-  /** Asked now and then; true ends the work with InterruptedIOException. */
+  /** Polled during the job; true cancels it with InterruptedIOException. */
   readonly isStopped?: () => boolean;
 }
 

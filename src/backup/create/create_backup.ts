@@ -57,15 +57,15 @@ import { sideBySide, Work } from '../common/work.ts';
 import type { WorkOptions } from '../common/work.ts';
 
 export interface BackupOptions extends WorkOptions {
-  /** Absent: all tables, those made later, too. */
+  /** Default: all tables, including those created later. */
   readonly tables?: readonly string[];
   /** Only the commits since the newest backup in the folder that has the tables. */
   readonly incremental?: boolean;
   /** Full only: link store files instead of copying them. The log and the manifest never are. */
   readonly link?: boolean;
-  /** Full only: the store keeps no log for incremental ones after it. */
+  /** For a full backup: no incremental one will follow, so the store keeps no WAL for it. */
   readonly standalone?: boolean;
-  /** Files copied side by side; default 2. */
+  /** The number of files copied at a time. Default 2. */
   readonly parallel?: number;
 }
 
@@ -152,7 +152,7 @@ async function prepareDest({ env, layout }: BackupHost, work: Work, dest: string
   const [place, own] = [await resolvePlace(env.fs, dest), await resolvePlace(env.fs, layout.dir)];
   if (place === own || place.startsWith(`${own}/`)) {
     throw new IllegalArgumentException(
-      `backups of ${layout.dir} must lie outside of it, not in ${dest}`,
+      `backups of ${layout.dir} must be outside it, not in ${dest}`,
     );
   }
   await refuseManagedPlace(env.fs, dest, 'back up to');
@@ -569,7 +569,7 @@ async function coveringFiles(
   const { floors } = server.past;
   if (floors.of(null) > to || [...tableIds].some((id) => floors.of(id) > skipped[0]!.first)) {
     throw new BackupException(
-      'commits that skipped the log were given up meanwhile, with their history, region or table: take a full backup',
+      'cannot back up incrementally: SKIP_WAL commits were removed together with their history, region or table: take a full backup',
     );
   }
   const backed = coveringRecords(server, tableIds, skipped);

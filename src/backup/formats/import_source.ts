@@ -122,7 +122,7 @@ async function formatOf(env: Env, path: string): Promise<ExportFormat> {
   } finally {
     await handle.close();
   }
-  throw new ExportFormatException(`${path} is no SequenceFile, HFile, .jsonl or .csv`);
+  throw new ExportFormatException(`${path} is not a SequenceFile, HFile, .jsonl or .csv`);
 }
 
 /** Each cell of a file as a KeyValue of its own, in order. Throws CorruptionException naming file and place. */

@@ -1,5 +1,5 @@
 /**
- * Hadoop's SequenceFile, version 6, with the classes that HBase's Export writes and Import reads (protocol/files.md section 2).
+ * Hadoop's SequenceFile, version 6, with the classes that HBase's Export writes and Import reads.
  *
  *     "SEQ" 06 · text key class · text value class · byte compressed · byte by blocks · [text codec class]
  *     · u32 count of metadata, then as many pairs of texts · 16 bytes sync mark · records
@@ -276,7 +276,7 @@ interface Header {
 async function readHeader(input: Input): Promise<Header> {
   const magic = await input.take(4);
   if (!MAGIC.every((byte, i) => magic[i] === byte)) {
-    throw input.fault('this is no SequenceFile of version 6');
+    throw input.fault('this is not a SequenceFile of version 6');
   }
   const keyClass = await input.text();
   const valueClass = await input.text();

@@ -101,10 +101,10 @@ export function parseJsonLine(line: string): Uint8Array {
     // a backslash before it, and cannot match.
     parsed = JSON.parse(line.replace(/("ts"\s*:\s*)(\d+)(?:\.0+)?(?=\s*[,}])/, '$1"$2"'));
   } catch (cause) {
-    throw new MessageFault('this is no JSON object', { cause });
+    throw new MessageFault('this is not a JSON object', { cause });
   }
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
-    throw new MessageFault('this is no JSON object');
+    throw new MessageFault('this is not a JSON object');
   }
   const members = parsed as Record<string, unknown>;
   for (const name of Object.keys(members)) {
@@ -125,7 +125,7 @@ export function parseJsonLine(line: string): Uint8Array {
     const member = members[name] ?? DEFAULTS[name];
     if (typeof member === 'number' && name === 'ts' && Number.isSafeInteger(member))
       return String(member);
-    if (typeof member !== 'string') throw new MessageFault(`member ${name} is missing or no text`);
+    if (typeof member !== 'string') throw new MessageFault(`member ${name} is missing or not text`);
     return member;
   });
 }

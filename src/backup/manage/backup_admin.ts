@@ -31,8 +31,8 @@ import { Work } from '../common/work.ts';
 import type { WorkOptions } from '../common/work.ts';
 
 /**
- * Checks backups: every file's length and checksum, every cell and log record that can be read, and that the chains hang
- * together. `ids` null: all.
+ * Verifies backups (null: all): checksums, cells, WAL records and the links of each chain. Returns
+ * the damage as `faults`.
  */
 export async function verifyBackups(
   env: Env,
@@ -141,8 +141,8 @@ async function guarded(count: () => Promise<number>): Promise<number | string> {
 }
 
 /**
- * Makes one backup of several that follow each other in a chain, with or without the full one; every moment that they covered
- * stays covered. The others go. Answers the new one.
+ * Replaces consecutive backups of a chain by one that covers the same points in time, and returns
+ * it.
  */
 export async function mergeBackups(
   env: Env,
@@ -209,7 +209,7 @@ function rowOf(set: BackupSet, ids: readonly string[]): Backup[] {
     const hangs = [before.id, ...before.replaces].includes(backup.parentId ?? '');
     if (!hangs || before.toTso !== backup.fromTso) {
       throw new BackupException(
-        `backup ${backup.id} does not hang on ${before.id}: they cannot be merged`,
+        `backup ${backup.id} does not follow ${before.id}: they cannot be merged`,
       );
     }
   }
@@ -317,7 +317,7 @@ function withDependents(set: BackupSet, ids: readonly string[], cascade: boolean
     const dependents = dependentsOf(set, backup).filter((other) => !gone.has(other));
     if (dependents.length > 0 && !cascade) {
       throw new BackupException(
-        `${dependents.map(({ id }) => id).join(', ')} hang(s) on backup ${backup.id}: delete them, too (cascade), or merge them`,
+        `${dependents.map(({ id }) => id).join(', ')} depend(s) on backup ${backup.id}: delete them, too (cascade), or merge them`,
       );
     }
     for (const other of dependents) gone.add(other);

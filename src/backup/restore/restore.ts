@@ -21,9 +21,9 @@ import { buildAside, isVacant } from '../common/store_place.ts';
 import { Work } from '../common/work.ts';
 
 /**
- * Restores from `dest` into the folder `dir`: a new store, or tables of one that is there. Throws BackupException,
- * CorruptionException for damaged backups, TableExistsException, FolderLockedException, InterruptedIOException; then the
- * target is as it was.
+ * Restores the backups in `dest` into the folder `dir`, a new or an existing store. Throws
+ * BackupException, CorruptionException, TableExistsException, FolderLockedException or
+ * InterruptedIOException, and then leaves the target unchanged.
  */
 export async function restoreBackup(
   env: Env,

@@ -46,15 +46,15 @@ interface FileCopy {
 const BEFORE_GROUP_BIT = 0x80000000;
 
 export interface RestoreOptions extends WorkOptions {
-  /** A TSO, or a time: everything committed up to and including that millisecond. Absent: the newest there is. */
+  /** A TSO, or a time, which includes all commits of its millisecond. Default: the newest state. */
   readonly asOf?: bigint | Date;
-  /** The backup whose chain is used; absent: the newest that covers the moment. */
+  /** The backup whose chain is used. Default: the newest that covers `asOf`. */
   readonly id?: string;
   readonly tables?: readonly string[];
   readonly rename?: Readonly<Record<string, string>>;
-  /** Files copied side by side; default 2. */
+  /** The number of files copied at a time. Default 2. */
   readonly parallel?: number;
-  /** Tables of the same name in the target make room. */
+  /** Replaces tables of the same name in the target. */
   readonly overwrite?: boolean;
   /** Cells get the write number of the restore instead of their own. */
   readonly restamp?: boolean;
@@ -203,7 +203,7 @@ export class Restore {
 
   #damaged(backup: Backup, path: string, fault: string): CorruptionException {
     return new CorruptionException(
-      `backup ${backup.id} is damaged ("cellar backup verify" shows which backups are whole): ${fault};`,
+      `backup ${backup.id} is damaged ("cellar backup verify" shows which backups are intact): ${fault};`,
       `${this.#dirOf(backup)}/${path}`,
       0,
     );

@@ -52,7 +52,7 @@ import type { WorkOptions } from '../common/work.ts';
 export interface ExportOptions extends WorkOptions, MomentOptions {
   /** Default `sequencefile`. */
   readonly format?: ExportFormat;
-  /** Versions a column at most; default 1, with `raw` all. */
+  /** The maximum number of versions of each column. Default 1, or all with `raw`. */
   readonly versions?: number;
   /** Delete markers and hidden cells, too. */
   readonly raw?: boolean;
@@ -63,7 +63,7 @@ export interface ExportOptions extends WorkOptions, MomentOptions {
   readonly filter?: FilterInput;
   /** One of SEQUENCE_COMPRESSIONS, `none` or `gz` for text, a compression of HFiles; default: none, of HFiles the family's. */
   readonly compress?: string;
-  /** Parts written side by side; default 2. */
+  /** The number of regions exported at a time. Default 2. */
   readonly parallel?: number;
 }
 

@@ -89,7 +89,7 @@ async function pinnedMoment(
     let { endTime = nowMs } = options;
     const min = startOf(options, notes);
     if (endTime > nowMs) {
-      notes.push(`end time ${endTime} is after the export's moment and counts as ${nowMs}`);
+      notes.push(`end time ${endTime} is after the export's start, so it is lowered to ${nowMs}`);
       endTime = nowMs;
     }
     const isWhole = options.startTime === undefined && options.endTime === undefined;

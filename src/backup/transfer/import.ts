@@ -47,17 +47,17 @@ import { sideBySide, Work } from '../common/work.ts';
 import type { WorkOptions } from '../common/work.ts';
 
 export interface ImportOptions extends WorkOptions {
-  /** Of a folder that says what tables it has: only these. */
+  /** Imports only these tables of the export. */
   readonly tables?: readonly string[];
-  /** Other names for tables. Under '': that of the only one that is imported, whatever it was. */
+  /** New table names by old name. The key '' renames the only imported table. */
   readonly rename?: Readonly<Record<string, string>>;
-  /** Tables written side by side, and over the network their parts too; default 2. */
+  /** The number of tables, and over the network of parts, imported at a time. Default 2. */
   readonly parallel?: number;
   /** Other names for families. */
   readonly renameFamilies?: Readonly<Record<string, string>>;
   /** Rows and cells to take, as HBase's Import filters: by row key, then cell by cell. */
   readonly filter?: FilterInput;
-  /** Makes tables and namespaces that are not there, as the export describes them. */
+  /** Creates missing tables and namespaces from the export's schemas. */
   readonly create?: boolean;
   readonly durability?: Durability;
   /** Cells written at once; default 2000. */
@@ -170,7 +170,7 @@ function chooseTables(source: ImportSource, options: ImportOptions): Chosen[] {
       rename.get(table.name ?? '') ?? rename.get('') ?? table.name ?? wanted?.[0] ?? null;
     if (target === null) {
       throw new IllegalArgumentException(
-        `${table.dir} does not say of which table it is: name one`,
+        `${table.dir} names no table: give one with --table`,
       );
     }
     return { table, target: canonicalTableName(target) };

@@ -185,7 +185,7 @@ const scanOf = ({ raw = false, versions = VERSIONS_ALL, scan }: DiffOptions): Sc
   ...(raw ? { raw } : {}),
 });
 
-/** What changed in a table between two moments. */
+/** Yields the cells of a table that differ between two points in time. */
 export function diffMoments(
   store: Connection,
   table: string,
@@ -232,7 +232,10 @@ async function momentOf(store: Connection): Promise<StoreMoment> {
   };
 }
 
-/** What differs between two stores, each as of one moment: tables and descriptions first, then cells, by default raw ones. */
+/**
+ * Yields the differences between two stores: tables and schemas first, then cells, by default
+ * including markers.
+ */
 export async function* diffStores(
   before: Connection,
   after: Connection,

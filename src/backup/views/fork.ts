@@ -1,7 +1,6 @@
 /**
- * Forks a store: a writable copy as of now in a new folder, in a time that does not depend on how much it holds. What is in
- * memory is flushed; store files, which never change, are linked where the file system can, and copied where not. The copy is a
- * store of its own: new ids, no past, no snapshots, no backups.
+ * Forks a store: flushes it, then hard-links its store files into a new folder, or copies them
+ * where links are impossible. The fork has its own id and no history, snapshots or backups.
  */
 import type { Logger, BackupHost, RegionServer } from '../../engine/index.ts';
 import { IoException } from '../../io/index.ts';
@@ -18,7 +17,7 @@ export interface ForkOptions extends WorkOptions {
   /** Absent: all. */
   readonly tables?: readonly string[];
   readonly logger?: Logger;
-  /** As of a restore. */
+  /** As in `RestoreOptions`. */
   readonly transactions?: 'restore' | 'leave';
 }
 

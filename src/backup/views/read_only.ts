@@ -112,7 +112,7 @@ async function refuseUnlessFree(env: Env, dir: string): Promise<void> {
   const holder = await env.fs.lockHolder(dir);
   if (holder === null) return;
   throw new FolderLockedException(
-    `${dir} is in use by process ${holder.pid}: it cannot be looked at from outside`,
+    `${dir} is in use by process ${holder.pid}: read it through that process's server, or close it first`,
     dir,
     { pid: holder.pid, address: holder.address },
   );

@@ -15,7 +15,7 @@ export async function repairLog(
   const { layout } = plan;
   const options = { ...recoverOptionsOf(plan.state), salvage: true };
   const { without, log } = await survey(env, layout.wal, options, onRecord);
-  const headers = log.notes.filter((note) => note.endsWith('header written anew'));
+  const headers = log.notes.filter((note) => note.endsWith('header rewritten'));
   for (const { path, afterTso, beforeTso } of log.lost) {
     const firstTso = afterTso === null ? null : afterTso + 1n;
     const lastTso = beforeTso === null ? null : beforeTso - 1n;

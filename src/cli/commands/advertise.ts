@@ -8,14 +8,14 @@ import type { CliContext } from '../context.ts';
 export function addAdvertiseCommand(program: Command, context: CliContext): void {
   serverCommand(program, 'advertise [HOST:PORT]')
     .description(
-      'tell a running server the address for its clients; without one, that at which each arrives',
+      'set the address that a running server advertises; without one, restore the default',
     )
     .action(async (address: string | undefined, _: unknown, command: Command) => {
       const options = command.optsWithGlobals<TargetOptions>();
       await advertiseAt(await serverApi(context, options, 'advertise'), address ?? null);
-      const told = address ?? 'the address at which each of them arrives';
+      const told = address ?? 'the one that each client connected to';
       const printer = context.printer(options);
-      printer.either({ advertised: address ?? null }, `Clients are told ${told}`);
+      printer.either({ advertised: address ?? null }, `Advertised address: ${told}`);
       await printer.flush();
     });
 }

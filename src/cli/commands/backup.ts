@@ -35,15 +35,16 @@ import { printFaults } from './verify.ts';
 import { guarded, workProgress } from '../work_progress.ts';
 
 const CREATE_HELP = `
-A full backup copies the store files as they are at one moment; an incremental one takes the commits since the newest
-backup in DEST from the log, which the store keeps for it. Writers go on meanwhile.
+A full backup copies the store files as of one TSO; an incremental one takes the commits since the newest
+backup in DEST from the log, which the store keeps for it. Writers continue meanwhile.
   cellar backup create /backups
   cellar backup create /backups --incremental
 --standalone takes a full backup on which no incremental one can follow: the store need not keep its log.
 --link makes links to the store's files instead of copies: quick, but what damages one damages both.`;
 
 const RESTORE_HELP = `
-DIR is a new folder, or a store into which (without DIR: that of --data or --server) the tables are brought (none of them may be there, unless --overwrite).
+DIR is a new folder or an existing store; without DIR, the store of --data or --server.
+A table that exists there is an error, unless --overwrite is given.
   cellar restore /backups restored
   cellar restore /backups restored --as-of 2026-05-01T12:00:00Z --tables orders --rename orders=orders_of_may
 An interrupted restore leaves DIR as it was.`;
@@ -77,7 +78,7 @@ interface CreateFlags extends TargetOptions {
 function addCreate(group: Command, context: CliContext): void {
   addTargetOptions(addParallel(addBandwidth(group.command('create <DEST>')), 'files copied'))
     .description('take a backup into the folder DEST')
-    .option('--tables <TABLE,...>', 'only these tables; default: all, those made later, too')
+    .option('--tables <TABLE,...>', 'only these tables; default: all, including later ones')
     .option('--incremental', 'only the commits since the newest backup in DEST')
     .option('--link', 'full only: link store files instead of copying them')
     .option('--standalone', 'full only: keep no log for incremental backups')
@@ -175,7 +176,7 @@ function preparedText({ prepared }: BackupSummary): string {
 function addVerify(group: Command, context: CliContext): void {
   group
     .command('verify <DEST> [ID...]')
-    .description('check the files of backups, and how they hang together')
+    .description('verify the files and chains of backups')
     .option('--quick', 'lengths and checksums only, cells are not read')
     .action(async (dest: string, ids: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<GlobalOptions & { quick?: boolean }>();
@@ -198,7 +199,7 @@ function addVerify(group: Command, context: CliContext): void {
 function addMerge(group: Command, context: CliContext): void {
   group
     .command('merge <DEST> <ID...>')
-    .description('make one backup of several that follow each other; every moment stays covered')
+    .description('merge consecutive backups into one that covers the same points in time')
     .action(async (dest: string, ids: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<GlobalOptions>();
       const progress = workProgress(context, 'merging');
@@ -238,7 +239,7 @@ function addDelete(group: Command, context: CliContext): void {
     // The store, where one is named, gives free the log that only they needed.
     const isNamed = flags.server ?? flags.data ?? context.io.variables['CELLAR_DATA'];
     if (isNamed === undefined || flags.dryRun === true) return;
-    await runOrAsk(context, flags, { task: 'reconcile', dest }, 'giving the log free');
+    await runOrAsk(context, flags, { task: 'reconcile', dest }, 'releasing the WAL');
   };
   const print = async (flags: DeleteFlags, gone: readonly string[]): Promise<void> => {
     const printer = context.printer(flags);
@@ -250,8 +251,8 @@ function addDelete(group: Command, context: CliContext): void {
     await printer.flush();
   };
   addTargetOptions(group.command('delete <DEST> <ID...>'))
-    .description('delete backups; with --data the store gives the log free that it kept for them')
-    .option('--cascade', 'those that hang on them, too')
+    .description('delete backups; with --data, also release the WAL that the store kept for them')
+    .option('--cascade', 'also delete the incremental backups that depend on them')
     .option('--dry-run', DRY_RUN)
     .action(async (dest: string, ids: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<DeleteFlags & { cascade?: boolean }>();
@@ -260,7 +261,7 @@ function addDelete(group: Command, context: CliContext): void {
       await print(flags, gone);
     });
   addTargetOptions(group.command('prune <DEST>'))
-    .description('delete old chains: a full backup and those that hang on it')
+    .description('delete old chains: a full backup with its incremental ones')
     .requiredOption('--keep <N>', 'chains to keep, or an age: 3, 30d, 12h', parseKeep)
     .option('--dry-run', DRY_RUN)
     .action(async (dest: string, _: unknown, command: Command) => {
@@ -288,14 +289,14 @@ function addRestore(program: Command, context: CliContext): void {
   addTargetOptions(
     addParallel(addBandwidth(program.command('restore <DEST> [DIR]')), 'files copied'),
   )
-    .description('bring the state of any moment that backups cover into a folder or store')
-    .option('--as-of <TIME>', 'a TSO or a time; default: the newest there is', parseAsOf)
+    .description('restore backups, as of any point in time, into a new or existing store')
+    .option('--as-of <TIME>', 'a TSO or a time; default: the newest state', parseAsOf)
     .option('--id <ID>', 'the backup whose chain is used')
     .option('--tables <TABLE,...>', 'only these tables')
-    .option('--rename <OLD=NEW...>', 'other names for tables')
-    .option('--overwrite', 'tables of the same name in DIR make room')
-    .option('--restamp', 'give cells the write number of the restore')
-    .option('--without-transactions', 'leave out what was prepared and not decided')
+    .option('--rename <OLD=NEW...>', 'rename tables')
+    .option('--overwrite', 'replace tables of the same name')
+    .option('--restamp', 'give the cells new TSOs')
+    .option('--without-transactions', 'leave out prepared transactions')
     .option('--dry-run', 'verify the backups, print what would be restored, and change nothing')
     .addHelpText('after', RESTORE_HELP)
     .action(async (dest: string, dir: string | undefined, _: unknown, command: Command) => {

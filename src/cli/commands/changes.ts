@@ -44,20 +44,20 @@ export function addChangesCommand(program: Command, context: CliContext): void {
   const command = program
     .command('changes')
     .description(
-      'print the commits of the log as lines of JSON, each whole, in the order of their TSOs',
+      'print the change feed as JSON lines, in TSO order',
     )
     .option(
       '--from <TSO|TIME>',
-      'from this moment on; default: the oldest that the log holds',
+      'start, inclusive; default: the oldest commit in the WAL',
       bound,
     )
-    .option('--to <TSO|TIME>', 'up to this moment, exclusive', bound)
-    .option('--table <NAMES>', 'these tables alone, separated by commas')
-    .option('--follow', 'go on with what is committed later, until Ctrl-C')
-    .addOption(new Option('--format <F>', 'of a line').choices(FEED_FORMATS).default('cell'))
-    .addOption(new Option('--mode <M>', 'which changes').choices(FEED_MODES).default('DETAIL'))
+    .option('--to <TSO|TIME>', 'end, exclusive', bound)
+    .option('--table <NAMES>', 'only these tables, separated by commas')
+    .option('--follow', 'keep printing new commits until Ctrl-C')
+    .addOption(new Option('--format <F>', 'output format').choices(FEED_FORMATS).default('cell'))
+    .addOption(new Option('--mode <M>', 'which changes to report').choices(FEED_MODES).default('DETAIL'))
     .addOption(
-      new Option('--encoding <E>', 'of rows and values')
+      new Option('--encoding <E>', 'encoding of row keys and values')
         .choices(['base64', 'utf8'])
         .default('utf8'),
     );
@@ -71,7 +71,7 @@ export function addChangesCommand(program: Command, context: CliContext): void {
 
 async function changes(flags: ChangesFlags, context: CliContext): Promise<void> {
   if (flags.mode === 'MIN_DELTA' && flags.follow === true) {
-    throw new UsageError('MIN_DELTA is of a window: it cannot follow');
+    throw new UsageError('cannot follow in mode MIN_DELTA: it needs a range with an end');
   }
   const printer = context.printer(flags);
   const stop = new AbortController();

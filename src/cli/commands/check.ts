@@ -40,14 +40,14 @@ export function addCheckCommand(program: Command, context: CliContext): void {
     .description('verify manifest, regions, store files, log, oracle and transactions')
     .option('--repair', 'salvage what is readable; nothing is deleted')
     .option('--dry-run', 'with --repair: print what it would do and lose, and change nothing')
-    .option('--tso-floor <TSO>', 'with --repair: stamps start above this one', parseInteger)
+    .option('--tso-floor <TSO>', 'with --repair: new TSOs start above this one', parseInteger)
     .addHelpText('after', HELP)
     .action(async (_: unknown, self: Command) => {
       const flags = self.optsWithGlobals<CheckFlags>();
       const isRepair = flags.repair === true;
       if (flags.tsoFloor !== undefined && !isRepair)
-        throw new UsageError('--tso-floor goes with --repair');
-      if (flags.dryRun === true && !isRepair) throw new UsageError('--dry-run goes with --repair');
+        throw new UsageError('--tso-floor needs --repair');
+      if (flags.dryRun === true && !isRepair) throw new UsageError('--dry-run needs --repair');
       if (flags.server !== undefined && isRepair) {
         throw new UsageError('--repair works on a folder: stop the server and give --data');
       }
@@ -161,7 +161,7 @@ async function checkOpened(
   });
   try {
     if (!(store instanceof StoreConnection))
-      throw new UsageError('this needs a store of this program');
+      throw new UsageError('this command needs a local store');
     printLines(context, printer, await engineLines(store.server, store.transactions));
   } finally {
     await store.close();

@@ -33,7 +33,7 @@ export function addConfigCommands(program: Command, context: CliContext): void {
   addTargetOptions(
     config
       .command('list')
-      .description('name, value, type, unit, default, whether changeable while open'),
+      .description('list the settings with their values and defaults'),
   ).action(async (_: unknown, self: Command) => {
     await list(self.optsWithGlobals<ConfigFlags>(), context);
   });
@@ -42,8 +42,8 @@ export function addConfigCommands(program: Command, context: CliContext): void {
       .command('set')
       .argument('<NAME>')
       .argument('<VALUE>')
-      .description('on a folder for all later openings; on a running server at once')
-      .option('--keep', 'on a server: for later openings, too'),
+      .description('change a setting: stored in a folder, or live on a running server')
+      .option('--keep', 'on a server: also store it for later starts'),
   ).action(async (name: string, value: string, _: unknown, self: Command) => {
     await set(name, value, self.optsWithGlobals<ConfigFlags>(), context);
   });

@@ -62,14 +62,14 @@ function writeOptionsOf(flags: WriteFlags): MutationOptions {
 
 /** `--durability`, as every writing command takes it. */
 export function durabilityOption(): Option {
-  return new Option('--durability <D>', "instead of the table's").choices(DURABILITIES);
+  return new Option('--durability <D>', "overrides the table's durability").choices(DURABILITIES);
 }
 
 function addPut(program: Command, context: CliContext): void {
   targetCommand(program, 'put <TABLE> <ROW> <COLUMN> <VALUE> [MORE...]')
     .description('write cells of one row; MORE are further columns and values')
     .option('--ts <MS>', "timestamp of the cells, by default the server's", parseInteger)
-    .option('--ttl <MS>', 'milliseconds that the cells live', (text: string) => parseCount(text, 1))
+    .option('--ttl <MS>', 'time to live of the cells', (text: string) => parseCount(text, 1))
     .addOption(durabilityOption())
     .addHelpText('after', BYTES_HELP)
     .action(
@@ -220,7 +220,7 @@ function addScan(program: Command, context: CliContext): void {
       addScanOptions(program.command('scan <TABLE>').description('print rows in order')),
     ),
   )
-    .option('--batch <N>', 'cells at most that are fetched of a row at once', (text: string) =>
+    .option('--batch <N>', 'maximum cells fetched from a row at a time', (text: string) =>
       parseCount(text, 1),
     )
     .addHelpText('after', BYTES_HELP)
@@ -258,7 +258,7 @@ function addDelete(program: Command, context: CliContext): void {
       'only cells up to this timestamp (with --one-version: of it)',
       parseInteger,
     )
-    .option('--one-version', 'of columns the newest version, or that at --ts, instead of all')
+    .option('--one-version', 'delete only the newest version of each column, or the one at --ts')
     .addOption(durabilityOption())
     .addHelpText('after', BYTES_HELP)
     .action(async (table: string, row: string, columns: string[], _: unknown, command: Command) => {

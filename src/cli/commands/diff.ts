@@ -18,7 +18,7 @@ import type { WorkProgress } from '../work_progress.ts';
 const DIFF_HELP = `
   cellar diff people --from 2026-05-01T12:00:00Z --to now --data DIR    what changed in a table
   cellar diff DIR_A DIR_B                                              two data folders, or folders of backups
-Lines begin with + for cells that came, - for those that went, ~ for those that have another value. Exit status: 0 there is
+Lines begin with + for added cells, - for removed ones and ~ for changed ones. Exit status: 0 there is
 no difference, 1 there is one.`;
 
 interface DiffFlags extends TargetOptions {
@@ -33,12 +33,12 @@ interface DiffFlags extends TargetOptions {
 /** Adds the command to the program. */
 export function addDiffCommand(program: Command, context: CliContext): void {
   addTargetOptions(program.command('diff <TABLE_OR_A> [B]'))
-    .description('list the cells that differ between two moments of a table, or two stores')
-    .option('--from <TIME>', 'the earlier moment: a TSO or a time', parseAsOf)
-    .option('--to <TIME>', 'the later moment; default now', parseAsOf)
-    .option('--raw', 'of two moments: delete markers and hidden cells too')
-    .option('--visible', 'of two stores: only what reads show, no markers and hidden cells')
-    .option('--versions <N>', 'versions a column at most; default all', parseVersions)
+    .description('list the cells that differ between two points in time, or between two stores')
+    .option('--from <TIME>', 'the earlier TSO or time', parseAsOf)
+    .option('--to <TIME>', 'the later TSO or time; default: now', parseAsOf)
+    .option('--raw', 'with --from: include delete markers and hidden cells')
+    .option('--visible', 'for two stores: compare only visible cells')
+    .option('--versions <N>', 'maximum versions of each column; default all', parseVersions)
     .addHelpText('after', DIFF_HELP)
     .action(async (first: string, second: string | undefined, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<DiffFlags>();
@@ -81,7 +81,7 @@ async function diffFolders(
   context: CliContext,
 ): Promise<void> {
   if (flags.from !== undefined || flags.to !== undefined) {
-    throw new UsageError('--from and --to are for the moments of one table');
+    throw new UsageError('--from and --to apply to one table, not to two stores');
   }
   const { env } = context.io;
   const progress = workProgress(context, 'comparing');

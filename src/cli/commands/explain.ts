@@ -66,7 +66,7 @@ function targetOf(
   if (row === undefined) return { scan: scanOptionsOf(flags) };
   const ofScans = ['start', 'stop', 'prefix', 'reversed', 'limit', 'raw', 'columns'] as const;
   const wrong = ofScans.find((name) => flags[name] !== undefined);
-  if (wrong !== undefined) throw new UsageError(`--${wrong} is of scans: leave the row out`);
+  if (wrong !== undefined) throw new UsageError(`--${wrong} applies to scans: leave the row out`);
   return { get: fromStringBinary(row), options: readOptionsOf(flags, columns) };
 }
 

@@ -19,17 +19,17 @@ import type { Printer } from '../output.ts';
 import { runOrAsk } from '../task.ts';
 
 const EXPORT_HELP = `
-All tables are exported as of one moment: that of the start, or --as-of. sequencefile is what HBase's Export writes and
+All tables are exported as of one TSO: that of the start, or --as-of. sequencefile is what HBase's Export writes and
 its Import reads (one folder a table, OUT/<namespace>/<table>); hfile is a folder for a bulk load; jsonl and csv
 hold a cell a line. OUT/_cellar.json has counts and checksums: cellar verify OUT checks them.
-On Apache HBase the moment is a timestamp: --end-time, by default the start of the export.
+On Apache HBase the limit is a timestamp: --end-time, by default the start of the export.
   cellar export people orders /backup/monday
   cellar export people /tmp/people --format jsonl --versions ALL --raw`;
 
 const IMPORT_HELP = `
 Reads what cellar export or HBase's Export wrote. A folder that names no tables (HBase's) needs one: --table.
 DIR may also be a table's folder of HBase, or the target of ExportSnapshot.
-An import that was stopped goes on where it was when it is run again; with an hbase+… URL it starts over.
+An interrupted import resumes when it is run again; with an hbase+… URL it starts from the beginning.
   cellar import /backup/monday --create
   cellar import /tmp/from-hbase --table people --rename-family old=new`;
 
@@ -54,27 +54,27 @@ interface ExportFlags extends TargetOptions {
 
 /** A 64-bit number that may be negative, as recipes for HBase use it. */
 function parseTime(text: string): bigint {
-  if (!/^[+-]?\d{1,19}$/.test(text)) throw new UsageError(`'${text}' is no time in milliseconds`);
+  if (!/^[+-]?\d{1,19}$/.test(text)) throw new UsageError(`'${text}' is not a time in milliseconds`);
   return BigInt(text);
 }
 
 /** Bytes a second: a number, with k, M or G. */
 export function parseBandwidth(text: string): number {
   const match = /^(\d+(?:\.\d+)?)\s*([kKmMgG]?)(?:i?[bB])?(?:\/s)?$/.exec(text);
-  if (match === null) throw new UsageError(`'${text}' is no bandwidth such as 20M`);
+  if (match === null) throw new UsageError(`'${text}' is not a bandwidth such as 20M`);
   const unit = { '': 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3 }[match[2]!.toLowerCase()]!;
   return Number(match[1]) * unit;
 }
 
 /** Adds --bandwidth, as every command that copies takes it. */
 export function addBandwidth(command: Command): Command {
-  return command.option('--bandwidth <RATE>', 'bytes a second at most, e.g. 20M', parseBandwidth);
+  return command.option('--bandwidth <RATE>', 'maximum bytes a second, such as 20M', parseBandwidth);
 }
 
 /** Adds `--parallel`; `what` is done side by side. */
 export function addParallel(command: Command, what: string): Command {
   const parse = (text: string): number => parseCount(text, 1);
-  return command.option('--parallel <N>', `${what} side by side`, parse, 2);
+  return command.option('--parallel <N>', `${what} at a time`, parse, 2);
 }
 
 /** `a=b` words as an object. */
@@ -94,14 +94,14 @@ export function addExportCommands(program: Command, context: CliContext): void {
     addParallel(addBandwidth(program.command('export <TABLES_AND_OUT...>')), 'regions written'),
   )
     .usage('[options] <TABLE...> <OUT>')
-    .description('write tables, as of one moment, into a folder')
+    .description('export tables into a folder, all as of one TSO')
     .option('--all', 'all tables: only OUT is named')
     .addOption(
-      new Option('--format <F>', 'of the files').choices(EXPORT_FORMATS).default('sequencefile'),
+      new Option('--format <F>', 'file format').choices(EXPORT_FORMATS).default('sequencefile'),
     )
     .option(
       '--versions <N>',
-      'versions a column at most, or ALL; default 1, with --raw ALL',
+      'maximum versions of each column, or ALL; default 1, with --raw ALL',
       parseVersions,
     )
     .option(
@@ -114,7 +114,7 @@ export function addExportCommands(program: Command, context: CliContext): void {
       "only cells before this timestamp, at most the export's start",
       parseTime,
     )
-    .option('--raw', 'delete markers and hidden cells too')
+    .option('--raw', 'include delete markers and hidden cells')
     .option('--skip-damaged', 'leave out, and list, the rows that damaged files make unreadable')
     .option('--columns <COLUMN,...>', 'families or columns, fam or fam:qual')
     .option('--prefix <BYTES>', 'rows that begin with these bytes')
@@ -124,7 +124,7 @@ export function addExportCommands(program: Command, context: CliContext): void {
     .option('--as-of <TIME>', 'as of a TSO or a time', parseAsOf)
     .option(
       '--compress <C>',
-      'none, gz, snappy, lz4, zstd; of SequenceFiles deflate, too; of text none, gz',
+      'none or gz; except for text also snappy, lz4, zstd; for SequenceFiles also deflate',
     )
     .addHelpText('after', EXPORT_HELP)
     .action(async (words: string[], _: unknown, command: Command) => {
@@ -235,13 +235,13 @@ function addImport(program: Command, context: CliContext): void {
       'tables, or parts for an hbase+… URL, written',
     ),
   )
-    .description('bring an export back into tables')
-    .option('--table <TABLE>', 'of a folder with one table: the table to write')
-    .option('--tables <TABLE,...>', 'only these of the export')
-    .option('--rename <OLD=NEW...>', 'other names for tables')
-    .option('--rename-family <OLD=NEW...>', 'other names for families')
+    .description('import an export of Cellar or HBase')
+    .option('--table <TABLE>', 'target table, for an export of one table')
+    .option('--tables <TABLE,...>', 'only these tables of the export')
+    .option('--rename <OLD=NEW...>', 'rename tables')
+    .option('--rename-family <OLD=NEW...>', 'rename families')
     .option('--filter <TEXT>', "rows and cells to take, in HBase's filter language")
-    .option('--create', 'make tables that are not there as the export describes them')
+    .option('--create', 'create missing tables from the export\'s schemas')
     .option('--batch <N>', 'cells written at once', (text: string) => parseCount(text, 1))
     .option('--skip-verify', 'do not check all checksums first')
     .addHelpText('after', IMPORT_HELP)

@@ -27,7 +27,7 @@ export function addFilesCommands(program: Command, context: CliContext): void {
 
 function addFlush(program: Command, context: CliContext): void {
   targetCommand(program, 'flush [TABLE]')
-    .description('bring what is in memory and log into store files, of one table or all')
+    .description('write the memstores of one table, or all, to store files')
     .action(async (table: string | undefined, _: unknown, command: Command) => {
       await withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {
         await store.admin.flush(table);
@@ -39,8 +39,8 @@ function addFlush(program: Command, context: CliContext): void {
 
 function addCompact(program: Command, context: CliContext): void {
   targetCommand(program, 'compact <TABLE>')
-    .description('merge store files that the rules choose')
-    .option('--major', 'all of each store into one, without what nobody may see any more')
+    .description('run a compaction')
+    .option('--major', 'merge all files of each family, and remove deleted and expired cells')
     .action(async (table: string, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<TargetOptions & { major?: boolean }>();
       const major = flags.major === true;
@@ -62,7 +62,7 @@ function addCompact(program: Command, context: CliContext): void {
 
 function addBulkLoad(program: Command, context: CliContext): void {
   targetCommand(program, 'bulkload <TABLE> <DIR>')
-    .description("load HFiles of HBase's tools or ours")
+    .description("add HFiles to a table in one commit")
     .option('--move', 'move the files instead of copying them')
     .addHelpText('after', BULKLOAD_HELP)
     .action(async (table: string, dir: string, _: unknown, command: Command) => {
@@ -96,7 +96,7 @@ interface DumpFlags extends GlobalOptions {
 function addHFile(program: Command, context: CliContext): void {
   program
     .command('hfile')
-    .description('look into HFiles')
+    .description('inspect HFiles')
     .command('dump <FILE>')
     .description('print trailer, file info and Bloom filters of an HFile')
     .option('--cells', 'its cells too')

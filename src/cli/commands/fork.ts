@@ -16,7 +16,7 @@ import { guarded, workProgress } from '../work_progress.ts';
 const FORK_HELP = `
 One folder alone is NEWDIR: the store is then that of --data or --server.
 Store files are linked where the file system can, so a fork takes no longer and hardly more space for a large store than for
-a small one. Each is a store of its own from then on. It has the tables as they are now, and no past.`;
+a small one. Each is a store of its own from then on. It has the current tables and no history.`;
 
 const AT_HELP = `
 DIR is a data folder, a folder of backups, or one backup of it. COMMAND is any command that reads (of a folder that a server
@@ -24,7 +24,7 @@ has open: get, scan, count, export, diff, explain, list, describe, exists or sta
   cellar at data --as-of 2026-05-01T12:00:00Z scan people --limit 10
   cellar at /backups get people alice
   cellar at /backups --as-of 470819243442110465 export --all /tmp/then
-Of a folder of backups any moment that they cover; of a data folder any within its retention.`;
+--as-of may be any time that the backups cover, or that the data folder's history retains.`;
 
 /** Commands that take --as-of themselves. */
 const WITH_AS_OF: ReadonlySet<string> = new Set(['get', 'scan', 'count', 'export']);
@@ -47,7 +47,7 @@ export function addForkCommands(program: Command, context: CliContext, run: Runn
     .usage('[options] [DIR] <NEWDIR>')
     .description('make a writable copy of the store, in a time that does not depend on its size')
     .option('--tables <TABLE,...>', 'only these tables')
-    .option('--without-transactions', 'leave out what was prepared and not decided')
+    .option('--without-transactions', 'leave out prepared transactions')
     .addHelpText('after', FORK_HELP)
     .action(async (first: string, second: string | undefined, _: unknown, command: Command) => {
       const given = command.optsWithGlobals<ForkFlags>();
@@ -69,9 +69,9 @@ export function addForkCommands(program: Command, context: CliContext, run: Runn
     });
   program
     .command('at <DIR> [COMMAND...]')
-    .description('run a command that reads on a data folder or backup, which is not changed')
-    .option('--as-of <TIME>', 'the moment: a TSO or a time', parseAsOf)
-    .option('--id <ID>', 'of a folder of backups: whose chain')
+    .description('run a read-only command on a backup or data folder in place')
+    .option('--as-of <TIME>', 'a TSO or a time', parseAsOf)
+    .option('--id <ID>', 'the backup whose chain is read')
     .allowUnknownOption()
     .addHelpText('after', AT_HELP)
     .action(async (dir: string, _words: string[], _: unknown, command: Command) => {
@@ -96,7 +96,7 @@ async function at(
     store !== 'served' && store.server.layout.dir !== dir && (await isRestored(context, dir));
   const argv = [...words, '--data', dir, ...(json === true ? ['--json'] : [])];
   if (asOf !== undefined && !isBackup) {
-    if (!WITH_AS_OF.has(name)) throw new UsageError(`${name} does not read as of a moment`);
+    if (!WITH_AS_OF.has(name)) throw new UsageError(`${name} does not take --as-of`);
     argv.push('--as-of', asOf instanceof Date ? asOf.toISOString() : String(asOf));
   }
   // The commands close what they open: here it is ours.

@@ -7,7 +7,7 @@ import type { CliContext } from '../context.ts';
 
 export function addResetCommands(program: Command, context: CliContext): void {
   serverCommand(program, 'fixture <NAME>')
-    .description('name what a running server holds now, so that "reset" can return to it')
+    .description('name a running server\'s current content, for "reset"')
     .action((fixture: string, _: unknown, command: Command) =>
       ask(context, command, { verb: 'fixture', fixture, done: `Kept fixture ${fixture}` }),
     );

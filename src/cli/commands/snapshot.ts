@@ -16,10 +16,10 @@ const CLONE_HELP = `
 export function addSnapshotCommands(program: Command, context: CliContext): void {
   const snapshot = program
     .command('snapshot')
-    .description('name the content of tables, and make tables of it');
+    .description('take, clone, restore and delete table snapshots');
   const add = (words: string): Command => addTargetOptions(snapshot.command(words));
   add('create <NAME> <TABLE...>')
-    .description('name the content of these tables, all at one moment')
+    .description('take a snapshot of these tables, all as of one TSO')
     .action((name: string, tables: string[], _: unknown, command: Command) =>
       run(context, command, { create: name, tables }, (printer) =>
         printer.either(
@@ -36,14 +36,14 @@ export function addSnapshotCommands(program: Command, context: CliContext): void
       }),
     );
   add('delete <NAME>')
-    .description('forget a snapshot; files that nothing else needs are removed')
+    .description('delete a snapshot and the files that only it needs')
     .action((name: string, _: unknown, command: Command) =>
       run(context, command, { delete: name }, (printer) =>
         printer.either({ deleted: true, snapshot: name }, `Deleted snapshot ${name}`),
       ),
     );
   add('clone <NAME> <TABLE...>')
-    .description('make a new table of a snapshot')
+    .description('create a table from a snapshot')
     .addHelpText('after', CLONE_HELP)
     .action((name: string, targets: string[], _: unknown, command: Command) =>
       run(context, command, { clone: name, to: cloneTarget(targets) }, (printer) =>
@@ -54,7 +54,7 @@ export function addSnapshotCommands(program: Command, context: CliContext): void
       ),
     );
   add('restore <NAME>')
-    .description('give the tables of a snapshot, which must be disabled, the content they had')
+    .description('restore a snapshot into its tables, which must be disabled')
     .action((name: string, _: unknown, command: Command) =>
       run(context, command, { restore: name }, (printer) =>
         printer.either({ restored: true, snapshot: name }, `Restored snapshot ${name}`),

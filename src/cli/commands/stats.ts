@@ -11,7 +11,7 @@ import type { TargetOptions } from '../target.ts';
 /** Adds the command to the program. */
 export function addStatsCommand(program: Command, context: CliContext): void {
   targetCommand(program, 'stats')
-    .description('print figures of the store, of its files or regions')
+    .description('print statistics of the store, its files or its regions')
     .option('--files', 'each store and history file: size, level, rows, timestamps, commits, flags')
     .option('--regions', 'each region: borders, files, references, history, memory, load')
     .action(async (_: unknown, command: Command) => {

@@ -65,7 +65,7 @@ function addCreate(program: Command, context: CliContext): void {
 function addList(program: Command, context: CliContext): void {
   targetCommand(program, 'list [PATTERN]')
     .description('list tables; PATTERN is a regular expression over the whole name')
-    .option('--namespace <NAME>', 'only of this namespace')
+    .option('--namespace <NAME>', 'only tables of this namespace')
     .action(async (pattern: string | undefined, _: unknown, command: Command) => {
       const options = command.optsWithGlobals<TargetOptions & { namespace?: string }>();
       await withStore(context, options, async (store, printer) => {

@@ -17,12 +17,12 @@ interface TsoFlags extends TargetOptions {
 export function addTsoCommand(program: Command, context: CliContext): void {
   const command = program
     .command('tso')
-    .description('show the timestamp oracle; reading it uses no stamp')
-    .option('--allocate <N>', 'take N stamps for use outside (1 … 10000)', (text) =>
+    .description('show the timestamp oracle\'s state, or allocate or decode TSOs')
+    .option('--allocate <N>', 'allocate N TSOs for use outside the store (1 … 10000)', (text) =>
       parseCount(text, 1),
     )
     .option('--local', "the server's own state, not its master's")
-    .option('--of <TSO>', 'explain this stamp', parseInteger);
+    .option('--of <TSO>', 'decode this TSO', parseInteger);
   addTargetOptions(command).action(async (_: unknown, self: Command) => {
     await tso(self.optsWithGlobals<TsoFlags>(), context);
   });

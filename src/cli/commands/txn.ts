@@ -26,7 +26,7 @@ interface TxnFlags extends TargetOptions {
 export function addTxnCommands(program: Command, context: CliContext): void {
   const txn = program.command('txn').description('two-phase transactions: list, show, decide');
   const add = (command: Command, run: (name: string, flags: TxnFlags) => Promise<void>): void => {
-    addTargetOptions(command.option('--namespace <NS>', 'of the label'));
+    addTargetOptions(command.option('--namespace <NS>', 'namespace of the label'));
     command.action(async (...given: unknown[]) => {
       const self = given.at(-1) as Command;
       const name = typeof given[0] === 'string' ? given[0] : '';
@@ -36,27 +36,27 @@ export function addTxnCommands(program: Command, context: CliContext): void {
   add(
     txn
       .command('list')
-      .description('by id; without --state those that are decided, too')
+      .description('list transactions by id, including decided ones')
       .option('--state <STATE>', PHASES.join(', '), parsePhase)
-      .option('--prefix <TEXT>', 'of the label')
+      .option('--prefix <TEXT>', 'only labels that start with this')
       .option('--after <ID>', 'ids above this one', parseInteger)
-      .option('--limit <N>', 'at most; default 100', (text: string) => parseCount(text, 1)),
+      .option('--limit <N>', 'maximum number; default 100', (text: string) => parseCount(text, 1)),
     (_, flags) => list(flags, context),
   );
   add(
-    txn.command('show').argument('<LABEL|ID>').description('one transaction as it stands'),
+    txn.command('show').argument('<LABEL|ID>').description('show one transaction'),
     (name, flags) => show(name, flags, context),
   );
   add(
-    txn.command('commit').argument('<LABEL|ID>').description('commit one that is prepared'),
+    txn.command('commit').argument('<LABEL|ID>').description('commit a prepared transaction'),
     (name, flags) => decide('commit', name, flags, context),
   );
   add(
     txn
       .command('rollback')
       .argument('<LABEL|ID>')
-      .description('abort one that is not committed')
-      .option('--tombstone', 'where there is none: let nobody begin one of this label'),
+      .description('abort an open or prepared transaction')
+      .option('--tombstone', 'if the label is unknown, refuse a later begin with it'),
     (name, flags) => decide('rollback', name, flags, context),
   );
 }

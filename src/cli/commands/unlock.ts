@@ -20,7 +20,7 @@ export function addUnlockCommand(program: Command, context: CliContext): void {
       const dir = given ?? context.dataFolder(flags);
       const { fs } = context.io.env;
       if ((await fs.stat(dir))?.isDirectory !== true) {
-        throw new FileNotFoundException(`cannot unlock ${dir}: it is no folder`, dir);
+        throw new FileNotFoundException(`cannot unlock ${dir}: it is not a folder`, dir);
       }
       const wasLocked = (await fs.stat(`${dir}/LOCK`)) !== null;
       await (await fs.lockFolder(dir, { address: null, displacesRemote: true })).release();

@@ -46,7 +46,7 @@ export function printFaults(report: VerifyReport, dir: string, printer: Printer)
   for (const { path, what } of faults) printer.line(`${path}: ${what}`);
   printer.line(
     faults.length === 0
-      ? `${dir} is whole: ${files} file(s), ${bytes} bytes, ${cells} cell(s)`
+      ? `${dir} is intact: ${files} file(s), ${bytes} bytes, ${cells} cell(s)`
       : `${dir} is damaged: ${faults.length} of ${files} file(s)`,
   );
 }

@@ -36,7 +36,7 @@ interface RangeFlags extends GlobalOptions {
 export function addWalCommands(program: Command, context: CliContext): void {
   const group = program
     .command('wal')
-    .description('look into the write-ahead log, keep it, replay it');
+    .description('inspect, archive and replay the write-ahead log');
   addDump(group, context);
   addVerify(group, context);
   addArchive(group, context);
@@ -77,7 +77,7 @@ interface DumpFlags extends RangeFlags {
 function addDump(group: Command, context: CliContext): void {
   rangeOptions(group.command('dump').description('print the records of the log, one a line'))
     .option('--cells', 'the cells of each record too')
-    .option('--limit <N>', 'records at most', (text: string) => parseCount(text))
+    .option('--limit <N>', 'maximum number of records', (text: string) => parseCount(text))
     .action(async (_: unknown, command: Command) => {
       await dump(command.optsWithGlobals<DumpFlags>(), context);
     });
@@ -130,7 +130,7 @@ function addVerify(group: Command, context: CliContext): void {
       for (const verdict of verdicts) printVerdict(verdict, printer);
       const faults = verdicts.filter(({ fault }) => fault !== null).length;
       if (faults > 0) context.exitStatus = EXIT_FAILED;
-      if (!printer.json) printer.line(faults === 0 ? 'The log is whole' : `${faults} fault(s)`);
+      if (!printer.json) printer.line(faults === 0 ? 'The log is intact' : `${faults} fault(s)`);
       await printer.flush();
     });
 }
@@ -151,7 +151,7 @@ interface ArchiveFlags extends TargetOptions {
 
 function addArchive(group: Command, context: CliContext): void {
   addTargetOptions(group.command('archive'))
-    .description('who needs the log, and what of it is archived')
+    .description('show what of the WAL is archived, and for what')
     .option('--on', 'keep the log from now on')
     .option('--off', 'keep it no longer than backups and feeds need it')
     .addHelpText('after', ARCHIVE_HELP)
@@ -175,7 +175,7 @@ function printArchive({ live, archived, needs }: LogKeeping, printer: Printer): 
       `live      ${live.segments} segment(s), ${live.bytes} bytes`,
       `archived  ${archived.segments} segment(s), ${archived.bytes} bytes`,
       ...needs.map(({ tso, owner }) => `needed    above ${tso} by ${owner}`),
-      ...(needs.length === 0 ? ['needed    by nobody: segments are used again'] : []),
+      ...(needs.length === 0 ? ['needed    by nothing: segments are recycled'] : []),
     ],
   );
 }
@@ -195,7 +195,7 @@ function addReplay(group: Command, context: CliContext): void {
     ),
   )
     .option('--tables <TABLE,...>', 'only these tables of the log')
-    .option('--rename <OLD=NEW...>', 'other names for tables')
+    .option('--rename <OLD=NEW...>', 'rename tables')
     .option('--hfiles <OUT>', 'into a folder for a bulk load instead of tables')
     .addHelpText('after', REPLAY_HELP)
     .action(async (src: string, _: unknown, command: Command) => {

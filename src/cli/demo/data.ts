@@ -62,7 +62,7 @@ export function parseQuakes(text: string): DemoSet {
   const set = record(JSON.parse(text), 'the set');
   const metadata = record(set['metadata'], 'metadata');
   const features = set['features'];
-  if (!Array.isArray(features)) throw new TypeError('features is no array');
+  if (!Array.isArray(features)) throw new TypeError('features is not an array');
   return {
     quakes: features.map((feature: unknown, index) => parseQuake(feature, index)),
     title: textOf(metadata, 'title', 'metadata'),
@@ -167,13 +167,13 @@ function areaCells(quake: Quake, row: string): CellInput[] {
 }
 
 function record(value: unknown, where: string): Record<string, unknown> {
-  if (typeof value !== 'object' || value === null) throw new TypeError(`${where} is no object`);
+  if (typeof value !== 'object' || value === null) throw new TypeError(`${where} is not an object`);
   return value as Record<string, unknown>;
 }
 
 function textOf(holder: Record<string, unknown>, name: string, where: string): string {
   const value = holder[name];
-  if (typeof value !== 'string') throw new TypeError(`${name} of ${where} is no text`);
+  if (typeof value !== 'string') throw new TypeError(`${name} of ${where} is not text`);
   return value;
 }
 
@@ -182,6 +182,6 @@ function numberOf(holder: Record<string, unknown>, name: string, where: string):
 }
 
 function asNumber(value: unknown, name: string, where: string): number {
-  if (typeof value !== 'number') throw new TypeError(`${name} of ${where} is no number`);
+  if (typeof value !== 'number') throw new TypeError(`${name} of ${where} is not a number`);
   return value;
 }

@@ -72,7 +72,7 @@ function roleOf(word: string): FieldRole {
     case 'HBASE_ATTRIBUTES_KEY':
     case 'HBASE_CELL_VISIBILITY':
       throw new IllegalArgumentException(
-        `${word} is not supported: cells here carry no such thing`,
+        `${word} is not supported: Cellar's cells do not have it`,
       );
     default:
       break;

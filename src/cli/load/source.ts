@@ -110,6 +110,6 @@ async function* gunzipped(
     for await (const chunk of gunzip) yield chunk as Uint8Array;
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new IoException(`${name} is no whole gzip file: ${reason}`, name, { cause: error });
+    throw new IoException(`${name} is not a complete gzip file: ${reason}`, name, { cause: error });
   }
 }

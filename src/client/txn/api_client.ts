@@ -1,4 +1,6 @@
-/** Calls of a server's HTTP API: JSON both ways, refusals as the exceptions they were. */
+/**
+ * A client of a server's HTTP API. Error responses are thrown as the server's exception classes.
+ */
 import type { ConnectionOptions } from 'node:tls';
 import type { Env } from '../../io/index.ts';
 import { StoreException } from '../../io/index.ts';
@@ -28,13 +30,13 @@ export interface ApiClientOptions {
   readonly env: Pick<Env, 'timers'>;
 }
 
-/** No answer came, or none that can be understood: what was asked for may have been done or not. */
+/** No valid response arrived, so the outcome of the request is unknown. */
 export class NoAnswerException extends StoreException {
   readonly code: string = 'NoAnswerException';
   readonly retryable: boolean = true;
 }
 
-/** The server refused a call that is no transaction's; `status` is HTTP's. */
+/** The server refused a request outside the transaction API. `status` is the HTTP status. */
 export class ApiException extends StoreException {
   readonly code: string;
   readonly retryable: boolean;
@@ -129,7 +131,7 @@ export class ApiClient {
       status = response.status;
       text = await response.text();
     } catch (error) {
-      const why = stop.signal.aborted ? `no answer within ${timeoutMs} ms` : reasonOf(error);
+      const why = stop.signal.aborted ? `no response within ${timeoutMs} ms` : reasonOf(error);
       throw new NoAnswerException(`${this.url}${path}: ${why}`, { cause: error });
     } finally {
       timer.cancel();
@@ -188,9 +190,9 @@ function jsonOf(text: string, where: string): ApiJson {
     const value: unknown = JSON.parse(text);
     if (typeof value === 'object' && value !== null) return value as ApiJson;
   } catch (error) {
-    throw new NoAnswerException(`${where}: the answer is no JSON`, { cause: error });
+    throw new NoAnswerException(`${where}: the response is not JSON`, { cause: error });
   }
-  throw new NoAnswerException(`${where}: the answer is no JSON object`);
+  throw new NoAnswerException(`${where}: the response is not a JSON object`);
 }
 
 /** A parameter as it stands in a URL. */

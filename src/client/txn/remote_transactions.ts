@@ -1,4 +1,4 @@
-/** The verbs of two-phase transactions on a server, over its HTTP API. */
+/** Two-phase transactions on a server, over its HTTP API. */
 import { toBytes } from '../../cell/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { Timestamp } from '../../model/index.ts';
@@ -34,8 +34,8 @@ export class RemoteTransactions implements Transactions {
   }
 
   /**
-   * Asks the server who it is. With `serverId` it must be that one: throws WRONG_SERVER. Decisions `byHand` leave an audit line in the
-   * server's log.
+   * Connects and reads the server's id. Throws WRONG_SERVER if it differs from `serverId`. With
+   * `byHand`, the server logs each decision.
    */
   static async connect(
     client: ApiClient,

@@ -196,7 +196,7 @@ class Inspector {
     const { nowHigh, nowLow } = this.#input;
     const isOfPast = high < nowHigh || (high === nowHigh && low < nowLow);
     if (this.#isAfterLatest && !isLatest && !isOfPast) {
-      return 'has a timestamp of the future, behind a cell of its column that asks for the latest';
+      return 'has a future timestamp after a LATEST_TIMESTAMP cell of the same column';
     }
     return null;
   }

@@ -179,7 +179,7 @@ export class BulkLoad {
   async #sources(fs: FileSystem, table: TableState, dir: string): Promise<ForeignFile[]> {
     const stat = await fs.stat(dir);
     if (stat?.isDirectory !== true) {
-      throw new FileNotFoundException(`Bulk load dir ${dir} is no folder`, dir);
+      throw new FileNotFoundException(`Bulk load dir ${dir} is not a folder`, dir);
     }
     const sources: ForeignFile[] = [];
     const families = table.families.map(({ settings }) => settings.name);
@@ -188,7 +188,7 @@ export class BulkLoad {
       const folder = `${dir}/${entry}`;
       if ((await fs.stat(folder))?.isDirectory !== true) {
         throw new IllegalArgumentException(
-          `${folder} is no family folder: files to load are in ${dir}/<family>/`,
+          `${folder} is not a family folder: files to load are in ${dir}/<family>/`,
         );
       }
       table.familyIndex(family);

@@ -272,7 +272,7 @@ export function checkSplitRow(region: Region, row: Uint8Array): void {
 /** The refusal of a change whose region was replaced while it waited. */
 export function changedMeanwhile(table: TableState, region: Region): DoNotRetryIOException {
   return new DoNotRetryIOException(
-    `Region ${region.encodedName} of table ${table.name} was changed meanwhile, or the table disabled`,
+    `Region ${region.encodedName} of table ${table.name} was modified concurrently, or the table was disabled`,
   );
 }
 

@@ -98,7 +98,7 @@ export class History {
     if (this.#isStopped || this.#pass !== null) return;
     void this.run().catch((error: unknown) => {
       this.failures++;
-      this.#parts.logger.error({ err: error }, 'a pass over the history failed');
+      this.#parts.logger.error({ err: error }, 'history cleanup failed');
     });
   }
 

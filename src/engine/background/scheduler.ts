@@ -202,7 +202,7 @@ export class Background {
     this.history.consider(region);
     this.onNewFiles?.(table, region);
     void this.releaseLog().catch((error: unknown) =>
-      this.#parts.logger.warn({ err: error }, 'log segments could not be given free'),
+      this.#parts.logger.warn({ err: error }, 'failed to recycle WAL segments'),
     );
   }
 

@@ -23,7 +23,7 @@ export async function prepareFolder(env: Env, dir: string, mustExist: boolean): 
   const foreign = await findCollision(fs, dir);
   if (foreign !== null) {
     throw new IoException(
-      `cannot create a store in ${dir}: ${foreign} is not Cellar's and lies where a store keeps its files; choose an empty folder`,
+      `cannot create a store in ${dir}: ${foreign} is not Cellar's and is where a store keeps its files; choose an empty folder`,
       dir,
     );
   }

@@ -392,7 +392,7 @@ export class Reads {
     this.clock.followedMs();
     const cursor = this.#oracle.cursor();
     if (asOf > cursor) {
-      throw new SnapshotInFuture(`${asOf} is above every stamp given so far (${cursor})`);
+      throw new SnapshotInFuture(`${asOf} is above every TSO allocated so far (${cursor})`);
     }
   }
 

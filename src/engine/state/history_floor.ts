@@ -104,7 +104,7 @@ export class HistoryFloor {
     const pin = this.#pins.promisedFrom(table.createdTso);
     if (pin === null) return;
     throw new DoNotRetryIOException(
-      `Table ${table.name} stays as it is: its past would be lost, and ${pin.owner} pins it at TSO ${tsoText(pin.tso)}`,
+      `Table ${table.name} stays as it is: its history would be lost, and ${pin.owner} pins it at TSO ${tsoText(pin.tso)}`,
       cause === undefined ? {} : { cause },
     );
   }

@@ -161,7 +161,7 @@ export class Pins {
 
   /** Throws IllegalArgumentException, SnapshotExistsException: pins and snapshots of tables share their names. */
   checkFree(name: string): void {
-    if (name === '') throw new IllegalArgumentException('the name of a snapshot is not empty');
+    if (name === '') throw new IllegalArgumentException('the name of a snapshot must not be empty');
     const record = this.#manifest.get('snapshot', name);
     if (record === undefined) return;
     if (record.kind === 'pin' && !isLivePin(record, this.#clock.nowMs())) return;

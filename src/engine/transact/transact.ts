@@ -149,7 +149,7 @@ async function run<T, W>(
     if (attempt > 2) await server.env.timers.sleep(wait);
   }
   throw new TransactionConflictException(
-    `${plan.what} was overtaken by other writers ${plan.attemptsMax} times`,
+    `${plan.what} conflicted with other commits ${plan.attemptsMax} times`,
   );
 }
 

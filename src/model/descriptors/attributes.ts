@@ -1,6 +1,6 @@
 /**
  * The attributes of families and tables that HBase knows: name, default, how a given value becomes the stored text and
- * how HBase's shell shows it (protocol/admin.md section 9; HBase: ColumnFamilyDescriptorBuilder, TableDescriptorBuilder,
+ * how HBase's shell shows it (HBase: ColumnFamilyDescriptorBuilder, TableDescriptorBuilder,
  * PrettyPrinter).
  */
 import { IllegalArgumentException } from '../errors.ts';

@@ -1,6 +1,6 @@
 /**
- * Tables and families as HBase describes them. Attributes keep HBase's names and text values
- * (protocol/admin.md), whatever their meaning here, so that a descriptor comes back as it was given.
+ * Table and family descriptors. Attributes keep HBase's names and text values, so that a descriptor
+ * is returned as it was given.
  */
 
 export interface FamilySchema {

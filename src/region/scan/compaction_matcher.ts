@@ -1,8 +1,7 @@
 /**
  * Decides, cell by cell in key order over all rows of a store, what a flush or compaction writes to its file and what it
  * drops (for the history file). HBase: MinorCompactionScanQueryMatcher (flush too), MajorCompactionScanQueryMatcher,
- * IncludeAllCompactionQueryMatcher (NEW_VERSION_BEHAVIOR: only a major compaction drops anything);
- * protocol/semantics.md section 6.
+ * IncludeAllCompactionQueryMatcher (NEW_VERSION_BEHAVIOR: only a major compaction drops anything).
  *
  * Where HBase seeks to the next column this matcher says DROP for each cell on the way, so that every cell dropped is seen.
  */

@@ -1,6 +1,6 @@
 /**
  * Reads the newest visible cell of a column: the old value that increment, append and checkAndMutate go by. A deleted or
- * expired cell counts as absent (protocol/semantics.md sections 8 and 9).
+ * expired cell counts as absent.
  */
 import { END, READY, WAIT } from '../../cell/index.ts';
 import type { CellView, SourceState } from '../../cell/index.ts';

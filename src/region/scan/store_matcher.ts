@@ -1,6 +1,6 @@
 /**
  * Decides, cell by cell in key order, what a read of one store returns. HBase: UserScanQueryMatcher with its variants
- * (normal, NEW_VERSION_BEHAVIOR, raw) and column trackers; protocol/semantics.md sections 4, 5 and 7.
+ * (normal, NEW_VERSION_BEHAVIOR, raw) and column trackers.
  *
  * The order of checks for a cell that the read point lets through: expired by family or cell TTL · marker (remembered) ·
  * hidden by a marker · time range · wanted column · VERSIONS and MIN_VERSIONS · filter · versions asked for.

@@ -36,7 +36,7 @@ export function addAdvertiseRoutes(
       });
     }
     if (!caller.isAdmin) {
-      const message = `${caller.name} is no administrator`;
+      const message = `${caller.name} is not an administrator`;
       return reply.code(403).send({ error: 'FORBIDDEN', message });
     }
     const { address } = (request.body ?? {}) as { address?: unknown };

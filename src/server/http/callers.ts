@@ -28,6 +28,6 @@ export class Callers {
     }
     if (!('isAdmin' in caller)) throw caller;
     if (caller.isAdmin || !needsAdmin) return caller;
-    throw new HttpRefusal(403, 'FORBIDDEN', `${caller.name} is no administrator`);
+    throw new HttpRefusal(403, 'FORBIDDEN', `${caller.name} is not an administrator`);
   }
 }

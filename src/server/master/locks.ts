@@ -1,5 +1,5 @@
 /**
- * LockService: locks that clients hold on namespaces, tables and regions (protocol/messages/LockService.md). A lock is asked for
+ * LockService: locks that clients hold on namespaces, tables and regions. A lock is asked for
  * once and then kept alive by its heartbeats, which also tell when it is got; who is silent for LOCK_TIMEOUT_MS loses it. They
  * hold up other locks only: nothing that the server does itself takes one.
  */

@@ -1,5 +1,5 @@
 /**
- * Procedures (protocol/admin.md section 2). The work is done at once; what takes longer than a client should wait for one
+ * Procedures. The work is done at once; what takes longer than a client should wait for one
  * answer goes on under its number, and the client polls. A failure that comes before the first answer is that answer. A
  * request that is repeated (same nonce) gets the number of the first, unless that was answered with a failure that asks for a repeat.
  */

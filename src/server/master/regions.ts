@@ -1,5 +1,5 @@
 /**
- * MasterService on regions (protocol/admin.md section 5). There is one server, so that moves and assignments find every
+ * MasterService on regions. There is one server, so that moves and assignments find every
  * region where it is.
  */
 import { encodedRegionName } from '../../manifest/index.ts';

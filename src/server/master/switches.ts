@@ -1,5 +1,5 @@
 /**
- * MasterService's switches and what a cluster does by itself (protocol/admin.md section 6). One server has nothing to
+ * MasterService's switches and what a cluster does by itself. One server has nothing to
  * balance; split, merge and normalizer are the engine's own, the others keep what they were set to.
  */
 import { parseTableName } from '../../model/index.ts';

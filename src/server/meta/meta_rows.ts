@@ -1,5 +1,5 @@
 /**
- * What stands in hbase:meta for the tables of a store (protocol/bootstrap.md section 5):
+ * What stands in hbase:meta for the tables of a store:
  *
  *     row <table>            table:state            TableState
  *     row <region name>      info:regioninfo        "PBUF" RegionInfo

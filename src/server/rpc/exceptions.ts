@@ -1,6 +1,6 @@
 /**
  * Errors as HBase's clients are to see them. A client makes the exception anew from its class name and goes by the class
- * when it decides whether to try again (protocol/rpc.md section 4, exceptions.md): so what a user did wrong must arrive as a
+ * when it decides whether to try again: so what a user did wrong must arrive as a
  * DoNotRetryIOException or one of its subclasses, and what may succeed later as any other.
  */
 import { StoreException, shortenMessage } from '../../io/index.ts';

@@ -1,5 +1,5 @@
 /**
- * The znodes that HBase's clients and tools read (protocol/bootstrap.md section 3). Data of a node: byte 0xff, int32 length of
+ * The znodes that HBase's clients and tools read. Data of a node: byte 0xff, int32 length of
  * an id, the id, "PBUF", a message; without the head for namespaces.
  *
  *     /hbase/hbaseid               ClusterId { 1 cluster_id }

@@ -1,6 +1,6 @@
 /**
  * Folds what a transaction has loaded into what it will commit. By (seq, line): of equal keys the later wins, and a put
- * after a marker that covers it survives, the marker then standing one millisecond before it (transactions.md section 3).
+ * after a marker that covers it survives, the marker then standing one millisecond before it.
  * Among explicit timestamps HBase's own rule holds.
  */
 import {

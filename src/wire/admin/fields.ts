@@ -83,7 +83,7 @@ export class Fields {
   big(number: number): bigint | null {
     const value = this.#values.get(number)?.at(-1);
     if (value === undefined) return null;
-    if (typeof value !== 'bigint') throw malformed(`field ${number} is no number`);
+    if (typeof value !== 'bigint') throw malformed(`field ${number} is not a number`);
     return value;
   }
 
@@ -108,7 +108,7 @@ export class Fields {
 
 function bytesOf(number: number, value: bigint | Uint8Array | undefined): Uint8Array | null {
   if (value === undefined) return null;
-  if (typeof value === 'bigint') throw malformed(`field ${number} is no bytes`);
+  if (typeof value === 'bigint') throw malformed(`field ${number} is not bytes`);
   return value;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The messages that many others contain (protocol/messages/HBase.md), each with its fields:
+ * The messages that many others contain, each with its fields:
  *
  *     TableName             1 namespace, 2 qualifier (bytes)
  *     ServerName            1 host_name, 2 port, 3 start_code

@@ -133,7 +133,7 @@ describe('the language of the shell', () => {
     { text: 'def f', want: /Ruby's 'def' is not supported/ },
     { text: "x {'a'}", want: /'a' where KEY => value is expected/ },
     { text: 'x "\\xZZ"', want: /invalid escape \\x at character 4/ },
-    { text: 'x "\\u{FFFFFF}"', want: /is no character/ },
+    { text: 'x "\\u{FFFFFF}"', want: /is not a character/ },
     { text: 'x @', want: /'@' is not understood at character 3/ },
     { text: "x 'a', ;", want: /';|the end of the line/ },
   ])('refuses $text', ({ text, want }) => {

@@ -352,7 +352,7 @@ export async function backups(walk) {
   await step(
     'backup delete of what others hang on is refused',
     ['backup', 'delete', dest, full.id],
-    ({ err }) => need(err.includes('hang(s) on backup'), err),
+    ({ err }) => need(err.includes('depend(s) on backup'), err),
     { status: 1 },
   );
   await step('backup delete', ['backup', 'delete', dest, made.at(-1).id], async ({ out }) => {

@@ -89,7 +89,7 @@ export async function exports(walk) {
     ['export', 'a', late, '--end-time', Date.now() + 3_600_000, '--format', 'jsonl'],
     async () => {
       const { manifest, found } = await cellsOfExport(late);
-      noteOf(manifest, "is after the export's moment");
+      noteOf(manifest, "is after the export's start");
       const at = BigInt(manifest.tso);
       sameCells(
         found.get('a'),

@@ -16,7 +16,7 @@ export async function log(walk, dest) {
     need(/needed {4}above \d+ by wal archive/.test(out), out),
   );
   await step('wal verify', ['wal', 'verify'], ({ out }) =>
-    need(out.endsWith('The log is whole\n'), out),
+    need(out.endsWith('The log is intact\n'), out),
   );
   // The log reaches back to the first backup that is left.
   const first = model.commits.map(({ tso }) => tso).filter((tso) => tso > BigInt(walk.logFrom));

@@ -217,7 +217,7 @@ export async function past(walk, dest) {
   await step(
     'at the store put is refused',
     ['at', walk.dir, 'put', 'a', 'x', 'f:n', '1'],
-    ({ err }) => need(/read only|cannot be looked at/.test(err), err),
+    ({ err }) => need(/read only|read it through/.test(err), err),
     { status: 1, isOfStore: false },
   );
 

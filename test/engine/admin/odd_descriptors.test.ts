@@ -36,7 +36,7 @@ test.each([
   const raw = { METADATA: { [name]: 'many' } };
   const families = [{ name: 'f', ...(ofFamily ? raw : {}) }];
   const spec = { name: 't', families, configuration: UNCHECKED, ...(ofFamily ? {} : raw) };
-  expect(() => parseTable(spec)).toThrow(new RegExp(`^${name} of .* is no number: 'many'`));
+  expect(() => parseTable(spec)).toThrow(new RegExp(`^${name} of .* is not a number: 'many'`));
 });
 
 test.each([{ a: '\ud800' }, { '\ud800': 'a' }])(

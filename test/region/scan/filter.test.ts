@@ -1,4 +1,4 @@
-/** Where filters stand in the life of a row: protocol/semantics.md section 5, filters.md section 1. */
+/** Where filters stand in the life of a row. */
 import { describe, expect, test } from 'vitest';
 import type { CellView, SeekKey } from '../../../src/cell/index.ts';
 import {

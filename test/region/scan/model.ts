@@ -1,5 +1,5 @@
 /**
- * What a read must answer, said as plainly as possible: lists per column and HBase's rules from protocol/semantics.md,
+ * What a read must answer, said as plainly as possible: lists per column and HBase's rules,
  * sections 4, 5 and 7. It shares nothing with the matcher.
  */
 import type {

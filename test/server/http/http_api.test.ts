@@ -362,7 +362,7 @@ test('the oldest prepared transaction is in status, metrics and stats', async ()
   );
 });
 
-test('every metric of the specification is exported', async () => {
+test('every documented metric is exported', async () => {
   const api = await startApi();
   const { connection } = api;
   await connection.transactions.begin({ label: 'a' });

@@ -11,7 +11,7 @@ test.each([0, 1, 2, 3, 10_000_000])('a value of %i bytes is taken', (size) => {
 });
 
 test.each(['Y', 'YQ', 'YQ=', 'Y===', '====', 'YQ==YQ==', 'Y Q='])('%s is refused', (value) => {
-  expect(() => parse(value)).toThrow('is no base64');
+  expect(() => parse(value)).toThrow('is not base64');
 });
 
 const SAVED = '{"row":"é","put":{"f:q":"1"}}\n{"row":"b","delete":true}\n';

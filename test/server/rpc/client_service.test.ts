@@ -1,4 +1,4 @@
-/** ClientService at the level of frames: what each call answers, and what it refuses as HBase does (protocol/client-service.md). */
+/** ClientService at the level of frames: what each call answers, and what it refuses as HBase does. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';

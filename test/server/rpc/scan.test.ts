@@ -1,4 +1,4 @@
-/** The paging protocol of scans (protocol/client-service.md section 5). */
+/** The paging protocol of scans. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';

@@ -1,4 +1,4 @@
-/** Public reports about clients and the wire, by their number in docs/cases.md: those that no other test is about. */
+/** Public reports about clients and the wire: those that no other test is about. */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';

@@ -136,7 +136,7 @@ class Lexer {
     if (unicode !== null) {
       const points = (unicode.match(/[\da-fA-F]+/g) ?? []).map((one) => Number.parseInt(one, 16));
       if (points.some((point) => point > 0x10ffff || (point >= 0xd800 && point <= 0xdfff))) {
-        throw new ShellSyntaxError(`\\${unicode} is no character`, at);
+        throw new ShellSyntaxError(`\\${unicode} is not a character`, at);
       }
       return String.fromCodePoint(...points);
     }

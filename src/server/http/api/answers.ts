@@ -1,4 +1,4 @@
-/** What the HTTP API answers: shapes and statuses (transactions.md section 4). */
+/** What the HTTP API answers: shapes and statuses. */
 import { DiskFullException, StoreException, toError } from '../../../io/index.ts';
 import {
   NamespaceNotFoundException,

@@ -45,7 +45,7 @@ export async function forward(
   { path, body }: { readonly path: string; readonly body?: Parameters },
 ): Promise<TextAnswer> {
   const stop = new AbortController();
-  const late = new Error(`no answer within ${TIMEOUT_MS} ms`);
+  const late = new Error(`no response within ${TIMEOUT_MS} ms`);
   const timer = timers.after(TIMEOUT_MS, () => stop.abort(late));
   const onDeposed = (): void => stop.abort(new Error('it is no longer the master; try again'));
   master.deposed?.addEventListener('abort', onDeposed);
@@ -64,7 +64,7 @@ export async function forward(
     // fetch says only "fetch failed", and why in the cause.
     const { message } = toError(toError(error).cause ?? error);
     const status = stop.signal.reason === late ? 504 : 502;
-    const text = `${master.url} could not be asked: ${message}`;
+    const text = `${master.url} could not be reached: ${message}`;
     throw new HttpRefusal(status, 'FORWARD_FAILED', text, true);
   } finally {
     timer.cancel();

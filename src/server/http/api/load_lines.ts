@@ -78,7 +78,7 @@ function requireUtf8(body: Uint8Array, linesBefore: number): void {
   for (let at = 0, line = linesBefore + 1; ; line++) {
     const end = body.indexOf(0x0a, at);
     if (end < 0 || !isUtf8(body.subarray(at, end))) {
-      const message = `line ${line}: it is no UTF-8; send such bytes as base64`;
+      const message = `line ${line}: it is not UTF-8; send such bytes as base64`;
       throw new TransactionException('BAD_LINE', message, { line, column: 1 });
     }
     at = end + 1;
@@ -121,7 +121,7 @@ function parseLine(text: string, line: number, encoding: LineEncoding): LoadOper
     if (encoding === 'utf8') return Buffer.from(given, 'utf8');
     if (given.length % 4 !== 0 || !BASE64.test(given))
       return bad(
-        `${what} is no base64; for text, add encoding=utf8 to the query`,
+        `${what} is not base64; for text, add encoding=utf8 to the query`,
         placeOf(text, given),
       );
     return Buffer.from(given, 'base64');

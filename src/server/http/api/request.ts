@@ -36,7 +36,7 @@ export async function jsonBody(request: FastifyRequest, bytesMax: number): Promi
   try {
     value = JSON.parse(text);
   } catch (error) {
-    throw badRequest(`the body is no JSON: ${error instanceof Error ? error.message : ''}`);
+    throw badRequest(`the body is not JSON: ${error instanceof Error ? error.message : ''}`);
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw badRequest('the body is a JSON object');

@@ -159,7 +159,7 @@ async function getRow(parts: ApiParts, query: Parameters): Promise<Answer> {
   const result = await transactions.read(nameOf(query), table, (view) => view.get(row));
   const shown = (bytes: Uint8Array): string => {
     if (encoding === 'utf8' && !isUtf8(bytes))
-      throw badRequest('the row has bytes that are no UTF-8: ask for base64');
+      throw badRequest('the row has bytes that are not UTF-8: ask for base64');
     return Buffer.from(bytes).toString(encoding);
   };
   const cells = (result?.cells ?? []).map(({ family, qualifier, ts, value }) => ({

@@ -1,6 +1,5 @@
 /**
- * AggregateService: figures over the cells of a scan in one region, with HBase's column interpreters
- * (protocol/client-service.md section 7).
+ * AggregateService: figures over the cells of a scan in one region, with HBase's column interpreters.
  *
  *     AggregateRequest   1 interpreter_class_name · 2 scan · 3 interpreter_specific_bytes
  *     AggregateResponse  1 first_part, repeated · 2 second_part

@@ -1,6 +1,6 @@
 /**
  * Bulk load as clients do it: a staging folder that the server names, files that the client has put somewhere the server can
- * read, and a call for each region (protocol/client-service.md section 6).
+ * read, and a call for each region.
  *
  *     PrepareBulkLoadRequest  1 table_name · 2 region   PrepareBulkLoadResponse  1 bulk_token
  *     BulkLoadHFileRequest    1 region · 2 family_path { 1 family · 2 path } · 3 assign_seq_num · 5 bulk_token · 6 copy_file
@@ -141,6 +141,6 @@ function localPath(path: string): string {
   if (!/^[a-z][a-z0-9+.-]*:\//.test(path)) return path;
   throw new RemoteException(
     'DoNotRetryIOException',
-    `${path} lies in a file system that is not read here`,
+    `${path} is on a file system that this server cannot read`,
   );
 }

@@ -1,5 +1,5 @@
 /**
- * Scans: one call opens, fetches, renews and closes (protocol/client-service.md section 5).
+ * Scans: one call opens, fetches, renews and closes.
  *
  * What a region gives goes as it lies in the batch's chunks into the answer's cell block. A call that finds everything in
  * memory is answered in the turn of the event loop in which it came; a long search gives way to others in between, and tells
