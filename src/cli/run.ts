@@ -113,7 +113,11 @@ export interface ProgramOutput {
 }
 
 /** Returns the program with all commands, or with only `serve`, which must start quickly. */
-export function programOf(context: CliContext, argv: readonly string[], output: ProgramOutput): Command {
+export function programOf(
+  context: CliContext,
+  argv: readonly string[],
+  output: ProgramOutput,
+): Command {
   const program = new Command('cellar')
     .description('an HBase you can embed: tables in a folder, from the command line')
     .version(VERSION)

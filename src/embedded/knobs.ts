@@ -42,10 +42,22 @@ const TSO_ROWS: Readonly<Record<keyof TsoKnobs, Row>> = {
   tso_max_update_retry_count: ['', true, 'attempts to save the oracle’s state'],
   tso_max_get_retry_count: ['', true, 'attempts to allocate when the counter is full'],
   tso_service_window_duration_ms: ['ms', true, 'how far ahead TSOs are reserved on the disk'],
-  tso_clock_backward_startup_threshold_ms: ['ms', true, 'writes are refused if the clock is this far behind'],
-  tso_clock_forward_threshold_second: ['s', true, 'a larger clock leap is ignored for 10 minutes; 0: off'],
+  tso_clock_backward_startup_threshold_ms: [
+    'ms',
+    true,
+    'writes are refused if the clock is this far behind',
+  ],
+  tso_clock_forward_threshold_second: [
+    's',
+    true,
+    'a larger clock leap is ignored for 10 minutes; 0: off',
+  ],
   tso_time_offset_debug_mode: ['ms', true, 'added to the clock; tests only'],
-  enable_tso_forward_when_counter_full: ['', true, 'move to the next millisecond when the counter is full'],
+  enable_tso_forward_when_counter_full: [
+    '',
+    true,
+    'move to the next millisecond when the counter is full',
+  ],
   change_visible_timeout_ms: ['ms', true, 'longest wait of a read as of a later TSO'],
 };
 
@@ -63,7 +75,11 @@ const TXN_ROWS: Readonly<Record<keyof TransactionKnobs, Row>> = {
   label_keep_max_second: ['s', true, 'how long the label of a decided transaction stays taken'],
   label_num_threshold: ['', true, 'maximum labels of decided transactions'],
   txn_spill_bytes: ['bytes', true, 'size above which a transaction is staged in files'],
-  txn_intent_wait_ms: ['ms', true, 'how long a write waits for a row of a prepared snapshot transaction'],
+  txn_intent_wait_ms: [
+    'ms',
+    true,
+    'how long a write waits for a row of a prepared snapshot transaction',
+  ],
 };
 
 /** Every setting, the oracle's first. */

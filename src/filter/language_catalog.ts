@@ -126,7 +126,8 @@ export function languageSection(): string {
 Together, on the command line:
 
 \`\`\`sh
-cellar scan quakes --filter "PrefixFilter('9q') AND (PageFilter(5) OR SKIP ValueFilter(!=, 'binary:'))"
+cellar create quakes event --data store
+cellar scan quakes --data store --filter "PrefixFilter('9q') AND (PageFilter(5) OR SKIP ValueFilter(!=, 'binary:'))"
 \`\`\`
 `;
 }

@@ -244,7 +244,10 @@ export class Decider {
       await stager.discard(txn, tso);
     } catch (error) {
       // It is ABORTED all the same; the next opening removes them.
-      server.logger.warn({ label: txn.facts.label, error }, 'failed to remove the files of an aborted transaction');
+      server.logger.warn(
+        { label: txn.facts.label, error },
+        'failed to remove the files of an aborted transaction',
+      );
     }
     this.#finished(txn);
   }

@@ -34,7 +34,10 @@ export class XaVerbs implements XaResource {
   start(xid: Xid, options: XaStartOptions = {}): Promise<TransactionAnswer> {
     return asXa(() => {
       if ('namespace' in options) {
-        throw new XaException('XAER_INVAL', 'an xid is unique in the whole store, so it takes no namespace');
+        throw new XaException(
+          'XAER_INVAL',
+          'an xid is unique in the whole store, so it takes no namespace',
+        );
       }
       return this.#manager.begin({ ...options, label: labelOfXid(xid) });
     });

@@ -424,8 +424,7 @@ class Recovery {
     const behind = chain.slice(this.#segments.length).reverse();
     const removed = [...transient, ...[...unlinked, ...behind].map((segment) => segment.path)];
     for (const path of removed) await fs.remove(path);
-    for (const { path } of behind)
-      this.#notes.push(`${path} is after the end of the log: removed`);
+    for (const { path } of behind) this.#notes.push(`${path} is after the end of the log: removed`);
     // Also for what stays: a process that was killed may have made a segment whose entry is not on the disk yet.
     if (removed.length > 0 || chain.length > 0) await fs.syncFolder(this.#dir);
   }

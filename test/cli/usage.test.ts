@@ -73,7 +73,10 @@ test.each([
   { argv: ['put', 't', 'r', 'f:a', 'v', '--durability', 'MAYBE'], want: /Allowed choices are/ },
   { argv: ['scan', 't', '--limit', 'x'], want: /UsageError: 'x' is not an integer from 0 up/ },
   { argv: ['scan', 't', '--ts', '1.5'], want: /UsageError: '1.5' is not an integer/ },
-  { argv: ['scan', 't', '--time-range', '5'], want: /UsageError: '5' is not a time range: MIN,MAX/ },
+  {
+    argv: ['scan', 't', '--time-range', '5'],
+    want: /UsageError: '5' is not a time range: MIN,MAX/,
+  },
   { argv: ['scan', 't', '--as-of', 'yesterday'], want: /UsageError: 'yesterday' is neither/ },
   { argv: ['create', 't', '{NAME'], want: /SyntaxError/ },
 ])('$argv', async ({ argv, want }) => {

@@ -29,7 +29,8 @@ function shellOf(code: string, blockIndex: number): string {
   const lines = code.replaceAll('\\\n', '').split('\n');
   const checked = lines.map((line, index) => {
     const [, command, wanted] = /^(.*?) +# => (.*)$/.exec(line) ?? [];
-    if (command !== undefined) return `{ ${command}; } >.output 2>&1; printed ${quoted(wanted!)}`;
+    if (command !== undefined)
+      return `{ ${command}; } >.output 2>&1 || { cat .output; false; }; printed ${quoted(wanted!)}`;
     const server = /^(.*) &(?: +#.*)?$/.exec(line)?.[1];
     if (server === undefined) return line;
     const needsPorts = /\bserve\b/.test(server) && !/ --port |tso serve/.test(server);
@@ -50,6 +51,7 @@ function planOf(blocks: readonly Block[]) {
   for (const [index, { language, code, file }] of blocks.entries()) {
     if (file !== undefined) files.set(file, code);
     if (language === 'sh') script += shellOf(code, index);
+    if (language === 'console') script += `${code.match(/(?<=^\$ ).*/gm)!.join('\n')}\n`;
     if (language !== 'js') continue;
     if (code.startsWith('import ')) {
       programs.push(`example-${index}.mjs`);

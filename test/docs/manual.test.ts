@@ -37,7 +37,7 @@ test('a script that is said to run an example exists', () => {
   expect(runners.filter((file) => !existsSync(path.join(ROOT, file)))).toEqual([]);
 });
 
-/** Files whose exported interfaces and classes are public, with the names of those that are not. */
+/** Files whose exported interfaces and classes are public. */
 const API_FILES = [
   'src/model/api.ts',
   'src/model/transactions.ts',
@@ -52,6 +52,9 @@ const API_FILES = [
   'src/testing/test_machine.ts',
 ];
 
+/** Parts of `Env` and of the folder lock, which only Cellar calls. */
+const INTERNAL = ['constructor', 'nowMs', 'monotonicMs', 'setAddress'];
+
 test.each(API_FILES)('every method of %s is on some page', (file) => {
   const manual = PAGES.map(textOf).join('\n');
   const types = textOf(file).match(/^export (?:interface|class) [^]*?^}/gm)!;
@@ -61,17 +64,15 @@ test.each(API_FILES)('every method of %s is on some page', (file) => {
     ),
   );
   expect(methods.length).toBeGreaterThan(0);
-  const isNamed = (name: string): boolean => new RegExp(`[.\`]${name}[(\`]`).test(manual);
-  expect(methods.filter((name) => name !== 'constructor' && !isNamed(name))).toEqual([]);
+  const isNamed = (name: string): boolean => new RegExp(`[.\`]${name}[(<\`]`).test(manual);
+  expect(methods.filter((name) => !INTERNAL.includes(name) && !isNamed(name))).toEqual([]);
 });
 
-test('every exported function is on some page', async () => {
+test('every exported function is on some page', () => {
   const manual = PAGES.map(textOf).join('\n').toLowerCase();
-  const deprecated = await import('../../src/deprecated.ts');
-  const names = Object.entries(await import('../../src/index.ts'))
-    .filter(([name, value]) => typeof value === 'function' && /^[a-z]/.test(name))
-    .map(([name]) => name)
-    .filter((name) => !(name in deprecated));
+  const names = textOf('src/index.ts')
+    .match(/^export \{[^}]*/gm)!
+    .flatMap((list) => list.match(/(?<=[{,]\s+)[a-z]\w*/g) ?? []);
   expect(names.length).toBeGreaterThan(40);
   // A builder such as prefixFilter is documented under its class, PrefixFilter.
   expect(names.filter((name) => !manual.includes(name.toLowerCase()))).toEqual([]);

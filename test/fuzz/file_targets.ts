@@ -108,7 +108,8 @@ function killedStoreFiles(): Promise<Map<string, Uint8Array>> {
 
 async function machineWithStore(): Promise<TestMachine> {
   const machine = new TestMachine({ now: NOW_MS + 60_000 });
-  for (const [path, bytes] of await killedStoreFiles()) await writeFile(machine.env.fs, path, bytes);
+  for (const [path, bytes] of await killedStoreFiles())
+    await writeFile(machine.env.fs, path, bytes);
   return machine;
 }
 

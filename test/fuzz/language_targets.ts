@@ -5,7 +5,12 @@ import { SHELL_COMMANDS } from '../../src/cli/shell/interpreter.ts';
 import { Evaluator, NameError, ShellSyntaxError, inspect } from '../../src/cli/shell/ruby/index.ts';
 import type { ShellValue } from '../../src/cli/shell/ruby/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
-import { describeFilter, filterFromJson, filterToJson, parseFilter } from '../../src/filter/index.ts';
+import {
+  describeFilter,
+  filterFromJson,
+  filterToJson,
+  parseFilter,
+} from '../../src/filter/index.ts';
 import { compileRegex } from '../../src/filter/regex/index.ts';
 import { TestMachine } from '../../src/testing/index.ts';
 import { ProtoReader, readFilter } from '../../src/wire/index.ts';
@@ -96,6 +101,13 @@ async function runScript(text: string, machine: TestMachine, store: StoreConnect
   inspect(await evaluator.run(evaluator.parse(text)));
 }
 
+/** The shell raises TypeError and RangeError as Ruby does. The messages of V8's own are bugs. */
+function isRubyError(error: unknown): boolean {
+  if (error instanceof ShellSyntaxError || error instanceof NameError) return true;
+  if (!(error instanceof TypeError || error instanceof RangeError)) return false;
+  return !/^Cannot |is not (a function|iterable)|call stack|^The .* argument/.test(error.message);
+}
+
 /** An input is a script. It runs on a simulated disk. */
 export const shell: FuzzTarget = {
   seeds: async () =>
@@ -114,7 +126,7 @@ export const shell: FuzzTarget = {
     try {
       await unlessRefused(() => runScript(input.toString(), machine, store));
     } catch (error) {
-      if (!(error instanceof ShellSyntaxError || error instanceof NameError)) throw error;
+      if (!isRubyError(error)) throw error;
     }
   },
   async close() {

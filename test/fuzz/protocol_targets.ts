@@ -49,7 +49,14 @@ async function startOnSimulatedDisk() {
   const logger = { ...SILENT, error: (fields: { err?: unknown }) => bugs.push(fields.err) };
   const place = new ServerPlace({ startCode: 1, clusterId: 'id', advertised: null });
   const limits = { ...RPC_LIMITS, closeTimeoutMs: 0 };
-  const served = await serve({ connection, engine: connection.service, env, place, logger, limits });
+  const served = await serve({
+    connection,
+    engine: connection.service,
+    env,
+    place,
+    logger,
+    limits,
+  });
   // Cellar's own extension stays out: its calls may open connections.
   const services = served.services.filter(({ name }) => name !== EXTENSION_SERVICE);
   const rpc = new RpcDoor({ services, env, limits, clusterId: 'id', logger });

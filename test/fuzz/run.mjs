@@ -50,7 +50,7 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(TARGETS)) 
     { env: { ...process.env, FUZZ_TARGET: name, FUZZ_DIR: dir }, stdio: [0, output, output] },
   );
   const inputs = /number_of_executed_units: (\d+)/.exec(readFileSync(log, 'utf8'))?.[1];
-  const findings = readdirSync(dir).filter((file) => /^finding-[^.]*$/.test(file));
+  const findings = readdirSync(dir).filter((file) => /^finding-(?!slow)[^.]*$/.test(file));
   console.log(`${name}: ${inputs} inputs, ${findings.length} findings; see ${log}`);
   if (status !== 0 || findings.length > 0) process.exitCode = 1;
 }

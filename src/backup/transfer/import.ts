@@ -169,9 +169,7 @@ function chooseTables(source: ImportSource, options: ImportOptions): Chosen[] {
     const target =
       rename.get(table.name ?? '') ?? rename.get('') ?? table.name ?? wanted?.[0] ?? null;
     if (target === null) {
-      throw new IllegalArgumentException(
-        `${table.dir} names no table: give one with --table`,
-      );
+      throw new IllegalArgumentException(`${table.dir} names no table: give one with --table`);
     }
     return { table, target: canonicalTableName(target) };
   });

@@ -43,19 +43,15 @@ export function addChangesCommand(program: Command, context: CliContext): void {
   };
   const command = program
     .command('changes')
-    .description(
-      'print the change feed as JSON lines, in TSO order',
-    )
-    .option(
-      '--from <TSO|TIME>',
-      'start, inclusive; default: the oldest commit in the WAL',
-      bound,
-    )
+    .description('print the change feed as JSON lines, in TSO order')
+    .option('--from <TSO|TIME>', 'start, inclusive; default: the oldest commit in the WAL', bound)
     .option('--to <TSO|TIME>', 'end, exclusive', bound)
     .option('--table <NAMES>', 'only these tables, separated by commas')
     .option('--follow', 'keep printing new commits until Ctrl-C')
     .addOption(new Option('--format <F>', 'output format').choices(FEED_FORMATS).default('cell'))
-    .addOption(new Option('--mode <M>', 'which changes to report').choices(FEED_MODES).default('DETAIL'))
+    .addOption(
+      new Option('--mode <M>', 'which changes to report').choices(FEED_MODES).default('DETAIL'),
+    )
     .addOption(
       new Option('--encoding <E>', 'encoding of row keys and values')
         .choices(['base64', 'utf8'])

@@ -31,9 +31,7 @@ export function addConfigCommands(program: Command, context: CliContext): void {
     .description('settings: memory, retention, compaction, timestamp oracle and transactions')
     .addHelpText('after', HELP);
   addTargetOptions(
-    config
-      .command('list')
-      .description('list the settings with their values and defaults'),
+    config.command('list').description('list the settings with their values and defaults'),
   ).action(async (_: unknown, self: Command) => {
     await list(self.optsWithGlobals<ConfigFlags>(), context);
   });

@@ -54,7 +54,8 @@ interface ExportFlags extends TargetOptions {
 
 /** A 64-bit number that may be negative, as recipes for HBase use it. */
 function parseTime(text: string): bigint {
-  if (!/^[+-]?\d{1,19}$/.test(text)) throw new UsageError(`'${text}' is not a time in milliseconds`);
+  if (!/^[+-]?\d{1,19}$/.test(text))
+    throw new UsageError(`'${text}' is not a time in milliseconds`);
   return BigInt(text);
 }
 
@@ -68,7 +69,11 @@ export function parseBandwidth(text: string): number {
 
 /** Adds --bandwidth, as every command that copies takes it. */
 export function addBandwidth(command: Command): Command {
-  return command.option('--bandwidth <RATE>', 'maximum bytes a second, such as 20M', parseBandwidth);
+  return command.option(
+    '--bandwidth <RATE>',
+    'maximum bytes a second, such as 20M',
+    parseBandwidth,
+  );
 }
 
 /** Adds `--parallel`; `what` is done side by side. */
@@ -241,7 +246,7 @@ function addImport(program: Command, context: CliContext): void {
     .option('--rename <OLD=NEW...>', 'rename tables')
     .option('--rename-family <OLD=NEW...>', 'rename families')
     .option('--filter <TEXT>', "rows and cells to take, in HBase's filter language")
-    .option('--create', 'create missing tables from the export\'s schemas')
+    .option('--create', "create missing tables from the export's schemas")
     .option('--batch <N>', 'cells written at once', (text: string) => parseCount(text, 1))
     .option('--skip-verify', 'do not check all checksums first')
     .addHelpText('after', IMPORT_HELP)

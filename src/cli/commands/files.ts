@@ -62,7 +62,7 @@ function addCompact(program: Command, context: CliContext): void {
 
 function addBulkLoad(program: Command, context: CliContext): void {
   targetCommand(program, 'bulkload <TABLE> <DIR>')
-    .description("add HFiles to a table in one commit")
+    .description('add HFiles to a table in one commit')
     .option('--move', 'move the files instead of copying them')
     .addHelpText('after', BULKLOAD_HELP)
     .action(async (table: string, dir: string, _: unknown, command: Command) => {

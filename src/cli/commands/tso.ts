@@ -17,7 +17,7 @@ interface TsoFlags extends TargetOptions {
 export function addTsoCommand(program: Command, context: CliContext): void {
   const command = program
     .command('tso')
-    .description('show the timestamp oracle\'s state, or allocate or decode TSOs')
+    .description("show the timestamp oracle's state, or allocate or decode TSOs")
     .option('--allocate <N>', 'allocate N TSOs for use outside the store (1 … 10000)', (text) =>
       parseCount(text, 1),
     )

@@ -71,9 +71,7 @@ function roleOf(word: string): FieldRole {
       return { kind: 'ttl' };
     case 'HBASE_ATTRIBUTES_KEY':
     case 'HBASE_CELL_VISIBILITY':
-      throw new IllegalArgumentException(
-        `${word} is not supported: Cellar's cells do not have it`,
-      );
+      throw new IllegalArgumentException(`${word} is not supported: Cellar's cells do not have it`);
     default:
       break;
   }

@@ -234,7 +234,10 @@ export class SchemaChanges {
     } catch (error) {
       this.#deps.past.floors.checkNotPinned(table, error);
       const fields = { err: error, table: table.name };
-      this.#deps.logger.warn(fields, 'failed to flush a table before its drop: it keeps no history');
+      this.#deps.logger.warn(
+        fields,
+        'failed to flush a table before its drop: it keeps no history',
+      );
       return false;
     }
   }

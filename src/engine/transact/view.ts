@@ -389,7 +389,7 @@ function named<T>(names: readonly string[] | null, values: T[]): Record<string, 
 function checkReadable(spec: ReadSpec): void {
   if (spec.asOf !== null || spec.readUncommitted) {
     throw new IllegalArgumentException(
-      'reads of a transaction take no asOf or isolation: they read at the transaction\'s read point',
+      "reads of a transaction take no asOf or isolation: they read at the transaction's read point",
     );
   }
 }

@@ -64,7 +64,9 @@ function numberOf(schema: FamilySchema | TableSchema, name: string, isTable: boo
   const text = schema.attributes[name] ?? attribute?.default ?? '0';
   if (!/^[+-]?\d{1,19}$/.test(text)) {
     const owner = isTable ? 'table' : 'column family';
-    throw new DoNotRetryIOException(`${name} of ${owner} ${schema.name} is not a number: '${text}'`);
+    throw new DoNotRetryIOException(
+      `${name} of ${owner} ${schema.name} is not a number: '${text}'`,
+    );
   }
   return Number(text);
 }
