@@ -29,7 +29,7 @@ java_recipe() {
   . "$home/common.sh"
   build
   mvn -q -B dependency:copy -DoutputDirectory=. -Dmdep.stripVersion \
-    -Dartifact=org.junit.platform:junit-platform-console-standalone:1.10.2
+    -Dartifact=org.junit.platform:junit-platform-console-standalone:1.14.5
   block java 1 >Cellar.java
   local path="junit-platform-console-standalone.jar:$LIB/*:."
   javac -proc:none -cp "$path" -d . Cellar.java "$root/test/docs/OrdersTest.java"
