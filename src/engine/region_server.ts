@@ -1,11 +1,12 @@
 /** One open store: wires the engine's components together and shuts them down in order. */
 import type { Env, FolderLock, StoreException } from '../io/index.ts';
 import { putLogEnd } from '../manifest/index.ts';
-import type { DataLayout, Manifest } from '../manifest/index.ts';
+import type { DataLayout, Edit, Manifest } from '../manifest/index.ts';
 import { StoreClosedException } from '../model/index.ts';
 import type { FileDescription, RegionDescription, StoreStatus } from '../model/index.ts';
 import type { Oracle } from '../tso/index.ts';
 import type { LogWriter } from '../wal/index.ts';
+import { buildFlushedEdits } from './background/close_policy.ts';
 import { Background } from './background/scheduler.ts';
 import { BulkLoad } from './admin/bulk_load.ts';
 import type { Catalog } from './state/catalog.ts';
@@ -264,28 +265,34 @@ export class RegionServer implements TransactionHost, BackupHost {
     }
     await this.splitter.stop();
     await this.schema.settled();
+    const isFlushed = this.#mayWrite() && (await this.background.flushForClose());
     await this.background.stop();
     await this.installer.stop();
-    const mayWrite = this.fatal === null && this.#lock?.isLost?.() !== true;
+    const mayWrite = this.#mayWrite();
     this.queue.stop(new StoreClosedException('the store is closed'));
     try {
       if (mayWrite) {
         await this.log?.sync();
+        const flushedEdits = isFlushed ? buildFlushedEdits(this) : [];
         await this.oracle.close();
         await this.log?.close();
-        await this.#noteLogEnd();
+        await this.#noteLogEnd(flushedEdits);
       }
     } finally {
       await this.#closeFiles();
     }
   }
 
+  #mayWrite(): boolean {
+    return this.fatal === null && this.#lock?.isLost?.() !== true;
+  }
+
   /** The next open knows how far the log goes, so that not even a missing last segment passes for its end. */
-  async #noteLogEnd(): Promise<void> {
+  async #noteLogEnd(further: readonly Edit[]): Promise<void> {
     const end = this.log?.endPlace ?? null;
     if (end === null) return;
     try {
-      await this.manifest.commit([putLogEnd(end)]);
+      await this.manifest.commit([putLogEnd(end), ...further]);
     } catch (error) {
       // The log is whole without it.
       this.logger.warn({ err: error }, 'failed to record the end of the WAL in the manifest');

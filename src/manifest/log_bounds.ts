@@ -1,17 +1,21 @@
 /**
  * The settings with which the manifest vouches for the log.
  *
- *     setting     value
- *     log.start   number of the oldest segment that recovery needs
- *     log.end     `<segment>:<offset>` that the log has reached: at its last close or roll
+ *     setting       value
+ *     log.start     number of the oldest segment that recovery needs
+ *     log.end       `<segment>:<offset>` that the log has reached: at its last close or roll
+ *     log.flushed   `<segment>:<offset>:<first TSO>:<last TSO>`: the cells and nonces of all records
+ *                   before that position are in store files and in the manifest. The TSOs are those
+ *                   of the segment's records up to there. A reader may ignore it and replay them.
  */
 import { CorruptionException } from '../io/index.ts';
-import type { LogPlace } from '../wal/index.ts';
+import type { FlushedRecords, LogPlace } from '../wal/index.ts';
 import { type Edit, type ManifestReader, put, remove } from './state.ts';
 
 /** On disk. */
 export const LOG_START = 'log.start';
 const LOG_END = 'log.end';
+export const LOG_FLUSHED = 'log.flushed';
 
 /** The bounds in the form that log recovery takes; null where none is recorded. */
 export interface LogBounds {
@@ -28,12 +32,20 @@ export const putLogEnd = ({ segment, offset }: LogPlace): Edit =>
   put('setting', { name: LOG_END, value: `${segment}:${offset}` });
 
 /**
+ * Returns the edit that lets recovery skip these records. Commit it with a `putLogEnd` at or after
+ * their end, so that no recovery can cut the log before it.
+ */
+export const putLogFlushed = ({ segment, offset, firstTso, lastTso }: FlushedRecords): Edit =>
+  put('setting', { name: LOG_FLUSHED, value: [segment, offset, firstTso, lastTso].join(':') });
+
+/**
  * Returns the edits that accept a loss of log records. They also end the backup chains: an
  * incremental backup would leave out the lost commits, and the next backup must be a full one.
  */
 export function acceptLogLoss(manifest: ManifestReader): Edit[] {
   const backups = [...manifest.all('backup')].map(({ id }) => remove('backup', id));
-  return [remove('setting', LOG_START), remove('setting', LOG_END), ...backups];
+  const bounds = [LOG_START, LOG_END, LOG_FLUSHED].map((name) => remove('setting', name));
+  return [...bounds, ...backups];
 }
 
 /** Returns the recorded bounds. Throws CorruptionException for a malformed setting. */
@@ -41,15 +53,28 @@ export function logBoundsOf(manifest: ManifestReader): LogBounds {
   const start = numbersOf(manifest, LOG_START, /^(\d{1,10})$/);
   const end = numbersOf(manifest, LOG_END, /^(\d{1,10}):(\d{1,10})$/);
   return {
-    start: start === null ? null : start[0]!,
-    reached: end === null ? null : { segment: end[0]!, offset: end[1]! },
+    start: start === null ? null : Number(start[0]),
+    reached: end === null ? null : { segment: Number(end[0]), offset: Number(end[1]) },
   };
 }
 
-function numbersOf(manifest: ManifestReader, name: string, form: RegExp): number[] | null {
+/** Returns the records that recovery may skip, or null. Throws as `logBoundsOf` does. */
+export function flushedRecordsOf(manifest: ManifestReader): FlushedRecords | null {
+  const found = numbersOf(manifest, LOG_FLUSHED, /^(\d{1,10}):(\d{1,10}):(\d{1,19}):(\d{1,19})$/);
+  if (found === null) return null;
+  const [segment, offset, firstTso, lastTso] = found;
+  return {
+    segment: Number(segment),
+    offset: Number(offset),
+    firstTso: firstTso!,
+    lastTso: lastTso!,
+  };
+}
+
+function numbersOf(manifest: ManifestReader, name: string, form: RegExp): bigint[] | null {
   const value = manifest.get('setting', name)?.value;
   if (value === undefined) return null;
   const match = form.exec(value);
   if (match === null) throw new CorruptionException(`setting ${name} is '${value}'`, 'manifest', 0);
-  return match.slice(1).map(Number);
+  return match.slice(1).map(BigInt);
 }

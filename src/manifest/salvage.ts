@@ -12,7 +12,7 @@ import {
 } from './format.ts';
 import { createRecordFile, decodeEdits } from './journal.ts';
 import { DataLayout } from './layout.ts';
-import { LOG_START } from './log_bounds.ts';
+import { LOG_FLUSHED, LOG_START } from './log_bounds.ts';
 import { stateOfNewStore } from './manifest.ts';
 import { ManifestCopy, manifestCopyPath, readImage } from './manifest_copy.ts';
 import { Packer } from './pack.ts';
@@ -142,6 +142,8 @@ function applyRecords(
   if (sources.some(({ version }) => version !== null && !maintainsLogStart(version))) {
     state.apply(remove('setting', LOG_START));
   }
+  // A repair may lose the record of a flush, and the WAL then has to supply those cells.
+  state.apply(remove('setting', LOG_FLUSHED));
   return { endAt, hasGap };
 }
 

@@ -3,7 +3,7 @@
  * what was replayed. Nothing is believed because it can be read: what no `synced to` vouches for is written again and
  * synced, since after a failed sync the page cache may show what the disk does not have.
  */
-import { joinHalves } from '../cell/index.ts';
+import { highOf, joinHalves, lowOf } from '../cell/index.ts';
 import type { Env, FileHandle } from '../io/index.ts';
 import { CorruptionException } from '../io/index.ts';
 import {
@@ -42,6 +42,11 @@ export interface RecoverOptions {
   readonly reached?: LogPlace | null;
   /** The oldest segment that is needed: older ones may be gone, this one may not. Default: any. */
   readonly start?: number | null;
+  /**
+   * Records that the caller does not need, which must end at or before `reached`. They are neither
+   * read nor checked. Ignored with `salvage`, and unless their segment is the first. Default: none.
+   */
+  readonly flushed?: FlushedRecords | null;
   /** Reports what recovery would find and writes nothing. Default false. */
   readonly dryRun?: boolean;
   /** Paths of segments that count as absent. Default: none. */
@@ -53,6 +58,12 @@ export interface LogPlace {
   readonly segment: number;
   /** Bytes from the start of that segment. */
   readonly offset: number;
+}
+
+/** The records of a segment before `offset`, with the TSOs of the first and the last of them. */
+export interface FlushedRecords extends LogPlace {
+  readonly firstTso: bigint;
+  readonly lastTso: bigint;
 }
 
 /** Bytes `from` … `to` of a file that held records nobody can read; 0 … 0 if the whole file is missing. */
@@ -110,6 +121,7 @@ class Recovery {
   readonly #salvage: boolean;
   readonly #isDryRun: boolean;
   readonly #start: number | null;
+  readonly #flushed: FlushedRecords | null;
   readonly #onRecord: (record: LogRecord) => void;
   readonly #record: LogRecord = new LogRecord();
   readonly #notes: string[] = [];
@@ -144,6 +156,7 @@ class Recovery {
     this.#salvage = options.salvage ?? false;
     this.#isDryRun = options.dryRun ?? false;
     this.#start = options.start ?? null;
+    this.#flushed = this.#salvage ? null : (options.flushed ?? null);
     this.#onRecord = onRecord;
     this.#syncedSegment = options.reached?.segment ?? 0;
     this.#syncedOffset = options.reached?.offset ?? 0;
@@ -226,9 +239,10 @@ class Recovery {
 
   /** Gives the records of one segment to the caller. False if the log ends in it or before it. */
   async #replaySegment(segment: SurveyedSegment): Promise<boolean> {
-    const length = await this.#load(segment);
+    const flushed = this.#flushedIn(segment);
+    const length = await this.#load(segment, flushed?.offset);
     const seed = segmentSeed(segment.number);
-    let at = SEGMENT_HEADER_SIZE;
+    let at = flushed?.offset ?? SEGMENT_HEADER_SIZE;
     if (segment.header === null) {
       // Headers are on the disk before a file has a segment's name: no crash damages one.
       if (!this.#salvage) throw segment.fault!;
@@ -241,6 +255,7 @@ class Recovery {
     }
     const header = segment.header ?? { number: segment.number, generation: 0 };
     const info = newSegmentInfo(segment.path, header, segment.sizeBytes);
+    if (flushed !== null) this.#noteFlushed(info, flushed);
     this.#segments.push(info);
     this.#isLastHere = false;
     for (;;) {
@@ -258,6 +273,21 @@ class Recovery {
       if (next < 0) return true;
       at = next;
     }
+  }
+
+  /** Returns the records at the start of the segment that need no replay, or null. */
+  #flushedIn(segment: SurveyedSegment): FlushedRecords | null {
+    const flushed = this.#flushed;
+    if (segment !== this.#survey.chain[0] || segment.number !== flushed?.segment) return null;
+    // A file that is cut short is read whole, so that the error names the place of the cut.
+    return flushed.offset < segment.sizeBytes ? flushed : null;
+  }
+
+  #noteFlushed(info: SegmentInfo, { firstTso, lastTso }: FlushedRecords): void {
+    info.firstHigh = highOf(firstTso);
+    info.firstLow = lowOf(firstTso);
+    info.lastHigh = this.#lastHigh = highOf(lastTso);
+    info.lastLow = this.#lastLow = lowOf(lastTso);
   }
 
   /** Replays whole records from `at` on; gives where they stop. */
@@ -451,12 +481,13 @@ class Recovery {
     }
   }
 
-  async #load(segment: SurveyedSegment): Promise<number> {
+  /** Reads the segment from `from` on, to the same offsets of the buffer. Returns where it ends. */
+  async #load(segment: SurveyedSegment, from = 0): Promise<number> {
     const size = align8(segment.sizeBytes);
     if (this.#buf.length < size) this.#buf = new Uint8Array(size);
     const handle = await this.#env.fs.open(segment.path, 'read');
     try {
-      return await handle.read(this.#buf.subarray(0, segment.sizeBytes), 0);
+      return from + (await handle.read(this.#buf.subarray(from, segment.sizeBytes), from));
     } finally {
       await handle.close();
     }

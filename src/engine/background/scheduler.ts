@@ -10,6 +10,7 @@ import type { LogWriter } from '../../wal/index.ts';
 import type { Catalog } from '../state/catalog.ts';
 import { flushSizeOf } from '../commit/commit_queue.ts';
 import type { CommitQueue } from '../commit/commit_queue.ts';
+import { needsCompactionAtClose, planCloseFlush } from './close_policy.ts';
 import { Compactor } from './compactor.ts';
 import type { Installer } from '../install/installer.ts';
 import { Flusher } from './flusher.ts';
@@ -69,7 +70,8 @@ export class Background {
   readonly compactor: Compactor;
   readonly history: History;
   readonly #parts: BackgroundParts;
-  #isReleasing = false;
+  #releasing: Promise<void> | null = null;
+  #isClosing = false;
   #isStopped = false;
   /** Regions that are flushed for a client which looks at their files afterwards. */
   readonly #restsAfterFlush = new Set<Region>();
@@ -198,7 +200,7 @@ export class Background {
 
   #flushed(table: TableState, region: Region): void {
     if (this.#restsAfterFlush.has(region)) this.#considerLater(table, region);
-    else this.consider(table, region);
+    else if (!this.#isClosing || needsCompactionAtClose(region)) this.consider(table, region);
     this.history.consider(region);
     this.onNewFiles?.(table, region);
     void this.releaseLog().catch((error: unknown) =>
@@ -208,27 +210,28 @@ export class Background {
 
   /** Gives log segments free whose cells are all in files; flushes the region that holds a log that is too long. */
   async releaseLog(): Promise<void> {
-    const { log, readPoint, nonces, manifest, settings, archive } = this.#parts;
-    if (log === null || this.#isReleasing) return;
-    this.#isReleasing = true;
-    try {
-      const oldest = this.#oldestUnflushed();
-      const unsynced = this.#parts.lateSyncs.oldest();
-      const { high, low } = earlier(
-        oldest ?? { high: readPoint.durableHigh, low: readPoint.durableLow },
-        unsynced,
-      );
-      // The log keeps what is above: only what is in files, and so on the disk, may leave it.
-      const durable = joinHalves(readPoint.durableHigh, readPoint.durableLow);
-      const edits = nonces.checkpoint([...manifest.all('nonces')], durable);
-      if (edits.length > 0) await manifest.commit(edits);
-      await archive.release(high, low);
-      await archive.prune();
-      if (oldest !== null && log.sizeBytes > settings.logBytesMax) {
-        this.flusher.request(oldest.place.table, oldest.place.region);
-      }
-    } finally {
-      this.#isReleasing = false;
+    const { log } = this.#parts;
+    if (log === null || this.#releasing !== null) return;
+    this.#releasing = this.#release(log).finally(() => (this.#releasing = null));
+    await this.#releasing;
+  }
+
+  async #release(log: LogWriter): Promise<void> {
+    const { readPoint, nonces, manifest, settings, archive } = this.#parts;
+    const oldest = this.#oldestUnflushed();
+    const unsynced = this.#parts.lateSyncs.oldest();
+    const { high, low } = earlier(
+      oldest ?? { high: readPoint.durableHigh, low: readPoint.durableLow },
+      unsynced,
+    );
+    // The log keeps what is above: only what is in files, and so on the disk, may leave it.
+    const durable = joinHalves(readPoint.durableHigh, readPoint.durableLow);
+    const edits = nonces.checkpoint([...manifest.all('nonces')], durable);
+    if (edits.length > 0) await manifest.commit(edits);
+    await archive.release(high, low);
+    await archive.prune();
+    if (oldest !== null && log.sizeBytes > settings.logBytesMax) {
+      this.flusher.request(oldest.place.table, oldest.place.region);
     }
   }
 
@@ -314,6 +317,29 @@ export class Background {
     }
     // Who asked sees what the switches left: a raw scan below them would still see what they dropped.
     await this.#parts.readPoint.whenAllApplied();
+  }
+
+  /**
+   * Flushes the memstores if the next open would otherwise have much to replay, and returns whether
+   * it did. A failure is logged and not thrown, because the WAL still holds every commit then.
+   */
+  async flushForClose(): Promise<boolean> {
+    const places = planCloseFlush(this.#parts);
+    if (places === null) return false;
+    this.#isClosing = true;
+    try {
+      if (places.length > 0) await this.flusher.flushTogether('flush at close', places);
+      // A release that began before the flush ended has kept segments that can go.
+      while (this.#releasing !== null) await this.#releasing.catch(() => undefined);
+      await this.releaseLog();
+      return true;
+    } catch (error) {
+      this.#parts.logger.warn(
+        { err: error },
+        'failed to flush at close: the next open replays the WAL',
+      );
+      return false;
+    }
   }
 
   /** Starts nothing more, waits for what runs. */

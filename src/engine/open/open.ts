@@ -11,6 +11,7 @@ import {
   DataLayout,
   Manifest,
   acceptLogLoss,
+  flushedRecordsOf,
   logBoundsOf,
   putLogEnd,
   putLogStart,
@@ -250,7 +251,8 @@ async function replayLog(
   replay: LogReplay,
 ): Promise<RecoveredLog> {
   const { env, dir, settings, manifest } = opened;
-  const options = { ...logOptions, salvage: settings.salvage, ...logBoundsOf(manifest) };
+  const bounds = { ...logBoundsOf(manifest), flushed: flushedRecordsOf(manifest) };
+  const options = { ...logOptions, salvage: settings.salvage, ...bounds };
   const { wal } = new DataLayout(dir);
   const recovered = await recoverLog(env, wal, options, (record) => replay.record(record));
   // What salvage has given up is not missed again.
