@@ -5,6 +5,7 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
 const TICKS_PER_SECOND = 100;
+const LOG_LENGTH = 2000;
 
 /** Seconds of processor time that a process has used so far. Linux. */
 export function cpuSecondsOf(pid: number): number {
@@ -54,34 +55,38 @@ export interface RunningServer {
   stop(): Promise<void>;
 }
 
-/** Starts a server and waits for the line that names its address. */
+export interface ServerOptions {
+  readonly cwd: string;
+  /** The name of the process that serves, which may be a child of the command. */
+  readonly program: string;
+  /** Matches the line of output that names the address, as its first group. */
+  readonly ready: RegExp;
+  readonly env?: NodeJS.ProcessEnv;
+}
+
+/** Starts a server and waits for its address. Throws with the end of its log if it exits first. */
 export async function startServer(
   command: string,
   args: readonly string[],
-  options: {
-    readonly cwd: string;
-    readonly program: string;
-    readonly ready: RegExp;
-    readonly env?: NodeJS.ProcessEnv;
-  },
+  options: ServerOptions,
 ): Promise<RunningServer> {
-  // Node parses these certificates before it runs any program, for 100 ms; no server here speaks TLS.
+  // Node 20 parses these certificates before it runs any program; no server here speaks TLS.
   const env = { ...process.env, ...options.env, NODE_EXTRA_CA_CERTS: undefined };
-  const child = spawn(command, args, { cwd: options.cwd, env, stdio: ['pipe', 'pipe', 'inherit'] });
-  process.once('exit', () => child.kill('SIGTERM'));
+  const child = spawn(command, args, { cwd: options.cwd, env });
+  const kill = (): unknown => child.kill('SIGTERM');
+  process.once('exit', kill);
+  child.once('exit', () => process.off('exit', kill));
+  let log = '';
+  child.stderr.on('data', (bytes: Buffer) => (log = (log + bytes.toString()).slice(-LOG_LENGTH)));
   const address = await new Promise<string>((resolve, reject) => {
     child.once('error', reject);
-    child.once('exit', () => reject(new Error(`${command} ended before it was ready`)));
+    child.once('close', () => reject(new Error(`${command} ended before it was ready: ${log}`)));
     createInterface({ input: child.stdout }).on('line', (line) => {
       const found = options.ready.exec(line);
       if (found !== null) resolve(found[1]!);
     });
   });
-  return {
-    address,
-    pid: findProgram(child.pid!, options.program),
-    stop: () => stop(child),
-  };
+  return { address, pid: findProgram(child.pid!, options.program), stop: () => stop(child) };
 }
 
 /** Ends a child with SIGTERM, or with SIGKILL after 20 s. Resolves when it has exited. */
