@@ -484,7 +484,8 @@ class Recovery {
   /** Reads the segment from `from` on, to the same offsets of the buffer. Returns where it ends. */
   async #load(segment: SurveyedSegment, from = 0): Promise<number> {
     const size = align8(segment.sizeBytes);
-    if (this.#buf.length < size) this.#buf = new Uint8Array(size);
+    // Not zeroed: only bytes that were read are looked at, and after a clean close those are few.
+    if (this.#buf.length < size) this.#buf = new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
     const handle = await this.#env.fs.open(segment.path, 'read');
     try {
       return from + (await handle.read(this.#buf.subarray(from, segment.sizeBytes), from));
