@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { load, machine } from '../common/machine.ts';
 import { ROOT } from '../common/peers.ts';
 import { hbaseExports, missingForHBase } from './hbase_export.ts';
-import { goalOf, plotOf, reportOf, workResult } from './report.ts';
+import { goalOf, reportOf, workResult } from './report.ts';
 import type { BackupRun, Goal, WorkResult } from './report.ts';
 import { sizeOf } from './steps.ts';
 import type { StepResult, Timed } from './steps.ts';
@@ -34,7 +34,7 @@ const stepName = (step: string): string => step.split(' ')[0]!;
 
 const USAGE = `npm run bench:backup -- [options]
 
-Writes bench/results/backup.{json,md} and bench/plots/backup-*.svg.
+Writes bench/results/backup.{json,md}.
 
   --mb N          size of the table; default 500
   --rounds N      default 3
@@ -163,29 +163,6 @@ function save(): void {
   mkdirSync(results, { recursive: true });
   writeFileSync(path.join(results, `${name}.json`), `${JSON.stringify(run, null, 2)}\n`);
   writeFileSync(path.join(results, `${name}.md`), reportOf(run));
-  const subtitle = `${megabytes} MB, ${rounds} rounds, ${run.taken.slice(0, 10)}`;
-  const plots = path.join(ROOT, 'bench', 'plots');
-  const isPeer = (what: string): boolean => what === 'copy' || what.startsWith('HBase');
-  const bars = (of: (work: WorkResult) => number): Parameters<typeof plotOf>[2] =>
-    works.map((work) => ({ name: work.what, value: of(work), ours: !isPeer(work.what) }));
-  writeFileSync(
-    path.join(plots, `${name}-time.svg`),
-    plotOf(
-      'Backups and exports',
-      'ms, less is better',
-      bars(({ ms }) => ms.median),
-      subtitle,
-    ),
-  );
-  writeFileSync(
-    path.join(plots, `${name}-cpu.svg`),
-    plotOf(
-      'Backups and exports: work of a core',
-      'MB/s a core, more is better',
-      bars((work) => work.megabytesPerCoreSecond),
-      subtitle,
-    ),
-  );
   process.stdout.write(`${reportOf(run)}\n`);
 }
 

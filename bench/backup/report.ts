@@ -1,4 +1,4 @@
-/** The backup bench's results as a table and as plots. Pure. */
+/** The backup bench's results as Markdown tables. */
 import { spreadOf } from '../common/stats.ts';
 import type { Spread } from '../common/stats.ts';
 import type { Machine } from '../common/machine.ts';
@@ -93,44 +93,4 @@ export function reportOf(run: BackupRun): string {
     ...run.notes.map((note) => `- ${note}`),
     '',
   ].join('\n');
-}
-
-const WIDTH = 720;
-const LEFT = 170;
-const RIGHT = 110;
-const ROW = 30;
-const BAR = 16;
-const TOP = 54;
-const BOTTOM = 26;
-
-const escaped = (text: string): string =>
-  text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
-
-/** Bars, the longest as wide as the plot. */
-export function plotOf(
-  title: string,
-  unit: string,
-  bars: readonly { readonly name: string; readonly value: number; readonly ours: boolean }[],
-  note: string,
-): string {
-  const height = TOP + bars.length * ROW + BOTTOM;
-  const most = Math.max(...bars.map(({ value }) => value), 1e-9);
-  const drawn = bars.map(({ name, value, ours }, i) => {
-    const y = TOP + i * ROW;
-    const width = (value / most) * (WIDTH - LEFT - RIGHT);
-    return [
-      `<text x="${LEFT - 8}" y="${y + 12}" text-anchor="end">${escaped(name)}</text>`,
-      `<rect x="${LEFT}" y="${y}" width="${width.toFixed(1)}" height="${BAR}" fill="${ours ? '#b5482f' : '#5b7fa6'}"/>`,
-      `<text x="${(LEFT + width + 8).toFixed(1)}" y="${y + 12}">${round(value)}</text>`,
-    ].join('\n');
-  });
-  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" font-family="sans-serif" font-size="12" role="img">
-<title>${escaped(title)}</title>
-<rect width="100%" height="100%" fill="#fff"/>
-<text x="12" y="22" font-size="15">${escaped(title)}</text>
-<text x="12" y="40" fill="#555">${escaped(unit)}</text>
-${drawn.join('\n')}
-<text x="12" y="${height - 8}" fill="#777" font-size="10">${escaped(note)}</text>
-</svg>
-`;
 }

@@ -15,7 +15,7 @@ import { PEER_PACKAGES } from './stores/index.ts';
 
 /** The name under which another build of Cellar takes part. */
 export const BASELINE = 'baseline';
-const REQUEST_TIMEOUT_MS = 180_000;
+const REQUEST_TIMEOUT_MS = 300_000;
 const CAN_PAUSE = process.platform !== 'win32';
 
 /** Returns the named stores, with their data below `dir`. Throws if a peer is not installed. */

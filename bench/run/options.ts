@@ -6,7 +6,8 @@ import type { Scale } from './plan.ts';
 import { PARTS, planPart } from './workloads.ts';
 import type { Part } from './workloads.ts';
 
-export const SERVERS: readonly string[] = ['cellar', 'cellar:fsync', 'hbase'];
+/** HBase loads first, so that no compaction of Cellar's runs beside its load. */
+const SERVERS: readonly string[] = ['hbase', 'cellar', 'cellar:fsync'];
 
 export const USAGE = `npm run bench -- [options]
 

@@ -49,6 +49,8 @@ export interface Dataset {
   readonly title: string;
   readonly layout: Layout;
   readonly workloads: readonly Workload[];
+  /** Contestants that do not take part. */
+  readonly without?: readonly string[];
 }
 
 /** Factors on the rows and the durations of a run; 1 is the full size. */

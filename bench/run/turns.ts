@@ -35,7 +35,7 @@ export async function runDataset(
   const contestants: Contestant[] = [];
   const out: Record<string, string> = {};
   try {
-    for (const name of field.names) {
+    for (const name of field.names.filter((one) => !dataset.without?.includes(one))) {
       await attempt(name, out, async () =>
         contestants.push(await field.enter(name, dataset.layout)),
       );

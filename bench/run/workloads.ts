@@ -18,7 +18,7 @@ const SERVER: Timing = { warmMs: 1500, turnMs: 600, turns: 3 };
 const LARGE: Timing = { warmMs: 2000, turnMs: 5000, turns: 4 };
 /** Long enough for the JVMs of client and server to compile their hot paths. */
 const JVM_WARM_MS = 8000;
-const LOAD_TURNS = 10;
+/** A load is not cut into short turns: a store would use the pauses to compact, or take them for its end. */
 const ROWS_PER_TURN_MAX = 1_000_000;
 const ROWS_MIN = 1000;
 
@@ -41,7 +41,8 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
   });
   if (part === 'memory') return [large({ ...layout(50_000_000), regions: 100 }, timing)];
   const tables = [
-    headline('narrow', layout(1_000_000), timing),
+    // SQLite is here for its real columns; its two loads of this table would be the longest of the run.
+    { ...headline('narrow', layout(1_000_000), timing), without: ['sqlite', 'sqlite:tuned'] },
     headline('wide', layout(300_000, 10, 40), timing),
   ];
   return part === 'embedded'
@@ -116,7 +117,7 @@ function dataset(id: string, layout: Layout, workloads: readonly Workload[]): Da
 }
 
 function load({ rows }: Layout): Workload {
-  const turns = slices('load', rows, Math.max(LOAD_TURNS, Math.ceil(rows / ROWS_PER_TURN_MAX)));
+  const turns = slices('load', rows, Math.ceil(rows / ROWS_PER_TURN_MAX));
   const title = 'load in batches of 1,000';
   return { id: 'load', title, unit: 'rows/s', loads: true, warmUp: [], turns };
 }

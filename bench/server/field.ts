@@ -44,6 +44,7 @@ export async function serverField(names: readonly string[], dir: string): Promis
       const server = servers.get(name) ?? (await start(name, dir, client));
       servers.set(name, server);
       await client.send(server.address, 'create', rows, columns, valueLength);
+      await settle(() => cpuSecondsOf(server.pid));
       return { name, take: (turn) => take(turn, server, client), close: () => Promise.resolve() };
     },
     async close() {
@@ -87,7 +88,11 @@ async function take(turn: Turn, server: Server, client: JavaClient): Promise<Sam
     const { count, seconds } = await client.send(server.address, ...words);
     return { value: count / seconds, seconds };
   };
-  if (turn.kind === 'load') return rate('load', turn.from, turn.to);
+  if (turn.kind === 'load') {
+    const sample = await rate('load', turn.from, turn.to);
+    await settle(() => cpuSecondsOf(server.pid));
+    return sample;
+  }
   if (turn.kind === 'mix') {
     const { callers, keys, read = 0, update = 0, insert = 0, scan = 0 } = turn.mix;
     return rate('mix', Math.round(turn.ms), callers, keys, read, update, insert, scan);
