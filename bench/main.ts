@@ -22,6 +22,10 @@ async function main(options: Options): Promise<void> {
     return;
   }
   const dir = mkdtempSync(path.join(options.dir, 'cellar-bench-'));
+  const remove = (): void => rmSync(dir, { recursive: true, force: true, maxRetries: 3 });
+  // A signal alone would skip the listeners for `exit`, which end the child processes.
+  const abort = (): never => process.once('exit', remove).exit(1);
+  process.once('SIGINT', abort).once('SIGTERM', abort).setMaxListeners(0);
   try {
     for (const part of options.parts) {
       if (!listWorkloads(part).some(options.selects)) continue;
@@ -29,7 +33,7 @@ async function main(options: Options): Promise<void> {
       if (options.save) await writePages().catch(fail);
     }
   } finally {
-    rmSync(dir, { recursive: true, force: true, maxRetries: 3 });
+    remove();
   }
 }
 
@@ -64,9 +68,6 @@ function fail(error: unknown): void {
   process.exitCode = 1;
 }
 
-// Each child process is ended by a listener for `exit`, which a signal alone would skip.
-process.setMaxListeners(0);
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
 try {
   await main(parseOptions(process.argv.slice(2)));
 } catch (error) {

@@ -81,7 +81,9 @@ test('stores alternate, and a failure costs only the figures that depend on it',
           if (turn.kind === 'mix' && turn.mix.keys === 'uniform') order.push(name);
           const isScan = turn.kind === 'mix' && turn.mix.scan !== undefined;
           const fails = name === 'no-load' ? turn.kind === 'load' : name === 'no-scan' && isScan;
-          return fails ? Promise.reject(new Error('no')) : Promise.resolve({ value: 1, seconds: 1 });
+          return fails
+            ? Promise.reject(new Error('no'))
+            : Promise.resolve({ value: 1, seconds: 1 });
         },
       }),
   };
