@@ -56,9 +56,13 @@ export function startSteadyWriters({ port, nextBatch, counts }) {
 
 /** Writers that offer `rowsPerSecond` together, whatever the server answers. */
 export async function startFlood({ port, connectClient, nextBatch, counts }, rowsPerSecond) {
-  const count = (isOk) => (counts[isOk ? 'written' : 'refused'] += BATCH_ROWS);
-  const sockets = Array.from({ length: WRITERS }, () => openRpc(port, count));
+  let isStopped = false;
+  const count = (isOk) => {
+    if (!isStopped) counts[isOk ? 'written' : 'refused'] += BATCH_ROWS;
+  };
+  // These connect first: behind the others in the accept queue they could time out.
   const clients = await Promise.all(Array.from({ length: NODE_WRITERS }, connectClient));
+  const sockets = Array.from({ length: WRITERS }, () => openRpc(port, count));
   const running = clients.map(() => 0);
   const offerToNode = (index) => {
     if (running[index] === CLIENT_BATCHES_MAX) return;
@@ -81,6 +85,7 @@ export async function startFlood({ port, connectClient, nextBatch, counts }, row
     }
   }, 10);
   return () => {
+    isStopped = true;
     clearInterval(timer);
     sockets.forEach(vanish);
     for (const client of clients) void client.close().catch(() => undefined);
