@@ -65,7 +65,7 @@ test('the API page on a Cellar server', async () => {
 
 test.runIf(HBASE_URL !== undefined)(
   'the API page on Apache HBase',
-  { timeout: 180_000 },
+  { timeout: 600_000 },
   async () => {
     await using db = await client.connect(HBASE_URL!);
     const name = uniqueName();

@@ -7,7 +7,7 @@ import type { PortableTable, ScanOptions } from '../../src/model/index.ts';
 import { startServer } from '../../src/server/index.ts';
 import { HBASE_URL, dropAll } from '../client/support/backends.ts';
 
-export const TIMEOUT = { timeout: HBASE_URL === undefined ? 60_000 : 240_000 };
+export const TIMEOUT = { timeout: HBASE_URL === undefined ? 60_000 : 600_000 };
 export const uniqueName = (): string => `push_${randomBytes(4).toString('hex')}`;
 
 export async function sides() {

@@ -27,7 +27,7 @@ export interface RemoteBackups extends Record<
 export function serverBackups(invoker: Invoker): RemoteBackups {
   const run = async <T>(task: object, given: Callbacks = {}): Promise<T> => {
     requireObject(given, 'options');
-    const { onProgress, isStopped, ...options } = given as Callbacks;
+    const { onProgress, isStopped, ...options } = given;
     // The server writes to its own log.
     delete options.logger;
     const id = await invoker.write<string>(SESSION, 'taskOpen', { ...task, options });
