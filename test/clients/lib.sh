@@ -1,6 +1,6 @@
 # Sourced by the scripts beside it: where things are, how libraries are fetched, how a server is started and stopped.
 set -eu
-here=$(cd "$(dirname "$0")" && pwd)
+here=$(cd "${CLIENTS_HOME:-$(dirname "$0")}" && pwd)
 while [ ! -f "$here/lib.sh" ]; do here=$(dirname "$here"); done
 root=$(cd "$here/../.." && pwd)
 cache=${CELLAR_CLIENTS_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/cellar-clients}
@@ -100,7 +100,7 @@ start_gateway() {
 </configuration>
 XML
   # shellcheck disable=SC2086
-  java -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 $java_opens -cp "$gateway_dir:$lib/*" "$class" "$@" \
+  java ${GATEWAY_JAVA_OPTIONS:--Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1} $java_opens -cp "$gateway_dir:$lib/*" "$class" "$@" \
     > "$gateway_dir/log" 2>&1 &
   gateway_pid=$!
   gateway_pids="${gateway_pids:-} $gateway_pid" gateway_dirs="${gateway_dirs:-} $gateway_dir"

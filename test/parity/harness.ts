@@ -8,6 +8,8 @@
 import { vi } from 'vitest';
 import { toStringBinary } from '../../src/cell/index.ts';
 import { ttlOfTags } from '../../src/mutation/index.ts';
+import { startServer } from '../../src/server/index.ts';
+import { ThriftClient } from '../gateway/thrift/client.ts';
 import { served } from '../server/rpc/served.ts';
 
 /** Far ahead of the clock. */
@@ -24,6 +26,7 @@ export const isDelta = (mutation) => 'increment' in mutation || 'append' in muta
 /** Returns a served store. `context.durabilities` collects the durability of each commit. */
 export async function startContext() {
   const context = { ...(await served()), durabilities: [], tableCount: 0, rowCount: 0 };
+  await addThriftClients(context);
   const { queue } = context.store.server;
   for (const [method, optionsAt] of [
     ['commit', 3],
@@ -36,6 +39,14 @@ export async function startContext() {
     });
   }
   return context;
+}
+
+async function addThriftClients(context) {
+  const ports = { thrift: { port: 0 }, thrift2: { port: 0 } };
+  const server = await startServer({ connection: context.store, ...ports });
+  for (const name of Object.keys(ports)) context[name] = new ThriftClient(server.addresses[name]);
+  const closeStore = context[Symbol.asyncDispose];
+  context[Symbol.asyncDispose] = () => server.close().then(closeStore);
 }
 
 /** Creates a table with the families `f` and `g` and returns its name. */

@@ -8,6 +8,7 @@ import { needsNewest } from '../../src/mutation/index.ts';
 import { cellText, cellsOf, destroy, isDelta, kindOf } from './harness.ts';
 import { REST_PATH } from './rest_paths.ts';
 import { RPC_PATHS } from './rpc_paths.ts';
+import { THRIFT_PATHS } from './thrift_paths.ts';
 
 const isSingle = ({ mutations, condition }) => mutations.length === 1 && !condition;
 const readsVersions = (mutation) => 'delete' in mutation && needsNewest(mutation.spec);
@@ -163,4 +164,5 @@ export const PATHS = [
   TWO_PHASE_LOAD,
   ...RPC_PATHS,
   REST_PATH,
+  ...THRIFT_PATHS,
 ];
