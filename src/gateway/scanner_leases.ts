@@ -21,6 +21,7 @@ interface Closable {
 
 interface Lease<T> {
   readonly scanner: T;
+  readonly weight: number;
   timer: Timer | null;
   /** Calls that are running or waiting. */
   users: number;
@@ -33,6 +34,9 @@ type LeaseLimits = Pick<GatewayLimits, 'scannersMax' | 'scannerLeaseMs'>;
 /** Thrift carries an id as a signed 32-bit integer. */
 const ID_MAX = 2 ** 31 - 1;
 
+/** A scanner keeps its filter and columns, so it counts once for each of these in its request. */
+const SCANNER_BYTES = 16 * 1024;
+
 const ignore = (): void => undefined;
 
 export class ScannerLeases<T extends Closable> {
@@ -40,6 +44,7 @@ export class ScannerLeases<T extends Closable> {
   readonly #limits: LeaseLimits;
   readonly #leases = new Map<number, Lease<T>>();
   #lastId: number;
+  #weight = 0;
 
   constructor(env: Pick<Env, 'timers' | 'random'>, limits: LeaseLimits) {
     this.#env = env;
@@ -56,18 +61,20 @@ export class ScannerLeases<T extends Closable> {
    * Takes over a scanner and returns its id, a positive 32-bit integer. Throws
    * TooManyScannersException, and then closes the scanner.
    */
-  add(scanner: T): number {
+  add(scanner: T, requestBytes = 1): number {
     const { scannersMax } = this.#limits;
-    if (this.#leases.size >= scannersMax) {
+    const weight = Math.ceil(requestBytes / SCANNER_BYTES);
+    if (this.#leases.size > 0 && this.#weight + weight > scannersMax) {
       scanner.close().catch(ignore);
       throw new TooManyScannersException(
-        `cannot open a scanner: ${scannersMax} are open, which is the limit; close those that are finished`,
+        `cannot open a scanner: ${this.#leases.size} are open, and the limit is ${scannersMax} of ordinary size; close those that are finished`,
       );
     }
     do this.#lastId = (this.#lastId % ID_MAX) + 1;
     while (this.#leases.has(this.#lastId));
-    const lease: Lease<T> = { scanner, timer: null, users: 0, turn: Promise.resolve() };
+    const lease: Lease<T> = { scanner, weight, timer: null, users: 0, turn: Promise.resolve() };
     this.#leases.set(this.#lastId, lease);
+    this.#weight += weight;
     this.#renew(this.#lastId, lease);
     return this.#lastId;
   }
@@ -93,6 +100,7 @@ export class ScannerLeases<T extends Closable> {
   async release(id: number): Promise<void> {
     const lease = this.#find(id);
     this.#leases.delete(id);
+    this.#weight -= lease.weight;
     lease.timer?.cancel();
     await lease.turn;
     await lease.scanner.close();

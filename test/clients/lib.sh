@@ -94,6 +94,7 @@ start_gateway() {
   <property><name>hbase.zookeeper.property.clientPort</name><value>${zookeeper##*:}</value></property>
   <property><name>hbase.client.retries.number</name><value>4</value></property>
   <property><name>hbase.thrift.info.port</name><value>-1</value></property>
+  <property><name>hbase.thrift.server.socket.read.timeout</name><value>0</value></property>
   <property><name>hbase.rest.info.port</name><value>-1</value></property>
   <property><name>hbase.rest.host</name><value>127.0.0.1</value></property>
   <property><name>hbase.rest.port</name><value>$port</value></property>

@@ -112,7 +112,8 @@ async function runThrift1({ thrift }, { tableName, row, mutations: [mutation] })
 const withClassName = (run) => (context, call) =>
   run(context, call).catch((error) => {
     const names = /^(?:(?:\w+\.)+(\w+): )+/.exec(error.message);
-    throw Object.assign(error, { className: names?.[1] ?? 'IllegalArgumentException' });
+    const className = error.field === 2 ? 'IllegalArgumentException' : names?.[1];
+    throw Object.assign(error, { className });
   });
 
 export const THRIFT_PATHS = [

@@ -1,11 +1,10 @@
 /** A method of a Thrift service: its arguments, its result and the work between them. */
-import type { Env } from '../../io/index.ts';
 import type { PortableConnection } from '../../model/index.ts';
 import type { ScannerLeases } from '../scanner_leases.ts';
 import { struct } from './codecs.ts';
 import type { Codec, Fields, FieldsIn } from './codecs.ts';
-import type { OpenScan } from './open_scan.ts';
-import type { Reader } from './protocols.ts';
+import type { OpenScan, ScanDependencies } from './open_scan.ts';
+import type { Protocol, Reader } from './protocols.ts';
 
 /** The server of a store in this process, which a connection does not know. */
 export interface LocalServer {
@@ -16,12 +15,14 @@ export interface LocalServer {
 }
 
 /** The dependencies of the calls of one client. */
-export interface CallContext {
+export interface CallContext extends ScanDependencies {
   readonly connection: PortableConnection;
-  readonly env: Pick<Env, 'clock' | 'timers'>;
+  readonly protocol: Protocol;
   readonly scanners: ScannerLeases<OpenScan>;
   /** Null in front of a remote server or cluster. */
   readonly server: LocalServer | null;
+  /** Returns the size of the running call's request. */
+  readonly requestBytes: () => number;
   /** Returns how many bytes of cells a response may have at present. */
   readonly responseBytesMax: () => number;
 }

@@ -1,40 +1,115 @@
-/** A scan that a client reads page by page. */
-import type { Result, Scanner } from '../../model/index.ts';
-import { Pace } from './pace.ts';
+/**
+ * A scan that a client reads page by page. While the client decodes a large page, the next is read
+ * and encoded, so that the two work at the same time. A scan reads one snapshot, so this changes
+ * no result.
+ */
 import type { Env } from '../../io/index.ts';
+import type { Result, Scanner } from '../../model/index.ts';
+import { written } from './codecs.ts';
+import type { Codec } from './codecs.ts';
+import { Pace } from './pace.ts';
+import { T_LIST } from './protocols.ts';
+import type { Protocol } from './protocols.ts';
+import { Output } from './transports.ts';
 
 /** Results of one fetch: few enough that other requests do not wait long. */
 const FETCH_RESULTS_MAX = 5000;
+/** A client that asks for fewer results often wants no second page. */
+const AHEAD_RESULTS_MIN = 256;
+const AHEAD_BYTES_MAX = 1024 * 1024;
+/** Of all scans of a gateway. */
+const AHEAD_PAGES_MAX = 16;
 
+export type ResultsCodec = Codec<unknown, readonly Result[]>;
+
+export interface Page {
+  readonly results: readonly Result[];
+  readonly codec: ResultsCodec;
+  /** The results as this writer encodes them. */
+  readonly encoded?: { readonly Writer: Protocol['Writer']; readonly output: Output };
+}
+
+/** A scanner may be continued on a connection with another protocol. */
+export const PAGE: Codec<never, Page> = written(T_LIST, (writer, { results, codec, encoded }) => {
+  if (encoded?.Writer !== writer.constructor) codec.write(writer, results);
+  else writer.trans.copy(encoded.output.buf, 0, encoded.output.at);
+});
+
+export interface ScanDependencies {
+  readonly env: Pick<Env, 'clock' | 'timers'>;
+  /** The scans of the gateway that hold a page ahead. */
+  readonly scansAhead: Set<OpenScan>;
+}
+
+/** Calls must not overlap. */
 export class OpenScan {
-  /** Thrift 1: whether rows have their columns as a list rather than a map. */
-  readonly sortsColumns: boolean;
   readonly #scanner: Scanner;
-  readonly #env: Pick<Env, 'clock' | 'timers'>;
+  readonly #codec: ResultsCodec;
+  readonly #env: ScanDependencies['env'];
+  readonly #scansAhead: Set<OpenScan>;
+  /** Null inside if reading it has failed. */
+  #ahead: Promise<Page | null> | null = null;
+  /** Results that were read ahead, when the client then asked for another number. */
+  #left: Result[] = [];
   #failure: { readonly error: unknown } | null = null;
 
-  constructor(scanner: Scanner, env: Pick<Env, 'clock' | 'timers'>, sortsColumns = false) {
+  constructor(scanner: Scanner, codec: ResultsCodec, { env, scansAhead }: ScanDependencies) {
     this.#scanner = scanner;
+    this.#codec = codec;
     this.#env = env;
-    this.sortsColumns = sortsColumns;
+    this.#scansAhead = scansAhead;
   }
 
   /**
-   * Returns `count` results; fewer at the end, or once they have `bytesMax`. After a failure every
-   * call throws it again, because an empty page would tell the client that it has all rows.
+   * Returns `count` results; fewer at the end, or once they have `bytesMax`. With a `Writer`, it
+   * may read ahead. After a failure every call throws it again, because an empty page would tell
+   * the client that it has all rows.
    */
-  async next(count: number, bytesMax: number): Promise<Result[]> {
+  async next(count: number, bytesMax: number, Writer?: Protocol['Writer']): Promise<Page> {
+    let page = await this.#ahead;
+    this.#ahead = null;
+    if (page?.results.length !== count) {
+      if (page !== null) this.#left = [...page.results];
+      page = await this.#read(count, bytesMax);
+    }
+    if (this.#left.length > 0) return page;
+    this.#scansAhead.delete(this);
+    const isWorthwhile = page.results.length === count && count >= AHEAD_RESULTS_MIN;
+    if (Writer !== undefined && isWorthwhile && this.#scansAhead.size < AHEAD_PAGES_MAX) {
+      this.#scansAhead.add(this);
+      this.#ahead = this.#readAhead(count, Math.min(bytesMax, AHEAD_BYTES_MAX), Writer);
+    }
+    return page;
+  }
+
+  async #readAhead(count: number, bytesMax: number, Writer: Protocol['Writer']): Promise<Page | null> {
+    // The current page is sent first.
+    await new Promise<void>((resolve) => this.#env.timers.soon(resolve));
+    try {
+      const page = await this.#read(count, bytesMax);
+      if (page.results.length < count) return page;
+      const output = new Output();
+      page.codec.write(new Writer(output), page.results);
+      return { ...page, encoded: { Writer, output } };
+    } catch (error) {
+      this.#failure = { error };
+      return null;
+    }
+  }
+
+  async #read(count: number, bytesMax: number): Promise<Page> {
     if (this.#failure !== null) throw this.#failure.error;
-    const page: Result[] = [];
+    const results: Result[] = [];
     const pace = new Pace(this.#env);
     try {
-      for (let bytes = 0; page.length < count && bytes < bytesMax;) {
-        if (page.length > 0) await pace.pause();
-        const wanted = Math.min(count - page.length, FETCH_RESULTS_MAX);
-        const results = await this.#scanner.nextBatch(wanted);
-        if (results.length === 0) break;
-        for (const result of results) {
-          page.push(result);
+      for (let bytes = 0; results.length < count && bytes < bytesMax; ) {
+        if (results.length > 0) await pace.pause();
+        const wanted = Math.min(count - results.length, FETCH_RESULTS_MAX);
+        const more =
+          this.#left.length > 0 ? this.#left.splice(0, wanted) : await this.#scanner.nextBatch(wanted);
+        if (more.length === 0) break;
+        for (const result of more) {
+          results.push(result);
           bytes += result.packed.length;
         }
       }
@@ -42,10 +117,12 @@ export class OpenScan {
       this.#failure = { error };
       throw error;
     }
-    return page;
+    return { results, codec: this.#codec };
   }
 
-  close(): Promise<void> {
-    return this.#scanner.close();
+  async close(): Promise<void> {
+    await this.#ahead;
+    this.#scansAhead.delete(this);
+    await this.#scanner.close();
   }
 }

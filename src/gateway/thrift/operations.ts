@@ -6,6 +6,7 @@ import { BINARY, TEXT, decoded, map } from './codecs.ts';
 import type { Codec } from './codecs.ts';
 import type { CallContext } from './method.ts';
 import { OpenScan } from './open_scan.ts';
+import type { Page, ResultsCodec } from './open_scan.ts';
 import { Pace } from './pace.ts';
 
 /** Options under construction. Undefined members are left for the store to ignore. */
@@ -81,12 +82,18 @@ export const positive = (count: number | undefined): number | undefined =>
 
 /** Returns a scan that has not read yet. Throws IllegalArgumentException for bad options. */
 export function startScan(
-  { connection, env }: CallContext,
+  context: CallContext,
   table: string,
   options: ScanOptions,
-  sortsColumns = false,
+  codec: ResultsCodec,
 ): OpenScan {
-  return new OpenScan(connection.table(table).scan(options), env, sortsColumns);
+  return new OpenScan(context.connection.table(table).scan(options), codec, context);
+}
+
+/** Returns the next page of an open scanner. Throws UnknownScannerException. */
+export function nextPage(context: CallContext, id: number, count: number): Promise<Page> {
+  const { scanners, responseBytesMax, protocol } = context;
+  return scanners.use(id, (scan) => scan.next(count, responseBytesMax(), protocol.Writer));
 }
 
 /** Gets in one step, between which the size of the response is checked. */

@@ -11,7 +11,7 @@ import { KEY_AT, ROW_AT, TIMESTAMP_FROM_KEY_END, TIMESTAMP_SIZE } from '../../ce
 import { keyLengthAt, rowLengthAt, u32, valueLengthAt } from '../../cell/index.ts';
 import { PACKED_CELL_HEADER } from '../../model/index.ts';
 import type { Result } from '../../model/index.ts';
-import { written } from './codecs.ts';
+import { list, written } from './codecs.ts';
 import type { Codec } from './codecs.ts';
 import { T_BOOL, T_BYTE, T_I64, T_LIST, T_MAP, T_STRING, T_STRUCT } from './protocols.ts';
 import type { Writer } from './protocols.ts';
@@ -117,16 +117,13 @@ export const CELL_LIST: Codec<never, Result | null> = written(T_LIST, (writer, r
   while (cells.next());
 });
 
-export interface Rows {
-  readonly results: readonly Result[];
-  readonly sortsColumns: boolean;
-}
+const rowList = (sortsColumns: boolean): Codec<unknown, readonly Result[]> =>
+  list(written(T_STRUCT, (writer, result: Result) => writeRow(writer, result, sortsColumns)));
 
-/** Thrift 1: a list of TRowResult. */
-export const ROW_LIST: Codec<never, Rows> = written(T_LIST, (writer, { results, sortsColumns }) => {
-  writer.writeListBegin(T_STRUCT, results.length);
-  for (const result of results) writeRow(writer, result, sortsColumns);
-});
+/** Thrift 1: a list of TRowResult, with the columns in a map. */
+export const ROW_LIST: Codec<unknown, readonly Result[]> = rowList(false);
+/** The same with the columns in a list. */
+export const SORTED_ROW_LIST: Codec<unknown, readonly Result[]> = rowList(true);
 
 /** Thrift 2: a TResult, which has no row if there are no cells. Tags stay on the server. */
 export const RESULT: Codec<never, Result | null> = written(T_STRUCT, (writer, result) => {

@@ -8,7 +8,7 @@ import { ApplicationError, INTERNAL_ERROR, INVALID_MESSAGE_TYPE } from './errors
 import { UNKNOWN_METHOD, malformed } from './errors.ts';
 import { IO_ERROR_ID } from './method.ts';
 import type { CallContext, Method, Methods } from './method.ts';
-import type { Protocol, Reader, Writer } from './protocols.ts';
+import type { Reader, Writer } from './protocols.ts';
 import { Output } from './transports.ts';
 import type { Input } from './transports.ts';
 import { V1_ADMIN } from './v1_admin.ts';
@@ -47,7 +47,6 @@ const WITHOUT_EXCEPTIONS: ReadonlySet<string> = new Set(['getThriftServerType', 
 
 export interface SessionOptions {
   readonly service: ServiceName;
-  readonly protocol: Protocol;
   readonly isFramed: boolean;
   readonly context: CallContext;
   /** Returns the text of an error, which starts with HBase's class, and whether a retry may help. */
@@ -80,7 +79,7 @@ export class Session {
 
   /** Returns the response to a request. Never throws: a failure becomes the protocol's exception. */
   async respond(request: Input): Promise<Response> {
-    const reader = new this.#options.protocol.Reader(request);
+    const reader = new this.#options.context.protocol.Reader(request);
     let header = NO_HEADER;
     let method: Method | null = null;
     let table: string | null = null;
@@ -102,7 +101,7 @@ export class Session {
   refuse(start: Input, error: unknown): Buffer {
     let header = NO_HEADER;
     try {
-      header = readHeader(new this.#options.protocol.Reader(start));
+      header = readHeader(new this.#options.context.protocol.Reader(start));
     } catch {
       // Clients read an exception before they compare its name and sequence id.
     }
@@ -157,7 +156,7 @@ export class Session {
   #begin({ name, sequenceId }: Header, type: number): Writer {
     const output = new Output();
     if (this.#options.isFramed) output.writeU32(0);
-    const writer = new this.#options.protocol.Writer(output);
+    const writer = new this.#options.context.protocol.Writer(output);
     writer.writeMessageBegin(name, type, sequenceId);
     return writer;
   }

@@ -7,10 +7,10 @@ import type { ReadOptions, ScanOptions } from '../../model/index.ts';
 import { BINARY, BOOL, I32, I64, field, list, optional, struct } from './codecs.ts';
 import { ILLEGAL_ARGUMENT, command, query, variants } from './method.ts';
 import type { CallContext, Methods } from './method.ts';
-import { finished, positive, readAll, selectColumns, selectRows, startScan } from './operations.ts';
+import { PAGE } from './open_scan.ts';
+import { finished, nextPage, positive, readAll, selectColumns, selectRows, startScan } from './operations.ts';
 import type { Attributes, ColumnName, Draft } from './operations.ts';
-import { CELL_LIST, ROW_LIST } from './results.ts';
-import type { Rows } from './results.ts';
+import { CELL_LIST, ROW_LIST, SORTED_ROW_LIST } from './results.ts';
 import { COLUMN, attributesAt, row, table } from './v1_columns.ts';
 
 const COLUMNS = list(COLUMN);
@@ -42,14 +42,14 @@ const getCells = variants(
 const getRow = variants(ROW_LIST, async (args: ReadArguments & { row: Buffer }, context) => {
   const options = finished<ReadOptions>(readOptions(args));
   const result = await context.connection.table(args.table).get(args.row, options);
-  return { results: result === null ? [] : [result], sortsColumns: false };
+  return result === null ? [] : [result];
 });
 
 const getRows = variants(ROW_LIST, async (args: ReadArguments & { rows: Buffer[] }, context) => {
   const options = finished<ReadOptions>(readOptions(args));
   const target = context.connection.table(args.table);
   const results = await readAll(context, args.rows, (rows) => target.getMany(rows, options));
-  return { results: results.filter((result) => result !== null), sortsColumns: false };
+  return results.filter((result) => result !== null);
 });
 
 interface ScanArguments extends ReadArguments {
@@ -72,8 +72,9 @@ function openScanner(args: ScanArguments, context: CallContext): number {
   options.cacheBlocks = args.cacheBlocks;
   options.raw = args.attributes.raw;
   if (args.filter !== undefined) options.filter = parseFilter(args.filter);
-  const scan = startScan(context, args.table, finished(options), args.sortsColumns);
-  return context.scanners.add(scan);
+  const codec = args.sortsColumns === true ? SORTED_ROW_LIST : ROW_LIST;
+  const scan = startScan(context, args.table, finished(options), codec);
+  return context.scanners.add(scan, context.requestBytes());
 }
 
 const scan = variants(I32, openScanner);
@@ -89,13 +90,6 @@ const SCAN = struct('TScan', {
   reversed: optional(9, BOOL),
   cacheBlocks: optional(10, BOOL),
 });
-
-function nextRows(id: number, count: number, context: CallContext): Promise<Rows> {
-  return context.scanners.use(id, async (open) => ({
-    results: await open.next(count, context.responseBytesMax()),
-    sortsColumns: open.sortsColumns,
-  }));
-}
 
 const column = field(3, COLUMN);
 const rows = field(2, list(BINARY));
@@ -129,8 +123,8 @@ export const V1_READS: Methods = {
   scannerOpenWithScan: query({ table, scan: field(2, SCAN), attributes: attributesAt(3) }, I32,
     (args, context) => openScanner({ ...args, ...args.scan }, context)),
 
-  scannerGet: query({ id }, ROW_LIST, (args, context) => nextRows(args.id, 1, context), ILLEGAL_ARGUMENT),
-  scannerGetList: query({ id, count: field(2, I32) }, ROW_LIST,
-    (args, context) => nextRows(args.id, args.count, context), ILLEGAL_ARGUMENT),
+  scannerGet: query({ id }, PAGE, (args, context) => nextPage(context, args.id, 1), ILLEGAL_ARGUMENT),
+  scannerGetList: query({ id, count: field(2, I32) }, PAGE,
+    (args, context) => nextPage(context, args.id, args.count), ILLEGAL_ARGUMENT),
   scannerClose: command({ id }, (args, { scanners }) => scanners.release(args.id), ILLEGAL_ARGUMENT),
 };

@@ -4,7 +4,8 @@ import { UnknownScannerException } from '../scanner_leases.ts';
 import { BINARY, BOOL, I32, TEXT, enumeration, field, list, optional, struct } from './codecs.ts';
 import { ILLEGAL_ARGUMENT, command, query, variants } from './method.ts';
 import type { CallContext, Methods } from './method.ts';
-import { readAll, runBatch, startScan } from './operations.ts';
+import { PAGE } from './open_scan.ts';
+import { nextPage, readAll, runBatch, startScan } from './operations.ts';
 import { Pace } from './pace.ts';
 import { RESULT } from './results.ts';
 import { APPEND, DELETE, GET, INCREMENT, PUT, ROW_MUTATIONS, SCAN } from './v2_requests.ts';
@@ -140,13 +141,12 @@ export const V2_DATA: Methods = {
   }),
 
   openScanner: query({ table, scan: field(2, SCAN) }, I32, (args, context) =>
-    context.scanners.add(startScan(context, args.table, args.scan)),
+    context.scanners.add(startScan(context, args.table, args.scan, RESULTS), context.requestBytes()),
   ),
   getScannerRows: query(
     { id, count: field(2, I32, 1) },
-    RESULTS,
-    (args, { scanners, responseBytesMax }) =>
-      scanners.use(args.id, (scan) => scan.next(args.count, responseBytesMax())),
+    PAGE,
+    (args, context) => nextPage(context, args.id, args.count),
     ILLEGAL_ARGUMENT,
   ),
   // Unlike in Thrift 1, closing an unknown scanner succeeds.
@@ -157,11 +157,11 @@ export const V2_DATA: Methods = {
   ),
   getScannerResults: query(
     { table, scan: field(2, SCAN), count: field(3, I32, 1) },
-    RESULTS,
+    PAGE,
     async (args, context) => {
       // The limit keeps a remote scanner from fetching rows that are never read.
       const limit = Math.min(args.scan.limit ?? Infinity, Math.max(args.count, 1));
-      const scan = startScan(context, args.table, { ...args.scan, limit });
+      const scan = startScan(context, args.table, { ...args.scan, limit }, RESULTS);
       try {
         return await scan.next(args.count, context.responseBytesMax());
       } finally {

@@ -4,7 +4,8 @@
 version=2.6.1
 lib=$(maven_jars thrift org.apache.hbase:hbase-thrift:$version org.slf4j:slf4j-nop:1.7.36)
 tests=$(maven_jars thrift-tests org.apache.hbase:hbase-thrift:$version:tests org.apache.hbase:hbase-server:$version:tests \
-  org.apache.hbase:hbase-common:$version:tests org.apache.hbase:hbase-zookeeper:$version:tests junit:junit:4.13.2)
+  org.apache.hbase:hbase-common:$version:tests org.apache.hbase:hbase-zookeeper:$version:tests org.apache.hbase:hbase-annotations:2.6.3:tests \
+  junit:junit:4.13.2)
 start_server
 mkdir -p "$cache/thrift-connection"
 cd "$cache/thrift-connection"

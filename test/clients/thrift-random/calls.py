@@ -83,7 +83,8 @@ class Script:
 
     def run(self, count):
         column = self.one.ColumnDescriptor
-        self.drop(DATA, OTHER)
+        self.drop(DATA, OTHER, NAMESPACE.encode() + b":t")
+        self.call(2, "deleteNamespace", NAMESPACE, shown=None)
         families = [self.two.TColumnFamilyDescriptor(name, maxVersions=versions) for name, versions in ((b"f", 1000), (b"g", 2))]
         self.call(2, "createTable", self.two.TTableDescriptor(self.two.TTableName(None, DATA), families), [b"m"])
         for _ in range(count):
@@ -94,13 +95,10 @@ class Script:
         self.drop(DATA)
 
     def drop(self, *tables):
-        """Leaves no trace in the transcript of whether the table was there."""
+        """An interrupted run may have left the tables, so these calls are not compared."""
         for table in tables:
-            name = self.two.TTableName(None, table)
-            if self.call(2, "tableExists", name, shown=ignored):
-                if self.call(1, "isTableEnabled", table):
-                    self.call(1, "disableTable", table)
-                self.call(1, "deleteTable", table)
+            self.call(1, "disableTable", table, shown=None)
+            self.call(1, "deleteTable", table, shown=None)
 
     def read1(self):
         table, row, rows = self.table(), self.row(), self.some(self.row, 1, 4)

@@ -59,11 +59,11 @@ class Side:
         self.clients = [TClient(service, protocol(socket, decode_response=False)) for service, socket in services]
 
     def call(self, version, method, *args, shown=plain):
-        """Records a call, and returns its result or None. `shown` picks what is compared."""
+        """Records a call, and returns its result or None. `shown` picks what is compared; None: nothing."""
         result = None
         try:
             result = getattr(self.clients[version - 1], method)(*args)
-            outcome = ("ok", shown(result))
+            outcome = ("ok", shown and shown(result))
         except TApplicationException as error:
             outcome = ("error", "undeclared", error.type)
         except TException as error:
@@ -71,7 +71,8 @@ class Side:
                 raise
             known = re.search(KNOWN, str(error.message))
             outcome = ("error", type(error).__name__, known and known[0])
-        self.transcript.append((f"{version}.{method}", args, outcome))
+        if shown:
+            self.transcript.append((f"{version}.{method}", args, outcome))
         # Two writes in one millisecond would share a timestamp.
         if calls.WRITES.match(method):
             time.sleep(0.003)
@@ -85,25 +86,29 @@ def agree(wanted, got):
     return wanted[1] == "undeclared" or (wanted[1] == got[1] and wanted[2] in (None, got[2]))
 
 
+def record(seed, ports, format_index):
+    side = Side(ports, *FORMATS[format_index % 4])
+    calls.Script(random.Random(seed), side.call, one, two).run(int(count))
+    for socket in side.sockets:
+        socket.close()
+    return side.transcript
+
+
 differences, called, errors, total = 0, set(), 0, 0
+(_, reference_ports), *others = sides.items()
 for seed in range(int(first), int(first) + int(seeds)):
-    transcripts = {}
-    for index, (name, ports) in enumerate(sides.items()):
-        side = Side(ports, *FORMATS[0 if index == 0 else (seed + index) % 4])
-        calls.Script(random.Random(seed), side.call, one, two).run(int(count))
-        transcripts[name] = side.transcript
-        for socket in side.sockets:
-            socket.close()
-    (_, reference), *others = transcripts.items()
+    reference = record(seed, reference_ports, 0)
     called.update(method for method, _, _ in reference)
     errors += sum(outcome[0] == "error" for _, _, outcome in reference)
     total += len(reference)
-    for name, transcript in others:
+    for index, (name, ports) in enumerate(others):
+        transcript = record(seed, ports, seed + index)
         pairs = zip(reference, transcript)
         wrong = [(i, a, b) for i, (a, b) in enumerate(pairs) if a[0] != b[0] or not agree(a[2], b[2])]
         differences += len(wrong) + (len(reference) != len(transcript))
-        for i, wanted, got in wrong[:4]:
-            print(f"seed {seed}, {name}, call {i}: {wanted[0]}{wanted[1]}\n  wanted {wanted[2]}\n  got    {got[2]}")
+        for i, wanted, got in wrong[:20]:
+            print(f"call {i}: {wanted[0]}{wanted[1]}\n  wanted {wanted[2]}\n  got    {got[2]}")
+        print(f"seed {seed}, {name}: {len(wrong)} of {len(transcript)} calls differ", flush=True)
 
 declared = {f"1.{m}" for m in one.Hbase.thrift_services} | {f"2.{m}" for m in two.THBaseService.thrift_services}
 print(f"{total} calls of {len(called)} methods on each side, {errors} refused; {differences} differences")

@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { OpenScan } from '../../../src/gateway/thrift/open_scan.ts';
+import { ROW_LIST } from '../../../src/gateway/thrift/results.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { FORMATS, ThriftClient } from './client.ts';
@@ -102,9 +103,29 @@ test('scanners are bounded, shared among connections, and expire', async () => {
   expect(await lasting.two.call('openScanner', 't', {})).not.toBe(open);
 });
 
+test('a scanner with a large request counts as several', async () => {
+  await using s = await served({ scannersMax: 3 });
+  await s.two.call('openScanner', 't', { 7: `PrefixFilter('${'x'.repeat(40_000)}')` });
+  await expect(s.two.call('openScanner', 't', {})).rejects.toThrow('1 are open');
+});
+
+test('pages that were read ahead serve any count and either protocol', async () => {
+  await using s = await served({}, {}, { protocol: 'binary', isFramed: true });
+  const rows = Array.from({ length: 1500 }, (_, index) => String(1000 + index));
+  await s.table.batch(rows.map((row) => ({ put: row, values: { 'f:q': row } })));
+  using compact = new ThriftClient(s.server.addresses.thrift!, { protocol: 'compact', isFramed: true });
+  const id = await s.one.call('scannerOpen', 't', '');
+  const clients = [s.one, s.one, compact, compact, s.one, s.one, s.one, s.one];
+  for (const [index, count] of [256, 256, 256, 256, 10, 300, 300, 300].entries()) {
+    const page = await clients[index]!.call('scannerGetList', id, count);
+    expect(page.map((row) => row[2]['f:q'][1]).join()).toBe(rows.splice(0, count).join());
+  }
+});
+
 test('a failed scan never looks finished', async () => {
   const nextBatch = vi.fn().mockRejectedValueOnce(new Error('lost')).mockResolvedValue([]);
-  const scan = new OpenScan({ nextBatch } as never, realEnv({ workersMax: 0 }));
+  const dependencies = { env: realEnv({ workersMax: 0 }), scansAhead: new Set<OpenScan>() };
+  const scan = new OpenScan({ nextBatch } as never, ROW_LIST, dependencies);
   await expect(scan.next(1, 1)).rejects.toThrow('lost');
   await expect(scan.next(1, 1)).rejects.toThrow('lost');
 });

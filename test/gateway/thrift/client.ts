@@ -33,7 +33,8 @@ function typeOf(value): number {
 }
 
 function write(out, value): void {
-  if (typeof value === 'string' || value instanceof Uint8Array) out.writeBinary(value);
+  if (typeof value === 'string') out.writeBinary(value);
+  else if (value instanceof Uint8Array) out.writeBinary(Buffer.from(value));
   else if (typeof value === 'number') out.writeI32(value);
   else if (typeof value === 'bigint') out.writeI64(thrift.fromBigInt(value));
   else if (typeof value === 'boolean') out.writeBool(value);

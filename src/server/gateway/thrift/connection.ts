@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import type { ScannerLeases } from '../../../gateway/index.ts';
 import { FORMAT_HEAD_SIZE, Pace, RequestSplitter } from '../../../gateway/thrift/index.ts';
 import { Session, detectFormat } from '../../../gateway/thrift/index.ts';
-import type { CallContext, OpenScan, Protocols } from '../../../gateway/thrift/index.ts';
+import type { CallContext, OpenScan, Protocol, Protocols } from '../../../gateway/thrift/index.ts';
 import type { Response, ServiceName } from '../../../gateway/thrift/index.ts';
 import { exceptionOf } from '../../rpc/exceptions.ts';
 import { logIfTlsHello } from '../../tls.ts';
@@ -18,6 +18,7 @@ export interface Shared {
   readonly service: ServiceName;
   readonly protocols: Protocols;
   readonly scanners: ScannerLeases<OpenScan>;
+  readonly scansAhead: Set<OpenScan>;
   readonly budget: Budget;
 }
 
@@ -124,23 +125,26 @@ export class ThriftConnection implements Holder {
     const { service } = this.#shared;
     return {
       splitter: new RequestSplitter(protocol, { isFramed, bytesMax: limits.requestBytesMax }),
-      session: new Session({ service, protocol, isFramed, describe, context: this.#callContext() }),
+      session: new Session({ service, isFramed, describe, context: this.#callContext(protocol) }),
     };
   }
 
-  #callContext(): CallContext {
+  #callContext(protocol: Protocol): CallContext {
     const { connection, env, limits, place } = this.#context;
-    const { scanners, budget } = this.#shared;
+    const { scanners, scansAhead, budget } = this.#shared;
     const peer = { localAddress: this.#socket.localAddress ?? '' };
     return {
       connection,
       env,
+      protocol,
       scanners,
+      scansAhead,
       server: place && {
         clusterId: place.clusterId,
         startCode: place.startCode,
         address: () => place.addressFor(peer),
       },
+      requestBytes: () => this.#callBytes,
       responseBytesMax: () => Math.min(limits.responseBytesMax, budget.free),
     };
   }

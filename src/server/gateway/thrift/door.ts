@@ -16,6 +16,7 @@ export class ThriftDoor implements Door {
   readonly #service: ServiceName;
   readonly #context: GatewayContext;
   readonly #scanners: ScannerLeases<OpenScan>;
+  readonly #scansAhead = new Set<OpenScan>();
   readonly #budget: Budget;
   /** A connection is null until the protocols are loaded. */
   readonly #connections = new Map<Socket, ThriftConnection | null>();
@@ -51,7 +52,7 @@ export class ThriftDoor implements Door {
 
   #start(socket: Socket, protocols: Protocols): void {
     if (socket.destroyed) return;
-    const shared = { service: this.#service, scanners: this.#scanners, budget: this.#budget };
+    const shared = { service: this.#service, scanners: this.#scanners, scansAhead: this.#scansAhead, budget: this.#budget };
     const connection = new ThriftConnection(socket, this.#context, { ...shared, protocols });
     this.#connections.set(socket, connection);
     if (this.#sweeper === null) this.#sweep();
