@@ -63,6 +63,16 @@ export function selectColumns(options: Draft<ReadOptions>, names: readonly Colum
   options.families = [...byFamily.keys()].filter((family) => byFamily.get(family)!.length === 0);
 }
 
+/** Returns the markers that remain of a delete: `Delete#addFamily` drops earlier ones of its family. */
+export function withoutReplaced<T extends ColumnName>(
+  markers: readonly T[],
+  isFamily: (marker: T) => boolean,
+): T[] {
+  const lastAt = new Map<string, number>();
+  for (const [at, marker] of markers.entries()) if (isFamily(marker)) lastAt.set(marker.family, at);
+  return markers.filter(({ family }, at) => at >= (lastAt.get(family) ?? 0));
+}
+
 /** Sets the bounds of a scan. As with `Scan#setStopRow`, equal bounds select that one row. */
 export function selectRows(
   options: Draft<ScanOptions>,

@@ -6,7 +6,7 @@ import { BINARY, BOOL, I64, field, list, optional, struct } from './codecs.ts';
 import type { Decoded } from './codecs.ts';
 import { ILLEGAL_ARGUMENT, command, query, variants } from './method.ts';
 import type { CallContext, Methods } from './method.ts';
-import { finished, runBatch } from './operations.ts';
+import { finished, runBatch, withoutReplaced } from './operations.ts';
 import type { Attributes, ColumnName } from './operations.ts';
 import { Pace } from './pace.ts';
 import { CELL_LIST } from './results.ts';
@@ -93,7 +93,7 @@ function deleteSpec(
 ): DeleteSpec {
   const families: string[] = [];
   const columns: Column[] = [];
-  for (const { family, qualifier } of names) {
+  for (const { family, qualifier } of withoutReplaced(names, (name) => name.qualifier === null)) {
     if (qualifier === null) families.push(family);
     else columns.push([family, qualifier]);
   }

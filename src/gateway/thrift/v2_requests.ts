@@ -10,7 +10,7 @@ import { BINARY, BOOL, I32, I64, TEXT } from './codecs.ts';
 import { decoded, enumeration, field, list, map, optional, struct } from './codecs.ts';
 import type { Codec, Decoded } from './codecs.ts';
 import { ATTRIBUTES, NO_ATTRIBUTES } from './operations.ts';
-import { finished, positive, selectColumns, selectRows } from './operations.ts';
+import { finished, positive, selectColumns, selectRows, withoutReplaced } from './operations.ts';
 import type { Attributes, Draft } from './operations.ts';
 
 export type Put = Extract<Mutation, { put: unknown }>;
@@ -181,7 +181,7 @@ function deletesOf(deletion: Decoded<typeof DELETE_FIELDS>): Mutation[] {
   if (columns.length === 0) return [deleteOf({})];
   const isOfFamilies = type === 'families' || type === 'familyVersions';
   const byTimestamp = new Map<bigint, Column[]>();
-  for (const { family, qualifier, ts } of columns) {
+  for (const { family, qualifier, ts } of withoutReplaced(columns, () => type === 'families')) {
     if (type === 'familyVersions' && ts === undefined) {
       throw new IllegalArgumentException(`DELETE_FAMILY_VERSION needs a timestamp in each column`);
     }

@@ -124,10 +124,15 @@ class Script:
         start, stop = sorted(self.some(self.row, 2, 2), reverse=bool(is_reversed))
         return self.pick(start, start, b""), self.pick(stop, b"")
 
+    def filter(self, is_reversed):
+        """HBase fails on a reversed scan whose filter lets it load families on demand."""
+        text = self.pick(*FILTERS)
+        return FILTERS[0] if is_reversed and text.startswith(b"SingleColumn") else text
+
     def scan1(self):
         is_reversed = self.maybe(lambda: True)
         (start, stop), columns, bound = self.range(False), self.some(self.column_or_family, 0), self.bound()
-        filter_text = self.maybe(lambda: self.pick(*FILTERS))
+        filter_text = self.maybe(lambda: self.filter(is_reversed))
         scan = self.one.TScan(
             *self.range(is_reversed), self.maybe(self.bound), columns, self.maybe(lambda: 2), filter_text,
             None if filter_text else self.maybe(lambda: self.pick(1, 2)), self.maybe(lambda: True), is_reversed,
@@ -186,7 +191,7 @@ class Script:
             self.row(), self.maybe(self.columns2, 0.5), self.maybe(self.ts, 0.15), self.maybe(self.time_range),
             self.maybe(lambda: self.pick(1, 2, 100), 0.6), self.maybe(lambda: self.pick(*FILTERS)),
             storeLimit=self.maybe(lambda: self.pick(-1, 1, 2), 0.15), storeOffset=self.maybe(lambda: self.pick(0, 1), 0.15),
-            existence_only=self.maybe(lambda: True, 0.05),
+            cacheBlocks=self.maybe(lambda: False, 0.05),
         )
 
     def read2(self):
@@ -195,7 +200,7 @@ class Script:
 
     def scan2(self):
         is_reversed, is_raw = self.maybe(lambda: True), self.chance(0.15)
-        filter_text = None if is_raw else self.maybe(lambda: self.pick(*FILTERS))
+        filter_text = None if is_raw else self.maybe(lambda: self.filter(is_reversed))
         batch = None if filter_text else self.maybe(lambda: self.pick(-1, 1, 2))
         scan = self.two.TScan(
             *self.range(is_reversed), [self.two.TColumn(b"f")] if is_raw else self.maybe(self.columns2, 0.5), None,

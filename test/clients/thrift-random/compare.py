@@ -106,7 +106,7 @@ for seed in range(int(first), int(first) + int(seeds)):
         pairs = zip(reference, transcript)
         wrong = [(i, a, b) for i, (a, b) in enumerate(pairs) if a[0] != b[0] or not agree(a[2], b[2])]
         differences += len(wrong) + (len(reference) != len(transcript))
-        for i, wanted, got in wrong[:20]:
+        for i, wanted, got in wrong[:5]:
             print(f"call {i}: {wanted[0]}{wanted[1]}\n  wanted {wanted[2]}\n  got    {got[2]}")
         print(f"seed {seed}, {name}: {len(wrong)} of {len(transcript)} calls differ", flush=True)
 

@@ -58,6 +58,13 @@ test('a raw scan shows the markers of a delete whose columns have their own time
   expect(result[2]).toEqual(columns.map(({ 2: q, 3: ts }) => ({ 1: 'f', 2: q, 3: '', 4: ts, 6: 12 })));
 });
 
+test('of two deletes of one family in a TDelete, the last counts, as in HBase', async () => {
+  await using s = await served();
+  await s.table.put('r', { 'f:q': 'v' }, { ts: 5 });
+  await s.two.call('deleteSingle', 't', { 1: 'r', 2: [10n, 0n].map((ts) => ({ 1: 'f', 3: ts })), 4: 2 });
+  expect(await s.table.exists('r')).toBe(true);
+});
+
 test('a put right after a delete is not hidden by it', async () => {
   await using s = await served();
   await s.one.call('mutateRow', 't', 'r', [put('f:q', 'new'), { 1: true, 2: 'f' }]);
