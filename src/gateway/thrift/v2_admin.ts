@@ -1,5 +1,5 @@
 /** The administration of Thrift 2 (HBase: thrift2.ThriftHBaseServiceHandler). */
-import { equalBytes } from '../../cell/index.ts';
+import { mapKeyOf } from '../../cell/index.ts';
 import { changeOf, familyChangeOf, familySpecOf } from '../../model/descriptors/changes.ts';
 import { DoNotRetryIOException, TableNotDisabledException } from '../../model/index.ts';
 import type { PortableAdmin, TableDescription } from '../../model/index.ts';
@@ -71,17 +71,12 @@ const readNamespace = async (admin: PortableAdmin, name: string): Promise<Namesp
   configuration: await admin.describeNamespace(name),
 });
 
-async function isAvailable(
-  admin: PortableAdmin,
-  table: string,
-  splitKeys?: Buffer[],
-): Promise<boolean> {
+/** Returns whether the table is enabled and has a region that starts at each key. */
+async function isAvailable(admin: PortableAdmin, table: string, keys: Buffer[] = []): Promise<boolean> {
   if (!(await admin.tableExists(table))) return false;
   const { enabled, splits } = await admin.describeTable(table);
-  if (splitKeys === undefined || splitKeys.length === 0) return enabled;
-  const sorted = splitKeys.toSorted((a, b) => a.compare(b));
-  const hasSplits = sorted.every((key, index) => equalBytes(key, splits[index + 1] ?? splits[0]!));
-  return enabled && splits.length === sorted.length + 1 && hasSplits;
+  const starts = new Set(splits.map(mapKeyOf));
+  return enabled && keys.every((key) => starts.has(mapKeyOf(key)));
 }
 
 const slowLog = command({}, () =>

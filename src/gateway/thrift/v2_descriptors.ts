@@ -129,7 +129,7 @@ export const TABLE: Codec<TableSchema> = converted(
   (table) => ({
     name: table.name,
     families: told(table).families,
-    attributes: unlessEmpty({ ...table.configuration, ...table.attributes }),
+    attributes: { IS_META: 'false', ...table.configuration, ...table.attributes },
     durability: table.attributes['DURABILITY']?.toUpperCase() ?? 'USE_DEFAULT',
   }),
 );

@@ -65,6 +65,15 @@ test('of two deletes of one family in a TDelete, the last counts, as in HBase', 
   expect(await s.table.exists('r')).toBe(true);
 });
 
+test('a table is available with any subset of its splits, and says that it is not meta', async () => {
+  await using s = await served();
+  const name = { 2: 'u' };
+  await s.two.call('createTable', { 1: name, 2: [{ 1: 'f' }] }, ['k', 'm']);
+  expect(await s.two.call('isTableAvailableWithSplit', name, ['k'])).toBe(true);
+  expect(await s.two.call('isTableAvailableWithSplit', name, ['k', 'l'])).toBe(false);
+  expect((await s.two.call('getTableDescriptor', name))[3]).toMatchObject({ IS_META: 'false' });
+});
+
 test('a put right after a delete is not hidden by it', async () => {
   await using s = await served();
   await s.one.call('mutateRow', 't', 'r', [put('f:q', 'new'), { 1: true, 2: 'f' }]);
