@@ -35,14 +35,22 @@ function fitsThrift2(mutation) {
   if ('delete' in mutation) return listsOf(mutation.spec).length <= 1;
   const cells = cellsOf(mutation);
   if (nonce !== undefined || cells.some((cell) => cell.ttl !== undefined)) return false;
-  return !isDelta(mutation) || [ts, timeRange, ...cells.map((cell) => cell.ts)].every((one) => one === undefined);
+  return (
+    !isDelta(mutation) ||
+    [ts, timeRange, ...cells.map((cell) => cell.ts)].every((one) => one === undefined)
+  );
 }
 
 function supportsThrift2(step) {
   const { mutations, condition } = step;
   const isPlain = !condition || (condition.filter ?? condition.timeRange) === undefined;
   const isSingle = mutations.length === 1 && !condition;
-  return isWellFormed(step) && isPlain && mutations.every(fitsThrift2) && (isSingle || !mutations.some(isDelta));
+  return (
+    isWellFormed(step) &&
+    isPlain &&
+    mutations.every(fitsThrift2) &&
+    (isSingle || !mutations.some(isDelta))
+  );
 }
 
 const attributesOf = ({ ttl }) =>
@@ -56,7 +64,9 @@ function structOf(mutation) {
   const durability = DURABILITIES.indexOf(options.durability ?? 'USE_DEFAULT');
   if (kind === 'delete') {
     const [list] = listsOf(options);
-    const columns = options[list]?.map(splitColumn).map((c) => ({ 1: c.family, 2: c.qualifier, 3: ts }));
+    const columns = options[list]
+      ?.map(splitColumn)
+      .map((c) => ({ 1: c.family, 2: c.qualifier, 3: ts }));
     return { 1: row, 2: columns, 3: ts, 4: list && DELETE_LISTS.indexOf(list), 7: durability };
   }
   const cells = cellsOf(mutation).map((cell) => ({
@@ -67,7 +77,13 @@ function structOf(mutation) {
   }));
   if (kind === 'put') return { 1: row, 2: cells, 3: ts, 5: attributes, 6: durability };
   const [first, last] = kind === 'append' ? [3, 6] : [4, 7];
-  return { 1: row, 2: cells, [first]: attributes, [first + 1]: durability, [last]: options.returnResults };
+  return {
+    1: row,
+    2: cells,
+    [first]: attributes,
+    [first + 1]: durability,
+    [last]: options.returnResults,
+  };
 }
 
 const latin1 = (text) => Buffer.from(text, 'latin1');
@@ -76,7 +92,9 @@ async function runThrift2({ thrift2 }, { tableName, row, mutations, condition })
   if (mutations.length === 1 && !condition) {
     const method = kindOf(mutations[0]).replace('delete', 'deleteSingle');
     const result = await thrift2.call(method, tableName, structOf(mutations[0]));
-    return { cells: result?.[2].map((cell) => cellText(cell[1], latin1(cell[2]), latin1(cell[3]))) };
+    return {
+      cells: result?.[2].map((cell) => cellText(cell[1], latin1(cell[2]), latin1(cell[3]))),
+    };
   }
   const all = { 1: row, 2: mutations.map((one) => ({ ['put' in one ? 1 : 2]: structOf(one) })) };
   if (!condition) return (await thrift2.call('mutateRow', tableName, all)) ?? {};
@@ -89,7 +107,8 @@ async function runThrift2({ thrift2 }, { tableName, row, mutations, condition })
 
 function supportsThrift1(step) {
   const [mutation, ...others] = step.mutations;
-  if (!supportsThrift2(step) || step.condition || others.length > 0 || isDelta(mutation)) return false;
+  if (!supportsThrift2(step) || step.condition || others.length > 0 || isDelta(mutation))
+    return false;
   if (![undefined, 'SKIP_WAL'].includes(optionsOf(mutation)?.durability)) return false;
   if ('put' in mutation) return cellsOf(mutation).every((cell) => cell.ts === undefined);
   return ['columns', 'families'].includes(listsOf(mutation.spec)[0]);
@@ -101,7 +120,11 @@ async function runThrift1({ thrift }, { tableName, row, mutations: [mutation] })
   const columnOf = ({ family, qualifier }) => Buffer.concat([latin1(`${family}:`), qualifier]);
   const list =
     'put' in mutation
-      ? cellsOf(mutation).map((cell) => ({ 2: columnOf(cell), 3: toValueBytes(cell.value), 4: writeToWal }))
+      ? cellsOf(mutation).map((cell) => ({
+          2: columnOf(cell),
+          3: toValueBytes(cell.value),
+          4: writeToWal,
+        }))
       : options[listsOf(options)[0]].map((column) => ({ 1: true, 2: column, 4: writeToWal }));
   const ts = bigintOf(options.ts) ?? 2n ** 63n - 1n;
   await thrift.call('mutateRowsTs', tableName, [{ 1: row, 2: list }], ts, attributesOf(options));

@@ -82,7 +82,11 @@ export class OpenScan {
     return page;
   }
 
-  async #readAhead(count: number, bytesMax: number, Writer: Protocol['Writer']): Promise<Page | null> {
+  async #readAhead(
+    count: number,
+    bytesMax: number,
+    Writer: Protocol['Writer'],
+  ): Promise<Page | null> {
     // The current page is sent first.
     await new Promise<void>((resolve) => this.#env.timers.soon(resolve));
     try {
@@ -102,11 +106,13 @@ export class OpenScan {
     const results: Result[] = [];
     const pace = new Pace(this.#env);
     try {
-      for (let bytes = 0; results.length < count && bytes < bytesMax; ) {
+      for (let bytes = 0; results.length < count && bytes < bytesMax;) {
         if (results.length > 0) await pace.pause();
         const wanted = Math.min(count - results.length, FETCH_RESULTS_MAX);
         const more =
-          this.#left.length > 0 ? this.#left.splice(0, wanted) : await this.#scanner.nextBatch(wanted);
+          this.#left.length > 0
+            ? this.#left.splice(0, wanted)
+            : await this.#scanner.nextBatch(wanted);
         if (more.length === 0) break;
         for (const result of more) {
           results.push(result);

@@ -8,7 +8,15 @@ import { BINARY, BOOL, I32, I64, field, list, optional, struct } from './codecs.
 import { ILLEGAL_ARGUMENT, command, query, variants } from './method.ts';
 import type { CallContext, Methods } from './method.ts';
 import { PAGE } from './open_scan.ts';
-import { finished, nextPage, positive, readAll, selectColumns, selectRows, startScan } from './operations.ts';
+import {
+  finished,
+  nextPage,
+  positive,
+  readAll,
+  selectColumns,
+  selectRows,
+  startScan,
+} from './operations.ts';
 import type { Attributes, ColumnName, Draft } from './operations.ts';
 import { CELL_LIST, ROW_LIST, SORTED_ROW_LIST } from './results.ts';
 import { COLUMN, attributesAt, row, table } from './v1_columns.ts';

@@ -72,7 +72,11 @@ const readNamespace = async (admin: PortableAdmin, name: string): Promise<Namesp
 });
 
 /** Returns whether the table is enabled and has a region that starts at each key. */
-async function isAvailable(admin: PortableAdmin, table: string, keys: Buffer[] = []): Promise<boolean> {
+async function isAvailable(
+  admin: PortableAdmin,
+  table: string,
+  keys: Buffer[] = [],
+): Promise<boolean> {
   if (!(await admin.tableExists(table))) return false;
   const { enabled, splits } = await admin.describeTable(table);
   const starts = new Set(splits.map(mapKeyOf));

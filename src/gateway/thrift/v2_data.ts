@@ -141,7 +141,10 @@ export const V2_DATA: Methods = {
   }),
 
   openScanner: query({ table, scan: field(2, SCAN) }, I32, (args, context) =>
-    context.scanners.add(startScan(context, args.table, args.scan, RESULTS), context.requestBytes()),
+    context.scanners.add(
+      startScan(context, args.table, args.scan, RESULTS),
+      context.requestBytes(),
+    ),
   ),
   getScannerRows: query(
     { id, count: field(2, I32, 1) },

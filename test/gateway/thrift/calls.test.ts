@@ -5,26 +5,30 @@ import { OpenScan } from '../../../src/gateway/thrift/open_scan.ts';
 import { ROW_LIST } from '../../../src/gateway/thrift/results.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import { startServer } from '../../../src/server/index.ts';
+import { RequestLog } from '../../../src/server/request_log.ts';
 import { FORMATS, ThriftClient } from './client.ts';
 import { put, served } from './support.ts';
 
 const LARGE_TS = 9_223_370_282_904_775_684n;
 
-test.each(FORMATS)('$protocol, framed $isFramed: both services, on a shared port too', async (format) => {
-  await using s = await served({}, { port: 0, thrift: {} }, format);
-  expect(s.server.addresses.thrift).toBe(s.server.addresses.rpc);
-  await s.one.call('mutateRowTs', 't', '\xff\0', [put('f:\x80', '\0\xfe')], LARGE_TS);
-  expect(await s.one.call('getRow', 't', '\xff\0')).toEqual([
-    { 1: '\xff\0', 2: { 'f:\x80': { 1: '\0\xfe', 2: LARGE_TS } } },
-  ]);
-  expect(await s.two.call('get', 't', { 1: '\xff\0' })).toEqual({
-    1: '\xff\0',
-    2: [{ 1: 'f', 2: '\x80', 3: '\0\xfe', 4: LARGE_TS, 6: 4 }],
-    3: false,
-    4: false,
-  });
-  expect(await s.one.call('atomicIncrement', 't', 'n', 'f:n', -(2n ** 63n))).toBe(-(2n ** 63n));
-});
+test.each(FORMATS)(
+  '$protocol, framed $isFramed: both services, on a shared port too',
+  async (format) => {
+    await using s = await served({}, { port: 0, thrift: {} }, format);
+    expect(s.server.addresses.thrift).toBe(s.server.addresses.rpc);
+    await s.one.call('mutateRowTs', 't', '\xff\0', [put('f:\x80', '\0\xfe')], LARGE_TS);
+    expect(await s.one.call('getRow', 't', '\xff\0')).toEqual([
+      { 1: '\xff\0', 2: { 'f:\x80': { 1: '\0\xfe', 2: LARGE_TS } } },
+    ]);
+    expect(await s.two.call('get', 't', { 1: '\xff\0' })).toEqual({
+      1: '\xff\0',
+      2: [{ 1: 'f', 2: '\x80', 3: '\0\xfe', 4: LARGE_TS, 6: 4 }],
+      3: false,
+      4: false,
+    });
+    expect(await s.one.call('atomicIncrement', 't', 'n', 'f:n', -(2n ** 63n))).toBe(-(2n ** 63n));
+  },
+);
 
 test('ZooKeeper and RPC clients still find the shared port', async () => {
   await using s = await served({}, { port: 0, thrift: {} });
@@ -55,13 +59,19 @@ test('a raw scan shows the markers of a delete whose columns have their own time
   const columns = [5n, 6n].map((ts) => ({ 1: 'f', 2: `q${ts}`, 3: ts }));
   await s.two.call('deleteSingle', 't', { 1: 'r', 2: columns });
   const [result] = await s.two.call('getScannerResults', 't', { 9: new Map([['_raw_', '\xff']]) });
-  expect(result[2]).toEqual(columns.map(({ 2: q, 3: ts }) => ({ 1: 'f', 2: q, 3: '', 4: ts, 6: 12 })));
+  expect(result[2]).toEqual(
+    columns.map(({ 2: q, 3: ts }) => ({ 1: 'f', 2: q, 3: '', 4: ts, 6: 12 })),
+  );
 });
 
 test('of two deletes of one family in a TDelete, the last counts, as in HBase', async () => {
   await using s = await served();
   await s.table.put('r', { 'f:q': 'v' }, { ts: 5 });
-  await s.two.call('deleteSingle', 't', { 1: 'r', 2: [10n, 0n].map((ts) => ({ 1: 'f', 3: ts })), 4: 2 });
+  await s.two.call('deleteSingle', 't', {
+    1: 'r',
+    2: [10n, 0n].map((ts) => ({ 1: 'f', 3: ts })),
+    4: 2,
+  });
   expect(await s.table.exists('r')).toBe(true);
 });
 
@@ -113,7 +123,10 @@ test('scanners are bounded, shared among connections, and expire', async () => {
 
   await using lasting = await served({ scannersMax: 1 });
   const open = await lasting.two.call('openScanner', 't', {});
-  await expect(lasting.two.call('openScanner', 't', {})).rejects.toMatchObject({ field: 1, detail: true });
+  await expect(lasting.two.call('openScanner', 't', {})).rejects.toMatchObject({
+    field: 1,
+    detail: true,
+  });
   using second = new ThriftClient(lasting.server.addresses.thrift2!);
   await second.call('closeScanner', open);
   expect(await lasting.two.call('openScanner', 't', {})).not.toBe(open);
@@ -129,7 +142,10 @@ test('pages that were read ahead serve any count and either protocol', async () 
   await using s = await served({}, {}, { protocol: 'binary', isFramed: true });
   const rows = Array.from({ length: 1500 }, (_, index) => String(1000 + index));
   await s.table.batch(rows.map((row) => ({ put: row, values: { 'f:q': row } })));
-  using compact = new ThriftClient(s.server.addresses.thrift!, { protocol: 'compact', isFramed: true });
+  using compact = new ThriftClient(s.server.addresses.thrift!, {
+    protocol: 'compact',
+    isFramed: true,
+  });
   const id = await s.one.call('scannerOpen', 't', '');
   const clients = [s.one, s.one, compact, compact, s.one, s.one, s.one, s.one];
   for (const [index, count] of [256, 256, 256, 256, 10, 300, 300, 300].entries()) {
@@ -147,7 +163,11 @@ test('a failed scan never looks finished', async () => {
 });
 
 test('a page ends at the size of a response, and a larger multi-get is refused', async () => {
-  await using s = await served({ responseBytesMax: 1000 }, {}, { protocol: 'binary', isFramed: true });
+  await using s = await served(
+    { responseBytesMax: 1000 },
+    {},
+    { protocol: 'binary', isFramed: true },
+  );
   const rows = ['a', 'b', 'c'];
   for (const row of rows) await s.table.put(row, { 'f:q': Buffer.alloc(1_100_000) });
   const id = await s.one.call('scannerOpen', 't', '');
@@ -158,11 +178,13 @@ test('a page ends at the size of a response, and a larger multi-get is refused',
   await expect(s.one.call('getRows', 't', rows)).rejects.toThrow('get fewer at once');
 });
 
-test('calls are counted in the metrics by their method', async () => {
-  await using s = await served({}, { http: { port: 0 } });
+test('calls are counted by their method, never by text of the client', async () => {
+  await using s = await served();
+  using count = vi.spyOn(RequestLog.prototype, 'count');
   await s.one.call('getTableNames');
-  await s.one.call('a "name" of the client').catch(() => undefined);
-  const metrics = await (await fetch(`${s.server.addresses.http}/metrics`)).text();
-  expect(metrics).toMatch(/protocol="thrift".*getTableNames|getTableNames.*protocol="thrift"/);
-  expect(metrics).not.toContain('of the client');
+  await s.two.call('any name').catch(() => undefined);
+  expect(count.mock.calls).toEqual([
+    ['thrift', expect.any(Number), 'getTableNames', false],
+    ['thrift2', expect.any(Number), 'unknown', true],
+  ]);
 });

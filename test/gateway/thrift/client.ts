@@ -16,8 +16,8 @@ export interface Format {
 }
 
 export const BUFFERED_BINARY: Format = { protocol: 'binary', isFramed: false };
-export const FORMATS: Format[] = (['binary', 'compact', 'old binary'] as const).flatMap((protocol) =>
-  [false, true].map((isFramed) => ({ protocol, isFramed })),
+export const FORMATS: Format[] = (['binary', 'compact', 'old binary'] as const).flatMap(
+  (protocol) => [false, true].map((isFramed) => ({ protocol, isFramed })),
 );
 
 function protocolOf({ protocol }: Format, transport) {

@@ -55,13 +55,16 @@ test('large requests beyond the shared budget take turns', async () => {
   expect(await s.table.count()).toBe(6);
 });
 
-test.each([BUFFERED_BINARY, FRAMED])('the sender of too large a request learns why', async (format) => {
-  await using s = await served({ requestBytesMax: MIB }, {}, format);
-  const call = s.one.call('mutateRow', 't', 'r', [put('f:q', Buffer.alloc(8 * MIB))]);
-  await expect(call).rejects.toThrow('gateway_request_bytes_max');
-  await s.one.closed;
-  expect(await s.table.count()).toBe(0);
-});
+test.each([BUFFERED_BINARY, FRAMED])(
+  'the sender of too large a request learns why',
+  async (format) => {
+    await using s = await served({ requestBytesMax: MIB }, {}, format);
+    const call = s.one.call('mutateRow', 't', 'r', [put('f:q', Buffer.alloc(8 * MIB))]);
+    await expect(call).rejects.toThrow('gateway_request_bytes_max');
+    await s.one.closed;
+    expect(await s.table.count()).toBe(0);
+  },
+);
 
 test('a client that ends its side still gets its responses', async () => {
   await using s = await served();
@@ -109,7 +112,8 @@ test('ports and limits are settings, and bad ones are refused', async () => {
 test('cellar gateway serves all three protocols in front of a server', async () => {
   await using server = await startServer();
   const url = `hbase+rpc://${server.addresses.rpc}`;
-  const portsAt = (port: string) => ['thrift', 'thrift2', 'rest'].flatMap((name) => [`--${name}-port`, port]);
+  const portsAt = (port: string) =>
+    ['thrift', 'thrift2', 'rest'].flatMap((name) => [`--${name}-port`, port]);
   const child = spawn(process.execPath, [CLI, 'gateway', url, '--json', ...portsAt('0')]);
   const exit = once(child, 'exit');
   try {

@@ -7,7 +7,13 @@ import { Input } from '../../../src/gateway/thrift/transports.ts';
 import { FORMATS, encodeCall } from './client.ts';
 
 const protocols = await loadProtocols();
-const ARGS = ['t', [{ 1: true, 2: 'f:q', 40: -5n }, { 1: false }], new Map([['k', [1, 2]]]), [], ''];
+const ARGS = [
+  't',
+  [{ 1: true, 2: 'f:q', 40: -5n }, { 1: false }],
+  new Map([['k', [1, 2]]]),
+  [],
+  '',
+];
 
 describe.each(FORMATS)('$protocol, framed $isFramed', (format) => {
   const call = encodeCall(format, 'get', ARGS);

@@ -5,7 +5,11 @@ import { ThriftClient } from './client.ts';
 import type { Format } from './client.ts';
 
 /** Returns a server with the table `t` (family `f`, five versions), and clients of both services. */
-export async function served(limits: Partial<GatewayLimits> = {}, options: ServerOptions = {}, format?: Format) {
+export async function served(
+  limits: Partial<GatewayLimits> = {},
+  options: ServerOptions = {},
+  format?: Format,
+) {
   const gateway = { port: 0, limits };
   const server = await startServer({ thrift: gateway, thrift2: gateway, ...options });
   await server.connection.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 5 }] });

@@ -52,7 +52,12 @@ export class ThriftDoor implements Door {
 
   #start(socket: Socket, protocols: Protocols): void {
     if (socket.destroyed) return;
-    const shared = { service: this.#service, scanners: this.#scanners, scansAhead: this.#scansAhead, budget: this.#budget };
+    const shared = {
+      service: this.#service,
+      scanners: this.#scanners,
+      scansAhead: this.#scansAhead,
+      budget: this.#budget,
+    };
     const connection = new ThriftConnection(socket, this.#context, { ...shared, protocols });
     this.#connections.set(socket, connection);
     if (this.#sweeper === null) this.#sweep();
