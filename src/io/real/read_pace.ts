@@ -7,8 +7,9 @@
 /** A block of a store file, not a run of them. */
 const BYTES_MAX = 160 * 1024;
 const SLOW_MS = 0.25;
-/** So many reads in a row at most: the next goes through the event loop, so that others have their turn. */
-const RUN_MAX = 32;
+/** After so many reads in a row, or so long, the next goes through the event loop, so that others have their turn. */
+const RUN_MAX = 256;
+const RUN_MS = 2;
 /** Reads that go to the pool at the start and after a slow one. */
 const REST_MIN = 8;
 const REST_MAX = 8192;
@@ -18,6 +19,7 @@ export class ReadPace {
   #restLeft = REST_MIN;
   #nextRest = REST_MIN;
   #run = 0;
+  #runMs = 0;
 
   /** Whether this read is made in the thread; then its time is `note`d. */
   isQuick(bytes: number): boolean {
@@ -30,14 +32,15 @@ export class ReadPace {
   }
 
   note(elapsedMs: number): void {
+    this.#runMs += elapsedMs;
     if (elapsedMs > SLOW_MS) {
       this.#restLeft = this.#nextRest;
       this.#nextRest = Math.min(4 * this.#nextRest, REST_MAX);
-      this.#run = 0;
-    } else if (++this.#run === RUN_MAX) {
+      this.#run = this.#runMs = 0;
+    } else if (++this.#run === RUN_MAX || this.#runMs >= RUN_MS) {
       this.#restLeft = 1;
       this.#nextRest = Math.max(this.#nextRest / 2, REST_MIN);
-      this.#run = 0;
+      this.#run = this.#runMs = 0;
     }
   }
 }
