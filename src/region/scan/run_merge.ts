@@ -18,6 +18,8 @@ import { oldestUnexpired } from './time_checks.ts';
 const RUNS_MAX = 30;
 /** A seek is cheaper than stepping over more unwanted columns or invisible cells than these. */
 const SKIPS_MAX = 64;
+/** A wider row takes the slow path, in which a scan can pause. */
+const CELLS_MAX = 4096;
 
 /** Returns whether `RunMerge` can serve a read. */
 export function readsNewest(spec: StoreScanSpec): boolean {
@@ -130,7 +132,7 @@ export class RunMerge {
       return ++this.#skips <= SKIPS_MAX;
     }
     if (cell.tagsLength > 0 || (this.#oldestHigh >= 0 && this.#isExpired(cell))) return false;
-    if (batch.wouldCut) return false;
+    if (batch.wouldCut || batch.openCells >= CELLS_MAX) return false;
     batch.appendUncut(cell, cell.words);
     return true;
   }
