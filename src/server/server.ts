@@ -93,7 +93,10 @@ class Server implements RunningServer {
     this.#fs = store === null || store.isInMemory ? env.fs : store.env.fs;
     this.#paths = AllowedPaths.unconfined(this.#fs);
     this.#auth = options.auth ?? options.http?.api?.auth ?? {};
-    this.#requests = new RequestLog(env.clock, { logger, slowMs: options.slowRequestMs });
+    this.#requests = new RequestLog(env.clock, {
+      logger: options.logger,
+      slowMs: options.slowRequestMs,
+    });
     this.#env = env;
     this.#options = options;
     this.#place = new ServerPlace({

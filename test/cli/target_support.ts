@@ -70,7 +70,10 @@ export interface TargetCase {
 export const TARGETS: readonly TargetCase[] = [
   { name: 'a served folder', start: () => onServer(OWN_PORTS) },
   { name: 'a folder served without HTTP', start: () => onServer({ rpc: FREE }), lacks: 'http' },
-  { name: 'http, without RPC', start: () => onServer({ http: FREE }, ({ http }) => http!) },
+  {
+    name: 'http, without RPC',
+    start: () => onServer({ http: { ...FREE, rpcTunnel: true } }, ({ http }) => http!),
+  },
   { name: 'hbase+rpc', start: () => onServer(OWN_PORTS, ({ rpc }) => `hbase+rpc://${rpc}`) },
   { name: 'hbase+zk, one port', start: () => onServer(FREE, ({ rpc }) => `hbase+zk://${rpc}`) },
   ...(HBASE_URL === undefined

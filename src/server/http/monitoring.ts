@@ -28,7 +28,7 @@ export function addMonitoringRoutes(
       .send({
         status,
         reason: problems[0] ?? null,
-        problems,
+        problems: status === 'ok' ? undefined : problems,
         data,
         durability,
         tables,

@@ -46,10 +46,15 @@ test.each([
   };
   await expect(connection.table('t').get('r')).rejects.toThrow();
   const reason = expect.stringContaining(path.split('/').at(-1)!) as string;
-  expect(await health()).toMatchObject({ code: 200, status: 'degraded', reason });
+  expect(await health()).toMatchObject({
+    code: 200,
+    status: 'degraded',
+    reason,
+    problems: [reason],
+  });
   await connection.admin.disableTable('t');
   await connection.admin.dropTable('t');
-  expect(await health()).toMatchObject({ code: 200, status: 'ok', reason: null, problems: [] });
+  expect(await health()).toMatchObject({ code: 200, status: 'ok', reason: null });
 });
 
 test('degraded on a full disk, until a write succeeds again', async () => {

@@ -42,13 +42,12 @@ function serverSchemas(): Members {
     Health: object(
       {
         status: { enum: ['ok', 'degraded', 'read-only'] },
-        problems: { type: 'array', items: text },
         ...all(textOrNull, 'reason data'),
         durability: text,
         tables: number,
         readPoint: decimal,
       },
-      { serverId: text },
+      { serverId: text, problems: { type: 'array', items: text } },
     ),
     Address: object({ address: textOrNull }),
     Settings: ok({ knobs: list(object({ name: text, value: {} })) }),
