@@ -83,8 +83,11 @@ export function scanStateless(deps: RestDependencies, call: Call): Promise<RestR
   const batch = call.parameter('batchsize', parseInteger) ?? 0;
   const trim = (column: Buffer): Buffer =>
     Buffer.from(column.toString('latin1').replace(/^ +|(?<! ) +$/g, ''), 'latin1');
+  const reversed = call.parameter('reversed', parseBoolean) ?? false;
+  // The prefix is the default start, so an end row that equals it is included, as in HBase.
+  const start = row('startrow').length > 0 || reversed ? row('startrow') : prefix;
   const options: ScanOptions = {
-    ...rowRange(row('startrow'), row('endrow')),
+    ...rowRange(start, row('endrow')),
     ...inclusiveOptions(
       call.parameter('includeStartRow', parseBoolean),
       call.parameter('includeStopRow', parseBoolean),
@@ -97,7 +100,7 @@ export function scanStateless(deps: RestDependencies, call: Call): Promise<RestR
     },
     versions: call.parameter('maxversions', parseInteger) ?? 1,
     ...(batch > 0 && { batch }),
-    reversed: call.parameter('reversed', parseBoolean) ?? false,
+    reversed,
     cacheBlocks: call.parameter('cacheblocks', parseBoolean) ?? true,
     raw: call.parameter('raw', parseBoolean) ?? false,
     ...filterOption(call),

@@ -83,7 +83,7 @@ public class Remote {
     }
     for (String expected : List.of("one", "two")) {
       step("check and put", () ->
-        table.checkAndMutate(b("a"), F).qualifier(Q).ifEquals(b(expected)).thenPut(put("a", 5, "five")));
+        table.checkAndMutate(b("a"), F).qualifier(Q).ifEquals(b(expected)).thenPut(new Put(b("a")).addColumn(F, Q, 5, b("five"))));
     }
     for (String expected : List.of("one", "four")) {
       step("check and delete", () ->

@@ -160,3 +160,11 @@ test('a scan that fails midway cuts the response', async () => {
   await expect(rest.send('GET /t/*')).rejects.toThrow(/aborted|hang up/);
   expect(seen.closes).toBe(1);
 });
+
+test('requests are counted by operation', async () => {
+  await using rest = await startRest({ http: { port: 0 } });
+  await rest.send('GET /t/secret');
+  const metrics = await (await fetch(`${rest.server.addresses.http}/metrics`)).text();
+  expect(metrics).toMatch(/_count\{protocol="rest",operation="GET row"\} 1/);
+  expect(metrics).not.toContain('secret');
+});

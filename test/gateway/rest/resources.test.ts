@@ -38,6 +38,13 @@ test('a put of many rows writes all, or none if the last is malformed', async ()
   }
 });
 
+test('a prefix bounds a scan in both directions; equal bounds name one row', async () => {
+  await using rest = await startRest();
+  for (const row of ['a', 'b', 'bc', 'c']) await rest.table.put(row, { 'f:q': '' });
+  expect(cellsOf(await rest.send('GET /t/b*?endrow=b'))).toEqual(['b/f:q=']);
+  expect(cellsOf(await rest.send('GET /t/b*?reversed=true'))).toEqual(['bc/f:q=', 'b/f:q=']);
+});
+
 test('timestamps keep all 64 bits in JSON', async () => {
   await using rest = await startRest();
   const ts = '9223372036854775001';
