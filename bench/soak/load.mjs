@@ -1,4 +1,4 @@
-/** The clients of the soak. Each function starts some and returns the function that stops them. */
+/** The clients of the soak. A `start` function returns the function that stops its clients. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bytes, multi, number, openRpc, openSocket, putFields } from './harness.mjs';
@@ -37,21 +37,35 @@ export function prepareBatches(region) {
   return () => batches[next++ % batches.length];
 }
 
-/** Writers that send their next batch when the last is answered: the sustainable load. */
-export function startSteadyWriters({ port, nextBatch, counts }) {
+/**
+ * Connects writers that send their next batch when the last is answered: the sustainable load. They
+ * keep their connections while paused, since new ones would wait behind the flood's to be accepted.
+ */
+export function connectSteadyWriters({ port, nextBatch, counts }) {
+  let isRunning = false;
+  const idle = new Set();
+  const send = (socket) => {
+    counts.offered += BATCH_ROWS;
+    socket.write(nextBatch());
+  };
   const sockets = Array.from({ length: 8 }, () => {
-    const send = () => {
-      counts.offered += BATCH_ROWS;
-      socket.write(nextBatch());
-    };
     const socket = openRpc(port, (isOk) => {
       counts[isOk ? 'written' : 'refused'] += BATCH_ROWS;
-      send();
+      if (isRunning) send(socket);
+      else idle.add(socket);
     });
-    send();
+    idle.add(socket);
     return socket;
   });
-  return () => sockets.forEach((socket) => socket.destroy());
+  return {
+    start() {
+      isRunning = true;
+      idle.forEach(send);
+      idle.clear();
+    },
+    pause: () => void (isRunning = false),
+    countDropped: () => sockets.filter((socket) => socket.destroyed).length,
+  };
 }
 
 /** Writers that offer `rowsPerSecond` together, whatever the server answers. */

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { startTarget } from './harness.mjs';
 import { BACKLOG_ROWS, prepareBatches, startBadClients, startFlood } from './load.mjs';
-import { startReader, startSteadyWriters } from './load.mjs';
+import { connectSteadyWriters, startReader } from './load.mjs';
 import { plot } from './plot.mjs';
 
 const OVERLOAD = 10;
@@ -71,11 +71,12 @@ async function run() {
   const stopReader = startReader(readerTable, 'probe', (ms, isOk) =>
     reads.push({ second: now(), ms, isOk }),
   );
-  let stopSteady = startSteadyWriters(load);
+  const steady = connectSteadyWriters(load);
+  steady.start();
   await sleep(calmMs / 4);
   while (counts.written < WARM_ROWS && now() < 4 * calmSeconds) await sleep(100);
   const sustainable = await measureRate((calmMs * 3) / 4);
-  stopSteady();
+  steady.pause();
   const stops = [await startFlood(load, OVERLOAD * sustainable), startBadClients(load)];
   const from = now();
   const overloaded = await measureRate(seconds * 1000 - 2 * calmMs);
@@ -83,13 +84,20 @@ async function run() {
   const to = now();
   await table.put('after', { 'f:a': Buffer.alloc(100_000) });
   const recoveryMs = (now() - to) * 1000;
-  stopSteady = startSteadyWriters(load);
+  steady.start();
   let recovered = await measureRate(calmMs);
   // A shared machine may stall through one measurement.
   if (recovered < sustainable / SLOWDOWN_MAX) recovered = await measureRate(calmMs);
-  stopSteady();
   stopReader();
-  return { sustainable, overloaded, recovered, recoveryMs, from, to };
+  return {
+    sustainable,
+    overloaded,
+    recovered,
+    recoveryMs,
+    from,
+    to,
+    dropped: steady.countDropped(),
+  };
 }
 
 const between = (list, from, to) => list.filter(({ second }) => second > from && second <= to);
@@ -98,7 +106,7 @@ const quantile = (list, key, share) =>
   list.map((item) => item[key]).sort((a, b) => a - b)[Math.floor(list.length * share)] ?? NaN;
 
 /** Returns each check as its name, the measured value and the most that is allowed. */
-function judge({ sustainable, overloaded, recovered, recoveryMs, from, to }) {
+function judge({ sustainable, overloaded, recovered, recoveryMs, from, to, dropped }) {
   const third = (to - from) / 3;
   const early = between(samples, from, to - third);
   const late = between(samples, to - third, to);
@@ -112,6 +120,7 @@ function judge({ sustainable, overloaded, recovered, recoveryMs, from, to }) {
     ['sockets in the last third', ...flat('sockets', SOCKETS_FILLED)],
     ['files in the last third', ...flat('files', FILES_FILLED)],
     ['sockets at the end', samples.at(-1).sockets, maxOf(before, 'sockets') + 8],
+    ['well-behaved writers that were dropped', dropped, 0],
     ['failed gets', reads.filter(({ isOk }) => !isOk).length, 0],
     ['longest get, ms', maxOf(reads, 'ms'), WAIT_MS_MAX],
     ['longest time without a get, ms', longestGapMs(), WAIT_MS_MAX],

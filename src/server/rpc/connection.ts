@@ -558,6 +558,7 @@ export class RpcConnection implements BudgetUser {
       deadlineMs,
       signal: this.#ended.signal,
       peer: this.#peer!,
+      isCongested: this.#context.budget.hasFullBuffers,
     };
   }
 

@@ -43,6 +43,8 @@ export interface RpcCall {
   /** Aborted when the client cancels the call or its connection ends. */
   readonly signal: AbortSignal;
   readonly peer: RpcPeer;
+  /** The server's buffers are full: a response that may be short should be. */
+  readonly isCongested?: boolean;
 }
 
 export interface RpcAnswer {

@@ -13,6 +13,7 @@ import type { ScanSpec } from '../../../model/index.ts';
 import { CellBatch } from '../../../region/index.ts';
 import { readScan, ProtoReader } from '../../../wire/index.ts';
 import type { ScanMessage } from '../../../wire/index.ts';
+import { SMALL_BUFFER_BYTES } from '../budget.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcLimits } from '../limits.ts';
 import type { RowScanner, RpcAnswer, RpcCall, SystemRegion } from '../service.ts';
@@ -212,7 +213,10 @@ export class Scans {
       const fetch: Fetch = {
         resultsMax: rows,
         rowsMax: limitOfRows > 0 ? limitOfRows : Infinity,
-        bytesMax: client.maxResultSizeBytes,
+        bytesMax: Math.min(
+          client.maxResultSizeBytes,
+          call.isCongested === true ? SMALL_BUFFER_BYTES : Infinity,
+        ),
         cellOverheadBytes: CELL_OVERHEAD_BYTES,
         partsAllowed: handlesPartials,
         cutsEarly: true,
