@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { loadCrc32c } from '../../src/codec/index.ts';
 import { DiskFullException, InvariantError, IoException } from '../../src/io/index.ts';
 import {
   controlSizeMax,
@@ -33,6 +34,18 @@ test('what was committed and closed comes back, in order, and the log goes on', 
     for (let i = 0; i < 5; i++) await log.commit();
   });
   expect(await recordsOf(env)).toEqual(linesTo(15));
+});
+
+test('records that the native CRC seals, after some MiB of long ones, come back', async () => {
+  const env = machine();
+  const value = 'v'.repeat(100_000);
+  const log = await env.drive(openLog(env));
+  for (let i = 0; i < 45; i++) await env.drive(log.commit({ value }));
+  await loadCrc32c();
+  await env.drive(Promise.all([log.commit({ value }), log.commit(), log.commit({ value })]));
+  await env.drive(log.writer.close());
+  const records = await recordsOf(env);
+  expect(records.slice(45)).toEqual([lineOf(46, value), lineOf(47), lineOf(48, value)]);
 });
 
 test('a closed log takes no more room than its records', async () => {
