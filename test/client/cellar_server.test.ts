@@ -92,7 +92,8 @@ test('every method of an embedded store but getSync is there', async () => {
   expect(missing(store, db)).toEqual(['server', 'service', 'recovery', 'setAddress']);
   expect(missing(store.admin, db.admin)).toEqual([]);
   expect(missing(store.backups, db.backups)).toEqual([]);
-  expect(missing(store.xa, db.xa)).toEqual([]);
+  // This one serves the HTTP route, and is no part of XaResource.
+  expect(missing(store.xa, db.xa)).toEqual(['rollbackStatus']);
   expect(missing(store.table('t'), db.table('t'))).toEqual(['getSync']);
 });
 
