@@ -88,6 +88,10 @@ async function run() {
   let recovered = await measureRate(calmMs);
   // A shared machine may stall through one measurement.
   if (recovered < sustainable / SLOWDOWN_MAX) recovered = await measureRate(calmMs);
+  steady.pause();
+  // Connections of the overload may still be in the accept queue.
+  for (const until = now() + 20; samples.at(-1).sockets > socketsAtRest() && now() < until;)
+    await sleep(250);
   stopReader();
   return {
     sustainable,
@@ -102,6 +106,7 @@ async function run() {
 
 const between = (list, from, to) => list.filter(({ second }) => second > from && second <= to);
 const maxOf = (list, key) => list.reduce((max, item) => Math.max(max, item[key]), 0);
+const socketsAtRest = () => maxOf(between(samples, 0, calmSeconds), 'sockets') + 8;
 const quantile = (list, key, share) =>
   list.map((item) => item[key]).sort((a, b) => a - b)[Math.floor(list.length * share)] ?? NaN;
 
@@ -113,13 +118,12 @@ function judge({ sustainable, overloaded, recovered, recoveryMs, from, to, dropp
   const flat = (key, least) => [quantile(late, key, 0.5), Math.max(least, 1.2 * maxOf(early, key))];
   // The server may have to run one batch of each writer before it learns that the writer is gone.
   const drainMs = Math.max(WAIT_MS_MAX, (3000 * BACKLOG_ROWS) / sustainable);
-  const before = between(samples, 0, calmSeconds);
   return [
     ['peak memory, MiB', maxOf(samples, 'rssMib'), RSS_MIB_MAX],
     ['memory in the last third of the overload, MiB', ...flat('rssMib', RSS_MIB_FILLED)],
     ['sockets in the last third', ...flat('sockets', SOCKETS_FILLED)],
     ['files in the last third', ...flat('files', FILES_FILLED)],
-    ['sockets at the end', samples.at(-1).sockets, maxOf(before, 'sockets') + 8],
+    ['sockets at the end', samples.at(-1).sockets, socketsAtRest()],
     ['well-behaved writers that were dropped', dropped, 0],
     ['failed gets', reads.filter(({ isOk }) => !isOk).length, 0],
     ['longest get, ms', maxOf(reads, 'ms'), WAIT_MS_MAX],
