@@ -94,7 +94,7 @@ async function serve(url: string, flags: ServeFlags, context: CliContext): Promi
       const callers = [...(api.auth?.users ?? []), ...(api.auth?.tokens ?? [])];
       const isGuarded = server.isLoopback || callers.length > 0 || tls?.clientCa !== undefined;
       for (const line of exposureWarnings(isGuarded ? [] : [server.url], 'listen-')) {
-        io.stderr.write(`${line}\n`);
+        await io.stderr.write(`${line}\n`);
       }
       const printer = context.printer(flags);
       printer.either(
