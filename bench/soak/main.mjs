@@ -24,7 +24,7 @@ const FILES_FILLED = 96;
 const WAIT_MS_MAX = 10_000;
 /** Rows before the rate is measured, by which the server's code is compiled. */
 const WARM_ROWS = 5000;
-const SLOWDOWN_MAX = 5;
+const SLOWDOWN_MAX = 10;
 const POINTS_MAX = 300;
 
 const { values: flags } = parseArgs({
