@@ -10,7 +10,7 @@ const CRASHES = [
 /** Suites that take more than a few seconds or install packages. `npm run test:slow`; CI runs them. */
 const SLOW = [
   'test/**/*.slow.test.ts',
-  'test/region/{memstore/memstore,row_cache}.test.ts',
+  'test/region/memstore/memstore.test.ts',
   'test/hfile/{block_outline,cursor,damage}.test.ts',
   'test/{diff/shrink,sim/sim,txn/checker,filter/hints,process/startup}.test.ts',
   'test/engine/{commit/pressure,read/reader_memory}.test.ts',
