@@ -319,6 +319,9 @@ class Recovery {
     if (order < 0 || (order === 0 && record.kind < KIND_OWN_MIN)) {
       throw new CorruptionException('log record whose TSO does not grow', path, offset);
     }
+    if (tsoHigh >= 2 ** 31) {
+      throw new CorruptionException('log record whose TSO is out of range', path, offset);
+    }
     if (compareHalves(syncedSegment, syncedOffset, record.segment, offset) > 0) {
       throw new CorruptionException(
         'log record that was synced before it was written',

@@ -216,6 +216,8 @@ class Input {
 
   async #fill(count: number): Promise<boolean> {
     if (this.#length - this.#at >= count) return true;
+    // A damaged length must not make us allocate more than the file holds.
+    if (this.offset + count > (await this.#handle.size())) return false;
     const rest = this.#buf.subarray(this.#at, this.#length);
     const size = Math.max(this.#buf.length, count);
     // Bytes handed out stay as they are: a fresh buffer each time.
