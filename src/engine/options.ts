@@ -13,7 +13,7 @@ import { checkKnobs } from '../tso/index.ts';
 import type { TsoKnobs } from '../tso/index.ts';
 
 export interface OpenOptions {
-  /** What USE_DEFAULT means: by default FSYNC_WAL. */
+  /** The durability of commits whose mutation, family and table set none. Default FSYNC_WAL. */
   readonly durability?: Exclude<Durability, 'USE_DEFAULT'>;
   /** Memory of all memstores, indexes included. Default 64 MiB. */
   readonly memstoreBytes?: number;
@@ -24,18 +24,24 @@ export interface OpenOptions {
    * the process may use, at most 1 GiB; 64 MiB for a store without a folder.
    */
   readonly blockCacheBytes?: number;
-  /** Bytes of log on the disk beyond which the region that holds the oldest is flushed. Default 256 MiB. */
+  /**
+   * The WAL size above which the region with the oldest unflushed cells is flushed. Default 256
+   * MiB.
+   */
   readonly logBytesMax?: number;
-  /** Bytes a second that compactions write at most; 0, the default: as fast as it goes. */
+  /** The maximum write rate of compactions. Default 0: no limit. */
   readonly compactionBytesPerSecond?: number;
   /**
    * Hours of the day (local time) in which compactions take larger files, too, with a ratio of 5 in place of 1.2
    * (HBase: hbase.offpeak.start.hour, end.hour). Default: none.
    */
   readonly offPeakHours?: OffPeakHours;
-  /** Whether stores are compacted by themselves. Default true. */
+  /** Whether compactions start automatically. Default true. */
   readonly autoCompact?: boolean;
-  /** How long what was overwritten, deleted or dropped stays readable as of before. Kept in the store; at first one hour. */
+  /**
+   * How long overwritten, deleted and dropped data stays readable with `asOf`. The store remembers
+   * it; initially one hour.
+   */
   readonly historyRetentionMs?: number;
   /** Bytes of history files a table may have; the oldest go first. Kept in the store; at first 256 MiB or a tenth of the table, the larger. */
   readonly historyBytesMax?: number;
@@ -50,26 +56,26 @@ export interface OpenOptions {
   readonly logSegmentBytes?: number;
   /** Longest time an ASYNC_WAL or SYNC_WAL commit stays unsynced. Default 200. */
   readonly asyncSyncMs?: number;
-  /** Let a lone writer block the thread for its sync while the disk is quick. Default true. */
+  /** Whether a single writer syncs on the main thread while the disk is fast. Default true. */
   readonly blockingSync?: boolean;
   /** Lets `getSync` block the thread to read the disk, where it would throw NotInMemoryException. Default false. */
   readonly blockingReads?: boolean;
-  /** Skip damaged places of the log instead of refusing to open; what was lost is reported to the logger. */
+  /** Skips damaged parts of the WAL instead of refusing to open. The logger gets what was lost. */
   readonly salvage?: boolean;
   /**
-   * Repairs the oracle's state if it is lost or far ahead of the clock; stamps start above every TSO
-   * found and this one. Stamps given outside may be given again.
+   * Repairs an oracle state that is lost or far ahead of the clock. New TSOs start above this one
+   * and all in the store; those allocated for outside use may recur.
    */
   readonly tsoFloor?: bigint;
   /** Fail if the folder holds no store, rather than make one. */
   readonly mustExist?: boolean;
-  /** Knobs of the timestamp oracle, by the names of the specification. */
+  /** Settings of the timestamp oracle; see docs/settings.md. */
   readonly oracle?: Partial<TsoKnobs>;
-  /** Told to whoever finds the folder locked. */
+  /** The address shown to a process that finds the folder locked. */
   readonly address?: string;
   /** The embedded store logs nothing unless given one, e.g. a pino logger. */
   readonly logger?: Logger;
-  /** The outside world; by default the real one. For tests and simulations. */
+  /** File system, clock and timers. Default: the real ones. */
   readonly env?: Env;
 }
 

@@ -245,7 +245,7 @@ public final class DiffClient {
       .exceptionally(thrown -> {
         JsonObject error = error(thrown);
         if (error.get("error").getAsString().equals("TimeoutException")) {
-          System.err.println("no answer within " + READ_SECONDS + " s: " + table + " " + command);
+          System.err.println("no response within " + READ_SECONDS + " s: " + table + " " + command);
         }
         return error;
       });

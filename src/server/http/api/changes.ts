@@ -113,7 +113,7 @@ function formatOptionsOf(query: Parameters, serverId: string): FormatOptions {
     throw badRequest('wrap is cell, debezium or doris');
   }
   if (knownMode === 'MIN_DELTA' && flagOf(query, 'follow')) {
-    throw badRequest('MIN_DELTA is of a window: it cannot follow');
+    throw badRequest('cannot follow in mode MIN_DELTA: it needs a range with an end');
   }
   return {
     format: knownFormat,

@@ -134,7 +134,7 @@ public final class Server {
     // A proxy in front of the server answers in its own words.
     String code = body.has("error") ? body.get("error").getAsString() : "HTTP_" + status;
     String message =
-        body.has("message") ? body.get("message").getAsString() : "the answer is not Cellar's";
+        body.has("message") ? body.get("message").getAsString() : "the response is not Cellar's";
     boolean retryable =
         body.has("retryable")
             ? body.get("retryable").getAsBoolean()
