@@ -89,13 +89,16 @@ export function cellPrinter(printer: Printer, read: 'get' | 'scan', style: CellS
   };
 }
 
+/** A zero byte marks binary data, such as a stored number, that happens to be valid UTF-8. */
+const isText = (bytes: Uint8Array): boolean => isUtf8(bytes) && !bytes.includes(0);
+
 /** Returns the text of UTF-8 bytes, and HBase's `\xNN` form of any others. */
 export const exactText = (bytes: Uint8Array): string =>
-  isUtf8(bytes) ? Buffer.from(bytes).toString('utf8') : toStringBinary(bytes);
+  isText(bytes) ? Buffer.from(bytes).toString('utf8') : toStringBinary(bytes);
 
 /** As `exactText`, but a literal `\x` is escaped too, so that `fromStringBinary` returns the bytes. */
 export const reversibleText = (bytes: Uint8Array): string =>
-  isUtf8(bytes) ? exactText(bytes).replaceAll('\\x', '\\x5Cx') : toStringBinary(bytes);
+  isText(bytes) ? exactText(bytes).replaceAll('\\x', '\\x5Cx') : toStringBinary(bytes);
 
 /** Returns a typed value for `toJson`. JSON has no NaN or Infinity, so these are strings. */
 export function jsonValue(value: TypedValue | null): unknown {

@@ -6,7 +6,8 @@ import { toStringBinary } from '../cell/index.ts';
  * that expects another separator ignores our quotes, and begins cells after `;`, tabs and line ends.
  */
 const FORMULA_START = /((?:^|[;\t\r\n])[ "]*)([=+\-@＝＋－＠])/g;
-const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
+/** With either decimal mark, and with groups of digits. Such a field can call no function. */
+const NUMBER = /^[+-]?[.,]?\d[\d., ]*(?:[eE][+-]?\d+|%)?$/;
 
 /**
  * Returns the field with each character that would begin a formula as `\xNN`, which

@@ -295,7 +295,7 @@ describe('chains', () => {
   test('a missing link is named; what others hang on is not deleted by itself', async () => {
     const [full, one, two] = await three();
     await expect(deleteBackups(env, 'backups', [one!.id], false)).rejects.toThrow(
-      new RegExp(`${two!.id} hang`),
+      new RegExp(`${two!.id} depend`),
     );
     await env.fs.remove(`backups/${one!.id}`);
     await expect(restoreBackup(env, 'backups', 'x')).rejects.toThrow(

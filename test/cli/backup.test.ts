@@ -25,7 +25,7 @@ test('export, verify, import', async () => {
   expect(text).toMatch(/^people: 1 row\(s\), 1 cell\(s\), 0 marker\(s\), 1 file\(s\), \d+ bytes$/m);
   expect(text).toContain('note: delete markers are not exported (raw exports have them)');
   expect(await ok(cli, 'verify out')).toMatch(
-    /^out is whole: 2 file\(s\), \d+ bytes, 2 cell\(s\)$/m,
+    /^out is intact: 2 file\(s\), \d+ bytes, 2 cell\(s\)$/m,
   );
   const lines = Buffer.from(await cli.env.fs.readFile('out/default/people/part-00000.jsonl'));
   expect(lines.toString()).toBe(
@@ -65,8 +65,8 @@ test('backups there and back', async () => {
   expect(await ok(cli, `backup describe backups ${list[1]!.id}`)).toContain(
     `hangs on    ${created.id}`,
   );
-  expect(await ok(cli, 'backup verify backups')).toMatch(/^backups is whole/);
-  expect(await ok(cli, 'verify backups')).toMatch(/^backups is whole/);
+  expect(await ok(cli, 'backup verify backups')).toMatch(/^backups is intact/);
+  expect(await ok(cli, 'verify backups')).toMatch(/^backups is intact/);
   expect(await ok(cli, 'restore backups restored')).toMatch(
     /^Restored orders, people as of \d+ \(.*\) into restored: \d file\(s\) of 2 backup\(s\), 1 commit\(s\) of the log\n/,
   );
@@ -113,7 +113,7 @@ test('time travel, forks and the log', async () => {
   expect(await ok(cli, 'count people')).toBe('2 row(s)\n');
   expect(await ok(cli, 'wal verify')).toContain('The log is intact\n');
   expect(await ok(cli, 'wal archive --on')).toMatch(/needed {4}above \d+ by wal archive/);
-  expect(await ok(cli, 'wal archive --off')).toContain('needed    by nobody');
+  expect(await ok(cli, 'wal archive --off')).toContain('needed    by nothing');
   await ok(cli, 'create again info');
   expect(await ok(cli, 'wal replay store --tables people --rename people=again')).toMatch(
     /^Replayed 3 commit\(s\), 3 cell\(s\), of again\n/,

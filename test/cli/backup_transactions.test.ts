@@ -121,7 +121,7 @@ describe.each(['folder', 'server'])('of a %s', (where) => {
       expect(await place.ok(`backup describe /backups ${id}`)).toMatch(
         /^prepared {4}2: small \(\d+\), staged \(\d+\)$/m,
       );
-      expect(await place.ok('backup verify /backups')).toContain('is whole');
+      expect(await place.ok('backup verify /backups')).toContain('is intact');
       expect(await place.ok('restore /backups /again')).toContain(', 2 prepared transaction(s)\n');
       expect(await place.prepared('/again')).toEqual(['small', 'staged']);
       const report = JSON.parse(

@@ -51,7 +51,7 @@ const EVERYWHERE: readonly Step[] = [
     .map((command): Step => [command, '', 1, NO_TABLE]),
 
   ...['sequencefile', 'hfile', 'jsonl'].flatMap(copyThrough),
-  ['verify /sequencefile', /is whole: 3 file\(s\), \d+ bytes, 5 cell\(s\)\n$/],
+  ['verify /sequencefile', /is intact: 3 file\(s\), \d+ bytes, 5 cell\(s\)\n$/],
   ['export @ /full --end-time 20 --parallel 3', /^@: 2 row\(s\), 2 cell\(s\), 0 marker\(s\), 3 f/],
   ['export @ /since --start-time 20 --raw', /^@: 3 row\(s\), 3 cell\(s\), 1 marker\(s\), 3 file/],
   ['export @ /x --start-time 9 --end-time 5', '', 2, /its end is before its start/],

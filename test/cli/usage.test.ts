@@ -71,7 +71,7 @@ test.each([
   { argv: ['list', 'a', 'b'], want: /too many arguments/ },
   { argv: ['load', 't'], want: /missing required argument 'FILE'/ },
   { argv: ['put', 't', 'r', 'f:a', 'v', '--durability', 'MAYBE'], want: /Allowed choices are/ },
-  { argv: ['scan', 't', '--limit', 'x'], want: /UsageError: 'x' is not an integer from 0 up/ },
+  { argv: ['scan', 't', '--limit', 'x'], want: /UsageError: 'x' is not an integer of at least 0/ },
   { argv: ['scan', 't', '--ts', '1.5'], want: /UsageError: '1.5' is not an integer/ },
   {
     argv: ['scan', 't', '--time-range', '5'],

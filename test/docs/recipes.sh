@@ -20,7 +20,7 @@ python_recipe() {
   block python 1 >conftest.py
   block python 2 >test_orders.py
   python3 -m venv .venv
-  .venv/bin/pip install -q --disable-pip-version-check happybase==1.2.0 pytest==8.3.3
+  .venv/bin/pip install -q --disable-pip-version-check happybase==1.3.0 pytest==8.3.3
   .venv/bin/pytest -q -p no:cacheprovider
 }
 

@@ -49,4 +49,6 @@ test('an end in the future is refused, or waited for, in an idle store too', () 
   }));
 
 test('a start below 0 is refused', () =>
-  onStore(1, (store) => expect(kindsOf(store, { from: -1n })).rejects.toThrow('below 0')));
+  onStore(1, (store) =>
+    expect(kindsOf(store, { from: -1n })).rejects.toThrow('must not be negative'),
+  ));

@@ -259,13 +259,16 @@ async function examined(
   options: ScanOptions = {},
 ): Promise<{ cells: number; looks: number }> {
   const spec = normalizeScan(options);
+  const made = filterMaker(filter)({ reversed: spec.reversed, random: () => 0 });
+  // A batch would count the filter's own work as cells, too.
+  made.takeWork = () => 0;
   const scanner = new RegionScanner({
     stores: openStores([GRID], spec, AT_ONE),
     spec,
     readHigh: 1,
     readLow: 0,
     nowMs: NOW,
-    filter: filterMaker(filter)({ reversed: spec.reversed, random: () => 0 }),
+    filter: made,
   });
   const batch = new CellBatch();
   let looks = 0;

@@ -420,7 +420,7 @@ describe('ticks', () => {
     expect(on.warnings[0]).toContain('tests only');
     expect(() => oracle.setKnob('tso_service_update_interval_ms', 10)).toThrow('while the store');
     expect(() => oracle.setKnob('tso_service_window_duration_ms', 0)).toThrow('from 1');
-    expect(() => oracle.setKnob('nothing', 0)).toThrow('no knob');
+    expect(() => oracle.setKnob('nothing', 0)).toThrow('unknown setting');
     await oracle.close();
   });
 });

@@ -182,7 +182,7 @@ describe('damage found at the opening', () => {
             `refused: the transaction status table is damaged`,
           );
           expect(errors[0]!.facts['path']).toBe(path);
-          expect(errors[0]!.text).toContain('transactions are refused until it is whole');
+          expect(errors[0]!.text).toContain('transactions are refused until it is restored');
           await connection.close();
           // A day later somebody has brought the file back. That day does not count.
           env.clock.step(1440 * MINUTE);

@@ -41,25 +41,29 @@ async function holdSteps(store: StoreConnection): Promise<() => void> {
   return ledger.closeGate();
 }
 
-/** A commit locks its rows before its step: gives ours one more, ahead of the others, and holds that. */
-async function holdFirstRow({ transactions, server }: StoreConnection): Promise<() => void> {
-  await transactions.load({ label: 'ours' }, 1, [{ put: 'a', values: { 'f:q': '' } }], {
-    table: 't',
-  });
-  const row = Buffer.from('a');
+async function holdRow({ server }: StoreConnection, name: string): Promise<() => void> {
+  const row = Buffer.from(name);
   const { locks } = server.catalog.get('t').regionOf(row);
   await locks.acquire(row);
   return () => locks.release(row);
 }
 
-const AFTERWARDS: Record<string, (store: StoreConnection, row: string) => Promise<unknown>> = {
+/** A commit locks its rows before its step: gives ours one more, and holds that. */
+async function holdExtraRow(store: StoreConnection): Promise<() => void> {
+  await store.transactions.load({ label: 'ours' }, 1, [{ put: 'a', values: { 'f:q': '' } }], {
+    table: 't',
+  });
+  return holdRow(store, 'a');
+}
+
+const DELETED = 'is deleted and compacted away';
+const AFTERWARDS: Record<string, (store: StoreConnection) => Promise<unknown>> = {
   'stays in memory': () => Promise.resolve(),
   'is flushed': ({ admin }) => admin.flush('t'),
   'is split off': ({ admin }) => admin.split('t', 'p'),
-  'is deleted and compacted away': async (store, row) => {
-    await store.table('t').delete(row);
-    await store.admin.flush('t');
-    await store.admin.compact('t', { major: true });
+  [DELETED]: async ({ admin }) => {
+    await admin.flush('t');
+    await admin.compact('t', { major: true });
   },
 };
 
@@ -71,11 +75,17 @@ describe.each(PHASES)('a snapshot transaction of %s', (phases) => {
     ])('to %j: %s', async (rows, code) => {
       await onStore(1, async (store, env) => {
         await loaded(store, 'ours', true);
-        const open = await (phases === 'one phase' ? holdFirstRow(store) : holdSteps(store));
+        const open = await (phases === 'one phase' ? holdExtraRow(store) : holdSteps(store));
+        // The rival queues for its row ahead of our commit, and writes after our look for conflicts.
+        const releaseRival = await holdRow(store, rows[0]!);
+        const rival = rows.map((row) => store.table('t').put(row, { 'f:q': 'theirs' }));
+        if (afterwards === DELETED) rival.push(store.table('t').delete(rows[0]!));
+        await env.timers.sleep(50);
         const answer = judged(store, 'ours', phases);
         await env.timers.sleep(50);
-        for (const row of rows) await store.table('t').put(row, { 'f:q': 'theirs' });
-        await AFTERWARDS[afterwards]!(store, rows[0]!);
+        releaseRival();
+        await Promise.all(rival);
+        await AFTERWARDS[afterwards]!(store);
         open();
         expect(await answer).toBe(code);
       });

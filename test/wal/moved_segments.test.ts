@@ -30,7 +30,7 @@ function moving(env: Env, nth: number): { env: Env; moved: () => number } {
         const count = (opened.get(path) ?? 0) + 1;
         opened.set(path, count);
         // Recovery and readers only: the newest segment stays, it is written to.
-        const isLogs = path.startsWith('store/wal/') && !path.endsWith('0000000005.wal');
+        const isLogs = path.startsWith('store/wal/') && path < 'store/wal/0000000005.wal';
         if (isLogs && count === nth) {
           await target.rename(path, path.replace('/wal/', '/archive/wal/'));
           moved++;
@@ -44,10 +44,10 @@ function moving(env: Env, nth: number): { env: Env; moved: () => number } {
 
 test.each([1, 2, 3])('moved before it is opened for the %d. time', async (nth) => {
   const env = memoryEnv();
-  const store = await open('store', { env, logSegmentBytes: 65_536, autoCompact: false });
+  // It stays open, because a close would flush it and recycle the segments.
+  await using store = await open('store', { env, logSegmentBytes: 65_536, autoCompact: false });
   await store.admin.createTable({ name: 't', families: ['f'] });
   for (let i = 0; i < 300; i++) await store.table('t').put(`r${i}`, { 'f:q': 'x'.repeat(900) });
-  await store.close();
   await env.fs.ensureFolder('store/archive/wal');
   const wanted = await recordsOf(env);
   expect(wanted.length).toBeGreaterThan(300);

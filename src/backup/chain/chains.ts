@@ -155,8 +155,11 @@ export function chooseChain(
     }
   }
   const wanted = `${tso} (${new Date(physicalMsOf(tso)).toISOString()})`;
+  const remedy = set.backups.every(({ toTso }) => toTso < tso)
+    ? '; if the store still exists, take an incremental backup of it and restore again'
+    : '';
   throw new BackupException(
-    `no backup in ${set.dir} covers ${wanted}; ${reasons.join('; ')}${brokenText(set)}`,
+    `no backup in ${set.dir} covers ${wanted}; ${reasons.join('; ')}${brokenText(set)}${remedy}`,
   );
 }
 

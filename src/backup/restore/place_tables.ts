@@ -79,7 +79,9 @@ function replacedBy(
 ): TableState | null {
   const found = catalog.find(schema.name) ?? null;
   if (found === null || overwrite) return found;
-  throw new TableExistsException(`Table ${schema.name} exists already: rename, or overwrite it`);
+  throw new TableExistsException(
+    `Table ${schema.name} exists already: restore it with --rename OLD=NEW, or with --overwrite`,
+  );
 }
 
 function recordOf(

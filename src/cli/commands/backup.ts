@@ -36,14 +36,14 @@ import { guarded, workProgress } from '../work_progress.ts';
 
 const CREATE_HELP = `
 A full backup copies the store files as of one TSO; an incremental one takes the commits since the newest
-backup in DEST from the log, which the store keeps for it. Writers continue meanwhile.
+backup in BACKUPS from the log, which the store keeps for it. Writers continue meanwhile.
   cellar backup create /backups
   cellar backup create /backups --incremental
 --standalone takes a full backup on which no incremental one can follow: the store need not keep its log.
 --link makes links to the store's files instead of copies: quick, but what damages one damages both.`;
 
 const RESTORE_HELP = `
-DIR is a new folder or an existing store; without DIR, the store of --data or --server.
+BACKUPS is the folder of \`backup create\`. DIR is a new folder or an existing store; without DIR, the store of --data or --server.
 A table that exists there is an error, unless --overwrite is given.
   cellar restore /backups restored
   cellar restore /backups restored --as-of 2026-05-01T12:00:00Z --tables orders --rename orders=orders_of_may
@@ -76,10 +76,10 @@ interface CreateFlags extends TargetOptions {
 }
 
 function addCreate(group: Command, context: CliContext): void {
-  addTargetOptions(addParallel(addBandwidth(group.command('create <DEST>')), 'files copied'))
-    .description('take a backup into the folder DEST')
+  addTargetOptions(addParallel(addBandwidth(group.command('create <BACKUPS>')), 'files copied'))
+    .description('take a backup into the folder BACKUPS')
     .option('--tables <TABLE,...>', 'only these tables; default: all, including later ones')
-    .option('--incremental', 'only the commits since the newest backup in DEST')
+    .option('--incremental', 'only the commits since the newest backup in BACKUPS')
     .option('--link', 'full only: link store files instead of copying them')
     .option('--standalone', 'full only: keep no log for incremental backups')
     .addHelpText('after', CREATE_HELP)
@@ -121,7 +121,7 @@ function summaryText(summary: BackupSummary): string {
 
 function addList(group: Command, context: CliContext): void {
   group
-    .command('list <DEST>')
+    .command('list <BACKUPS>')
     .description('list the backups in a folder, the oldest first')
     .action(async (dest: string, _: unknown, command: Command) => {
       const printer = context.printer(command.optsWithGlobals<GlobalOptions>());
@@ -135,7 +135,7 @@ function addList(group: Command, context: CliContext): void {
       await printer.flush();
     });
   group
-    .command('describe <DEST> <ID>')
+    .command('describe <BACKUPS> <ID>')
     .description('print what a backup holds')
     .action(async (dest: string, id: string, _: unknown, command: Command) => {
       const printer = context.printer(command.optsWithGlobals<GlobalOptions>());
@@ -175,7 +175,7 @@ function preparedText({ prepared }: BackupSummary): string {
 
 function addVerify(group: Command, context: CliContext): void {
   group
-    .command('verify <DEST> [ID...]')
+    .command('verify <BACKUPS> [ID...]')
     .description('verify the files and chains of backups')
     .option('--quick', 'lengths and checksums only, cells are not read')
     .action(async (dest: string, ids: string[], _: unknown, command: Command) => {
@@ -198,7 +198,7 @@ function addVerify(group: Command, context: CliContext): void {
 
 function addMerge(group: Command, context: CliContext): void {
   group
-    .command('merge <DEST> <ID...>')
+    .command('merge <BACKUPS> <ID...>')
     .description('merge consecutive backups into one that covers the same points in time')
     .action(async (dest: string, ids: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<GlobalOptions>();
@@ -250,7 +250,7 @@ function addDelete(group: Command, context: CliContext): void {
     if (gone.length === 0 && !printer.json) printer.line('Nothing to delete');
     await printer.flush();
   };
-  addTargetOptions(group.command('delete <DEST> <ID...>'))
+  addTargetOptions(group.command('delete <BACKUPS> <ID...>'))
     .description('delete backups; with --data, also release the WAL that the store kept for them')
     .option('--cascade', 'also delete the incremental backups that depend on them')
     .option('--dry-run', DRY_RUN)
@@ -260,7 +260,7 @@ function addDelete(group: Command, context: CliContext): void {
       await tellStore(flags, dest);
       await print(flags, gone);
     });
-  addTargetOptions(group.command('prune <DEST>'))
+  addTargetOptions(group.command('prune <BACKUPS>'))
     .description('delete old chains: a full backup with its incremental ones')
     .requiredOption('--keep <N>', 'chains to keep, or an age: 3, 30d, 12h', parseKeep)
     .option('--dry-run', DRY_RUN)
@@ -287,7 +287,7 @@ interface RestoreFlags extends TargetOptions {
 
 function addRestore(program: Command, context: CliContext): void {
   addTargetOptions(
-    addParallel(addBandwidth(program.command('restore <DEST> [DIR]')), 'files copied'),
+    addParallel(addBandwidth(program.command('restore <BACKUPS> [DIR]')), 'files copied'),
   )
     .description('restore backups, as of any point in time, into a new or existing store')
     .option('--as-of <TIME>', 'a TSO or a time; default: the newest state', parseAsOf)

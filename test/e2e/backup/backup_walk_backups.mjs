@@ -126,7 +126,7 @@ export async function backups(walk) {
   await step(
     'backup verify',
     ['backup', 'verify', dest],
-    ({ out }) => need(out.includes('is whole'), out),
+    ({ out }) => need(out.includes('is intact'), out),
     { isOfStore: false },
   );
   await step(
@@ -138,7 +138,7 @@ export async function backups(walk) {
   await step(
     'verify of backups',
     ['verify', dest],
-    ({ out }) => need(out.includes('is whole'), out),
+    ({ out }) => need(out.includes('is intact'), out),
     { isOfStore: false },
   );
 

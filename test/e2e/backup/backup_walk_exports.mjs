@@ -144,7 +144,7 @@ export async function exports(walk) {
         {},
         async (_, out) => {
           const { status, out: text } = await cellar(['verify', out]);
-          need(status === 0 && text.includes('is whole'), `verify says ${text}`);
+          need(status === 0 && text.includes('is intact'), `verify says ${text}`);
         },
       );
     }
@@ -174,7 +174,7 @@ export async function exports(walk) {
       need(Date.now() - beganMs >= leastMs, `${bytes} bytes in ${Date.now() - beganMs} ms`);
     },
   );
-  await step('verify', ['verify', first], ({ out }) => need(out.includes('is whole'), out), {
+  await step('verify', ['verify', first], ({ out }) => need(out.includes('is intact'), out), {
     isOfStore: false,
   });
   await step(

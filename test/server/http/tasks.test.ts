@@ -122,9 +122,9 @@ test('comparisons, the log and its changes, of a store that a server has open', 
   expect(lines[1]).toMatch(/^\+ t s00000 f:q .*v0/);
   expect(lines.at(-1)).toBe(`${rows + 1} difference(s)`);
   expect(await ok(`diff t --from now`)).toBe('0 difference(s)\n');
-  expect(await ok('wal archive')).toContain('needed    by nobody');
+  expect(await ok('wal archive')).toContain('needed    by nothing');
   expect(await ok('wal archive --on')).toMatch(/needed +above \d+ by wal archive/);
-  expect(await ok('wal archive --off')).toContain('needed    by nobody');
+  expect(await ok('wal archive --off')).toContain('needed    by nothing');
   await store.admin.createTable({ name: 'copy', families: ['f'] });
   const replayed = await ok(`wal replay store --tables t --rename t=copy --from ${before}`);
   expect(replayed).toContain(`${rows + 1} cell(s), of copy`);

@@ -19,7 +19,10 @@ const FIELDS = [
   ['\t=A1', '\t\\x3DA1'],
   ['a;"=A1', 'a;"\\x3DA1'],
   ['＝A1', '\\xEF\\xBC\\x9DA1'],
-  ...['-5', '+1.5', '-.5e-3', 'a=b', 'a-b@c', ''].map((same) => [same, same]),
+  ...['-5', '+1.5', '-.5e-3', '-1.234,50', '+49 30 123', '-5%', 'a=b', 'a-b@c', ''].map((same) => [
+    same,
+    same,
+  ]),
 ] as [string, string][];
 
 test.each(FIELDS)('the field %j is written %j', (field, written) => {
