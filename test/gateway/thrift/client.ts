@@ -32,11 +32,17 @@ function typeOf(value): number {
   return { number: Type.I32, bigint: Type.I64, boolean: Type.BOOL }[typeof value] ?? Type.STRUCT;
 }
 
+function int64Of(value: bigint) {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigInt64BE(value);
+  return new thrift.Int64(bytes);
+}
+
 function write(out, value): void {
   if (typeof value === 'string') out.writeBinary(value);
   else if (value instanceof Uint8Array) out.writeBinary(Buffer.from(value));
   else if (typeof value === 'number') out.writeI32(value);
-  else if (typeof value === 'bigint') out.writeI64(thrift.fromBigInt(value));
+  else if (typeof value === 'bigint') out.writeI64(int64Of(value));
   else if (typeof value === 'boolean') out.writeBool(value);
   else if (Array.isArray(value)) {
     out.writeListBegin(typeOf(value[0]), value.length);
@@ -60,8 +66,10 @@ function read(input, type: number) {
   switch (type) {
     case Type.STRING:
       return input.readBinary().toString('latin1');
-    case Type.I64:
-      return thrift.toBigInt(input.readI64());
+    case Type.I64: {
+      const { buffer, offset } = input.readI64();
+      return buffer.readBigInt64BE(offset);
+    }
     case Type.LIST: {
       const { etype, size } = input.readListBegin();
       return Array.from({ length: size }, () => read(input, etype));

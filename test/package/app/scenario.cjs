@@ -1,5 +1,6 @@
 // What an application does with the installed package. Every runner in this folder goes through it.
 const { mkdtempSync, rmSync } = require('node:fs');
+const { connect } = require('node:net');
 const { tmpdir } = require('node:os');
 const path = require('node:path');
 
@@ -62,7 +63,10 @@ function register({ test, expect, timers, cellar, level, testing }) {
     expect(await inFolder((dir) => runCodecs(cellar, dir))).toEqual(['x', 'x', 'x']);
   });
 
-  test('a server and its client', async () => expect(await runServer(cellar)).toEqual(['1', 200]));
+  test('a server and its clients', async () => {
+    expect(await runServer(cellar)).toEqual(['1', 200]);
+    expect(await runThrift(cellar)).toEqual('orders');
+  });
 }
 
 /** Writes, flushes, compacts, backs up and reopens. Returns the rows. */
@@ -108,6 +112,20 @@ async function runServer(cellar) {
     const health = await fetch(`${server.addresses.http}/health`);
     await health.arrayBuffer();
     return [row.text('f:q'), health.status];
+  } finally {
+    await server.close();
+  }
+}
+
+/** Calls Thrift 1's `getTableNames` in the binary protocol. Returns the last name in the response. */
+async function runThrift(cellar) {
+  const server = await cellar.startServer({ thrift: { port: 0 } });
+  try {
+    await server.connection.admin.createTable({ ...TABLE, name: 'orders' });
+    const socket = connect(Number(server.addresses.thrift.split(':')[1]), '127.0.0.1');
+    socket.write('\x80\x01\0\x01\0\0\0\x0dgetTableNames\0\0\0\0\0', 'latin1');
+    for await (const response of socket) return response.toString('latin1').slice(-7, -1);
+    return null;
   } finally {
     await server.close();
   }
