@@ -42,11 +42,14 @@ HBase's clients connect to --rpc-port (hbase.client.bootstrap.servers) or --zook
 (hbase.zookeeper.quorum). The server advertises the address that each client connected to. Behind
 a port mapping, set it with --advertise, or later with the command "advertise".
 
+A protocol whose port is off is off on the shared --port too; Thrift 1 is off there with RPC.
+
 Before you listen beyond 127.0.0.1, read docs/security.md: only --tls-client-ca closes every port.
 
 With --json the banner stays on standard error, and one line on standard output reports that the
 server is ready: ready, rpc, zookeeper (host:port), http (a URL; null if off), advertised (or null),
-data (null in memory), durability, syncMedianMs, reallySyncs, tables, pid.`;
+data (null in memory), durability, syncMedianMs, reallySyncs, tables, pid, and for each gateway
+that is on thrift, thrift2 (host:port) or rest (a URL).`;
 
 export interface ServeOptions extends GatewayFlags, ListenerTlsFlags {
   /** A file of settings and credentials. */
@@ -56,7 +59,7 @@ export interface ServeOptions extends GatewayFlags, ListenerTlsFlags {
   /** Data folder; absent: in memory. */
   readonly dir?: string;
   readonly demo: boolean;
-  /** One port for RPC, ZooKeeper and HTTP. Their own ports are then ignored. */
+  /** One port for RPC, ZooKeeper and HTTP. Their own ports are then ignored, except `off`. */
   readonly port?: number;
   readonly httpPort: DoorPort;
   /** Absent: off. */
@@ -103,7 +106,8 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
     .option('--host <HOST>', 'address to listen on', HTTP_HOST)
     .option('--config <FILE>', 'settings, users and tokens (or CELLAR_CONFIG)')
     .option('--set <NAME=VALUE...>', 'any setting, see `cellar config list`')
-    .option('--json', 'one line of JSON on standard output when ready, see below', false)
+    // The help lists it among the global options.
+    .addOption(new Option('--json').default(false).hideHelp())
     .option('--stop-with-input', 'also stop when standard input ends')
     .option('--allow-reset', 'let "reset" destroy the folder\'s data: for tests')
     .option('--allow-path <DIR>', 'confine the paths that requests name; repeatable', appendValue)
@@ -257,7 +261,15 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     });
     try {
       const advertised = options.advertise === undefined ? null : hostPortText(options.advertise);
-      const facts = { advertised, isDemo: options.demo, tls, allowedPaths: allowedPaths ?? [] };
+      const { users = [], tokens = [] } = config.api.auth ?? {};
+      const hasUsers = users.length + tokens.length > 0;
+      const facts = {
+        advertised,
+        isDemo: options.demo,
+        tls,
+        allowedPaths: allowedPaths ?? [],
+        hasUsers,
+      };
       for (const line of [...banner, ...describeListeners(server, facts)]) write(line);
       if (options.json) host.stdout.write(`${readyLine(server, advertised, sync)}\n`);
       await stop.stopAsked;
@@ -282,17 +294,18 @@ async function measureIfRoom(env: Env, dir: string): Promise<SyncMeasure | null>
 type Doors = Pick<ServerOptions, 'port' | 'rpc' | 'zookeeper' | 'http' | 'thrift'>;
 
 /** Adds the HTTP settings if HTTP listens: naming `http` at all would open its port. */
-function withHttp(doors: Doors, http: NonNullable<Doors['http']>): Doors {
+function withHttp(doors: Doors, http: Exclude<Doors['http'], false | undefined>): Doors {
+  if (doors.http === false) return doors;
   if (doors.http === undefined && doors.port === undefined) return doors;
   return { ...doors, http: { ...doors.http, ...http } };
 }
 
 /** Returns the banner's example commands, if other commands can follow the folder to the server. */
 function suggestCommands(options: ServeOptions, program: string): string[] {
-  const { demo, dir, port, httpPort, rpcPort = 'off' } = options;
+  const { demo, dir, port, httpPort, rpcPort = port ?? 'off' } = options;
   if (!demo || dir === undefined) return [];
   const hasTunnel = httpPort !== 'off' && options.rpcTunnel === true;
-  const isReached = port !== undefined || rpcPort !== 'off' || hasTunnel;
+  const isReached = rpcPort !== 'off' || hasTunnel;
   return demoCommands(program, `--data ${shellWord(dir)}`, isReached);
 }
 
@@ -300,8 +313,16 @@ function doorsOf(options: ServeOptions, config: GatewayConfig): Doors {
   const { port, rpcPort = 'off', zookeeperPort = 'off', httpPort } = options;
   const gateways = gatewaysOf(options, config);
   if (port !== undefined) {
-    const isThriftOff = gatewayPort('thrift', options, config) === 'off';
-    return { port, thrift: !isThriftOff && { limits: config.limits }, ...gateways };
+    const isRpcOff = options.rpcPort === 'off';
+    const isThriftOff = isRpcOff || gatewayPort('thrift', options, config) === 'off';
+    return {
+      port,
+      ...(isRpcOff ? { rpc: false } : {}),
+      ...(options.zookeeperPort === 'off' ? { zookeeper: false } : {}),
+      ...(httpPort === 'off' ? { http: false } : {}),
+      thrift: !isThriftOff && { limits: config.limits },
+      ...gateways,
+    };
   }
   const hasGateway = Object.keys(gateways).length > 0;
   if (rpcPort === 'off' && zookeeperPort === 'off' && httpPort === 'off' && !hasGateway) {

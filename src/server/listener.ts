@@ -109,7 +109,7 @@ function createSecureServer(
 }
 
 export interface SharedDoors {
-  readonly rpc: Door;
+  readonly rpc: Door | null;
   readonly zookeeper: Door | null;
   readonly http: Door | null;
   readonly thrift?: Door | null;
@@ -164,7 +164,9 @@ export class PortSharing {
       forget();
       socket.unshift(head);
       socket.pause();
-      this.#doorOf(head).accept(socket);
+      const door = this.#doorOf(head);
+      if (door === null) socket.destroy();
+      else door.accept(socket);
     };
     socket.on('readable', read).once('close', forget).on('error', ignore);
   }
@@ -174,7 +176,7 @@ export class PortSharing {
     return Boolean(this.#doors.thrift) && (first! < 0x10 || first === 0x80 || first === 0x82);
   }
 
-  #doorOf(head: Buffer): Door {
+  #doorOf(head: Buffer): Door | null {
     const { rpc, zookeeper, http, thrift = null } = this.#doors;
     if (thrift !== null && head.length > HEAD_SIZE && detectFormat(head) !== null) return thrift;
     if (http !== null && VERBS.has(head.toString('latin1'))) return http;

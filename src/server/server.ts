@@ -19,6 +19,7 @@ import type { ApiAuth } from './http/api/index.ts';
 import { LazyHttpDoor } from './http/lazy.ts';
 import { Listener, PortSharing } from './listener.ts';
 import type { ListenerOptions } from './listener.ts';
+import { checkOptionNames } from './option_names.ts';
 import { ServerPlace, uuidOf } from './place.ts';
 import type { HostPort } from './place.ts';
 import { RequestLog } from './request_log.ts';
@@ -36,9 +37,10 @@ export const ZOOKEEPER_PORT = 2181;
 
 /**
  * Starts a server; a process may run any number. Throws BindException if a port is unavailable, and
- * IllegalArgumentException for an unusable certificate, key or user.
+ * IllegalArgumentException for an unusable certificate, key or user, or a misspelt option.
  */
 export async function startServer(options: ServerOptions = {}): Promise<RunningServer> {
+  checkOptionNames(options);
   const env = options.env ?? realEnv();
   const { slowRequestMs = 0 } = options;
   if (typeof slowRequestMs !== 'number' || !(slowRequestMs >= 0)) {
@@ -58,6 +60,10 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
 }
 
 type NativeDoors = Readonly<Record<'rpc' | 'zookeeper', Door>>;
+
+/** Returns a protocol's options, or undefined if it is off or not named. */
+const named = <T>(options: T | false | undefined): T | undefined =>
+  options === false ? undefined : options;
 
 class Server implements RunningServer {
   addresses: ServerAddresses = { rpc: null, zookeeper: null, http: null };
@@ -92,7 +98,7 @@ class Server implements RunningServer {
     this.#logger = logger;
     this.#fs = store === null || store.isInMemory ? env.fs : store.env.fs;
     this.#paths = AllowedPaths.unconfined(this.#fs);
-    this.#auth = options.auth ?? options.http?.api?.auth ?? {};
+    this.#auth = options.auth ?? named(options.http)?.api?.auth ?? {};
     this.#requests = new RequestLog(env.clock, {
       logger: options.logger,
       slowMs: options.slowRequestMs,
@@ -114,7 +120,8 @@ class Server implements RunningServer {
     if (tls !== undefined) this.#tls = await ServerTls.create(tls);
     this.#place.isSecure = tls !== undefined;
     const gateways = this.#openGateways();
-    const namesNone = (rpc ?? zookeeper ?? http) === undefined && gateways.size === 0;
+    const namesNone =
+      (named(rpc) ?? named(zookeeper) ?? named(http)) === undefined && gateways.size === 0;
     if (port !== undefined || namesNone)
       await this.#startShared(port ?? 0, gateways.get('thrift') ?? null);
     else await this.#startEach();
@@ -126,22 +133,33 @@ class Server implements RunningServer {
 
   async #startShared(port: number, thrift: Door | null): Promise<void> {
     const host = this.#options.host ?? HTTP_HOST;
-    const { rpc, zookeeper } = await this.#nativeDoors();
-    const http = this.#httpDoor(true);
+    const isOn = (name: keyof ServerAddresses): boolean => this.#options[name] !== false;
+    const rpc = isOn('rpc') ? (await this.#nativeDoors()).rpc : null;
+    const zookeeper = isOn('zookeeper') ? (await this.#nativeDoors()).zookeeper : null;
+    const http = isOn('http') ? this.#httpDoor(rpc !== null) : null;
+    const isOnlyHttp = (rpc ?? zookeeper ?? thrift) === null;
+    if (isOnlyHttp && http === null) {
+      throw new IllegalArgumentException('every protocol of the shared port is off');
+    }
     const sharing = new PortSharing({ rpc, zookeeper, http, thrift }, this.#env);
     this.#sharing = sharing;
-    const listener = await this.#listen({ host, port, accept: (socket) => sharing.accept(socket) });
-    this.#place.rpcPort = listener.port;
-    this.#place.httpPort = listener.port;
+    const listener = await this.#listen(
+      { host, port, accept: (socket) => sharing.accept(socket) },
+      isOnlyHttp,
+    );
+    if (rpc !== null) this.#place.rpcPort = listener.port;
+    if (http !== null) this.#place.httpPort = listener.port;
     this.addresses = {
-      rpc: listener.address,
-      zookeeper: listener.address,
-      http: listener.url,
+      rpc: rpc === null ? null : listener.address,
+      zookeeper: zookeeper === null ? null : listener.address,
+      http: http === null ? null : listener.url,
     };
   }
 
   async #startEach(): Promise<void> {
-    const { rpc, zookeeper, http } = this.#options;
+    const rpc = named(this.#options.rpc);
+    const zookeeper = named(this.#options.zookeeper);
+    const http = named(this.#options.http);
     const addresses: { -readonly [door in keyof ServerAddresses]: ServerAddresses[door] } = {
       rpc: null,
       zookeeper: null,
@@ -175,8 +193,10 @@ class Server implements RunningServer {
   /** Returns the handler of each gateway that is on. Throws IllegalArgumentException. */
   #openGateways(): Map<GatewayName, Door> {
     const gateways = new Map<GatewayName, Door>();
+    const { port, rpc } = this.#options;
     for (const kind of GATEWAYS) {
-      const isShared = kind.name === 'thrift' && this.#options.port !== undefined;
+      // Thrift has no passwords either, so it would undo the closing of RPC.
+      const isShared = kind.name === 'thrift' && port !== undefined && rpc !== false;
       const options = this.#options[kind.name] ?? (isShared && {});
       if (options === false) continue;
       checkGatewayLimits(options.limits ?? {});
@@ -274,7 +294,7 @@ class Server implements RunningServer {
   }
 
   #rpcLimits(): RpcLimits {
-    return { ...RPC_LIMITS, ...this.#options.rpc?.limits };
+    return { ...RPC_LIMITS, ...named(this.#options.rpc)?.limits };
   }
 
   #rpcDoor({ services }: Served): RpcDoor {
@@ -292,7 +312,8 @@ class Server implements RunningServer {
   }
 
   #httpDoor(isRpcOn: boolean): Door {
-    const { http, logger } = this.#options;
+    const { logger } = this.#options;
+    const http = named(this.#options.http);
     const acceptRpc = (socket: Socket): void => this.#acceptTunnel(socket);
     const door = new LazyHttpDoor({
       connection: this.connection,

@@ -30,21 +30,23 @@ export interface ServerOptions {
   /**
    * One port for RPC, ZooKeeper, HTTP and Thrift 1, which are recognized by a client's first bytes;
    * 0 takes any free port. Without it, only the protocols named below listen. If none is named, RPC,
-   * ZooKeeper and HTTP share a free port.
+   * ZooKeeper and HTTP share a free port. A protocol that is `false` is off, on the shared port too.
    */
   readonly port?: number;
-  readonly rpc?: DoorOptions & { readonly limits?: Partial<RpcLimits> };
-  readonly zookeeper?: DoorOptions;
-  readonly http?: DoorOptions & {
-    readonly limits?: Partial<HttpLimits>;
-    /** The users and settings of the routes under /api. */
-    readonly api?: ApiOptions;
-    /** Lets administrators send RPC through the HTTP port. Default: true if RPC listens. */
-    readonly rpcTunnel?: boolean;
-  };
+  readonly rpc?: (DoorOptions & { readonly limits?: Partial<RpcLimits> }) | false;
+  readonly zookeeper?: DoorOptions | false;
+  readonly http?:
+    | false
+    | (DoorOptions & {
+        readonly limits?: Partial<HttpLimits>;
+        /** The users and settings of the routes under /api. */
+        readonly api?: ApiOptions;
+        /** Lets administrators send RPC through the HTTP port. Default: true if RPC listens. */
+        readonly rpcTunnel?: boolean;
+      });
   /**
-   * HBase's Thrift 1 API. The shared `port` serves it, unless this is false. A port of its own is
-   * 9090 by default; beside a shared one, it is opened only if it is named.
+   * HBase's Thrift 1 API. The shared `port` serves it, unless this or `rpc` is false. A port of
+   * its own is 9090 by default; beside a shared one, it is opened only if it is named.
    */
   readonly thrift?: GatewayOptions | false;
   /** HBase's Thrift 2 API, on port 9091 by default. Absent: off. */

@@ -1,5 +1,6 @@
 /** `serve` in process: the host around it is a fake, the store and the sockets are real. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -87,7 +88,7 @@ class Run {
 }
 
 test('one line when ready, a banner beside it, a clean end', async () => {
-  const run = new Run({ dir, demo: true });
+  const run = new Run({ dir, demo: true, rpcPort: 0 });
   const ready = await run.ready();
   expect(run.out.split('\n')).toHaveLength(2);
   expect(ready).toMatchObject({ ready: true, advertised: null, durability: 'FSYNC_WAL' });
@@ -115,6 +116,8 @@ test('one line when ready, a banner beside it, a clean end', async () => {
   again.stop();
   expect(await again.status).toBe(0);
   expect(again.err).not.toContain('loading earthquakes');
+  // Without RPC the commands cannot reach the server.
+  expect(again.err).toContain('try it, when this server has stopped');
   expect(again.err).toMatch(/tables +quakes: 2,367 rows/);
 });
 
@@ -214,4 +217,46 @@ test('the banner names the program so that it can be typed', () => {
   expect(programName('/usr/local/bin/cellar')).toBe('cellar');
   expect(programName('/home/u/.npm/_npx/1f/node_modules/.bin/cellar')).toBe('npx cellardb');
   expect(shellWord('my data')).toMatch(/^(['"])my data\1$/);
+});
+
+/** Returns all that the server sends in response to `request`. */
+async function exchange(url: string, request: string): Promise<string> {
+  const socket = connect(Number(new URL(url).port), '127.0.0.1').end(request, 'latin1');
+  let response = '';
+  socket.on('data', (chunk) => (response += chunk)).on('error', () => undefined);
+  await new Promise((resolve) => socket.on('close', resolve));
+  return response;
+}
+
+test('a protocol that is off is off on the shared port', async () => {
+  const run = new Run({ port: 0, rpcPort: 'off', zookeeperPort: 'off' });
+  const ready = await run.ready();
+  expect(ready).toMatchObject({ rpc: null, zookeeper: null });
+  expect(ready).not.toHaveProperty('thrift');
+  expect((await fetch(`${ready.http}/health`)).status).toBe(200);
+  // RPC responds to a wrong version with an exception.
+  for (const request of [
+    'HBas\x09\x50',
+    'ruok',
+    '\x80\x01\0\x01\0\0\0\x0dgetTableNames\0\0\0\0\0',
+  ]) {
+    expect(await exchange(ready.http, request)).toBe('');
+  }
+  const tunnel = 'CONNECT cellar-rpc:0 HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n';
+  expect(await exchange(ready.http, tunnel)).toMatch(/^HTTP\/1.1 501/);
+  run.stop();
+  await run.status;
+});
+
+test('the shared port without HTTP keeps the others, and users do not guard them', async () => {
+  const config = `${dir}/cellar.json`;
+  writeFileSync(config, JSON.stringify({ http: { users: [{ name: 'a', password: 'b' }] } }));
+  const run = new Run({ port: 0, httpPort: 'off', config });
+  const { http, rpc } = (await run.ready()) as Ready & { rpc: string };
+  expect(http).toBeNull();
+  await expect(fetch(`http://${rpc}/health`)).rejects.toThrow();
+  expect(await exchange(`http://${rpc}`, 'ruok')).toBe('imok');
+  run.stop();
+  await run.status;
+  expect(run.err).toMatch(/users +.*no password is asked by RPC, ZooKeeper, Thrift\n/);
 });

@@ -18,6 +18,7 @@ const GUARANTEES: Readonly<Record<string, string>> = {
 export interface ListenerFacts {
   readonly advertised: string | null;
   readonly isDemo: boolean;
+  readonly hasUsers: boolean;
   readonly tls: { readonly clientCa?: unknown } | undefined;
   readonly allowedPaths: readonly string[];
 }
@@ -54,7 +55,7 @@ function describeSync({ medianMs, reallySyncs }: SyncMeasure): string {
 /** Returns the lines about the listeners. */
 export function describeListeners(
   { addresses, exposed }: RunningServer,
-  { advertised, isDemo, tls, allowedPaths }: ListenerFacts,
+  { advertised, isDemo, hasUsers, tls, allowedPaths }: ListenerFacts,
 ): string[] {
   const { rpc, zookeeper, http } = addresses;
   const page = isDemo ? `#/rows?table=${DEMO_TABLE}` : '';
@@ -67,12 +68,21 @@ export function describeListeners(
       ...describeGateways(addresses),
     ]),
     ...section('TLS', tls === undefined ? [] : [`on every port; client certificates ${clients}`]),
+    ...section('users', hasUsers ? [describeUsers(addresses)] : []),
     ...section('paths', allowedPaths),
     ...section('advertised', advertised === null ? [] : [advertised]),
     ...section('console', http === null ? [] : [`${http}/${page}`]),
     ...exposureWarnings(exposed, ''),
     ...section('stop', ['Ctrl-C; press it twice to exit at once']),
   ];
+}
+
+function describeUsers({ rpc, zookeeper, thrift, thrift2 }: RunningServer['addresses']): string {
+  const open = Object.entries({ RPC: rpc, ZooKeeper: zookeeper, Thrift: thrift ?? thrift2 ?? null })
+    .filter(([, address]) => address !== null)
+    .map(([name]) => name);
+  if (open.length === 0) return 'guard every protocol that is on';
+  return `guard HTTP and REST only; no password is asked by ${open.join(', ')}`;
 }
 
 /** Returns the line of `--json`, which programs parse. */
