@@ -9,7 +9,8 @@ import { TRANSACTION_KNOB_DEFAULTS } from '../src/txn/knobs.ts';
 
 /** The constant of each limit that has no setting, as `file#name`. */
 const CONSTANTS: Readonly<Record<string, string>> = {
-  'Waiting writes of a table that hold buffers and locks': 'engine/write/write_line.ts#RUNNING_MAX',
+  'Writes to one table that wait for memory or the WAL while they hold row locks': 'engine/write/write_line.ts#RUNNING_MAX',
+  'Block cache: an eighth of the memory, at most': 'engine/options.ts#CACHE_BYTES_MAX',
   'Row key, bytes': 'cell/key_value.ts#ROW_LENGTH_MAX',
   Cell: 'model/descriptors/family_settings.ts#MAX_CELL_SIZE_DEFAULT',
   'Row that is read whole': 'region/scan/cell_batch.ts#ROW_BYTES_MAX',
@@ -103,7 +104,8 @@ function evaluate(expression: string): number {
 function constantAt(place: string): number {
   const [file, name] = place.split('#');
   const definition = new RegExp(`\\b${name}(?:(?:: number)? =|:) (\\d[\\d_ */]*)`);
-  return evaluate(definition.exec(read(`src/${file}`))?.[1] ?? 'missing');
+  const source = read(`src/${file}`).replaceAll('* MEBIBYTE', '* 1024 * 1024');
+  return evaluate(definition.exec(source)?.[1] ?? 'missing');
 }
 
 test('every default in the table is the one in the code', () => {
