@@ -1,6 +1,7 @@
 /** The flags and settings of the gateways, which `cellar serve` and `cellar gateway` share. */
 import type { Command } from 'commander';
 import { parseAmount } from '../embedded/index.ts';
+import type { OptionDescription } from '../embedded/index.ts';
 import { GATEWAY_LIMITS, checkGatewayLimits } from '../gateway/index.ts';
 import type { GatewayLimits } from '../gateway/index.ts';
 import { IllegalArgumentException, shown } from '../model/index.ts';
@@ -22,7 +23,7 @@ const PORT_SETTINGS = new Map(GATEWAYS.map(({ name }) => [`${name}_port`, `${nam
 const LIMIT_SETTINGS = new Map(
   Object.keys(GATEWAY_LIMITS).map((limit) => [
     `gateway_${limit.replaceAll(/[A-Z]/g, '_$&').toLowerCase()}`,
-    limit,
+    limit as keyof GatewayLimits,
   ]),
 );
 
@@ -32,6 +33,43 @@ export const GATEWAY_SETTINGS: readonly string[] = [
   ...LIMIT_SETTINGS.keys(),
 ];
 
+const LIMIT_MEANINGS: Readonly<Record<keyof GatewayLimits, string>> = {
+  connectionsMax: 'open connections of a gateway',
+  requestBytesMax: 'size of a request to a gateway',
+  pendingBytesMax: 'incomplete or running requests of a gateway',
+  responseBytesMax: "cells in a gateway's response",
+  scannersMax: 'open scanners of a gateway',
+  scannerLeaseMs: "life of a gateway's scanner without a call",
+  idleTimeoutMs: 'a gateway closes a connection that is idle this long; 0: never',
+  stalledTimeoutMs: "a gateway's client may stall this long within a request or response",
+  closeTimeoutMs: 'wait for running requests when a gateway closes',
+};
+
+const unitOf = (name: string): 'ms' | 'bytes' | '' =>
+  name.endsWith('_ms') ? 'ms' : name.includes('_bytes') ? 'bytes' : '';
+
+export type GatewaySetting = Omit<OptionDescription, 'option' | 'kept'>;
+
+/** Returns the gateways' settings as `config list` shows them. */
+export function describeGatewaySettings(): GatewaySetting[] {
+  const ports = GATEWAYS.map(({ name, title }) => ({
+    name: `${name}_port`,
+    default: null,
+    what: `port of ${title}; 0 takes any free port; or off`,
+  }));
+  const limits = [...LIMIT_SETTINGS].map(([name, limit]) => ({
+    name,
+    default: GATEWAY_LIMITS[limit],
+    what: LIMIT_MEANINGS[limit],
+  }));
+  return [...ports, ...limits].map((setting) => ({
+    ...setting,
+    type: 'int',
+    unit: unitOf(setting.name),
+    changeable: false,
+  }));
+}
+
 /** Returns the gateways' settings among `values`; the last wins. Throws IllegalArgumentException. */
 export function parseGatewayConfig(values: Iterable<readonly [string, unknown]>): GatewayConfig {
   const ports: Record<string, Port> = {};
@@ -40,8 +78,7 @@ export function parseGatewayConfig(values: Iterable<readonly [string, unknown]>)
     const [port, limit] = [PORT_SETTINGS.get(name), LIMIT_SETTINGS.get(name)];
     if (port !== undefined) ports[port] = parsePortSetting(name, given);
     if (limit === undefined) continue;
-    const unit = name.endsWith('_ms') ? 'ms' : name.includes('_bytes') ? 'bytes' : '';
-    limits[limit] = typeof given === 'string' ? parseAmount(name, unit, given) : given;
+    limits[limit] = typeof given === 'string' ? parseAmount(name, unitOf(name), given) : given;
   }
   checkGatewayLimits(limits);
   return { ports, limits };

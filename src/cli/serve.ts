@@ -35,6 +35,7 @@ export const LOG_LEVELS: readonly string[] = ['trace', 'debug', 'info', 'warn', 
 
 const SERVE_HELP = `
 Ctrl-C or SIGTERM closes the store and exits with status 0; a second one exits at once with 130.
+SIGHUP closes it too, except under nohup.
 Acknowledged writes are kept, as the durability promises. "stopped" on standard error means that
 the folder is free. Tests use --stop-with-input, so that the server never outlives them.
 

@@ -4,7 +4,7 @@
  * advertised under an address that this machine cannot reach.
  */
 import type { Socket } from 'node:net';
-import { TUNNEL_TARGET } from '../wire/extension/index.ts';
+import { TUNNEL_TARGET, credentialsRefusal } from '../wire/extension/index.ts';
 import { connect } from './connect.ts';
 import type { RemoteConnection } from './connect.ts';
 import {
@@ -41,9 +41,9 @@ export function connectOverHttp(url: string, options: ConnectOptions): Promise<R
     if (status === 200) return socket;
     socket.destroy();
     if (status === 401 || status === 403) {
-      throw new AuthenticationException(
-        `${url} needs an administrator: the user and password, or the token, are missing, wrong or not an administrator's`,
-      );
+      const unknown = credentialsRefusal(authorization);
+      const cause = status === 401 ? unknown : 'this user or token is not one';
+      throw new AuthenticationException(`${url} needs an administrator: ${cause}`);
     }
     if (status === 501) {
       throw new UnsupportedOperationException(

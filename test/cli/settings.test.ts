@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { readConfig } from '../../src/cli/config_file.ts';
+import { GATEWAY_SETTINGS } from '../../src/cli/gateway_options.ts';
 import { processHost, serveCommand } from '../../src/cli/serve.ts';
 import { OPEN_OPTIONS } from '../../src/embedded/index.ts';
 import { memoryEnv, simEnv } from '../../src/io/index.ts';
@@ -68,6 +69,7 @@ test('serve hands its flags to open', async () => {
 test('config list names every option', async () => {
   const { stdout } = await new CliHarness().run(['config', 'list'], { variables: {} });
   for (const { name } of OPEN_OPTIONS) expect(stdout).toContain(`\n${name} `);
+  for (const name of GATEWAY_SETTINGS) expect(stdout).toContain(`\n${name} `);
 });
 
 test('an opener that gives no retention keeps what an earlier one asked for', async () => {

@@ -253,7 +253,7 @@ test('a server with users asks for one, and a reader gets no controls that write
     await button(page, 'Sign in').click();
   };
   await signIn('zoë', 'wrong');
-  await page.getByRole('alert').getByText('missing or wrong').waitFor();
+  await page.getByRole('alert').getByText('password is wrong').waitFor();
   await checkPage(page, 'sign-in');
   await signIn('zoë', 'pässword');
   await keys(page).toHaveLength(50);

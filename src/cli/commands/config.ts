@@ -1,4 +1,4 @@
-/** `cellar config list|set`: the knobs and the options of `open`, of a folder or a server. */
+/** `cellar config list|set`: the settings of a folder or a server. */
 import type { Command } from 'commander';
 import {
   KNOBS,
@@ -9,6 +9,8 @@ import {
 } from '../../embedded/index.ts';
 import type { KnobValue, OptionDescription, OptionValue } from '../../embedded/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
+import { GATEWAY_SETTINGS, describeGatewaySettings } from '../gateway_options.ts';
+import type { GatewaySetting } from '../gateway_options.ts';
 import { addTargetOptions, apiOf, engineOf, withTarget } from '../target.ts';
 import type { Target, TargetOptions } from '../target.ts';
 import type { CliContext } from '../context.ts';
@@ -19,7 +21,10 @@ A value comes from these sources, of which the later wins: the default; the stor
 capitals); a flag of \`serve\` (--set NAME=VALUE, or an option's own, such as --memstore-bytes).
 
 The store remembers history_retention_ms, history_bytes_max, enable_feature_binlog, binlog_ttl_seconds and
-binlog_max_bytes from whichever source gave them last.`;
+binlog_max_bytes from whichever source gave them last. The gateways' settings belong to a process, so the list
+of a folder or a server shows no value for them.`;
+
+type Listed = KnobValue | OptionValue | (GatewaySetting & Pick<OptionValue, 'value'>);
 
 interface ConfigFlags extends TargetOptions {
   readonly keep?: boolean;
@@ -61,18 +66,18 @@ async function list(flags: ConfigFlags, context: CliContext): Promise<void> {
   await printer.flush();
 }
 
-async function settingsOf(
-  flags: ConfigFlags,
-  context: CliContext,
-): Promise<readonly (KnobValue | OptionValue)[]> {
+async function settingsOf(flags: ConfigFlags, context: CliContext): Promise<readonly Listed[]> {
+  const gateways = describeGatewaySettings();
   const folder = flags.data ?? context.io.variables['CELLAR_DATA'];
   if (flags.server === undefined && (folder === undefined || folder === '')) {
     return [
       ...KNOBS.map((knob) => ({ ...knob, value: knob.default })),
       ...OPEN_OPTIONS.map((option) => ({ ...option, value: option.default })),
+      ...gateways.map((setting) => ({ ...setting, value: setting.default })),
     ];
   }
-  return withTarget(context, flags, settingsAt);
+  const own = await withTarget(context, flags, settingsAt);
+  return [...own, ...gateways.map((setting) => ({ ...setting, value: null }))];
 }
 
 const NO_SETTINGS = 'its settings are in hbase-site.xml';
@@ -117,6 +122,11 @@ async function set(
   context: CliContext,
 ): Promise<void> {
   const printer = context.printer(flags);
+  if (GATEWAY_SETTINGS.includes(name)) {
+    throw new IllegalArgumentException(
+      `${name} is fixed while a server runs: give it to serve or gateway with --set or in a config file`,
+    );
+  }
   const option = findOption(name);
   // On a folder the value is kept, whether or not a server has the folder open.
   const keep = flags.keep === true || flags.server === undefined;

@@ -14,11 +14,12 @@ import type { ListenerTlsFlags } from '../listener_tls.ts';
 import { LOG_LEVELS, parseDoorPort } from '../serve.ts';
 import { createLogger } from '../store.ts';
 import { section } from './banner.ts';
+import { onHangup } from './hangup.ts';
 
 const HELP = `
 Name the ports of the gateways that you want. If you name none, all listen on their usual ports.
 The connection options are for the cluster; --listen-tls-… are for the gateways' own ports.
-Ctrl-C (or SIGTERM) lets running calls finish and exits with status 0. With --json, one line on
+Ctrl-C (or SIGTERM, SIGHUP) lets running calls finish and exits with status 0. With --json, one line on
 standard output says that connections are accepted: ready, thrift, thrift2, rest, pid.
 
   cellar gateway hbase+zk://zk1:2181/hbase --thrift-port 9090`;
@@ -77,8 +78,10 @@ async function serve(url: string, flags: Flags, context: CliContext): Promise<vo
   const tls = await listenerTlsOf(flags, io, 'listen-');
   const logger = createLogger(flags.logLevel, (line) => io.stderr.write(line));
   await using connection = await connectTo(url, flags, io);
-  let release = (): void => undefined;
-  const interrupted = new Promise<void>((resolve) => (release = io.onInterrupt(resolve)));
+  const releases: (() => void)[] = [];
+  const interrupted = new Promise<void>((resolve) => {
+    releases.push(io.onInterrupt(resolve), onHangup(resolve));
+  });
   try {
     const { host, slowRequestMs } = flags;
     const shared = { connection, env: io.env, logger, auth: config.api.auth };
@@ -95,6 +98,6 @@ async function serve(url: string, flags: Flags, context: CliContext): Promise<vo
     }
     await interrupted;
   } finally {
-    release();
+    for (const release of releases) release();
   }
 }

@@ -4,6 +4,7 @@ import type { OpenOptions } from '../../engine/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Connection } from '../../model/index.ts';
 import { programName } from '../program_name.ts';
+import { onHangup } from './hangup.ts';
 
 /** How a store is opened; without a folder it is in memory. */
 export type OpenStore = (
@@ -19,7 +20,7 @@ export interface ServeHost {
   readonly stderr: { write(text: string): unknown };
   /** The terminal that standard error is, or null. */
   readonly terminal: NodeJS.WriteStream | null;
-  /** Calls `task` at every request to stop (SIGINT, SIGTERM); returns a function that unsubscribes. */
+  /** Calls `task` at every request to stop (SIGINT, SIGTERM, SIGHUP); returns a function that unsubscribes. */
   onStop(task: () => void): () => void;
   /** Calls `task` once standard input ends, as it does when the process at its other end is gone. */
   onInputEnd(task: () => void): () => void;
@@ -41,7 +42,9 @@ export function processHost(env: Env, open: OpenStore): ServeHost {
     terminal: process.stderr.isTTY ? process.stderr : null,
     onStop: (task) => {
       process.on('SIGINT', task).on('SIGTERM', task);
+      const release = onHangup(task);
       return () => {
+        release();
         process.off('SIGINT', task).off('SIGTERM', task);
       };
     },

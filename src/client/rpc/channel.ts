@@ -160,9 +160,13 @@ export class Channel {
     if (this.#responses > 0 || !(error instanceof ConnectionException)) return this.close(error);
     const hint =
       this.#settings.tls === null
-        ? 'If it requires TLS, pass the option tls'
+        ? `If it requires TLS, pass the option tls. ${this.#portHint}`
         : 'If it requires a client certificate, pass cert and key in the option tls';
     this.close(new ConnectionException(`${error.message} before its first response. ${hint}`));
+  }
+
+  get #portHint(): string {
+    return `If this is ZooKeeper's port, use hbase+zk://${this.#address.key}`;
   }
 
   #send(call: Call): void {
@@ -209,7 +213,7 @@ export class Channel {
     if (length >>> 16 === TLS_ALERT) {
       throw new AuthenticationException(`${this.#address.key} requires TLS: pass the option tls`);
     }
-    if (length > FIRST_FRAME_BYTES_MAX) throw new MalformedMessageException('check the port');
+    if (length > FIRST_FRAME_BYTES_MAX) throw new MalformedMessageException(this.#portHint);
   }
 
   /** Copies bytes into the frame being filled, and returns the offset after them. */

@@ -179,6 +179,9 @@ function reasonOf(error: unknown): string {
   if (!(cause instanceof Error)) return String(error);
   const isRefused = 'code' in cause && cause.code === 'ECONNREFUSED';
   if (isRefused) return 'connection refused: no server listens there';
+  if (cause.name === 'HTTPParserError') {
+    return "the response is not HTTP. If this is HBase's RPC port, use an hbase+rpc:// URL";
+  }
   // OpenSSL's message is a line of codes and source paths.
   return 'library' in cause && 'reason' in cause
     ? `TLS failed: ${String(cause.reason)}`

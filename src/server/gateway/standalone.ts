@@ -8,6 +8,7 @@ import { RequestLog } from '../request_log.ts';
 import type { GatewayOptions } from '../server_api.ts';
 import { ServerTls } from '../tls.ts';
 import type { TlsOptions } from '../tls.ts';
+import { watchCluster } from './cluster_watch.ts';
 import type { GatewayContext } from './context.ts';
 import { GATEWAYS } from './gateways.ts';
 import type { GatewayName } from './gateways.ts';
@@ -35,10 +36,12 @@ export async function startGateways(options: StandaloneOptions): Promise<Running
   const hasUsers = !new Authenticator(auth ?? {}).isOpen;
   const listeners: Listener[] = [];
   const doors: Door[] = [];
+  const stopWatching = watchCluster(() => connection.admin.listNamespaces(), options);
   const running = {
     addresses: {} as Partial<Record<GatewayName, string>>,
     exposed: [] as string[],
     [Symbol.asyncDispose]: async () => {
+      stopWatching();
       await Promise.all(listeners.map((listener) => listener.close()));
       await Promise.all(doors.map((door) => door.close()));
     },

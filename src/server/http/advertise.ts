@@ -7,6 +7,7 @@
  * It redirects all clients, so only an administrator may set it.
  */
 import type { FastifyInstance } from 'fastify';
+import { credentialsRefusal } from '../../wire/extension/index.ts';
 import type { ApiClient } from '../../client/txn/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { Authenticator } from './api/index.ts';
@@ -30,10 +31,13 @@ export function addAdvertiseRoutes(
   app.put('/advertise', async (request, reply) => {
     const caller = await authenticator.authenticate(request.headers.authorization);
     if (caller === null) {
-      return reply.code(401).header('www-authenticate', 'Basic realm="cellar"').send({
-        error: 'UNAUTHORIZED',
-        message: 'user and password, or a token, are missing or wrong',
-      });
+      return reply
+        .code(401)
+        .header('www-authenticate', 'Basic realm="cellar"')
+        .send({
+          error: 'UNAUTHORIZED',
+          message: credentialsRefusal(request.headers.authorization),
+        });
     }
     if (!caller.isAdmin) {
       const message = `${caller.name} is not an administrator`;

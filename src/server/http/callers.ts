@@ -1,5 +1,6 @@
 /** Authenticates each request before its handler runs, and lets the handler require a caller. */
 import type { FastifyRequest } from 'fastify';
+import { credentialsRefusal } from '../../wire/extension/index.ts';
 import { HttpRefusal } from './api/answers.ts';
 import type { Authenticator, Caller } from './api/auth.ts';
 
@@ -23,7 +24,7 @@ export class Callers {
   require(request: FastifyRequest, needsAdmin: boolean): Caller {
     const caller = this.#outcomes.get(request) ?? null;
     if (caller === null) {
-      const message = 'user and password, or a token, are missing or wrong';
+      const message = credentialsRefusal(request.headers.authorization);
       throw new HttpRefusal(401, 'UNAUTHORIZED', message);
     }
     if (!('isAdmin' in caller)) throw caller;

@@ -37,3 +37,4 @@ export interface TaskStep {
   readonly isDone: boolean;
   readonly result: unknown;
 }
+export { credentialsRefusal } from './credentials.ts';

@@ -8,6 +8,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type Negotiator from 'negotiator';
+import { credentialsRefusal } from '../../../wire/extension/index.ts';
 import { RestError, RestGateway, errorResponse } from '../../../gateway/rest/index.ts';
 import type { RestOutcome, RestRequest } from '../../../gateway/rest/index.ts';
 import { toError } from '../../../io/index.ts';
@@ -147,7 +148,7 @@ export class RestDoor implements Door {
     const caller = await this.#authenticator.authenticate(headers.authorization);
     if (caller === null) {
       const challenge = { 'WWW-Authenticate': 'Basic realm="cellar"' };
-      throw new RestError(401, 'send a user and password, or a token', challenge);
+      throw new RestError(401, credentialsRefusal(headers.authorization), challenge);
     }
     const readBody: RestRequest['readBody'] = () => {
       client.isWorking = false;
