@@ -114,10 +114,14 @@ export class HFileCursor implements CellSource {
     this.#sequentialBlocks = this.#sequentialFrom;
     this.#levels = reader.indexLevels;
     this.#hasStamp = reader.stamp !== null;
-    this.#path = new Array<IndexChunk>(this.#levels).fill(reader.root);
-    this.#pathAt = new Array<number>(this.#levels).fill(0);
-    this.#nextPath = [...this.#path];
-    this.#nextPathAt = [...this.#pathAt];
+    this.#path = [reader.root];
+    this.#pathAt = [0];
+    for (let level = 1; level < this.#levels; level++) {
+      this.#path.push(reader.root);
+      this.#pathAt.push(0);
+    }
+    this.#nextPath = this.#path.slice();
+    this.#nextPathAt = this.#pathAt.slice();
   }
 
   seek(key: SeekKey): SourceState {
@@ -298,8 +302,10 @@ export class HFileCursor implements CellSource {
   rest(): void {
     this.#coming = null;
     this.#pieces?.rest();
-    this.#path.fill(this.#reader.root);
-    this.#nextPath.fill(this.#reader.root);
+    // Level 0 is always the root. `fill` would be a call into the runtime for each file of a scan.
+    for (let level = 1; level < this.#levels; level++) {
+      this.#path[level] = this.#nextPath[level] = this.#reader.root;
+    }
     this.#block = null;
     this.#held = null;
     this.#ahead = null;

@@ -25,6 +25,7 @@ export type { HFileProperties } from './properties.ts';
 export { HFileReader } from './reader.ts';
 export type { HFileReaderOptions } from './open_file.ts';
 export { hasIdentity, type HFileIdentity } from './identity.ts';
+export { BlockRun, VLONG_OF_EIGHT } from './rows/block_run.ts';
 export { RowLookup } from './rows/row_finder.ts';
 export { WatchedFile } from './watched_blocks.ts';
 export type { BlockWatch } from './watched_blocks.ts';

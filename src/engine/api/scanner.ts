@@ -101,6 +101,7 @@ export class EmbeddedScanner implements Scanner {
     this.#moment ??= await this.#begin();
     if (this.#hold !== null) this.#server.pins.renew(this.#hold);
     const batch = this.#batch;
+    batch.takeRoomOf(this.#server.reads.spareRoom);
     const limits = {
       resultsMax: count,
       bytesMax: this.#spec.maxResultSizeBytes,
@@ -180,6 +181,7 @@ export class EmbeddedScanner implements Scanner {
       if (!result.partial) this.#rowsLeft--;
     }
     batch.clear();
+    this.#server.reads.spareRoom.takeRoomOf(batch);
     return results;
   }
 

@@ -108,6 +108,8 @@ export interface ScanTally {
 export class Reads {
   readonly clock: ReadClock;
   readonly scans: OpenScans;
+  /** Holds the unused end of a scan's chunk for the next scan, which then allocates none. */
+  readonly spareRoom: CellBatch = new CellBatch();
   readonly #catalog: Catalog;
   readonly #past: PastTables;
   readonly #pins: Pins;

@@ -13,7 +13,7 @@ import type { RowRun, SourceState } from '../../cell/index.ts';
 import { vlongHigh, vlongLow, vlongSize } from '../../codec/index.ts';
 
 /** First byte of a vlong that eight follow, as those of every TSO since 1978 do. */
-const VLONG_OF_EIGHT = 0x88;
+export const VLONG_OF_EIGHT = 0x88;
 
 /** A seek is cheaper than stepping over more versions than these. */
 const VERSIONS_MAX = 32;
@@ -105,25 +105,30 @@ export class BlockRun implements RowRun {
   readonly cell: CellFields = new CellFields();
   /** Offset after the current cell. After END: of the next row. */
   nextAt = 0;
-  #block: CellRange | null = null;
-  #hasStamp = false;
+  block: CellRange | null = null;
+  hasStamp = false;
   #atBlockEnd: SourceState = END;
 
   /** Stands on the cell at `at`. `mayGoOn`: the block's last row may continue in the next block. */
   start(block: CellRange, at: number, stamp: WriteStamp | null, mayGoOn: boolean): void {
-    this.#block = block;
-    this.#hasStamp = stamp !== null;
+    this.block = block;
+    this.hasStamp = stamp !== null;
     this.#atBlockEnd = mayGoOn ? WAIT : END;
     enterBlock(this.cell, block, stamp);
-    this.nextAt = placeCell(this.cell, block, at, this.#hasStamp);
+    this.nextAt = placeCell(this.cell, block, at, this.hasStamp);
+  }
+
+  /** Stands on the cell at `at`, which is of the same row. */
+  moveTo(at: number): void {
+    this.nextAt = placeCell(this.cell, this.block!, at, this.hasStamp);
   }
 
   next(): SourceState {
-    const block = this.#block!;
+    const block = this.block!;
     const at = this.nextAt;
     if (at >= block.end) return this.#atBlockEnd;
     if (!sameRowAt(block.words, this.cell.at, at)) return END;
-    this.nextAt = placeCell(this.cell, block, at, this.#hasStamp);
+    this.nextAt = placeCell(this.cell, block, at, this.hasStamp);
     return READY;
   }
 

@@ -178,8 +178,8 @@ export class CellBatch {
     return this.openCells > 0 && this.#mustCut();
   }
 
-  /** Takes the open row back to an earlier `openBytes` and `openCells`. */
-  truncateRow(bytes: number, cells: number): void {
+  /** Sets the open row's extent: an earlier one, or one that includes cells written to `openWords`. */
+  setOpenRow(bytes: number, cells: number): void {
     this.#at = this.#openFrom + bytes;
     this.openCells = cells;
   }
@@ -250,6 +250,21 @@ export class CellBatch {
   /** The chunk that the open row lies in, until the next `append`. */
   get openChunk(): Uint8Array {
     return this.#chunk.bytes;
+  }
+
+  /** `openChunk` as words. */
+  get openWords(): DataView {
+    return this.#chunk.words;
+  }
+
+  /** Size of `openChunk`. */
+  get chunkBytes(): number {
+    return this.#chunkSize;
+  }
+
+  /** Bytes before each KeyValue, by the layout. */
+  get cellHeaderBytes(): number {
+    return this.#header;
   }
 
   /** Offset of the open row in `openChunk`. */
@@ -341,6 +356,22 @@ export class CellBatch {
     this.#chunk = NO_CHUNK;
     this.#chunkIndex = -1;
     this.#chunkSize = this.#at = this.#openFrom = 0;
+  }
+
+  /**
+   * Takes over the unused end of the other batch's chunk, if that has more room than its own. Does
+   * nothing while either batch holds cells.
+   */
+  takeRoomOf(other: CellBatch): void {
+    if (this.size + this.openCells + other.size + other.openCells > 0) return;
+    // A chunk made for one large row must go when that row goes.
+    if (other.#chunkSize > this.#chunkSizeMax) return;
+    if (other.#chunkSize - other.#at <= this.#chunkSize - this.#at) return;
+    this.#chunk = other.#chunk;
+    this.#chunkIndex = -1;
+    this.#chunkSize = other.#chunkSize;
+    this.#at = this.#openFrom = other.#at;
+    other.releaseChunk();
   }
 
   /** Drops everything: the batch may serve another scanner. */

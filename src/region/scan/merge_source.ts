@@ -87,7 +87,8 @@ export class MergeSource implements CellSource {
   readonly #order: Slot[];
   #live = 0;
   readonly #prefixes: RowPrefixes = new RowPrefixes();
-  #ties = 0;
+  /** Starts at the limit, so that a short scan learns its rows' common start at the first tie. */
+  #ties: number = TIES_MAX;
   readonly #reversed: boolean;
   /** Counts seeks that are put off, for explanations. */
   readonly #tally: CellTally | null;

@@ -3,7 +3,7 @@
  * look at their bytes. What the rows share is learned from the first and the last of them, and again when a row does not share
  * it or when numbers are equal too often.
  */
-import { NO_WORDS, sameWords, u16, u32, wordsOf } from '../../cell/index.ts';
+import { u16, u32 } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
 import { KeptBytes, sameBytes } from './keys.ts';
 
@@ -17,15 +17,21 @@ const SLACK = 3;
 export class RowPrefixes {
   /** The start that rows share; its length counts. */
   readonly #start: KeptBytes = new KeptBytes();
-  #startWords: DataView = NO_WORDS;
+  /** Its whole words. A DataView would cost a short scan more than its comparisons do. */
+  readonly #startWords: number[] = [];
 
   /** Numbers of two rows that differ are ordered as the rows are, unless one is NO_PREFIX. */
   of(cell: CellView): number {
     const { words, rowAt, rowLength } = cell;
     const skip = this.#start.length;
     const left = rowLength - skip;
-    if (!words || skip < 4 || left <= 0) return this.#ofBytes(cell);
-    if (!sameWords(this.#startWords, 0, words, rowAt, skip)) return NO_PREFIX;
+    if (!words || left <= 0) return this.#ofBytes(cell);
+    let at = 0;
+    for (; at + 4 <= skip; at += 4) {
+      if (words.getInt32(rowAt + at) !== this.#startWords[at >> 2]) return NO_PREFIX;
+    }
+    for (; at < skip; at++)
+      if (words.getUint8(rowAt + at) !== this.#start.buf[at]) return NO_PREFIX;
     // Behind a row stand ten bytes of its key at least: what is read of them is masked.
     const high = words.getUint16(rowAt + skip);
     const low = words.getUint32(rowAt + skip + 2);
@@ -62,8 +68,8 @@ export class RowPrefixes {
     while (shared < max && first.block[first.rowAt + shared] === last.block[last.rowAt + shared]) {
       shared++;
     }
-    const { buf } = this.#start;
     this.#start.set(first.block, first.rowAt, Math.max(shared - SLACK, 0));
-    if (this.#start.buf !== buf) this.#startWords = wordsOf(this.#start.buf);
+    const { buf, length } = this.#start;
+    for (let at = 0; at + 4 <= length; at += 4) this.#startWords[at >> 2] = u32(buf, at) | 0;
   }
 }

@@ -87,7 +87,7 @@ export class RowRuns {
         this.#failures = 0;
         return true;
       }
-      batch.truncateRow(openBytes, openCells);
+      batch.setOpenRow(openBytes, openCells);
       if (!this.#addMemory()) return false;
     }
     return this.#addFiles(window, Infinity) && merge.copyTo(batch);

@@ -8,9 +8,11 @@
  */
 import { END, READY, TYPE_PUT, WAIT, compareRanges, u32 } from '../../cell/index.ts';
 import type { CellView, RowRun, SourceState } from '../../cell/index.ts';
+import { BlockRun } from '../../hfile/index.ts';
 import { STORE_LIMIT_NONE } from '../../model/index.ts';
 import type { CellBatch } from './cell_batch.ts';
 import { compareVersions } from './keys.ts';
+import { copyPlainColumns } from './run_copy.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 import { oldestUnexpired } from './time_checks.ts';
 
@@ -86,7 +88,7 @@ export class RunMerge {
     if (this.#merge(batch) && (this.#count === 0 || this.#copyRest(this.#runs[0]!, batch))) {
       return true;
     }
-    batch.truncateRow(openBytes, openCells);
+    batch.setOpenRow(openBytes, openCells);
     return false;
   }
 
@@ -119,8 +121,14 @@ export class RunMerge {
   }
 
   #copyRest(run: RowRun, batch: CellBatch): boolean {
-    for (;;) {
+    const takesAll = this.#qualifiers === null && this.#oldestHigh < 0;
+    for (let isFirst = true; ; isFirst = false) {
       if (!this.#take(run.cell, batch)) return false;
+      // Not for the first cell, so that a row of one column does not pay for the attempt.
+      if (!isFirst && takesAll && run instanceof BlockRun) {
+        copyPlainColumns(run, batch, this.#readHigh, this.#readLow);
+        if (batch.wouldCut) return false;
+      }
       const state = this.#nextColumn(run);
       if (state !== READY) return state === END;
     }

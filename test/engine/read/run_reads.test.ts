@@ -25,7 +25,7 @@ function randomWrite(random: SeededRandom): Operation {
   if (random.chance(0.02)) return { delete: row, spec: { ts } };
   if (random.chance(0.02)) return { delete: row, spec: { columns, ts } };
   const entries = columns.map((name) => [name, `${random.int(1000)}.`.repeat(random.int(30))]);
-  const options = random.chance(0.02) ? { ts, ttlMs: 1 } : { ts };
+  const options = random.chance(0.02) ? { ts, ttl: 1 } : { ts };
   return { put: row, values: Object.fromEntries(entries) as Record<string, string>, options };
 }
 
@@ -64,6 +64,7 @@ test.each<[string, OpenOptions, object]>([
   const table = store.table('t');
   for (let round = 0; round < 3; round++) {
     const written = await table.batch(Array.from({ length: 300 }, () => randomWrite(random)));
+    expect(written.filter(({ ok }) => !ok)).toEqual([]);
     const middle = written[150]!;
     const past = middle.ok && middle.tso !== null ? { asOf: middle.tso } : {};
     for (const read of [{}, { columns: ['f:ab', 'f:c', 'g:b'] }, past] satisfies ReadOptions[]) {
@@ -112,6 +113,43 @@ test('a newer source hides older files only if it has all their columns at later
     { 'f:a': 'old', 'f:b': 'old' },
     { 'f:a': 'new', 'f:b': 'new' },
   ]);
+});
+
+test("a file's run ends its plain columns at a version, a marker, a tag or a later commit", async () => {
+  const store = await openStore({}, {});
+  const table = store.table('t');
+  const names = ['a', 'b', 'c', 'd', 'dd', 'e'];
+  const old = Object.fromEntries(names.map((name) => [`f:${name}`, 'old']));
+  const rows = ['large', 'later', 'marker', 'plain', 'plain2', 'plain3', 'tag', 'version'];
+  for (const row of rows) await table.put(row, old, { ts: 5 });
+  const large = 'x'.repeat(500);
+  await table.put('large', { 'f:d': large }, { ts: 6 });
+  await table.delete('marker', { columns: ['f:d'], ts: 6 });
+  await table.put('tag', { 'f:cc': 'expired' }, { ts: 6, ttl: 1 });
+  const asOf = await table.put('version', { 'f:d': 'new' }, { ts: 6 });
+  await table.put('later', { 'f:d': 'unseen', 'f:f': 'unseen' }, { ts: 6 });
+  await store.admin.flush('t');
+  const changes = [{ 'f:d': large }, {}, { 'f:d': undefined }, {}, {}, {}, {}, { 'f:d': 'new' }];
+  const wanted = changes.map((change) => ({ ...old, ...change }));
+  const scanned = await table.scan({ families: ['f'], asOf }).toArray();
+  expect(scanned.map((result) => result.toObject())).toEqual(wanted);
+  const got = await table.getMany(rows, { asOf });
+  expect(got.map((result) => result?.toObject())).toEqual(wanted);
+});
+
+test('short scans share a chunk, and none overwrites the results of another', async () => {
+  const table = (await openStore({}, {})).table('t');
+  const rows = Array.from({ length: 60 }, (_, i) => `r${100 + i}`);
+  await table.batch(rows.map((put) => ({ put, values: { 'f:a': put.repeat(20) } })));
+  const scanners = rows.map((start) => table.scan({ start, limit: 4 }));
+  const found: Result[][] = rows.map(() => []);
+  for (let step = 0; step < 3; step++) {
+    for (const [i, scanner] of scanners.entries()) found[i]!.push(...(await scanner.nextBatch(2)));
+  }
+  expect(found.map((results) => results.map((result) => result.text('f:a')))).toEqual(
+    rows.map((_, i) => rows.slice(i, i + 4).map((row) => row.repeat(20))),
+  );
+  expect(found[1]![0]!.row.buffer).toBe(found[0]![0]!.row.buffer);
 });
 
 test('value returns the newest version, in whatever order columns are asked for', async () => {
