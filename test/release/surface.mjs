@@ -90,7 +90,9 @@ async function listCommands() {
   const { runCli } = await load('cli/run.js');
   const { processHost } = await load('cli/serve.js');
   const env = library.realEnv();
-  await runCli([], { env, variables: {}, terminal: null, serveHost: processHost(env, () => null) });
+  const { stdout, stderr } = process;
+  const serveHost = processHost(env, () => null);
+  await runCli([], { env, stdout, stderr, variables: {}, terminal: null, serveHost });
 }
 
 async function listRoutesAndSettings() {
