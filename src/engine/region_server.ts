@@ -122,16 +122,7 @@ export class RegionServer implements TransactionHost, BackupHost {
       publish: this.log === null ? null : (tso) => this.oracle.publish(tso),
     });
     this.pins = new Pins({ manifest: this.manifest, clock: this.env.clock });
-    const clock = new ReadClock(this.oracle);
-    const floors = new HistoryFloor({
-      manifest: this.manifest,
-      readPoint: this.readPoint,
-      pins: this.pins,
-      nowMs: () => clock.followedMs(),
-      retentionMs: this.settings.historyRetentionMs,
-    });
-    this.past = new PastTables({ catalog: this.catalog, manifest: this.manifest, floors });
-    this.past.load(this.files);
+    this.past = this.#loadHistory();
     this.reads = new Reads({
       catalog: this.catalog,
       past: this.past,
@@ -168,6 +159,20 @@ export class RegionServer implements TransactionHost, BackupHost {
     this.splitter = new Splitter(this);
     this.snapshots = new TableSnapshots(this);
     this.bulkLoad = new BulkLoad(this);
+  }
+
+  #loadHistory(): PastTables {
+    const clock = new ReadClock(this.oracle);
+    const floors = new HistoryFloor({
+      manifest: this.manifest,
+      readPoint: this.readPoint,
+      pins: this.pins,
+      nowMs: () => clock.followedMs(),
+      retentionMs: this.settings.historyRetentionMs,
+    });
+    const past = new PastTables({ catalog: this.catalog, manifest: this.manifest, floors });
+    past.load(this.files);
+    return past;
   }
 
   #listen(): void {

@@ -10,7 +10,7 @@ export function describeFilter(spec: FilterSpec): string {
   const { type } = spec;
   switch (spec.type) {
     case 'PrefixFilter':
-      return `${type} ${spec.prefix === null ? 'null' : shown(spec.prefix)}`;
+      return `${type} ${shown(spec.prefix ?? 'null')}`;
     case 'ColumnPrefixFilter':
       return `${type} ${shown(spec.prefix)}`;
     case 'PageFilter':

@@ -68,16 +68,19 @@ function readFilter(json: unknown, depth: number): FilterSpec {
   return members.finish(buildFilter(members, children));
 }
 
+function readComparison(m: MemberReader): {
+  operator: CompareOperator;
+  comparator: ComparatorSpec;
+} {
+  return { operator: m.get('op', readOperator), comparator: m.get('comparator', readComparator) };
+}
+
+function readColumn(m: MemberReader): { family: Uint8Array; qualifier: Uint8Array } {
+  return { family: m.get('family', parseBase64), qualifier: m.get('qualifier', parseBase64, NONE) };
+}
+
 function buildFilter(m: MemberReader, children: () => FilterSpec[]): FilterSpec {
   const type = m.get('type', parseText);
-  const comparison = (): { operator: CompareOperator; comparator: ComparatorSpec } => ({
-    operator: m.get('op', readOperator),
-    comparator: m.get('comparator', readComparator),
-  });
-  const column = (): { family: Uint8Array; qualifier: Uint8Array } => ({
-    family: m.get('family', parseBase64),
-    qualifier: m.get('qualifier', parseBase64, NONE),
-  });
   switch (type) {
     case 'FirstKeyOnlyFilter':
     case 'KeyOnlyFilter':
@@ -107,19 +110,19 @@ function buildFilter(m: MemberReader, children: () => FilterSpec[]): FilterSpec 
     case 'FamilyFilter':
     case 'QualifierFilter':
     case 'ValueFilter':
-      return { type, ...comparison() };
+      return { type, ...readComparison(m) };
     case 'SingleColumnValueFilter':
     case 'SingleColumnValueExcludeFilter':
       return {
         type,
-        ...column(),
-        ...comparison(),
+        ...readColumn(m),
+        ...readComparison(m),
         filterIfMissing: m.get('ifMissing', parseBoolean, false),
         latestVersionOnly: m.get('latestVersion', parseBoolean, true),
       };
     case 'DependentColumnFilter': {
       const dropDependentColumn = m.get('dropDependentColumn', parseBoolean, false);
-      return { type, ...column(), ...comparison(), dropDependentColumn };
+      return { type, ...readColumn(m), ...readComparison(m), dropDependentColumn };
     }
     case 'TimestampsFilter':
       return { type, timestamps: m.list('timestamps', parseLong) };
