@@ -12,6 +12,7 @@ import {
 } from '../model/index.ts';
 import { BEFORE_GROUP, KIND_COMMIT, KIND_CONTROL, LogReader } from '../wal/index.ts';
 import type { LogRecord } from '../wal/index.ts';
+import { CorruptionException } from '../io/index.ts';
 import { changeCell } from './change_cell.ts';
 import type {
   Change,
@@ -70,6 +71,8 @@ class Feed {
   /** More may be committed below `#to`. */
   #isFollowing = true;
   #hasRecord = false;
+  /** The newest record at the start. The start syncs it, so the reader must reach it. */
+  #lastLogged = 0n;
   #saidAtMs = 0;
 
   constructor(server: RegionServer, options: ChangesOptions) {
@@ -95,6 +98,10 @@ class Feed {
   async start(): Promise<void> {
     await this.#server.archive.settled();
     await this.#checkReach();
+    for (const { lastHigh, lastLow } of this.#server.log!.segments) {
+      const last = joinHalves(lastHigh, lastLow);
+      if (last > this.#lastLogged) this.#lastLogged = last;
+    }
     if (this.#options.follow === true) await this.#server.sync();
     else {
       this.#checkTables();
@@ -149,6 +156,7 @@ class Feed {
     while (!this.#isStopped && this.#next < this.#to) {
       const durable = this.#durable();
       if (!(await this.#fetch())) {
+        this.#checkEnd();
         if (!this.#isFollowing) break;
         yield* this.#heartbeat(durable);
         await this.#rest();
@@ -174,6 +182,13 @@ class Feed {
       advanced(tso);
     }
     if (!this.#isStopped) yield { kind: 'watermark', tso: this.#ended() };
+  }
+
+  /** Throws CorruptionException if the reader stopped at damage, which looks like the WAL's end. */
+  #checkEnd(): void {
+    if (this.#lastLogged === 0n || this.#next > this.#lastLogged) return;
+    const { path, offset } = this.#reader.end ?? { path: this.#server.layout.wal, offset: 0 };
+    throw new CorruptionException('damaged log record', path, offset);
   }
 
   /** Commits that skipped the log are named by the next record, which may lie beyond the window. */

@@ -8,6 +8,8 @@ export { TARGETS };
 /** Saves the first input that fails at each place in the code, and lets the run go on. */
 export async function fuzz(input: Buffer): Promise<void> {
   const kept = Buffer.from(input);
+  // Jazzer's source maps of the bundle take many seconds for the first stack trace.
+  Reflect.set(Error, 'prepareStackTrace', undefined);
   try {
     await TARGETS[process.env['FUZZ_TARGET']!]!.run(input);
   } catch (error) {

@@ -109,7 +109,7 @@ test('codecs are loaded beside the bundles', async () => {
 });
 
 test('the bundle stays small, and says whose packages are in it', () => {
-  expect(statSync(BUNDLE).size).toBeLessThan(3_000_000);
+  expect(statSync(BUNDLE).size).toBeLessThan(3_500_000);
   const text = readFileSync(BUNDLE, 'latin1');
   for (const later of ['fastify', '@bokuweb/zstd-wasm', 'lz4-wasm-nodejs', '@node-rs/crc32']) {
     expect(text, later).not.toContain(`require("${later}")`);

@@ -1,5 +1,7 @@
 /** What an opening has found, held against what the life before had done. */
 import type { RegionServer } from '../../src/engine/region_server.ts';
+import { flushedRecordsOf } from '../../src/manifest/index.ts';
+import { verifyLog } from '../../src/wal/index.ts';
 import { cellsText } from './cells.ts';
 import { floorsPut, type FileEvent } from './file_watch.ts';
 import { SimFailure } from './history.ts';
@@ -62,6 +64,18 @@ function checkFamilies(model: Model, entry: Commit, step: number): void {
 /** The manifest's last record may be taken for one that a power cut tore: no later one says that it was whole. */
 export function vouchedBytes(path: string, bytes: Uint8Array): number {
   return path.includes('MANIFEST-') ? Buffer.from(bytes).lastIndexOf('MREC') : bytes.length;
+}
+
+/** Whether the byte is in WAL records that a close flushed, which only a check reads, and it reports it. */
+export async function isFlushedDamage(
+  { env, layout, manifest }: RegionServer,
+  path: string,
+  at: number,
+): Promise<boolean> {
+  const flushed = flushedRecordsOf(manifest);
+  if (flushed === null || at >= flushed.offset) return false;
+  const verdict = (await verifyLog(env, layout)).find(({ number }) => number === flushed.segment);
+  return verdict !== undefined && path.endsWith(verdict.path) && verdict.fault !== null;
 }
 
 /** Whether the manifest has made a change that was under way. */

@@ -28,7 +28,15 @@ import { readLog, readTso, type Entry } from './observe.ts';
 import { Workload } from './operations.ts';
 import { PinBook } from './pins.ts';
 import { profileOf, type Profile } from './profile.ts';
-import { checkLog, hasLostSync, isDone, isLogged, isMade, vouchedBytes } from './recovered.ts';
+import {
+  checkLog,
+  hasLostSync,
+  isDone,
+  isFlushedDamage,
+  isLogged,
+  isMade,
+  vouchedBytes,
+} from './recovered.ts';
 import { applyOutcome, outcomeOf } from './schema.ts';
 import { Shelf } from './shelf.ts';
 
@@ -166,7 +174,8 @@ export class Simulation {
     const server = await this.#openRotten(env);
     if (server === null) this.#found++;
     else {
-      await env.drive(this.#recoveredFrom(server, path), OPEN_LIMIT_MS);
+      if (await env.drive(isFlushedDamage(server, path, at), OPEN_LIMIT_MS)) this.#found++;
+      else await env.drive(this.#recoveredFrom(server, path), OPEN_LIMIT_MS);
       await env.drive(server.close(), OPEN_LIMIT_MS);
     }
     this.#env = healthy;
