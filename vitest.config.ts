@@ -16,7 +16,9 @@ const SLOW = [
   'test/engine/{commit/pressure,read/reader_memory}.test.ts',
   'test/server/http/{transaction_tasks,tasks}.test.ts',
   'test/backup/{moments,transaction_targets}.test.ts',
-  'test/{io/real_lock,tso/crashes}.test.ts',
+  'test/{io/real_lock,io/sim_crash,tso/crashes}.test.ts',
+  'test/server/{zookeeper,rpc/recorded,http/http_api,http/http_transactions}.test.ts',
+  'test/{client/exactly_once_writer,engine/read/run_reads,engine/write/waiting_writes}.test.ts',
 ];
 
 export default defineConfig({

@@ -40,14 +40,21 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
     regions: 1,
   });
   if (part === 'memory') return [large({ ...layout(50_000_000), regions: 100 }, timing)];
-  const tables = [
+  if (part === 'server') {
+    // A fifth of the embedded tables: HBase alone would take minutes to load those.
+    return [
+      smallServer(layout(100_000), timing, JVM_WARM_MS * scale.time),
+      headline('narrow', layout(200_000), timing),
+      headline('wide', layout(60_000, 10, 40), timing),
+    ];
+  }
+  return [
     // SQLite is here for its real columns; its two loads of this table would be the longest of the run.
     { ...headline('narrow', layout(1_000_000), timing), without: ['sqlite', 'sqlite:tuned'] },
     headline('wide', layout(300_000, 10, 40), timing),
+    cached(layout(200_000), timing),
+    empty({ ...layout(0), rows: 0 }, timing),
   ];
-  return part === 'embedded'
-    ? [...tables, cached(layout(200_000), timing), empty({ ...layout(0), rows: 0 }, timing)]
-    : [smallServer(layout(100_000), timing, JVM_WARM_MS * scale.time), ...tables];
 }
 
 function headline(id: string, layout: Layout, timing: Timing): Dataset {
