@@ -10,7 +10,7 @@ python=$(python_with happybase==1.3.0 pytest)
 gateway_dirs=$(mktemp -d)
 work=$gateway_dirs
 gateway_pids=
-trap 'kill $gateway_pids 2>/dev/null || :; rm -rf $gateway_dirs' EXIT
+trap 'kill $gateway_pids 2>/dev/null || :; wait; rm -rf $gateway_dirs' EXIT
 trap 'exit 130' INT TERM
 
 # start NAME PATTERN COMMAND…: runs it until the script ends, and waits for a line with the pattern.
