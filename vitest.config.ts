@@ -16,9 +16,19 @@ const SLOW = [
   'test/engine/{commit/pressure,read/reader_memory}.test.ts',
   'test/server/http/{transaction_tasks,tasks}.test.ts',
   'test/backup/{moments,transaction_targets}.test.ts',
+  'test/{hfile/writer,server/rpc/bounds,region/scan/random,region/scan/compaction}.test.ts',
+  'test/{client/conformance,engine/read/file_window,engine/read/every_filter}.test.ts',
   'test/{io/real_lock,io/sim_crash,tso/crashes}.test.ts',
   'test/server/{zookeeper,rpc/recorded,http/http_api,http/http_transactions}.test.ts',
   'test/{client/exactly_once_writer,engine/read/run_reads,engine/write/waiting_writes}.test.ts',
+];
+
+/** Suites of a few seconds each, which CI also runs on the simulated disks of other systems. */
+const STORAGE = [
+  'test/faults/{damage,stopped,disk_full}.test.ts',
+  'test/engine/{admin/bulk_load,admin/table_snapshots,state/past}.test.ts',
+  'test/backup/{backup,export,transactions}.test.ts',
+  'test/txn/{snapshot_reads,xa,error_codes,ledger_damage,time,staged,full_disk}.test.ts',
 ];
 
 export default defineConfig({
@@ -26,8 +36,13 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        test: { name: 'quick', include: ['test/**/*.test.ts'], exclude: [...CRASHES, ...SLOW] },
+        test: {
+          name: 'quick',
+          include: ['test/**/*.test.ts'],
+          exclude: [...CRASHES, ...SLOW, ...STORAGE],
+        },
       },
+      { extends: true, test: { name: 'storage', include: STORAGE } },
       { extends: true, test: { name: 'crashes', include: CRASHES } },
       { extends: true, test: { name: 'slow', include: SLOW } },
     ],

@@ -47,7 +47,10 @@ export function ratioPlot(embedded: PartResult | null, server: PartResult | null
       const x = LABELS_WIDTH + LABEL_ROOM + i * 300;
       return [
         rect({ x, y: BOTTOM + 33, width: 12, height: 12 }, colour),
-        text({ x: x + 18, y: BOTTOM + 43 }, find(`${id}/load`)?.dataset ?? id),
+        text(
+          { x: x + 18, y: BOTTOM + 43 },
+          id === 'wide' ? 'ten columns of 40 bytes' : 'one 100-byte value',
+        ),
       ];
     }),
   ]);

@@ -223,7 +223,7 @@ test('the banner names the program so that it can be typed', () => {
 async function exchange(url: string, request: string): Promise<string> {
   const socket = connect(Number(new URL(url).port), '127.0.0.1').end(request, 'latin1');
   let response = '';
-  socket.on('data', (chunk) => (response += chunk)).on('error', () => undefined);
+  socket.on('data', (chunk) => (response += String(chunk))).on('error', () => undefined);
   await new Promise((resolve) => socket.on('close', resolve));
   return response;
 }

@@ -44,7 +44,9 @@ test.each([
   expect(manifest.version).toBe(version);
   const csv = readFileSync(`${out}/${manifest.tables[0]!.files[0]!.path}`, 'utf8');
   const signed = csv.split(/[,;\n]/).filter((field) => /^[ "]*[=+\-@]/.test(field));
-  expect(new Set(signed)).toEqual(new Set(['-5', '+1.5', '-.5e-3']));
+  expect(new Set(signed)).toEqual(
+    new Set(['-5', '+1.5', '-.5e-3', '"-1.234', '+49 30 123', '-5%']),
+  );
   await db.backups.import(out, { rename: { t: 'u' }, create: true });
   const cellsOf = async (table: string): Promise<string[]> => {
     const cells: string[] = [];
