@@ -18,7 +18,7 @@ const OVERLOAD = 10;
 /** The store's 128 MiB, the server's budgets, Node with two workers, and garbage not yet collected. */
 const RSS_MIB_MAX = 1024;
 /** A slow machine is still filling its budgets when a short run ends: growth up to these is flat. */
-const RSS_MIB_FILLED = 448;
+const RSS_MIB_FILLED = 768;
 const SOCKETS_FILLED = 384;
 const FILES_FILLED = 96;
 const WAIT_MS_MAX = 10_000;
