@@ -55,7 +55,7 @@ export interface TransactionHost extends Host {
 /** The engine as backups, restores and forks see it. */
 export interface BackupHost extends Host {
   /** Null for a store in memory. */
-  readonly log: Readonly<Pick<LogWriter, 'endPlace'>> | null;
+  readonly log: Readonly<Pick<LogWriter, 'endPlace' | 'syncedPlace'>> | null;
   readonly past: { readonly floors: Pick<HistoryFloor, 'of'> };
   readonly files: Pick<StoreFiles, 'hold' | 'nativeChecksums'>;
   readonly installer: Pick<Installer, 'commitControl' | 'whenRecorded'>;

@@ -12,7 +12,6 @@ import {
 } from '../model/index.ts';
 import { BEFORE_GROUP, KIND_COMMIT, KIND_CONTROL, LogReader } from '../wal/index.ts';
 import type { LogRecord } from '../wal/index.ts';
-import { CorruptionException } from '../io/index.ts';
 import { changeCell } from './change_cell.ts';
 import type {
   Change,
@@ -71,8 +70,6 @@ class Feed {
   /** More may be committed below `#to`. */
   #isFollowing = true;
   #hasRecord = false;
-  /** The newest record at the start. The start syncs it, so the reader must reach it. */
-  #lastLogged = 0n;
   #saidAtMs = 0;
 
   constructor(server: RegionServer, options: ChangesOptions) {
@@ -87,6 +84,7 @@ class Feed {
     this.#reader = new LogReader(server.env, [archivedWal, wal], {
       fromHigh: Number(BigInt.asUintN(64, this.#next) >> 32n),
       fromLow: Number(BigInt.asUintN(32, this.#next)),
+      writer: server.log,
     });
   }
 
@@ -98,10 +96,6 @@ class Feed {
   async start(): Promise<void> {
     await this.#server.archive.settled();
     await this.#checkReach();
-    for (const { lastHigh, lastLow } of this.#server.log!.segments) {
-      const last = joinHalves(lastHigh, lastLow);
-      if (last > this.#lastLogged) this.#lastLogged = last;
-    }
     if (this.#options.follow === true) await this.#server.sync();
     else {
       this.#checkTables();
@@ -130,7 +124,9 @@ class Feed {
   /** Throws SnapshotTooOld. */
   async #checkReach(): Promise<void> {
     const { archivedWal, wal } = this.#server.layout;
-    await using oldest = new LogReader(this.#server.env, [archivedWal, wal]);
+    await using oldest = new LogReader(this.#server.env, [archivedWal, wal], {
+      writer: this.#server.log,
+    });
     if (!(await oldest.nextBatch()) || !oldest.next()) return;
     const { segment, tso } = oldest.record;
     // The first segment of all: nothing was ever given up.
@@ -156,7 +152,6 @@ class Feed {
     while (!this.#isStopped && this.#next < this.#to) {
       const durable = this.#durable();
       if (!(await this.#fetch())) {
-        this.#checkEnd();
         if (!this.#isFollowing) break;
         yield* this.#heartbeat(durable);
         await this.#rest();
@@ -182,13 +177,6 @@ class Feed {
       advanced(tso);
     }
     if (!this.#isStopped) yield { kind: 'watermark', tso: this.#ended() };
-  }
-
-  /** Throws CorruptionException if the reader stopped at damage, which looks like the WAL's end. */
-  #checkEnd(): void {
-    if (this.#lastLogged === 0n || this.#next > this.#lastLogged) return;
-    const { path, offset } = this.#reader.end ?? { path: this.#server.layout.wal, offset: 0 };
-    throw new CorruptionException('damaged log record', path, offset);
   }
 
   /** Commits that skipped the log are named by the next record, which may lie beyond the window. */

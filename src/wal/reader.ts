@@ -1,6 +1,9 @@
 /**
- * Reads a log without changing it, in batches: for dumps, the change feed, incremental backups. A batch is awaited, its
- * records are walked synchronously.
+ * Reads a WAL without changing it, for dumps, replays, the change feed and backups. A batch is
+ * awaited, and its records are walked synchronously.
+ *
+ * Damage in the last segment looks like the end of the log. The reader tells them apart as recovery
+ * does (format.ts): a position without a whole record is damaged if the log was synced beyond it.
  */
 import {
   CorruptionException,
@@ -41,6 +44,13 @@ export interface ReadLogOptions {
    * where no record begins the log counts as damaged.
    */
   readonly startAt?: LogPlace;
+  /**
+   * A position that the log is known to have reached on the disk. Without it or `writer`, damage
+   * that no whole record follows passes for a torn tail. Default: none.
+   */
+  readonly reached?: LogPlace | null;
+  /** The writer of the log, if it is open in this process. It replaces `reached`. Default: none. */
+  readonly writer?: { readonly syncedPlace: LogPlace } | null;
   /** Bytes read at once; default 1 MiB. */
   readonly batchBytes?: number;
   /** Batches are read into two buffers in turn: the bytes of one stay valid while the next is read and walked. Default: false. */
@@ -49,17 +59,12 @@ export interface ReadLogOptions {
   readonly crc32c?: Crc32c;
 }
 
-/** Where a reader found no further whole record. */
-export interface LogEnd {
-  readonly path: string;
-  readonly offset: number;
-}
-
 /**
  * A reader of the folders `dirs`, archive first. Usage:
  * `while (await reader.nextBatch()) while (reader.next()) use(reader.record)`.
- * It may follow a log that is being written: after `nextBatch` gave false it may be asked again later. Then take only
- * records up to the durable point, and hold the segments (`LogWriter.hold`).
+ * It can follow a log that is being written: `nextBatch` may be called again after it returned
+ * false. A follower takes only records up to the durable point, and holds the segments
+ * (`LogWriter.hold`).
  */
 export class LogReader {
   /** The current record, after `next`. Its bytes are valid until the next `nextBatch`, with `keepsLast` until the one after. */
@@ -70,6 +75,8 @@ export class LogReader {
   readonly #fromLow: number;
   readonly #storeId: Uint8Array | null;
   readonly #startAt: LogPlace | null;
+  readonly #reached: LogPlace | null;
+  readonly #writer: { readonly syncedPlace: LogPlace } | null;
   readonly #batchBytes: number;
   readonly #crc32c: Crc32c | undefined;
   /** The segments as they were seen last; a follower that is not among them is looked for anew. */
@@ -87,7 +94,6 @@ export class LogReader {
   #base = 0;
   #length = 0;
   #isSegmentEnded = false;
-  #end: LogEnd | null = null;
 
   constructor(env: Env, dirs: readonly string[], options: ReadLogOptions = {}) {
     this.#env = env;
@@ -96,15 +102,12 @@ export class LogReader {
     this.#fromLow = options.fromLow ?? 0;
     this.#storeId = options.storeId ?? null;
     this.#startAt = options.startAt ?? null;
+    this.#reached = options.reached ?? null;
+    this.#writer = options.writer ?? null;
     this.#batchBytes = options.batchBytes ?? BATCH_SIZE;
     this.#crc32c = options.crc32c;
     this.#buf = new Uint8Array(this.#batchBytes);
     this.#last = options.keepsLast === true ? new Uint8Array(this.#batchBytes) : null;
-  }
-
-  /** Where the last `nextBatch` that gave false stopped; null for a log without records. */
-  get end(): LogEnd | null {
-    return this.#end;
   }
 
   /** The header of the segment that `record` lies in. */
@@ -113,21 +116,38 @@ export class LogReader {
   }
 
   /**
-   * Reads on. False: there is no whole record for now, see `end`. Throws CorruptionException for damage before
-   * the last segment and for missing segments, LogVersionException, IoException.
+   * Reads the next batch. Returns false at the end of the log, which may be a torn tail. Throws
+   * CorruptionException for damage and for missing segments, LogVersionException, IoException.
    */
   async nextBatch(): Promise<boolean> {
     if (this.#last !== null) [this.#buf, this.#last] = [this.#last, this.#buf];
-    for (;;) {
-      if (this.#handle === null || this.#isSegmentEnded) {
-        if (!(await this.#openNext())) return false;
-      }
-      await this.#fill(this.#batchBytes);
-      const claimed = claimedRecordSize(this.#buf, 0, this.#length);
-      if (claimed > this.#length) await this.#fill(claimed);
-      if (this.#wholeSize(0) > 0) return true;
-      if (!(await this.#isFollowed())) return false;
+    if (await this.#read()) return true;
+    if (!(await this.#continuesBeyond())) return false;
+    // A writer may have appended since the first read. Only a read after the proof shows damage.
+    if (await this.#read()) return true;
+    if (!this.#isBetweenSegments) {
+      throw new CorruptionException('damaged log record', this.#path, this.#at);
     }
+    const missing = (this.#number === 0 ? this.#startAt : null) ?? this.#knownEnd!;
+    const path = segmentPath(this.#dirs.at(-1)!, missing.segment);
+    throw new CorruptionException('log segment is missing', path, 0);
+  }
+
+  get #isBetweenSegments(): boolean {
+    return this.#handle === null || this.#isSegmentEnded;
+  }
+
+  get #knownEnd(): LogPlace | null {
+    return this.#writer?.syncedPlace ?? this.#reached;
+  }
+
+  /** Fills the buffer from the next record on. Returns false if no whole record is there. */
+  async #read(): Promise<boolean> {
+    if (this.#isBetweenSegments && !(await this.#openNext())) return false;
+    await this.#fill(this.#batchBytes);
+    const claimed = claimedRecordSize(this.#buf, 0, this.#length);
+    if (claimed > this.#length) await this.#fill(claimed);
+    return this.#wholeSize(0) > 0;
   }
 
   /** Moves to the next record of the batch; false at its end. */
@@ -263,13 +283,31 @@ export class LogReader {
     return record;
   }
 
-  /** Judges a place without a whole record: an error if another segment follows, else notes the end. */
-  async #isFollowed(): Promise<false> {
+  /** Returns whether the log was synced beyond the reader's position. */
+  async #continuesBeyond(): Promise<boolean> {
+    const end = this.#knownEnd;
+    if (end !== null && this.#isBefore(end.segment, end.offset)) return true;
+    // The writer's position is exact, so a follower does not search the files at every poll.
+    if (this.#writer !== null || this.#isBetweenSegments) return false;
     const next = this.#follower(await this.#survey());
-    if (next !== undefined && (await this.#holdsRecords(next))) {
-      throw new CorruptionException('damaged log record', this.#path, this.#at);
+    if (next !== undefined && (await this.#holdsRecords(next))) return true;
+    return this.#isSyncedByLaterRecord();
+  }
+
+  #isBefore(segment: number, offset: number): boolean {
+    return compareHalves(this.#number, this.#at, segment, offset) < 0;
+  }
+
+  /** Returns whether a later record of this segment states that the position was synced. */
+  async #isSyncedByLaterRecord(): Promise<boolean> {
+    const rest = new Uint8Array(Math.max(0, (await this.#handle!.size()) - this.#at));
+    const length = await this.#handle!.read(rest, this.#at);
+    const record = new LogRecord();
+    let at = findRecord(rest, 0, length, this.#seed);
+    for (; at >= 0; at = findRecord(rest, at + record.size, length, this.#seed)) {
+      record.load(rest, at, this.#at);
+      if (this.#isBefore(record.syncedSegment, record.syncedOffset)) return true;
     }
-    this.#end = { path: this.#path, offset: this.#at };
     return false;
   }
 
@@ -291,15 +329,5 @@ export class LogReader {
     if (next !== undefined || previous <= this.#number) return next;
     const path = segmentPath(this.#dirs.at(-1)!, previous);
     throw new CorruptionException('log segment is missing', path, 0);
-  }
-
-  /**
-   * After `nextBatch` gave false: the offset of a whole record behind `end`, so that the log is damaged in between; -1
-   * if there is none. Only for a log that nobody is writing.
-   */
-  async findBehindEnd(): Promise<number> {
-    if (this.#end === null) return -1;
-    const rest = await this.#env.fs.readFile(this.#path);
-    return findRecord(rest, this.#at, rest.length, this.#seed);
   }
 }

@@ -110,6 +110,8 @@ export class LogWriter {
     this.#progress = new Progress(this.#gathering, lastHigh, lastLow, listener);
     const info = this.#store.live.at(-1);
     const tail = info === undefined ? null : { info, offset: recovered.endOffset };
+    this.#syncedSegment = info?.number ?? 0;
+    this.#syncedOffset = tail?.offset ?? 0;
     const failed = (cause: unknown): LogFailedException => this.#fail(cause);
     this.#space = new LogSpace(env, this.#store, {
       segmentBytes,
@@ -257,6 +259,11 @@ export class LogWriter {
   get endPlace(): LogPlace | null {
     const { current, position } = this.#space;
     return current === null ? null : { segment: current.number, offset: position };
+  }
+
+  /** Every record before this position is on the disk. Segment 0 for a log without segments. */
+  get syncedPlace(): LogPlace {
+    return { segment: this.#syncedSegment, offset: this.#syncedOffset };
   }
 
   /** The error that stopped the log; null while it works. */

@@ -91,7 +91,7 @@ test('a checksum of the caller finds what ours finds', async () => {
   expect(await env.drive(readAll(env, [DIR], options))).toEqual(lines);
   // In the value of 5,000 bytes.
   env.fs.flip(`${DIR}/0000000001.wal`, 3000);
-  expect(await env.drive(readAll(env, [DIR], options))).toEqual(lines.slice(0, 3));
+  await expect(env.drive(readAll(env, [DIR], options))).rejects.toThrow('damaged log record');
 });
 
 test('follows a log that is being written', async () => {
@@ -105,7 +105,6 @@ test('follows a log that is being written', async () => {
     }
   };
   await env.drive(readOn());
-  expect(reader.end).toBe(null);
   for (let i = 1; i <= 100; i++) {
     await env.drive(log.commit());
     await env.drive(readOn());
@@ -113,7 +112,6 @@ test('follows a log that is being written', async () => {
   }
   expect(lines).toEqual(linesTo(100));
   expect(log.writer.segments.length).toBeGreaterThan(1);
-  expect(await env.drive(reader.findBehindEnd())).toBe(-1);
   await env.drive(reader.close());
 });
 
@@ -133,20 +131,59 @@ test('damage before the last segment, and a missing one, are errors', async () =
   await expect(env.drive(readAll(env, [DIR]))).rejects.toThrow('log segment is missing');
 });
 
-test('damage in the last segment is where reading ends, and can be told from the end', async () => {
+const FIRST = `${DIR}/0000000001.wal`;
+
+test('damage in the last segment is an error if a later record says that it was synced', async () => {
   const env = machine();
   await withLog(env, async (log) => {
     for (let i = 0; i < 4; i++) await log.commit();
   });
-  env.fs.flip(`${DIR}/0000000001.wal`, 64 + 96 + 20);
-  const reader = new LogReader(env, [DIR]);
-  await env.drive(reader.nextBatch());
-  expect(reader.next()).toBe(true);
-  expect(reader.next()).toBe(false);
-  expect(await env.drive(reader.nextBatch())).toBe(false);
-  expect(reader.end).toEqual({ path: `${DIR}/0000000001.wal`, offset: 160 });
-  expect(await env.drive(reader.findBehindEnd())).toBe(256);
-  await env.drive(reader.close());
+  env.fs.flip(FIRST, 64 + 96 + 20);
+  await expect(env.drive(readAll(env, [DIR]))).rejects.toMatchObject({ path: FIRST, offset: 160 });
+});
+
+test('a torn batch ends the log, unless the log is known to have gone beyond it', async () => {
+  const env = machine();
+  const log = await env.drive(openLog(env));
+  await env.drive(log.commit());
+  await env.drive(Promise.all([log.commit(), log.commit(), log.commit()]));
+  // The two whole records after it were written before it was synced.
+  env.fs.flip(FIRST, 64 + 96 + 20);
+  expect(await env.drive(readAll(env, [DIR]))).toEqual(linesTo(1));
+  const reached = { segment: 1, offset: 160 };
+  expect(await env.drive(readAll(env, [DIR], { reached }))).toEqual(linesTo(1));
+  for (const known of [{ reached: log.writer.syncedPlace }, { writer: log.writer }]) {
+    await expect(env.drive(readAll(env, [DIR], known))).rejects.toMatchObject({ offset: 160 });
+  }
+});
+
+test('a missing last segment is an error if the log is known to have reached it', async () => {
+  const env = machine();
+  const log = await env.drive(openLog(env, SMALL));
+  while (log.writer.syncedPlace.segment < 2) await env.drive(log.commit());
+  await env.drive(log.writer.close());
+  await env.drive(env.fs.remove(`${DIR}/0000000002.wal`));
+  const read = readAll(env, [DIR], { reached: log.writer.syncedPlace });
+  await expect(env.drive(read)).rejects.toThrow(`segment is missing in ${DIR}/0000000002.wal`);
+});
+
+test('records that are appended while the reader looks for damage are not damage', async () => {
+  const env = machine();
+  const log = await env.drive(openLog(env, SMALL));
+  const write = async (): Promise<void> => {
+    for (let i = 0; i < 200; i++) await log.commit();
+  };
+  const follow = async (): Promise<string[]> => {
+    const lines: string[] = [];
+    await using reader = new LogReader(env, [DIR]);
+    while (lines.length < 200) {
+      await reader.nextBatch();
+      while (reader.next()) if (reader.record.kind < 240) lines.push(showRecord(reader.record));
+    }
+    return lines;
+  };
+  const [lines] = await env.drive(Promise.all([follow(), write()]));
+  expect(lines).toEqual(linesTo(200));
 });
 
 test('a record as text', async () => {

@@ -5,7 +5,7 @@
 import type { BackupHost } from '../../engine/index.ts';
 import { REGION_TRUNCATED } from '../../engine/index.ts';
 import { isLess, highOf, joinHalves, lowOf } from '../../cell/index.ts';
-import { CorruptionException } from '../../io/index.ts';
+import { CorruptionException, invariant } from '../../io/index.ts';
 import {
   KIND_COMMIT,
   KIND_CONTROL,
@@ -75,7 +75,7 @@ export async function copyLog(options: LogCopyOptions): Promise<LogCopy> {
       }
       await copy.drain(); // The bytes of the batch before change with the next one.
       work.check();
-      if (!(await reader.nextBatch())) throw endedEarly(reader, server.layout.wal);
+      invariant(await reader.nextBatch(), 'the record that ends a backup is synced');
     }
     const copied = await copy.finish();
     await syncFolders(env, [`${top}/${dir}`], top);
@@ -88,11 +88,6 @@ export async function copyLog(options: LogCopyOptions): Promise<LogCopy> {
   }
 }
 
-/** The record that ends the backup is on the disk, so a reader that stops before it met damage. */
-function endedEarly({ end }: LogReader, wal: string): CorruptionException {
-  return new CorruptionException('damaged log record', end?.path ?? wal, end?.offset ?? 0);
-}
-
 async function readerOf(
   { server, from, work }: LogCopyOptions,
   startAt: LogPlace | null,
@@ -103,6 +98,7 @@ async function readerOf(
     fromLow: lowOf(from),
     storeId: Buffer.from(manifest.store.storeId, 'hex'),
     batchBytes: pieceSize(work),
+    writer: server.log,
     keepsLast: true,
     crc32c: await loadCrc32c(),
     ...(startAt === null ? {} : { startAt }),
@@ -128,9 +124,7 @@ async function readerAtPlace(options: LogCopyOptions): Promise<LogReader | null>
 
 async function readerOfAll(options: LogCopyOptions): Promise<LogReader> {
   await requireReach(options);
-  const reader = await readerOf(options, null);
-  await reader.nextBatch();
-  return reader;
+  return readerOf(options, null);
 }
 
 /** There is an unbroken row of segments back to one that begins at or below `from`, or to the first the log ever had. */

@@ -3,6 +3,7 @@ import type { Env } from '../../io/index.ts';
 import { CrossDeviceException, StoreException } from '../../io/index.ts';
 import { verifyFile } from '../../check/index.ts';
 import { LogReader } from '../../wal/index.ts';
+import { logOfPart } from '../chain/part_log.ts';
 import {
   BACKUP_MANIFEST,
   PARTIAL_PREFIX,
@@ -110,11 +111,10 @@ async function verifyOne(
 }
 
 async function countLog(work: Work, dir: string, part: BackupPart): Promise<number | string> {
-  const first = part.log[0];
-  if (first === undefined) return 0;
-  const folder = `${dir}/${first.path.slice(0, first.path.lastIndexOf('/'))}`;
+  const log = logOfPart(dir, part);
+  if (log === null) return 0;
   return guarded(async () => {
-    const reader = new LogReader(work.env, [folder]);
+    const reader = new LogReader(work.env, log.dirs, log.bounds);
     try {
       let count = 0;
       while (await reader.nextBatch()) {

@@ -23,6 +23,7 @@ import { KIND_COMMIT, LogReader } from '../../wal/index.ts';
 import type { LogRecord } from '../../wal/index.ts';
 import type { BackedFile, Backup, BackupPart, CatalogTable } from '../chain/format.ts';
 import { entriesOf, sizeOf } from '../chain/format.ts';
+import { logOfPart } from '../chain/part_log.ts';
 import { TableBuilder } from './built_table.ts';
 import { copyChecked, entryFault, entryLengthFault, linkSynced } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
@@ -461,9 +462,9 @@ export class Restore {
 
   async #log(dir: string, part: BackupPart): Promise<void> {
     this.#work.begin('log');
-    const first = part.log[0]!.path;
-    const folder = `${dir}/${first.slice(0, first.lastIndexOf('/'))}`;
-    const reader = new LogReader(this.#server.env, [folder], {
+    const { dirs, bounds } = logOfPart(dir, part)!;
+    const reader = new LogReader(this.#server.env, dirs, {
+      ...bounds,
       fromHigh: highOf(part.fromTso),
       fromLow: lowOf(part.fromTso),
     });

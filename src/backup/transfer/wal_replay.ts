@@ -26,12 +26,14 @@ import { holdsBackups } from '../manage/backup_admin.ts';
 import type { SkippedRange } from '../chain/format.ts';
 import { chainOf, listBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
+import { logOfPart } from '../chain/part_log.ts';
+import type { BoundedLog } from '../chain/part_log.ts';
 import { BackupException } from '../common/errors.ts';
 import { syncFolders } from '../common/checked_file.ts';
 import { exchangeName, refuseManagedPlace } from '../../manifest/index.ts';
 import { tableDir } from '../formats/export_manifest.ts';
 import { UNLOGGED } from '../../feed/index.ts';
-import { openReadOnly } from '../views/read_only.ts';
+import { openReadOnly, throwForFolder } from '../views/read_only.ts';
 import { isVacant } from '../common/store_place.ts';
 import { Work } from '../common/work.ts';
 import type { WorkOptions } from '../common/work.ts';
@@ -44,8 +46,8 @@ const MAX_TSO: bigint = (1n << 63n) - 1n;
 /** A log and the tables that its records name. */
 export interface LogSource {
   readonly env: Env;
-  /** Folders of segments, the older first; each group is a log of its own. */
-  readonly logs: readonly { readonly dirs: readonly string[]; readonly toTso: bigint }[];
+  /** The older first. Each ends with the commit `toTso`. */
+  readonly logs: readonly (BoundedLog & { readonly toTso: bigint })[];
   readonly tables: readonly TableRecord[];
   /** The commits that it does not hold, the older first. Those before its beginning have `first` 0. */
   holes(): Promise<readonly SkippedRange[]>;
@@ -75,17 +77,18 @@ export interface ReplayReport {
 export function logOfServer(server: BackupHost): LogSource {
   const { layout, env, manifest, readPoint } = server;
   const dirs = [layout.archivedWal, layout.wal];
+  const bounds = { writer: server.log };
   const toTso = joinHalves(readPoint.durableHigh, readPoint.durableLow);
   return {
     env,
-    logs: [{ dirs, toTso }],
+    logs: [{ dirs, bounds, toTso }],
     tables: [...manifest.all('table')],
-    holes: () => releasedOf(env, dirs),
+    holes: () => releasedOf(env, { dirs, bounds }),
   };
 }
 
-async function releasedOf(env: Env, dirs: readonly string[]): Promise<SkippedRange[]> {
-  await using oldest = new LogReader(env, dirs);
+async function releasedOf(env: Env, { dirs, bounds }: BoundedLog): Promise<SkippedRange[]> {
+  await using oldest = new LogReader(env, dirs, bounds);
   if (!(await oldest.nextBatch()) || !oldest.next()) return [];
   const { segment, tso } = oldest.record;
   return segment === 1 ? [] : [{ first: 0n, last: tso - 1n }];
@@ -121,14 +124,12 @@ export async function logOfBackups(env: Env, dest: string): Promise<LogSource> {
   const set = await listBackups(env, dest);
   requireWhole(set);
   const tables = new Map<number, TableRecord>();
-  const logs: { dirs: string[]; toTso: bigint }[] = [];
+  const logs: LogSource['logs'][number][] = [];
   for (const { id, parts } of set.backups) {
     for (const part of parts) {
       for (const { record } of part.catalog.tables) tables.set(record.id, record);
-      const first = part.log[0]?.path;
-      if (first === undefined) continue;
-      const dir = `${dest}/${id}/${first.slice(0, first.lastIndexOf('/'))}`;
-      logs.push({ dirs: [dir], toTso: part.toTso });
+      const log = logOfPart(`${dest}/${id}`, part);
+      if (log !== null) logs.push({ ...log, toTso: part.toTso });
     }
   }
   return { env, logs, tables: [...tables.values()], holes: () => Promise.resolve(holesOf(set)) };
@@ -158,6 +159,8 @@ export async function withLogSource<T>(
   const view = await openReadOnly(env, src);
   try {
     return await work(logOfServer(view.server));
+  } catch (error) {
+    return throwForFolder(error, src);
   } finally {
     await view.close();
   }
@@ -228,6 +231,8 @@ async function requireHeld(
   }
 }
 
+type Visitor = (record: LogRecord) => void;
+
 class Replay {
   readonly #source: LogSource;
   readonly #target: Target;
@@ -281,11 +286,13 @@ class Replay {
   }
 
   async run(): Promise<ReplayReport> {
-    let from = this.#from;
-    for (const { dirs, toTso } of this.#source.logs) {
-      await this.#log(dirs, from, toTso < this.#to ? toTso : this.#to);
-      if (toTso >= from) from = toTso + 1n;
-    }
+    // The range is read twice, so that damage refuses the replay before it has written anything.
+    await this.#walk(null);
+    await this.#walk((record) => {
+      if (record.hasSkipped) this.#skipped++;
+      if (record.kind === KIND_COMMIT) this.#commit(record);
+      else if (record.kind === KIND_CONTROL && isUnlogged(record)) this.#inFiles++;
+    });
     await this.#target.finish();
     return {
       commits: this.#commits,
@@ -297,28 +304,40 @@ class Replay {
     };
   }
 
-  async #log(dirs: readonly string[], from: bigint, to: bigint): Promise<void> {
+  /** Passes the records of the range to `visit`; with null, only verifies them. */
+  async #walk(visit: Visitor | null): Promise<void> {
+    let from = this.#from;
+    for (const log of this.#source.logs) {
+      const to = log.toTso < this.#to ? log.toTso : this.#to;
+      if (from <= to) await this.#log(log, { from, to }, visit);
+      if (log.toTso >= from) from = log.toTso + 1n;
+    }
+  }
+
+  async #log(
+    { dirs, bounds }: BoundedLog,
+    { from, to }: { readonly from: bigint; readonly to: bigint },
+    visit: Visitor | null,
+  ): Promise<void> {
     this.#work.begin(dirs.at(-1)!);
-    const reader = new LogReader(this.#source.env, dirs, {
+    await using reader = new LogReader(this.#source.env, dirs, {
+      ...bounds,
       fromHigh: highOf(from),
       fromLow: lowOf(from),
     });
-    try {
-      while (await reader.nextBatch()) {
-        let bytes = 0;
-        while (reader.next()) {
-          const { record } = reader;
-          if (record.tso > to) return;
-          bytes += record.size;
-          if (record.hasSkipped) this.#skipped++;
-          if (record.kind === KIND_COMMIT) this.#commit(record);
-          else if (record.kind === KIND_CONTROL && isUnlogged(record)) this.#inFiles++;
-        }
-        await this.#target.relieve();
-        await this.#work.step(bytes);
+    while (await reader.nextBatch()) {
+      let bytes = 0;
+      while (reader.next()) {
+        const { record } = reader;
+        const { tso } = record;
+        if (tso > to) return;
+        bytes += record.size;
+        visit?.(record);
+        // Damage after the last requested commit does not concern this replay.
+        if (tso === this.#to) return;
       }
-    } finally {
-      await reader.close();
+      await this.#target.relieve();
+      await this.#work.step(visit === null ? 0 : bytes);
     }
   }
 

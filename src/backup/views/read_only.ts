@@ -5,6 +5,7 @@
 import { EmbeddedConnection, openServer } from '../../engine/index.ts';
 import type { Logger, RegionServer } from '../../engine/index.ts';
 import {
+  CorruptionException,
   FileNotFoundException,
   FolderLockedException,
   isLockFileName,
@@ -20,6 +21,7 @@ import type { WorkOptions } from '../common/work.ts';
 
 /** Where a view's own files lie, in a file system of its own. */
 const VIEW_ROOT = '/cellar-view';
+const VIEW_STORE = `${VIEW_ROOT}/store`;
 /** Segments are allocated whole, here in memory, and nobody commits. */
 const VIEW_SEGMENT_BYTES: number = 64 * 1024;
 
@@ -62,11 +64,10 @@ async function openView(
   options: ReadOnlyOptions,
 ): Promise<{ readonly server: RegionServer; readonly moment: bigint | null }> {
   const view = viewEnv(env, VIEW_ROOT);
-  const root = `${VIEW_ROOT}/store`;
   await view.fs.ensureFolder(VIEW_ROOT);
   const { logger } = options;
   const open = (): Promise<RegionServer> =>
-    openServer(root, {
+    openServer(VIEW_STORE, {
       env: view,
       autoCompact: false,
       logSegmentBytes: VIEW_SEGMENT_BYTES,
@@ -75,7 +76,7 @@ async function openView(
   const backup = await backupAt(env, dir, options.id ?? null);
   if (backup !== null) {
     const { asOf } = options;
-    const { tso } = await restoreBackup(view, backup.dest, root, {
+    const { tso } = await restoreBackup(view, backup.dest, VIEW_STORE, {
       ...options,
       link: true,
       // Nobody could decide them here.
@@ -86,8 +87,15 @@ async function openView(
     return { server: await open(), moment: tso };
   }
   await refuseUnlessFree(env, dir);
-  await linkTree(env, view, dir, root, true);
-  return { server: await open(), moment: null };
+  await linkTree(env, view, dir, VIEW_STORE, true);
+  return { server: await open().catch((error) => throwForFolder(error, dir)), moment: null };
+}
+
+/** Throws the error of a view of the data folder `dir`, with damage at the file's real path. */
+export function throwForFolder(error: unknown, dir: string): never {
+  if (!(error instanceof CorruptionException) || !error.path.startsWith(VIEW_STORE)) throw error;
+  const what = error.message.slice(0, error.message.lastIndexOf(` in ${error.path}`));
+  throw new CorruptionException(what, dir + error.path.slice(VIEW_STORE.length), error.offset);
 }
 
 /** The folder of backups, and which one of it. */

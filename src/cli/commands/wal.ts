@@ -2,12 +2,13 @@
 import type { Command } from 'commander';
 import { replayToHFiles, withLogSource } from '../../backup/index.ts';
 import type { LogKeeping, ReplayOptions, ReplayReport } from '../../backup/index.ts';
-import { FileNotFoundException, FolderLockedException } from '../../io/index.ts';
-import { DataLayout } from '../../manifest/index.ts';
+import { FileNotFoundException, FolderLockedException, StoreException } from '../../io/index.ts';
+import type { Env } from '../../io/index.ts';
+import { DataLayout, logBoundsOf, readManifest } from '../../manifest/index.ts';
 import type { AsOf } from '../../model/index.ts';
 import { tsoAsOf, tsoFrom } from '../../tso/index.ts';
 import { LogReader, describeRecord, summarizeRecord, verifyLog } from '../../wal/index.ts';
-import type { LogRecord, SegmentVerdict } from '../../wal/index.ts';
+import type { LogPlace, LogRecord, SegmentVerdict } from '../../wal/index.ts';
 import { addTargetOptions } from '../target.ts';
 import type { TargetOptions } from '../target.ts';
 import { parseAsOf, parseCount } from '../arguments.ts';
@@ -84,24 +85,40 @@ function addDump(group: Command, context: CliContext): void {
 }
 
 async function dump(flags: DumpFlags, context: CliContext): Promise<void> {
-  const { archivedWal, wal } = await layoutOf(flags, context);
+  const { dir, archivedWal, wal } = await layoutOf(flags, context);
   const printer = context.printer(flags);
   const from = firstTso(flags.from);
   const to = lastTso(flags.to);
   await using reader = new LogReader(context.io.env, [archivedWal, wal], {
     fromHigh: Number(BigInt.asUintN(64, from) >> 32n),
     fromLow: Number(BigInt.asUintN(32, from)),
+    reached: await recordedEnd(context.io.env, dir),
   });
   let rest = flags.limit ?? Infinity;
-  while (rest > 0 && (await reader.nextBatch())) {
-    while (rest > 0 && reader.next()) {
-      if (to !== null && reader.record.tso > to) rest = 1;
-      else printer.line(recordText(reader.record, flags));
-      rest -= 1;
+  try {
+    while (rest > 0 && (await reader.nextBatch())) {
+      while (rest > 0 && reader.next()) {
+        if (to !== null && reader.record.tso > to) rest = 1;
+        else printer.line(recordText(reader.record, flags));
+        rest -= 1;
+      }
+      if (!(await printer.flushIfFull())) return;
     }
-    if (!(await printer.flushIfFull())) return;
+  } finally {
+    // The records before a damaged one are printed before the error.
+    await printer.flush();
   }
-  await printer.flush();
+}
+
+/** Returns the log's end as the manifest has it, or null: a dump works without a manifest, too. */
+async function recordedEnd(env: Env, dir: string): Promise<LogPlace | null> {
+  try {
+    const manifest = await readManifest(env, dir);
+    return manifest === null ? null : logBoundsOf(manifest).reached;
+  } catch (error) {
+    if (error instanceof StoreException) return null;
+    throw error;
+  }
 }
 
 function recordText(record: LogRecord, flags: DumpFlags): string {
