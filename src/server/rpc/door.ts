@@ -7,7 +7,7 @@ import type { Door } from '../door.ts';
 import type { RequestLog } from '../request_log.ts';
 import { TrafficBudget } from './budget.ts';
 import { RpcConnection } from './connection.ts';
-import type { ConnectionContext } from './connection.ts';
+import type { ConnectionContext } from './context.ts';
 import { READ_SIZE } from './direct_socket.ts';
 import type { RpcLimits } from './limits.ts';
 import type { RpcService } from './service.ts';
