@@ -111,7 +111,7 @@ export const TLS_IS_OFF =
 /** Returns null for a client that just went away, as port probes do. */
 function describeHandshakeFailure(error: NodeJS.ErrnoException, socket: TLSSocket): string | null {
   // A code such as CERT_HAS_EXPIRED, whatever Node's types say.
-  const refusal = socket.authorizationError as unknown as string | null | undefined;
+  const refusal: unknown = socket.authorizationError;
   if (typeof refusal === 'string') return `the client's certificate is not trusted (${refusal})`;
   switch (error.code) {
     case 'ECONNRESET':
@@ -129,7 +129,7 @@ function describeHandshakeFailure(error: NodeJS.ErrnoException, socket: TLSSocke
 }
 
 const openSslReason = (error: Error): string =>
-  (error as { reason?: string }).reason ?? error.message;
+  'reason' in error && typeof error.reason === 'string' ? error.reason : error.message;
 
 /** The message never quotes the value, which may be a key. */
 function pemText(what: string, value: unknown): string {

@@ -1,4 +1,5 @@
 /** The reads and writes of Thrift 2 (HBase: thrift2.ThriftHBaseServiceHandler). */
+import { COMPARE_OPERATORS } from '../../model/index.ts';
 import type { CompareOperator, Mutation, Operation, Result } from '../../model/index.ts';
 import { UnknownScannerException } from '../scanner_leases.ts';
 import { BINARY, BOOL, I32, TEXT, enumeration, field, list, optional, struct } from './codecs.ts';
@@ -12,15 +13,7 @@ import { APPEND, DELETE, GET, INCREMENT, PUT, ROW_MUTATIONS, SCAN } from './v2_r
 import type { Get, RowMutations } from './v2_requests.ts';
 
 const RESULTS = list(RESULT);
-const OPERATOR = enumeration('TCompareOp', [
-  'LESS',
-  'LESS_OR_EQUAL',
-  'EQUAL',
-  'NOT_EQUAL',
-  'GREATER_OR_EQUAL',
-  'GREATER',
-  'NO_OP',
-]);
+const OPERATOR = enumeration('TCompareOp', COMPARE_OPERATORS);
 
 const table = field(1, TEXT);
 const id = field(1, I32);

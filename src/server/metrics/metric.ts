@@ -3,7 +3,6 @@
  * plain numbers and typed arrays, which are read at each scrape. So a request pays nothing for
  * prom-client's label hashing, and a server that is never scraped never loads it.
  */
-import type { Metric as PromMetric } from 'prom-client';
 
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
@@ -63,13 +62,19 @@ export function histogram(
   return { name, help, type: 'histogram', values };
 }
 
+/** A registry of prom-client takes any collector, although its types name only its own classes. */
+interface CollectorRegistry {
+  registerMetric(collector: { get(): unknown }): void;
+  metrics(): Promise<string>;
+}
+
 /** Returns the metrics in Prometheus' text format. Those without samples are left out. */
 export async function renderMetrics(metrics: readonly Metric[]): Promise<string> {
   const { Registry } = await import('prom-client');
-  const registry = new Registry();
+  const registry: CollectorRegistry = new Registry();
   for (const metric of metrics.filter(({ values }) => values.length > 0)) {
-    // prom-client's Histogram takes observations only one by one; a registry takes any collector.
-    registry.registerMetric({ ...metric, get: () => metric } as unknown as PromMetric);
+    // prom-client's Histogram takes observations only one by one.
+    registry.registerMetric({ ...metric, get: () => metric });
   }
   return registry.metrics();
 }
