@@ -1,13 +1,13 @@
 /** The Dockerfile, which no test can build: what it copies is there, its ports agree, and its commands do what they should. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-import { expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { makeCertificates, scratchFolder } from './server/security/support.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '..');
 const text = (file: string): string => readFileSync(path.join(ROOT, file), 'utf8');
@@ -41,6 +41,7 @@ const one = (name: string): string => {
 const entry = JSON.parse(one('ENTRYPOINT')) as string[];
 const port = one('EXPOSE');
 const check = one('HEALTHCHECK');
+const HEALTH_CHECK = 'scripts/health_check.mjs';
 
 test('both stages have a Node that the package takes, and the image has what the build left', () => {
   const { engines, scripts } = JSON.parse(text('package.json')) as {
@@ -75,7 +76,7 @@ test('both stages have a Node that the package takes, and the image has what the
     files: string[];
     bin: { cellar: string };
   };
-  expect(copied).toEqual(expect.arrayContaining(['package.json', 'node_modules', 'dist', 'data']));
+  expect(copied).toEqual(expect.arrayContaining(['package.json', 'node_modules', 'dist', 'data', HEALTH_CHECK]));
   expect(files).toEqual(expect.arrayContaining(['dist', 'data']));
   expect(entry.slice(0, 2)).toEqual(['node', bin.cellar]);
 });
@@ -90,7 +91,7 @@ test('it runs without rights, over a folder that is its own, and one port is nam
   expect(entry[entry.indexOf('serve') + 1]).toBe(volume);
   expect(entry[entry.indexOf('--port') + 1]).toBe(port);
   expect(entry[entry.indexOf('--host') + 1]).toBe('0.0.0.0');
-  expect(check).toContain(`http://127.0.0.1:${port}/`);
+  expect(check).toContain(`CMD node ${HEALTH_CHECK} ${port} 1`);
 });
 
 test('stores that were made under data/ stay out of the image', () => {
@@ -109,41 +110,58 @@ async function freePort(): Promise<number> {
   return free;
 }
 
-/** Runs the health check as the shell would; its exit status. */
-async function health(at: number): Promise<number> {
-  const [, script = ''] = /CMD node -e "(.*)"$/.exec(check) ?? [];
-  expect(script).not.toBe('');
-  const child = spawn(process.execPath, ['-e', script.replaceAll(port, String(at))]);
+/** Returns the exit status of the health check. In the image, the server is process 1. */
+async function health(at: number, pid: number, variables = {}): Promise<number> {
+  const args = [HEALTH_CHECK, String(at), String(pid)];
+  const child = spawn(process.execPath, args, { cwd: ROOT, env: { ...process.env, ...variables } });
   const [status] = (await once(child, 'exit')) as [number];
   return status;
 }
 
-// A container is stopped by SIGTERM, which Windows cannot send.
-test.skipIf(process.platform === 'win32')(
-  'its command serves, its health check tells so, and it ends when it is told to',
-  async () => {
-    const folder = mkdtempSync(path.join(tmpdir(), 'dockerfile-'));
+// The health check reads /proc.
+describe.runIf(process.platform === 'linux')('the command of the image', () => {
+  const folder = scratchFolder();
+
+  async function serve(...flags: string[]) {
     const at = await freePort();
     const values = new Map([
       [port, String(at)],
-      [one('VOLUME'), path.join(folder, 'data')],
+      [one('VOLUME'), path.join(folder, `data-${at}`)],
     ]);
-    const args = [...entry.slice(1).map((word) => values.get(word) ?? word), '--json'];
+    const args = [...entry.slice(1).map((word) => values.get(word) ?? word), '--json', ...flags];
     const server = spawn(process.execPath, args, {
       cwd: ROOT,
       stdio: ['ignore', 'pipe', 'ignore'],
     });
-    try {
-      const [line] = (await once(createInterface({ input: server.stdout }), 'line')) as [string];
-      expect(JSON.parse(line)).toMatchObject({ ready: true, rpc: `0.0.0.0:${at}` });
-      expect(await health(at)).toBe(0);
-      server.kill('SIGTERM');
-      const [status] = (await once(server, 'exit')) as [number];
-      expect(status).toBe(0);
-      expect(await health(at)).toBe(1);
-    } finally {
+    const exited = once(server, 'exit');
+    onTestFinished(async () => {
       server.kill('SIGKILL');
-      rmSync(folder, { recursive: true, force: true });
-    }
-  },
-);
+      await exited;
+    });
+    const [line] = (await once(createInterface({ input: server.stdout }), 'line')) as [string];
+    expect(JSON.parse(line)).toMatchObject({ ready: true, rpc: `0.0.0.0:${at}` });
+    return { at, server, exited };
+  }
+
+  test('serves, is reported healthy, and ends on SIGTERM', async () => {
+    const { at, server, exited } = await serve();
+    expect(await health(at, server.pid!)).toBe(0);
+    server.kill('SIGTERM');
+    expect(await exited).toEqual([0, null]);
+    expect(await health(at, process.pid)).toBe(1);
+  });
+
+  test('is reported healthy with TLS, to a check whose certificate it trusts', async () => {
+    makeCertificates(folder);
+    const { at, server } = await serve(
+      ...['--tls-cert', `${folder}/server.crt`, `--tls-key=${folder}/server.key`],
+      ...['--tls-client-ca', `${folder}/ca.crt`],
+    );
+    const as = (name: string) => ({
+      HEALTHCHECK_CERT: `${folder}/${name}.crt`,
+      HEALTHCHECK_KEY: `${folder}/${name}.key`,
+    });
+    const checks = [{}, as('client'), as('stranger')].map((one) => health(at, server.pid!, one));
+    expect(await Promise.all(checks)).toEqual([0, 0, 1]);
+  });
+});
