@@ -9,6 +9,7 @@ import { startServer } from '../../src/server/index.ts';
 import type { RunningServer } from '../../src/server/index.ts';
 import type { Cluster } from '../../src/server/meta/index.ts';
 import { ZooKeeperDoor } from '../../src/server/zookeeper/index.ts';
+import { INPUT_BYTES_MAX, PACKET_BYTES_MAX } from '../../src/server/zookeeper/zookeeper_session.ts';
 import { Fields, JuteWriter, decodeServerName } from '../../src/wire/index.ts';
 import { RpcTestClient } from './rpc_client.ts';
 
@@ -99,6 +100,28 @@ describe('sessions', () => {
     await door.close();
   });
 
+  test('a client inside a large packet is dropped while partial packets fill the budget', async () => {
+    const door = new ZooKeeperDoor({} as Cluster, realEnv(), SILENT);
+    const large = Buffer.alloc(PACKET_BYTES_MAX);
+    large.writeInt32BE(PACKET_BYTES_MAX);
+    const send = async (bytes: Uint8Array): Promise<Duplex> => {
+      const socket = new Duplex({ read: () => undefined });
+      door.accept(Object.assign(socket, { setNoDelay: () => socket }) as unknown as Socket);
+      socket.push(bytes);
+      await setImmediate();
+      return socket;
+    };
+    const holders = [];
+    while (holders.length < INPUT_BYTES_MAX / large.length) holders.push(await send(large));
+    expect((await send(large)).destroyed).toBe(true);
+    expect((await send(connectPacket(true).subarray(0, 20))).destroyed).toBe(false);
+    expect(holders.filter(({ destroyed }) => destroyed)).toEqual([]);
+    holders[0]!.destroy();
+    await setImmediate();
+    expect((await send(large.subarray(0, -20))).destroyed).toBe(false);
+    await door.close();
+  });
+
   test('four letters', async () => {
     const client = await RpcTestClient.open(server.addresses.zookeeper!);
     client.send(Buffer.from('ruok'));
@@ -110,7 +133,7 @@ describe('sessions', () => {
     client.send(new JuteWriter().int(1).int(4).int(1000).packet());
     expect(await client.receive(1)).toHaveLength(0);
     const other = await RpcTestClient.open(server.addresses.zookeeper!);
-    other.send(Buffer.from('00ffffff', 'hex'));
+    other.send(Buffer.from('00ffffff00000000', 'hex'));
     expect(await other.receive(1)).toHaveLength(0);
   });
 });

@@ -1,8 +1,10 @@
 /** Bodies of requests: whole, cut off, or of a connection that is gone before anybody reads. */
 import { PassThrough } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import type { BodyRequest } from '../../../src/server/http/api/body.ts';
 import { LoadBodies } from '../../../src/server/http/api/load_bodies.ts';
-import { bodyBytes } from '../../../src/server/http/api/body.ts';
+import { BODIES_BYTES_MAX, bodyBytes } from '../../../src/server/http/api/body.ts';
 import type { LoadStream } from '../../../src/txn/index.ts';
 
 test('a body in pieces', async () => {
@@ -25,7 +27,7 @@ test.each(['before', 'while'])('a connection that ends %s its body is read', asy
   body.write('half');
   if (when === 'before') {
     body.destroy();
-    await new Promise((resolve) => setImmediate(resolve));
+    await setImmediate();
   }
   const bytes = bodyBytes({ body }, 100);
   body.destroy();
@@ -53,4 +55,28 @@ test('loads share their room, and give it back however they end', async () => {
   slow.destroy();
   await expect(first).rejects.toThrow('the connection ended');
   expect(await whole(100)).toBe(100);
+});
+
+test('a large body is refused while others fill the budget of its server', async () => {
+  const mebibyte = Buffer.alloc(1024 * 1024);
+  const [server, other] = [{ server: {} }, { server: {} }];
+  const read = (body: PassThrough, on = server) =>
+    bodyBytes({ body, server: on } as BodyRequest, Infinity);
+  const whole = async (bytes: Buffer, on = server) =>
+    (await read(new PassThrough().end(bytes), on)).length;
+  const slow = new PassThrough();
+  const first = read(slow);
+  for (let i = 1; i < BODIES_BYTES_MAX / mebibyte.length; i++) slow.write(mebibyte);
+  await setImmediate();
+  expect(await whole(mebibyte)).toBe(mebibyte.length);
+  // The only body of a server may exceed the budget.
+  slow.write(mebibyte);
+  slow.write(mebibyte);
+  await setImmediate();
+  await expect(whole(mebibyte)).rejects.toMatchObject({ statusCode: 503, error: 'SERVER_BUSY' });
+  expect(await whole(mebibyte.subarray(0, 1000))).toBe(1000);
+  expect(await whole(mebibyte, other)).toBe(mebibyte.length);
+  slow.destroy();
+  await expect(first).rejects.toThrow('the connection ended');
+  expect(await whole(mebibyte)).toBe(mebibyte.length);
 });
