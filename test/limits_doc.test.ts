@@ -46,6 +46,9 @@ const CONSTANTS: Readonly<Record<string, string>> = {
     'server/rpc/client_service/multi.ts#ACTIONS_PER_TURN',
   'Large and pipelined requests in one turn of the event loop': 'server/rpc/budget.ts#TURN_MS',
   'Rows of one `getMany`': 'server/extension/long_calls.ts#GET_MANY_BYTES_MAX',
+  'RPC scanners that keep a page buffer and cursors between calls':
+    'server/rpc/client_service/scanners.ts#WARM_SCANNERS_MAX',
+  'Time that they keep them, at least': 'server/rpc/client_service/scanners.ts#WARM_MS',
   'Finished procedures': 'server/master/procedures.ts#KEPT_MAX',
   'Table, region and namespace locks': 'server/master/locks.ts#LOCKS_MAX',
   'Body of a put or delete': 'server/http/api/row_writes.ts#BODY_BYTES_MAX',

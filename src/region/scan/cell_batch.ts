@@ -353,6 +353,7 @@ export class CellBatch {
   /** Releases the memory of a batch that holds no cells. */
   releaseChunk(): void {
     if (this.size > 0 || this.openCells > 0) return;
+    this.#spans.length = 0;
     this.#chunk = NO_CHUNK;
     this.#chunkIndex = -1;
     this.#chunkSize = this.#at = this.#openFrom = 0;

@@ -180,7 +180,7 @@ export class CallRunner {
       deadlineMs,
       signal: this.#host.signal,
       peer: this.#session.peer,
-      isCongested: this.#context.budget.hasFullBuffers,
+      budget: this.#context.budget,
     };
   }
 

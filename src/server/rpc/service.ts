@@ -43,8 +43,11 @@ export interface RpcCall {
   /** Aborted when the client cancels the call or its connection ends. */
   readonly signal: AbortSignal;
   readonly peer: RpcPeer;
-  /** The server's buffers are full: a response that may be short should be. */
-  readonly isCongested?: boolean;
+  /**
+   * While `hasFullBuffers`, a response that may be short should be. A call that waits while it
+   * builds a large response adds that part to `outputBytes`, and subtracts it when it ends.
+   */
+  readonly budget?: { readonly hasFullBuffers: boolean; outputBytes: number };
 }
 
 export interface RpcAnswer {

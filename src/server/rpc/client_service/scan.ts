@@ -215,7 +215,7 @@ export class Scans {
         rowsMax: limitOfRows > 0 ? limitOfRows : Infinity,
         bytesMax: Math.min(
           client.maxResultSizeBytes,
-          call.isCongested === true ? SMALL_BUFFER_BYTES : Infinity,
+          call.budget?.hasFullBuffers === true ? SMALL_BUFFER_BYTES : Infinity,
         ),
         cellOverheadBytes: CELL_OVERHEAD_BYTES,
         partsAllowed: handlesPartials,
@@ -275,9 +275,16 @@ export class Scans {
     opened: ReadMoment | null,
   ): Promise<RpcAnswer> {
     const { timers, clock } = this.#env;
+    const { budget = { hasFullBuffers: false, outputBytes: 0 } } = call;
+    let countedBytes = 0;
     client.isBusy = true;
     try {
       for (let wants = why; ;) {
+        budget.outputBytes += client.batch.bytes - countedBytes;
+        countedBytes = client.batch.bytes;
+        // A lower limit ends the page between two rows, where the scanner can release its blocks.
+        const soon = client.batch.chargedBytes + SMALL_BUFFER_BYTES;
+        if (budget.hasFullBuffers && soon < fetch.bytesMax) fetch = { ...fetch, bytesMax: soon };
         if (wants === 'bytes') await client.scanner.load();
         else await new Promise<void>((resolve) => timers.soon(resolve));
         if (call.signal.aborted) {
@@ -296,6 +303,7 @@ export class Scans {
       this.#scanners.abandon(client);
       throw error;
     } finally {
+      budget.outputBytes -= countedBytes;
       client.isBusy = false;
       this.#scanners.renew(client);
     }

@@ -37,8 +37,12 @@ export interface ClientScanner {
 
 /** Ids of scanners closed of late that are remembered: a close that comes after is no error. */
 const CLOSED_KEPT = 1000;
-/** Leases are looked at this often, or as often as they last. */
-const SWEEP_MS_MAX = 5_000;
+/**
+ * A scanner outlives a client that vanishes, until its lease ends. So only this many keep their page
+ * buffer and the blocks under their cursors, for `WARM_MS` after a call. The others keep a position.
+ */
+export const WARM_SCANNERS_MAX = 128;
+export const WARM_MS = 500;
 
 export class Scanners {
   readonly #env: Pick<Env, 'clock' | 'timers' | 'random'>;
@@ -46,6 +50,8 @@ export class Scanners {
   readonly #open = new Map<number, ClientScanner>();
   /** Closed of late, and the `next_call_seq` that would have been next. */
   readonly #closed = new Map<number, number>();
+  /** The scanners that keep their buffers, the least recently used first. */
+  readonly #warm = new Set<ClientScanner>();
   #messageBytes = 0;
   #nextId: number;
   #sweep: Timer | null = null;
@@ -84,6 +90,10 @@ export class Scanners {
 
   renew(scanner: ClientScanner): void {
     scanner.untilMs = this.#env.clock.monotonicMs() + this.#limits.scannerLeaseMs;
+    const warm = this.#warm;
+    warm.delete(scanner);
+    if (this.#open.has(scanner.id)) warm.add(scanner);
+    if (warm.size > WARM_SCANNERS_MAX) this.#releaseBuffers(warm.values().next().value!);
   }
 
   /** Throws UnknownScannerException; for one that was closed of late OutOfOrderScannerNextException. */
@@ -118,6 +128,7 @@ export class Scanners {
     scanner.scanner.close();
     scanner.ahead?.stop();
     scanner.hold?.release();
+    this.#warm.delete(scanner);
     if (!this.#open.delete(scanner.id)) return;
     this.#messageBytes -= scanner.messageBytes;
     this.#closed.set(scanner.id, scanner.nextCallSeq);
@@ -141,22 +152,23 @@ export class Scanners {
   }
 
   #sweepLater(): Timer {
-    const everyMs = Math.min(SWEEP_MS_MAX, this.#limits.scannerLeaseMs);
+    const everyMs = Math.min(WARM_MS, this.#limits.scannerLeaseMs);
     return this.#env.timers.after(everyMs, () => {
       const nowMs = this.#env.clock.monotonicMs();
       for (const scanner of this.#open.values()) {
         if (scanner.isBusy) continue;
         const idleMs = nowMs - scanner.untilMs + this.#limits.scannerLeaseMs;
         if (scanner.untilMs <= nowMs) this.abandon(scanner);
-        else if (idleMs >= everyMs) releaseBuffers(scanner);
+        else if (idleMs >= everyMs) this.#releaseBuffers(scanner);
       }
       this.#sweep = this.#open.size === 0 ? null : this.#sweepLater();
     });
   }
-}
 
-/** A scanner whose client may have vanished keeps its position only, until its lease ends. */
-function releaseBuffers({ scanner, batch }: ClientScanner): void {
-  scanner.suspend?.();
-  batch.releaseChunk();
+  #releaseBuffers(scanner: ClientScanner): void {
+    // A running call renews its scanner when it ends.
+    if (!this.#warm.delete(scanner) || scanner.isBusy) return;
+    scanner.scanner.suspend?.();
+    scanner.batch.releaseChunk();
+  }
 }
