@@ -11,7 +11,14 @@ export interface Codec<In, Out = In> {
   readonly type: number;
   readonly read: (reader: Reader) => In;
   readonly write: (writer: Writer, value: Out) => void;
+  /** Reads a list of a call's arguments, which may be long. */
+  readonly readInSteps?: (reader: Reader) => Steps<In>;
 }
+
+/** Work that yields wherever other requests may run. */
+export type Steps<T> = Generator<void, T, void>;
+
+const STEP_BYTES = 16 * 1024;
 
 export type Decoded<C> = C extends Codec<infer In, never> ? In : never;
 
@@ -82,15 +89,29 @@ export function enumeration<const N extends string>(
   };
 }
 
+function readListSize(reader: Reader): number {
+  const { size } = reader.readListBegin();
+  reader.trans.countItems(size);
+  return size;
+}
+
 /** As HBase's generated code, this trusts the declared type of the elements, not the one sent. */
 export function list<In, Out>(element: Codec<In, Out>): Codec<In[], readonly Out[]> {
   return {
     type: T_LIST,
     read: (reader) => {
-      const { size } = reader.readListBegin();
-      reader.trans.countItems(size);
       const values: In[] = [];
-      for (let i = 0; i < size; i++) values.push(element.read(reader));
+      for (let left = readListSize(reader); left > 0; left--) values.push(element.read(reader));
+      return values;
+    },
+    *readInSteps(reader) {
+      const values: In[] = [];
+      for (let left = readListSize(reader), from = reader.trans.at; left > 0; left--) {
+        values.push(element.read(reader));
+        if (reader.trans.at - from < STEP_BYTES) continue;
+        from = reader.trans.at;
+        yield;
+      }
       return values;
     },
     write: (writer, values) => {
@@ -147,38 +168,81 @@ export function optional<In, Out>(id: number, codec: Codec<In, Out>): Field<In |
   return { id, codec, isRequired: false, fallback: undefined };
 }
 
-/**
- * A struct. Reading skips fields of an unknown id or type, and throws ApplicationError if a required
- * one is missing. Writing leaves out those that are undefined.
- */
+type NamedField = Field<unknown, never> & { readonly name: string };
+
+/** Reads the fields of one kind of struct. It skips those of an unknown id or type. */
+class StructLayout<F extends Fields> {
+  readonly named: readonly NamedField[];
+  readonly #what: string;
+  readonly #byId: (NamedField | undefined)[] = [];
+  readonly #required: readonly NamedField[];
+  readonly #fallbacks: Readonly<Record<string, unknown>>;
+
+  constructor(what: string, fields: F) {
+    this.#what = what;
+    this.named = Object.entries(fields).map(([name, one]) => ({ name, ...one }));
+    for (const one of this.named) this.#byId[one.id] = one;
+    this.#required = this.named.filter(({ isRequired }) => isRequired);
+    this.#fallbacks = Object.fromEntries(this.named.map(({ name, fallback }) => [name, fallback]));
+  }
+
+  begin(reader: Reader): Record<string, unknown> {
+    reader.readStructBegin();
+    return { ...this.#fallbacks };
+  }
+
+  /** Returns the field whose value follows, or null at the end of the struct. */
+  next(reader: Reader): NamedField | null {
+    for (;;) {
+      const { ftype, fid } = reader.readFieldBegin();
+      if (ftype === T_STOP) return null;
+      const known = this.#byId[fid];
+      if (known?.codec.type === ftype) return known;
+      reader.skip(ftype);
+    }
+  }
+
+  /** Throws ApplicationError if a required field is missing. */
+  end(reader: Reader, value: Record<string, unknown>): FieldsIn<F> {
+    reader.readStructEnd();
+    for (const { name, id } of this.#required) {
+      if (value[name] !== undefined) continue;
+      throw new ApplicationError(
+        `${this.#what} lacks the field ${id} (${name}), or has it in another type`,
+      );
+    }
+    return value as FieldsIn<F>;
+  }
+}
+
+/** Returns the reader of a call's arguments. It yields within long lists. */
+export function callArguments<F extends Fields>(fields: F): (reader: Reader) => Steps<FieldsIn<F>> {
+  const layout = new StructLayout('the call', fields);
+  return function* (reader) {
+    const value = layout.begin(reader);
+    for (let one = layout.next(reader); one !== null; one = layout.next(reader)) {
+      const { read, readInSteps } = one.codec;
+      value[one.name] = readInSteps === undefined ? read(reader) : yield* readInSteps(reader);
+    }
+    return layout.end(reader, value);
+  };
+}
+
+/** A struct. Writing leaves out the fields that are undefined. */
 export function struct<F extends Fields>(
   what: string,
   fields: F,
 ): Codec<FieldsIn<F>, FieldsOut<F>> {
-  const named = Object.entries(fields).map(([name, one]) => ({ name, ...one }));
-  const byId = new Map(named.map((one) => [one.id, one]));
-  const required = named.filter(({ isRequired }) => isRequired);
-  const fallbacks = Object.fromEntries(named.map(({ name, fallback }) => [name, fallback]));
+  const layout = new StructLayout(what, fields);
+  const { named } = layout;
   return {
     type: T_STRUCT,
     read: (reader) => {
-      const value = { ...fallbacks };
-      reader.readStructBegin();
-      for (;;) {
-        const { ftype, fid } = reader.readFieldBegin();
-        if (ftype === T_STOP) break;
-        const known = byId.get(fid);
-        if (known?.codec.type === ftype) value[known.name] = known.codec.read(reader);
-        else reader.skip(ftype);
+      const value = layout.begin(reader);
+      for (let one = layout.next(reader); one !== null; one = layout.next(reader)) {
+        value[one.name] = one.codec.read(reader);
       }
-      reader.readStructEnd();
-      for (const { name, id } of required) {
-        if (value[name] !== undefined) continue;
-        throw new ApplicationError(
-          `${what} lacks the field ${id} (${name}), or has it in another type`,
-        );
-      }
-      return value as FieldsIn<F>;
+      return layout.end(reader, value);
     },
     write: (writer, value) => {
       writer.writeStructBegin();

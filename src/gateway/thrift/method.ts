@@ -1,8 +1,8 @@
 /** A method of a Thrift service: its arguments, its result and the work between them. */
 import type { PortableConnection } from '../../model/index.ts';
 import type { ScannerLeases } from '../scanner_leases.ts';
-import { struct } from './codecs.ts';
-import type { Codec, Fields, FieldsIn } from './codecs.ts';
+import { callArguments } from './codecs.ts';
+import type { Codec, Fields, FieldsIn, Steps } from './codecs.ts';
 import type { OpenScan, ScanDependencies } from './open_scan.ts';
 import type { Protocol, Reader } from './protocols.ts';
 
@@ -28,7 +28,7 @@ export interface CallContext extends ScanDependencies {
 }
 
 export interface Method {
-  readonly read: (reader: Reader) => Readonly<Record<string, unknown>>;
+  readonly read: (reader: Reader) => Steps<Readonly<Record<string, unknown>>>;
   /** Null for a method without a result. */
   readonly result: Codec<unknown, never> | null;
   readonly run: (args: never, context: CallContext) => unknown;
@@ -52,7 +52,7 @@ export function query<F extends Fields, Out>(
   run: (args: FieldsIn<F>, context: CallContext) => NoInfer<Out> | Promise<NoInfer<Out>>,
   exceptions: Method['exceptions'] = {},
 ): Method {
-  return { read: struct('the call', fields).read, result, run, exceptions };
+  return { read: callArguments(fields), result, run, exceptions };
 }
 
 /** Declares a method without a result. */
@@ -61,7 +61,7 @@ export function command<F extends Fields>(
   run: (args: FieldsIn<F>, context: CallContext) => Promise<unknown>,
   exceptions: Method['exceptions'] = {},
 ): Method {
-  return { read: struct('the call', fields).read, result: null, run, exceptions };
+  return { read: callArguments(fields), result: null, run, exceptions };
 }
 
 /**
@@ -73,5 +73,5 @@ export function variants<Args, Out>(
   run: (args: Args, context: CallContext) => NoInfer<Out> | Promise<NoInfer<Out>>,
   exceptions: Method['exceptions'] = {},
 ): <F extends Fields>(fields: F & (FieldsIn<F> extends Args ? unknown : never)) => Method {
-  return (fields) => ({ read: struct('the call', fields).read, result, run, exceptions });
+  return (fields) => ({ read: callArguments(fields), result, run, exceptions });
 }

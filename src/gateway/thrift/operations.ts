@@ -134,16 +134,46 @@ export async function readAll<T>(
   return results;
 }
 
+/** Rows and cells of one part of a batch: about 10 ms of work. */
+export const PART_ITEMS_MAX = 8192;
+
+/** Runs `work` on consecutive parts of `rows`, and lets other requests run between them. */
+export async function inParts<T>(
+  { env }: CallContext,
+  rows: readonly T[],
+  countCells: (row: T) => number,
+  work: (part: readonly T[]) => Promise<void> | void,
+): Promise<void> {
+  for (let from = 0, to = 0; from < rows.length; from = to) {
+    if (from > 0) await new Promise<void>((resolve) => env.timers.soon(resolve));
+    for (let items = 0; to < rows.length && items < PART_ITEMS_MAX; to++) {
+      items += 1 + countCells(rows[to]!);
+    }
+    await work(rows.slice(from, to));
+  }
+}
+
+function countCells(operation: Operation): number {
+  if ('put' in operation && Array.isArray(operation.values)) return operation.values.length;
+  if ('mutateRow' in operation) return operation.mutations.length;
+  if (!('delete' in operation)) return 1;
+  return (operation.spec?.columns?.length ?? 0) + (operation.spec?.versions?.length ?? 0) + 1;
+}
+
 /** Runs operations that succeed or fail one by one. Throws the first failure after all were tried. */
 export async function runBatch(
-  { connection }: CallContext,
+  context: CallContext,
   table: string,
   operations: readonly Operation[],
 ): Promise<(Result | null)[]> {
-  if (operations.length === 0) return [];
-  const outcomes = await connection.table(table).batch(operations);
-  return outcomes.map((outcome) => {
-    if (!outcome.ok) throw outcome.error;
-    return outcome.result;
+  const results: (Result | null)[] = [];
+  let failure: Error | undefined;
+  await inParts(context, operations, countCells, async (part) => {
+    for (const outcome of await context.connection.table(table).batch(part)) {
+      if (outcome.ok) results.push(outcome.result);
+      else failure ??= outcome.error;
+    }
   });
+  if (failure !== undefined) throw failure;
+  return results;
 }

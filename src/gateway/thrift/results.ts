@@ -7,46 +7,14 @@
  *     Thrift 2   TColumnValue  1 family · 2 qualifier · 3 value · 4 timestamp · 6 type
  *                TResult       1 row · 2 list of TColumnValue · 3 stale · 4 partial
  */
-import { KEY_AT, ROW_AT, TIMESTAMP_FROM_KEY_END, TIMESTAMP_SIZE } from '../../cell/index.ts';
-import { keyLengthAt, rowLengthAt, u32, valueLengthAt } from '../../cell/index.ts';
-import { PACKED_CELL_HEADER } from '../../model/index.ts';
+import { TIMESTAMP_FROM_KEY_END, TIMESTAMP_SIZE, u32 } from '../../cell/index.ts';
 import type { Result } from '../../model/index.ts';
+import { writeBinaryRows } from './binary_rows.ts';
+import { COLON, Cells } from './cells.ts';
 import { list, written } from './codecs.ts';
 import type { Codec } from './codecs.ts';
 import { T_BOOL, T_BYTE, T_I64, T_LIST, T_MAP, T_STRING, T_STRUCT } from './protocols.ts';
 import type { Writer } from './protocols.ts';
-
-const COLON = 0x3a;
-
-/** Steps through the packed cells of a result. */
-class Cells {
-  readonly buf: Uint8Array;
-  rowAt = 0;
-  familyAt = 0;
-  qualifierAt = 0;
-  timestampAt = 0;
-  valueLength = 0;
-  #nextAt = 0;
-
-  constructor(result: Result) {
-    this.buf = result.packed;
-    this.next();
-  }
-
-  /** Moves to the next cell, and returns false if there is none. */
-  next(): boolean {
-    const { buf } = this;
-    if (this.#nextAt === buf.length) return false;
-    const at = this.#nextAt + PACKED_CELL_HEADER;
-    this.#nextAt = at + u32(buf, this.#nextAt);
-    this.rowAt = at + ROW_AT;
-    this.familyAt = this.rowAt + rowLengthAt(buf, at) + 1;
-    this.qualifierAt = this.familyAt + buf[this.familyAt - 1]!;
-    this.timestampAt = at + KEY_AT + keyLengthAt(buf, at) - TIMESTAMP_FROM_KEY_END;
-    this.valueLength = valueLengthAt(buf, at);
-    return true;
-  }
-}
 
 function writeBytes(writer: Writer, id: number, { buf }: Cells, from: number, to: number): void {
   writer.writeFieldBegin('', T_STRING, id);
@@ -83,7 +51,7 @@ function writeColumnName(writer: Writer, { buf, familyAt, qualifierAt, timestamp
 
 /** Thrift 1 reads one version of each column here, so the keys of the map are distinct. */
 function writeRow(writer: Writer, result: Result, sortsColumns: boolean): void {
-  const cells = new Cells(result);
+  const cells = new Cells(result.packed);
   writer.writeStructBegin();
   writeBytes(writer, 1, cells, cells.rowAt, cells.familyAt - 1);
   if (sortsColumns) {
@@ -112,7 +80,7 @@ function writeRow(writer: Writer, result: Result, sortsColumns: boolean): void {
 export const CELL_LIST: Codec<never, Result | null> = written(T_LIST, (writer, result) => {
   writer.writeListBegin(T_STRUCT, result?.size ?? 0);
   if (result === null) return;
-  const cells = new Cells(result);
+  const cells = new Cells(result.packed);
   do writeCell(writer, cells);
   while (cells.next());
 });
@@ -120,14 +88,19 @@ export const CELL_LIST: Codec<never, Result | null> = written(T_LIST, (writer, r
 const rowList = (sortsColumns: boolean): Codec<unknown, readonly Result[]> =>
   list(written(T_STRUCT, (writer, result: Result) => writeRow(writer, result, sortsColumns)));
 
+const MAPPED_ROW_LIST = rowList(false);
+
 /** Thrift 1: a list of TRowResult, with the columns in a map. */
-export const ROW_LIST: Codec<unknown, readonly Result[]> = rowList(false);
+export const ROW_LIST: Codec<unknown, readonly Result[]> = written(T_LIST, (writer, results) => {
+  if (writer.isBinary) writeBinaryRows(writer, results);
+  else MAPPED_ROW_LIST.write(writer, results);
+});
 /** The same with the columns in a list. */
 export const SORTED_ROW_LIST: Codec<unknown, readonly Result[]> = rowList(true);
 
 /** Thrift 2: a TResult, which has no row if there are no cells. Tags stay on the server. */
 export const RESULT: Codec<never, Result | null> = written(T_STRUCT, (writer, result) => {
-  const cells = result === null ? null : new Cells(result);
+  const cells = result === null ? null : new Cells(result.packed);
   writer.writeStructBegin();
   if (cells !== null) writeBytes(writer, 1, cells, cells.rowAt, cells.familyAt - 1);
   writer.writeFieldBegin('', T_LIST, 2);

@@ -8,6 +8,7 @@ import { ApplicationError, INTERNAL_ERROR, INVALID_MESSAGE_TYPE } from './errors
 import { UNKNOWN_METHOD, malformed } from './errors.ts';
 import { IO_ERROR_ID } from './method.ts';
 import type { CallContext, Method, Methods } from './method.ts';
+import { Pace } from './pace.ts';
 import type { Reader, Writer } from './protocols.ts';
 import { Output } from './transports.ts';
 import type { Input } from './transports.ts';
@@ -84,9 +85,14 @@ export class Session {
     let method: Method | null = null;
     let table: string | null = null;
     try {
-      header = parse(reader, readHeader);
+      header = parse(() => readHeader(reader));
       method = this.#methodOf(header);
-      const args = parse(reader, method.read);
+      const steps = method.read(reader);
+      let step = parse(() => steps.next());
+      for (let pace: Pace | undefined; step.done !== true; step = parse(() => steps.next())) {
+        await (pace ??= new Pace(this.#options.context.env)).pause();
+      }
+      const args = step.value;
       if (typeof args['table'] === 'string') table = args['table'];
       const value = await method.run(args as never, this.#options.context);
       const bytes = this.#reply(header, 0, method.result, value as never);
@@ -173,9 +179,9 @@ function readHeader(reader: Reader): Header {
 }
 
 /** Throws ApplicationError for bytes that cannot be read, and StoreException for a bad value. */
-function parse<T>(reader: Reader, read: (reader: Reader) => T): T {
+function parse<T>(read: () => T): T {
   try {
-    return read(reader);
+    return read();
   } catch (error) {
     throw error instanceof StoreException ? error : malformed(error);
   }

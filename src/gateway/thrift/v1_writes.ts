@@ -6,7 +6,7 @@ import { BINARY, BOOL, I64, field, list, optional, struct } from './codecs.ts';
 import type { Decoded } from './codecs.ts';
 import { ILLEGAL_ARGUMENT, command, query, variants } from './method.ts';
 import type { CallContext, Methods } from './method.ts';
-import { finished, runBatch, withoutReplaced } from './operations.ts';
+import { finished, inParts, runBatch, withoutReplaced } from './operations.ts';
 import type { Attributes, ColumnName } from './operations.ts';
 import { Pace } from './pace.ts';
 import { CELL_LIST } from './results.ts';
@@ -49,8 +49,8 @@ interface WriteArguments {
  * `writeToWAL`, which clients set by default, keeps the table's durability. HBase makes it SYNC_WAL,
  * which here would weaken the default. The last mutation decides, as there.
  */
-const durabilityOf = (mutations: readonly ColumnMutation[]): 'SKIP_WAL' | undefined =>
-  mutations.at(-1)!.writeToWal ? undefined : 'SKIP_WAL';
+const durabilityOf = (last: ColumnMutation): 'SKIP_WAL' | undefined =>
+  last.writeToWal ? undefined : 'SKIP_WAL';
 
 /** Throws IllegalArgumentException for a family, where HBase drops the value or fails. */
 function qualifierOf({ family, qualifier }: ColumnName): Uint8Array {
@@ -73,17 +73,20 @@ function putOf(
   mutations: readonly ColumnMutation[],
   args: WriteArguments,
 ): Put | null {
-  const puts = mutations.filter(({ isDelete }) => !isDelete);
-  if (puts.length === 0) return null;
-  return {
-    put: toRow(key),
-    values: puts.map(({ column, value }) => cellOf(column, value)),
-    options: finished<PutOptions>({
-      ts: args.timestamp,
-      ttl: args.attributes.ttl,
-      durability: durabilityOf(puts),
-    }),
-  };
+  const values: CellInput[] = [];
+  let last: ColumnMutation | undefined;
+  for (const mutation of mutations) {
+    if (mutation.isDelete) continue;
+    values.push(cellOf(mutation.column, mutation.value));
+    last = mutation;
+  }
+  if (last === undefined) return null;
+  const { timestamp: ts, attributes } = args;
+  const durability = durabilityOf(last);
+  // The store checks the names of options for each row, so most puts should have none.
+  if ((ts ?? attributes.ttl ?? durability) === undefined) return { put: toRow(key), values };
+  const options = finished<PutOptions>({ ts, ttl: attributes.ttl, durability });
+  return { put: toRow(key), values, options };
 }
 
 function deleteSpec(
@@ -106,10 +109,10 @@ function deleteOf(
   mutations: readonly ColumnMutation[],
   args: WriteArguments,
 ): Delete | null {
+  if (!mutations.some(({ isDelete }) => isDelete)) return null;
   const deletes = mutations.filter(({ isDelete }) => isDelete);
-  if (deletes.length === 0) return null;
   const names = deletes.map(({ column }) => column);
-  return { delete: toRow(key), spec: deleteSpec(names, args.timestamp, durabilityOf(deletes)) };
+  return { delete: toRow(key), spec: deleteSpec(names, args.timestamp, durabilityOf(deletes.at(-1)!)) };
 }
 
 /** As in HBase, the deletes of one row go before its puts, and not atomically with them. */
@@ -129,8 +132,17 @@ const mutateRow = variants(
 const mutateRows = variants(
   null,
   async (args: WriteArguments & { batches: Decoded<typeof BATCHES> }, context) => {
-    const puts = args.batches.flatMap((one) => putOf(one.row, one.mutations, args) ?? []);
-    const deletes = args.batches.flatMap((one) => deleteOf(one.row, one.mutations, args) ?? []);
+    const puts: Put[] = [];
+    const deletes: Delete[] = [];
+    // A bad mutation refuses the whole batch, before anything is written.
+    await inParts(context, args.batches, (one) => one.mutations.length, (part) => {
+      for (const { row: key, mutations: ofRow } of part) {
+        const put = putOf(key, ofRow, args);
+        const deletion = deleteOf(key, ofRow, args);
+        if (put !== null) puts.push(put);
+        if (deletion !== null) deletes.push(deletion);
+      }
+    });
     // happybase sends every single put as a batch.
     const only = puts.length === 1 ? puts[0]! : null;
     if (only === null) await runBatch(context, args.table, puts);

@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { OpenScan } from '../../../src/gateway/thrift/open_scan.ts';
+import { PART_ITEMS_MAX } from '../../../src/gateway/thrift/operations.ts';
 import { ROW_LIST } from '../../../src/gateway/thrift/results.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import { startServer } from '../../../src/server/index.ts';
@@ -187,4 +188,39 @@ test('calls are counted by their method, never by text of the client', async () 
     ['thrift', expect.any(Number), 'getTableNames', false],
     ['thrift2', expect.any(Number), 'unknown', true],
   ]);
+});
+
+test('rows of any shape are the same on the binary fast path as in the compact protocol', async () => {
+  await using s = await served();
+  await s.server.connection.admin.createTable({ name: 'u', families: ['f', 'family_name'] });
+  using compact = new ThriftClient(s.server.addresses.thrift!, { protocol: 'compact', isFramed: true });
+  const rows = [0, 1, 15, 16, 17, 47, 48, 383, 384, 70_000].map((length, i) => {
+    // 0xFF bytes are NaNs to a copy by doubles.
+    const value = Buffer.alloc(length, i % 2 === 0 ? 0xff : 'abc');
+    const mutations = [put('f:', value), put(`family_name:${'q'.repeat(length % 100)}`, value)];
+    return { 1: `${i}`.padEnd(1 + (length % 100), 'r'), 2: mutations.slice(0, 1 + (i % 3)) };
+  });
+  await s.one.call('mutateRowsTs', 'u', rows, LARGE_TS);
+  const cellsOf = (mutations: ReturnType<typeof put>[]) =>
+    mutations.map((one) => [one[2], { 1: Buffer.from(one[3]).toString('latin1'), 2: LARGE_TS }] as const);
+  const expected = rows.map((one) => ({ 1: one[1], 2: Object.fromEntries(cellsOf(one[2])) }));
+  for (const client of [s.one, compact]) {
+    const id = await client.call('scannerOpen', 'u', '');
+    expect(await client.call('scannerGetList', id, 100)).toEqual(expected);
+  }
+});
+
+test('a batch of several parts is checked whole, applied in order, and goes on after a failure', async () => {
+  await using s = await served();
+  const rows = Array.from({ length: PART_ITEMS_MAX / 32 + 10 }, (_, i) => ({
+    1: `r${i % 100}`,
+    2: Array.from({ length: 31 }, (_, q) => put(`f:${q}`, `${i}`)),
+  }));
+  const [malformed, refused] = ['f', 'absent:q'].map((name) => ({ 1: 'x', 2: [put(name, 'v')] }));
+  await expect(s.one.call('mutateRows', 't', [...rows, malformed])).rejects.toThrow('no qualifier');
+  expect(await s.table.count()).toBe(0);
+  await expect(s.one.call('mutateRows', 't', [refused, ...rows])).rejects.toThrow('absent');
+  expect(await s.table.count()).toBe(100);
+  const [cell] = await s.one.call('get', 't', rows.at(-1)![1], 'f:30');
+  expect(cell[1]).toBe(`${rows.length - 1}`);
 });
