@@ -6,17 +6,25 @@ import { connect as connectSocket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { connect } from '../../dist/bundle/library.js';
 
-/** Returns a running server with a client. `onSample` gets its samples; `stop` removes its data. */
-export async function startTarget(onSample) {
+/**
+ * Returns a running server with a client. `onSample` gets its samples; `stop` removes its data.
+ * `options.store` goes to `open`, and `options.server` to `startServer`.
+ */
+export async function startTarget(onSample, options = {}) {
   const folder = mkdtempSync(`${tmpdir()}/cellar-soak-`);
-  const child = fork(new URL('server.mjs', import.meta.url), [folder]);
+  const args = [folder, JSON.stringify(options)];
+  const child = fork(new URL('server.mjs', import.meta.url), args, { execArgv: ['--expose-gc'] });
   const exited = once(child, 'exit');
   const died = exited.then(([code, signal]) => {
     throw new Error(`the server ended with ${signal ?? code}`);
   });
   died.catch(() => undefined);
-  const [{ address }] = await Promise.race([once(child, 'message'), died]);
-  child.on('message', onSample);
+  const [{ addresses }] = await Promise.race([once(child, 'message'), died]);
+  const address = addresses.rpc;
+  let onLive = null;
+  child.on('message', ({ sample, live }) => (live ? onLive(live) : onSample(sample)));
+  /** Returns the server's memory after a full garbage collection. */
+  const measureLive = () => new Promise((resolve) => ((onLive = resolve), child.send('collect')));
   const connectClient = () => connect(`hbase+rpc://${address}`);
   const client = await connectClient();
   const stop = async () => {
@@ -24,7 +32,8 @@ export async function startTarget(onSample) {
     await exited;
     rmSync(folder, { recursive: true, force: true });
   };
-  return { port: Number(address.split(':')[1]), client, connectClient, died, stop };
+  const port = Number(address.split(':')[1]);
+  return { port, addresses, client, connectClient, measureLive, died, stop };
 }
 
 function varint(value) {

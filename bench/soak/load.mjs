@@ -1,13 +1,14 @@
 /** The clients of the soak. A `start` function returns the function that stops its clients. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { flags } from './flags.mjs';
 import { bytes, multi, number, openRpc, openSocket, putFields } from './harness.mjs';
 import { regionField, request } from './harness.mjs';
 
-/** Rows are overwritten, so that a run of any length needs the same disk space. */
-const ROWS = 100_000;
-const VALUE_BYTES = 500;
-const BATCH_ROWS = 200;
+/** Rows are overwritten, so the table stays at 50 MB. A batch has 100 KB, or one row. */
+const VALUE_BYTES = flags.valueBytes;
+export const BATCH_ROWS = Math.ceil(100_000 / VALUE_BYTES);
+const ROWS = BATCH_ROWS * Math.ceil(50e6 / VALUE_BYTES / BATCH_ROWS);
 const WRITERS = 200;
 export const BACKLOG_ROWS = WRITERS * BATCH_ROWS;
 const NODE_WRITERS = 4;

@@ -1,41 +1,32 @@
 /**
- * The soak: `npm run soak -- [--seconds 300] [--plot FILE]`, on Linux. It measures the sustainable
- * write rate, offers ten times as much beside slow readers and clients that vanish, and returns to
- * the first load. It exits with 1 unless every check holds. The checks compare the run with itself
- * and leave wide margins in time, so that they hold on a slow, shared machine.
+ * The soak: `npm run soak -- [--seconds 300] [--value-bytes 500] [--plot FILE]`, on Linux. It
+ * measures the sustainable write rate, offers ten times as much beside slow readers and clients that
+ * vanish, and returns to the first load. It exits with 1 unless every check holds. The checks of
+ * time leave wide margins, so that they hold on a slow, shared machine.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
+import { BUDGETS_MIB, RESTING_BUFFERS_MIB, RSS_MIB_FILLED, RSS_MIB_MAX } from './budgets.mjs';
+import { flags } from './flags.mjs';
 import { startTarget } from './harness.mjs';
 import { BACKLOG_ROWS, prepareBatches, startBadClients, startFlood } from './load.mjs';
-import { connectSteadyWriters, startReader } from './load.mjs';
+import { BATCH_ROWS, connectSteadyWriters, startReader } from './load.mjs';
 import { plot } from './plot.mjs';
 
 const OVERLOAD = 10;
-/** The store's 128 MiB, the server's budgets, Node with two workers, and garbage not yet collected. */
-const RSS_MIB_MAX = 1024;
-/** A slow machine is still filling its budgets when a short run ends: growth up to these is flat. */
-const RSS_MIB_FILLED = 768;
+/** Compiled code, and the positions of abandoned scanners until their leases end. */
+const HEAP_GROWTH_MIB_MAX = 16;
 const SOCKETS_FILLED = 384;
 const FILES_FILLED = 96;
 const WAIT_MS_MAX = 10_000;
 /** Rows before the rate is measured, by which the server's code is compiled. */
-const WARM_ROWS = 5000;
+const WARM_ROWS = 25 * BATCH_ROWS;
 const SLOWDOWN_MAX = 10;
 const POINTS_MAX = 300;
 
-const { values: flags } = parseArgs({
-  options: {
-    seconds: { type: 'string', default: '300' },
-    plot: { type: 'string', default: 'tmp/soak.svg' },
-  },
-});
-const seconds = Number(flags.seconds);
-if (!(seconds >= 30)) throw new Error(`--seconds must be at least 30, not ${flags.seconds}`);
-
+const { seconds } = flags;
 const calmSeconds = Math.min(0.15 * seconds, 60);
 
 const counts = { offered: 0, written: 0, refused: 0 };
@@ -43,9 +34,11 @@ const samples = [];
 const reads = [];
 let startMs = null;
 const now = () => (performance.now() - startMs) / 1000;
-const target = await startTarget((sample) => {
+const onSample = (sample) => {
   if (startMs !== null) samples.push({ ...sample, ...counts, second: now() });
-});
+};
+const store = { blockCacheBytes: BUDGETS_MIB.blockCache * 2 ** 20 };
+const target = await startTarget(onSample, { store });
 
 /** Returns the rows written a second while `ms` pass. */
 async function measureRate(ms) {
@@ -77,6 +70,7 @@ async function run() {
   while (counts.written < WARM_ROWS && now() < 4 * calmSeconds) await sleep(100);
   const sustainable = await measureRate((calmMs * 3) / 4);
   steady.pause();
+  const before = await target.measureLive();
   const stops = [await startFlood(load, OVERLOAD * sustainable), startBadClients(load)];
   const from = now();
   const overloaded = await measureRate(seconds * 1000 - 2 * calmMs);
@@ -92,8 +86,11 @@ async function run() {
   // Connections of the overload may still be in the accept queue.
   for (const until = now() + 20; samples.at(-1).sockets > socketsAtRest() && now() < until;)
     await sleep(250);
+  const after = await target.measureLive();
   stopReader();
   return {
+    before,
+    after,
     sustainable,
     overloaded,
     recovered,
@@ -111,7 +108,8 @@ const quantile = (list, key, share) =>
   list.map((item) => item[key]).sort((a, b) => a - b)[Math.floor(list.length * share)] ?? NaN;
 
 /** Returns each check as its name, the measured value and the most that is allowed. */
-function judge({ sustainable, overloaded, recovered, recoveryMs, from, to, dropped }) {
+function judge(result) {
+  const { sustainable, overloaded, recovered, recoveryMs, from, to, dropped, before, after } = result;
   const third = (to - from) / 3;
   const early = between(samples, from, to - third);
   const late = between(samples, to - third, to);
@@ -121,6 +119,8 @@ function judge({ sustainable, overloaded, recovered, recoveryMs, from, to, dropp
   return [
     ['peak memory, MiB', maxOf(samples, 'rssMib'), RSS_MIB_MAX],
     ['memory in the last third of the overload, MiB', ...flat('rssMib', RSS_MIB_FILLED)],
+    ['growth of the live heap over the run, MiB', after.heapMib - before.heapMib, HEAP_GROWTH_MIB_MAX],
+    ['live buffers outside the store at the end, MiB', after.buffersMib - after.storeMib, RESTING_BUFFERS_MIB],
     ['sockets in the last third', ...flat('sockets', SOCKETS_FILLED)],
     ['files in the last third', ...flat('files', FILES_FILLED)],
     ['sockets at the end', samples.at(-1).sockets, socketsAtRest()],
@@ -152,7 +152,7 @@ function toPoints() {
       second: last.second,
       readMs: maxOf(between(reads, first.second, last.second), 'ms'),
     };
-    for (const key of ['rssMib', 'heapMib', 'sockets', 'files', 'heldMs'])
+    for (const key of ['rssMib', 'buffersMib', 'heapMib', 'sockets', 'files', 'heldMs'])
       point[key] = maxOf(group, key);
     for (const key of Object.keys(counts))
       point[key] = (last[key] - first[key]) / (last.second - first.second);

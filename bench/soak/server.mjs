@@ -23,8 +23,14 @@ function countDescriptors() {
   return counts;
 }
 
-const connection = await open(process.argv[2]);
-const server = await startServer({ connection, host: '127.0.0.1', port: 0 });
+function measureMemory() {
+  const { rss, heapUsed, arrayBuffers } = process.memoryUsage();
+  return { rssMib: rss / MIB, heapMib: heapUsed / MIB, buffersMib: arrayBuffers / MIB };
+}
+
+const options = JSON.parse(process.argv[3]);
+const connection = await open(process.argv[2], options.store);
+const server = await startServer({ connection, host: '127.0.0.1', port: 0, ...options.server });
 let lastMs = threadMs();
 let heldMs = 0;
 const tick = () => {
@@ -35,11 +41,17 @@ const tick = () => {
 setInterval(tick, 2);
 setInterval(() => {
   tick();
-  const { rss, heapUsed, arrayBuffers } = process.memoryUsage();
-  const memory = { rssMib: rss / MIB, heapMib: heapUsed / MIB, buffersMib: arrayBuffers / MIB };
-  process.send({ ...memory, ...countDescriptors(), heldMs });
+  process.send({ sample: { ...measureMemory(), ...countDescriptors(), heldMs } });
   heldMs = 0;
   lastMs = threadMs();
 }, SAMPLE_MS);
+process.on('message', () => {
+  // The second collection completes the first one's freeing of buffers.
+  globalThis.gc();
+  globalThis.gc();
+  const { memstoreHeapBytes, counters } = connection.status();
+  const storeMib = (memstoreHeapBytes + counters.block_cache_bytes) / MIB;
+  process.send({ live: { ...measureMemory(), storeMib } });
+});
 process.on('disconnect', () => process.exit());
-process.send({ address: server.addresses.rpc });
+process.send({ addresses: server.addresses });
