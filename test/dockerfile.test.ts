@@ -76,7 +76,9 @@ test('both stages have a Node that the package takes, and the image has what the
     files: string[];
     bin: { cellar: string };
   };
-  expect(copied).toEqual(expect.arrayContaining(['package.json', 'node_modules', 'dist', 'data', HEALTH_CHECK]));
+  expect(copied).toEqual(
+    expect.arrayContaining(['package.json', 'node_modules', 'dist', 'data', HEALTH_CHECK]),
+  );
   expect(files).toEqual(expect.arrayContaining(['dist', 'data']));
   expect(entry.slice(0, 2)).toEqual(['node', bin.cellar]);
 });

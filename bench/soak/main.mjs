@@ -109,7 +109,8 @@ const quantile = (list, key, share) =>
 
 /** Returns each check as its name, the measured value and the most that is allowed. */
 function judge(result) {
-  const { sustainable, overloaded, recovered, recoveryMs, from, to, dropped, before, after } = result;
+  const { sustainable, overloaded, recovered, recoveryMs, from, to, dropped, before, after } =
+    result;
   const third = (to - from) / 3;
   const early = between(samples, from, to - third);
   const late = between(samples, to - third, to);
@@ -119,8 +120,16 @@ function judge(result) {
   return [
     ['peak memory, MiB', maxOf(samples, 'rssMib'), RSS_MIB_MAX],
     ['memory in the last third of the overload, MiB', ...flat('rssMib', RSS_MIB_FILLED)],
-    ['growth of the live heap over the run, MiB', after.heapMib - before.heapMib, HEAP_GROWTH_MIB_MAX],
-    ['live buffers outside the store at the end, MiB', after.buffersMib - after.storeMib, RESTING_BUFFERS_MIB],
+    [
+      'growth of the live heap over the run, MiB',
+      after.heapMib - before.heapMib,
+      HEAP_GROWTH_MIB_MAX,
+    ],
+    [
+      'live buffers outside the store at the end, MiB',
+      after.buffersMib - after.storeMib,
+      RESTING_BUFFERS_MIB,
+    ],
     ['sockets in the last third', ...flat('sockets', SOCKETS_FILLED)],
     ['files in the last third', ...flat('files', FILES_FILLED)],
     ['sockets at the end', samples.at(-1).sockets, socketsAtRest()],

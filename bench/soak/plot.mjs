@@ -13,7 +13,11 @@ const PANELS = [
     { written: 'written', offered: 'offered', refused: 'refused' },
     1e-3,
   ],
-  ['Server memory, MiB', { rssMib: 'resident', buffersMib: 'buffers', heapMib: 'JavaScript heap' }, 1],
+  [
+    'Server memory, MiB',
+    { rssMib: 'resident', buffersMib: 'buffers', heapMib: 'JavaScript heap' },
+    1,
+  ],
   ['Open descriptors', { sockets: 'sockets', files: 'files' }, 1],
   ['Longest wait, ms', { readMs: 'of a get', heldMs: 'event loop (CPU)' }, 1],
 ];

@@ -12,7 +12,11 @@ const SHORT_FAMILY_MAX = 8;
 export const COLUMN: Codec<ColumnName, never> = decoded(BINARY, (name) => {
   let family = '';
   let at = 0;
-  for (; at < SHORT_FAMILY_MAX && at < name.length && name[at] !== COLON && name[at]! < 0x80; at++) {
+  for (
+    ;
+    at < SHORT_FAMILY_MAX && at < name.length && name[at] !== COLON && name[at]! < 0x80;
+    at++
+  ) {
     family += String.fromCharCode(name[at]!);
   }
   if (name[at] !== COLON) {

@@ -112,7 +112,10 @@ function deleteOf(
   if (!mutations.some(({ isDelete }) => isDelete)) return null;
   const deletes = mutations.filter(({ isDelete }) => isDelete);
   const names = deletes.map(({ column }) => column);
-  return { delete: toRow(key), spec: deleteSpec(names, args.timestamp, durabilityOf(deletes.at(-1)!)) };
+  return {
+    delete: toRow(key),
+    spec: deleteSpec(names, args.timestamp, durabilityOf(deletes.at(-1)!)),
+  };
 }
 
 /** As in HBase, the deletes of one row go before its puts, and not atomically with them. */
@@ -135,14 +138,19 @@ const mutateRows = variants(
     const puts: Put[] = [];
     const deletes: Delete[] = [];
     // A bad mutation refuses the whole batch, before anything is written.
-    await inParts(context, args.batches, (one) => one.mutations.length, (part) => {
-      for (const { row: key, mutations: ofRow } of part) {
-        const put = putOf(key, ofRow, args);
-        const deletion = deleteOf(key, ofRow, args);
-        if (put !== null) puts.push(put);
-        if (deletion !== null) deletes.push(deletion);
-      }
-    });
+    await inParts(
+      context,
+      args.batches,
+      (one) => one.mutations.length,
+      (part) => {
+        for (const { row: key, mutations: ofRow } of part) {
+          const put = putOf(key, ofRow, args);
+          const deletion = deleteOf(key, ofRow, args);
+          if (put !== null) puts.push(put);
+          if (deletion !== null) deletes.push(deletion);
+        }
+      },
+    );
     // happybase sends every single put as a batch.
     const only = puts.length === 1 ? puts[0]! : null;
     if (only === null) await runBatch(context, args.table, puts);

@@ -194,8 +194,7 @@ export class CallRunner {
       );
     }
     const { cellBlockBytesMax } = this.#context.limits;
-    const plain =
-      compressor === null ? block : compressor.decompress(block, cellBlockBytesMax);
+    const plain = compressor === null ? block : compressor.decompress(block, cellBlockBytesMax);
     // The decompressed block is held until the response, like the frame.
     if (plain !== block) this.#context.budget.callBytes += plain.length;
     return codec.decode(plain);

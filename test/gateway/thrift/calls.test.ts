@@ -193,7 +193,10 @@ test('calls are counted by their method, never by text of the client', async () 
 test('rows of any shape are the same on the binary fast path as in the compact protocol', async () => {
   await using s = await served();
   await s.server.connection.admin.createTable({ name: 'u', families: ['f', 'family_name'] });
-  using compact = new ThriftClient(s.server.addresses.thrift!, { protocol: 'compact', isFramed: true });
+  using compact = new ThriftClient(s.server.addresses.thrift!, {
+    protocol: 'compact',
+    isFramed: true,
+  });
   const rows = [0, 1, 15, 16, 17, 47, 48, 383, 384, 70_000].map((length, i) => {
     // 0xFF bytes are NaNs to a copy by doubles.
     const value = Buffer.alloc(length, i % 2 === 0 ? 0xff : 'abc');
@@ -202,7 +205,9 @@ test('rows of any shape are the same on the binary fast path as in the compact p
   });
   await s.one.call('mutateRowsTs', 'u', rows, LARGE_TS);
   const cellsOf = (mutations: ReturnType<typeof put>[]) =>
-    mutations.map((one) => [one[2], { 1: Buffer.from(one[3]).toString('latin1'), 2: LARGE_TS }] as const);
+    mutations.map(
+      (one) => [one[2], { 1: Buffer.from(one[3]).toString('latin1'), 2: LARGE_TS }] as const,
+    );
   const expected = rows.map((one) => ({ 1: one[1], 2: Object.fromEntries(cellsOf(one[2])) }));
   for (const client of [s.one, compact]) {
     const id = await client.call('scannerOpen', 'u', '');

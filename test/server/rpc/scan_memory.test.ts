@@ -8,7 +8,9 @@ import type { Served } from './served.ts';
 
 async function fill({ store }: Served, rows: number, valueBytes: number): Promise<void> {
   const values = { 'f:a': Buffer.alloc(valueBytes) };
-  await store.table('t').batch(Array.from({ length: rows }, (_, i) => ({ put: `r${1000 + i}`, values })));
+  await store
+    .table('t')
+    .batch(Array.from({ length: rows }, (_, i) => ({ put: `r${1000 + i}`, values })));
   await store.admin.flush('t');
 }
 

@@ -1,0 +1,101 @@
+/**
+ * Measures how long the largest requests that the gateways admit hold the event loop, in processor
+ * time of the server's main thread: `node bench/gateway/stalls.mjs [PATTERN]`, on Linux, after a build.
+ */
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { bytes, openSocket, startTarget } from '../soak/harness.mjs';
+
+let heldMs = 0;
+const gateways = { thrift: { port: 0 }, thrift2: { port: 0 }, rest: { port: 0 } };
+const { client, addresses, stop } = await startTarget(
+  (sample) => (heldMs = Math.max(heldMs, sample.heldMs)),
+  { server: gateways },
+);
+await client.admin.createTable({ name: 't', families: ['f'], SPLIT_ENABLED: false });
+
+const times = (length, make) => Array.from({ length }, (_, index) => make(`r${1e6 + index}`));
+
+// Thrift's binary protocol, as latin1 text. A value is its type and its bytes.
+const u32 = (n) => String.fromCharCode(n >>> 24, (n >> 16) & 255, (n >> 8) & 255, n & 255);
+const text = (value) => ['\x0b', u32(value.length) + value];
+const list = (values) => [
+  '\x0f',
+  values[0][0] + u32(values.length) + values.map((v) => v[1]).join(''),
+];
+const field = (value, i) => (value ? `${value[0]}\0${String.fromCharCode(i + 1)}${value[1]}` : '');
+const struct = (...fields) => ['\x0c', `${fields.map(field).join('')}\0`];
+const mutation = (qualifier) => struct(null, text(`f:${qualifier}`), text('v'));
+
+async function thrift(service, method, ...args) {
+  const socket = openSocket(Number(addresses[service].split(':')[1]));
+  const header = `\x80\x01\0\x01${text(method)[1]}${u32(0)}`;
+  socket.write(header + struct(text('t'), ...args)[1], 'latin1');
+  const [reply] = await once(socket, 'data');
+  socket.destroy();
+  return reply[3] === 2 && !reply.includes('Exception') ? 'done' : 'refused';
+}
+
+async function rest(type, body) {
+  const request = { method: 'PUT', headers: { 'content-type': type }, body };
+  const { ok } = await fetch(`${addresses.rest}/t/rows`, request);
+  return ok ? 'done' : 'refused';
+}
+
+/** A row of one cell has six of the 400,000 values of a body in JSON and XML, and five in protobuf. */
+const REST_ROWS = 66_000;
+const json = (value, more = '') => {
+  const rowOf = (row) =>
+    `{"key":"${btoa(row)}","Cell":[{"column":"Zjph",${more}"$":"${btoa(value)}"}]}`;
+  return rest('application/json', `{"Row":[${times(more ? 57_000 : REST_ROWS, rowOf)}]}`);
+};
+const xml = (value) => {
+  const rowOf = (row) => `<Row key="${btoa(row)}"><Cell column="Zjph">${btoa(value)}</Cell></Row>`;
+  return rest('text/xml', `<CellSet>${times(REST_ROWS, rowOf).join('')}</CellSet>`);
+};
+const LONG = 'v'.repeat(700);
+
+const CASES = {
+  'Thrift 1: 500,000 rows to put': () =>
+    thrift(
+      'thrift',
+      'mutateRows',
+      list(times(500_000, (row) => struct(text(row), list([mutation('a')])))),
+    ),
+  'Thrift 2: 500,000 rows to put': () => {
+    const cells = list([struct(text('f'), text('a'), text('v'))]);
+    return thrift(
+      'thrift2',
+      'putMultiple',
+      list(times(500_000, (row) => struct(text(row), cells))),
+    );
+  },
+  'Thrift 1: 1,000,000 rows to get, half of them absent': () =>
+    thrift('thrift', 'getRows', list(times(1e6, text))),
+  'Thrift 1: one row of 500,000 cells to put': () =>
+    thrift('thrift', 'mutateRow', text('wide'), list(times(500_000, mutation))),
+  'REST: 80,000 rows as protobuf': () => {
+    const cell = bytes(2, bytes(2, 'f:a'), bytes(4, 'v'));
+    const rows = times(80_000, (row) => bytes(1, bytes(1, row), cell));
+    return rest('application/x-protobuf', Buffer.concat(rows));
+  },
+  'REST: 66,000 rows as JSON': () => json('v'),
+  'REST: 57,000 rows as JSON, with 19-digit timestamps': () =>
+    json('v', '"timestamp":9223372036854775807,'),
+  'REST: 66,000 rows as 62 MiB of JSON': () => json(LONG),
+  'REST: 66,000 rows as XML': () => xml('v'),
+  'REST: 66,000 rows as 62 MiB of XML': () => xml(LONG),
+};
+
+try {
+  for (const [name, run] of Object.entries(CASES)) {
+    if (!new RegExp(process.argv[2] ?? '').test(name)) continue;
+    heldMs = 0;
+    const outcome = await run();
+    await sleep(600);
+    console.log(`${heldMs.toFixed(0).padStart(5)} ms  ${name}: ${outcome}`);
+  }
+} finally {
+  await stop();
+}
+process.exit();
