@@ -42,18 +42,18 @@ async function rest(type, body) {
   return ok ? 'done' : 'refused';
 }
 
-/** A row of one cell has six of the 400,000 values of a body in JSON and XML, and five in protobuf. */
-const REST_ROWS = 66_000;
-const json = (value, more = '') => {
-  const rowOf = (row) =>
-    `{"key":"${btoa(row)}","Cell":[{"column":"Zjph",${more}"$":"${btoa(value)}"}]}`;
-  return rest('application/json', `{"Row":[${times(more ? 57_000 : REST_ROWS, rowOf)}]}`);
+/** A row of one cell has up to seven of the 400,000 values of a body. */
+const REST_ROWS = 57_000;
+const json = (value) => {
+  const cell = `{"column":"Zjph","timestamp":9223372036854775807,"$":"${btoa(value)}"}`;
+  const rows = times(REST_ROWS, (row) => `{"key":"${btoa(row)}","Cell":[${cell}]}`);
+  return rest('application/json', `{"Row":[${rows}]}`);
 };
-const xml = (value) => {
-  const rowOf = (row) => `<Row key="${btoa(row)}"><Cell column="Zjph">${btoa(value)}</Cell></Row>`;
-  return rest('text/xml', `<CellSet>${times(REST_ROWS, rowOf).join('')}</CellSet>`);
-};
-const LONG = 'v'.repeat(700);
+const xmlRow = (row, cells) => `<Row key="${btoa(row)}">${cells}</Row>`;
+const xmlCell = (qualifier, value) => `<Cell column="${btoa(`f:${qualifier}`)}">${btoa(value)}</Cell>`;
+const xml = (rows) => rest('text/xml', `<CellSet>${rows.join('')}</CellSet>`);
+const xmlRows = (value) => xml(times(REST_ROWS, (row) => xmlRow(row, xmlCell('a', value))));
+const LONG = 'v'.repeat(760);
 
 const CASES = {
   'Thrift 1: 500,000 rows to put': () =>
@@ -79,12 +79,12 @@ const CASES = {
     const rows = times(80_000, (row) => bytes(1, bytes(1, row), cell));
     return rest('application/x-protobuf', Buffer.concat(rows));
   },
-  'REST: 66,000 rows as JSON': () => json('v'),
-  'REST: 57,000 rows as JSON, with 19-digit timestamps': () =>
-    json('v', '"timestamp":9223372036854775807,'),
-  'REST: 66,000 rows as 62 MiB of JSON': () => json(LONG),
-  'REST: 66,000 rows as XML': () => xml('v'),
-  'REST: 66,000 rows as 62 MiB of XML': () => xml(LONG),
+  'REST: 57,000 rows as JSON': () => json('v'),
+  'REST: 57,000 rows as 60 MiB of JSON': () => json(LONG),
+  'REST: 57,000 rows as XML': () => xmlRows('v'),
+  'REST: 57,000 rows as 60 MiB of XML': () => xmlRows(LONG),
+  'REST: one row of 99,000 cells as XML': () =>
+    xml([xmlRow('wide', times(99_000, (qualifier) => xmlCell(qualifier, 'v')).join(''))]),
 };
 
 try {

@@ -4,8 +4,10 @@ import type { Timers } from '../../io/index.ts';
 import { RestError } from './exchange.ts';
 import type { RestRequest, RestResponse } from './exchange.ts';
 import { parseJson, readJson, writeJson } from './formats/json.ts';
-import type { ListMapper, Members, Message } from './formats/messages.ts';
+import { CELL_SET } from './formats/messages.ts';
+import type { Members, Message } from './formats/messages.ts';
 import { readProtobuf, writeProtobuf } from './formats/protobuf.ts';
+import { jsonPieces, xmlPieces } from './formats/row_pieces.ts';
 import { bufferOf } from './formats/scalars.ts';
 import { XML_DECLARATION, parseXml, writeXml } from './formats/xml.ts';
 
@@ -19,6 +21,7 @@ export const MESSAGE_TYPES: readonly string[] = [XML, JSON_TYPE, ...PROTOBUF_TYP
 
 /** Rows of a body that are handled in one turn of the event loop. */
 const SLICE_LENGTH = 1000;
+const BOM = Buffer.from('\ufeff');
 
 export const isProtobuf = (type: string): boolean => PROTOBUF_TYPES.includes(type);
 
@@ -113,21 +116,33 @@ export class Call {
   }
 
   async #decode(message: Message, type: string, body: Buffer): Promise<Members> {
+    if (isProtobuf(type)) return this.#decodeProtobuf(message, body);
+    const seen = { count: 0 };
+    const read = async (text: string): Promise<Members> =>
+      readJson(message, type === XML ? await parseXml(message, text, seen) : parseJson(text, seen));
+    const bytes = body.subarray(body.subarray(0, BOM.length).equals(BOM) ? BOM.length : 0);
+    if (message !== CELL_SET) return read(bytes.toString());
+    const pieces: unknown[] = [];
+    for (const text of (type === XML ? xmlPieces : jsonPieces)(bytes)) {
+      if (pieces.length > 0) await this.#nextTurn();
+      pieces.push((await read(text))['Row']);
+    }
+    return { Row: pieces.flat() };
+  }
+
+  async #decodeProtobuf(message: Message, body: Buffer): Promise<Members> {
     const fills: (() => Promise<void>)[] = [];
-    const mapLater: ListMapper = (items, read) => {
+    const members = readProtobuf(message, body, (items, read) => {
       const list: unknown[] = [];
       fills.push(() => this.inSlices(items, (slice) => void list.push(...slice.map(read))));
       return list;
-    };
-    let members: Members;
-    if (isProtobuf(type)) members = readProtobuf(message, body, mapLater);
-    else {
-      const text = body.toString().replace(/^\ufeff/, '');
-      const json = type === XML ? await parseXml(message, text) : parseJson(text);
-      members = readJson(message, json, mapLater);
-    }
+    });
     for (const fill of fills) await fill();
     return members;
+  }
+
+  #nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#timers.soon(resolve));
   }
 
   /** Runs `work` on consecutive slices of `items`, and lets other requests run between them. */
@@ -136,7 +151,7 @@ export class Call {
     work: (slice: T[]) => Promise<void> | void,
   ): Promise<void> {
     for (let at = 0; at < items.length; at += SLICE_LENGTH) {
-      if (at > 0) await new Promise<void>((resolve) => this.#timers.soon(resolve));
+      if (at > 0) await this.#nextTurn();
       await work(items.slice(at, at + SLICE_LENGTH));
     }
   }

@@ -1,7 +1,6 @@
 /** REST messages as JSON. */
 import { IllegalArgumentException, shown } from '../../../model/index.ts';
-import { mapAtOnce } from './messages.ts';
-import type { Field, Kind, ListMapper, Members, Message, Texts } from './messages.ts';
+import type { Field, Kind, Members, Message, Texts } from './messages.ts';
 import { PARSERS, checkMarks, formatScalar, mustBe, parseText } from './scalars.ts';
 
 /** A string or a number. The closing quote is optional, so that no text is searched twice. */
@@ -9,10 +8,10 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*/g;
 
 /**
  * Parses JSON, and returns integers of 16 digits or more as strings, because a double would round
- * them. Throws SyntaxError, IllegalArgumentException.
+ * them. `seen` counts the values of a request. Throws SyntaxError, IllegalArgumentException.
  */
-export function parseJson(text: string): unknown {
-  checkMarks(text, /[,{[]/g);
+export function parseJson(text: string, seen = { count: 0 }): unknown {
+  checkMarks(text, /[,{[]/g, seen);
   const rounded: unknown = JSON.parse(text);
   if (!/[:[,]\s*-?\d{16}/.test(text)) return rounded;
   return JSON.parse(text.replace(TOKEN, (one) => (/^-?\d{16,}$/.test(one) ? `"${one}"` : one)));
@@ -34,7 +33,6 @@ const isMember = (field: Field | undefined): boolean =>
 export function readJson(
   { name, fields }: Message,
   json: unknown,
-  mapList: ListMapper = mapAtOnce,
 ): Members {
   const given = parseObject(json, name);
   const members: Record<string, unknown> = {};
@@ -42,8 +40,7 @@ export function readJson(
     if (!isMember(field)) continue;
     const value = given[key] ?? undefined;
     const read = (one: unknown): unknown => readValue(field.kind, one, `${key} of ${name}`);
-    if (field.isList)
-      members[key] = mapList(Array.isArray(value) ? value : [value ?? []].flat(), read);
+    if (field.isList) members[key] = [value ?? []].flat().map(read);
     else if (field.kind === 'properties') members[key] = read(value ?? {});
     else if (value !== undefined) members[key] = read(value);
   }

@@ -79,7 +79,7 @@ export function checkValueCount(count: number): void {
   );
 }
 
-/** Checks the number of values before a text is parsed, by a global pattern of their starts. */
-export function checkMarks(text: string, marks: RegExp): void {
-  for (let count = 1; marks.test(text); count++) checkValueCount(count);
+/** Counts the values of a text before it is parsed, by a global pattern of their starts. */
+export function checkMarks(text: string, marks: RegExp, seen: { count: number }): void {
+  while (marks.test(text)) checkValueCount(++seen.count);
 }

@@ -19,6 +19,7 @@ import { crossOriginRefusal } from '../../http/origin_check.ts';
 import { HBASE_VERSION } from '../../meta/index.ts';
 import { logIfTlsHello } from '../../tls.ts';
 import type { GatewayContext } from '../context.ts';
+import { RunQueue } from '../run_queue.ts';
 import { Bodies } from './body.ts';
 import { RestConnection } from './connection.ts';
 import { send } from './response.ts';
@@ -34,6 +35,7 @@ export class RestDoor implements Door {
   readonly #gateway: RestGateway;
   readonly #authenticator: Authenticator;
   readonly #bodies: Bodies;
+  readonly #queue = new RunQueue();
   readonly #server: Server;
   readonly #connections = new Map<Socket, RestConnection>();
   #negotiator: typeof Negotiator | null = null;
@@ -116,6 +118,7 @@ export class RestDoor implements Door {
     }));
     client.isWorking = false;
     this.#bodies.release(request);
+    this.#queue.leave(request);
     let { failure } = response;
     try {
       const wantsGzip = this.#negotiator && new this.#negotiator(request).encoding(['gzip']);
@@ -150,9 +153,11 @@ export class RestDoor implements Door {
       const challenge = { 'WWW-Authenticate': 'Basic realm="cellar"' };
       throw new RestError(401, credentialsRefusal(headers.authorization), challenge);
     }
-    const readBody: RestRequest['readBody'] = () => {
+    const readBody: RestRequest['readBody'] = async () => {
       client.isWorking = false;
-      return this.#bodies.read(request).finally(() => (client.isWorking = true));
+      const body = await this.#bodies.read(request).finally(() => (client.isWorking = true));
+      await this.#queue.enter(request, body.length);
+      return body;
     };
     const chooseType: RestRequest['chooseType'] = (offered) =>
       // Many clients add a charset, which would match no offer.

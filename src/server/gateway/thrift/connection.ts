@@ -11,6 +11,7 @@ import type { Response, ServiceName } from '../../../gateway/thrift/index.ts';
 import { exceptionOf } from '../../rpc/exceptions.ts';
 import { logIfTlsHello } from '../../tls.ts';
 import type { GatewayContext } from '../context.ts';
+import type { RunQueue } from '../run_queue.ts';
 import { ALLOWANCE_BYTES } from './budget.ts';
 import type { Budget, Holder } from './budget.ts';
 
@@ -20,6 +21,7 @@ export interface Shared {
   readonly scanners: ScannerLeases<OpenScan>;
   readonly scansAhead: Set<OpenScan>;
   readonly budget: Budget;
+  readonly queue: RunQueue;
 }
 
 interface Stream {
@@ -97,6 +99,7 @@ export class ThriftConnection implements Holder {
         { err: error },
         'closed a Thrift connection after an internal error',
       );
+      this.#shared.queue.leave(this);
       this.#socket.destroy();
     });
   }
@@ -152,6 +155,7 @@ export class ThriftConnection implements Holder {
   /** Runs the requests that have arrived whole. */
   async #serve({ splitter, session }: Stream): Promise<void> {
     const { env } = this.#context;
+    const { queue } = this.#shared;
     let pace: Pace | null = null;
     while (!this.#isFinishing && !this.#socket.destroyed) {
       let request;
@@ -163,7 +167,10 @@ export class ThriftConnection implements Holder {
       if (request === null) break;
       this.#enter('running', request.end - request.at);
       const startMs = this.#progressMs;
+      const turn = queue.enter(this, this.#callBytes);
+      if (turn !== null) await turn;
       const response = await session.respond(request);
+      queue.leave(this);
       this.#enter('writing', response.bytes.length);
       const durationMs = this.#progressMs - startMs;
       const written = this.#write(response.bytes);

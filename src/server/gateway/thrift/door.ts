@@ -6,6 +6,7 @@ import type { OpenScan, Protocols, ServiceName } from '../../../gateway/thrift/i
 import type { Timer } from '../../../io/index.ts';
 import type { Door } from '../../door.ts';
 import type { GatewayContext } from '../context.ts';
+import { RunQueue } from '../run_queue.ts';
 import { Budget } from './budget.ts';
 import { ThriftConnection } from './connection.ts';
 
@@ -18,6 +19,7 @@ export class ThriftDoor implements Door {
   readonly #scanners: ScannerLeases<OpenScan>;
   readonly #scansAhead = new Set<OpenScan>();
   readonly #budget: Budget;
+  readonly #queue = new RunQueue();
   /** A connection is null until the protocols are loaded. */
   readonly #connections = new Map<Socket, ThriftConnection | null>();
   #protocols: Promise<Protocols> | null = null;
@@ -57,6 +59,7 @@ export class ThriftDoor implements Door {
       scanners: this.#scanners,
       scansAhead: this.#scansAhead,
       budget: this.#budget,
+      queue: this.#queue,
     };
     const connection = new ThriftConnection(socket, this.#context, { ...shared, protocols });
     this.#connections.set(socket, connection);
