@@ -62,8 +62,10 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Connections that have sent nothing': 'server/listener.ts#SILENT_MAX',
   'TLS handshakes of a listener': 'server/listener.ts#HANDSHAKES_MAX',
   'Elements in one Thrift request': 'gateway/thrift/transports.ts#REQUEST_ITEMS_MAX',
-  'Requests above 64 KiB that are decoded or running': 'server/gateway/run_queue.ts#RUNNING_BYTES_MAX',
-  'Rows and cells of a Thrift batch in one turn of the event loop': 'gateway/thrift/operations.ts#PART_ITEMS_MAX',
+  'Requests above 64 KiB that are decoded or running':
+    'server/gateway/run_queue.ts#RUNNING_BYTES_MAX',
+  'Rows and cells of a Thrift batch in one turn of the event loop':
+    'gateway/thrift/operations.ts#PART_ITEMS_MAX',
   'Values in one REST body': 'gateway/rest/formats/messages.ts#VALUES_MAX',
 };
 

@@ -50,7 +50,8 @@ const json = (value) => {
   return rest('application/json', `{"Row":[${rows}]}`);
 };
 const xmlRow = (row, cells) => `<Row key="${btoa(row)}">${cells}</Row>`;
-const xmlCell = (qualifier, value) => `<Cell column="${btoa(`f:${qualifier}`)}">${btoa(value)}</Cell>`;
+const xmlCell = (qualifier, value) =>
+  `<Cell column="${btoa(`f:${qualifier}`)}">${btoa(value)}</Cell>`;
 const xml = (rows) => rest('text/xml', `<CellSet>${rows.join('')}</CellSet>`);
 const xmlRows = (value) => xml(times(REST_ROWS, (row) => xmlRow(row, xmlCell('a', value))));
 const LONG = 'v'.repeat(760);

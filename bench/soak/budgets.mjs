@@ -1,4 +1,6 @@
 /** The budgets of `docs/limits.md` that the soak's load can fill, and the memory that follows. */
+import { flags } from './flags.mjs';
+
 export const BUDGETS_MIB = {
   memstores: 64,
   flushedMemstores: 16,
@@ -6,6 +8,8 @@ export const BUDGETS_MIB = {
   blockCache: 32,
   rpcRequests: 16,
   rpcBuffers: 64,
+  /** 128 scanners keep a page buffer, of 64 KiB or one row. */
+  scannerBuffers: (128 * Math.max(65_536, flags.valueBytes)) / 2 ** 20,
   httpBodies: 64,
   zookeeperPackets: 16,
 };
@@ -13,10 +17,12 @@ export const BUDGETS_MIB = {
 const ALL_MIB = Object.values(BUDGETS_MIB).reduce((sum, mib) => sum + mib);
 /** Node, the server's code, V8's young generation, and two worker threads. */
 const RUNTIME_MIB = 160;
+/** V8 collects after 64 MiB of new buffers, and lets a heap of this size grow by as much. */
+const GARBAGE_MIB = 128;
 
-/** Memory may grow up to this while the budgets fill, which takes long on a slow machine. */
-export const RSS_MIB_FILLED = RUNTIME_MIB + ALL_MIB;
-/** Freed buffers wait for the garbage collector, and then malloc keeps them: as much again. */
-export const RSS_MIB_MAX = RUNTIME_MIB + 2 * ALL_MIB;
+/** The memory of a server whose budgets are all full. */
+export const RSS_MIB_FILLED = RUNTIME_MIB + ALL_MIB + GARBAGE_MIB;
+/** The peak: malloc also keeps freed memory, for which half of the budgets is allowed. */
+export const RSS_MIB_MAX = RSS_MIB_FILLED + ALL_MIB / 2;
 /** Without clients: beside memstores and the cache, the buffers of the WAL and of a running flush. */
 export const RESTING_BUFFERS_MIB = BUDGETS_MIB.flushedMemstores + 32;

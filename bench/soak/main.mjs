@@ -18,6 +18,8 @@ import { plot } from './plot.mjs';
 const OVERLOAD = 10;
 /** Compiled code, and the positions of abandoned scanners until their leases end. */
 const HEAP_GROWTH_MIB_MAX = 16;
+/** A shorter run may still be filling its budgets when it ends: growth up to the floors is flat. */
+const FILLING_SECONDS = 200;
 const SOCKETS_FILLED = 384;
 const FILES_FILLED = 96;
 const WAIT_MS_MAX = 10_000;
@@ -45,6 +47,15 @@ async function measureRate(ms) {
   const [before, from] = [counts.written, now()];
   await sleep(ms);
   return (counts.written - before) / (now() - from);
+}
+
+/** Returns the live memory, once flushes and compactions have ended or 20 seconds have passed. */
+async function measureAtRest() {
+  for (const until = now() + 20; ; await sleep(1000)) {
+    const { heapMib, buffersMib, storeMib } = await target.measureLive();
+    const otherMib = buffersMib - storeMib;
+    if (otherMib <= RESTING_BUFFERS_MIB || now() > until) return { heapMib, otherMib };
+  }
 }
 
 async function run() {
@@ -86,7 +97,7 @@ async function run() {
   // Connections of the overload may still be in the accept queue.
   for (const until = now() + 20; samples.at(-1).sockets > socketsAtRest() && now() < until;)
     await sleep(250);
-  const after = await target.measureLive();
+  const after = await measureAtRest();
   stopReader();
   return {
     before,
@@ -114,22 +125,24 @@ function judge(result) {
   const third = (to - from) / 3;
   const early = between(samples, from, to - third);
   const late = between(samples, to - third, to);
-  const flat = (key, least) => [quantile(late, key, 0.5), Math.max(least, 1.2 * maxOf(early, key))];
+  const flat = (key, filled, margin = 1.2) => {
+    const floor = seconds < FILLING_SECONDS ? filled : 0;
+    return [quantile(late, key, 0.5), Math.max(floor, margin * maxOf(early, key))];
+  };
   // The server may have to run one batch of each writer before it learns that the writer is gone.
   const drainMs = Math.max(WAIT_MS_MAX, (3000 * BACKLOG_ROWS) / sustainable);
   return [
     ['peak memory, MiB', maxOf(samples, 'rssMib'), RSS_MIB_MAX],
-    ['memory in the last third of the overload, MiB', ...flat('rssMib', RSS_MIB_FILLED)],
+    [
+      'memory in the last third of the overload, MiB',
+      ...flat('rssMib', RSS_MIB_FILLED, seconds < FILLING_SECONDS ? 1.2 : 1.05),
+    ],
     [
       'growth of the live heap over the run, MiB',
       after.heapMib - before.heapMib,
       HEAP_GROWTH_MIB_MAX,
     ],
-    [
-      'live buffers outside the store at the end, MiB',
-      after.buffersMib - after.storeMib,
-      RESTING_BUFFERS_MIB,
-    ],
+    ['live buffers outside the store at the end, MiB', after.otherMib, RESTING_BUFFERS_MIB],
     ['sockets in the last third', ...flat('sockets', SOCKETS_FILLED)],
     ['files in the last third', ...flat('files', FILES_FILLED)],
     ['sockets at the end', samples.at(-1).sockets, socketsAtRest()],

@@ -7,7 +7,9 @@ test('large requests run in order within the budget, and small ones at once', as
   const running: string[] = [];
   const enter = (name: string, share: number): (() => Promise<void>) => {
     const request = {};
-    void Promise.resolve(queue.enter(request, share * RUNNING_BYTES_MAX)).then(() => running.push(name));
+    void Promise.resolve(queue.enter(request, share * RUNNING_BYTES_MAX)).then(() =>
+      running.push(name),
+    );
     return () => setImmediate(queue.leave(request));
   };
   const [first, huge] = [enter('first', 0.5), enter('huge', 3)];

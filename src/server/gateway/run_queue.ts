@@ -28,7 +28,7 @@ export class RunQueue {
     if (bytes === undefined) return;
     this.#running.delete(request);
     this.#runningBytes -= bytes;
-    for (let next = this.#waiting[0]; next && this.#admit(next.request, next.bytes); ) {
+    for (let next = this.#waiting[0]; next && this.#admit(next.request, next.bytes);) {
       this.#waiting.shift();
       next.start();
       next = this.#waiting[0];

@@ -2,7 +2,11 @@
 import { expect, test } from 'vitest';
 import { parseJson } from '../../../src/gateway/rest/formats/json.ts';
 import { CELL_SET, VALUES_MAX } from '../../../src/gateway/rest/formats/messages.ts';
-import { PIECE_BYTES, jsonPieces, xmlPieces } from '../../../src/gateway/rest/formats/row_pieces.ts';
+import {
+  PIECE_BYTES,
+  jsonPieces,
+  xmlPieces,
+} from '../../../src/gateway/rest/formats/row_pieces.ts';
 import { parseXml } from '../../../src/gateway/rest/formats/xml.ts';
 import { JSON_TYPE, startRest } from './support.ts';
 

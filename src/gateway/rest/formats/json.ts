@@ -30,10 +30,7 @@ const isMember = (field: Field | undefined): boolean =>
  * Converts parsed JSON to a message. Throws IllegalArgumentException, also for an unknown member:
  * a misspelt `startRow` would otherwise scan the whole table.
  */
-export function readJson(
-  { name, fields }: Message,
-  json: unknown,
-): Members {
+export function readJson({ name, fields }: Message, json: unknown): Members {
   const given = parseObject(json, name);
   const members: Record<string, unknown> = {};
   for (const [key, field] of fields) {

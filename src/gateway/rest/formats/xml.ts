@@ -11,7 +11,11 @@ import { checkMarks, formatScalar, mustBe } from './scalars.ts';
 export const XML_DECLARATION = '<?xml version="1.0" encoding="UTF-8" standalone="yes"?>';
 
 /** Returns the document in the shape of its JSON form. Throws IllegalArgumentException. */
-export async function parseXml(message: Message, text: string, seen: { count: number }): Promise<Members> {
+export async function parseXml(
+  message: Message,
+  text: string,
+  seen: { count: number },
+): Promise<Members> {
   checkMarks(text, /<|=\s*["']/g, seen);
   const library = await import('@rgrove/parse-xml');
   let root: XmlElement;
