@@ -83,6 +83,8 @@ const CASES = {
     scan(large, "ValueFilter(=,'regexstring:a.*z')"),
   'backtracking regular expression on them': () =>
     scan(large, "ValueFilter(=,'regexstring:(a|b)*\\1z')"),
+  'one that runs until it is refused': () =>
+    scan(large, "ValueFilter(=,'regexstring:(a|b)*\\1(?=z)')"),
   'Multi of 100,000 gets': () =>
     call(
       multi(

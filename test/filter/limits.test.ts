@@ -10,11 +10,11 @@ function find(pattern: string, text: string, spent = 0): boolean {
 }
 
 test('a backtracking search is refused when its stack is full', () => {
-  expect(() => find('(((a|b)))*\\1z', 'ab'.repeat(400_000))).toThrow(/open choices/);
+  expect(() => find('((((((((.))))))))*\\1(?=z)', 'ab'.repeat(150_000))).toThrow(/open choices/);
 });
 
 test('a linear search is refused when the steps of its cell are used up', () => {
-  const text = 'a'.repeat(2000);
+  const text = 'a'.repeat(1000);
   expect(find('a{50}b', text)).toBe(false);
   expect(() => find('a{50}b', text, REGEX_STEPS_MAX)).toThrow(/given up after \d+ steps/);
 });

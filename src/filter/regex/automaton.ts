@@ -1,11 +1,18 @@
 /**
- * Finds matches in time linear in the text: all ways through the program are followed at once, each instruction at most
- * once a character (Thompson's construction, Pike's lists).
+ * Finds matches in time linear in the text. All paths through the program are followed at once, and
+ * each instruction is visited at most once a character (Thompson's construction, Pike's lists).
+ * A long search caches its transitions, and then takes one step for most characters.
  */
 import { DONE, JUMP, PLACE, SET, SPLIT } from './compiler.ts';
 import type { Program } from './compiler.ts';
 import { givenUp, stepsAllowed } from './limits.ts';
 import { isAtPlace } from './places.ts';
+import { TransitionCache, UNCACHED_END } from './transition_cache.ts';
+
+/** A cache pays after so many threads have been advanced, if so many characters are left. */
+const CACHE_AFTER_THREADS = 512;
+const CACHE_CHARACTERS_MIN = 1024;
+const MATCHED = -1;
 
 export class Automaton {
   /** Instructions visited by the last `find`. */
@@ -33,7 +40,15 @@ export class Automaton {
   /** Returns whether the expression matches anywhere. Throws DoNotRetryIOException at the limit. */
   find(points: Uint32Array, length: number, spent: number = 0): boolean {
     const stepsMax = stepsAllowed(length, spent);
-    const { xs, sets, isAnchored, firstSet } = this.#program;
+    const found = this.search(points, length, stepsMax);
+    if (found === null) throw givenUp(this.#pattern, `${stepsMax} steps`);
+    return found;
+  }
+
+  /** Returns whether the expression matches anywhere, or null after more than `stepsMax` steps. */
+  search(points: Uint32Array, length: number, stepsMax: number): boolean | null {
+    const { isAnchored, firstSet } = this.#program;
+    let threadsUntilCache = CACHE_AFTER_THREADS;
     this.#seenAt.fill(-1);
     this.#count = 0;
     this.steps = this.#seenAt.length >>> 4;
@@ -49,21 +64,68 @@ export class Automaton {
       }
       if (!(isAnchored && at > 0) && this.#follow(0, points, length, at)) return true;
       if (at === length) return false;
-      const threads = this.#threads;
-      const count = this.#count;
-      this.#threads = this.#nextThreads;
-      this.#nextThreads = threads;
-      this.#count = 0;
-      const point = points[at]!;
-      for (let i = 0; i < count; i++) {
-        const pc = threads[i]!;
-        if (!sets[xs[pc]!]!.has(point)) continue;
-        if (this.#follow(pc + 1, points, length, at + 1)) return true;
+      threadsUntilCache -= this.#count;
+      if (threadsUntilCache < 0 && length - at >= CACHE_CHARACTERS_MIN) {
+        threadsUntilCache = 2 ** 30 - 1;
+        at = this.#runCached(points, length, at);
+        if (at === MATCHED) return true;
       }
-      this.steps += count;
-      if (this.steps > stepsMax) throw givenUp(this.#pattern, `${stepsMax} steps`);
+      if (this.#advance(points, length, at)) return true;
+      if (this.steps > stepsMax) return null;
     }
     return false;
+  }
+
+  /** Moves all threads over the character at `at`. Returns true if one of them matches. */
+  #advance(points: Uint32Array, length: number, at: number): boolean {
+    const { xs, sets } = this.#program;
+    const threads = this.#threads;
+    const count = this.#count;
+    this.#threads = this.#nextThreads;
+    this.#nextThreads = threads;
+    this.#count = 0;
+    const point = points[at]!;
+    for (let i = 0; i < count; i++) {
+      const pc = threads[i]!;
+      if (!sets[xs[pc]!]!.has(point)) continue;
+      if (this.#follow(pc + 1, points, length, at + 1)) return true;
+    }
+    this.steps += count;
+    return false;
+  }
+
+  /**
+   * Continues the search from `from` until the cache is full or the text nearly ends. Returns
+   * MATCHED, or the position that it reached, whose threads are then the current ones.
+   */
+  #runCached(points: Uint32Array, length: number, from: number): number {
+    const { isAnchored } = this.#program;
+    const cache = new TransitionCache(this.#program, length - from);
+    let state = cache.intern(this.#threads, this.#count);
+    let at = from;
+    for (; at < length - UNCACHED_END; at++) {
+      const key = cache.keyAt(points, at);
+      const known = state.next.get(key);
+      if (known !== undefined) {
+        state = known;
+        this.steps++;
+        continue;
+      }
+      if (cache.isFull || (isAnchored && state.threads.length === 0)) break;
+      this.#setThreads(state.threads);
+      if (this.#advance(points, length, at)) return MATCHED;
+      if (!isAnchored && this.#follow(0, points, length, at + 1)) return MATCHED;
+      const next = cache.intern(this.#threads, this.#count);
+      state.next.set(key, next);
+      state = next;
+    }
+    this.#setThreads(state.threads);
+    return at;
+  }
+
+  #setThreads(threads: Int32Array): void {
+    this.#threads.set(threads);
+    this.#count = threads.length;
   }
 
   /** Goes on from `pc` as far as no character is taken; true when the end of the program is reached. */

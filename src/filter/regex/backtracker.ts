@@ -8,7 +8,6 @@ import {
   BACK,
   BACK_ANY_CASE,
   BACK_UNICODE_CASE,
-  DONE,
   JUMP,
   LOOK,
   LOOK_BEHIND,
@@ -80,65 +79,66 @@ export class Backtracker {
   /** Where the part of the program that begins at `from` ends its first match, at `end` if that is given. */
   #run(from: number, startAt: number, end: number): number {
     const { ops, xs, ys, sets } = this.#program;
+    const points = this.#points;
+    const length = this.#length;
+    const slots = this.#slots;
     const base = this.#depth;
     let pc = from;
     let at = startAt;
     for (;;) {
-      this.#countStep();
+      if (++this.steps > this.#stepsMax) throw givenUp(this.#pattern, `${this.#stepsMax} steps`);
       let holds = true;
+      const x = xs[pc]!;
       switch (ops[pc]) {
         case SET:
-          holds = at < this.#length && sets[xs[pc]!]!.has(this.#points[at]!);
+          holds = at < length && sets[x]!.has(points[at]!);
           at++;
           pc++;
           break;
         case PLACE:
-          holds = isAtPlace(xs[pc]!, ys[pc] === 1, this.#points, this.#length, at);
+          holds = isAtPlace(x, ys[pc] === 1, points, length, at);
           pc++;
           break;
         case SPLIT:
+          // A first choice that fails at its first character needs no entry on the stack.
+          if (ops[x] === SET && !(at < length && sets[xs[x]!]!.has(points[at]!))) {
+            pc = ys[pc]!;
+            break;
+          }
           this.#push(ys[pc]!, at);
-          pc = xs[pc]!;
+          pc = x;
           break;
         case JUMP:
-          pc = xs[pc]!;
+          pc = x;
           break;
         case SAVE:
-          this.#push(~xs[pc]!, this.#slots[xs[pc]!]!);
-          this.#slots[xs[pc]!] = at;
+          this.#push(~x, slots[x]!);
+          slots[x] = at;
           pc++;
           break;
         case PROGRESS:
-          holds = this.#slots[xs[pc]!] !== at;
+          holds = slots[x] !== at;
           pc++;
           break;
         case LOOK:
           holds = this.#looks(pc, at);
-          pc = xs[pc]!;
+          pc = x;
           break;
-        case ATOMIC: {
-          const reached = this.#run(pc + 1, at, ANYWHERE);
-          holds = reached !== NO_MATCH;
-          at = reached;
-          pc = xs[pc]!;
+        case ATOMIC:
+          at = this.#run(pc + 1, at, ANYWHERE);
+          holds = at !== NO_MATCH;
+          pc = x;
           break;
-        }
-        case BACK: {
-          const reached = this.#back(xs[pc]!, ys[pc]!, at);
-          holds = reached !== NO_MATCH;
-          at = reached;
+        case BACK:
+          at = this.#back(x, ys[pc]!, at);
+          holds = at !== NO_MATCH;
           pc++;
           break;
-        }
-        case DONE:
-          if (end === ANYWHERE || at === end) {
-            this.#commit(base);
-            return at;
-          }
-          holds = false;
-          break;
-        default:
-          break;
+        default: // DONE
+          holds = end === ANYWHERE || at === end;
+          if (!holds) break;
+          this.#commit(base);
+          return at;
       }
       if (holds) continue;
       if (!this.#backtrack(base)) return NO_MATCH;
@@ -147,14 +147,13 @@ export class Backtracker {
     }
   }
 
-  #countStep(): void {
-    if (++this.steps > this.#stepsMax) throw givenUp(this.#pattern, `${this.#stepsMax} steps`);
-  }
-
   #push(tag: number, value: number): void {
-    if (this.#depth === this.#stack.length) this.#grow();
-    this.#stack[this.#depth++] = tag;
-    this.#stack[this.#depth++] = value;
+    const depth = this.#depth;
+    if (depth === this.#stack.length) this.#grow();
+    const stack = this.#stack;
+    stack[depth] = tag;
+    stack[depth + 1] = value;
+    this.#depth = depth + 2;
   }
 
   #grow(): void {

@@ -47,7 +47,7 @@ export interface Program {
   readonly slotCount: number;
   /** Matches only at the start of the text. */
   readonly isAnchored: boolean;
-  /** What a match begins with; null when it may be empty or is not known. */
+  /** What a match begins with; null when it is anchored, may be empty or is not known. */
   readonly firstSet: CharSet | null;
   /** Longest text that the body of the LOOK at this place takes; Infinity for no end. */
   readonly lookWidths: ReadonlyMap<number, number>;
@@ -89,7 +89,7 @@ class Compiler {
       sets: this.#sets,
       slotCount: this.#slots,
       isAnchored: isAnchored(root),
-      firstSet: firstSet(root),
+      firstSet: isAnchored(root) ? null : firstSet(root),
       lookWidths: this.#lookWidths,
       needsBacktracking,
     };
@@ -213,10 +213,13 @@ class Compiler {
   #loop(item: Node, isLazy: boolean): void {
     const split = this.#emit(SPLIT);
     this.#prefer(split, this.#here, isLazy);
-    const slot = this.#slots++;
-    this.#emit(SAVE, slot);
-    this.#node(item);
-    this.#emit(PROGRESS, slot);
+    if (firstSet(item) === null) {
+      // An iteration that takes nothing must end the loop.
+      const slot = this.#slots++;
+      this.#emit(SAVE, slot);
+      this.#node(item);
+      this.#emit(PROGRESS, slot);
+    } else this.#node(item);
     this.#emit(JUMP, split);
     this.#otherwise(split, this.#here, isLazy);
   }
@@ -284,8 +287,10 @@ function firstSet(node: Node): CharSet | null {
   switch (node.kind) {
     case 'set':
       return node.set;
-    case 'all':
-      return firstSet(node.items[0]!);
+    case 'all': {
+      const first = node.items.find(({ kind }) => kind !== 'look' && kind !== 'place');
+      return first === undefined ? null : firstSet(first);
+    }
     case 'one': {
       const sets = node.items.map(firstSet);
       if (sets.some((set) => set === null)) return null;

@@ -2,6 +2,7 @@ import { Automaton } from './automaton.ts';
 import { Backtracker } from './backtracker.ts';
 import { compileExpression } from './compiler.ts';
 import { parseExpression } from './parser.ts';
+import { Prefiltered } from './prefilter.ts';
 
 /** A regular expression that finds, in bounded time. For one caller at a time. */
 export interface Regex {
@@ -16,8 +17,9 @@ export interface Regex {
 
 /** Java's syntax and flags. Throws IllegalArgumentException for what Pattern refuses, and for \G, \X, \N and CANON_EQ. */
 export function compileRegex(pattern: string, flags: number): Regex {
-  const program = compileExpression(parseExpression(pattern, flags), pattern);
+  const expression = parseExpression(pattern, flags);
+  const program = compileExpression(expression, pattern);
   return program.needsBacktracking
-    ? new Backtracker(program, pattern)
+    ? new Prefiltered(new Backtracker(program, pattern), expression)
     : new Automaton(program, pattern);
 }

@@ -1,7 +1,7 @@
 /** The limits of one search with a regular expression. */
 import { DoNotRetryIOException } from '../../model/index.ts';
 
-/** Steps that the expressions of one filter may take on a cell: about 100 ms. */
+/** Steps that the expressions of one filter may take on a cell. */
 export const REGEX_STEPS_MAX = 5_000_000;
 /** Further steps for each character, so that a simple expression can search a cell of any size. */
 export const REGEX_STEPS_PER_CHARACTER = 12;
