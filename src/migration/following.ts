@@ -1,6 +1,7 @@
 /** The record that a store is a replication peer: the manifest setting `pull.follow`, in JSON. */
 import type { RegionServer } from '../engine/index.ts';
 import { put, remove } from '../manifest/index.ts';
+import type { ManifestReader } from '../manifest/index.ts';
 
 const NAME = 'pull.follow';
 
@@ -14,7 +15,7 @@ export interface Following {
 }
 
 /** Returns null if the store follows no cluster. */
-export function readFollowing({ manifest }: RegionServer): Following | null {
+export function readFollowing({ manifest }: { readonly manifest: ManifestReader }): Following | null {
   const text = manifest.get('setting', NAME)?.value;
   return text === undefined ? null : (JSON.parse(text) as Following);
 }

@@ -3,6 +3,7 @@ export type { ClusterOptions } from './cluster_link.ts';
 export { MigrationException } from './errors.ts';
 export { cancelPush, pushStatus, pushStore } from './push.ts';
 export type { PushOptions, PushReport, PushStatus } from './push.ts';
+export { readFollowing } from './following.ts';
 export type { Following } from './following.ts';
 export { pullTables, unfollow } from './pull.ts';
 export type { PullOptions, PullReport } from './pull.ts';

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { open } from '../../src/embedded/index.ts';
 import { taskOf } from '../../src/tasks/index.ts';
 import { CliHarness, words } from '../cli/support.ts';
+import { withNewStore } from '../../src/cli/commands/migration/new_store.ts';
 import { OWN_PORTS, onServer } from '../cli/target_support.ts';
 import { TIMEOUT, dump, fill, sides } from './support.ts';
 
@@ -30,6 +31,31 @@ describe('cellar push and pull', TIMEOUT, () => {
     expect((await run(pull)).stdout).toBe(`Pulled 11 cell(s) of ${s.name}\n`);
     expect(await dump(table)).toEqual(await dump(s.cluster.table(s.name), { prefix: 'r1' }));
     expect((await run('pull --unfollow')).stdout).toBe('This store follows no cluster\n');
+  });
+
+  test('a pull that fails before its first table leaves no new store', async () => {
+    await using s = await sides();
+    const cli = new CliHarness(open);
+    const { fs } = cli.env;
+    await fs.ensureFolder('empty');
+    await (await open('old', { env: cli.env })).close();
+    for (const folder of ['absent', 'empty', 'old']) {
+      const ran = await cli.run(words(`pull ${s.url} --tables ${s.name} --data ${folder}`));
+      expect(ran).toMatchObject({ status: 1, stderr: expect.stringContaining(s.name) });
+    }
+    expect(await fs.stat('absent')).toBe(null);
+    expect(await fs.list('empty')).toEqual([]);
+    expect(await fs.list('old')).toContain('manifest');
+  });
+
+  test('a pull that fails later keeps what it has copied', async () => {
+    const cli = new CliHarness(open);
+    const pull = async (): Promise<never> => {
+      await cli.run(words('create t f --data new'));
+      throw new Error('the cluster is gone');
+    };
+    await expect(withNewStore(cli.env, 'new', pull)).rejects.toThrow('is gone');
+    expect((await cli.run(words('count t --data new'))).status).toBe(0);
   });
 
   test.each([
