@@ -245,11 +245,15 @@ class Builder {
         this.#meter.addFilters(patterns.length);
         return new FuzzyRowFilter(patterns, reversed);
       }
-      case 'MultiRowRangeFilter':
+      case 'MultiRowRangeFilter': {
         if (!this.#ranges.has(spec)) {
           this.#ranges.set(spec, sortAndMerge(listOf(spec.ranges, 'ranges').map(rangeOf)));
         }
-        return new MultiRowRangeFilter(this.#ranges.get(spec)!, reversed);
+        const ranges = this.#ranges.get(spec)!;
+        this.#meter.addBuilt(spec.ranges.length);
+        this.#meter.addFilters(Math.floor(Math.log2(ranges.length)));
+        return new MultiRowRangeFilter(ranges, reversed);
+      }
       case 'SkipFilter':
         return new SkipFilter(this.#within(spec.filter, depth));
       case 'WhileMatchFilter':
@@ -278,6 +282,7 @@ class Builder {
 
   #list(spec: FilterListSpec, depth: number): CellFilter {
     const filters = listOf(spec.filters, 'filters').map((filter) => this.build(filter, depth + 1));
+    this.#meter.addBuilt(filters.length);
     this.#meter.addFilters(filters.length);
     const { reversed } = this.#context;
     switch (spec.operator) {

@@ -4,6 +4,8 @@
 const STEPS_PER_CELL = 32;
 /** Steps that one filter of a list, or one pattern of a filter, costs on each cell. */
 const STEPS_PER_FILTER = 8;
+/** Steps that it costs to copy, check and build one filter or row range of a request. */
+const STEPS_PER_BUILT = 320;
 
 export class Meter {
   #steps = 0;
@@ -17,6 +19,11 @@ export class Meter {
 
   add(steps: number): void {
     this.#steps += steps;
+  }
+
+  /** Charges the first row for building so many filters or ranges, which precedes it in its turn. */
+  addBuilt(count: number): void {
+    this.#steps += count * STEPS_PER_BUILT;
   }
 
   /** Charges every cell for so many more filters or patterns. */

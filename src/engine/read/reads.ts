@@ -172,7 +172,7 @@ export class Reads {
     }
     const cached = this.#readers.of(region, spec, high, low, table.settings.maxRowSizeBytes);
     const { reader } = cached;
-    const state = this.#readFirst(cached, row, spec, moment, this.#mayBlock);
+    const state = this.#readFirst(cached, row, spec, moment, true);
     if (state === WAIT) reader.abandon();
     this.#readers.done(cached);
     if (state === WAIT) throw notInMemory(table.name);
@@ -238,13 +238,13 @@ export class Reads {
     row: Uint8Array,
     spec: ReadSpec,
     at: ReadMoment,
-    mayBlock: boolean,
+    isSync: boolean,
   ): SourceState {
     const { reader } = cached;
     try {
       for (;;) {
-        const state = reader.read(row, spec, at.high, at.low, at.nowMs);
-        if (state !== WAIT || !mayBlock || !reader.loadSync()) return state;
+        const state = reader.read(row, spec, at.high, at.low, at.nowMs, !isSync);
+        if (state !== WAIT || !isSync || !this.#mayBlock || !reader.loadSync()) return state;
       }
     } catch (error) {
       reader.abandon();
@@ -262,8 +262,10 @@ export class Reads {
     const { reader } = cached;
     try {
       // Without a wait the reader is free again before the next get comes.
-      do if (!reader.loadNow()) await reader.load();
-      while (reader.read(row, spec, high, low, nowMs) === WAIT);
+      do {
+        if (reader.isPaused) await this.#sleep(0);
+        else if (!reader.loadNow()) await reader.load();
+      } while (reader.read(row, spec, high, low, nowMs, true) === WAIT);
       return reader.takeResult();
     } finally {
       reader.abandon();

@@ -9,11 +9,11 @@ import { KeptBytes, SeekTarget } from './keys.ts';
 import { PointStore } from './point_store.ts';
 import type { PointStoreParts } from './point_store.ts';
 import { selectFamily } from './selection.ts';
-import { ROW_WAIT } from './store_scanner.ts';
+import { ROW_PAUSE, ROW_WAIT } from './store_scanner.ts';
 
 /** Small, since a result that is kept keeps its chunk. */
 const CHUNK_SIZE = 8 * 1024;
-const NO_LIMITS = { resultsMax: Infinity, bytesMax: Infinity };
+const LIMITS = { resultsMax: Infinity, bytesMax: Infinity, examinedMax: 20_000 };
 
 /** How far the read of the current store has come. */
 const FRESH = 0;
@@ -24,6 +24,8 @@ type Stage = typeof FRESH | typeof SEEKING | typeof IN_ROW;
 export class PointReader {
   /** After READY: the row's visible cells; null after END. Owned by whoever takes it. */
   result: Result | null = null;
+  /** The last WAIT needs no `load`: the row is long, and the caller may yield before it goes on. */
+  isPaused = false;
   readonly #stores: readonly PointStore[];
   readonly #batch: CellBatch = new CellBatch(CHUNK_SIZE);
   readonly #row: KeptBytes = new KeptBytes();
@@ -40,13 +42,14 @@ export class PointReader {
    */
   constructor(stores: readonly PointStoreParts[]) {
     this.#stores = stores.map((parts) => new PointStore(parts, this.#row, this.#target));
-    this.#batch.begin(NO_LIMITS, Infinity);
+    this.#batch.begin(LIMITS, Infinity);
   }
 
   /**
    * Reads a row: READY with a result, END if nothing of it is visible, WAIT when bytes must be loaded: then `load` and
    * call again with the same arguments, or `abandon`. Cells with a write number above (readHigh, readLow) are not seen;
-   * `nowMs` judges TTL. A spec that was read last time is not looked at again.
+   * `nowMs` judges TTL. A spec that was read last time is not looked at again. With `mayPause`, a long row
+   * also returns WAIT now and then: see `isPaused`.
    */
   read(
     row: Uint8Array,
@@ -54,6 +57,7 @@ export class PointReader {
     readHigh: number,
     readLow: number,
     nowMs: number,
+    mayPause: boolean = false,
   ): SourceState {
     if (!this.#isReading) {
       if (spec !== this.#spec) this.#select(spec);
@@ -84,7 +88,14 @@ export class PointReader {
           }
         }
       }
-      if (this.#stage === IN_ROW && scanner.readRow(this.#batch) === ROW_WAIT) return WAIT;
+      while (this.#stage === IN_ROW) {
+        const state = scanner.readRow(this.#batch);
+        this.isPaused = mayPause && state === ROW_PAUSE;
+        if (state === ROW_WAIT) return WAIT;
+        if (state !== ROW_PAUSE) break;
+        this.#batch.examined = 0;
+        if (mayPause) return WAIT;
+      }
       store.finish();
       this.#stage = FRESH;
     }
@@ -127,7 +138,7 @@ export class PointReader {
 
   /** Gives up a read that met WAIT. */
   abandon(): void {
-    this.#isReading = false;
+    this.#isReading = this.isPaused = false;
     for (const store of this.#stores) store.abandon();
   }
 
@@ -167,6 +178,7 @@ export class PointReader {
     this.#target.toRow(this.#row.buf, 0, row.length);
     this.#stores[0]?.hashRow();
     this.#batch.dropRow();
+    this.#batch.examined = 0;
   }
 
   #finish(): SourceState {
