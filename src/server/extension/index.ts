@@ -11,7 +11,6 @@ import type { Bytes, ReadOptions, ScanOptions, TransactionName } from '../../mod
 import {
   EXTENSION_METHOD,
   EXTENSION_SERVICE,
-  decodeValues,
   encodeValues,
 } from '../../wire/extension/index.ts';
 import { AccessDeniedException } from '../errors.ts';
@@ -20,6 +19,7 @@ import type { ApiAuth } from '../http/api/auth.ts';
 import { isLoopback } from '../place.ts';
 import type { RpcAnswer, RpcCall, RpcPeer, RpcService, ServerParts } from '../rpc/service.ts';
 import { callTable } from './long_calls.ts';
+import { RequestDecoder, encodeResult } from './messages.ts';
 import { TABLE, callMethod, methodNames } from './methods.ts';
 import { ClientSession } from './session.ts';
 
@@ -53,6 +53,7 @@ export function extensionService(parts: ServerParts, auth: ApiAuth | undefined):
   const authenticator = new Authenticator(auth);
   const sessions = new WeakMap<RpcPeer, ClientSession>();
   const resources = { count: 0 };
+  const decoder = new RequestDecoder(parts.env.timers);
   const sessionOf = ({ peer, signal }: RpcCall): ClientSession => {
     if (!sessions.has(peer)) sessions.set(peer, new ClientSession(parts, signal, resources));
     return sessions.get(peer)!;
@@ -81,11 +82,13 @@ export function extensionService(parts: ServerParts, auth: ApiAuth | undefined):
   const invoke = async (call: RpcCall): Promise<RpcAnswer> => {
     let logged: Partial<RpcAnswer> = {};
     try {
-      const invocation = readInvocation(call);
+      const values = decoder.decode(call);
+      const invocation = readInvocation(values instanceof Promise ? await values : values);
       logged = describeInvocation(invocation);
       if (!authenticator.isOpen) await authorize(authenticator, invocation);
       else if (invocation.method === 'taskOpen') requireLocal(call.peer);
-      return { message: encodeValues([true, await dispatch(call, invocation)]), ...logged };
+      const message = encodeResult(await dispatch(call, invocation), parts.env.timers);
+      return { message: message instanceof Promise ? await message : message, ...logged };
     } catch (error) {
       if (!(error instanceof StoreException))
         logger.error({ err: error }, 'a call of connect() failed');
@@ -95,9 +98,7 @@ export function extensionService(parts: ServerParts, auth: ApiAuth | undefined):
   return { name: EXTENSION_SERVICE, methods: new Map([[EXTENSION_METHOD, invoke]]) };
 }
 
-function readInvocation(call: RpcCall): Invocation {
-  // The arguments may outlive the call, and the socket reuses its buffer.
-  const values = decodeValues(Buffer.from(call.param), ({ message }) => new Error(message));
+function readInvocation(values: readonly unknown[]): Invocation {
   const [authorization, target, method, args] = values;
   requireArray(target, 'The target of a call');
   requireArray(args, 'The arguments of a call');

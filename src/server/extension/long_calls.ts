@@ -11,13 +11,13 @@ import type {
   Result,
   Table,
 } from '../../model/index.ts';
-import { ACTIONS_PER_TURN } from '../rpc/client_service/multi.ts';
+import { ACTIONS_PER_TURN, nextTurn } from '../rpc/turns.ts';
 import { TABLE, callMethod } from './methods.ts';
 
 /** Bytes of the rows that one `getMany` returns. */
 export const GET_MANY_BYTES_MAX: number = 1024 * 1024 * 1024;
 /** Gets under way at a time: their size is known only when they are done. */
-const GETS_PER_PART = 256;
+export const GETS_PER_PART = 256;
 
 /** Returns the result of the table's method. Throws as that does, and as `callMethod` does. */
 export function callTable(
@@ -72,5 +72,3 @@ async function getMany(
   }
   return results;
 }
-
-const nextTurn = (timers: Timers): Promise<void> => new Promise((resolve) => timers.soon(resolve));

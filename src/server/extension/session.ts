@@ -15,7 +15,7 @@ import type {
 } from '../../model/index.ts';
 import type { QueuedWrite, TaskStep, TransactStep } from '../../wire/extension/index.ts';
 import type { ServerParts } from '../rpc/service.ts';
-import { TABLE, callMethod } from './methods.ts';
+import { callTable } from './long_calls.ts';
 import { PolledTask } from './task.ts';
 import { DrivenTransaction } from './transact.ts';
 
@@ -253,6 +253,6 @@ export class ClientSession {
       else part.onHidden = (put) => void hidden.push([listener, put]);
     };
     listen(args);
-    return [await callMethod(this.table(table), TABLE, method, args), hidden];
+    return [await callTable(this.table(table), method, args, this.#parts.env.timers), hidden];
   }
 }

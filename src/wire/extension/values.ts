@@ -47,6 +47,23 @@ export function encodeValues(values: readonly unknown[]): Uint8Array {
   return writer.take();
 }
 
+/** Returns `encodeValues([...values, list])`. Yields after every `count` items of the list. */
+export function* encodeListInSteps(
+  values: readonly unknown[],
+  list: readonly unknown[],
+  count: number,
+): Generator<void, Uint8Array> {
+  const writer = new ProtoWriter();
+  for (const value of values) write(writer, value, 0);
+  const mark = writer.begin(ARRAY);
+  for (let at = 0; at < list.length; at += count) {
+    if (at > 0) yield;
+    for (const item of list.slice(at, at + count)) write(writer, item, 1);
+  }
+  writer.end(mark);
+  return writer.take();
+}
+
 function write(writer: ProtoWriter, value: unknown, depth: number): void {
   switch (typeof value) {
     case 'string':
@@ -104,36 +121,67 @@ function writeList(writer: ProtoWriter, kind: number, list: unknown[], depth: nu
  * MalformedMessageException.
  */
 export function decodeValues(message: Uint8Array, revive: (error: ErrorValue) => Error): unknown[] {
-  return new ValueReader(message, revive).list(message.length, 0);
+  return new ValueReader(message, revive).read(Infinity)!;
 }
 
-class ValueReader {
+/** A container whose values are being read. */
+interface OpenContainer {
+  readonly kind: number;
+  readonly values: unknown[];
+  readonly end: number;
+  readonly outer: OpenContainer | null;
+  readonly depth: number;
+}
+
+/** `decodeValues` in steps. */
+export class ValueReader {
   readonly #reader: ProtoReader;
   readonly #buf: Buffer;
   readonly #revive: (error: ErrorValue) => Error;
   #count = 0;
+  #open: OpenContainer;
 
   constructor(message: Uint8Array, revive: (error: ErrorValue) => Error) {
     this.#buf = Buffer.from(message.buffer, message.byteOffset, message.length);
     this.#reader = new ProtoReader(this.#buf);
     this.#revive = revive;
+    this.#open = { kind: ARRAY, values: [], end: message.length, outer: null, depth: 0 };
   }
 
-  list(end: number, depth: number): unknown[] {
-    if (depth > DEPTH_MAX + 2) throw malformed('they are nested too deeply');
+  /**
+   * Reads up to `count` more values, at any depth. Returns the message's values once all are read,
+   * and null before. Throws MalformedMessageException.
+   */
+  read(count: number): unknown[] | null {
     const reader = this.#reader;
-    const outer = reader.end;
-    const values: unknown[] = [];
-    reader.end = end;
-    while (reader.next()) {
+    for (const until = this.#count + count; this.#count < until;) {
+      const open = this.#open;
+      reader.end = open.end;
+      if (!reader.next()) {
+        if (open.outer === null) return open.values;
+        this.#open = open.outer;
+        open.outer.values.push(this.#container(open));
+        continue;
+      }
       if (++this.#count > VALUES_MAX) throw malformed(`there are more than ${VALUES_MAX}`);
-      values.push(this.#value(depth));
+      const kind = reader.field;
+      if (kind === OBJECT || kind === ARRAY || kind === MAP || kind === ERROR) {
+        if (open.depth > DEPTH_MAX + 1) throw malformed('they are nested too deeply');
+        this.#open = { kind, values: [], end: reader.enter(), outer: open, depth: open.depth + 1 };
+      } else open.values.push(this.#scalar());
     }
-    reader.end = outer;
-    return values;
+    return null;
   }
 
-  #value(depth: number): unknown {
+  #container({ kind, values }: OpenContainer): unknown {
+    if (kind === OBJECT) return toObject(values);
+    if (kind === ARRAY) return values;
+    if (kind === MAP) return toMap(values);
+    const [className, message, fields] = values;
+    return this.#revive({ className, message, fields } as ErrorValue);
+  }
+
+  #scalar(): unknown {
     const reader = this.#reader;
     switch (reader.field) {
       case CONSTANT:
@@ -150,21 +198,11 @@ class ValueReader {
         return this.#text('utf16le');
       case BYTES:
         return reader.bytes();
-      case ARRAY:
-        return this.list(reader.enter(), depth + 1);
-      case OBJECT:
-        return Object.fromEntries(pairs(this.list(reader.enter(), depth + 1)));
-      case MAP:
-        return new Map(pairs(this.list(reader.enter(), depth + 1)));
       case DATE:
         return new Date(reader.double());
       case RESULT:
       case PARTIAL_RESULT:
         return this.#result(reader.field === PARTIAL_RESULT);
-      case ERROR: {
-        const [className, message, fields] = this.list(reader.enter(), depth + 1);
-        return this.#revive({ className, message, fields } as ErrorValue);
-      }
       default:
         throw malformed(`kind ${reader.field} is unknown`);
     }
@@ -193,14 +231,28 @@ class ValueReader {
   }
 }
 
-function pairs(values: readonly unknown[]): [string, unknown][] {
-  const entries: [string, unknown][] = [];
+function toObject(values: readonly unknown[]): Record<string, unknown> {
+  let object: Record<string, unknown> = {};
   for (let i = 0; i < values.length; i += 2) {
-    const name = values[i];
-    if (typeof name !== 'string') throw malformed('a name is not a string');
-    entries.push([name, values[i + 1]]);
+    const name = nameAt(values, i);
+    // An assignment to `__proto__` would set the prototype; a computed key makes a member.
+    if (name === '__proto__' && !Object.hasOwn(object, name)) {
+      object = { ...object, [name]: values[i + 1] };
+    } else object[name] = values[i + 1];
   }
-  return entries;
+  return object;
+}
+
+function toMap(values: readonly unknown[]): Map<string, unknown> {
+  const map = new Map<string, unknown>();
+  for (let i = 0; i < values.length; i += 2) map.set(nameAt(values, i), values[i + 1]);
+  return map;
+}
+
+function nameAt(values: readonly unknown[], index: number): string {
+  const name = values[index];
+  if (typeof name !== 'string') throw malformed('a name is not a string');
+  return name;
 }
 
 function parseBigint(text: string): bigint {

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { simEnv } from '../../../src/io/index.ts';
 import { TrafficBudget } from '../../../src/server/rpc/budget.ts';
 import type { BudgetUser } from '../../../src/server/rpc/budget.ts';
-import { ACTIONS_PER_TURN } from '../../../src/server/rpc/client_service/multi.ts';
+import { ACTIONS_PER_TURN } from '../../../src/server/rpc/turns.ts';
 import { RPC_LIMITS } from '../../../src/server/rpc/limits.ts';
 import { batchOf, tally } from './batches.ts';
 import { FrameClient, requestFrame } from './frame_client.ts';

@@ -30,6 +30,7 @@ import {
 } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall, SystemRegion } from '../service.ts';
+import { ACTIONS_PER_TURN, nextTurn } from '../turns.ts';
 import { ActionList } from './action_list.ts';
 import { BatchRoom, checkActionCount } from './batch_room.ts';
 import type { Endpoints } from './endpoints.ts';
@@ -41,8 +42,10 @@ import type { Mutates, NonceGroup } from './mutate.ts';
 import { checkRowInRegion, isServed, isStoreRegion, notServing } from './regions.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
 
-/** Actions that run before the batch yields to other requests: about 10 ms. */
-export const ACTIONS_PER_TURN = 4096;
+/** A get counts as so many actions of a turn: it may have to search several files. */
+const ACTIONS_PER_READ = 4;
+/** Parsing a batch of more actions than this takes a turn of its own. */
+const PARSED_PER_TURN = 4 * ACTIONS_PER_TURN;
 
 /** A batch while it runs. */
 interface Batch {
@@ -63,7 +66,7 @@ interface Batch {
 /** A part of a batch. One that reads begins only after the writes before it are visible, and vice versa. */
 interface Phase {
   readonly isRead: boolean;
-  /** The number of actions that it goes through. */
+  /** Its cost, in actions. */
   readonly size: number;
   readonly run: () => void;
 }
@@ -155,15 +158,17 @@ export class Multi {
       outcomes: [],
     };
     const phases = regionActions.flatMap((action) => this.#phasesOf(batch, action, condition));
-    return this.#run(batch, phases).then(() =>
-      condition === null ? multiAnswer(call, batch.outcomes) : conditionalAnswer(batch.outcomes),
-    );
+    return this.#run(batch, phases, condition !== null);
   }
 
-  /** A batch of only reads or only writes begins `ACTIONS_PER_TURN` of them in this turn. */
-  async #run(batch: Batch, phases: readonly Phase[]): Promise<void> {
+  /** Runs the phases, `ACTIONS_PER_TURN` actions in a turn, and returns the response. */
+  async #run(batch: Batch, phases: readonly Phase[], isConditional: boolean): Promise<RpcAnswer> {
     let wasRead = phases[0]?.isRead;
     let begun = 0;
+    if (phases.reduce((sum, { size }) => sum + size, 0) > PARSED_PER_TURN) {
+      // Not `nextTurn`, which follows a socket's callback before any other socket is polled.
+      await this.#engine.env.timers.sleep(0);
+    }
     for (const { isRead, size, run } of phases) {
       if (begun > 0 && begun + size > ACTIONS_PER_TURN) {
         await this.#yield(batch);
@@ -176,12 +181,18 @@ export class Multi {
       run();
     }
     await this.#settle(batch);
+    if (isConditional) return conditionalAnswer(batch.outcomes);
+    const steps = multiAnswer(batch.call, batch.outcomes);
+    for (; ; await nextTurn(this.#engine.env.timers)) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+    }
   }
 
   /** Waiting actions cost far more than their bytes, so no more are begun while some wait. */
   async #yield(batch: Batch): Promise<void> {
     await Promise.all(batch.pending.splice(0));
-    await new Promise<void>((resolve) => this.#engine.env.timers.soon(resolve));
+    await nextTurn(this.#engine.env.timers);
   }
 
   /** Waits for everything begun so far. */
@@ -252,14 +263,16 @@ export class Multi {
       const to = (end = isMixed ? actions.afterNextDelta(from) : actions.count);
       for (const isRead of isMixed ? kindsAmong(actions, from, to) : [actions.hasReads]) {
         const wanted = isMixed ? (at: number) => actions.isRead(at) === isRead : null;
-        for (let at = from; at === from || at < to; at += ACTIONS_PER_TURN) {
-          const range = { actions, from: at, to: Math.min(to, at + ACTIONS_PER_TURN), wanted };
+        const cost = isRead ? ACTIONS_PER_READ : 1;
+        const count = ACTIONS_PER_TURN / cost;
+        for (let at = from; at === from || at < to; at += count) {
+          const range = { actions, from: at, to: Math.min(to, at + count), wanted };
           const isFirst = phases.length === 0;
           const run = (): void => {
             if (isFirst) batch.outcomes.push(outcome);
             this.#runActions(batch, found, range, outcome);
           };
-          phases.push({ isRead, size: range.to - at, run });
+          phases.push({ isRead, size: (range.to - at) * cost, run });
         }
       }
     } while (end < actions.count);

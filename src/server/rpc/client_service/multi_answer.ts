@@ -3,6 +3,7 @@ import type { Result } from '../../../model/index.ts';
 import { ProtoWriter, ResultWriter } from '../../../wire/index.ts';
 import { exceptionOf } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
+import { ACTIONS_PER_TURN } from '../turns.ts';
 import { writeGetResult } from './get.ts';
 
 /** What became of one action. */
@@ -43,16 +44,26 @@ export function failWrites({ actions }: RegionOutcome, error: unknown): void {
   }
 }
 
-/** The MultiResponse. */
-export function multiAnswer(call: RpcCall, outcomes: readonly RegionOutcome[]): RpcAnswer {
+/** Returns the MultiResponse. Yields whenever it has encoded a turn's worth of actions. */
+export function* multiAnswer(call: RpcCall, outcomes: readonly RegionOutcome[]): Generator<void, RpcAnswer> {
   const writer = new ProtoWriter(1024);
   const results = new ResultWriter(writer, call.peer);
   let processed: boolean | null = null;
+  let left = ACTIONS_PER_TURN;
   for (const outcome of outcomes) {
     const mark = writer.begin(1);
     if (outcome.error !== null) writeException(writer, 2, outcome.error);
     else {
-      for (const action of outcome.actions) writeOutcome(results, action, outcome.processed);
+      const { actions } = outcome;
+      for (let at = 0; at < actions.length;) {
+        if (left === 0) {
+          yield;
+          left = ACTIONS_PER_TURN;
+        }
+        const to = Math.min(actions.length, at + left);
+        left -= to - at;
+        for (; at < to; at++) writeOutcome(results, actions[at]!, outcome.processed);
+      }
       if (outcome.processed !== null) {
         writer.bool(3, outcome.processed);
         processed = outcome.processed;
