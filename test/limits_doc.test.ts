@@ -42,8 +42,7 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'All small and snapshot transactions in memory': 'txn/incoming_load.ts#RESIDENT_BYTES_MIN',
   'Rows that a `MIN_DELTA` change feed holds': 'feed/min_delta.ts#HELD_BYTES_MAX',
   'Actions of one batch': 'server/rpc/client_service/batch_room.ts#ACTIONS_MAX',
-  'Actions of a batch in one turn of the event loop':
-    'server/rpc/turns.ts#ACTIONS_PER_TURN',
+  'Actions of a batch in one turn of the event loop': 'server/rpc/turns.ts#ACTIONS_PER_TURN',
   'Large and pipelined requests in one turn of the event loop': 'server/rpc/budget.ts#TURN_MS',
   'Rows of one `getMany`': 'server/extension/long_calls.ts#GET_MANY_BYTES_MAX',
   'RPC scanners that keep a page buffer and cursors between calls':

@@ -62,11 +62,11 @@ export interface ServeOptions extends GatewayFlags, ListenerTlsFlags {
   readonly demo: boolean;
   /** One port for RPC, ZooKeeper and HTTP. Their own ports are then ignored, except `off`. */
   readonly port?: number;
-  readonly httpPort: DoorPort;
+  readonly httpPort: PortOrOff;
   /** Absent: off. */
-  readonly rpcPort?: DoorPort;
+  readonly rpcPort?: PortOrOff;
   /** Absent: off. */
-  readonly zookeeperPort?: DoorPort;
+  readonly zookeeperPort?: PortOrOff;
   readonly advertise?: HostPort;
   readonly host: string;
   readonly json: boolean;
@@ -82,7 +82,7 @@ export interface ServeOptions extends GatewayFlags, ListenerTlsFlags {
 }
 
 /** 0 takes any free one. */
-export type DoorPort = number | 'off';
+export type PortOrOff = number | 'off';
 
 /** Returns the `serve` command. `done` gets the exit status when the server has stopped. */
 export function serveCommand(host: ServeHost, done: (status: number) => void): Command {
@@ -95,14 +95,14 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
       'one port for RPC, ZooKeeper, HTTP and Thrift 1; 0 takes any free port',
       parsePort,
     )
-    .option('--rpc-port <N>', 'HBase RPC; 0 takes any free port; or off', parseDoorPort, RPC_PORT)
+    .option('--rpc-port <N>', 'HBase RPC; 0 takes any free port; or off', parsePortOrOff, RPC_PORT)
     .option(
       '--zookeeper-port <N>',
       'ZooKeeper, for HBase clients; 0 or off',
-      parseDoorPort,
+      parsePortOrOff,
       ZOOKEEPER_PORT,
     )
-    .option('--http-port <N>', 'HTTP API, console and metrics; 0 or off', parseDoorPort, HTTP_PORT)
+    .option('--http-port <N>', 'HTTP API, console and metrics; 0 or off', parsePortOrOff, HTTP_PORT)
     .option('--advertise <HOST:PORT>', 'the address that clients are sent to', parseAdvertised)
     .option('--host <HOST>', 'address to listen on', HTTP_HOST)
     .option('--config <FILE>', 'settings, users and tokens (or CELLAR_CONFIG)')
@@ -130,7 +130,7 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
       );
     });
   addListenerTlsOptions(serve, '');
-  addGatewayFlags(serve, parseDoorPort);
+  addGatewayFlags(serve, parsePortOrOff);
   addOptionFlags(serve);
   return serve;
 }
@@ -170,7 +170,7 @@ export function parsePort(text: string): number {
   return port;
 }
 
-export function parseDoorPort(text: string): DoorPort {
+export function parsePortOrOff(text: string): PortOrOff {
   return text === 'off' ? text : parsePort(text);
 }
 
@@ -229,7 +229,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     ...(options.config === undefined ? {} : { file: options.config }),
     ...(options.set === undefined ? {} : { flags: options.set }),
   });
-  const doors = doorsOf(options, config.gateways);
+  const listeners = buildListeners(options, config.gateways);
   const tls = await listenerTlsOf(options, host, '');
   const { allowPath: allowedPaths, rpcTunnel, slowRequestMs } = options;
   const connection = await host.open(options.dir, {
@@ -249,7 +249,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       connection,
       env: host.env,
       host: options.host,
-      ...withHttp(doors, {
+      ...withHttp(listeners, {
         api: { ...config.api, allowReset: options.allowReset === true },
         ...(rpcTunnel === undefined ? {} : { rpcTunnel }),
       }),
@@ -292,13 +292,16 @@ async function measureIfRoom(env: Env, dir: string): Promise<SyncMeasure | null>
   }
 }
 
-type Doors = Pick<ServerOptions, 'port' | 'rpc' | 'zookeeper' | 'http' | 'thrift'>;
+type Listeners = Pick<ServerOptions, 'port' | 'rpc' | 'zookeeper' | 'http' | 'thrift'>;
 
 /** Adds the HTTP settings if HTTP listens: naming `http` at all would open its port. */
-function withHttp(doors: Doors, http: Exclude<Doors['http'], false | undefined>): Doors {
-  if (doors.http === false) return doors;
-  if (doors.http === undefined && doors.port === undefined) return doors;
-  return { ...doors, http: { ...doors.http, ...http } };
+function withHttp(
+  listeners: Listeners,
+  http: Exclude<Listeners['http'], false | undefined>,
+): Listeners {
+  if (listeners.http === false) return listeners;
+  if (listeners.http === undefined && listeners.port === undefined) return listeners;
+  return { ...listeners, http: { ...listeners.http, ...http } };
 }
 
 /** Returns the banner's example commands, if other commands can follow the folder to the server. */
@@ -310,7 +313,7 @@ function suggestCommands(options: ServeOptions, program: string): string[] {
   return demoCommands(program, `--data ${shellWord(dir)}`, isReached);
 }
 
-function doorsOf(options: ServeOptions, config: GatewayConfig): Doors {
+function buildListeners(options: ServeOptions, config: GatewayConfig): Listeners {
   const { port, rpcPort = 'off', zookeeperPort = 'off', httpPort } = options;
   const gateways = gatewaysOf(options, config);
   if (port !== undefined) {

@@ -15,7 +15,11 @@ export interface Following {
 }
 
 /** Returns null if the store follows no cluster. */
-export function readFollowing({ manifest }: { readonly manifest: ManifestReader }): Following | null {
+export function readFollowing({
+  manifest,
+}: {
+  readonly manifest: ManifestReader;
+}): Following | null {
   const text = manifest.get('setting', NAME)?.value;
   return text === undefined ? null : (JSON.parse(text) as Following);
 }

@@ -39,5 +39,7 @@ function copyValue(value: unknown, copies: Map<object, unknown>, depth: number):
 
 function emptyLike(value: object): object | null {
   if (Array.isArray(value)) return new Array<unknown>(value.length);
-  return isPlainObject(value) && !('filterCell' in value) ? (Object.create(NO_MEMBERS) as object) : null;
+  return isPlainObject(value) && !('filterCell' in value)
+    ? (Object.create(NO_MEMBERS) as object)
+    : null;
 }

@@ -11,7 +11,7 @@ import { addGatewayFlags, describeGateways, gatewayPort, gatewaysOf } from '../g
 import type { GatewayConfig, GatewayFlags } from '../gateway_options.ts';
 import { addListenerTlsOptions, exposureWarnings, listenerTlsOf } from '../listener_tls.ts';
 import type { ListenerTlsFlags } from '../listener_tls.ts';
-import { LOG_LEVELS, parseDoorPort } from '../serve.ts';
+import { LOG_LEVELS, parsePortOrOff } from '../serve.ts';
 import { createLogger } from '../store.ts';
 import { section } from './banner.ts';
 import { onHangup } from './hangup.ts';
@@ -37,7 +37,7 @@ export function addGatewayCommand(program: Command, context: CliContext): void {
     .command('gateway')
     .description('serve Thrift and REST in front of Apache HBase or a Cellar server')
     .argument('<URL>', 'hbase+rpc://… or hbase+zk://…');
-  addGatewayFlags(command, parseDoorPort);
+  addGatewayFlags(command, parsePortOrOff);
   command
     .option('--host <HOST>', 'address to listen at', HTTP_HOST)
     .option('--config <FILE>', 'settings, and the users of REST (or CELLAR_CONFIG)')

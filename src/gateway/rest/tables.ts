@@ -1,5 +1,5 @@
 /** Lists, describes, creates, alters and drops tables. HBase: RootResource, SchemaResource. */
-import { changeOf, familyChangeOf, told } from '../../model/descriptors/changes.ts';
+import { changeOf, familyChangeOf, withSentDefaults } from '../../model/descriptors/changes.ts';
 import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES, findAttribute } from '../../model/index.ts';
 import { parseFamily, parseTable } from '../../model/index.ts';
 import type { Attribute, FamilySchema, FamilySpec, TableSchema } from '../../model/index.ts';
@@ -37,7 +37,7 @@ export async function tableExists(deps: RestDependencies, call: Call): Promise<R
 
 /** `GET /table/schema`. */
 export async function getSchema(deps: RestDependencies, call: Call): Promise<RestResponse> {
-  const table = told(await deps.connection.admin.describeTable(call.name));
+  const table = withSentDefaults(await deps.connection.admin.describeTable(call.name));
   const attributes: Texts = { IS_META: 'false', ...table.attributes };
   const readOnly = attributes['READONLY'];
   const ColumnSchema = table.families.map(({ name, attributes: texts }) => ({

@@ -1,5 +1,5 @@
 /** The administration of Thrift 1 (HBase: thrift.ThriftHBaseServiceHandler). */
-import { told } from '../../model/descriptors/changes.ts';
+import { withSentDefaults } from '../../model/descriptors/changes.ts';
 import {
   IllegalArgumentException,
   TTL_FOREVER,
@@ -98,7 +98,7 @@ export const V1_ADMIN: Methods = {
     return entries;
   }),
   getColumnDescriptors: query({ table }, map(TEXT, FAMILY), async (args, { connection }) => {
-    const { families } = told(await connection.admin.describeTable(args.table));
+    const { families } = withSentDefaults(await connection.admin.describeTable(args.table));
     return families.map((family) => [`${family.name}:`, family] as const);
   }),
   getTableRegions: query({ table }, list(REGION), (args, context) =>

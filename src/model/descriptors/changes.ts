@@ -3,7 +3,7 @@ import { FAMILY_ATTRIBUTES } from './attributes.ts';
 import type { FamilySchema, FamilySpec, TableSchema, TableSpec } from './schema.ts';
 
 /** Returns the descriptor with the family defaults that HBase's servers always send. */
-export function told(schema: TableSchema): TableSchema {
+export function withSentDefaults(schema: TableSchema): TableSchema {
   const always = FAMILY_ATTRIBUTES.filter((attribute) => attribute.always === true);
   const defaults = Object.fromEntries(always.map((known) => [known.name, known.default ?? '']));
   return {

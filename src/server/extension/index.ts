@@ -8,11 +8,7 @@ import type { StoreConnection } from '../../embedded/index.ts';
 import { StoreException } from '../../io/index.ts';
 import { IllegalArgumentException, requireArray, requireText, shown } from '../../model/index.ts';
 import type { Bytes, ReadOptions, ScanOptions, TransactionName } from '../../model/index.ts';
-import {
-  EXTENSION_METHOD,
-  EXTENSION_SERVICE,
-  encodeValues,
-} from '../../wire/extension/index.ts';
+import { EXTENSION_METHOD, EXTENSION_SERVICE, encodeValues } from '../../wire/extension/index.ts';
 import { AccessDeniedException } from '../errors.ts';
 import { Authenticator } from '../http/api/auth.ts';
 import type { ApiAuth } from '../http/api/auth.ts';

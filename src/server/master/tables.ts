@@ -13,7 +13,12 @@ import {
   parseTableName,
   withModifiedFamily,
 } from '../../model/index.ts';
-import { changeOf, familyChangeOf, familySpecOf, told } from '../../model/descriptors/changes.ts';
+import {
+  changeOf,
+  familyChangeOf,
+  familySpecOf,
+  withSentDefaults,
+} from '../../model/descriptors/changes.ts';
 import type { Decoded, Encodable } from '../../wire/admin/schema.ts';
 import {
   decodeFamily,
@@ -239,7 +244,7 @@ function namesMessage(schemas: readonly TableSchema[]): Encodable<'Names'> {
 }
 
 function descriptorsMessage(schemas: readonly TableSchema[]): Encodable<'Descriptors'> {
-  return { schemas: schemas.map((schema) => encodeTable(told(schema))) };
+  return { schemas: schemas.map((schema) => encodeTable(withSentDefaults(schema))) };
 }
 
 /** All descriptors, those of system tables too, by namespace and name. */

@@ -45,7 +45,10 @@ export function failWrites({ actions }: RegionOutcome, error: unknown): void {
 }
 
 /** Returns the MultiResponse. Yields whenever it has encoded a turn's worth of actions. */
-export function* multiAnswer(call: RpcCall, outcomes: readonly RegionOutcome[]): Generator<void, RpcAnswer> {
+export function* multiAnswer(
+  call: RpcCall,
+  outcomes: readonly RegionOutcome[],
+): Generator<void, RpcAnswer> {
   const writer = new ProtoWriter(1024);
   const results = new ResultWriter(writer, call.peer);
   let processed: boolean | null = null;
