@@ -7,7 +7,7 @@ import { parseJson, readJson, writeJson } from './formats/json.ts';
 import { CELL_SET } from './formats/messages.ts';
 import type { Members, Message } from './formats/messages.ts';
 import { readProtobuf, writeProtobuf } from './formats/protobuf.ts';
-import { jsonPieces, xmlPieces } from './formats/row_pieces.ts';
+import { WRAPPER_VALUES, jsonPieces, xmlPieces } from './formats/row_pieces.ts';
 import { bufferOf } from './formats/scalars.ts';
 import { XML_DECLARATION, parseXml, writeXml } from './formats/xml.ts';
 
@@ -126,6 +126,7 @@ export class Call {
     for (const text of (type === XML ? xmlPieces : jsonPieces)(bytes)) {
       if (pieces.length > 0) await this.#nextTurn();
       pieces.push((await read(text))['Row']);
+      seen.count -= WRAPPER_VALUES;
     }
     return { Row: pieces.flat() };
   }

@@ -19,20 +19,22 @@ const AHEAD_RESULTS_MIN = 256;
 const AHEAD_BYTES_MAX = 1024 * 1024;
 /** Of all scans of a gateway. */
 const AHEAD_PAGES_MAX = 16;
+/** Space before an encoded page for the start of its reply, which has at most 33 bytes. */
+const HEADROOM_BYTES = 64;
 
 export type ResultsCodec = Codec<unknown, readonly Result[]>;
 
 export interface Page {
   readonly results: readonly Result[];
   readonly codec: ResultsCodec;
-  /** The results as this writer encodes them. */
+  /** The results as this writer encodes them, after the headroom. A reply consumes them. */
   readonly encoded?: { readonly Writer: Protocol['Writer']; readonly output: Output };
 }
 
 /** A scanner may be continued on a connection with another protocol. */
 export const PAGE: Codec<never, Page> = written(T_LIST, (writer, { results, codec, encoded }) => {
   if (encoded?.Writer !== writer.constructor) codec.write(writer, results);
-  else writer.trans.copy(encoded.output.buf, 0, encoded.output.at);
+  else writer.trans.adopt(encoded.output, HEADROOM_BYTES);
 });
 
 export interface ScanDependencies {
@@ -93,6 +95,7 @@ export class OpenScan {
       const page = await this.#read(count, bytesMax);
       if (page.results.length < count) return page;
       const output = new Output();
+      output.at = HEADROOM_BYTES;
       page.codec.write(new Writer(output), page.results);
       return { ...page, encoded: { Writer, output } };
     } catch (error) {

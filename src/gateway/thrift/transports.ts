@@ -106,6 +106,17 @@ export class Output {
     this.at += length;
   }
 
+  /**
+   * Appends `other`'s bytes from `from` on by taking over its buffer, which costs no copy of them.
+   * This message so far must fit before `from`.
+   */
+  adopt(other: Output, from: number): void {
+    const start = from - this.at;
+    this.buf.copy(other.buf, start, 0, this.at);
+    this.buf = other.buf.subarray(start);
+    this.at = other.at - start;
+  }
+
   /** The protocols call this for the sake of clients. */
   setCurrSeqId(): void {
     // A server keeps no calls by their sequence id.

@@ -6,6 +6,8 @@
 
 /** A piece ends after the first row that passes this size. */
 export const PIECE_BYTES: number = 64 * 1024;
+/** The values that each further piece repeats: its opening and closing, or its object and list. */
+export const WRAPPER_VALUES = 2;
 const HEAD_BYTES_MAX = 512;
 
 const JSON_HEAD = /^\s*\{\s*"Row"\s*:\s*\[/;
