@@ -128,16 +128,29 @@ export interface BlockLookup {
   has(offset: number): boolean;
 }
 
-/** The blocks of one file. Made by `BlockCache#file`, closed by the reader. */
+/** Where a reader gets the place for its blocks. */
+export interface CacheSource {
+  file(): CacheFile;
+}
+
+/** The blocks of one file. Made by `BlockCache#file`, and closed once by each who got it. */
 export class CacheFile {
   readonly indexes: RowIndexBudget;
   readonly #cache: BlockCache;
   readonly #entries: Map<number, Entry> = new Map();
-  #isClosed = false;
+  readonly #onClosed: () => void;
+  #users = 1;
 
-  constructor(cache: BlockCache) {
+  constructor(cache: BlockCache, onClosed: () => void) {
     this.#cache = cache;
     this.indexes = cache.indexes;
+    this.#onClosed = onClosed;
+  }
+
+  /** Adds a user. */
+  share(): this {
+    this.#users++;
+    return this;
   }
 
   /** The block at an offset of the file; undefined counts as a miss. */
@@ -159,6 +172,11 @@ export class CacheFile {
   /** Whether a data block of this size can be kept only in the place of others. */
   lacksRoom(sizeBytes: number): boolean {
     return this.#cache.lacksRoom(sizeBytes);
+  }
+
+  /** As `BlockCache#freeBytes`. */
+  get freeBytes(): number {
+    return this.#cache.freeBytes;
   }
 
   /** A piece of a block of this size is needed. True: the block is better read whole, and kept. */
@@ -188,7 +206,7 @@ export class CacheFile {
 
   /** Adds a block just read. A block already there, or a closed file, is left as it is. */
   add(block: CacheItem, priority: CachePriority): void {
-    if (this.#isClosed || this.#entries.has(block.offset)) return;
+    if (this.#users <= 0 || this.#entries.has(block.offset)) return;
     const entry = this.#cache.insert(this, block, priority);
     if (entry !== null) this.#entries.set(block.offset, entry);
   }
@@ -202,9 +220,10 @@ export class CacheFile {
     this.#entries.delete(offset);
   }
 
-  /** Takes out all blocks of this file; later `add`s do nothing. */
+  /** The last user's call takes out all blocks of this file; later `add`s do nothing. */
   close(): void {
-    this.#isClosed = true;
+    if (--this.#users !== 0) return;
+    this.#onClosed();
     for (const entry of this.#entries.values()) this.#cache.drop(entry);
     this.#entries.clear();
   }
@@ -218,6 +237,7 @@ export class BlockCache {
   readonly #inMemory: List = new List();
   readonly #index: List = new List();
   readonly #outlines: List = new List();
+  readonly #named = new Map<string, CacheFile>();
   #tick = 0;
   #hits = 0;
   #misses = 0;
@@ -230,9 +250,13 @@ export class BlockCache {
     this.indexes = new RowIndexBudget(ROW_INDEX_SHARE * budgetBytes, () => this.#makeRoom());
   }
 
-  /** A place for the blocks of one open file. */
-  file(): CacheFile {
-    return new CacheFile(this);
+  /** Returns a place for the blocks of one file. Users of one `name` share it. */
+  file(name: string | null = null): CacheFile {
+    if (name === null) return new CacheFile(this, () => undefined);
+    const file =
+      this.#named.get(name)?.share() ?? new CacheFile(this, () => this.#named.delete(name));
+    this.#named.set(name, file);
+    return file;
   }
 
   get sizeBytes(): number {
@@ -243,6 +267,11 @@ export class BlockCache {
       this.#index.sizeBytes +
       this.#outlines.sizeBytes
     );
+  }
+
+  /** The part of the budget that neither blocks nor row indexes take. */
+  get freeBytes(): number {
+    return this.#budgetBytes - this.sizeBytes - this.indexes.sizeBytes;
   }
 
   metrics(): BlockCacheMetrics {
@@ -279,7 +308,7 @@ export class BlockCache {
 
   lacksRoom(sizeBytes: number): boolean {
     // What has just gone may have left up to its own size free.
-    return this.sizeBytes + this.indexes.sizeBytes + 2 * sizeBytes > this.#budgetBytes;
+    return this.freeBytes < 2 * sizeBytes;
   }
 
   wantsWhole(outline: BlockOutline, sizeBytes: number): boolean {
@@ -327,7 +356,7 @@ export class BlockCache {
   }
 
   #makeRoom(): void {
-    while (this.sizeBytes + this.indexes.sizeBytes > this.#budgetBytes) {
+    while (this.freeBytes < 0) {
       const victim = this.#victim();
       invariant(victim !== null, 'a cache over its budget has a block');
       this.drop(victim);

@@ -16,7 +16,7 @@ import type { BlockKind, BlockLookup, BlockRequest, CachedBlock } from './block_
 import { BlockRun, enterBlock, placeCell } from './rows/block_run.ts';
 import { compareCellToKey } from './data_block.ts';
 import type { DataBlock, FileStamp } from './data_block.ts';
-import type { IndexChunk } from './index_chunk.ts';
+import type { IndexChunk, IndexEntries } from './index_chunk.ts';
 import { PieceFinder } from './piece_finder.ts';
 import type { PieceSource } from './piece_finder.ts';
 
@@ -42,6 +42,7 @@ export interface BlockSource extends PieceSource {
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
   loadSync?(request: BlockRequest, isKept: boolean): CachedBlock;
   loadRun(requests: readonly BlockRequest[], isKept: boolean): Promise<CachedBlock[]>;
+  readAround?(entries: IndexEntries, index: number): void;
   keep(block: CachedBlock): void;
 }
 
@@ -245,8 +246,10 @@ export class HFileCursor implements CellSource {
     const pieces = this.#pieces;
     const run = wanted.kind === 'data' ? this.#runFrom(wanted) : null;
     if (pieces?.wantsPiece === true) await pieces.load();
-    else if (run === null) this.#hold(await this.#reader.load(wanted, this.#cacheBlocks));
-    else {
+    else if (run === null) {
+      if (wanted.kind === 'data' && this.#cacheBlocks) this.#readAround(wanted);
+      this.#hold(await this.#reader.load(wanted, this.#cacheBlocks));
+    } else {
       const blocks = await this.#loadRun(run);
       this.#ahead ??= new Map();
       for (const block of blocks) {
@@ -270,6 +273,12 @@ export class HFileCursor implements CellSource {
     }
     this.#wanted = null;
     return true;
+  }
+
+  #readAround(wanted: BlockRequest): void {
+    const { entries } = this.#nextPath[this.#levels - 1]!;
+    const index = this.#nextPathAt[this.#levels - 1]!;
+    if (entries.offsets[index] === wanted.offset) this.#reader.readAround?.(entries, index);
   }
 
   #hold(block: CachedBlock): void {

@@ -23,7 +23,7 @@ import {
 import type { SeekKey } from '../cell/index.ts';
 import { check, isVlongNegative, vlongSize } from '../codec/index.ts';
 import type { CellsShape, PlainCells } from './block_decoding.ts';
-import { cellEnd } from './rows/block_run.ts';
+import { VLONG_OF_EIGHT, cellEnd } from './rows/block_run.ts';
 
 /**
  * What stands for all cells of a file whose own numbers do not count (bulk load, staged transactions). The halves are
@@ -256,6 +256,14 @@ export class DataBlock {
     return at;
   }
 
+  /** Returns the offsets of all cells. The caller must not change them. */
+  cellOffsets(): Uint32Array {
+    if (this.#shift === 0) return this.#entries;
+    const offsets = new Uint32Array(this.cellCount);
+    for (let i = 0, at = 0; i < offsets.length; i++, at = this.after(at)) offsets[i] = at;
+    return offsets;
+  }
+
   /** Offset after the cell at `at`. */
   after(at: number): number {
     return cellEnd(this, at);
@@ -386,28 +394,35 @@ export function checkCells(
   const { bytes, end } = cells;
   const { hasTags, hasWriteNumbers } = shape;
   list.count = 0;
-  let at = 0;
-  while (at < end) {
-    check(end - at >= 8 + KEY_OVERHEAD, 'a cell is cut off');
-    const keyLength = words.getUint32(at);
-    const valueLength = words.getUint32(at + 4);
-    check(keyLength + valueLength <= end - at - 8, 'a cell reaches past its block');
-    const rowLength = u16(bytes, at + 8);
-    check(rowLength > 0 && rowLength < 0x8000, 'a cell has no row');
+  // Signed reads keep the loop in 32-bit integers; a length of 2^31 or more is negative here.
+  for (let at = 0; at < end;) {
+    const left = end - at - 8;
+    check(left >= KEY_OVERHEAD, 'a cell is cut off');
+    const keyLength = words.getInt32(at);
+    const valueLength = words.getInt32(at + 4);
+    const isInside = (keyLength | valueLength) >= 0 && valueLength <= left - keyLength;
+    check(isInside, 'a cell reaches past its block');
+    const rowLength = words.getInt16(at + 8);
+    check(rowLength > 0, 'a cell has no row');
     check(rowLength + KEY_OVERHEAD <= keyLength, 'a row is longer than its key');
-    const familyLength = bytes[at + 10 + rowLength]!;
+    const familyLength = words.getUint8(at + 10 + rowLength);
     check(rowLength + familyLength + KEY_OVERHEAD <= keyLength, 'a family is longer than its key');
     let next = at + 8 + keyLength + valueLength;
     if (hasTags) {
       check(end - next >= 2, 'the tags of a cell are cut off');
-      const tagsLength = u16(bytes, next);
+      const tagsLength = words.getUint16(next);
       next += 2;
       if (tagsLength > 0) checkTags(bytes, next, next + tagsLength, end);
       next += tagsLength;
     }
     if (hasWriteNumbers) {
-      check(next < end && !isVlongNegative(bytes[next]!), 'a write number is missing or negative');
-      next += vlongSize(bytes[next]!);
+      check(next < end, 'a write number is missing or negative');
+      const first = words.getUint8(next);
+      if (first === VLONG_OF_EIGHT) next += 9;
+      else {
+        check(!isVlongNegative(first), 'a write number is missing or negative');
+        next += vlongSize(first);
+      }
     }
     check(next <= end, 'a cell reaches past its block');
     list.push(at);

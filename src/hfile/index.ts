@@ -6,6 +6,7 @@ export type {
   BlockRequest,
   CachedBlock,
   CachePriority,
+  CacheSource,
 } from './block_cache.ts';
 export { ENCODING_IDS, encodingNamed } from './block_decoding.ts';
 export type { EncodingName } from './block_decoding.ts';

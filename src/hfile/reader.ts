@@ -8,11 +8,11 @@
 import { CorruptionException } from '../io/index.ts';
 import type { FileHandle, FileSystem } from '../io/index.ts';
 import type {
-  BlockCache,
   BlockRequest,
   CacheFile,
   CachedBlock,
   CachePriority,
+  CacheSource,
 } from './block_cache.ts';
 import {
   MAGIC_BLOOM_CHUNK,
@@ -44,11 +44,12 @@ import { IndexChunk, readNonRootEntries } from './index_chunk.ts';
 import type { IndexEntries } from './index_chunk.ts';
 import { readProperties } from './properties.ts';
 import type { HFileProperties } from './properties.ts';
+import { ReadAround } from './read_around.ts';
 import { RowFinder } from './rows/row_finder.ts';
 import {
   fill,
   fillSync,
-  ownCopyOf,
+  readApart,
   readFully,
   readFullySync,
   readParts,
@@ -80,8 +81,10 @@ export class HFileReader implements BlockSource {
   readonly #isInMemory: boolean;
   readonly #loading: Map<number, Promise<CachedBlock>> = new Map();
   readonly #scratch: OffsetList = new OffsetList();
+  readonly #around: ReadAround;
+  #isClosed = false;
 
-  private constructor(parts: Parts, cache: BlockCache, isInMemory: boolean) {
+  private constructor(parts: Parts, cache: CacheSource, isInMemory: boolean) {
     this.path = parts.handle.path;
     this.sizeBytes = parts.sizeBytes;
     this.trailer = parts.trailer;
@@ -102,6 +105,7 @@ export class HFileReader implements BlockSource {
       hasCompressedTags: this.properties.hasCompressedTags,
     };
     this.#isInMemory = isInMemory;
+    this.#around = new ReadAround(parts.sizeBytes);
     this.rows = new RowFinder(this);
     this.probe = new BloomProbe({
       properties: this.properties,
@@ -120,7 +124,7 @@ export class HFileReader implements BlockSource {
   static async open(
     fs: FileSystem,
     path: string,
-    cache: BlockCache,
+    cache: CacheSource,
     options: HFileReaderOptions = {},
   ): Promise<HFileReader> {
     const handle = await fs.open(path, 'read');
@@ -136,7 +140,7 @@ export class HFileReader implements BlockSource {
   static openSync(
     fs: FileSystem,
     path: string,
-    cache: BlockCache,
+    cache: CacheSource,
     options: HFileReaderOptions = {},
   ): HFileReader | null {
     const file = fs.openToReadSync?.(path);
@@ -152,12 +156,14 @@ export class HFileReader implements BlockSource {
     }
   }
 
-  static #of(parts: Parts, cache: BlockCache, options: HFileReaderOptions): HFileReader {
+  static #of(parts: Parts, cache: CacheSource, options: HFileReaderOptions): HFileReader {
+    let reader: HFileReader | null = null;
     try {
-      const reader = new HFileReader(parts, cache, options.inMemory ?? false);
+      reader = new HFileReader(parts, cache, options.inMemory ?? false);
       if (options.identity !== undefined) checkIdentity(reader, options.identity);
       return reader;
     } catch (error) {
+      reader?.cached.close();
       throw locate(error, parts.handle.path, parts.trailer.fileInfoOffset);
     }
   }
@@ -175,7 +181,8 @@ export class HFileReader implements BlockSource {
   /** Takes this file's blocks out of the cache and closes the file. Idempotent. */
   async close(): Promise<void> {
     this.rows.close();
-    this.cached.close();
+    if (!this.#isClosed) this.cached.close();
+    this.#isClosed = true;
     await this.#handle.close();
   }
 
@@ -206,17 +213,11 @@ export class HFileReader implements BlockSource {
 
   /** Reads data blocks that stand side by side, in one read. They do not go to the cache by themselves; `isKept`: they will. */
   async loadRun(requests: readonly BlockRequest[], isKept: boolean): Promise<CachedBlock[]> {
-    const first = requests[0]!;
-    const last = requests[requests.length - 1]!;
-    const size = last.offset + last.sizeOnDisk - first.offset;
-    const buf = await readFully(this.#handle, first.offset, size);
+    const buffers = await this.#readRun(requests, isKept);
     const blocks: CachedBlock[] = [];
-    for (const request of requests) {
-      const at = request.offset - first.offset;
-      const view = buf.subarray(at, at + request.sizeOnDisk);
+    for (const [i, request] of requests.entries()) {
       try {
-        // A view would keep the whole run alive as long as one of its blocks is cached.
-        blocks.push(this.#parse(request, isKept ? ownCopyOf(view) : view));
+        blocks.push(this.#parse(request, buffers[i]!));
       } catch (error) {
         // Damage further on is met again, and told, by whoever gets there.
         if (blocks.length === 0) throw error;
@@ -224,6 +225,44 @@ export class HFileReader implements BlockSource {
       }
     }
     return blocks;
+  }
+
+  /**
+   * Notes that the data block of this index entry is about to be loaded, and may begin to read it
+   * together with its neighbours (read_around.ts). A neighbour's error is left to whoever needs it.
+   */
+  readAround(entries: IndexEntries, index: number): void {
+    const isAbsent = (offset: number): boolean =>
+      !this.cached.has(offset) && !this.#loading.has(offset);
+    if (!isAbsent(entries.offsets[index]!)) return;
+    const run = this.#around.runAt(entries, index, isAbsent, this.cached.freeBytes);
+    if (run === null) return;
+    const reading = this.#readRun(run, true);
+    for (const [i, request] of run.entries()) {
+      const loading = reading.then(
+        (buffers) => this.#admit(this.#parse(request, buffers[i]!)),
+        () => this.#read(request),
+      );
+      this.#loading.set(request.offset, loading);
+      const settle = (): boolean => this.#loading.delete(request.offset);
+      loading.then(settle, settle);
+    }
+  }
+
+  /** Caches a block, and indexes its rows while they are in the processor's cache. */
+  #admit(block: CachedBlock): CachedBlock {
+    this.keep(block);
+    if (block.kind === 'data') this.rows.learn(block);
+    return block;
+  }
+
+  async #readRun(requests: readonly BlockRequest[], isKept: boolean): Promise<Buffer[]> {
+    const { offset } = requests[0]!;
+    const sizes = requests.map(({ sizeOnDisk }) => sizeOnDisk);
+    if (isKept) return readApart(this.#handle, offset, sizes);
+    const size = sizes.reduce((sum, one) => sum + one, 0);
+    const whole = await readFully(this.#handle, offset, size);
+    return requests.map((one) => whole.subarray(one.offset - offset).subarray(0, one.sizeOnDisk));
   }
 
   async loadPiece(request: PieceRequest): Promise<DataBlock> {

@@ -17,6 +17,8 @@ import { HFileReader, PROBE_ABSENT, PROBE_WAIT, WatchedFile } from '../hfile/ind
 import type {
   BlockCache,
   BloomProbe,
+  CacheFile,
+  CacheSource,
   CursorOptions,
   HFileCursor,
   HFileReaderOptions,
@@ -51,6 +53,9 @@ export class StoreFile {
   readonly #context: FileContext;
   /** The file also has rows of other regions. */
   readonly #isPart: boolean;
+  readonly #cache: CacheSource;
+  /** Keeps the blocks that the parent of a split has cached until this part is opened. */
+  #inherited: CacheFile | null;
   #reader: HFileReader | null = null;
   #opening: Promise<HFileReader> | null = null;
   #holders = 0;
@@ -63,6 +68,10 @@ export class StoreFile {
     this.info = info;
     this.#context = context;
     this.#isPart = info.fromRow.length + info.toRow.length > 0;
+    // A stamp is written into the cached cells, so stamped files share nothing.
+    const name = info.stamp === null ? info.path : null;
+    this.#cache = { file: () => context.cache.file(name) };
+    this.#inherited = this.#isPart ? this.#cache.file() : null;
   }
 
   /** The number of cursors and pins that hold the file. */
@@ -128,7 +137,8 @@ export class StoreFile {
   /** As `open`, blocking the thread. Returns false if the file cannot be opened that way. */
   openSync(): boolean {
     this.#checkPresent();
-    const { fs, cache } = this.#context;
+    const { fs } = this.#context;
+    const cache = this.#cache;
     const reader = (this.#reader ??= HFileReader.openSync(
       fs,
       this.info.path,
@@ -151,7 +161,8 @@ export class StoreFile {
   }
 
   async #open(): Promise<HFileReader> {
-    const { fs, cache } = this.#context;
+    const { fs } = this.#context;
+    const cache = this.#cache;
     let opened: HFileReader;
     try {
       opened = await HFileReader.open(fs, this.info.path, cache, this.#options);
@@ -200,6 +211,8 @@ export class StoreFile {
   }
 
   async close(): Promise<void> {
+    this.#inherited?.close();
+    this.#inherited = null;
     const reader = this.#opening === null ? null : await this.#opening;
     this.#opening = null;
     this.#reader = null;

@@ -12,7 +12,7 @@
 import { END, KEY_AT, READY, ROW_AT, WAIT } from '../../cell/index.ts';
 import type { SeekKey, SourceState } from '../../cell/index.ts';
 import type { BlockHandle } from '../block_cache.ts';
-import { cellEnd, sameRowAt } from './block_run.ts';
+import { sameRowAt } from './block_run.ts';
 import type { BlockRun } from './block_run.ts';
 import { ColumnSet } from './column_set.ts';
 import type { DataBlock, FileStamp } from '../data_block.ts';
@@ -47,6 +47,7 @@ export class RowIndex implements IndexMemory {
   /** The blocks in the cache, by number. */
   readonly #handles: (BlockHandle | null)[] = [null];
   readonly #columns: ColumnSet = new ColumnSet();
+  #qualifiers: readonly Uint8Array[] | null = null;
   #hasLeftOut = false;
 
   /** The counts size the table. If they are too low, lookups are slower but still correct. */
@@ -95,7 +96,7 @@ export class RowIndex implements IndexMemory {
 
   /** The qualifiers of all puts of the file, in byte order; null if they are many or not known yet. */
   get qualifiers(): readonly Uint8Array[] | null {
-    return this.isComplete ? this.#columns.qualifiers : null;
+    return this.#qualifiers;
   }
 
   /** Returns whether the block at this offset of the file was added. */
@@ -118,6 +119,7 @@ export class RowIndex implements IndexMemory {
   /** Notes that every block of the file was offered to `add`. */
   finish(): void {
     this.isComplete = !this.#hasLeftOut;
+    if (this.isComplete) this.#qualifiers = this.#columns.qualifiers;
   }
 
   drop(): void {
@@ -126,16 +128,18 @@ export class RowIndex implements IndexMemory {
   }
 
   #addRows(block: DataBlock, number: number): void {
-    const { bytes, words, end } = block;
-    for (let at = 0; at < end;) {
-      let next = at;
-      do {
-        this.#columns.add(block, next);
-        next = cellEnd(block, next);
-      } while (next < end && sameRowAt(words, at, next));
+    const { bytes, words } = block;
+    const offsets = block.cellOffsets();
+    const count = offsets.length;
+    for (let from = 0, width = 1; from < count; from += width) {
+      const at = offsets[from]!;
+      // Rows mostly have as many cells as the row before, and then two comparisons find the end.
+      const guess = from + width - 1;
+      if (width > 1 && (guess >= count || !sameRowAt(words, at, offsets[guess]!))) width = 1;
+      while (from + width < count && sameRowAt(words, at, offsets[from + width]!)) width++;
+      this.#columns.addRow(words, offsets, from, from + width);
       const hash = murmur(bytes, at + ROW_AT, words.getUint16(at + KEY_AT), 0);
-      this.#insert(hash, number, at === 0 || next === end ? EDGE : at);
-      at = next;
+      this.#insert(hash, number, from === 0 || from + width === count ? EDGE : at);
     }
   }
 
