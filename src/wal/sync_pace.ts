@@ -4,6 +4,8 @@
  * syncs, and not many times before the event loop had its turn. Handing bytes to the system without a sync is always quick,
  * unless the system itself makes writers wait.
  */
+import type { Clock } from '../io/index.ts';
+
 const QUICK_MS = 1;
 /** A copy to the system takes some 5 us; where it takes this long the system makes writers wait. */
 const SLOW_COPY_MS = 5;
@@ -14,8 +16,8 @@ const QUICK_SYNCS_MIN = 8;
 const MICROTASK_TURNS_MAX = 4;
 /** The same of turns without a sync, while the event loop has brought nobody to join them. */
 const LONE_COPIES_MAX = 32;
-/** What a commit with its acknowledgement takes of the thread, about. */
-const COMMIT_MS = 0.008;
+/** The thread's time from one commit to the next, until it has been measured. */
+const COMMIT_MS_DEFAULT = 0.008;
 /** So few writers share one sync; and a turn of fewer commits is not worth its sync. */
 const SHARED_WRITERS_MAX = 16;
 const EARLY_COMMITS_MIN = 8;
@@ -33,9 +35,27 @@ export class SyncPace {
   /** How long a sync has taken of late, and how many commits waited for the last one or gathered meanwhile. */
   #syncMs = QUICK_MS;
   #writers = 0;
+  /** The thread's time for each commit of late, with whatever its callers do between their writes. */
+  #commitMs = COMMIT_MS_DEFAULT;
+  #commitsSinceTurn = 0;
+  #firstCommitMs = 0;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
 
-  constructor(mayBlock: boolean) {
+  constructor(mayBlock: boolean, clock: Pick<Clock, 'monotonicMs'>) {
     this.#mayBlock = mayBlock;
+    this.#clock = clock;
+  }
+
+  /** Times the first few commits after each sync, which come from the writers that it has released. */
+  noteCommit(): void {
+    const count = ++this.#commitsSinceTurn;
+    if (count > EARLY_COMMITS_MIN || this.#writers < SHARED_WRITERS_MAX || !this.#mayBlock) return;
+    if (count === 1) this.#firstCommitMs = this.#clock.monotonicMs();
+    else if (count === EARLY_COMMITS_MIN) {
+      const commitMs = (this.#clock.monotonicMs() - this.#firstCommitMs) / (count - 1);
+      // A pause of the thread, such as a collection, must not pass for the commits' own time.
+      this.#commitMs += (Math.min(commitMs, 2 * this.#commitMs) - this.#commitMs) * SMOOTHING;
+    }
   }
 
   noteSync(elapsedMs: number): void {
@@ -46,6 +66,7 @@ export class SyncPace {
   /** A turn ended with a sync for `flown` commits, while `gathered` arrived. */
   noteTurn(flown: number, gathered: number): void {
     this.#writers = flown + gathered;
+    this.#commitsSinceTurn = 0;
   }
 
   /**
@@ -57,7 +78,7 @@ export class SyncPace {
     if (!this.#mayBlock) return commits >= EARLY_COMMITS_MIN;
     const writers = this.#writers;
     if (writers < SHARED_WRITERS_MAX || commits < EARLY_COMMITS_MIN) return false;
-    return commits * 2 >= writers && this.#syncMs < writers * COMMIT_MS;
+    return commits * 2 >= writers && this.#syncMs < writers * this.#commitMs;
   }
 
   /** Recent syncs were quick. */

@@ -95,7 +95,7 @@ export class LogWriter {
     this.#isDiskBusy = options.isDiskBusy ?? ((): boolean => false);
     this.#listener = listener;
     this.#onRolled = options.onRolled;
-    this.#pace = new SyncPace(options.blockingSync ?? true);
+    this.#pace = new SyncPace(options.blockingSync ?? true, env.clock);
     const segmentBytes = options.segmentBytes ?? 16 * 1024 * 1024;
     const storeOptions = {
       dir,
@@ -201,6 +201,7 @@ export class LogWriter {
     segment.lastHigh = high;
     segment.lastLow = low;
     this.#count(size);
+    this.#pace.noteCommit();
     if (durability === ASYNC_WAL) this.#progress.reportSoon();
     this.#kick();
     if (this.#isScheduled) this.#startEarly();

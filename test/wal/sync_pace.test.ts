@@ -7,7 +7,7 @@ const SHORT_RUN = 4;
 const LONG_RUN = 32;
 
 function afterLoneCopies(count: number): SyncPace {
-  const pace = new SyncPace(true);
+  const pace = new SyncPace(true, { monotonicMs: () => 0 });
   for (let i = 0; i < count; i++) pace.noteCopy(0, 1);
   return pace;
 }
@@ -44,4 +44,21 @@ test('a sync does not go on with a long run of copies', () => {
   const pace = afterLoneCopies(LONG_RUN);
   for (let i = 0; i < SHORT_RUN; i++) pace.takeMicrotask(false);
   expect(pace.takeMicrotask(true)).toBe(false);
+});
+
+// By the model in `startsEarly`: two halves gain if a sync takes less than all 64 commits.
+test.each([
+  { syncMs: 0.8, commitMs: 0.04, want: true },
+  { syncMs: 0.8, commitMs: 0.004, want: false },
+  { syncMs: 0.1, commitMs: 0.004, want: true },
+  { syncMs: 8, commitMs: 0.04, want: false },
+])('syncs of $syncMs ms and commits of $commitMs ms overlap: $want', ({ want, ...times }) => {
+  let nowMs = 0;
+  const pace = new SyncPace(true, { monotonicMs: () => nowMs });
+  for (let turn = 0; turn < 100; turn++) {
+    for (let i = 0; i < 64; i++, nowMs += times.commitMs) pace.noteCommit();
+    pace.noteSync(times.syncMs);
+    pace.noteTurn(64, 0);
+  }
+  expect([pace.startsEarly(31), pace.startsEarly(32)]).toEqual([false, want]);
 });
