@@ -14,7 +14,7 @@
  * A block taken out stays alive while a cursor refers to it: cursors need no pins. A hit looks in one map by number and
  * allocates nothing; it moves the block in its list only when something was added since its last move.
  */
-import { invariant } from '../io/index.ts';
+import { COLLECTED_BYTES_MIN, GarbageMeter, invariant } from '../io/index.ts';
 import { cellsOffsetOf } from './block_outline.ts';
 import type { BlockOutline } from './block_outline.ts';
 import type { DataBlock } from './data_block.ts';
@@ -52,6 +52,8 @@ const IN_MEMORY_SHARE = 0.25;
 const INDEX_SHARE = 1 / 3;
 const OUTLINE_SHARE = 1 / 3;
 const ROW_INDEX_SHARE = 1 / 4;
+/** Evicted blocks that may wait for a collection, beside the budget. */
+const GARBAGE_SHARE = 1 / 4;
 
 export interface BlockCacheMetrics {
   readonly hits: number;
@@ -238,6 +240,7 @@ export class BlockCache {
   readonly #index: List = new List();
   readonly #outlines: List = new List();
   readonly #named = new Map<string, CacheFile>();
+  readonly #garbage: GarbageMeter;
   #tick = 0;
   #hits = 0;
   #misses = 0;
@@ -247,6 +250,9 @@ export class BlockCache {
   /** `budgetBytes` 0 keeps nothing: every block is read when it is needed. */
   constructor(budgetBytes: number = CACHE_SIZE_DEFAULT) {
     this.#budgetBytes = budgetBytes;
+    this.#garbage = new GarbageMeter(
+      Math.max(GARBAGE_SHARE * budgetBytes, 2 * COLLECTED_BYTES_MIN),
+    );
     this.indexes = new RowIndexBudget(ROW_INDEX_SHARE * budgetBytes, () => this.#makeRoom());
   }
 
@@ -334,6 +340,7 @@ export class BlockCache {
     // Handles keep no block in memory.
     entry.block = null;
     this.#blockCount--;
+    this.#garbage.add(entry.sizeBytes);
   }
 
   #listFor(priority: CachePriority): List {

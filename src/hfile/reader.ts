@@ -58,6 +58,12 @@ import {
 import type { HFileReaderOptions, Parts } from './open_file.ts';
 import type { FileInfo, Trailer } from './metadata.ts';
 
+/** A smaller block is hardly larger than its pieces. */
+const OUTLINED_BYTES_MIN = 12 * 1024;
+const OUTLINED_BYTES_MAX = 160 * 1024;
+/** Used within one synchronous call, so all readers of a thread share it. */
+let outlineBuffer: Buffer | null = null;
+
 export class HFileReader implements BlockSource {
   readonly path: string;
   readonly sizeBytes: number;
@@ -305,12 +311,38 @@ export class HFileReader implements BlockSource {
   }
 
   noteRowRead(block: DataBlock): void {
-    const { cached } = this;
     this.rows.learn(block);
-    if (block.form !== 'plain' || this.#isInMemory || !cached.lacksRoom(block.end)) return;
-    if (cached.outlineOf(block.offset) !== null) return;
-    const outline = BlockOutline.of(block, this.context.checksums);
-    if (outline !== null) cached.add(outline, 'outline');
+    if (block.form === 'plain' && this.#wantsOutline(block.end)) this.#outline(block);
+  }
+
+  /**
+   * Reads a data block that the cache has no room for into a reused buffer, and keeps only its
+   * outline. Returns null if the block has none, or if the read might wait for the disk. Throws
+   * IoException and CorruptionException.
+   */
+  outlineNow(request: BlockRequest): BlockOutline | null {
+    const { offset, sizeOnDisk } = request;
+    const isPlain = this.properties.encoding === 'NONE' && this.#isPlain(MAGIC_DATA);
+    const isWorthIt = sizeOnDisk >= OUTLINED_BYTES_MIN && sizeOnDisk <= OUTLINED_BYTES_MAX;
+    if (!isPlain || !isWorthIt || !this.#wantsOutline(sizeOnDisk)) return null;
+    const buf = (outlineBuffer ??= Buffer.allocUnsafeSlow(OUTLINED_BYTES_MAX));
+    const bytes = buf.subarray(0, sizeOnDisk);
+    if (this.#handle.readIfQuick?.(bytes, offset) !== sizeOnDisk) return null;
+    const block = this.#parse(request, bytes);
+    if (block.kind !== 'data' || block.form !== 'plain') return null;
+    this.rows.learn(block);
+    return this.#outline(block);
+  }
+
+  #wantsOutline(blockBytes: number): boolean {
+    return !this.#isInMemory && this.cached.lacksRoom(blockBytes);
+  }
+
+  #outline(block: DataBlock): BlockOutline | null {
+    const outline =
+      this.cached.outlineOf(block.offset) ?? BlockOutline.of(block, this.context.checksums);
+    if (outline !== null) this.cached.add(outline, 'outline');
+    return outline;
   }
 
   /** Adds a block that `loadRun` gave to the cache. */
@@ -344,7 +376,7 @@ export class HFileReader implements BlockSource {
     return this.#parse(request, buf);
   }
 
-  #isPlain({ magic }: PlainBlock): boolean {
+  #isPlain(magic: string): boolean {
     const isStamped = this.stamp !== null && this.stamp.timestamp !== null;
     return magic === MAGIC_DATA && this.context.codec === null && !isStamped;
   }
@@ -370,7 +402,7 @@ export class HFileReader implements BlockSource {
             this.shape,
             this.stamp,
             this.#scratch,
-            this.#isPlain(block) ? 'plain' : 'decoded',
+            this.#isPlain(block.magic) ? 'plain' : 'decoded',
           );
         case 'index':
           expectMagic(context, block, MAGIC_LEAF_INDEX, MAGIC_INTERMEDIATE_INDEX);

@@ -1,5 +1,5 @@
 /**
- * Early garbage collections. Shared memory, in which memstores keep their cells, cannot be freed by
+ * Early garbage collections. The memory of memstores and blocks cannot be freed by
  * hand, and V8 on its own collects only after another 64 MiB were allocated.
  */
 
@@ -21,5 +21,22 @@ export function urgeCollection(): void {
     for (let i = 0; i < 2; i++) new ArrayBuffer(WEIGHT_BYTES, { maxByteLength: WEIGHT_BYTES });
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
+  }
+}
+
+/** Counts buffers that have become garbage, and urges a collection each time they reach a sum. */
+export class GarbageMeter {
+  readonly #bytesMax: number;
+  #bytes = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  add(bytes: number): void {
+    this.#bytes += bytes;
+    if (this.#bytes < this.#bytesMax) return;
+    this.#bytes = 0;
+    urgeCollection();
   }
 }

@@ -5,6 +5,7 @@
  */
 import { READY, WAIT } from '../cell/index.ts';
 import type { CellSource, CellView } from '../cell/index.ts';
+import { COLLECTED_BYTES_MIN, GarbageMeter } from '../io/index.ts';
 import type { Env, Job } from '../io/index.ts';
 import {
   BlockCache,
@@ -163,6 +164,7 @@ interface Copy {
 async function copyCells(copy: Copy): Promise<number> {
   const { env, input, matcher, source, output, history } = copy;
   const pace = new Pace(env, input.bytesPerSecondMax);
+  const garbage = new GarbageMeter(COLLECTED_BYTES_MIN);
   let cellsRead = 0;
   let state = source.seekToFirst();
   for (; state === WAIT; state = source.seekToFirst()) await source.load();
@@ -174,6 +176,8 @@ async function copyCells(copy: Copy): Promise<number> {
       if (!target.isOpen) await target.open();
       if (target.append(cell)) {
         await target.drain();
+        // What was read from files for these bytes is garbage.
+        if (input.files.length > 0) garbage.add(target.drainedBytes);
         await pace.keep(target.drainedBytes);
       }
     }

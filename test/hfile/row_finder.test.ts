@@ -78,3 +78,53 @@ test('a new row index displaces only one that is idle', () => {
   for (let i = 0; i <= 1_000_000; i++) budget.use(busy, true);
   expect([budget.admits(101), budget.admits(40), dropped]).toEqual([false, true, ['idle']]);
 });
+
+test.each([1, 2, 3])(
+  'a complete index knows every row and every column (seed %i)',
+  async (seed) => {
+    const random = seeded(seed);
+    // Equal ends, and ends that equal the family's name or length, must not pass for equal qualifiers.
+    const names = [
+      '',
+      'f',
+      '\x01f',
+      'a',
+      'aa',
+      '\0a',
+      'aaaa',
+      'baaa',
+      'aaaaa',
+      'baaaa',
+      'aaaaaaaaa',
+    ];
+    const used = names.filter(() => random.chance(0.7)).sort();
+    const rows = Array.from({ length: 150 }, (_, i) =>
+      used
+        .filter((_name, column) => random.chance(column % 3 === 0 ? 0.02 : 0.9))
+        .map((qualifier) => ({
+          ...cellsOf(0)[0]!,
+          row: rowOf(i),
+          qualifier,
+          value: 'v'.repeat(20 * seed),
+        })),
+    );
+    const { fs } = memoryEnv();
+    const writer = await HFileWriter.create(fs, '/f', { createdMs: 1, blockSizeBytes: 16_384 });
+    for (const cell of rows.flat()) writer.append(viewOf(cell));
+    await writer.finish();
+    const reader = await HFileReader.open(fs, '/f', new BlockCache());
+    const [lookup, hash] = [new RowLookup(), new KeyHash()];
+    const find = (i: number): number => {
+      const key = keyOf(rowOf(i));
+      hash.set(key.row, key.rowAt, key.rowLength);
+      return reader.rows.find(key, hash, lookup, WHOLE_FILE);
+    };
+    for (let i = 0; i < 2000 && reader.rows.qualifiers === null; i++) {
+      find(i % rows.length);
+      await lookup.indexing;
+    }
+    const known = reader.rows.qualifiers?.map((bytes) => Buffer.from(bytes).toString('latin1'));
+    expect(known).toEqual([...new Set(rows.flat().map(({ qualifier }) => qualifier))].sort());
+    expect(rows.map((_, i) => find(i) === END)).toEqual(rows.map((cells) => cells.length === 0));
+  },
+);

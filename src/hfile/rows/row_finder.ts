@@ -10,7 +10,7 @@ import { END, KEY_AT, READY, ROW_AT, WAIT, u16, wordsOf } from '../../cell/index
 import type { SeekKey, SourceState } from '../../cell/index.ts';
 import type { BlockRequest, CacheFile, CachedBlock } from '../block_cache.ts';
 import type { CellsShape } from '../block_decoding.ts';
-import type { PieceRequest } from '../block_outline.ts';
+import type { BlockOutline, PieceRequest } from '../block_outline.ts';
 import { BlockRun, cellEnd } from './block_run.ts';
 import type { CellRange } from './block_run.ts';
 import type { BloomMeta, KeyHash } from '../bloom.ts';
@@ -45,6 +45,7 @@ export interface SearchedFile {
   readonly cached: CacheFile;
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
   readPieceNow(request: PieceRequest, bytes: Uint8Array): boolean;
+  outlineNow(request: BlockRequest): BlockOutline | null;
   noteRowRead(block: DataBlock): void;
 }
 
@@ -172,8 +173,10 @@ export class RowFinder {
 
   #searchDisk(key: SeekKey, offset: number, sizeOnDisk: number, lookup: RowLookup): SourceState {
     const reader = this.#reader;
-    const outline = reader.cached.outlineOf(offset);
-    if (outline === null || reader.cached.wantsWhole(outline, sizeOnDisk)) return WAIT;
+    const known = reader.cached.outlineOf(offset);
+    if (known !== null && reader.cached.wantsWhole(known, sizeOnDisk)) return WAIT;
+    const outline = known ?? reader.outlineNow({ kind: 'data', offset, sizeOnDisk });
+    if (outline === null) return WAIT;
     const piece = outline.pieceAt(outline.indexOf(key));
     if (piece.size > READ_BUFFER_SIZE) return WAIT;
     const cells = lookup.bufferFor(reader, piece.size);

@@ -201,3 +201,18 @@ test.each([
   const store = await openStore({ env: { ...memoryEnv(), memoryBytes: memory * 2 ** 20 } }, {});
   expect(store.service.settings.blockCacheBytes).toBe(cache * 2 ** 20);
 });
+
+test('the daughters of a split read the blocks that their parent has cached', async () => {
+  const store = await openStore({}, { BLOCKSIZE: 1024 });
+  const table = store.table('t');
+  const rows = Array.from({ length: ROWS }, (_, i) => `r${i}`).sort();
+  await table.batch(rows.map((put) => ({ put, values: { 'f:a': put } })));
+  await store.admin.flush('t');
+  const read = async () => (await table.getMany(rows)).map((result) => result?.text('f:a'));
+  expect(await read()).toEqual(rows);
+  const misses = store.status().counters.block_cache_misses;
+  expect(misses).toBeGreaterThan(0);
+  await store.admin.split('t', 'r2');
+  expect(await read()).toEqual(rows);
+  expect(store.status().counters.block_cache_misses).toBe(misses);
+});
