@@ -274,6 +274,11 @@ error (DoNotRetryIOException) after 500,000 steps, or 64 for each character of a
 pattern of more than 4,000 instructions is refused. What an expression costs counts against the turn of its scan, so that a
 costly one does not hold up others. \`\\G\`, \`\\X\`, \`\\N\` and CANON_EQ are refused. JONI is accepted and runs as JAVA.
 
+A long search caches its transitions and then takes about one step a character. A text of 4,096
+characters or more is not tried step by step if it has no match even without the pattern's
+lookarounds, and with any text in place of its back references. [Limits](limits.md#the-event-loop)
+has the times.
+
 ## As in HBase, if surprising
 
 - PageFilter counts in each region; use \`limit\` for the whole scan.
