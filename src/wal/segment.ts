@@ -11,6 +11,8 @@ import {
 const NAME = /^(\d{10})\.wal$/;
 /** Files on their way into or out of the log; the next recovery removes what a crash left of them. */
 const TRANSIENT = /^\d{10}\.(?:new|free)$/;
+/** One sync of a whole new segment would keep the disk from the commits for tens of milliseconds. */
+const SYNC_STEP_BYTES = 1024 * 1024;
 const ZEROS: Uint8Array = new Uint8Array(256 * 1024);
 
 /** What is known of a segment beside its bytes. TSOs are those of commit and control records, 0 while there are none. */
@@ -125,8 +127,13 @@ export async function createSegment(
     try {
       const bytes = encodeSegmentHeader({ ...header, createdMs: env.clock.nowMs() });
       await handle.write(bytes, 0);
-      if (spare === null) await writeZeros(handle, SEGMENT_HEADER_SIZE, sizeBytes);
-      await handle.sync();
+      let at = spare === null ? SEGMENT_HEADER_SIZE : sizeBytes;
+      do {
+        const to = Math.min(at + SYNC_STEP_BYTES, sizeBytes);
+        await writeZeros(handle, at, to);
+        await handle.sync();
+        at = to;
+      } while (at < sizeBytes);
     } finally {
       await handle.close();
     }
