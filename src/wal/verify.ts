@@ -3,6 +3,7 @@ import { CorruptionException, FileNotFoundException } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { checkSegment, listSegments } from './archive.ts';
 import type { SegmentCheck } from './archive.ts';
+import type { LogPlace } from './recover.ts';
 import { segmentPath } from './segment.ts';
 
 /** What was found of one segment. */
@@ -43,6 +44,28 @@ export async function verifyLog(
     const previous = previousOf.get(verdict.number)!;
     if (previous < oldestWritten || found.has(previous)) return verdict;
     return { ...verdict, fault: `segment ${previous} before it is missing`, isAfterGap: true };
+  });
+}
+
+/**
+ * Returns the verdicts with a fault added if the log ends before `reached`, a position that it is
+ * known to have had on the disk. Its own records cannot tell that from a torn tail.
+ */
+export function withKnownEnd(
+  verdicts: readonly SegmentVerdict[],
+  walDir: string,
+  reached: LogPlace | null,
+): readonly SegmentVerdict[] {
+  if (reached === null) return verdicts;
+  const { segment: number, offset } = reached;
+  if (verdicts.every((verdict) => verdict.number < number)) {
+    const path = segmentPath(walDir, number);
+    return [...verdicts, { path, number, check: null, fault: 'the segment is missing' }];
+  }
+  return verdicts.map((verdict) => {
+    const endAt = verdict.number === number ? (verdict.check?.endAt ?? offset) : offset;
+    if (verdict.fault !== null || endAt >= offset) return verdict;
+    return { ...verdict, fault: `damaged at offset ${endAt}: it had records up to ${offset}` };
   });
 }
 

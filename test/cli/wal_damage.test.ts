@@ -61,6 +61,15 @@ test.each([
   await expectRefused(cli, 'store', `damaged log record in ${SEGMENT}`);
 });
 
+test.each(['changed', 'cut', 'removed'])('verify fails if the last commit is %s', async (kind) => {
+  const cli = await filled();
+  expect(await ok(cli, 'wal verify')).toContain('The log is intact');
+  if (kind === 'removed') await cli.env.fs.remove(SEGMENT);
+  else await damage(cli, SEGMENT, COMMITS - 1, kind);
+  const ran = await cli.run(words('wal verify'));
+  expect(ran).toMatchObject({ status: 1, stdout: expect.stringContaining('1 fault(s)') });
+});
+
 test('the commits before the damage can be replayed', async () => {
   const cli = await filled();
   await damage(cli, SEGMENT, 20, 'changed');

@@ -7,7 +7,7 @@ import type { Env } from '../../io/index.ts';
 import { DataLayout, logBoundsOf, readManifest } from '../../manifest/index.ts';
 import type { AsOf } from '../../model/index.ts';
 import { tsoAsOf, tsoFrom } from '../../tso/index.ts';
-import { LogReader, describeRecord, summarizeRecord, verifyLog } from '../../wal/index.ts';
+import { LogReader, describeRecord, summarizeRecord, verifyLog, withKnownEnd } from '../../wal/index.ts';
 import type { LogPlace, LogRecord, SegmentVerdict } from '../../wal/index.ts';
 import { addTargetOptions } from '../target.ts';
 import type { TargetOptions } from '../target.ts';
@@ -110,7 +110,7 @@ async function dump(flags: DumpFlags, context: CliContext): Promise<void> {
   }
 }
 
-/** Returns the log's end as the manifest has it, or null: a dump works without a manifest, too. */
+/** Returns the log's end as the manifest has it, or null: these commands work without a manifest, too. */
 async function recordedEnd(env: Env, dir: string): Promise<LogPlace | null> {
   try {
     const manifest = await readManifest(env, dir);
@@ -142,7 +142,11 @@ function addVerify(group: Command, context: CliContext): void {
     .description('check every record of the log and its archive, and that no segment is missing')
     .action(async (_: unknown, command: Command) => {
       const flags = command.optsWithGlobals<GlobalOptions>();
-      const verdicts = await verifyLog(context.io.env, await layoutOf(flags, context));
+      const { env } = context.io;
+      const layout = await layoutOf(flags, context);
+      // Read first: a writer may move the end while the segments are read.
+      const reached = await recordedEnd(env, layout.dir);
+      const verdicts = withKnownEnd(await verifyLog(env, layout), layout.wal, reached);
       const printer = context.printer(flags);
       for (const verdict of verdicts) printVerdict(verdict, printer);
       const faults = verdicts.filter(({ fault }) => fault !== null).length;
