@@ -15,8 +15,8 @@
  * allocates nothing; it moves the block in its list only when something was added since its last move.
  */
 import { COLLECTED_BYTES_MIN, GarbageMeter, invariant } from '../io/index.ts';
-import { cellsOffsetOf } from './block_outline.ts';
-import type { BlockOutline } from './block_outline.ts';
+import { cellsOffsetOf } from './pieces/block_outline.ts';
+import type { BlockOutline } from './pieces/block_outline.ts';
 import type { DataBlock } from './data_block.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';

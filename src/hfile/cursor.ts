@@ -17,8 +17,8 @@ import { BlockRun, enterBlock, placeCell } from './rows/block_run.ts';
 import { compareCellToKey } from './data_block.ts';
 import type { DataBlock, FileStamp } from './data_block.ts';
 import type { IndexChunk, IndexEntries } from './index_chunk.ts';
-import { PieceFinder } from './piece_finder.ts';
-import type { PieceSource } from './piece_finder.ts';
+import { PieceFinder } from './pieces/piece_finder.ts';
+import type { PieceSource } from './pieces/piece_finder.ts';
 
 /** Bytes read at once when a scan runs through a file whose blocks are not in memory. */
 export const READ_AHEAD_DEFAULT: number = 256 * 1024;
@@ -33,12 +33,13 @@ const LONG_MIN = 16;
 const VERSIONS_NEAR = 8;
 
 /** What a cursor needs of its reader. */
-export interface BlockSource extends PieceSource {
+export interface BlockSource {
   readonly path: string;
   readonly root: IndexChunk;
   readonly indexLevels: number;
   readonly stamp: FileStamp | null;
-  readonly cached: BlockLookup & PieceSource['cached'];
+  readonly cached: BlockLookup;
+  readonly pieces: PieceSource;
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
   loadSync?(request: BlockRequest, isKept: boolean): CachedBlock;
   loadRun(requests: readonly BlockRequest[], isKept: boolean): Promise<CachedBlock[]>;
@@ -109,7 +110,7 @@ export class HFileCursor implements CellSource {
     this.#reader = reader;
     this.#cacheBlocks = options.cacheBlocks ?? true;
     this.#pieces =
-      options.singleRows === true && this.#cacheBlocks ? new PieceFinder(reader) : null;
+      options.singleRows === true && this.#cacheBlocks ? new PieceFinder(reader.pieces) : null;
     this.#readAheadBytes = options.readAheadBytes ?? READ_AHEAD_DEFAULT;
     this.#sequentialFrom = options.sequential === true ? SEQUENTIAL_MIN : 0;
     this.#sequentialBlocks = this.#sequentialFrom;
@@ -282,7 +283,7 @@ export class HFileCursor implements CellSource {
   }
 
   #hold(block: CachedBlock): void {
-    if (this.#pieces !== null && block.kind === 'data') this.#reader.noteRowRead(block);
+    if (this.#pieces !== null && block.kind === 'data') this.#reader.pieces.noteRowRead(block);
     (this.#held ??= new Map()).set(block.offset, block);
   }
 

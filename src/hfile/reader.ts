@@ -28,8 +28,7 @@ import {
 import type { BlockContext, PlainBlock } from './block.ts';
 import { decodeCells } from './block_decoding.ts';
 import type { CellsShape } from './block_decoding.ts';
-import { BlockOutline } from './block_outline.ts';
-import type { PieceRequest } from './block_outline.ts';
+import { PieceReader } from './pieces/piece_reader.ts';
 import { BloomChunk, decodeBloomMeta } from './bloom.ts';
 import type { BloomMeta } from './bloom.ts';
 import { BloomProbe } from './bloom_probe.ts';
@@ -58,12 +57,6 @@ import {
 import type { HFileReaderOptions, Parts } from './open_file.ts';
 import type { FileInfo, Trailer } from './metadata.ts';
 
-/** A smaller block is hardly larger than its pieces. */
-const OUTLINED_BYTES_MIN = 12 * 1024;
-const OUTLINED_BYTES_MAX = 160 * 1024;
-/** Used within one synchronous call, so all readers of a thread share it. */
-let outlineBuffer: Buffer | null = null;
-
 export class HFileReader implements BlockSource {
   readonly path: string;
   readonly sizeBytes: number;
@@ -81,6 +74,7 @@ export class HFileReader implements BlockSource {
   readonly probe: BloomProbe;
   readonly cached: CacheFile;
   readonly rows: RowFinder;
+  readonly pieces: PieceReader;
   readonly #handle: FileHandle;
   readonly context: BlockContext;
   readonly shape: CellsShape;
@@ -113,6 +107,11 @@ export class HFileReader implements BlockSource {
     this.#isInMemory = isInMemory;
     this.#around = new ReadAround(parts.sizeBytes);
     this.rows = new RowFinder(this);
+    const isPlain = this.properties.encoding === 'NONE' && this.#isPlain(MAGIC_DATA);
+    this.pieces = new PieceReader(this, parts.handle, {
+      hasOutlines: isPlain && !isInMemory,
+      parse: (request, bytes) => this.#parse(request, bytes),
+    });
     this.probe = new BloomProbe({
       properties: this.properties,
       bloom: this.bloom,
@@ -269,80 +268,6 @@ export class HFileReader implements BlockSource {
     const size = sizes.reduce((sum, one) => sum + one, 0);
     const whole = await readFully(this.#handle, offset, size);
     return requests.map((one) => whole.subarray(one.offset - offset).subarray(0, one.sizeOnDisk));
-  }
-
-  async loadPiece(request: PieceRequest): Promise<DataBlock> {
-    const bytes = await readFully(this.#handle, request.offset, request.size);
-    this.#checkPiece(request, bytes);
-    return this.#pieceOf(request, bytes);
-  }
-
-  loadPieceSync(request: PieceRequest): DataBlock {
-    const bytes = fillSync(this.#handle, Buffer.allocUnsafe(request.size), request.offset);
-    this.#checkPiece(request, bytes);
-    return this.#pieceOf(request, bytes);
-  }
-
-  loadPieceNow(request: PieceRequest): DataBlock | null {
-    // Of Node's pool: pieces are soon garbage.
-    const bytes = Buffer.allocUnsafe(request.size);
-    return this.readPieceNow(request, bytes) ? this.#pieceOf(request, bytes) : null;
-  }
-
-  /**
-   * Reads and checks a sub-block into `bytes`, which has its size. Returns false if that might
-   * wait for the disk. Throws IoException and CorruptionException.
-   */
-  readPieceNow(request: PieceRequest, bytes: Uint8Array): boolean {
-    if (this.#handle.readIfQuick?.(bytes, request.offset) !== request.size) return false;
-    this.#checkPiece(request, bytes);
-    return true;
-  }
-
-  #checkPiece({ offset, size, crc }: PieceRequest, bytes: Uint8Array): void {
-    if (this.context.checksums.crc32c(bytes, 0, size) !== crc) {
-      throw new CorruptionException('a block has changed since it was checked', this.path, offset);
-    }
-  }
-
-  #pieceOf({ offset, size, isCut }: PieceRequest, bytes: Uint8Array): DataBlock {
-    const cells = { bytes, end: size };
-    return new DataBlock(offset, cells, this.shape, null, this.#scratch, isCut ? 'cut' : 'last');
-  }
-
-  noteRowRead(block: DataBlock): void {
-    this.rows.learn(block);
-    if (block.form === 'plain' && this.#wantsOutline(block.end)) this.#outline(block);
-  }
-
-  /**
-   * Reads a data block that the cache has no room for into a reused buffer, and keeps only its
-   * outline. Returns null if the block has none, or if the read might wait for the disk. Throws
-   * IoException and CorruptionException.
-   */
-  outlineNow(request: BlockRequest): BlockOutline | null {
-    const { offset, sizeOnDisk } = request;
-    const isPlain = this.properties.encoding === 'NONE' && this.#isPlain(MAGIC_DATA);
-    const isWorthIt = sizeOnDisk >= OUTLINED_BYTES_MIN && sizeOnDisk <= OUTLINED_BYTES_MAX;
-    if (!isPlain || !isWorthIt || !this.#wantsOutline(sizeOnDisk)) return null;
-    const buf = (outlineBuffer ??= Buffer.allocUnsafeSlow(OUTLINED_BYTES_MAX));
-    const bytes = buf.subarray(0, sizeOnDisk);
-    if (this.#handle.readIfQuick?.(bytes, offset) !== sizeOnDisk) return null;
-    const block = this.#parse(request, bytes);
-    if (block.kind !== 'data' || block.form !== 'plain') return null;
-    this.rows.learn(block);
-    return this.#outline(block);
-  }
-
-  #wantsOutline(blockBytes: number): boolean {
-    return !this.#isInMemory && this.cached.lacksRoom(blockBytes);
-  }
-
-  #outline(block: DataBlock): BlockOutline | null {
-    const outline =
-      this.cached.outlineOf(block.offset) ?? BlockOutline.of(block, this.context.checksums);
-    if (outline !== null) this.cached.add(outline, 'outline');
-    return outline;
   }
 
   /** Adds a block that `loadRun` gave to the cache. */

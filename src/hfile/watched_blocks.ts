@@ -1,11 +1,10 @@
 /** A file's blocks as its cursors and Bloom filters see them, each use told to whoever watches: for explanations of reads. */
 import type { BlockRequest, CachedBlock } from './block_cache.ts';
-import type { PieceRequest } from './block_outline.ts';
 import { BloomProbe } from './bloom_probe.ts';
 import { HFileCursor } from './cursor.ts';
 import type { BlockSource, CursorOptions } from './cursor.ts';
 import type { IndexChunk } from './index_chunk.ts';
-import type { DataBlock, FileStamp } from './data_block.ts';
+import type { FileStamp } from './data_block.ts';
 import type { HFileReader } from './reader.ts';
 
 /** Told of blocks. A move that is made again after a wait tells of the same blocks again. */
@@ -22,6 +21,7 @@ export class WatchedFile implements BlockSource {
   readonly indexLevels: number;
   readonly stamp: FileStamp | null;
   readonly cached: BlockSource['cached'];
+  readonly pieces: BlockSource['pieces'];
   readonly probe: BloomProbe;
   readonly #reader: HFileReader;
   readonly #watch: BlockWatch;
@@ -41,8 +41,15 @@ export class WatchedFile implements BlockSource {
     this.cached = {
       has: (offset) => cached.has(offset),
       get: (offset) => watched(cached.get(offset)),
-      outlineOf: (offset) => cached.outlineOf(offset),
-      wantsWhole: (outline, sizeBytes) => cached.wantsWhole(outline, sizeBytes),
+    };
+    this.pieces = {
+      cached,
+      noteRowRead: (block) => reader.pieces.noteRowRead(block),
+      loadPiece: async (request) => {
+        const piece = await reader.pieces.loadPiece(request);
+        watch.fromDisk(piece, request.size);
+        return piece;
+      },
     };
     const { properties, bloom, deleteFamilyBloom } = reader;
     this.probe = new BloomProbe({
@@ -68,16 +75,6 @@ export class WatchedFile implements BlockSource {
     const blocks = await this.#reader.loadRun(requests, isKept);
     for (const [i, block] of blocks.entries()) this.#watch.fromDisk(block, requests[i]!.sizeOnDisk);
     return blocks;
-  }
-
-  async loadPiece(request: PieceRequest): Promise<DataBlock> {
-    const piece = await this.#reader.loadPiece(request);
-    this.#watch.fromDisk(piece, request.size);
-    return piece;
-  }
-
-  noteRowRead(block: DataBlock): void {
-    this.#reader.noteRowRead(block);
   }
 
   keep(block: CachedBlock): void {

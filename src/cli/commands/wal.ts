@@ -7,7 +7,13 @@ import type { Env } from '../../io/index.ts';
 import { DataLayout, logBoundsOf, readManifest } from '../../manifest/index.ts';
 import type { AsOf } from '../../model/index.ts';
 import { tsoAsOf, tsoFrom } from '../../tso/index.ts';
-import { LogReader, describeRecord, summarizeRecord, verifyLog, withKnownEnd } from '../../wal/index.ts';
+import {
+  LogReader,
+  describeRecord,
+  summarizeRecord,
+  verifyLog,
+  withKnownEnd,
+} from '../../wal/index.ts';
 import type { LogPlace, LogRecord, SegmentVerdict } from '../../wal/index.ts';
 import { addTargetOptions } from '../target.ts';
 import type { TargetOptions } from '../target.ts';

@@ -10,7 +10,7 @@ import { END, KEY_AT, READY, ROW_AT, WAIT, u16, wordsOf } from '../../cell/index
 import type { SeekKey, SourceState } from '../../cell/index.ts';
 import type { BlockRequest, CacheFile, CachedBlock } from '../block_cache.ts';
 import type { CellsShape } from '../block_decoding.ts';
-import type { BlockOutline, PieceRequest } from '../block_outline.ts';
+import type { PieceReader } from '../pieces/piece_reader.ts';
 import { BlockRun, cellEnd } from './block_run.ts';
 import type { CellRange } from './block_run.ts';
 import type { BloomMeta, KeyHash } from '../bloom.ts';
@@ -43,10 +43,8 @@ export interface SearchedFile {
   readonly bloom: BloomMeta | null;
   readonly probe: BloomProbe;
   readonly cached: CacheFile;
+  readonly pieces: PieceReader;
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
-  readPieceNow(request: PieceRequest, bytes: Uint8Array): boolean;
-  outlineNow(request: BlockRequest): BlockOutline | null;
-  noteRowRead(block: DataBlock): void;
 }
 
 /** The rows that a finder is asked for: the same in every call. */
@@ -175,12 +173,12 @@ export class RowFinder {
     const reader = this.#reader;
     const known = reader.cached.outlineOf(offset);
     if (known !== null && reader.cached.wantsWhole(known, sizeOnDisk)) return WAIT;
-    const outline = known ?? reader.outlineNow({ kind: 'data', offset, sizeOnDisk });
+    const outline = known ?? reader.pieces.outlineNow({ kind: 'data', offset, sizeOnDisk });
     if (outline === null) return WAIT;
     const piece = outline.pieceAt(outline.indexOf(key));
     if (piece.size > READ_BUFFER_SIZE) return WAIT;
     const cells = lookup.bufferFor(reader, piece.size);
-    if (!reader.readPieceNow(piece, cells.bytes.subarray(0, piece.size))) return WAIT;
+    if (!reader.pieces.readPieceNow(piece, cells.bytes.subarray(0, piece.size))) return WAIT;
     reader.cached.countMiss();
     // The checksum shows that these are the cells that were checked when the outline was made.
     let at = 0;
@@ -245,7 +243,7 @@ export class RowFinder {
       if (kind === 'data' && index.has(offset)) continue;
       const block = await this.#fetch({ kind, offset, sizeOnDisk });
       if (block.kind === 'index') sweep.push({ chunk: block, next: 0 });
-      else if (block.kind === 'data') return reader.noteRowRead(block);
+      else if (block.kind === 'data') return reader.pieces.noteRowRead(block);
     }
     index.finish();
   }

@@ -1,9 +1,9 @@
 /** How a cursor for single rows gets by with pieces of blocks that are not in the cache (block_outline.ts). */
-import type { SeekKey } from '../cell/index.ts';
-import type { BlockRequest, CacheFile } from './block_cache.ts';
+import type { SeekKey } from '../../cell/index.ts';
+import type { BlockRequest, CacheFile } from '../block_cache.ts';
 import { cellsOffsetOf } from './block_outline.ts';
 import type { BlockOutline, PieceRequest } from './block_outline.ts';
-import type { DataBlock } from './data_block.ts';
+import type { DataBlock } from '../data_block.ts';
 
 /** What is needed of a file for that. */
 export interface PieceSource {

@@ -9,12 +9,12 @@
  *          0   12n  for each of n pieces: u32 end among the block's cells · u32 CRC-32C · u32 end of its separator
  *        12n        separators: for each piece but the first, the shortest start of its first row that is above the row before
  */
-import { copyBytes, putU32, u16, u32 } from '../cell/index.ts';
-import type { SeekKey } from '../cell/index.ts';
-import { BLOCK_HEADER_SIZE } from './block.ts';
-import type { Checksums } from './checksums.ts';
-import { compareShort, sharedLength } from './data_block.ts';
-import type { DataBlock } from './data_block.ts';
+import { copyBytes, putU32, u16, u32 } from '../../cell/index.ts';
+import type { SeekKey } from '../../cell/index.ts';
+import { BLOCK_HEADER_SIZE } from '../block.ts';
+import type { Checksums } from '../checksums.ts';
+import { compareShort, sharedLength } from '../data_block.ts';
+import type { DataBlock } from '../data_block.ts';
 
 const ENTRY_SIZE = 12;
 const CRC_AT = 4;
