@@ -3,7 +3,8 @@ import { describe, expect, test, vi } from 'vitest';
 import { open as openStore } from '../../../src/embedded/index.ts';
 import { open } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
-import { HFileReader, HFileWriter } from '../../../src/hfile/index.ts';
+import { HFileWriter } from '../../../src/hfile/index.ts';
+import { PieceReader } from '../../../src/hfile/pieces/piece_reader.ts';
 import type { HFileWriterOptions } from '../../../src/hfile/index.ts';
 import { memoryEnv, simEnv } from '../../../src/io/index.ts';
 import type { Env, SimEnv } from '../../../src/io/index.ts';
@@ -179,8 +180,8 @@ describe('files of our writer', () => {
     // The file's cells have write number 0: only its stamp lets them win over this one.
     await table.put(rowOf(489), { 'f:q': 'before' }, { ts: 5n });
     const { tso } = await connection.admin.bulkLoad('t', 'in');
-    const pieces = vi.spyOn(HFileReader.prototype, 'loadPiece');
-    const piecesNow = vi.spyOn(HFileReader.prototype, 'loadPieceNow');
+    const pieces = vi.spyOn(PieceReader.prototype, 'loadPiece');
+    const piecesNow = vi.spyOn(PieceReader.prototype, 'loadPieceNow');
     const wantedTs = ts === LATEST ? tso! >> 18n : ts;
     for (let step = 100; step >= 0; step--) {
       const i = (step * 163) % cells.length;
