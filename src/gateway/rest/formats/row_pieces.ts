@@ -21,7 +21,7 @@ const headOf = (body: Buffer, pattern: RegExp): number | undefined =>
   pattern.exec(body.toString('latin1', 0, HEAD_BYTES_MAX))?.[0].length;
 
 /** Yields the texts of the pieces. */
-export function* jsonPieces(body: Buffer): Generator<string> {
+export function* jsonPieces(body: Buffer): Generator<string, void, void> {
   const headLength = body.length > PIECE_BYTES ? headOf(body, JSON_HEAD) : undefined;
   if (headLength === undefined) return yield body.toString();
   const head = body.toString('utf8', 0, headLength);
@@ -54,7 +54,7 @@ function findJsonCut(body: Buffer, from: number): number {
 }
 
 /** Yields the texts of the pieces. */
-export function* xmlPieces(body: Buffer): Generator<string> {
+export function* xmlPieces(body: Buffer): Generator<string, void, void> {
   const headLength = body.length > PIECE_BYTES ? headOf(body, XML_HEAD) : undefined;
   if (headLength === undefined) return yield body.toString();
   const head = body.toString('utf8', 0, headLength);
