@@ -66,12 +66,24 @@ export async function readConfig(sources: ConfigSources): Promise<Config> {
   };
 }
 
+const settingNames = (): string[] =>
+  [...KNOBS, ...OPEN_OPTIONS].map(({ name }) => name).concat(GATEWAY_SETTINGS);
+
+/**
+ * Returns a warning for each variable that nearly names a setting. They are not refused, because
+ * the environment also has the variables of other programs.
+ */
+export function misspeltVariables(variables: ConfigSources['variables']): string[] {
+  const known = settingNames().map((name) => `CELLAR_${name.toUpperCase()}`);
+  return Object.keys(variables).flatMap((name) => {
+    const hint = name.startsWith('CELLAR_') && !known.includes(name) ? closest(name, known) : null;
+    return hint === null ? [] : [`ignoring the variable ${name}; did you mean ${hint}?`];
+  });
+}
+
 function requireKnob(name: string, where: string): void {
   if (KNOBS.some((knob) => knob.name === name)) return;
-  const hint = closest(
-    name,
-    [...KNOBS, ...OPEN_OPTIONS].map((setting) => setting.name).concat(GATEWAY_SETTINGS),
-  );
+  const hint = closest(name, settingNames());
   const remedy = hint === null ? "'cellar config list' names them all" : `did you mean ${hint}?`;
   throw new IllegalArgumentException(`unknown setting ${name}${where}; ${remedy}`);
 }

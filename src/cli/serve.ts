@@ -16,7 +16,7 @@ import {
 import { OPEN_OPTIONS } from '../embedded/index.ts';
 import type { HostPort, ServerOptions } from '../server/index.ts';
 import { demoCommands, loadDemo } from './demo/demo.ts';
-import { readConfig } from './config_file.ts';
+import { misspeltVariables, readConfig } from './config_file.ts';
 import { demoProgress } from './demo/progress.ts';
 import { addGatewayFlags, gatewayPort, gatewaysOf } from './gateway_options.ts';
 import type { GatewayConfig, GatewayFlags } from './gateway_options.ts';
@@ -229,6 +229,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     ...(options.config === undefined ? {} : { file: options.config }),
     ...(options.set === undefined ? {} : { flags: options.set }),
   });
+  for (const warning of misspeltVariables(host.variables ?? {})) logger.warn({}, warning);
   const listeners = buildListeners(options, config.gateways);
   const tls = await listenerTlsOf(options, host, '');
   const { allowPath: allowedPaths, rpcTunnel, slowRequestMs } = options;

@@ -1,6 +1,7 @@
 /** Options of `open` from config files, the environment and flags, and those that the store keeps. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { misspeltVariables } from '../../src/cli/config_file.ts';
 import { readConfig } from '../../src/cli/config_file.ts';
 import { GATEWAY_SETTINGS } from '../../src/cli/gateway_options.ts';
 import { processHost, serveCommand } from '../../src/cli/serve.ts';
@@ -102,4 +103,22 @@ test('an opener that gives no retention keeps what an earlier one asked for', as
     code: 'SnapshotTooOld',
   });
   expect(await session(env, async (db) => db.server.settings.historyRetentionMs)).toBe(1000);
+});
+
+test('a variable that nearly names a setting gets a warning, and no other does', () => {
+  const names = [
+    'MEMSTORE_BYTS',
+    'MEMSTORE_BYTES',
+    'DATA',
+    'CONFIG',
+    'LOG_LEVEL',
+    'TLS_CA',
+    'USER',
+    'TIMEOUT',
+    'PORT',
+  ];
+  const variables = Object.fromEntries(names.map((name) => [`CELLAR_${name}`, '1']));
+  expect(misspeltVariables({ ...variables, MEMSTORE_BYTS: '1' })).toEqual([
+    'ignoring the variable CELLAR_MEMSTORE_BYTS; did you mean CELLAR_MEMSTORE_BYTES?',
+  ]);
 });

@@ -182,10 +182,11 @@ function reasonOf(error: unknown): string {
   if (cause.name === 'HTTPParserError') {
     return "the response is not HTTP. If this is HBase's RPC port, use an hbase+rpc:// URL";
   }
+  if (!('library' in cause && 'reason' in cause)) return String(cause);
   // OpenSSL's message is a line of codes and source paths.
-  return 'library' in cause && 'reason' in cause
-    ? `TLS failed: ${String(cause.reason)}`
-    : String(cause);
+  const reason = String(cause.reason);
+  const remedy = '. Give a client certificate (--tls-cert and --tls-key)';
+  return `TLS failed: ${reason}${reason.includes('certificate required') ? remedy : ''}`;
 }
 
 function jsonOf(text: string, where: string): ApiJson {
