@@ -1,8 +1,7 @@
 /** Options of `open` from config files, the environment and flags, and those that the store keeps. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { misspeltVariables } from '../../src/cli/config_file.ts';
-import { readConfig } from '../../src/cli/config_file.ts';
+import { misspeltVariables, readConfig } from '../../src/cli/config_file.ts';
 import { GATEWAY_SETTINGS } from '../../src/cli/gateway_options.ts';
 import { processHost, serveCommand } from '../../src/cli/serve.ts';
 import { OPEN_OPTIONS } from '../../src/embedded/index.ts';
