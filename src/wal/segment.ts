@@ -12,7 +12,7 @@ const NAME = /^(\d{10})\.wal$/;
 /** Files on their way into or out of the log; the next recovery removes what a crash left of them. */
 const TRANSIENT = /^\d{10}\.(?:new|free)$/;
 /** One sync of a whole new segment would keep the disk from the commits for tens of milliseconds. */
-const SYNC_STEP_BYTES = 1024 * 1024;
+const SYNC_STEP_BYTES = 4 * 1024 * 1024;
 const ZEROS: Uint8Array = new Uint8Array(256 * 1024);
 
 /** What is known of a segment beside its bytes. TSOs are those of commit and control records, 0 while there are none. */

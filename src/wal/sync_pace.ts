@@ -16,8 +16,10 @@ const QUICK_SYNCS_MIN = 8;
 const MICROTASK_TURNS_MAX = 4;
 /** The same of turns without a sync, while the event loop has brought nobody to join them. */
 const LONE_COPIES_MAX = 32;
-/** The thread's time from one commit to the next, until it has been measured. */
-const COMMIT_MS_DEFAULT = 0.008;
+/** The least that a commit with its acknowledgement is taken to cost the thread. */
+const COMMIT_MS_MIN = 0.008;
+/** A second write and sync cost about this much, which slower commits must make up for. */
+const EXTRA_TURN_MS = 0.5;
 /** So few writers share one sync; and a turn of fewer commits is not worth its sync. */
 const SHARED_WRITERS_MAX = 16;
 const EARLY_COMMITS_MIN = 8;
@@ -36,7 +38,7 @@ export class SyncPace {
   #syncMs = QUICK_MS;
   #writers = 0;
   /** The thread's time for each commit of late, with whatever its callers do between their writes. */
-  #commitMs = COMMIT_MS_DEFAULT;
+  #commitMs = COMMIT_MS_MIN;
   #commitsSinceTurn = 0;
   #firstCommitMs = 0;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -78,7 +80,8 @@ export class SyncPace {
     if (!this.#mayBlock) return commits >= EARLY_COMMITS_MIN;
     const writers = this.#writers;
     if (writers < SHARED_WRITERS_MAX || commits < EARLY_COMMITS_MIN) return false;
-    return commits * 2 >= writers && this.#syncMs < writers * this.#commitMs;
+    const workMs = Math.max(writers * COMMIT_MS_MIN, writers * this.#commitMs - EXTRA_TURN_MS);
+    return commits * 2 >= writers && this.#syncMs < workMs;
   }
 
   /** Recent syncs were quick. */

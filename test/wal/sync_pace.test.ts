@@ -51,6 +51,7 @@ test.each([
   { syncMs: 0.8, commitMs: 0.04, want: true },
   { syncMs: 0.8, commitMs: 0.004, want: false },
   { syncMs: 0.1, commitMs: 0.004, want: true },
+  { syncMs: 0.8, commitMs: 0.014, want: false },
   { syncMs: 8, commitMs: 0.04, want: false },
 ])('syncs of $syncMs ms and commits of $commitMs ms overlap: $want', ({ want, ...times }) => {
   let nowMs = 0;
