@@ -21,6 +21,7 @@ import type { DataBlock } from './data_block.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';
 import { RowIndexBudget } from './rows/row_index_budget.ts';
+import type { IndexMemory } from './rows/row_index_budget.ts';
 
 export type CachedBlock = DataBlock | IndexChunk | BloomChunk;
 
@@ -138,6 +139,8 @@ export interface CacheSource {
 /** The blocks of one file. Made by `BlockCache#file`, and closed once by each who got it. */
 export class CacheFile {
   readonly indexes: RowIndexBudget;
+  /** A row index of the whole file, which all users share. It is dropped with the blocks. */
+  rowIndex: IndexMemory | null = null;
   readonly #cache: BlockCache;
   readonly #entries: Map<number, Entry> = new Map();
   readonly #onClosed: () => void;
@@ -226,6 +229,7 @@ export class CacheFile {
   close(): void {
     if (--this.#users !== 0) return;
     this.#onClosed();
+    if (this.rowIndex !== null) this.indexes.drop(this.rowIndex);
     for (const entry of this.#entries.values()) this.#cache.drop(entry);
     this.#entries.clear();
   }

@@ -97,6 +97,8 @@ export class RowFinder {
     this.#reader = reader;
     this.#stamp = reader.stamp;
     this.#budget = reader.cached.indexes;
+    const shared = reader.cached.rowIndex;
+    if (shared instanceof RowIndex) this.#index = shared;
   }
 
   /** As `RowIndex#qualifiers`. */
@@ -134,9 +136,10 @@ export class RowFinder {
     this.#index?.add(block, this.#reader.cached.handle(block.offset));
   }
 
-  /** Releases the row index. */
+  /** Releases the row index, unless it is shared. */
   close(): void {
-    if (this.#index !== null) this.#reader.cached.indexes.drop(this.#index);
+    const index = this.#index;
+    if (index !== null && index !== this.#reader.cached.rowIndex) this.#budget.drop(index);
     this.#index = null;
   }
 
@@ -246,6 +249,8 @@ export class RowFinder {
       else if (block.kind === 'data') return reader.pieces.noteRowRead(block);
     }
     index.finish();
+    const isWhole = range.info.fromRow.length + range.info.toRow.length === 0;
+    if (isWhole && index.isComplete) reader.cached.rowIndex ??= index;
   }
 
   /** Returns a block without adding it to the cache: no get has asked for it. */

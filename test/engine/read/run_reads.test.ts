@@ -202,17 +202,22 @@ test.each([
   expect(store.service.settings.blockCacheBytes).toBe(cache * 2 ** 20);
 });
 
-test('the daughters of a split read the blocks that their parent has cached', async () => {
+test('the daughters of a split use the blocks and the row index of their parent', async () => {
   const store = await openStore({}, { BLOCKSIZE: 1024 });
   const table = store.table('t');
   const rows = Array.from({ length: ROWS }, (_, i) => `r${i}`).sort();
   await table.batch(rows.map((put) => ({ put, values: { 'f:a': put } })));
   await store.admin.flush('t');
   const read = async () => (await table.getMany(rows)).map((result) => result?.text('f:a'));
-  expect(await read()).toEqual(rows);
+  for (let round = 0; round < 10; round++) expect(await read()).toEqual(rows);
+  const indexBytes = store.status().counters.row_cache_bytes;
   const misses = store.status().counters.block_cache_misses;
   expect(misses).toBeGreaterThan(0);
   await store.admin.split('t', 'r2');
   expect(await read()).toEqual(rows);
-  expect(store.status().counters.block_cache_misses).toBe(misses);
+  const after = { block_cache_misses: misses, row_cache_bytes: indexBytes };
+  expect(store.status().counters).toMatchObject(after);
+  await store.admin.compact('t', { major: true });
+  expect(store.status().counters.row_cache_bytes).toBe(0);
+  expect(await read()).toEqual(rows);
 });
