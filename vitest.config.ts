@@ -21,10 +21,16 @@ const SLOW = [
   'test/{io/real_lock,io/sim_crash,tso/crashes}.test.ts',
   'test/server/{zookeeper,rpc/recorded,http/http_api,http/http_transactions}.test.ts',
   'test/{client/exactly_once_writer,engine/read/run_reads,engine/write/waiting_writes}.test.ts',
+  'test/cli/{serve,demo,transactions,backup,backup_transactions,changes_follow}.test.ts',
+  'test/engine/{write/byte_change_now,read/idle_scanners,commit/write_pacer}.test.ts',
+  'test/server/{security/users,rpc/scan_ahead,http/streamed_loads}.test.ts',
+  'test/{dockerfile,tasks/read_task}.test.ts',
 ];
 
 /** Suites of a few seconds each, which CI also runs on the simulated disks of other systems. */
 const STORAGE = [
+  'test/check/{repair,damaged_store,misplaced}.test.ts',
+  'test/{faults/folders,wal/crash,backup/stopped,backup/export_limits}.test.ts',
   'test/faults/{damage,stopped,disk_full}.test.ts',
   'test/engine/{admin/bulk_load,admin/table_snapshots,state/past}.test.ts',
   'test/backup/{backup,export,transactions}.test.ts',
