@@ -1,10 +1,10 @@
 /**
  * Decides when a miss in the block cache also reads the neighbouring data blocks, as an operating
- * system does around a page fault. A block that is read alone costs its get three times what it
- * costs in a run, whose copying and page faults also leave the main thread.
+ * system does around a page fault. A run saves each of its blocks a get on the slow path, and its
+ * copying and page faults leave the main thread.
  *
- * A file qualifies once reads have missed in a fair share of its blocks, and only while the cache
- * has room for all of it. So a few hot rows take little memory, and nothing is evicted for a guess.
+ * A file qualifies once reads have missed in a fair share of its blocks, so a few hot rows take
+ * little memory. The cache must also have room for the rest of the file, by its size on the disk.
  */
 import type { BlockRequest } from './block_cache.ts';
 import type { IndexEntries } from './index_chunk.ts';
