@@ -21,3 +21,4 @@ export { offerBytes } from './descriptor.ts';
 export { connectionsAllowed } from './real/descriptor_limit.ts';
 export { nextTick } from './real/timers.ts';
 export { sharedBytes } from './shared_bytes.ts';
+export { nextTurn } from './next_turn.ts';

@@ -1,5 +1,5 @@
 /** One request as the resources see it: its parameters, its decoded body, its response's format. */
-import { StoreException, toError } from '../../io/index.ts';
+import { StoreException, toError, nextTurn } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { RestError } from './exchange.ts';
 import type { RestRequest, RestResponse } from './exchange.ts';
@@ -143,7 +143,7 @@ export class Call {
   }
 
   #nextTurn(): Promise<void> {
-    return new Promise((resolve) => this.#timers.soon(resolve));
+    return nextTurn(this.#timers);
   }
 
   /** Runs `work` on consecutive slices of `items`, and lets other requests run between them. */

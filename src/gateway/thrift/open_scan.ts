@@ -3,6 +3,7 @@
  * and encoded, so that the two work at the same time. A scan reads one snapshot, so this changes
  * no result.
  */
+import { nextTurn } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Result, Scanner } from '../../model/index.ts';
 import { written } from './codecs.ts';
@@ -90,7 +91,7 @@ export class OpenScan {
     Writer: Protocol['Writer'],
   ): Promise<Page | null> {
     // The current page is sent first.
-    await new Promise<void>((resolve) => this.#env.timers.soon(resolve));
+    await nextTurn(this.#env.timers);
     try {
       const page = await this.#read(count, bytesMax);
       if (page.results.length < count) return page;

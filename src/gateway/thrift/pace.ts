@@ -1,3 +1,4 @@
+import { nextTurn } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 
 const SLICE_MS = 10;
@@ -16,7 +17,7 @@ export class Pace {
   async pause(): Promise<void> {
     const { clock, timers } = this.#env;
     if (clock.monotonicMs() - this.#sinceMs < SLICE_MS) return;
-    await new Promise<void>((resolve) => timers.soon(resolve));
+    await nextTurn(timers);
     this.#sinceMs = clock.monotonicMs();
   }
 }

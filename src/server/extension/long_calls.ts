@@ -1,4 +1,5 @@
 /** Runs a table call of very many rows in parts, and serves other clients between them. */
+import { nextTurn } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { batchWith } from '../../model/conveniences.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
@@ -11,7 +12,7 @@ import type {
   Result,
   Table,
 } from '../../model/index.ts';
-import { ACTIONS_PER_TURN, nextTurn } from '../rpc/turns.ts';
+import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
 import { TABLE, callMethod } from './methods.ts';
 
 /** Bytes of the rows that one `getMany` returns. */

@@ -3,6 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { constants, createGzip, gzipSync } from 'node:zlib';
 import type { RestResponse } from '../../../gateway/rest/index.ts';
+import { nextTurn } from '../../../io/index.ts';
 import type { Timers } from '../../../io/index.ts';
 import type { RestConnection } from './connection.ts';
 
@@ -68,7 +69,7 @@ async function* slices(
       yield piece.subarray(at, at + SLICE_BYTES);
     connection.isWorking = true;
     // A scan of memory into a fast socket never waits, and would keep other clients out.
-    await new Promise<void>((resolve) => timers.soon(resolve));
+    await nextTurn(timers);
     piece = (await rest?.next())?.value;
     connection.isWorking = false;
   }

@@ -4,6 +4,7 @@
  *     AggregateRequest   1 interpreter_class_name · 2 scan · 3 interpreter_specific_bytes
  *     AggregateResponse  1 first_part, repeated · 2 second_part
  */
+import { nextTurn } from '../../../io/index.ts';
 import { END, WAIT } from '../../../cell/index.ts';
 import type { RegionService } from '../../../engine/index.ts';
 import type { ScanSpec } from '../../../model/index.ts';
@@ -117,7 +118,7 @@ export class Aggregates {
         batch.clear();
         if (state === END) return;
         if (state === WAIT) await scanner.load();
-        else await new Promise<void>((resolve) => env.timers.soon(resolve));
+        else await nextTurn(env.timers);
       }
     } finally {
       scanner.close();

@@ -15,6 +15,7 @@
  * other. Within one, puts and deletes are gathered up to the next increment or append, and the gets
  * and service calls among them run first. A get sees every write that ran before it and no other.
  */
+import { nextTurn } from '../../../io/index.ts';
 import { equalBytes } from '../../../cell/index.ts';
 import { MUTATE_DELETE, isBlind, isDelta } from '../../../mutation/index.ts';
 import type { PutGroup, RegionService } from '../../../engine/index.ts';
@@ -30,7 +31,7 @@ import {
 } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall, SystemRegion } from '../service.ts';
-import { ACTIONS_PER_TURN, nextTurn } from '../turns.ts';
+import { ACTIONS_PER_TURN } from '../turns.ts';
 import { ActionList } from './action_list.ts';
 import { BatchRoom, checkActionCount } from './batch_room.ts';
 import type { Endpoints } from './endpoints.ts';

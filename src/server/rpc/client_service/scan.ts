@@ -7,6 +7,7 @@
  */
 import { END, NEWEST, WAIT, highOf, lowOf } from '../../../cell/index.ts';
 import type { PastHold, ReadMoment, RegionService } from '../../../engine/index.ts';
+import { nextTurn } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { SnapshotTooOld } from '../../../model/index.ts';
 import type { ScanSpec } from '../../../model/index.ts';
@@ -286,7 +287,7 @@ export class Scans {
         const soon = client.batch.chargedBytes + SMALL_BUFFER_BYTES;
         if (budget.hasFullBuffers && soon < fetch.bytesMax) fetch = { ...fetch, bytesMax: soon };
         if (wants === 'bytes') await client.scanner.load();
-        else await new Promise<void>((resolve) => timers.soon(resolve));
+        else await nextTurn(timers);
         if (call.signal.aborted) {
           throw new RemoteException('CallDroppedException', 'the client has left');
         }
