@@ -36,7 +36,7 @@ export async function hbaseExports(
   dir: string,
   { rows, rounds }: { readonly rows: number; readonly rounds: number },
 ): Promise<Timed[]> {
-  const file = path.join(ROOT, 'scripts', 'interop', 'hbase.mjs');
+  const file = path.join(ROOT, 'test/interop/hbase-tools', 'hbase.mjs');
   const { HBase } = (await import(pathToFileURL(file).href)) as DriverModule;
   const hbase = new HBase({ work: dir, suite });
   await hbase.start();

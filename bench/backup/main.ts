@@ -32,14 +32,14 @@ const STEPS = [
 /** Names of steps without the format of an export. */
 const stepName = (step: string): string => step.split(' ')[0]!;
 
-const USAGE = `npm run bench:backup -- [options]
+const USAGE = `npm run bench -- backup [options]
 
 Writes bench/results/backup.{json,md}.
 
   --mb N          size of the table; default 500
   --rounds N      default 3
   --only a,b      parts, such as load,backup
-  --suite DIR     DIR/install fetches HBase; default scripts/interop
+  --suite DIR     DIR/install fetches HBase; default test/interop/hbase-tools
   --hbase-rows N  for the export beside HBase's; default 200000
   --dir FOLDER    where the data lie meanwhile
   --save NAME     of the results
@@ -53,7 +53,7 @@ const { values: flags } = parseArgs({
     'hbase-rows': { type: 'string', default: '200000' },
     quick: { type: 'boolean', default: false },
     only: { type: 'string' },
-    suite: { type: 'string', default: path.join(ROOT, 'scripts', 'interop') },
+    suite: { type: 'string', default: path.join(ROOT, 'test/interop/hbase-tools') },
     dir: { type: 'string', default: path.join(ROOT, 'bench', 'peers', 'backup-data') },
     save: { type: 'string' },
     help: { type: 'boolean', short: 'h', default: false },

@@ -2,7 +2,7 @@
  * `cellar check` against a plain read of the same folder, at two store sizes, from the disk and from
  * the page cache. Each measurement runs in a process of its own, which reports its peak memory.
  *
- *     npm run bench:check -- [--mib 1024] [--value-bytes 1000] [--rounds 3] [--dir FOLDER]
+ *     npm run bench -- check [--mib 1024] [--value-bytes 1000] [--rounds 3] [--dir FOLDER]
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -124,7 +124,9 @@ async function main(): Promise<void> {
 }
 
 if (values.help === true) {
-  console.log('bench:check [--mib 1024] [--value-bytes 1000] [--rounds 3] [--dir FOLDER]');
+  console.log(
+    'npm run bench -- check [--mib 1024] [--value-bytes 1000] [--rounds 3] [--dir FOLDER]',
+  );
 } else if (values.measure === undefined) await main();
 else {
   const startMs = performance.now();

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withLibraries } from '../../test/hbase-cluster/libraries.ts';
+import { withLibraries } from '../../test/interop/hbase-cluster/libraries.ts';
 
 export const JAVA_CLIENT = '2.6.4-hadoop3';
 export const REST_CLIENT = 'hbase@0.6.1';

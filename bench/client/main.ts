@@ -1,5 +1,5 @@
 /**
- * `npm run bench:client`: `connect()` beside HBase's Java client and the npm package `hbase`. The
+ * `npm run bench -- client`: `connect()` beside HBase's Java client and the npm package `hbase`. The
  * clients take short turns on the same tables, in an order that rotates, so that the servers' JIT
  * compilers, flushes and compactions affect them alike.
  */
@@ -9,13 +9,13 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { BufferedWriter, connect } from '../../src/client/index.ts';
 import type { RemoteConnection } from '../../src/client/index.ts';
-import { startCluster } from '../../test/hbase-cluster/cluster.ts';
+import { startCluster } from '../../test/interop/hbase-cluster/cluster.ts';
 import { buildCommand, startClient } from './contestants.ts';
 import type { Contestant, Site } from './contestants.ts';
 import { formatTable, save } from './report.ts';
 import type { Samples } from './report.ts';
 
-const HELP = `npm run bench:client -- [options]   (Linux, JDK 17, Maven)
+const HELP = `npm run bench -- client [options]   (Linux, JDK 17, Maven)
   --zookeeper host:port   a running cluster; default: start one with three region servers
   --clients a,b           of cellar, java and rest; default all
   --rows 50000            rows of 100 bytes, in three regions

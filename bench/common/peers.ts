@@ -1,4 +1,4 @@
-/** Finds the repository and loads the peers, which `npm run bench:peers` installs in `bench/peers`. */
+/** Finds the repository and loads the peers, which `npm run bench -- peers` installs in `bench/peers`. */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
@@ -23,6 +23,6 @@ export function peerVersion(name: string): string {
     const text = readFileSync(path.join(PEERS, 'node_modules', name, 'package.json'), 'utf8');
     return (JSON.parse(text) as { version: string }).version;
   } catch (cause) {
-    throw new Error(`cannot find the peer ${name}: run npm run bench:peers`, { cause });
+    throw new Error(`cannot find the peer ${name}: run npm run bench -- peers`, { cause });
   }
 }

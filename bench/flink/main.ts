@@ -15,7 +15,7 @@ import { plotOf, tableOf } from './report.ts';
 import type { Run, Sink } from './report.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../../../..');
-const USAGE = `npm run bench:flink -- [options]
+const USAGE = `npm run bench -- flink [options]
 
 Needs Linux, a JDK of 17 and Maven. Without --suite or --zookeeper, Cellar is measured alone.
 

@@ -3,7 +3,7 @@
 # Arguments go to measure.py. ZOOKEEPER_PORT names a running HBase on 127.0.0.1, in which the table
 # gateway_bench is created and dropped; by default one is started. Needs Python 3, a JDK and Maven.
 bench=$(cd "$(dirname "$0")" && pwd)
-CLIENTS_HOME=$bench/../../test/clients
+CLIENTS_HOME=$bench/../../test/interop/clients
 . "$CLIENTS_HOME/lib.sh"
 lib=$(maven_jars thrift org.apache.hbase:hbase-thrift:2.6.1 org.slf4j:slf4j-nop:1.7.36)
 python=$(python_with happybase==1.3.0 pytest)
@@ -26,7 +26,7 @@ start() {
 }
 
 if [ -z "${ZOOKEEPER_PORT:-}" ]; then
-  start hbase '^ready' "$root/test/hbase-suite/serve-reference"
+  start hbase '^ready' "$root/test/interop/hbase-suite/serve-reference"
   ZOOKEEPER_PORT=$(sed -n 's/^zookeeper .*://p' "$work/hbase.out")
 fi
 zookeeper=127.0.0.1:$ZOOKEEPER_PORT

@@ -26,7 +26,7 @@ const SUITES: ReadonlyMap<string, (suite: Benchmark.Suite) => void | Promise<voi
 ]);
 const GROUP_COMMIT = 'group-commit';
 
-const USAGE = `npm run bench:micro -- [options]
+const USAGE = `npm run bench -- micro [options]
 
   --only a,b   of ${[...SUITES.keys(), GROUP_COMMIT].join(', ')}
   --seconds N  of each piece (default 1)

@@ -13,7 +13,7 @@ import type { JavaClient } from './java_client.ts';
 import { cpuSecondsOf, peakRssBytesOf, startServer } from './processes.ts';
 import type { RunningServer } from './processes.ts';
 
-const SUITE = path.join(ROOT, 'test/hbase-suite');
+const SUITE = path.join(ROOT, 'test/interop/hbase-suite');
 
 interface Server extends RunningServer {
   /** From the start of the process to its first response to a get. */

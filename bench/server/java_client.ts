@@ -22,7 +22,7 @@ export interface JavaClient {
 export function startJavaClient(dir: string): JavaClient {
   const run = (command: string, args: string[]): string =>
     execFileSync(command, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] }).trim();
-  const jars = path.join(run('sh', [path.join(ROOT, 'scripts/diff-install')]), 'lib', '*');
+  const jars = path.join(run('sh', [path.join(ROOT, 'test/model/diff/diff-install')]), 'lib', '*');
   const source = path.join(ROOT, 'bench/server/BenchClient.java');
   run('javac', ['-nowarn', '-proc:none', '-cp', jars, '-d', dir, source]);
   const flags = ['-Xmx1g', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error'];

@@ -1,5 +1,5 @@
 /**
- * The soak: `npm run soak -- [--seconds 300] [--value-bytes 500] [--plot FILE]`, on Linux. It
+ * The soak: `npm run suite -- soak [--seconds 300] [--value-bytes 500] [--plot FILE]`, on Linux. It
  * measures the sustainable write rate, offers ten times as much beside slow readers and clients that
  * vanish, and returns to the first load. It exits with 1 unless every check holds. The checks of
  * time leave wide margins, so that they hold on a slow, shared machine.

@@ -1,6 +1,6 @@
 /**
  * A large transaction in a process of its own: memory while it is staged, the time of its commit, and what unrelated writers see of
- * it. Prints JSON. `node …/bench/txn/large.js --gb 10 [--dir DIR]`; `npm run bench:txn` runs it with 1 GB.
+ * it. Prints JSON. `node …/bench/txn/large.js --gb 10 [--dir DIR]`; `npm run bench -- txn` runs it with 1 GB.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:txn`: the oracle and two-phase ingestion, beside plain writes and a bare HTTP server in the same run. Writes
+ * `npm run bench -- txn`: the oracle and two-phase ingestion, beside plain writes and a bare HTTP server in the same run. Writes
  * JSON and a plot to bench/results/txn.
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import type { LargeFigures } from './large.ts';
 import { allocations, httpRates } from './oracle_rates.ts';
 import { plotOfIntervals } from './plot.ts';
 
-const USAGE = `npm run bench:txn -- [options]
+const USAGE = `npm run bench -- txn [options]
 
   --seconds N   of each figure; default 3
   --gb N        size of the large transaction; default 1, 0 for none

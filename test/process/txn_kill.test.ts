@@ -7,7 +7,7 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { open } from '../../src/embedded/index.ts';
-import { contentOf } from '../txn/support.ts';
+import { contentOf } from '../support/transactions.ts';
 
 const CHILD = path.join(import.meta.dirname, 'fixtures', 'txn_until_killed.mjs');
 /** CELLAR_CRASHES=1000 tries them all. */

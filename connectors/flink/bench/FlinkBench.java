@@ -17,7 +17,7 @@ import org.apache.hadoop.hbase.client.TableDescriptorBuilder;
 import org.apache.hadoop.hbase.util.Bytes;
 
 /**
- * The jobs of {@code npm run bench:flink}. For each input line {@code SINK HOST:PORT INTERVAL
+ * The jobs of {@code npm run bench -- flink}. For each input line {@code SINK HOST:PORT INTERVAL
  * RECORDS} it runs the same SQL query into a new table, and prints the job's seconds.
  */
 public final class FlinkBench {

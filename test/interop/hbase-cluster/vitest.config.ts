@@ -1,0 +1,47 @@
+/**
+ * `npm run suite -- cluster`. These tests start JVMs, so the root configuration leaves them out. The
+ * projects run one after the other on one cluster; `--project NAME` selects one.
+ */
+import { defineConfig } from 'vitest/config';
+import { ROUNDS } from './shared_cluster.ts';
+
+const API = [
+  'test/process/client/parity.test.ts',
+  'test/unit/{client/docs,migration/pull}.test.ts',
+];
+const FAULTS = ['test/interop/hbase-cluster/faults.cluster.ts'];
+const PAGES = 'test/interop/hbase-cluster/pages.cluster.ts';
+
+const SHORT = { rpc: [...API, PAGES], faults: FAULTS };
+const LONG = {
+  rpc: [
+    ...API,
+    'test/process/{client/conformance,cli/targets,migration/push}.test.ts',
+    'test/unit/client/copying.test.ts',
+  ],
+  zk: [...API, PAGES],
+  faults: FAULTS,
+  migration: ['test/interop/hbase-cluster/migration.cluster.ts'],
+  oracle: ['test/process/tso/failover.test.ts'],
+};
+
+export default defineConfig({
+  test: {
+    globalSetup: 'test/interop/hbase-cluster/shared_cluster.ts',
+    projects: Object.entries(ROUNDS === 1 ? SHORT : LONG).map(([name, include], groupOrder) => ({
+      test: {
+        name,
+        include,
+        sequence: { groupOrder },
+        setupFiles: 'test/interop/hbase-cluster/registry.ts',
+        env: { CLUSTER_REGISTRY: name, TSO_FAULTS: process.env['TSO_FAULTS'] ?? '50' },
+        // The files mostly wait for the master's procedures.
+        maxWorkers: 4,
+        pool: 'threads',
+        experimental: { fsModuleCache: true },
+        testTimeout: 1_800_000,
+        hookTimeout: 900_000,
+      },
+    })),
+  },
+});

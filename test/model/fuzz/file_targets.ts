@@ -1,0 +1,184 @@
+/**
+ * Fuzz targets for the readers of files. Checksums are recomputed over each input: otherwise no
+ * mutation would get past them to the parser.
+ */
+import { readResult, MessageFault } from '../../../src/backup/formats/result_message.ts';
+import { readSequenceFile } from '../../../src/backup/formats/sequence_file.ts';
+import { crc32c } from '../../../src/cell/index.ts';
+import { Codecs } from '../../../src/codec/index.ts';
+import { BlockCache, HFileReader, describeHFile, verifyRange } from '../../../src/hfile/index.ts';
+import { KIND_EDITS, encodeRecord } from '../../../src/manifest/format.ts';
+import { describeManifest } from '../../../src/manifest/index.ts';
+import { findCurrent } from '../../../src/manifest/record_file.ts';
+import { TestMachine } from '../../../src/testing/index.ts';
+import * as wal from '../../../src/wal/index.ts';
+import { readAll } from '../../support/hfile.ts';
+import { NOW_MS, createTable, goldenFiles, unlessRefused, writeFile } from './target.ts';
+import type { FuzzTarget } from './target.ts';
+
+const TRAILER_SIZE = 4096;
+/** An input keeps only this much of the trailer, whose rest is padding and the version. */
+const TRAILER_FIELDS_SIZE = 160;
+const BLOCK_HEADER_SIZE = 33;
+const codecs = new Codecs();
+
+function sealedHFile(input: Buffer): Buffer {
+  const padding = Buffer.alloc(TRAILER_SIZE - TRAILER_FIELDS_SIZE);
+  padding.writeUInt32BE(0x03000003, padding.length - 4);
+  const file = Buffer.concat([input, padding]);
+  for (let at = 0; at + BLOCK_HEADER_SIZE <= input.length;) {
+    const chunkSize = file.readUInt32BE(at + 25);
+    const end = at + file.readUInt32BE(at + 29);
+    let crcAt = end;
+    for (let from = at; chunkSize > 0 && from < end && crcAt + 4 <= input.length; crcAt += 4) {
+      const length = Math.min(chunkSize, end - from);
+      file.writeUInt32BE(crc32c(file, from, length), crcAt);
+      from += length;
+    }
+    at += BLOCK_HEADER_SIZE + file.readUInt32BE(at + 8);
+  }
+  return file;
+}
+
+export const hfile: FuzzTarget = {
+  seeds: async () =>
+    goldenFiles('hfile', '.hfile').map((file) =>
+      file.subarray(0, TRAILER_FIELDS_SIZE - TRAILER_SIZE),
+    ),
+  async run(input) {
+    const { fs } = new TestMachine().env;
+    const file = sealedHFile(input);
+    await writeFile(fs, '/f', file);
+    const reader = await unlessRefused(() =>
+      HFileReader.open(fs, '/f', new BlockCache(1 << 20), { codecs }),
+    );
+    if (reader === null) return;
+    await unlessRefused(() => readAll(reader.cursor()));
+    await unlessRefused(() => describeHFile(reader, { blocks: true }));
+    await unlessRefused(() => verifyRange(reader, { from: 0, to: file.length, depth: 'cells' }));
+    await reader.close();
+  },
+};
+
+export const sequencefile: FuzzTarget = {
+  seeds: async () => goldenFiles('sequencefile', '.seq'),
+  async run(input) {
+    const { env } = new TestMachine();
+    await writeFile(env.fs, '/f', input);
+    await unlessRefused(async () => {
+      for await (const { value } of readSequenceFile(env, '/f')) {
+        try {
+          readResult(value, () => undefined);
+        } catch (error) {
+          if (!(error instanceof MessageFault)) throw error;
+        }
+      }
+    });
+  },
+};
+
+const DIR = '/data';
+const SMALL = { logSegmentBytes: 64 * 1024 };
+let killedStore: Promise<Map<string, Uint8Array>> | undefined;
+
+/** Returns the files of a store that was killed with cells in store files and in its WAL. */
+function killedStoreFiles(): Promise<Map<string, Uint8Array>> {
+  return (killedStore ??= (async () => {
+    const machine = new TestMachine({ now: NOW_MS });
+    const store = await machine.open(DIR, SMALL);
+    await createTable(store);
+    await store.admin.flush('fx');
+    await store.admin.createNamespace('ns');
+    await store.admin.snapshot('s', 'fx');
+    await store.table('fx').increment('a', { 'f:n': 1 });
+    await store.table('fx').put('y', { 'f:a': 'in the WAL' });
+    await store.table('fx').delete('z');
+    await machine.kill();
+    const files = new Map<string, Uint8Array>();
+    const { fs } = machine.env;
+    for (const paths = [DIR]; paths.length > 0;) {
+      const path = paths.pop()!;
+      if (!(await fs.stat(path))!.isDirectory) files.set(path, await fs.readFile(path));
+      else paths.push(...(await fs.list(path)).map((name) => `${path}/${name}`));
+    }
+    files.delete(`${DIR}/LOCK`);
+    return files;
+  })());
+}
+
+async function machineWithStore(): Promise<TestMachine> {
+  const machine = new TestMachine({ now: NOW_MS + 60_000 });
+  for (const [path, bytes] of await killedStoreFiles())
+    await writeFile(machine.env.fs, path, bytes);
+  return machine;
+}
+
+async function recoverAndRead(machine: TestMachine): Promise<void> {
+  const store = await unlessRefused(() => machine.open(DIR, SMALL));
+  if (store === null) return;
+  await unlessRefused(() => store.table('fx').scan({ versions: 3 }).toArray());
+  await unlessRefused(() => store.close());
+}
+
+async function lastSegment(): Promise<{ path: string; bytes: Uint8Array; number: number }> {
+  const segments = [...(await killedStoreFiles())].filter(([path]) => path.endsWith('.wal'));
+  const [path, bytes] = segments.sort(([a], [b]) => a.localeCompare(b)).at(-1)!;
+  return { path, bytes, number: wal.decodeSegmentHeader(bytes, path).number };
+}
+
+/** Returns the offset and size of each record that follows from the start of `records`. */
+function* recordsIn(records: Uint8Array): Generator<[number, number]> {
+  for (let at = 0; ;) {
+    const size = wal.claimedRecordSize(records, at, records.length);
+    if (size === 0 || at + size > records.length) return;
+    yield [at, size];
+    at += size;
+  }
+}
+
+/** An input is the records of the last WAL segment. */
+export const log: FuzzTarget = {
+  async seeds() {
+    const records = (await lastSegment()).bytes.subarray(wal.SEGMENT_HEADER_SIZE);
+    const [at, size] = [...recordsIn(records)].at(-1)!;
+    return [records.subarray(0, at + size)];
+  },
+  async run(input) {
+    const { path, bytes, number } = await lastSegment();
+    const records = Buffer.from(input);
+    for (const [at, size] of recordsIn(records)) {
+      const crc = crc32c(records, at + 8, size - 8, wal.segmentSeed(number));
+      records.writeUInt32BE(crc, at + wal.CRC_AT);
+      const record = new wal.LogRecord();
+      record.load(records, at, 0);
+      await unlessRefused(() => wal.describeRecord(record, { cells: true }));
+    }
+    const machine = await machineWithStore();
+    const header = bytes.subarray(0, wal.SEGMENT_HEADER_SIZE);
+    await writeFile(machine.env.fs, path, Buffer.concat([header, records, Buffer.alloc(4096)]));
+    await recoverAndRead(machine);
+  },
+};
+
+/** An input is the payload of one more manifest record. */
+export const manifest: FuzzTarget = {
+  async seeds() {
+    const { env } = await machineWithStore();
+    const { buf, records } = (await findCurrent(env.fs, `${DIR}/manifest`))!;
+    return records.map(({ payloadAt, payloadLength }) =>
+      buf.subarray(payloadAt, payloadAt + payloadLength),
+    );
+  },
+  async run(input) {
+    if (input.length === 0) return;
+    const machine = await machineWithStore();
+    const { env } = machine;
+    const { path, buf, endAt, identity } = (await findCurrent(env.fs, `${DIR}/manifest`))!;
+    const place = { generation: identity.generation, at: endAt, kind: KIND_EDITS, syncedTo: endAt };
+    const record = encodeRecord(input, place);
+    await writeFile(env.fs, path, Buffer.concat([buf.subarray(0, endAt), record]));
+    if ((await unlessRefused(() => describeManifest(env, DIR))) !== null) {
+      await recoverAndRead(machine);
+    }
+  },
+};

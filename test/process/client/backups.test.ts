@@ -1,0 +1,39 @@
+/** Backups and settings of a Cellar server, through `connect()`. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { connect, open, startServer } from '../../../src/index.ts';
+
+test('backups and settings', async () => {
+  const top = mkdtempSync(path.join(tmpdir(), 'cellar-served-'));
+  onTestFinished(() => rmSync(top, { recursive: true }));
+  const at = (name: string) => path.join(top, name);
+  await using store = await open(at('store'));
+  await using server = await startServer({ connection: store });
+  await using db = await connect(`hbase+rpc://${server.addresses.rpc}`);
+  if (db.kind !== 'cellar') throw new Error('the server did not announce its extension');
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  await db.table('t').put('a', { 'f:a': 'x'.repeat(5000) });
+
+  const seen: string[] = [];
+  await db.backups.export(['t'], at('export'), { onProgress: ({ what }) => seen.push(what) });
+  expect(seen.join()).toContain('t');
+  await db.backups.import(at('export'), { create: true, rename: { t: 'imported' } });
+  await db.backups.create(at('backups'));
+  await db.backups.restore(at('backups'), { tables: ['t'], rename: { t: 'restored' } });
+  expect((await db.backups.fork(at('fork'))).tables).toEqual(
+    expect.arrayContaining(['imported', 'restored']),
+  );
+  for (const name of ['imported', 'restored']) expect(await store.table(name).count()).toBe(1);
+  const stopped = db.backups.export(null, at('no'), {
+    bytesPerSecondMax: 1,
+    isStopped: () => true,
+  });
+  await expect(stopped).rejects.toMatchObject({ code: 'InterruptedIOException' });
+
+  await db.setKnob('txn_intent_wait_ms', 123);
+  expect(await db.knobs()).toEqual(store.knobs());
+  expect(store.knobs().find(({ name }) => name === 'txn_intent_wait_ms')?.value).toBe(123);
+  await expect(db.setKnob('nope', 1)).rejects.toMatchObject({ code: 'IllegalArgumentException' });
+});

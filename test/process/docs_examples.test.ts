@@ -1,0 +1,129 @@
+/** Runs the shell and JavaScript blocks of each page, as a reader would, in an empty folder. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { PAGES, ROOT, blocksOf, type Block } from '../support/pages.ts';
+
+/** Ports that the pages name. Each run replaces them by free ones. */
+const PORTS = /(?<![\d.])(?:160[23]\d|2181|808\d|909\d)(?![\d.]\d)/g;
+const DEFAULT_PORTS = { '--rpc-port': '16020', '--zookeeper-port': '2181', '--http-port': '16030' };
+
+const PRELUDE = `set -e
+trap 'echo "failed: $BASH_COMMAND" >&2' ERR
+trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
+curl() { command curl --silent --show-error --noproxy '*' "$@"; }
+started() {
+  until grep -qE '://|"ready"|[0-9]:[0-9]{4}' "$1" 2>/dev/null; do kill -0 $! || { cat "$1"; exit 1; }; sleep 0.05; done
+}
+printed() { grep -qF -- "$1" .output || { echo "no '$1' in:" >&2; cat .output >&2; exit 1; }; }
+`;
+
+const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
+
+/** Returns a block's commands, with checks of their output and a wait after each server's start. */
+function shellOf(code: string, blockIndex: number): string {
+  const lines = code.replaceAll('\\\n', '').split('\n');
+  const checked = lines.map((line, index) => {
+    const [, command, wanted] = /^(.*?) +# => (.*)$/.exec(line) ?? [];
+    if (command !== undefined)
+      return `{ ${command}; } >.output 2>&1 || { cat .output; false; }; printed ${quoted(wanted!)}`;
+    const server = /^(.*) &(?: +#.*)?$/.exec(line)?.[1];
+    if (server === undefined) return line;
+    const needsPorts = /\bserve\b/.test(server) && !/ --port |tso serve/.test(server);
+    const ports = Object.entries(needsPorts ? DEFAULT_PORTS : {})
+      .filter(([flag]) => !server.includes(flag))
+      .flat();
+    const log = `.server-${blockIndex}-${index}`;
+    return `${[server, ...ports].join(' ')} >${log} 2>&1 & started ${log}`;
+  });
+  return checked.join('\n');
+}
+
+/** Returns the page's script, and its files and programs by name. */
+function planOf(blocks: readonly Block[]) {
+  const files = new Map<string, string>();
+  const programs: string[] = [];
+  let script = '';
+  for (const [index, { language, code, file }] of blocks.entries()) {
+    if (file !== undefined) files.set(file, code);
+    if (language === 'sh') script += shellOf(code, index);
+    if (language === 'console') script += `${code.match(/(?<=^\$ ).*/gm)!.join('\n')}\n`;
+    if (language !== 'js') continue;
+    if (code.startsWith('import ')) {
+      programs.push(`example-${index}.mjs`);
+      script += `node ${programs.at(-1)} >${programs.at(-1)}.out\n`;
+    }
+    files.set(programs.at(-1)!, (files.get(programs.at(-1)!) ?? '') + code);
+  }
+  return { script, files, programs };
+}
+
+async function freePort(): Promise<string> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return String(port);
+}
+
+/** Returns an empty folder in which the package is installed, as a link to this checkout. */
+function projectFolder(): string {
+  const dir = mkdtempSync(path.join(tmpdir(), 'cellar-docs-'));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true, maxRetries: 10 }));
+  mkdirSync(path.join(dir, 'node_modules/.bin'), { recursive: true });
+  symlinkSync(ROOT, path.join(dir, 'node_modules/cellardb'));
+  for (const name of ['cellar', 'cellardb']) {
+    symlinkSync(path.join(ROOT, 'dist/cli/main.cjs'), path.join(dir, 'node_modules/.bin', name));
+  }
+  return dir;
+}
+
+const runnable = PAGES.map((page) => {
+  const blocks = blocksOf(page).filter((block) => block.runBy === undefined && !block.isNotRun);
+  return { page, ...planOf(blocks) };
+}).filter(({ script }) => script !== '');
+
+test.skipIf(process.platform === 'win32').each(runnable)(
+  '$page',
+  { timeout: 240_000 },
+  async ({ script, files, programs }) => {
+    const dir = projectFolder();
+    const ports = new Map<string, string>();
+    for (const [port] of [script, ...files.values()].join().matchAll(PORTS)) {
+      ports.set(port, await freePort());
+    }
+    const withPorts = (text: string): string => text.replaceAll(PORTS, (port) => ports.get(port)!);
+    for (const [name, text] of files) writeFileSync(path.join(dir, name), withPorts(text));
+
+    const PATH = `${dir}/node_modules/.bin:${process.env['PATH']}`;
+    const bash = spawn('bash', ['-c', PRELUDE + withPorts(script)], {
+      cwd: dir,
+      env: { PATH, HOME: process.env['HOME'] },
+      stdio: ['ignore', 'pipe', 'pipe'],
+      detached: true,
+    });
+    onTestFinished(() => {
+      try {
+        process.kill(-bash.pid!, 'SIGKILL');
+      } catch {
+        // The group has ended.
+      }
+    });
+    let output = '';
+    for (const stream of [bash.stdout, bash.stderr]) stream.on('data', (text) => (output += text));
+    const [status] = await once(bash, 'close');
+    expect(status, output).toBe(0);
+
+    for (const name of programs) {
+      const wanted = [...files.get(name)!.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)];
+      if (wanted.length === 0) continue;
+      const printed = readFileSync(path.join(dir, `${name}.out`), 'utf8');
+      const words = (text: string): string => text.replaceAll(/\s+/g, ' ').trim();
+      expect(words(printed)).toBe(words(withPorts(wanted.map((match) => match[1]).join(' '))));
+    }
+  },
+);

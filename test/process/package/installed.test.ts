@@ -1,0 +1,129 @@
+/**
+ * Installs the packed tarball as a user would and runs the application in `app/` under each test
+ * runner and bundled. Needs a build and the npm registry.
+ */
+import { execFile } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+
+const ROOT = path.resolve(import.meta.dirname, '../../..');
+const TOOLS = {
+  '@arethetypeswrong/cli': '0.18.5',
+  esbuild: '0.28.2',
+  jest: '30.5.2',
+  publint: '0.3.25',
+  vitest: '4.1.12',
+};
+const TIMEOUT_MS = 280_000;
+
+let folder = '';
+let app = '';
+let tarball = '';
+let packed: string[] = [];
+let installOutput = '';
+
+/** Resolves to the standard output and error; rejects with both unless the status is 0. */
+function run(command: string, args: string[], cwd = app): Promise<{ out: string; all: string }> {
+  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('VITEST'));
+  const env = { ...Object.fromEntries(inherited), NO_COLOR: '1' };
+  return new Promise((resolve, reject) => {
+    execFile(
+      command,
+      args,
+      { cwd, env, maxBuffer: 2 ** 26, timeout: TIMEOUT_MS },
+      (error, out, err) => {
+        if (error === null) resolve({ out, all: out + err });
+        else reject(new Error(`${command} ${args.join(' ')} failed:\n${out}${err}`));
+      },
+    );
+  });
+}
+
+const node = (args: string[], cwd?: string) => run(process.execPath, args, cwd);
+const tool = (name: string) => path.join(app, 'node_modules/.bin', name);
+
+beforeAll(async () => {
+  folder = mkdtempSync(path.join(tmpdir(), 'cellar-package-'));
+  app = path.join(folder, 'app');
+  cpSync(path.join(import.meta.dirname, 'app'), app, { recursive: true });
+  // Without scripts: a build would empty dist under the other tests.
+  const pack = ['pack', '--ignore-scripts', '--json', '--pack-destination', folder];
+  const [{ filename, files }] = JSON.parse((await run('npm', pack, ROOT)).out);
+  tarball = path.join(folder, filename);
+  packed = files.map((file: { path: string }) => file.path);
+  const dependencies = { ...TOOLS, cellardb: `file:${tarball}` };
+  writeFileSync(path.join(app, 'package.json'), JSON.stringify({ private: true, dependencies }));
+  installOutput = (await run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund']))
+    .all;
+}, TIMEOUT_MS);
+
+afterAll(() => rmSync(folder, { recursive: true, force: true }), TIMEOUT_MS);
+
+describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
+  test('has no install script and no benchmark results', () => {
+    expect(installOutput).not.toContain('cellardb');
+    expect(packed).toContain('dist/bundle/core.cjs');
+    expect(packed.filter((file) => file.startsWith('bench/'))).toEqual([]);
+  });
+
+  test.each([
+    { kind: 'CommonJS', flags: [], match: 'cjs', count: 8 },
+    { kind: 'ES modules', flags: ['--experimental-vm-modules'], match: 'mjs', count: 6 },
+  ])('works in Jest with $kind', async ({ flags, match, count }) => {
+    const options = ['--runInBand', '--testTimeout=60000', `--cacheDirectory=${folder}/${match}`];
+    const files = `--testMatch=**/jest*.case.${match}`;
+    const { all } = await node([...flags, tool('jest'), ...options, files]);
+    expect(all).toContain(`${count} passed, ${count} total`);
+    expect(all).not.toContain('did not exit');
+  });
+
+  test('works in Vitest', async () => {
+    expect((await node([tool('vitest'), 'run'])).out).toContain('7 passed (7)');
+  });
+
+  test('works in node:test, in a worker thread and after chdir', async () => {
+    expect((await node(['--test-reporter=tap', 'node.case.mjs'])).out).toContain('# pass 9');
+  });
+
+  test.each(['testing', 'level'])('runs the examples of docs/%s.md', async (name) => {
+    const page = readFileSync(path.join(app, `node_modules/cellardb/docs/${name}.md`), 'utf8');
+    const examples = [...page.matchAll(/```js\n([\s\S]*?)```/g)];
+    expect(examples.length).toBeGreaterThan(0);
+    for (const [index, [, code]] of examples.entries()) {
+      writeFileSync(path.join(app, `${name}${index}.mjs`), code!);
+      await node([`${name}${index}.mjs`]);
+    }
+  });
+
+  const esbuild = (entry: string, outfile: string, ...flags: string[]) =>
+    run(tool('esbuild'), [entry, '--bundle', '--platform=node', `--outfile=${outfile}`, ...flags]);
+
+  test.each([
+    { file: 'app.cjs', flags: ['--format=cjs'] },
+    { file: 'app.mjs', flags: ['--format=esm', '--minify'] },
+  ])('works bundled as $file, far from node_modules', async ({ file, flags }) => {
+    const far = path.join(folder, `far-${file}`);
+    mkdirSync(far);
+    const { all } = await esbuild('bundled.mjs', path.join(far, file), ...flags);
+    expect(all).not.toContain('WARNING');
+    expect((await node([file], far)).all).toBe('2 true TableNotFoundException\n');
+  });
+
+  test('works bundled with its server, its codecs and Level', async () => {
+    await esbuild('bundled_all.cjs', 'out/all.cjs');
+    expect((await node(['out/all.cjs'])).all).toBe('v x x x 1 200\n');
+  });
+
+  test('is clean for publint', async () => {
+    const { out } = await node([tool('publint'), 'run', tarball, '--strict', '--level=warning']);
+    expect(out).toContain('All good!');
+  });
+
+  test('has the right types for every kind of module resolution', async () => {
+    expect((await node([tool('attw'), tarball, '--no-definitely-typed'])).out).toContain(
+      'No problems found',
+    );
+  });
+});

@@ -1,0 +1,105 @@
+/** The budget that all connections share: turns for requests, and no room for stalled clients. */
+import { expect, test, vi } from 'vitest';
+import { simEnv } from '../../../../src/io/index.ts';
+import { TrafficBudget } from '../../../../src/server/rpc/budget.ts';
+import type { BudgetUser } from '../../../../src/server/rpc/budget.ts';
+import { ACTIONS_PER_TURN } from '../../../../src/server/rpc/turns.ts';
+import { RPC_LIMITS } from '../../../../src/server/rpc/limits.ts';
+import { batchOf, tally } from '../../../unit/server/rpc/batches.ts';
+import { FrameClient, requestFrame } from '../../../unit/server/rpc/frame_client.ts';
+import {
+  PUT,
+  getRequest,
+  mutateRequest,
+  nested,
+  writeMutation,
+} from '../../../unit/server/rpc/messages.ts';
+import { served } from '../../../unit/server/rpc/served.ts';
+
+const KIB = 1024;
+const put = (name: Uint8Array, row: string, bytes: number): Uint8Array =>
+  mutateRequest(name, { type: PUT, row, values: { 'f:a': 'x'.repeat(bytes) } });
+
+test('requests of many connections above the budget are all answered', async () => {
+  await using server = await served({ limits: { requestBytesMax: 100 * KIB } });
+  const clients = await Promise.all(
+    Array.from({ length: 8 }, () => FrameClient.connect(server.address)),
+  );
+  const calls = clients.flatMap((client, c) =>
+    [10, 150 * KIB, 10, 10, 70 * KIB].map((bytes, i) =>
+      client.call('Mutate', put(server.name, `${c}-${i}`, bytes)),
+    ),
+  );
+  await Promise.all(calls);
+  expect(await server.store.table('t').count()).toBe(40);
+  for (const client of clients) client.close();
+});
+
+test('a client that stops within a request delays large requests only, and not for good', async () => {
+  await using server = await served({ limits: { requestBytesMax: 100 * KIB } });
+  const request = requestFrame(1, 'Mutate', put(server.name, 'r', 200 * KIB));
+  const stopped = await Promise.all([0, 1].map(() => FrameClient.connect(server.address)));
+  for (const client of stopped) {
+    await client.call('Get', getRequest(server.name, { row: 'r' }));
+    client.socket.write(request.subarray(0, KIB));
+  }
+  await server.client.call('Get', getRequest(server.name, { row: 'r' }));
+  const writer = await FrameClient.connect(server.address);
+  const written = writer.call('Mutate', put(server.name, 'w', 200 * KIB));
+  for (let i = 0; i < 5; i++)
+    await server.client.call('Get', getRequest(server.name, { row: 'r' }));
+  expect(await server.store.table('t').count()).toBe(0);
+  await written;
+  expect(await server.store.table('t').count()).toBe(1);
+  for (const client of [...stopped, writer]) client.close();
+});
+
+test('with full buffers, clients that stall within a request are dropped', async () => {
+  await using server = await served({
+    limits: { bufferBytesMax: 300 * KIB, overloadTimeoutMs: 40 },
+  });
+  const request = requestFrame(1, 'Mutate', put(server.name, 'r', 400 * KIB));
+  const stalled = await Promise.all([0, 1].map(() => FrameClient.connect(server.address)));
+  for (const client of stalled) client.socket.write(request.subarray(0, 200 * KIB));
+  await Promise.race(stalled.map(({ closed }) => closed));
+  await server.client.call('Mutate', put(server.name, 'w', 10));
+  expect(await server.store.table('t').count()).toBe(1);
+  for (const client of stalled) client.close();
+});
+
+test('a client that makes progress, or holds little, is not dropped', async () => {
+  const env = simEnv({ seed: 1 });
+  let moved = 0;
+  const user = (bytes: number, progress: () => number) => ({
+    takeTurn: vi.fn(),
+    dropStalled: vi.fn(),
+    measureBuffers: () => ({ bytes, progress: progress() }),
+  });
+  const users = [user(1e8, () => 0), user(1e8, () => moved++), user(KIB, () => 0)];
+  const budget = new TrafficBudget(env, RPC_LIMITS, new Set<BudgetUser>(users));
+  budget.outputBytes = 2e8;
+  budget.checkBuffers();
+  await env.drive(env.timers.sleep(2 * RPC_LIMITS.overloadTimeoutMs));
+  expect(users.map(({ dropStalled }) => dropStalled.mock.calls.length > 0)).toEqual([
+    true,
+    false,
+    false,
+  ]);
+});
+
+test('a batch longer than one turn applies its puts in order', async () => {
+  await using server = await served();
+  const count = ACTIONS_PER_TURN + 100;
+  const batch = batchOf(server.name, (actions) => {
+    for (let i = 0; i < count; i++) {
+      nested(actions, 3, (action) => {
+        action.uint32(1, i);
+        const fields = { type: PUT, row: `r${i % 1000}`, values: { 'f:a': `${i}` } };
+        nested(action, 2, (mutation) => writeMutation(mutation, fields));
+      });
+    }
+  });
+  expect(tally((await server.client.call('Multi', batch)).message)).toEqual({ answered: count });
+  const last = await server.store.table('t').get(`r${(count - 1) % 1000}`);
+  expect(Buffer.from(last!.cells[0]!.value).toString()).toBe(`${count - 1}`);
+});

@@ -1,0 +1,93 @@
+/** Long requests run in parts, one in each turn of the event loop, with unchanged results. */
+import { expect, test, vi } from 'vitest';
+import { connect } from '../../../../src/client/index.ts';
+import { EmbeddedTable } from '../../../../src/engine/api/table.ts';
+import { GETS_PER_PART } from '../../../../src/server/extension/long_calls.ts';
+import { VALUES_PER_TURN } from '../../../../src/server/extension/messages.ts';
+import { ACTIONS_PER_TURN } from '../../../../src/server/rpc/turns.ts';
+import { ValueReader } from '../../../../src/wire/extension/index.ts';
+import { ResultWriter } from '../../../../src/wire/index.ts';
+import { batchOf, tally } from '../../../unit/server/rpc/batches.ts';
+import { nested } from '../../../unit/server/rpc/messages.ts';
+import { served } from '../../../unit/server/rpc/served.ts';
+
+/** Spies on a method and sums its calls' weights for each turn of the event loop that has any. */
+function countByTurn(
+  object: object,
+  method: string,
+  weigh: (first: never) => number = () => 1,
+): Disposable & { readonly counts: number[] } {
+  const counts: number[] = [];
+  const target = object as Record<string, (...args: never[]) => unknown>;
+  const original = target[method]!;
+  let isSameTurn = false;
+  const spy = vi.spyOn(target, method).mockImplementation(function (this: unknown, ...args) {
+    if (!isSameTurn) {
+      isSameTurn = true;
+      counts.push(0);
+      setImmediate(() => (isSameTurn = false));
+    }
+    counts[counts.length - 1]! += weigh(args[0]!);
+    return original.apply(this, args);
+  });
+  return { counts, [Symbol.dispose]: () => spy.mockRestore() };
+}
+
+const lengthOf = (items: readonly unknown[]): number => items.length;
+const putsOf = (count: number) =>
+  Array.from({ length: count }, (_, i) => ({ put: `r${i % 10}`, values: { 'f:a': `${i}` } }));
+
+test('a Multi reads its gets, and encodes their results, over several turns', async () => {
+  await using server = await served();
+  const count = ACTIONS_PER_TURN + 10;
+  const batch = batchOf(server.name, (actions) => {
+    for (let i = 0; i < count; i++) {
+      nested(actions, 3, (action) => nested(action, 3, (get) => get.string(1, 'r')));
+    }
+  });
+  using reads = countByTurn(server.store.service.reads, 'getIn');
+  using results = countByTurn(ResultWriter.prototype, 'fields');
+  expect(tally((await server.client.call('Multi', batch)).message)).toEqual({ answered: count });
+  expect(reads.counts).toEqual([1024, 1024, 1024, 1024, 10]);
+  expect(results.counts).toEqual([ACTIONS_PER_TURN, 10]);
+});
+
+test('a batch of connect() runs in parts, in order, and reports its failures', async () => {
+  await using server = await served();
+  await using db = await connect(`hbase+rpc://${server.address}`);
+  const puts = [...putsOf(ACTIONS_PER_TURN + 1), { put: 'r', values: { 'absent:a': '' } }];
+  using parts = countByTurn(EmbeddedTable.prototype, 'batch', lengthOf);
+  const outcomes = await db.table('t').batch(puts, { throwOnError: false });
+  expect(parts.counts).toEqual([ACTIONS_PER_TURN, 2]);
+  expect(outcomes.map(({ ok }) => ok)).toEqual(puts.map(({ put }) => put !== 'r'));
+  const last = await db.table('t').get(`r${ACTIONS_PER_TURN % 10}`);
+  expect(last?.text('f:a')).toBe(`${ACTIONS_PER_TURN}`);
+});
+
+test('a getMany of connect() runs in parts and keeps the order of its rows', async () => {
+  await using server = await served();
+  await using db = await connect(`hbase+rpc://${server.address}`);
+  await db.table('t').batch(putsOf(10));
+  const rows = Array.from({ length: GETS_PER_PART + 3 }, (_, i) => `r${i % 11}`);
+  using parts = countByTurn(EmbeddedTable.prototype, 'getMany', lengthOf);
+  const results = await db.table('t').getMany(rows);
+  expect(parts.counts).toEqual([GETS_PER_PART, 3]);
+  expect(results.map((result) => result?.rowText ?? 'r10')).toEqual(rows);
+});
+
+test('a long request of connect() is decoded in parts, and later ones wait for it', async () => {
+  await using server = await served();
+  await using db = await connect(`hbase+rpc://${server.address}`);
+  const table = db.table('t');
+  await table.put('r', { 'f:a': 'connected' });
+  const timestamps = Array.from({ length: 3 * VALUES_PER_TURN }, () => 1);
+  using reads = countByTurn(ValueReader.prototype, 'read', (count) => Number(count < Infinity));
+  using order = vi.spyOn(EmbeddedTable.prototype, 'get');
+  await Promise.all([
+    table.get('long', { filter: { type: 'TimestampsFilter', timestamps } }),
+    table.get('short'),
+    table.get('shorter'),
+  ]);
+  expect(reads.counts.slice(0, 3)).toEqual([1, 1, 1]);
+  expect(order.mock.calls.map(([row]) => row)).toEqual(['long', 'short', 'shorter']);
+});

@@ -1,0 +1,90 @@
+/** Imports and replays write what was asked for, where it was asked for, or nothing. */
+import { expect, test } from 'vitest';
+import { replayInto, withLogSource } from '../../../src/backup/transfer/wal_replay.ts';
+import { contentOf, onStore } from '../../support/transactions.ts';
+
+test('the table that is named is written, not that of the export', () =>
+  onStore(1, async (store) => {
+    await store.table('t').put('r', { 'f:q': '1' });
+    await store.backups.export(['t'], '/one');
+    await store.admin.truncateTable('t');
+    const options = { create: true, rename: { '': 'u' } };
+    await store.backups.import('/one', options);
+    expect([await contentOf(store), await contentOf(store, 'u')]).toEqual([[], ['r f:q=1']]);
+    await store.backups.export(null, '/two');
+    await expect(store.backups.import('/two', options)).rejects.toThrow('has tables t, u');
+  }));
+
+test('a table is made with its namespace, whatever its families are called', () =>
+  onStore(1, async (store) => {
+    await store.admin.createTable({ name: 'u', families: ['constructor'] });
+    await store.table('u').put('r', { 'constructor:q': '1' });
+    await store.backups.export(['u'], '/out');
+    await store.backups.import('/out', { create: true, rename: { u: 'n:u' } });
+    expect(await contentOf(store, 'n:u')).toEqual(['r constructor:q=1']);
+  }));
+
+test('a damaged export makes no table, and an unfinished one is refused', () =>
+  onStore(1, async (store, env) => {
+    await store.table('t').put('r', { 'f:q': '1' });
+    const { tables } = await store.backups.export(['t'], '/out');
+    await env.fs.remove(`/out/${tables[0]!.files[0]!.path}`);
+    await expect(
+      store.backups.import('/out', { create: true, rename: { t: 'u' } }),
+    ).rejects.toThrow('damaged');
+    expect(await store.admin.tableExists('u')).toBe(false);
+    await env.fs.rename('/out/_cellar.json', '/out/_cellar.partial');
+    await expect(store.backups.import('/out', { rename: { '': 't' } })).rejects.toThrow(
+      'not finished',
+    );
+  }));
+
+test('an import that was stopped begins anew under another filter', () =>
+  onStore(1, async (store) => {
+    await store
+      .table('t')
+      .batch(Array.from({ length: 100 }, (_, i) => ({ put: `a${i}`, values: { 'f:q': '' } })));
+    await store.backups.export(['t'], '/out');
+    const options = { create: true, batch: 1, skipVerify: true, rename: { t: 'u' } };
+    let asked = 0;
+    const first = { ...options, filter: "PrefixFilter('x')", isStopped: () => asked++ > 30 };
+    await expect(store.backups.import('/out', first)).rejects.toMatchObject({
+      code: 'InterruptedIOException',
+    });
+    expect(await store.backups.import('/out', options)).toMatchObject([{ resumed: 0, puts: 100 }]);
+  }));
+
+test('a replay keeps the order of puts and markers, which NEW_VERSION_BEHAVIOR goes by', () =>
+  onStore(1, async (store, env) => {
+    for (const name of ['v', 'w']) {
+      await store.admin.createTable({
+        name,
+        families: [{ name: 'f', NEW_VERSION_BEHAVIOR: true }],
+      });
+    }
+    const v = store.table('v');
+    await v.put('r', { 'f:gone': '1' }, { ts: 5n });
+    await v.delete('r');
+    await v.put('r', { 'f:stays': '2' }, { ts: 5n });
+    await withLogSource(env, '/data', store.server, (log) =>
+      replayInto(log, store, { tables: ['v'], rename: { v: 'w' } }),
+    );
+    expect(await contentOf(store, 'w')).toEqual(['r f:stays=2']);
+  }));
+
+test('a replay refuses a misspelt renaming, and backups with a damaged or missing link', () =>
+  onStore(1, async (store, env) => {
+    const ids: string[] = [];
+    for (const incremental of [false, true, true]) {
+      await store.table('t').put('r', { 'f:q': '' });
+      ids.push((await store.backups.create('/b', { incremental })).id);
+    }
+    const replay = (rename: Record<string, string>): Promise<unknown> =>
+      withLogSource(env, '/b', null, (log) => replayInto(log, store, { rename }));
+    expect(await replay({})).toMatchObject({ commits: 2 });
+    await expect(replay({ tt: 'u' })).rejects.toThrow('has no table tt');
+    await env.fs.remove(`/b/${ids[1]}/backup.json`);
+    await expect(replay({})).rejects.toThrow('is damaged');
+    await env.fs.remove(`/b/${ids[1]}`);
+    await expect(replay({})).rejects.toThrow(`${ids[1]}, which is missing`);
+  }));

@@ -1,0 +1,146 @@
+/** The benchmark's own logic: what it asks of a store, and how samples become figures. */
+import { describe, expect, test } from 'vitest';
+import { Random, Zipf, ascendingKey, hashedKey } from '../../../bench/common/rows.ts';
+import { Driver } from '../../../bench/embedded/driver.ts';
+import type { Store } from '../../../bench/embedded/store.ts';
+import { figureOf, rankPeers, ratioOf } from '../../../bench/report/figures.ts';
+import { mergeRows } from '../../../bench/report/results.ts';
+import { replaceBlock } from '../../../bench/report/tables.ts';
+import { parseOptions } from '../../../bench/run/options.ts';
+import type { Field, Unit } from '../../../bench/run/plan.ts';
+import { runDataset } from '../../../bench/run/turns.ts';
+import type { Row } from '../../../bench/run/turns.ts';
+import { planPart } from '../../../bench/run/workloads.ts';
+
+const text = (key: Uint8Array): string => Buffer.from(key).toString();
+const SMALL = planPart('embedded', { rows: 0.005, time: 0.001 });
+
+describe('keys', () => {
+  test('hashed keys are distinct and unordered; ascending keys are ordered', () => {
+    const hashed = Array.from({ length: 5000 }, (_, n) => text(hashedKey(n)));
+    expect(new Set(hashed).size).toBe(5000);
+    expect(hashed).not.toEqual(hashed.toSorted());
+    const ascending = Array.from({ length: 5000 }, (_, n) => text(ascendingKey(n)));
+    expect(ascending).toEqual(ascending.toSorted());
+  });
+
+  test('ranks are drawn as often as Zipf says', () => {
+    const weights = Array.from({ length: 1000 }, (_, i) => (i + 1) ** -0.99);
+    const sum = (count: number): number => weights.slice(0, count).reduce((a, b) => a + b);
+    const [zipf, random] = [new Zipf(1000), new Random(1)];
+    const ranks = Array.from({ length: 20_000 }, () => zipf.rank(random.fraction()));
+    for (const top of [1, 10, 100]) {
+      const share = ranks.filter((rank) => rank < top).length / ranks.length;
+      expect(Math.abs(share - sum(top) / sum(1000))).toBeLessThan(0.03);
+    }
+  });
+});
+
+describe('the driver', () => {
+  const { layout, workloads } = SMALL.find(({ id }) => id === 'cached')!;
+  const driverOver = (rows: Set<string>, reads: string[]): Driver => {
+    const store: Store = {
+      put: (key) => rows.add(text(key)),
+      putBatch: (keys) => keys.forEach((key) => rows.add(text(key))),
+      read: (key) => reads.push(text(key)) > 0 && rows.has(text(key)),
+      scan: () => 0,
+      increment: () => undefined,
+      close: () => undefined,
+    };
+    return new Driver(store, layout, () => store);
+  };
+  const turns = workloads
+    .filter(({ id }) => id === 'load' || id === 'first-reads')
+    .flatMap((workload) => [...workload.warmUp, ...workload.turns])
+    .filter(({ kind }) => kind !== 'restart');
+
+  test('reads each loaded row once in the first reads, warm-up included', async () => {
+    const [rows, reads] = [new Set<string>(), [] as string[]];
+    const driver = driverOver(rows, reads);
+    for (const turn of turns) await driver.take(turn);
+    expect(rows.size).toBe(layout.rows);
+    expect(reads.toSorted()).toEqual([...rows].sort());
+  });
+
+  test('fails a store that does not return a row', async () => {
+    await expect(driverOver(new Set(), []).take(turns.at(-1)!)).rejects.toThrow('does not match');
+  });
+});
+
+test('stores alternate, and a failure costs only the figures that depend on it', async () => {
+  const order: string[] = [];
+  const field: Field = {
+    names: ['good', 'no-load', 'no-scan'],
+    versions: {},
+    close: () => Promise.resolve(),
+    enter: (name) =>
+      Promise.resolve({
+        name,
+        close: () => Promise.resolve(),
+        take(turn) {
+          if (turn.kind === 'mix' && turn.mix.keys === 'uniform') order.push(name);
+          const isScan = turn.kind === 'mix' && turn.mix.scan !== undefined;
+          const fails = name === 'no-load' ? turn.kind === 'load' : name === 'no-scan' && isScan;
+          return fails
+            ? Promise.reject(new Error('no'))
+            : Promise.resolve({ value: 1, seconds: 1 });
+        },
+      }),
+  };
+  const rows: Row[] = [];
+  const { selects } = parseOptions(['--only', 'uniform,narrow/ycsb-e,narrow/memory']);
+  await runDataset(SMALL[0]!, field, { selects, profile: false, onRow: (row) => rows.push(row) });
+  expect(rows.map(({ id, samples }) => `${id} ${Object.keys(samples).sort().join()}`)).toEqual([
+    'narrow/load good,no-scan',
+    'narrow/uniform good,no-scan',
+    'narrow/ycsb-e good',
+    'narrow/memory good,no-scan',
+  ]);
+  expect(rows[2]!.failures).toEqual({ 'no-load': 'no', 'no-scan': 'no' });
+  expect(order.slice(0, 4)).toEqual(['good', 'no-scan', 'no-scan', 'good']);
+});
+
+describe('figures', () => {
+  const rowOf = (id: string, unit: Unit, values: Record<string, number[]>): Row => {
+    const samples = Object.entries(values).map(
+      ([name, own]) => [name, own.map((value, i) => ({ value, seconds: i + 1 }))] as const,
+    );
+    return { id, dataset: '', title: '', unit, samples: Object.fromEntries(samples), failures: {} };
+  };
+  const values = { cellar: [40], 'cellar:128': [99], a: [10], 'a:tuned': [20], b: [15] };
+
+  test('a rate is weighted by time, and a duration is the median', () => {
+    expect(figureOf(rowOf('', 'op/s', { a: [90, 0] }), 'a')).toBe(30);
+    expect(figureOf(rowOf('', 'ms', { a: [90, 1, 2] }), 'a')).toBe(2);
+  });
+
+  test('each peer counts with its better setting, and a ratio above 1 is a win', () => {
+    expect(rankPeers(rowOf('', 'op/s', values))).toEqual([
+      { name: 'a', value: 20, tuned: true },
+      { name: 'b', value: 15, tuned: false },
+    ]);
+    expect(ratioOf(rowOf('', 'op/s', values), 'cellar')).toBe(2);
+    expect(ratioOf(rowOf('', 'ms', values), 'cellar')).toBe(0.25);
+    expect(ratioOf(rowOf('', 'ms', { cellar: [1] }), 'cellar')).toBeNull();
+  });
+
+  test('a new row replaces its own and keeps the others that are still planned', () => {
+    const [a, b, gone] = ['a', 'b', 'gone'].map((id) => rowOf(id, 'ms', {})) as [Row, Row, Row];
+    const fresh = rowOf('b', 'ms', values);
+    expect(mergeRows(['a', 'b', 'c'], [fresh], [gone, b, a])).toEqual([a, fresh]);
+  });
+
+  test('only the marked block of a page is rewritten', () => {
+    expect(replaceBlock('a <o>old</o> b', '<o>', '</o>', '$&')).toBe('a <o>\n\n$&\n\n</o> b');
+    expect(() => replaceBlock('a </o>', '<o>', '</o>', '')).toThrow('markers');
+  });
+});
+
+test('only a full-size run is saved, and unknown names are refused', () => {
+  expect(parseOptions(['--part', 'server', '--only', 'wide']).save).toBe(true);
+  expect(parseOptions(['--rows', '0.1']).save).toBe(false);
+  expect(parseOptions(['--stores', 'cellar']).save).toBe(false);
+  for (const option of ['--only', '--part', '--stores', '--rows']) {
+    expect(() => parseOptions([option, 'nope'])).toThrow(option);
+  }
+});

@@ -1,0 +1,126 @@
+/** `cellar check`: a store that is whole, one whose oracle has lost its state, which is repaired, one with a damaged ledger. */
+import { expect, test } from 'vitest';
+import { open } from '../../../src/embedded/index.ts';
+import { hiddenName } from '../../../src/engine/index.ts';
+import { Manifest, ONLY, put, remove } from '../../../src/manifest/index.ts';
+import { LEDGER_TABLE } from '../../../src/txn/index.ts';
+import { runCli } from '../../../src/cli/run.ts';
+import { cliLogger, openFolder } from '../../../src/cli/store.ts';
+import { memoryEnv } from '../../../src/io/index.ts';
+import type { Env, SimFs } from '../../../src/io/index.ts';
+import { words } from '../../support/cli.ts';
+
+/** The command line on a machine of its own, with stores as the program opens them. */
+class Machine {
+  readonly env: Env = memoryEnv();
+
+  async run(argv: readonly string[]): Promise<{ status: number; stdout: string; stderr: string }> {
+    const text = { stdout: '', stderr: '' };
+    const output = (name: 'stdout' | 'stderr') => ({
+      write: async (more: string): Promise<boolean> => ((text[name] += more), true),
+    });
+    const silent = cliLogger({ CELLAR_LOG_LEVEL: 'silent' }, () => undefined);
+    const status = await runCli(argv, {
+      env: this.env,
+      stdout: output('stdout'),
+      stderr: output('stderr'),
+      stdin: (async function* (): AsyncGenerator<Uint8Array> {})(),
+      terminal: null,
+      progressStream: null,
+      variables: { CELLAR_DATA: 'store' },
+      openStore: (dir, access) => openFolder(this.env, dir, access, silent),
+      serveHost: null,
+      onInterrupt: () => () => undefined,
+    });
+    return { status, ...text };
+  }
+}
+
+async function filled(cli: Machine): Promise<bigint> {
+  const store = await open('store', { env: cli.env });
+  await store.admin.createTable({ name: 't', families: ['f'] });
+  const tso = await store.table('t').put('r', { 'f:q': '1' });
+  await store.transactions.fence('p');
+  await store.close();
+  return tso;
+}
+
+test('a whole store', async () => {
+  const cli = new Machine();
+  await filled(cli);
+  const ran = await cli.run(words('check'));
+  expect(ran).toMatchObject({ status: 0, stderr: '' });
+  expect(ran.stdout).toMatch(
+    /^manifest +ok .*\nregions +ok .*\nstore files +ok .*\nlog +ok .*\nlog archive +ok .*\noracle +ok +at \d+\ntransactions +ok +0 open, 0 prepared\n$/,
+  );
+  expect((await cli.run(words('check --tso-floor 7'))).status).toBe(2);
+  expect((await cli.run(words('check --data nowhere'))).status).toBe(1);
+});
+
+test('a lost state of the oracle is repaired above every TSO found, or above a floor', async () => {
+  const cli = new Machine();
+  const last = await filled(cli);
+  const lose = async (): Promise<void> => {
+    const manifest = await Manifest.open(cli.env, 'store');
+    await manifest.commit([remove('oracle', ONLY)]);
+    await manifest.close();
+  };
+  await lose();
+  const refused = await cli.run(words('check'));
+  expect(refused.status).toBe(1);
+  expect(refused.stderr).toContain('cellar check --repair');
+  expect((await cli.run(words('check --repair --dry-run'))).stdout).toContain('lost state');
+  expect((await cli.run(words('check --repair'))).status).toBe(0);
+  const put = async (): Promise<bigint> => {
+    const store = await open('store', { env: cli.env });
+    const tso = await store.table('t').put('r', { 'f:q': '2' });
+    await store.close();
+    return tso;
+  };
+  const next = await put();
+  expect(next).toBeGreaterThan(last);
+  await lose();
+  const floor = next + (900_000n << 18n);
+  const repaired = await cli.run(words(`check --repair --tso-floor ${floor} --json`));
+  expect(repaired.status).toBe(0);
+  expect(await put()).toBeGreaterThan(floor);
+  // What is whole is left alone, and what was done is remembered.
+  const later = await cli.run(words(`check --repair --tso-floor ${floor + (900_000n << 18n)}`));
+  expect(later.stdout).toMatch(/oracle +ok +at \d+; it was repaired: TSOs allocated earlier/);
+  expect(await put()).toBeLessThan(floor + (900_000n << 18n));
+  await expect(open('store', { env: cli.env, tsoFloor: -1n })).rejects.toThrow('tsoFloor');
+});
+
+test('a store ahead of the clock: check names the remedy', async () => {
+  const cli = new Machine();
+  await filled(cli);
+  const manifest = await Manifest.open(cli.env, 'store');
+  const cleanCursor = BigInt(cli.env.clock.nowMs() + 86_400_000) << 18n;
+  await manifest.commit([put('oracle', { ...manifest.oracle!, cleanCursor })]);
+  await manifest.close();
+  expect((await cli.run(words('check'))).stdout).toMatch(/CLOCK_BACKWARD\n +remedy: correct/);
+  const planned = await cli.run(words('check --repair --dry-run'));
+  expect(planned).toMatchObject({
+    status: 1,
+    stdout: expect.stringContaining('ahead of the clock'),
+  });
+  expect((await cli.run(words('check --repair'))).status).toBe(0);
+  expect((await cli.run(words('check --repair --dry-run'))).status).toBe(0);
+  expect((await cli.run(words('check'))).status).toBe(0);
+});
+
+test('a damaged ledger is told, with its file', async () => {
+  const cli = new Machine();
+  await filled(cli);
+  const store = await open('store', { env: cli.env });
+  const ledger = store.server.catalog.find(hiddenName(LEDGER_TABLE))!;
+  await store.server.background.flushTable(ledger);
+  const files = [...store.server.manifest.all('file')].filter(
+    ({ tableId }) => tableId === ledger.id,
+  );
+  for (const { path } of files) (cli.env.fs as SimFs).flip(store.server.layout.resolve(path), 50);
+  await store.close();
+  const ran = await cli.run(words('check --json'));
+  expect(ran.status).toBe(1);
+  expect(ran.stdout).toContain(files[0]!.path);
+});

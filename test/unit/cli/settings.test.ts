@@ -1,0 +1,123 @@
+/** Options of `open` from config files, the environment and flags, and those that the store keeps. */
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { misspeltVariables, readConfig } from '../../../src/cli/config_file.ts';
+import { GATEWAY_SETTINGS } from '../../../src/cli/gateway_options.ts';
+import { processHost, serveCommand } from '../../../src/cli/serve.ts';
+import { OPEN_OPTIONS } from '../../../src/embedded/index.ts';
+import { memoryEnv, simEnv } from '../../../src/io/index.ts';
+import { createFilled, session } from '../../support/machine.ts';
+import { CliHarness } from '../../support/cli.ts';
+
+async function configOf(text: string, variables = {}, flags: string[] = []) {
+  const env = memoryEnv();
+  await (await env.fs.open('/c', 'create')).write(Buffer.from(text), 0);
+  return readConfig({ env, variables, flags, file: '/c' });
+}
+
+test('the config file of docs/settings.md', async () => {
+  const page = readFileSync(new URL('../../../docs/settings.md', import.meta.url), 'utf8');
+  const text = /```ini\n(.*?)```/s.exec(page)![1]!;
+  expect(await configOf(`\ufeff${text.replaceAll('\n', '\r\n')}`)).toMatchObject({
+    options: {
+      memstoreBytes: 256 << 20,
+      historyRetentionMs: 7 * 86_400_000,
+      offPeakHours: { start: 22, end: 6 },
+    },
+    knobs: { oracle: { enable_feature_binlog: true } },
+  });
+});
+
+test('flags win over the environment, and that over the file', async () => {
+  const file = '{"busyTimeoutMs": 1, "async_sync_ms": 1, "log_bytes_max": "2MiB"}';
+  const variables = { CELLAR_BUSY_TIMEOUT_MS: '2', CELLAR_ASYNC_SYNC_MS: '2' };
+  const { options } = await configOf(file, variables, ['busy_timeout_ms=3']);
+  expect(options).toEqual({ busyTimeoutMs: 3, asyncSyncMs: 2, logBytesMax: 2 << 20 });
+});
+
+test.each([
+  ['\nmemstore_bytes', '/c:2: expected name = value'],
+  ['memstore_bytes = 5 hours', 'memstore_bytes must be a whole number'],
+  ['memstore_bytes = 5', 'at least 1048576'],
+  ['salvage = yes', 'true or false'],
+  ['memstore = 5', 'memstore'],
+  ['memstore_byte = 2m', 'memstore_byte in /c; did you mean memstore_bytes?'],
+  ['[main]\nsalvage = true', '/c:1: expected name = value (without [sections])'],
+])('%j is refused', async (text, message) => {
+  await expect(configOf(text)).rejects.toThrow(message);
+});
+
+test('serve hands its flags to open', async () => {
+  let given: unknown;
+  const host = processHost(memoryEnv(), (_, options) => {
+    given = options;
+    return Promise.reject(new Error('not opened'));
+  });
+  const quiet = { ...host, variables: {}, onStop: () => () => undefined };
+  const flags = '--block-cache-bytes 1g --no-auto-compact --salvage --tso-floor 7'.split(' ');
+  const run = serveCommand(quiet, () => undefined).parseAsync(flags, { from: 'user' });
+  await expect(run).rejects.toThrow('not opened');
+  expect({ ...(given as object), logger: null }).toEqual({
+    blockCacheBytes: 2 ** 30,
+    autoCompact: false,
+    salvage: true,
+    tsoFloor: 7n,
+    logger: null,
+  });
+});
+
+test('config list names every option', async () => {
+  const { stdout } = await new CliHarness().run(['config', 'list'], { variables: {} });
+  for (const { name } of OPEN_OPTIONS) expect(stdout).toContain(`\n${name} `);
+  for (const name of GATEWAY_SETTINGS) expect(stdout).toContain(`\n${name} `);
+});
+
+test('an opener that gives no retention keeps what an earlier one asked for', async () => {
+  const env = simEnv({ seed: 1 });
+  const asked = { historyRetentionMs: 7 * 86_400_000, oracle: { enable_feature_binlog: true } };
+  const asOf = await session(
+    env,
+    async (db) => {
+      await createFilled(db);
+      const first = await db.table('t').put('r', { 'f:q': 'old' });
+      await db.table('t').put('r', { 'f:q': 'new' });
+      await db.admin.flush();
+      return first;
+    },
+    asked,
+  );
+  env.clock.step(86_400_000);
+  const readOld = (options = {}) =>
+    session(
+      env,
+      async (db) => {
+        await db.server.background.history.run();
+        expect(db.server.oracle.knobs.enable_feature_binlog).toBe(true);
+        return Buffer.from((await db.table('t').get('r', { asOf })).cells[0]!.value).toString();
+      },
+      options,
+    );
+  expect(await readOld()).toBe('old');
+  await expect(readOld({ historyRetentionMs: 1000 })).rejects.toMatchObject({
+    code: 'SnapshotTooOld',
+  });
+  expect(await session(env, async (db) => db.server.settings.historyRetentionMs)).toBe(1000);
+});
+
+test('a variable that nearly names a setting gets a warning, and no other does', () => {
+  const names = [
+    'MEMSTORE_BYTS',
+    'MEMSTORE_BYTES',
+    'DATA',
+    'CONFIG',
+    'LOG_LEVEL',
+    'TLS_CA',
+    'USER',
+    'TIMEOUT',
+    'PORT',
+  ];
+  const variables = Object.fromEntries(names.map((name) => [`CELLAR_${name}`, '1']));
+  expect(misspeltVariables({ ...variables, MEMSTORE_BYTS: '1' })).toEqual([
+    'ignoring the variable CELLAR_MEMSTORE_BYTS; did you mean CELLAR_MEMSTORE_BYTES?',
+  ]);
+});

@@ -1,0 +1,79 @@
+/** Links lead somewhere, examples have a runner, and the public API is documented. */
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+import { PAGES, ROOT, blocksOf, textOf } from '../../support/pages.ts';
+
+const withoutCode = (text: string): string => text.replaceAll(/^```[^]*?^```/gm, '');
+
+/** Returns the anchors of a page's headings, as GitHub makes them. */
+function anchorsOf(page: string): string[] {
+  return [...withoutCode(textOf(page)).matchAll(/^#+ (.*)$/gm)].map(([, heading]) =>
+    heading!
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+test.each([...PAGES, 'CHANGELOG.md'])('the links of %s lead somewhere', (page) => {
+  const links = withoutCode(textOf(page)).matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g);
+  const broken = [...links].filter(([, file, anchor]) => {
+    const target = file === '' ? page : path.posix.join(path.posix.dirname(page), file!);
+    if (!existsSync(path.join(ROOT, target))) return true;
+    return anchor !== undefined && !anchorsOf(target).includes(anchor);
+  });
+  expect(broken.map(([link]) => link)).toEqual([]);
+});
+
+test('the README links every page', () => {
+  const readme = textOf('README.md');
+  expect(PAGES.slice(1).filter((page) => !readme.includes(`(${page}`))).toEqual([]);
+});
+
+test('a script that is said to run an example exists', () => {
+  const runners = PAGES.flatMap(blocksOf).flatMap((block) => block.runBy ?? []);
+  expect(runners.length).toBeGreaterThan(3);
+  expect(runners.filter((file) => !existsSync(path.join(ROOT, file)))).toEqual([]);
+});
+
+/** Files whose exported interfaces and classes are public. */
+const API_FILES = [
+  'src/model/api.ts',
+  'src/model/transactions.ts',
+  'src/model/result.ts',
+  'src/model/typed_table.ts',
+  'src/embedded/open.ts',
+  'src/embedded/backups.ts',
+  'src/server/server_api.ts',
+  'src/client/buffered_writer.ts',
+  'src/client/exactly_once_writer.ts',
+  'src/testing/test_clock.ts',
+  'src/testing/test_machine.ts',
+];
+
+/** Parts of `Env` and of the folder lock, which only Cellar calls. */
+const INTERNAL = ['constructor', 'nowMs', 'monotonicMs', 'setAddress'];
+
+test.each(API_FILES)('every method of %s is on some page', (file) => {
+  const manual = PAGES.map(textOf).join('\n');
+  const types = textOf(file).match(/^export (?:interface|class) [^]*?^}/gm)!;
+  const methods = types.flatMap((type) =>
+    [...type.matchAll(/^ {2}(?:static |async |override )*([a-z]\w*)(?:<.*>)?\(/gm)].map(
+      (match) => match[1]!,
+    ),
+  );
+  expect(methods.length).toBeGreaterThan(0);
+  const isNamed = (name: string): boolean => new RegExp(`[.\`]${name}[(<\`]`).test(manual);
+  expect(methods.filter((name) => !INTERNAL.includes(name) && !isNamed(name))).toEqual([]);
+});
+
+test('every exported function is on some page', () => {
+  const manual = PAGES.map(textOf).join('\n').toLowerCase();
+  const names = textOf('src/index.ts')
+    .match(/^export \{[^}]*/gm)!
+    .flatMap((list) => list.match(/(?<=[{,]\s+)[a-z]\w*/g) ?? []);
+  expect(names.length).toBeGreaterThan(40);
+  // A builder such as prefixFilter is documented under its class, PrefixFilter.
+  expect(names.filter((name) => !manual.includes(name.toLowerCase()))).toEqual([]);
+});

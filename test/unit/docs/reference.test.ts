@@ -1,0 +1,116 @@
+/** The generated parts of the manual are what the code says. REWRITE=1 writes them. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import type { Command, Option } from 'commander';
+import { expect, test } from 'vitest';
+import { CONNECTION_GROUP } from '../../../src/cli/connect_options.ts';
+import { CliContext, type CliIo } from '../../../src/cli/context.ts';
+import { programOf } from '../../../src/cli/run.ts';
+import { processHost } from '../../../src/cli/serve.ts';
+import { KNOBS } from '../../../src/embedded/knobs.ts';
+import { OPEN_OPTIONS } from '../../../src/embedded/named_options.ts';
+import { memoryEnv } from '../../../src/io/index.ts';
+import { operations } from '../../../src/server/http/openapi/operations.ts';
+import { ROUTE_PARAMETERS } from '../../../src/server/http/route_parameters.ts';
+import { ROOT, textOf } from '../../support/pages.ts';
+
+const code = (text: string): string => `\`${text}\``;
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map((cell) => cell.replaceAll('|', '\\|').replaceAll('\n', ' ')).join(' | ')} |\n`;
+  return [head, head.map(() => '---'), ...rows].map(line).join('');
+}
+
+const UNITS: Record<string, Record<string, number>> = {
+  bytes: { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10 },
+};
+
+function defaultOf(setting: { default: unknown; unit: string }): string {
+  const { default: value, unit } = setting;
+  if (value === null) return '';
+  if (typeof value !== 'number') return code(value as string);
+  const larger = Object.entries(UNITS[unit] ?? {}).find(([, size]) => value && value % size === 0);
+  if (larger !== undefined) return `${value / larger[1]} ${larger[0]}`;
+  return `${value.toLocaleString('en')} ${unit}`.trim();
+}
+
+const options = (): string =>
+  table(
+    ['option', 'setting', 'default', 'meaning'],
+    OPEN_OPTIONS.map((one) => [code(one.option), code(one.name), defaultOf(one), one.what]),
+  );
+
+const knobs = (): string =>
+  table(
+    ['setting', 'default', 'live', 'meaning'],
+    KNOBS.map((one) => [
+      code(one.name),
+      defaultOf(one),
+      one.changeable ? 'yes' : 'no',
+      one.masterOnly ? `${one.what}; master-only` : one.what,
+    ]),
+  );
+
+function routes(): string {
+  const rows = Object.entries(operations())
+    .filter(([route]) => !route.includes(' /console/'))
+    .map(([route, { summary, access }]) => {
+      const [method, routePath] = route.split(' ');
+      const { query = [], body = [] } = ROUTE_PARAMETERS[routePath!] ?? {};
+      const names = method === 'GET' || body.length === 0 ? query : body;
+      return [code(route), summary, access, names.map(code).join(' ')];
+    });
+  return table(['route', 'does', 'access', 'parameters'], rows);
+}
+
+function commands(): string {
+  const env = memoryEnv();
+  const serveHost = processHost(env, () => Promise.reject(new Error('nothing is served here')));
+  const silent = { writeOut() {}, writeErr() {}, outputError() {} };
+  const program = programOf(new CliContext({ env, serveHost } as CliIo), [], silent);
+  const help = program.createHelp();
+  const optionTable = (list: Option[]): string =>
+    list.length === 0
+      ? ''
+      : `\n${table(
+          ['option', 'meaning'],
+          list.map((option) => [code(option.flags), help.optionDescription(option)]),
+        )}`;
+  const section = (command: Command, name: string): string => {
+    const own = command.options.filter(
+      (option) => !option.hidden && option.helpGroupHeading !== CONNECTION_GROUP,
+    );
+    const usage = command.usage().replace('[options]', '').replace('[command]', '').trim();
+    const text = command.description().replace(/^./, (letter) => letter.toUpperCase());
+    const below = command.commands.map((one) => section(one, `${name} ${one.name()}`));
+    return `\n### ${code(`${name} ${usage}`.trim())}\n\n${text}.\n${optionTable(own)}${below.join('')}`;
+  };
+  const scan = program.commands.find((command) => command.name() === 'scan')!;
+  const shared = scan.options.filter((option) => option.helpGroupHeading === CONNECTION_GROUP);
+  let text = `\n## Common options\n${optionTable([...program.options, ...shared])}`;
+  for (const heading of new Set(program.commands.map((command) => command.helpGroup()))) {
+    text += `\n## ${heading.replace(':', '')}\n`;
+    for (const command of program.commands.filter((one) => one.helpGroup() === heading)) {
+      text += section(command, command.name());
+    }
+  }
+  return text;
+}
+
+test.each([
+  { page: 'docs/settings.md', name: 'options', generate: options },
+  { page: 'docs/settings.md', name: 'knobs', generate: knobs },
+  { page: 'docs/http.md', name: 'routes', generate: routes },
+  { page: 'docs/commands.md', name: 'commands', generate: commands },
+])('the $name of $page are current', ({ page, name, generate }) => {
+  const part = new RegExp(`(?<=<!-- generated: ${name} -->\n)[^]*?(?=<!-- /generated -->)`);
+  const wanted = `\n${generate().trim()}\n\n`;
+  if (process.env['REWRITE'] === '1') {
+    writeFileSync(
+      path.join(ROOT, page),
+      textOf(page).replace(part, () => wanted),
+    );
+  }
+  expect(part.exec(textOf(page))?.[0]).toBe(wanted);
+});

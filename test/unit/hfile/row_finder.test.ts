@@ -1,0 +1,136 @@
+/** Rows found by the row index and by search, against the cells that were written. */
+import { expect, test } from 'vitest';
+import { END, NO_BYTES, READY, WAIT } from '../../../src/cell/index.ts';
+import {
+  BlockCache,
+  HFileReader,
+  HFileWriter,
+  KeyHash,
+  RowLookup,
+} from '../../../src/hfile/index.ts';
+import { RowIndexBudget } from '../../../src/hfile/rows/row_index_budget.ts';
+import { memoryEnv, seeded } from '../../../src/io/index.ts';
+import { keyOf, plainOf, settle, viewOf, type PlainCell } from '../../support/hfile.ts';
+
+const ROWS = 1200;
+const WHOLE_FILE = { info: { fromRow: NO_BYTES, toRow: NO_BYTES }, mayHoldRow: () => true };
+const rowOf = (i: number): string => `r${String(i).padStart(4, '0')}`;
+
+/** The even rows have one to four cells. */
+const cellsOf = (i: number): PlainCell[] =>
+  Array.from({ length: i % 2 === 0 ? 1 + ((i >> 1) % 4) : 0 }, (_, column) => ({
+    row: rowOf(i),
+    family: 'f',
+    qualifier: `q${column}`,
+    timestamp: 5n,
+    type: 4,
+    value: 'v'.repeat(i % 50),
+    write: 7n,
+    tags: '',
+  }));
+
+test.each([
+  ['holds the file', 1 << 24],
+  ['evicts blocks', 60_000],
+])('a finder returns whole rows or WAIT, with a cache that %s', async (_, cacheBytes) => {
+  const { fs } = memoryEnv();
+  const layout = { blockSizeBytes: 2048, indexChunkBytes: 256, indexEntriesMin: 2 };
+  const writer = await HFileWriter.create(fs, '/f', { createdMs: 1, bloomType: 'ROW', ...layout });
+  for (let i = 0; i < ROWS; i++) {
+    for (const cell of cellsOf(i)) if (writer.append(viewOf(cell))) await writer.drain();
+  }
+  await writer.finish();
+  const cache = new BlockCache(cacheBytes);
+  const reader = await HFileReader.open(fs, '/f', cache);
+  expect(reader.indexLevels).toBeGreaterThan(1);
+  const cursor = reader.cursor({ singleRows: true });
+  const lookup = new RowLookup();
+  const hash = new KeyHash();
+  const find = async (i: number): Promise<number> => {
+    const key = keyOf(rowOf(i));
+    hash.set(key.row, key.rowAt, key.rowLength);
+    const state = reader.rows.find(key, hash, lookup, WHOLE_FILE);
+    const found: PlainCell[] = [];
+    for (let at = state; at === READY; at = lookup.run.next()) found.push(plainOf(lookup.run.cell));
+    if (state !== WAIT) expect(found).toEqual(cellsOf(i));
+    else {
+      await reader.probe.loadForRow(key.row, key.rowAt, key.rowLength);
+      await settle(cursor, () => cursor.seek(key));
+    }
+    await lookup.indexing;
+    return state;
+  };
+  // Only the first half is asked for, so the rest enters the index by the sweep.
+  const random = seeded(1);
+  for (let i = 0; i < 4000; i++) await find(random.int(ROWS / 2));
+  const before = cache.indexes.hits;
+  let absent = 0;
+  for (let i = 0; i < ROWS; i++) if ((await find(i)) === END) absent++;
+  expect(absent).toBeGreaterThan(0.49 * ROWS);
+  expect(cache.indexes.hits - before).toBeGreaterThan(absent);
+  expect(cache.sizeBytes + cache.indexes.sizeBytes).toBeLessThanOrEqual(cacheBytes);
+  await reader.close();
+  expect(cache.indexes.sizeBytes).toBe(0);
+});
+
+test('a new row index displaces only one that is idle', () => {
+  const budget = new RowIndexBudget(100, () => undefined);
+  const dropped: string[] = [];
+  const indexOf = (name: string) => ({ sizeBytes: 40, usedAt: 0, drop: () => dropped.push(name) });
+  const busy = indexOf('busy');
+  budget.add(busy);
+  budget.add(indexOf('idle'));
+  expect(budget.admits(40)).toBe(false);
+  for (let i = 0; i <= 1_000_000; i++) budget.use(busy, true);
+  expect([budget.admits(101), budget.admits(40), dropped]).toEqual([false, true, ['idle']]);
+});
+
+test.each([1, 2, 3])(
+  'a complete index knows every row and every column (seed %i)',
+  async (seed) => {
+    const random = seeded(seed);
+    // Equal ends, and ends that equal the family's name or length, must not pass for equal qualifiers.
+    const names = [
+      '',
+      'f',
+      '\x01f',
+      'a',
+      'aa',
+      '\0a',
+      'aaaa',
+      'baaa',
+      'aaaaa',
+      'baaaa',
+      'aaaaaaaaa',
+    ];
+    const used = names.filter(() => random.chance(0.7)).sort();
+    const rows = Array.from({ length: 150 }, (_, i) =>
+      used
+        .filter((_name, column) => random.chance(column % 3 === 0 ? 0.02 : 0.9))
+        .map((qualifier) => ({
+          ...cellsOf(0)[0]!,
+          row: rowOf(i),
+          qualifier,
+          value: 'v'.repeat(20 * seed),
+        })),
+    );
+    const { fs } = memoryEnv();
+    const writer = await HFileWriter.create(fs, '/f', { createdMs: 1, blockSizeBytes: 16_384 });
+    for (const cell of rows.flat()) writer.append(viewOf(cell));
+    await writer.finish();
+    const reader = await HFileReader.open(fs, '/f', new BlockCache());
+    const [lookup, hash] = [new RowLookup(), new KeyHash()];
+    const find = (i: number): number => {
+      const key = keyOf(rowOf(i));
+      hash.set(key.row, key.rowAt, key.rowLength);
+      return reader.rows.find(key, hash, lookup, WHOLE_FILE);
+    };
+    for (let i = 0; i < 2000 && reader.rows.qualifiers === null; i++) {
+      find(i % rows.length);
+      await lookup.indexing;
+    }
+    const known = reader.rows.qualifiers?.map((bytes) => Buffer.from(bytes).toString('latin1'));
+    expect(known).toEqual([...new Set(rows.flat().map(({ qualifier }) => qualifier))].sort());
+    expect(rows.map((_, i) => find(i) === END)).toEqual(rows.map((cells) => cells.length === 0));
+  },
+);

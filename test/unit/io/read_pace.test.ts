@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { ReadPace } from '../../../src/io/real/read_pace.ts';
+
+/** `t` for each read made in the thread, `p` for one through the pool. */
+function reads(pace: ReadPace, count: number, elapsedMs: number, bytes = 65_536): string {
+  return Array.from({ length: count }, () => {
+    const isQuick = pace.isQuick(bytes);
+    if (isQuick) pace.note(elapsedMs);
+    else pace.rest(bytes);
+    return isQuick ? 't' : 'p';
+  }).join('');
+}
+
+test('fast reads are made in the thread, but others have their turn after 256 or 2 ms', () => {
+  expect(reads(new ReadPace(), 8 + 33 * 10, 1 / 16)).toMatch(/^p{8}(t{32}p){10}$/);
+  expect(reads(new ReadPace(), 8 + 257 * 10, 0.001)).toMatch(/^p{8}(t{256}p){10}$/);
+});
+
+test('a slow disk holds up the thread ever more seldom, and is trusted again when it is fast', () => {
+  const pace = new ReadPace();
+  expect(reads(pace, 20_000, 5)).toMatch(/^p{8}tp{8}tp{32}tp{128}tp{512}tp{2048}(tp{8192})+tp*$/);
+  expect(reads(pace, 9000, 1 / 16)).toMatch(/^p+(t{32}p)+t*$/);
+});
+
+test('large reads always go through the pool', () => {
+  expect(reads(new ReadPace(), 100, 0, 1 << 20)).toBe('p'.repeat(100));
+});

@@ -1,0 +1,205 @@
+/**
+ * The rules of the source tree that a type checker cannot hold: imports point down (docs/architecture.md), no cycles
+ * between files, only `io` touches the outside world, only `client` and `server` touch sockets.
+ */
+import { readFileSync, readdirSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, test } from 'vitest';
+
+const LAYERS = [
+  'io',
+  'cell',
+  'codec',
+  'model',
+  'text',
+  'filter',
+  'mutation',
+  'wire',
+  'client',
+  'gateway',
+  'wal',
+  'hfile',
+  'manifest',
+  'check',
+  'tso',
+  'region',
+  'engine',
+  'txn',
+  'feed',
+  'backup',
+  'migration',
+  'tasks',
+  'embedded',
+  'server',
+  'cli',
+  'testing',
+  'level',
+];
+/** The order inside a layer. A file at the top of such a layer has a place of its own. */
+const PARTS: Readonly<Record<string, readonly string[]>> = {
+  engine: [
+    'logger.ts',
+    'options.ts',
+    'state',
+    'commit',
+    'read',
+    'write',
+    'install',
+    'background',
+    'admin',
+    'hosts.ts',
+    'region_server.ts',
+    'region_service.ts',
+    'open',
+    'transact',
+    'api',
+    'index.ts',
+  ],
+  backup: [
+    'common',
+    'chain',
+    'formats',
+    'create',
+    'manage',
+    'restore',
+    'views',
+    'transfer',
+    'index.ts',
+  ],
+};
+/** A folder should have about 25 files at most; beyond this it needs sub-folders. */
+const FILES_MAX = 27;
+const SRC = path.resolve(import.meta.dirname, '../../src');
+
+interface Import {
+  readonly file: string;
+  readonly target: string;
+}
+
+function sourceFiles(): string[] {
+  return readdirSync(SRC, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.ts'))
+    .map((name) => name.split(path.sep).join('/'));
+}
+
+const textOf = (file: string): string => readFileSync(path.join(SRC, file), 'utf8');
+
+function importsOf(file: string): string[] {
+  return [...textOf(file).matchAll(/(?:from|import\()\s*['"]([^'"]+)['"]/g)].map((m) => m[1]!);
+}
+
+function relativeImports(): Import[] {
+  return sourceFiles().flatMap((file) =>
+    importsOf(file)
+      .filter((specifier) => specifier.startsWith('.'))
+      .map((specifier) => ({ file, target: path.posix.join(path.posix.dirname(file), specifier) })),
+  );
+}
+
+const layerOf = (file: string): string => file.split('/')[0]!;
+const partOf = (file: string): string => file.split('/')[1]!;
+const codeOf = (file: string): string => textOf(file).replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '');
+
+describe('layers', () => {
+  test('every folder is a known layer', () => {
+    for (const file of sourceFiles().filter((name) => name.includes('/'))) {
+      expect(LAYERS, file).toContain(layerOf(file));
+    }
+  });
+
+  test('imports point down', () => {
+    for (const { file, target } of relativeImports()) {
+      if (!file.includes('/')) continue; // src/index.ts stands above all layers.
+      expect(
+        LAYERS.indexOf(layerOf(target)),
+        `${file} imports ${target}, which is above it`,
+      ).toBeLessThanOrEqual(LAYERS.indexOf(layerOf(file)));
+    }
+  });
+
+  test.each(Object.entries(PARTS))('imports point down inside %s', (layer, parts) => {
+    for (const file of sourceFiles().filter((name) => layerOf(name) === layer)) {
+      expect(parts, file).toContain(partOf(file));
+    }
+    const upward = relativeImports()
+      .filter(({ file, target }) => layerOf(file) === layer && layerOf(target) === layer)
+      .filter(({ file, target }) => parts.indexOf(partOf(target)) > parts.indexOf(partOf(file)));
+    expect(upward).toEqual([]);
+  });
+
+  test('no folder has more than about 25 files', () => {
+    const counts = new Map<string, number>();
+    for (const folder of sourceFiles().map((file) => path.posix.dirname(file))) {
+      counts.set(folder, (counts.get(folder) ?? 0) + 1);
+    }
+    expect([...counts].filter(([, count]) => count > FILES_MAX)).toEqual([]);
+  });
+
+  test('only engine/install replaces versions and closes write barriers', () => {
+    const changers = sourceFiles().filter((file) =>
+      /\.(?:replaceVersion|closeGate)\(/.test(codeOf(file)),
+    );
+    expect(changers.sort()).toEqual([
+      'engine/install/installer.ts',
+      'engine/install/version_swap.ts',
+    ]);
+  });
+
+  test('txn and backup do not touch the stores of a region', () => {
+    const stores =
+      /\b(?:RegionVersion|formerStores|liveStore)\b|egions?(?:\[\w+\]!?)?\.(?:stores|current)\b/;
+    const files = sourceFiles().filter((file) => ['txn', 'backup'].includes(layerOf(file)));
+    expect(files.filter((file) => stores.test(codeOf(file)))).toEqual([]);
+  });
+
+  test('server reaches the engine only through RegionService', () => {
+    // Types that the service hands out, pure functions of them, and `open` for the system tables.
+    const allowed = `RegionService TableState PastHold ReadMoment PutGroup AnswerRoom Logger
+      EmbeddedConnection open oneRowOf middleRow splitPolicyOf`.split(/\s+/);
+    for (const file of sourceFiles().filter((name) => layerOf(name) === 'server')) {
+      const text = textOf(file).replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '');
+      for (const [, names, target] of text.matchAll(/\{([^{}]*)\} from '[./]+\/engine\/(.*)'/g)) {
+        expect(target, file).toBe('index.ts');
+        for (const name of names!.match(/\w+/g)!) expect(allowed, file).toContain(name);
+      }
+      expect(text, file).not.toMatch(/(?:[cC]onnection\)?|[sS]tore)\.server\b/);
+      expect(text, file).not.toMatch(
+        /\{[^{}]*\bserver\b[^{}]*\}(?: = [\w.]*connection;|: \w*Connection\b)/,
+      );
+    }
+  });
+
+  test('level reaches the library only through its public entry', () => {
+    const outside = relativeImports().filter(
+      ({ file, target }) => layerOf(file) === 'level' && layerOf(target) !== 'level',
+    );
+    expect(new Set(outside.map(({ target }) => target))).toEqual(new Set(['index.ts']));
+  });
+
+  test('no cycles between files', () => {
+    const edges = new Map<string, string[]>();
+    for (const { file, target } of relativeImports()) {
+      edges.set(file, [...(edges.get(file) ?? []), target]);
+    }
+    const done = new Set<string>();
+    const visit = (file: string, trail: readonly string[]): void => {
+      expect(trail, `cycle: ${[...trail, file].join(' -> ')}`).not.toContain(file);
+      if (done.has(file)) return;
+      for (const target of edges.get(file) ?? []) visit(target, [...trail, file]);
+      done.add(file);
+    };
+    for (const file of sourceFiles()) visit(file, []);
+  });
+
+  test('only io touches files, clock, random and timers; only client and server touch sockets', () => {
+    const outside =
+      /node:fs|fs-extra|node:worker_threads|\bDate\.now\(|new Date\(\)|Math\.random\(|\bset(?:Timeout|Interval|Immediate)\(|performance\.now\(/;
+    const sockets = /node:net|node:tls|node:http|fastify/;
+    for (const file of sourceFiles()) {
+      const text = codeOf(file);
+      const layer = layerOf(file);
+      if (layer !== 'io') expect(text, file).not.toMatch(outside);
+      if (!['client', 'server', 'io'].includes(layer)) expect(text, file).not.toMatch(sockets);
+    }
+  });
+});

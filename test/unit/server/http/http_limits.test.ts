@@ -1,0 +1,91 @@
+/** HTTP clients that stall or vanish hold neither a connection nor the server's end. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { open } from '../../../../src/embedded/index.ts';
+import { realEnv } from '../../../../src/io/index.ts';
+import { HTTP_LIMITS, startServer } from '../../../../src/server/index.ts';
+import type { HttpLimits, RunningServer, ServerOptions } from '../../../../src/server/index.ts';
+import { LazyHttpDoor } from '../../../../src/server/http/lazy.ts';
+import { FakeConnection } from '../fake_connection.ts';
+import { RpcTestClient } from '../rpc_client.ts';
+
+const BODY = '{"label":"a"}';
+const HEAD =
+  'POST /api/transaction/begin HTTP/1.1\r\nhost: localhost\r\nexpect: 100-continue\r\n' +
+  `content-type: application/json\r\ncontent-length: ${BODY.length}\r\n\r\n`;
+const FOLLOW = 'GET /api/changes?follow=true&heartbeat=10 HTTP/1.1\r\nhost: localhost\r\n\r\n';
+const CONTINUE = 'HTTP/1.1 100 Continue\r\n\r\n';
+/** Longer than a test may take. */
+const NEVER_MS = 600_000;
+
+let server: RunningServer | undefined;
+afterEach(() => server?.close());
+
+async function sent(
+  text: string,
+  limits: Partial<HttpLimits>,
+  options: ServerOptions = {},
+): Promise<RpcTestClient> {
+  server = await startServer({ ...options, http: { port: 0, limits } });
+  const client = await RpcTestClient.open(new URL(server.addresses.http!).host);
+  client.send(Buffer.from(text));
+  return client;
+}
+
+/** All that comes until the connection ends. */
+const rest = async (client: RpcTestClient): Promise<string> =>
+  (await client.receive(Infinity)).toString();
+
+test.each([
+  { name: 'nothing', text: '' },
+  { name: 'half of the headers', text: 'GET /health HTTP/1.1\r\n' },
+  { name: 'half of the body', text: `${HEAD}{` },
+])('a client that sends $name is let go', async ({ text }) => {
+  const client = await sent(text, { headersTimeoutMs: 50, requestTimeoutMs: 100 });
+  expect(await rest(client)).toContain('HTTP/1.1 408');
+});
+
+test('closing lets a running request finish', async () => {
+  const client = await sent(HEAD, { closeTimeoutMs: NEVER_MS });
+  await client.receive(CONTINUE.length);
+  const closed = server!.close();
+  await expect(fetch(`${server!.addresses.http}/health`)).rejects.toThrow();
+  client.send(Buffer.from(BODY));
+  expect(await rest(client)).toContain('"state":"OPEN"');
+  await closed;
+});
+
+test('closing ends a request that does not finish in time', async () => {
+  const client = await sent(HEAD, { closeTimeoutMs: 20 });
+  await client.receive(CONTINUE.length);
+  await server!.close();
+  expect(await rest(client)).toBe('');
+});
+
+test('closing does not wait for a followed feed', async () => {
+  const dir = mkdtempSync(path.join(tmpdir(), 'cellar-follow-'));
+  const connection = await open(dir);
+  onTestFinished(async () => {
+    await connection.close();
+    rmSync(dir, { recursive: true });
+  });
+  const client = await sent(FOLLOW, { closeTimeoutMs: NEVER_MS }, { connection });
+  expect((await client.receive(12)).toString()).toBe('HTTP/1.1 200');
+  await server!.close();
+  await rest(client);
+});
+
+test('a connection that breaks while the framework loads harms nobody', async () => {
+  const door = new LazyHttpDoor({
+    connection: new FakeConnection(),
+    env: realEnv(),
+    limits: HTTP_LIMITS,
+  });
+  const socket = new Socket();
+  door.accept(socket);
+  expect(() => socket.emit('error', new Error('read ECONNRESET'))).not.toThrow();
+  await door.close();
+});
