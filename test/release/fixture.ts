@@ -1,14 +1,19 @@
-/** The store, backups and exports that 0.1.0 wrote (write_data.mjs), and the cells that they hold. */
+/** The store, backups and exports that each release wrote (write_data.mjs), and the cells that they hold. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import type { Connection, ScanOptions } from '../../src/index.ts';
 
-const archive = readFileSync(path.join(import.meta.dirname, 'data-0.1.0.json.gz'));
-export const { tsos, files } = JSON.parse(gunzipSync(archive).toString()) as {
-  tsos: { early: string; beforeDelete: string };
-  files: Record<string, string | null>;
-};
+export const RELEASES = ['0.1.0', 'bb5429d'] as const;
+export type Release = (typeof RELEASES)[number];
+
+export function dataOf(release: Release) {
+  const archive = readFileSync(path.join(import.meta.dirname, `data-${release}.json.gz`));
+  return JSON.parse(gunzipSync(archive).toString()) as {
+    tsos: { early: string; beforeDelete: string };
+    files: Record<string, string | null>;
+  };
+}
 
 export const EARLY = [
   'ann G?:note@1=first',

@@ -6,8 +6,9 @@ import { checkFolder, repairFolder } from '../../src/check/index.ts';
 import { simEnv, type SimEnv } from '../../src/io/index.ts';
 import { describeManifest, logBoundsOf, readManifest } from '../../src/manifest/index.ts';
 import { createFilled, on, rowsOf, session } from '../support/machine.ts';
-import { cellsOf, files, LAST } from './fixture.ts';
+import { cellsOf, dataOf, LAST } from './fixture.ts';
 
+const { files } = dataOf('0.1.0');
 const PUT = 'zz G?:note@7=new';
 
 function machineWith(folder: string): SimEnv {

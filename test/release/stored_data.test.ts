@@ -1,9 +1,9 @@
-/** Stored data opens, whole: a store, backups and exports that 0.1.0 wrote (write_data.mjs). */
+/** Stored data opens, whole: a store, backups and exports of each release (write_data.mjs). */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import fs from 'fs-extra';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   listBackups,
   open,
@@ -13,7 +13,8 @@ import {
   verifyExport,
 } from '../../src/index.ts';
 import type { StoreConnection } from '../../src/index.ts';
-import { BACKED_UP, BEFORE_DELETE, cellsOf, EARLY, files, LAST, tsos } from './fixture.ts';
+import { BACKED_UP, BEFORE_DELETE, cellsOf, dataOf, EARLY, LAST, RELEASES } from './fixture.ts';
+import type { Release } from './fixture.ts';
 
 let work: string;
 beforeEach(() => void (work = mkdtempSync(path.join(tmpdir(), 'cellar-release-'))));
@@ -25,8 +26,8 @@ const clock = { nowMs: () => Date.now() + offsetMs, monotonicMs: () => performan
 const machine = () => ({ ...realEnv({ workersMax: 0 }), clock });
 const openAt = (dir: string) => open(dir, { env: machine(), logSegmentBytes: 65_536 });
 
-function unpack(folder: string): string {
-  for (const [name, content] of Object.entries(files)) {
+function unpack(release: Release, folder: string): string {
+  for (const [name, content] of Object.entries(dataOf(release).files)) {
     if (!name.startsWith(`${folder}/`)) continue;
     if (content === null) fs.ensureDirSync(path.join(work, name));
     else fs.outputFileSync(path.join(work, name), content, 'base64');
@@ -46,63 +47,114 @@ async function commitPrepared(db: StoreConnection) {
   ]);
 }
 
-test.each(['killed', 'closed'])('a %s store opens whole and takes writes', async (name) => {
-  const dir = unpack(name);
-  const db = await openAt(dir);
-  expect(await cellsOf(db, 'App:People')).toEqual(LAST);
-  expect((await db.admin.describeTable('App:People')).splits).toHaveLength(3);
-  expect((await db.openSnapshot('pinned')).tso).toBe(BigInt(tsos.early));
-  expect(await cellsOf(db, 'App:People', { asOf: BigInt(tsos.early) })).toEqual(EARLY);
-  expect(await cellsOf(db, 'App:People', { asOf: BigInt(tsos.beforeDelete) })).toEqual(
-    BEFORE_DELETE,
-  );
-  await db.admin.cloneSnapshot('early', 'clone');
-  await commitPrepared(db);
-  await db.table('App:People').put('zz', { 'G?:note': 'new' }, { ts: 7 });
-  await db.admin.flush();
-  await db.admin.compact('App:People', { major: true });
-  await db.close();
+describe.each(RELEASES)('written by %s', (release) => {
+  const { tsos } = dataOf(release);
 
-  const again = await openAt(dir);
-  expect(await cellsOf(again, 'App:People')).toEqual([...LAST, 'zz G?:note@7=new']);
-  expect(await cellsOf(again, 'App:People', { asOf: BigInt(tsos.early) })).toEqual(EARLY);
-  expect(await cellsOf(again, 'clone')).toEqual(EARLY);
-  expect(await again.table('con').count()).toBe(3);
-  await again.close();
-});
+  test.each(['killed', 'closed'])('a %s store opens whole and takes writes', async (name) => {
+    const dir = unpack(release, name);
+    const db = await openAt(dir);
+    expect(await cellsOf(db, 'App:People')).toEqual(LAST);
+    expect((await db.admin.describeTable('App:People')).splits).toHaveLength(3);
+    expect((await db.openSnapshot('pinned')).tso).toBe(BigInt(tsos.early));
+    expect(await cellsOf(db, 'App:People', { asOf: BigInt(tsos.early) })).toEqual(EARLY);
+    expect(await cellsOf(db, 'App:People', { asOf: BigInt(tsos.beforeDelete) })).toEqual(
+      BEFORE_DELETE,
+    );
+    await db.admin.cloneSnapshot('early', 'clone');
+    await commitPrepared(db);
+    await db.table('App:People').put('zz', { 'G?:note': 'new' }, { ts: 7 });
+    await db.admin.flush();
+    await db.admin.compact('App:People', { major: true });
+    await db.close();
 
-test('a backup chain of format 1 restores to a TSO within it', async () => {
-  const chain = unpack('chain-1');
-  const { backups } = await listBackups(machine(), chain);
-  expect(backups.map(({ kind, version }) => `${kind} ${version}`)).toEqual([
-    'full 1',
-    'incremental 1',
-  ]);
-  expect((await verifyBackups(machine(), chain, null)).faults).toEqual([]);
-  await restoreBackup(machine(), chain, path.join(work, 'new'), {
-    asOf: BigInt(tsos.beforeDelete),
+    const again = await openAt(dir);
+    expect(await cellsOf(again, 'App:People')).toEqual([...LAST, 'zz G?:note@7=new']);
+    expect(await cellsOf(again, 'App:People', { asOf: BigInt(tsos.early) })).toEqual(EARLY);
+    expect(await cellsOf(again, 'clone')).toEqual(EARLY);
+    expect(await again.table('con').count()).toBe(3);
+    await again.close();
   });
-  const db = await openAt(path.join(work, 'new'));
-  expect(await cellsOf(db, 'App:People')).toEqual(BEFORE_DELETE);
-  await db.close();
+
+  test('a backup chain of format 1 restores to a TSO within it', async () => {
+    const chain = unpack(release, 'chain-1');
+    const { backups } = await listBackups(machine(), chain);
+    expect(backups.map(({ kind, version }) => `${kind} ${version}`)).toEqual([
+      'full 1',
+      'incremental 1',
+    ]);
+    expect((await verifyBackups(machine(), chain, null)).faults).toEqual([]);
+    await restoreBackup(machine(), chain, path.join(work, 'new'), {
+      asOf: BigInt(tsos.beforeDelete),
+    });
+    const db = await openAt(path.join(work, 'new'));
+    expect(await cellsOf(db, 'App:People')).toEqual(BEFORE_DELETE);
+    await db.close();
+  });
+
+  test('a backup chain restores with its prepared transactions', async () => {
+    const chain = unpack(release, 'chain-2');
+    expect((await listBackups(machine(), chain)).backups.at(-1)?.version).toBe(
+      release === '0.1.0' ? 2 : 3,
+    );
+    expect((await verifyBackups(machine(), chain, null)).faults).toEqual([]);
+    await restoreBackup(machine(), chain, path.join(work, 'new'));
+    const db = await openAt(path.join(work, 'new'));
+    expect(await cellsOf(db, 'App:People')).toEqual(BACKED_UP);
+    await commitPrepared(db);
+    await db.close();
+  });
+
+  test.each(['sequencefile', 'hfile', 'jsonl', 'csv'])(
+    'an export as %s imports',
+    async (format) => {
+      const dir = unpack(release, `export-${format}`);
+      expect((await verifyExport(machine(), dir)).faults).toEqual([]);
+      const db = await openAt(path.join(work, 'new'));
+      await db.backups.import(dir, { create: true });
+      expect(await cellsOf(db, 'App:People')).toEqual(BACKED_UP);
+      await db.close();
+    },
+  );
+
+  test.each(['killed', 'closed'])('the chains of a %s store go on', async (name) => {
+    const db = await openAt(unpack(release, name));
+    await db.table('App:People').put('zz', { 'G?:note': 'new' }, { ts: 7 });
+    const chains = [unpack(release, 'chain-1'), unpack(release, 'chain-2')];
+    for (const chain of chains) await db.backups.create(chain, { incremental: true });
+    await db.close();
+    for (const chain of chains) {
+      const report = await restoreBackup(machine(), chain, `${chain}-restored`);
+      expect(report.backups).toHaveLength(3);
+      const restored = await openAt(`${chain}-restored`);
+      expect(await cellsOf(restored, 'App:People')).toEqual([...LAST, 'zz G?:note@7=new']);
+      await commitPrepared(restored);
+      await restored.close();
+    }
+  });
 });
 
-test('a backup chain of format 2 restores with its prepared transactions', async () => {
-  const chain = unpack('chain-2');
-  expect((await listBackups(machine(), chain)).backups.at(-1)?.version).toBe(2);
-  expect((await verifyBackups(machine(), chain, null)).faults).toEqual([]);
-  await restoreBackup(machine(), chain, path.join(work, 'new'));
-  const db = await openAt(path.join(work, 'new'));
-  expect(await cellsOf(db, 'App:People')).toEqual(BACKED_UP);
-  await commitPrepared(db);
-  await db.close();
-});
+describe('written by bb5429d only', () => {
+  test('a merged backup goes on', async () => {
+    const chain = unpack('bb5429d', 'chain-merged');
+    const db = await openAt(unpack('bb5429d', 'killed'));
+    await db.table('sheet').put('s', { '=f:q': 'new' }, { ts: 2 });
+    await db.backups.create(chain, { incremental: true });
+    await db.close();
+    await restoreBackup(machine(), chain, path.join(work, 'new'), { transactions: 'leave' });
+    const restored = await openAt(path.join(work, 'new'));
+    expect(await cellsOf(restored, 'sheet')).toEqual(['r =f:q@1==1+1', 's =f:q@2=new']);
+    await restored.close();
+  });
 
-test.each(['sequencefile', 'hfile', 'jsonl', 'csv'])('an export as %s imports', async (format) => {
-  const dir = unpack(`export-${format}`);
-  expect((await verifyExport(machine(), dir)).faults).toEqual([]);
-  const db = await openAt(path.join(work, 'new'));
-  await db.backups.import(dir, { create: true });
-  expect(await cellsOf(db, 'App:People')).toEqual(BACKED_UP);
-  await db.close();
+  test.each([
+    { folder: 'export-hfile', version: 2, table: 'App:People', cells: BACKED_UP },
+    { folder: 'export-formulas', version: 3, table: 'sheet', cells: ['r =f:q@1==1+1'] },
+  ])('an export of format $version imports', async ({ folder, version, table, cells }) => {
+    const dir = unpack('bb5429d', folder);
+    expect(fs.readJsonSync(path.join(dir, '_cellar.json'))).toMatchObject({ version });
+    const db = await openAt(path.join(work, 'new'));
+    await db.backups.import(dir, { create: true });
+    expect(await cellsOf(db, table)).toEqual(cells);
+    await db.close();
+  });
 });

@@ -1,10 +1,10 @@
-// Lists what a built checkout offers to programs, one item a line: exports and their members, commands
-// and flags, shell commands, settings and HTTP routes.
+// Lists what a built checkout offers to programs, one item a line: exports and their members, also
+// those of the sub-paths, commands and flags, shell commands, settings and HTTP routes.
 //
 //   node test/release/surface.mjs CHECKOUT > test/release/surface-VERSION.txt
 import { execFileSync } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -19,9 +19,26 @@ const items = new Set();
 /** The engine behind a connection is no part of the API. */
 const INTERNAL_TYPES = new Set(['RegionServer', 'Env']);
 
+const { bin, exports } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'));
+/** Names of a sub-path are listed as `level/Name`. */
+const subPaths = Object.entries(exports)
+  .filter(([name, target]) => name !== '.' && target.import !== undefined)
+  .map(([name, target]) => ({ prefix: `${name.slice(2)}/`, ...target.import }));
+
+async function listExports() {
+  for (const name of Object.keys(bin)) items.add(`bin ${name}`);
+  for (const name of Object.keys(exports)) items.add(`path ${name}`);
+  for (const name of Object.keys(library)) items.add(`export ${name}`);
+  for (const { prefix, default: file } of subPaths) {
+    const module = await import(pathToFileURL(path.join(root, file)).href);
+    for (const name of Object.keys(module)) items.add(`export ${prefix}${name}`);
+  }
+}
+
 function listTypes() {
-  const entry = path.join(root, 'dist/index.d.ts');
-  const program = ts.createProgram([entry], {
+  const entries = [{ prefix: '', types: 'dist/index.d.ts' }, ...subPaths];
+  const files = entries.map(({ types }) => path.join(root, types));
+  const program = ts.createProgram(files, {
     module: ts.ModuleKind.NodeNext,
     target: ts.ScriptTarget.ES2023,
     strict: true,
@@ -57,15 +74,19 @@ function listTypes() {
       }
     }
   };
-  const module = checker.getSymbolAtLocation(program.getSourceFile(entry));
-  for (const exported of checker.getExportsOfModule(module)) {
-    const { name, flags } = exported;
+  const listExport = (prefix, exported) => {
+    const { flags } = exported;
+    const name = prefix + exported.name;
     const symbol = flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
     if (symbol.flags & ts.SymbolFlags.Type) {
       items.add(`type ${name}`);
       listMembers(name, checker.getDeclaredTypeOfSymbol(symbol), 2);
     }
     if (symbol.flags & ts.SymbolFlags.Value) listArguments(name, checker.getTypeOfSymbol(symbol));
+  };
+  for (const [i, { prefix }] of entries.entries()) {
+    const module = checker.getSymbolAtLocation(program.getSourceFile(files[i]));
+    for (const exported of checker.getExportsOfModule(module)) listExport(prefix, exported);
   }
 }
 
@@ -117,7 +138,7 @@ async function listShellCommands() {
   }
 }
 
-for (const name of Object.keys(library)) items.add(`export ${name}`);
+await listExports();
 listTypes();
 await listCommands();
 await listRoutesAndSettings();

@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 
 const [checkout, archive] = process.argv.slice(2).map((given) => path.resolve(given));
 const library = pathToFileURL(path.join(checkout, 'dist/bundle/library.js'));
-const { open, realEnv } = await import(library.href);
+const { mergeBackups, open, realEnv } = await import(library.href);
 
 // A fixed date lets the test open the data before history and transactions expire.
 const real = realEnv({ workersMax: 0 });
@@ -64,13 +64,26 @@ await db.backups.create(at('chain-2'), { incremental: true });
 for (const format of ['sequencefile', 'hfile', 'jsonl', 'csv']) {
   await db.backups.export(['App:People'], at(`export-${format}`), { format, versions: 2 });
 }
+
+// The rest came after the archive of 0.1.0: export format 3, control records, a merged backup.
+await db.admin.createTable({ name: 'sheet', families: ['=f', 'g'] });
+await db.table('sheet').put('old', { 'g:q': 'truncated' }, { ts: 1 });
+const first = await db.backups.create(at('chain-merged'), { tables: ['sheet'] });
+await db.admin.truncateTable('sheet');
+await db.table('sheet').put('r', { '=f:q': '=1+1', 'g:q': 'dropped' }, { ts: 1 });
+await db.admin.dropFamily('sheet', 'g');
+const second = await db.backups.create(at('chain-merged'), { incremental: true });
+await mergeBackups({ ...real, clock }, at('chain-merged'), [first.id, second.id]);
+await db.backups.export(['sheet'], at('export-formulas'), { format: 'csv' });
+
 await people.put('ian', { 'f:city': 'Quito' }, { ts: 6 });
 
 // The store is read while it is open, as a kill would leave it: its last commits are only in the log.
 const files = {};
 const readTree = (from, to) => {
   for (const name of fs.readdirSync(at(from), { recursive: true })) {
-    if (name === 'LOCK') continue;
+    // The disk reserve is random bytes that hold no data.
+    if (name === 'LOCK' || name === 'tmp/cellar.reserve') continue;
     const file = path.join(at(from), name);
     const isFolder = fs.statSync(file).isDirectory();
     files[`${to}/${name}`] = isFolder ? null : fs.readFileSync(file, 'base64');
