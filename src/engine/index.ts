@@ -44,6 +44,5 @@ export {
 export { transactOverAll } from './transact/transact.ts';
 export { hiddenName } from './state/catalog.ts';
 export { TransactView } from './transact/view.ts';
-export { REGION_TRUNCATED } from './admin/region_changes.ts';
 export { readerStampOf } from './state/file_stamp.ts';
 export { TransactMemory } from './transact/memory.ts';

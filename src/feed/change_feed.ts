@@ -10,7 +10,7 @@ import {
   TableNotFoundException,
   canonicalTableName,
 } from '../model/index.ts';
-import { BEFORE_GROUP, KIND_COMMIT, KIND_CONTROL, LogReader } from '../wal/index.ts';
+import { BEFORE_GROUP, KIND_COMMIT, LogReader } from '../wal/index.ts';
 import type { LogRecord } from '../wal/index.ts';
 import { changeCell } from './change_cell.ts';
 import type {
@@ -19,16 +19,14 @@ import type {
   ChangedTable,
   ChangesOptions,
   CommitChange,
+  GapChange,
 } from '../model/change.ts';
+import { gapFor, gapOfControl } from './gaps.ts';
 import { FeedNames } from './names.ts';
 import { stagedChanges } from './staged_changes.ts';
 
 /** How long a feed that follows rests when there is nothing new. */
 const REST_MS = 20;
-/** Names of control commits that bring cells without logging them. */
-export const UNLOGGED: RegExp = /^(?:bulk load|clone snapshot|restore snapshot|restore as of) /;
-/** Names of control commits that take a table's cells without markers. */
-const EMPTIED = /^(?:truncate|drop|truncate region of) table (.+)$/;
 
 /**
  * The changes, one commit after the other. Leaving the loop closes it. Throws SnapshotTooOld when the log does not reach
@@ -182,8 +180,13 @@ class Feed {
   /** Commits that skipped the log are named by the next record, which may lie beyond the window. */
   *#gapBefore(record: LogRecord): Generator<Change> {
     if (record.hasSkipped && record.skippedLast >= this.#next && record.skippedFirst < this.#to) {
-      yield { kind: 'gap', first: record.skippedFirst, last: record.skippedLast };
+      yield { kind: 'gap', first: record.skippedFirst, last: record.skippedLast, tables: null };
     }
+  }
+
+  *#ifWanted(gap: GapChange | null): Generator<Change> {
+    const wanted = gap === null ? null : gapFor(gap, this.#tables);
+    if (wanted !== null) yield wanted;
   }
 
   /** All below was given. */
@@ -223,14 +226,7 @@ class Feed {
 
   async *#changesOf(record: LogRecord): AsyncGenerator<Change> {
     this.#saidAtMs = this.#server.env.clock.monotonicMs();
-    if (record.kind === KIND_CONTROL) {
-      const text = Buffer.from(record.body).toString('utf8');
-      const emptied = EMPTIED.exec(text)?.[1];
-      const isEmptied = emptied !== undefined && (this.#tables?.has(emptied) ?? true);
-      if (isEmptied || UNLOGGED.test(text))
-        yield { kind: 'gap', first: record.tso, last: record.tso };
-      return;
-    }
+    yield* this.#ifWanted(gapOfControl(this.#server.manifest, record));
     if (record.kind !== KIND_COMMIT) return;
     const { tso, label, transaction } = record;
     const { cells, tables, before, hasOwn } = this.#cellsOf(record);

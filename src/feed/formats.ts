@@ -14,7 +14,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { IllegalArgumentException } from '../model/index.ts';
-import type { Change, ChangeCell, CommitChange } from '../model/change.ts';
+import type { Change, ChangeCell, CommitChange, GapChange } from '../model/change.ts';
 import { EventOrder } from './event_order.ts';
 import type { OrderedEvent } from './event_order.ts';
 import { MinDelta } from './min_delta.ts';
@@ -67,7 +67,7 @@ export class FeedFormatter {
       case 'gap':
         // Readers of Debezium's format fail on any other line.
         if (format === 'debezium' && !heartbeats) return [];
-        return [...this.#flush(), `{"gap":["${change.first}","${change.last}"]}`];
+        return [...this.#flush(), gapLine(change)];
       case 'watermark': {
         const rest = mode === 'MIN_DELTA' ? this.#flush() : [];
         const isTold = format === 'cell' || heartbeats;
@@ -243,6 +243,9 @@ interface Line {
   readonly table: string;
   readonly text: string;
 }
+
+const gapLine = ({ first, last, tables }: GapChange): string =>
+  JSON.stringify({ gap: [`${first}`, `${last}`], tables });
 
 const unfinishedTsoOf = ({ tso, isLast }: CommitChange): bigint | null => (isLast ? null : tso);
 

@@ -1,4 +1,4 @@
-export { UNLOGGED, changesOf } from './change_feed.ts';
+export { changesOf } from './change_feed.ts';
 export type {
   Change,
   ChangeCell,

@@ -33,7 +33,7 @@ export async function* stagedChanges(
   const files = filesOf(server, tso);
   const found = new Set(files.map(({ path }) => path));
   if (record === null || record.some((path) => !found.has(path))) {
-    yield { kind: 'gap', first: tso, last: tso };
+    yield { kind: 'gap', first: tso, last: tso, tables: null };
     return;
   }
   const release = server.files.hold(files.map(({ path }) => path));

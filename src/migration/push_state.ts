@@ -78,7 +78,9 @@ export function savePushState(server: RegionServer, state: PushState, tso: bigin
  * then readable and in the feed, if only as a gap: a record names the unlogged commits before it.
  */
 export async function markLog(server: RegionServer, state: PushState): Promise<bigint> {
-  const tso = await server.installer.commitControl(NAME, (at) => buildEdits(server, state, at));
+  const tso = await server.installer.commitControl({ kind: 'push' }, (at) =>
+    buildEdits(server, state, at),
+  );
   await server.sync();
   return tso;
 }

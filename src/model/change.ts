@@ -53,6 +53,11 @@ export interface GapChange {
   readonly kind: 'gap';
   readonly first: bigint;
   readonly last: bigint;
+  /**
+   * The tables that changed, among those that the feed was asked for. Null if the store cannot name
+   * them any more: any table may have changed.
+   */
+  readonly tables: readonly string[] | null;
 }
 
 /** All earlier commits have been returned. */

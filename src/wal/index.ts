@@ -1,4 +1,5 @@
 export * from './archive.ts';
+export * from './control.ts';
 export * from './errors.ts';
 export * from './format.ts';
 export * from './record.ts';

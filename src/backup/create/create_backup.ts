@@ -545,7 +545,7 @@ async function mark<T>(
   // Before the record: whatever is committed after it comes behind.
   const logAt = server.log?.endPlace ?? null;
   const seen = await server.schema.inOrder(async () => {
-    to = await server.installer.commitControl(`backup ${id}`, () => []);
+    to = await server.installer.commitControl({ kind: 'backup', id }, () => []);
     return look();
   });
   await server.sync();

@@ -3,16 +3,15 @@
  * as they were, so that LogReader reads them and every CRC still fits.
  */
 import type { BackupHost } from '../../engine/index.ts';
-import { REGION_TRUNCATED } from '../../engine/index.ts';
 import { isLess, highOf, joinHalves, lowOf } from '../../cell/index.ts';
 import { CorruptionException, invariant } from '../../io/index.ts';
 import {
   KIND_COMMIT,
-  KIND_CONTROL,
   KIND_LOST,
   KIND_OWN_MIN,
   LogReader,
   RECORD_HEADER_SIZE,
+  controlOf,
   listSegments,
 } from '../../wal/index.ts';
 import type { LogPlace, LogRecord } from '../../wal/index.ts';
@@ -184,7 +183,7 @@ class Copy {
         `the log has lost records at ${record.path} offset ${record.offset} (salvage): take a full backup`,
       );
     }
-    if (record.kind === KIND_CONTROL && isAbove) this.#refuseTruncation(record);
+    if (isAbove) this.#refuseTruncation(record);
     if (record.hasSkipped) this.#noteSkipped(record);
     // The log's own records repeat a TSO: they are kept where records before them were.
     if (!isAbove && this.#segment !== record.segment) return null;
@@ -195,15 +194,15 @@ class Copy {
   }
 
   /** The rows of a truncated region would come back with a restore. */
-  #refuseTruncation({ body, tso }: LogRecord): void {
-    const text = Buffer.from(body).toString('utf8');
-    if (!text.startsWith(REGION_TRUNCATED)) return;
-    const name = text.slice(REGION_TRUNCATED.length);
+  #refuseTruncation(record: LogRecord): void {
+    const control = controlOf(record);
+    if (control?.kind !== 'truncateRegion') return;
+    const name = control.table;
     const { server, tableIds } = this.#options;
     const isIt = (id: number): boolean => server.manifest.get('table', id)?.name === name;
     if (tableIds !== null && ![...tableIds].some(isIt)) return;
     throw new BackupException(
-      `a region of table ${name} was truncated at ${tso}, which leaves no markers in the log: take a full backup`,
+      `a region of table ${name} was truncated at ${record.tso}, which leaves no markers in the log: take a full backup`,
     );
   }
 

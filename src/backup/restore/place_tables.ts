@@ -15,6 +15,7 @@ import {
   parseTableName,
 } from '../../model/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
+import type { Control } from '../../wal/index.ts';
 import type { BuiltTable, TableBuilder } from './built_table.ts';
 import { BackupException } from '../common/errors.ts';
 
@@ -24,7 +25,7 @@ export interface PlaceOptions {
   /** Cells get the commit's write number instead of their own. */
   readonly restamp: boolean;
   readonly namespaces: readonly NamespaceRecord[];
-  readonly what: string;
+  readonly control: Control;
   /** Numbers of the tables that are known already. */
   readonly ids?: ReadonlyMap<BuiltTable, TableIds>;
   /** Of the same commit. */
@@ -58,7 +59,7 @@ export async function placeTables(builder: TableBuilder, options: PlaceOptions):
         return [...records, ...server.archive.copiesOf(records)];
       },
     }));
-    await server.schema.placeTables(options.what, places, options.further);
+    await server.schema.placeTables(options.control, places, options.further);
     builder.placed();
   });
   return placedTso;

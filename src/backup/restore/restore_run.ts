@@ -236,7 +236,7 @@ export class Restore {
       overwrite: this.#options.overwrite === true,
       restamp: this.#options.restamp === true,
       namespaces: this.#namespaces,
-      what: `restore as of ${this.#tso}`,
+      control: { kind: 'restoreBackup', asOf: `${this.#tso}` } as const,
     };
     return this.#transactions === null
       ? placeTables(this.#builder, options)

@@ -19,7 +19,7 @@ import {
 } from '../../model/index.ts';
 import type { Connection, FamilySettings } from '../../model/index.ts';
 import { Memstore } from '../../region/index.ts';
-import { KIND_COMMIT, KIND_CONTROL, LogReader } from '../../wal/index.ts';
+import { KIND_COMMIT, LogReader, addsFiles, controlOf } from '../../wal/index.ts';
 import type { LogRecord } from '../../wal/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { holdsBackups } from '../manage/backup_admin.ts';
@@ -32,7 +32,6 @@ import { BackupException } from '../common/errors.ts';
 import { syncFolders } from '../common/checked_file.ts';
 import { exchangeName, refuseManagedPlace } from '../../manifest/index.ts';
 import { tableDir } from '../formats/export_manifest.ts';
-import { UNLOGGED } from '../../feed/index.ts';
 import { openReadOnly, throwForFolder } from '../views/read_only.ts';
 import { isVacant } from '../common/store_place.ts';
 import { Work } from '../common/work.ts';
@@ -291,7 +290,7 @@ class Replay {
     await this.#walk((record) => {
       if (record.hasSkipped) this.#skipped++;
       if (record.kind === KIND_COMMIT) this.#commit(record);
-      else if (record.kind === KIND_CONTROL && isUnlogged(record)) this.#inFiles++;
+      else if (isUnlogged(record)) this.#inFiles++;
     });
     await this.#target.finish();
     return {
@@ -368,8 +367,10 @@ class Replay {
   }
 }
 
-const isUnlogged = ({ body }: LogRecord): boolean =>
-  UNLOGGED.test(Buffer.from(body).toString('utf8'));
+function isUnlogged(record: LogRecord): boolean {
+  const control = controlOf(record);
+  return control !== null && addsFiles(control);
+}
 
 class TableTarget implements Target {
   readonly #store: Connection;

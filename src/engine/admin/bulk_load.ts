@@ -319,8 +319,8 @@ export class BulkLoad {
       const records = brought.flatMap((file) => this.#recordsOf(table, file, tso));
       return { edits: [...records, ...archive.copiesOf(records)].map((one) => put('file', one)) };
     };
-    const what = `bulk load ${table.name} ${brought.length} files`;
-    const install: Install = { tables: [table], changes: 'table', what, plan };
+    const control = { kind: 'bulkLoad', table: table.name, count: `${brought.length}` } as const;
+    const install: Install = { tables: [table], changes: 'table', control, plan };
     for (;;) {
       for (const row of intendedRows(table, brought)) await table.intents!.free(row);
       if (await schema.inOrder(() => installer.install(install))) return tso;

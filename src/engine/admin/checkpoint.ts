@@ -12,6 +12,7 @@ import type {
   RegionRecord,
   TableRecord,
 } from '../../manifest/index.ts';
+import type { Control } from '../../wal/index.ts';
 import type { Flusher } from '../background/flusher.ts';
 import type { Catalog } from '../state/catalog.ts';
 import type { StoreFiles } from '../state/store_files.ts';
@@ -60,14 +61,14 @@ export function captureTables(
 ): Promise<Capture> {
   return parts.schema.inOrder(() => {
     const tables = names().map((name) => parts.catalog.get(name));
-    return takeCheckpoint(parts, 'capture', tables, ({ tso }) => further(tso));
+    return takeCheckpoint(parts, { kind: 'checkpoint' }, tables, ({ tso }) => further(tso));
   });
 }
 
 /** As `captureTables`, for a caller that is already inside `SchemaChanges#inOrder`. */
 export async function takeCheckpoint(
   { manifest, files, background }: CaptureParts,
-  what: string,
+  control: Control,
   tables: readonly TableState[],
   further: (capture: Capture) => readonly Edit[],
 ): Promise<Capture> {
@@ -82,7 +83,7 @@ export async function takeCheckpoint(
   const taken: Capture[] = [];
   const places = tables.flatMap((table) => table.regions.map((region) => ({ table, region })));
   try {
-    await background.flusher.flushTogether(what, places, {
+    await background.flusher.flushTogether(control, places, {
       frozen: () => pin((pinned = tables.flatMap((table) => liveFilesOf(manifest, table)))),
       plan: (tso, written) => {
         pin(written);

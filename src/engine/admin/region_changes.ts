@@ -47,9 +47,6 @@ interface Borders {
   readonly endKey: Uint8Array;
 }
 
-/** The text of a control record, before the name of the table. */
-export const REGION_TRUNCATED = 'truncate region of table ';
-
 export class RegionChanges {
   readonly #parts: RegionChangeParts;
   splits = 0;
@@ -111,8 +108,9 @@ export class RegionChanges {
       const borders = [{ startKey: left.startKey, endKey: right.endKey }];
       const flush = async (): Promise<void> => {
         if (areEvenlyFlushed(left, right)) return;
-        const what = `flush ${table.name} ${left.encodedName} ${right.encodedName}`;
-        await background.flusher.flushTogether(what, places);
+        const regions = { left: left.encodedName, right: right.encodedName };
+        const control = { kind: 'flushForMerge', table: table.name, ...regions } as const;
+        await background.flusher.flushTogether(control, places);
       };
       const isLast = attempt === FLUSHES_MAX;
       if (!isLast) await flush();
@@ -142,7 +140,7 @@ export class RegionChanges {
       await background.flusher.flush(table, region);
       past.floors.checkNotPinned(table);
       // The rows go without delete markers, so readers of the log must be told first, durably.
-      await installer.commitControl(REGION_TRUNCATED + table.name, () => []);
+      await installer.commitControl({ kind: 'truncateRegion', table: table.name }, () => []);
     };
     const made = await this.#replace(table, [region], [region], { prepare, isEmptied: true });
     if (made === null) throw changedMeanwhile(table, region);

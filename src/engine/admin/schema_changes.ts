@@ -23,6 +23,7 @@ import {
   withoutFamily,
 } from '../../model/index.ts';
 import type { DropOptions, FamilySpec, TableSchema, TableSpec } from '../../model/index.ts';
+import type { Control } from '../../wal/index.ts';
 import type { Installer } from '../install/installer.ts';
 import type { Logger } from '../logger.ts';
 import type { Catalog } from '../state/catalog.ts';
@@ -121,7 +122,7 @@ export class SchemaChanges {
     await this.inOrder(() => {
       if (verb === 'create') checkNamespaceIsNew(manifest, name);
       else checkNamespaceExists(manifest, name);
-      return installer.commitControl(`${verb} namespace ${name}`, (tso) => [
+      return installer.commitControl({ kind: `${verb}Namespace`, namespace: name }, (tso) => [
         putNamespace(manifest, name, attributes, tso),
       ]);
     });
@@ -131,7 +132,7 @@ export class SchemaChanges {
     const { manifest, catalog, installer } = this.#deps;
     await this.inOrder(() => {
       const edit = removeNamespace(manifest, catalog, name);
-      return installer.commitControl(`drop namespace ${name}`, () => [edit]);
+      return installer.commitControl({ kind: 'dropNamespace', namespace: name }, () => [edit]);
     });
   }
 
@@ -139,7 +140,9 @@ export class SchemaChanges {
     const schema = parseTable(spec);
     const startKeys = ['', ...splitKeysOf(spec)].map(toKey);
     const place = { schema, startKeys, enabled: true, replaces: null };
-    await this.inOrder(() => this.placeTables(`create table ${schema.name}`, [place]));
+    await this.inOrder(() =>
+      this.placeTables({ kind: 'createTable', table: schema.name }, [place]),
+    );
   }
 
   /**
@@ -147,7 +150,7 @@ export class SchemaChanges {
    * `inOrder`. Throws NamespaceNotFoundException, TableExistsException and what a drop throws.
    */
   async placeTables(
-    what: string,
+    control: Control,
     places: readonly TableToPlace[],
     further: readonly Edit[] = [],
   ): Promise<void> {
@@ -159,7 +162,7 @@ export class SchemaChanges {
       }
     }
     const dropped = places.flatMap(({ replaces }) => replaces ?? []);
-    await this.#replace(what, { dropped, created: places, further });
+    await this.#replace(control, { dropped, created: places, further });
   }
 
   /** Replaces a table by an empty one with a new id, and the same regions or a single one. */
@@ -171,7 +174,8 @@ export class SchemaChanges {
       }
       const kept = options.preserveSplits === false ? old.regions.slice(0, 1) : old.regions;
       const startKeys = kept.map((region) => region.startKey);
-      await this.#replace(`truncate table ${old.name}`, {
+      const control = { kind: 'truncateTable', table: old.name } as const;
+      await this.#replace(control, {
         dropped: [old],
         created: [{ schema: old.schema, startKeys, enabled: true }],
         force: options.force,
@@ -185,19 +189,20 @@ export class SchemaChanges {
       if (table.enabled) {
         throw new TableNotDisabledException(`Table ${table.name} should be disabled before drop`);
       }
-      await this.#replace(`drop table ${table.name}`, { dropped: [table], created: [], force });
+      const control = { kind: 'dropTable', table: table.name } as const;
+      await this.#replace(control, { dropped: [table], created: [], force });
     });
   }
 
   /** A dropped table stays readable as of earlier TSOs until the retention has passed. */
-  async #replace(what: string, change: Replacement): Promise<void> {
+  async #replace(control: Control, change: Replacement): Promise<void> {
     const { dropped, created, force = false, further = [] } = change;
     const deps = this.#deps;
     const kept = new Set<TableState>();
     await deps.installer.install({
       tables: dropped,
       changes: 'table',
-      what,
+      control,
       freesSpace: dropped.length > 0,
       prepare: async () => {
         for (const table of dropped) {
@@ -289,7 +294,7 @@ export class SchemaChanges {
     await installer.install({
       tables: [table],
       changes: 'table',
-      what: `alter table ${table.name}`,
+      control: { kind: 'alterTable', table: table.name },
       freesSpace: leaving.length > 0,
       prepare: async () => {
         if (leaving.length > 0) keepsHistory = await this.#prepareDrop(table, leaving, force);
@@ -330,7 +335,7 @@ export class SchemaChanges {
       await installer.install({
         tables: [table],
         changes: 'table',
-        what: `${enabled ? 'enable' : 'disable'} table ${table.name}`,
+        control: { kind: enabled ? 'enableTable' : 'disableTable', table: table.name },
         freesSpace: !enabled,
         ...(enabled ? {} : { prepare: () => this.#flushAsAtClose(table) }),
         plan: (takeTso) => {

@@ -65,7 +65,8 @@ export class TableSnapshots {
     };
     checkFree();
     const tables = names.map((table) => catalog.get(table));
-    const capture = await takeCheckpoint(this.#parts, `snapshot ${name}`, tables, (taken) => {
+    const control = { kind: 'snapshot', snapshot: name } as const;
+    const capture = await takeCheckpoint(this.#parts, control, tables, (taken) => {
       checkFree(); // A pin may have taken the name meanwhile.
       return this.#buildEdits(name, taken);
     });
@@ -162,7 +163,7 @@ export class TableSnapshots {
       const places = record.schemas.map((described, i) =>
         this.#place(record, i, { ...described, name: names[i]! }, null, true),
       );
-      await schema.placeTables(`clone snapshot ${name}`, places);
+      await schema.placeTables({ kind: 'cloneSnapshot', snapshot: name }, places);
     });
   }
 
@@ -179,7 +180,7 @@ export class TableSnapshots {
         }
         return this.#place(record, i, described, current, current === null);
       });
-      await schema.placeTables(`restore snapshot ${name}`, places);
+      await schema.placeTables({ kind: 'restoreSnapshot', snapshot: name }, places);
     });
   }
 

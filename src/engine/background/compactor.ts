@@ -279,10 +279,10 @@ export class Compactor {
       throw error;
     });
     await files.syncFolderOf(input.outputPath);
-    const what = `compact ${table.name} ${region.encodedName} ${family.settings.name}`;
+    const names = { table: table.name, region: region.encodedName, family: family.settings.name };
     const level = 1 + Math.max(0, ...chosen.map((file) => file.info.level));
     const change = { place, output, flush: null, inputs: chosen, isSynced: true, flags, level };
-    if ((await switchFiles(this.#parts, what, [change])) === 0) return;
+    if ((await switchFiles(this.#parts, { kind: 'compact', ...names }, [change])) === 0) return;
     this.compactions++;
     // One compaction may not take all that a load has left.
     if (!isMajor && this.#parts.isAutomatic && chosen.length >= this.#rules.filesMax)

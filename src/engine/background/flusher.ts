@@ -10,6 +10,7 @@ import { DiskFullException, toError } from '../../io/index.ts';
 import type { Edit, FileRecord } from '../../manifest/index.ts';
 import { rewriteEachJob } from '../../region/index.ts';
 import type { Memstore, Region, RewriteInput, RewriteOutput } from '../../region/index.ts';
+import type { Control } from '../../wal/index.ts';
 import type { CommitQueue } from '../commit/commit_queue.ts';
 import { switchFiles } from '../install/file_switch.ts';
 import type { FileSwitchDependencies, StoreSwitch } from '../install/file_switch.ts';
@@ -121,11 +122,10 @@ export class Flusher {
   requestTogether(places: readonly RegionPlace[]): void {
     const free = places.filter(({ region }) => !this.isFlushing(region));
     if (this.#isStopped || free.length === 0) return;
-    const flush = this.#flushTogether(`flush ${free.length} regions`, free, null).catch(
-      (error: unknown) => {
-        for (const { table, region } of free) this.#retryLater(table, region, error);
-      },
-    );
+    const control = { kind: 'flushRegions', count: `${free.length}` } as const;
+    const flush = this.#flushTogether(control, free, null).catch((error: unknown) => {
+      for (const { table, region } of free) this.#retryLater(table, region, error);
+    });
     void this.#run(regionsOf(free), flush);
   }
 
@@ -165,19 +165,19 @@ export class Flusher {
    * are installed in one commit. Rejects with what failed.
    */
   flushTogether(
-    what: string,
+    control: Control,
     places: readonly RegionPlace[],
     checkpoint: CheckpointSteps | null = null,
   ): Promise<void> {
     const running = places.flatMap(({ region }) => this.#running.get(region) ?? []);
     const flush = Promise.allSettled(running).then(() =>
-      this.#flushTogether(what, places, checkpoint),
+      this.#flushTogether(control, places, checkpoint),
     );
     return this.#run(regionsOf(places), flush);
   }
 
   async #flushTogether(
-    what: string,
+    control: Control,
     places: readonly RegionPlace[],
     checkpoint: CheckpointSteps | null,
   ): Promise<void> {
@@ -187,7 +187,7 @@ export class Flusher {
     await syncLog();
     const switches = await this.#writeAll(stores.filter(({ memstores }) => memstores.length > 0));
     const further = checkpoint?.plan.bind(null, flushedTso) ?? null;
-    if ((await switchFiles(this.#parts, what, switches, further)) > 0) this.flushes++;
+    if ((await switchFiles(this.#parts, control, switches, further)) > 0) this.flushes++;
     queue.flushFailure = null;
     for (const { table, region } of places) {
       if (table.holdsRegion(region)) this.#parts.flushed(table, region);
@@ -232,8 +232,8 @@ export class Flusher {
         part.memstores.length === 0 ? NOTHING_WRITTEN : (await this.#write([part], isSynced))[0]!;
       switches.push(switchOf(part, output, isSynced));
     }
-    const what = `flush ${table.name} ${region.encodedName}`;
-    const installed = await switchFiles(this.#parts, what, switches);
+    const control = { kind: 'flush', table: table.name, region: region.encodedName } as const;
+    const installed = await switchFiles(this.#parts, control, switches);
     queue.flushFailure = null;
     if (installed === 0) return;
     this.flushes++;

@@ -328,7 +328,7 @@ export class Background {
     if (places === null) return false;
     this.#isClosing = true;
     try {
-      if (places.length > 0) await this.flusher.flushTogether('flush at close', places);
+      if (places.length > 0) await this.flusher.flushTogether({ kind: 'flushAtClose' }, places);
       // A release that began before the flush ended has kept segments that can go.
       while (this.#releasing !== null) await this.#releasing.catch(() => undefined);
       await this.releaseLog();

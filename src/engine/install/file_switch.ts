@@ -6,6 +6,7 @@
 import { put, remove } from '../../manifest/index.ts';
 import type { Edit, FileRecord } from '../../manifest/index.ts';
 import type { Memstore, RewriteOutput, StoreFile } from '../../region/index.ts';
+import type { Control } from '../../wal/index.ts';
 import type { FilePlace, StoreFiles } from '../state/store_files.ts';
 import { STALE } from './installer.ts';
 import type { Installer } from './installer.ts';
@@ -45,7 +46,7 @@ export interface FileSwitchDependencies {
  */
 export async function switchFiles(
   deps: FileSwitchDependencies,
-  what: string,
+  control: Control,
   switches: readonly StoreSwitch[],
   further: FurtherEdits | null = null,
 ): Promise<number> {
@@ -55,7 +56,7 @@ export async function switchFiles(
     tables: [...new Set(places.map(({ table }) => table))],
     changes: 'files',
     regions: places.map(({ region }) => region),
-    what,
+    control,
     syncsLate: switches.length > 0 && switches.every(({ isSynced }) => !isSynced),
     plan: (takeTso) => {
       live = switches.filter(hasItsInputs);

@@ -19,6 +19,8 @@ import { StoreException, invariant } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { DataLayout, Edit } from '../../manifest/index.ts';
 import type { Region } from '../../region/index.ts';
+import { encodeControl } from '../../wal/index.ts';
+import type { Control } from '../../wal/index.ts';
 import type { ControlStamp } from '../commit/commit_queue.ts';
 import { withReserve } from '../state/reserve.ts';
 import type { TableState } from '../state/table_state.ts';
@@ -29,9 +31,6 @@ import type { SwapDependencies, VersionEdit } from './version_swap.ts';
 
 /** The result of a plan whose input is no longer current. Nothing is changed. */
 export const STALE: unique symbol = Symbol('stale');
-
-/** The control records of backups and forks, which are taken under a wrong clock too. */
-const CHECKPOINT = /^(?:capture$|backup )/;
 
 /** One change of versions. */
 export interface Install {
@@ -44,8 +43,8 @@ export interface Install {
   readonly changes: 'table' | 'files';
   /** Limits a change of files to these regions. Default: all regions of the tables. */
   readonly regions?: readonly Region[];
-  /** The text of the control record in the log. Required if the plan calls `takeTso`. */
-  readonly what?: string;
+  /** The record that orders it in the log. Required if the plan calls `takeTso`. */
+  readonly control?: Control;
   /** The new files are synced later, so the install need not wait for earlier late syncs. */
   readonly syncsLate?: boolean;
   /** The change frees disk space, or leads to one that does: it may spend the disk reserve. */
@@ -116,7 +115,7 @@ export class Installer {
         return withReserve(this.#deps.env.fs, this.#deps.layout, () => this.#commit(install));
       });
       // A caller that has been told of a schema change must read with it.
-      if (install.changes === 'table' && install.what !== undefined) {
+      if (install.changes === 'table' && install.control !== undefined) {
         await this.#deps.readPoint.whenAllApplied();
       }
       return isInstalled;
@@ -126,12 +125,15 @@ export class Installer {
   }
 
   /** Commits a control record and these edits, which touch no open table. Returns its TSO. */
-  async commitControl(what: string, editsAt: (tso: bigint) => readonly Edit[]): Promise<bigint> {
+  async commitControl(
+    control: Control,
+    editsAt: (tso: bigint) => readonly Edit[],
+  ): Promise<bigint> {
     let tso = 0n;
     await this.install({
       tables: [],
       changes: 'table',
-      what,
+      control,
       plan: (takeTso) => ({ edits: editsAt((tso = takeTso())) }),
     });
     return tso;
@@ -192,7 +194,7 @@ export class Installer {
 
   async #commit(install: Install): Promise<boolean> {
     const { manifest, queue } = this.#deps;
-    const body = install.what === undefined ? null : Buffer.from(install.what, 'utf8');
+    const body = install.control === undefined ? null : encodeControl(install.control);
     for (let wait; (wait = this.#obstacle(install, body)) !== null;) await wait;
     const stamps: ControlStamp[] = [];
     try {
@@ -213,11 +215,13 @@ export class Installer {
   }
 
   /** Returns what the plan has to wait for, or null if it may run in this step. */
-  #obstacle({ tables, what = '' }: Install, body: Uint8Array | null): Promise<void> | null {
+  #obstacle({ tables, control }: Install, body: Uint8Array | null): Promise<void> | null {
     for (const unrecorded of this.#unrecorded) {
       if (intersect(unrecorded.tables, tables)) return this.#record(unrecorded);
     }
-    return body === null ? null : this.#deps.queue.admitControl(body.length, CHECKPOINT.test(what));
+    // Backups and forks are taken under a wrong clock too.
+    const isCheckpoint = control?.kind === 'checkpoint' || control?.kind === 'backup';
+    return body === null ? null : this.#deps.queue.admitControl(body.length, isCheckpoint);
   }
 
   #record(unrecorded: Unrecorded): Promise<void> {

@@ -72,7 +72,7 @@ describe('a full backup', () => {
       const backup = createBackup(store.server, '/backups');
       await reached;
       await store.table('t').put('b', { 'f:q': 'after' });
-      const flush = background.flusher.flushTogether('for a merge', [{ table, region }]);
+      const flush = background.flusher.flushTogether({ kind: 'flushAtClose' }, [{ table, region }]);
       go();
       await Promise.all([backup, flush]);
       expect(await restored(env)).toEqual(['a f:q=before']);

@@ -152,7 +152,7 @@ async function* piecesOf(
     // Once a request: a followed feed has no trailers, and its reader would never know.
     if (change.kind === 'gap' && ++page.gaps === 1 && lines.length === 0) {
       parts.connection.service.logger.warn(
-        { first: String(change.first), last: String(change.last) },
+        { first: String(change.first), last: String(change.last), tables: change.tables },
         'the change feed skipped a gap that its format cannot report',
       );
     }
