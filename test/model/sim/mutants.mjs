@@ -44,7 +44,6 @@ export const MUTANTS = [
   },
   {
     name: 'the oracle starts in a millisecond that was used',
-    rare: true,
     file: 'src/tso/calibration.ts',
     from: 'return nowMs - lastMs < 1 ? lastMs + 1 : nowMs;',
     to: 'return nowMs - lastMs < 1 ? lastMs : nowMs;',
@@ -89,7 +88,6 @@ export const MUTANTS = [
   },
   {
     name: 'a dropped family comes back with its old id',
-    rare: true,
     file: 'src/engine/admin/table_edits.ts',
     from: "(Object.hasOwn(before, name) ? before[name] : undefined) ?? manifest.takeId('family'),",
     to: '(Object.hasOwn(before, name) ? before[name] : undefined) ?? Math.max(...Object.values(before)),',
@@ -200,7 +198,6 @@ export const MUTANTS = [
   },
   {
     name: 'merged history is shown to readers after the drop',
-    rare: true,
     file: 'src/region/drop_tag.ts',
     from: 'while (state === READY && !isDroppedAfter(this.#source.cell, this.#high, this.#low)) {',
     to: 'while (state === 99) {',

@@ -13,6 +13,7 @@ import {
   type SeededRandom,
   type SimEnv,
 } from '../../../src/io/index.ts';
+import { runAimedSteps } from './aimed_steps.ts';
 import { Audit } from './audit.ts';
 import { Checker } from './checker.ts';
 import { Faults, type FaultKind } from './faults.ts';
@@ -151,6 +152,7 @@ export class Simulation {
     await this.#env.drive(this.#recovered(server));
     await this.#env.drive(server.close(), OPEN_LIMIT_MS);
     for (let i = 0; i < ROTS; i++) await this.#rot();
+    await runAimedSteps(this.#env, DIR, this.#profile.open, this.#random);
     return this.report();
   }
 
