@@ -86,15 +86,12 @@ export async function loadCodec(name: CompressionName): Promise<Codec | null> {
 /** The codecs whose chunks Hadoop frames. */
 export type ChunkCodecName = 'SNAPPY' | 'LZ4' | 'ZSTD';
 
-export function loadChunkCodec(name: ChunkCodecName): Promise<ChunkCodec> {
-  switch (name) {
-    case 'SNAPPY':
-      return snappyChunks();
-    case 'LZ4':
-      return lz4Chunks();
-    case 'ZSTD':
-      return zstdChunks();
-  }
+const CHUNK_LOADERS = { SNAPPY: snappyChunks, LZ4: lz4Chunks, ZSTD: zstdChunks };
+const chunkCodecs: Partial<Record<ChunkCodecName, ChunkCodec>> = {};
+
+/** Imports a codec's package once in a process. Later calls need no turn of the event loop. */
+export async function loadChunkCodec(name: ChunkCodecName): Promise<ChunkCodec> {
+  return (chunkCodecs[name] ??= await CHUNK_LOADERS[name]());
 }
 
 /**

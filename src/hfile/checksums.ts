@@ -28,11 +28,15 @@ interface NativeCrc {
   crc32c(input: Uint8Array): number;
 }
 
+let loading: Promise<Checksums> | null = null;
+
 /**
  * The fastest checksums this machine has: `@node-rs/crc32` (3.5 GB/s against 0.8) where its prebuilt binary loads.
  * That package is optional, so that it cannot be loaded is an expected outcome and not an error.
  */
-export async function loadChecksums(): Promise<Checksums> {
+export const loadChecksums = (): Promise<Checksums> => (loading ??= load());
+
+async function load(): Promise<Checksums> {
   const native = await import('@node-rs/crc32').then(
     (module: NativeCrc) => module,
     () => null,
