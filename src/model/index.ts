@@ -18,3 +18,4 @@ export * from './descriptors/splits.ts';
 export * from './descriptors/describe.ts';
 export * from './read_spec.ts';
 export * from './typed_table.ts';
+export * from './while_disabled.ts';

@@ -1,6 +1,6 @@
 /** Commands on tables and namespaces: create, list, describe, alter, drop, disable, enable, truncate, exists, … */
 import type { Command } from 'commander';
-import { describeLines, splitKeysOf } from '../../model/index.ts';
+import { describeLines, splitKeysOf, whileDisabled } from '../../model/index.ts';
 import type { PortableConnection, FamilySpec, TableDescription } from '../../model/index.ts';
 import { parseDescription } from '../arguments.ts';
 import { EXIT_FAILED, UsageError, type CliContext } from '../context.ts';
@@ -37,10 +37,9 @@ export function addTableCommands(program: Command, context: CliContext): void {
   addChange(program, context, 'truncate', 'empty a table, keeping its families', truncateTable);
 }
 
-/** HBase's shell: disable if need be, then truncate, which leaves the table enabled. */
-export async function truncateTable(store: PortableConnection, table: string): Promise<void> {
-  if (await store.admin.isEnabled(table)) await store.admin.disableTable(table);
-  await store.admin.truncateTable(table);
+/** Apache HBase truncates only a disabled table, and leaves it enabled. */
+function truncateTable({ admin }: PortableConnection, table: string): Promise<void> {
+  return whileDisabled(admin, table, () => admin.truncateTable(table));
 }
 
 function addCreate(program: Command, context: CliContext): void {
@@ -134,10 +133,8 @@ function addDrop(program: Command, context: CliContext): void {
     .action(async (table: string, _: unknown, command: Command) => {
       const options = command.optsWithGlobals<TargetOptions & { force?: boolean }>();
       await withStore(context, options, async (store, printer) => {
-        if (options.force === true && (await store.admin.isEnabled(table))) {
-          await store.admin.disableTable(table);
-        }
-        await store.admin.dropTable(table);
+        const drop = (): Promise<void> => store.admin.dropTable(table);
+        await (options.force === true ? whileDisabled(store.admin, table, drop) : drop());
         printer.either({ dropped: true, table }, `Dropped table ${table}`);
       });
     });

@@ -1,6 +1,6 @@
 /** The shell's commands on tables and namespaces. */
 import { toStringBinary } from '../../cell/index.ts';
-import { IllegalArgumentException, describeLines } from '../../model/index.ts';
+import { IllegalArgumentException, describeLines, whileDisabled } from '../../model/index.ts';
 import { readSplitKeys } from '../split_file.ts';
 import { META_TABLE } from './meta_table.ts';
 import { TableReference, inspect, textOf } from './ruby/index.ts';
@@ -97,8 +97,7 @@ const answer = (
 
 const truncate = (name: string, preserveSplits: boolean): ShellCommand =>
   onTable(name, `${name} 't'`, async ({ store: { admin }, printer }, table) => {
-    if (await admin.isEnabled(table)) await admin.disableTable(table);
-    await admin.truncateTable(table, { preserveSplits });
+    await whileDisabled(admin, table, () => admin.truncateTable(table, { preserveSplits }));
     printer.either({ truncated: true, table }, `Truncated table ${table}`);
   });
 

@@ -1,7 +1,7 @@
 /** Lists, describes, creates, alters and drops tables. HBase: RootResource, SchemaResource. */
 import { changeOf, familyChangeOf, withSentDefaults } from '../../model/descriptors/changes.ts';
 import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES, findAttribute } from '../../model/index.ts';
-import { parseFamily, parseTable } from '../../model/index.ts';
+import { parseFamily, parseTable, whileDisabled } from '../../model/index.ts';
 import type { Attribute, FamilySchema, FamilySpec, TableSchema } from '../../model/index.ts';
 import { BINARY, MESSAGE_TYPES, TEXT } from './call.ts';
 import type { Call } from './call.ts';
@@ -97,15 +97,7 @@ export async function putSchema(deps: RestDependencies, call: Call): Promise<Res
 /** `DELETE /table/schema`: disables and drops the table. */
 export async function dropTable(deps: RestDependencies, call: Call): Promise<RestResponse> {
   const { admin } = deps.connection;
-  const wasEnabled = await admin.isEnabled(call.name);
-  if (wasEnabled) await admin.disableTable(call.name);
-  try {
-    await admin.dropTable(call.name);
-  } catch (error) {
-    // This API has no call that enables a table.
-    if (wasEnabled) await admin.enableTable(call.name).catch(() => undefined);
-    throw error;
-  }
+  await whileDisabled(admin, call.name, () => admin.dropTable(call.name));
   return OK;
 }
 

@@ -1,0 +1,30 @@
+/** A command of several steps that is refused leaves what it found. */
+import { expect, test } from 'vitest';
+import { open } from '../../../src/embedded/index.ts';
+import { CliHarness, words } from '../../support/cli.ts';
+
+/** Table t has a row and a prepared transaction, which refuses a drop or truncation. */
+async function withPrepared(isEnabled: boolean) {
+  const cli = new CliHarness(open);
+  await using db = await open('store', { env: cli.env, logSegmentBytes: 65_536 });
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  const txn = db.transaction({ label: 'left' });
+  await txn.begin();
+  await txn.load([{ table: 't', put: 'r', values: { 'f:q': 'v' } }]);
+  await txn.prepare();
+  if (!isEnabled) await db.admin.disableTable('t');
+  return cli;
+}
+
+test.each([
+  { command: 'truncate t', stdin: '', isEnabled: true },
+  { command: 'truncate t', stdin: '', isEnabled: false },
+  { command: 'drop t --force', stdin: '', isEnabled: true },
+  { command: 'shell', stdin: "truncate 't'", isEnabled: true },
+  { command: 'shell', stdin: "truncate_preserve 't'", isEnabled: true },
+])('$command $stdin leaves enabled = $isEnabled', async ({ command, stdin, isEnabled }) => {
+  const cli = await withPrepared(isEnabled);
+  const { stdout, stderr } = await cli.run(words(command), { stdin });
+  expect(stdout + stderr).toContain('TableHasPreparedTransactions');
+  expect(JSON.parse((await cli.run(words('describe t --json'))).stdout).enabled).toBe(isEnabled);
+});
