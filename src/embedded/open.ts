@@ -112,8 +112,11 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   }
 
   override async close(): Promise<void> {
-    await this.transactions.close();
-    await super.close();
+    try {
+      await this.transactions.close();
+    } finally {
+      await super.close();
+    }
   }
 }
 

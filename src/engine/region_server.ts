@@ -121,7 +121,7 @@ export class RegionServer implements TransactionHost, BackupHost {
       readPoint: this.readPoint,
       publish: this.log === null ? null : (tso) => this.oracle.publish(tso),
     });
-    this.pins = new Pins({ manifest: this.manifest, clock: this.env.clock });
+    this.pins = new Pins({ manifest: this.manifest, nowMs: () => this.oracle.nowMs() });
     this.past = this.#loadHistory();
     this.reads = new Reads({
       catalog: this.catalog,
@@ -264,28 +264,45 @@ export class RegionServer implements TransactionHost, BackupHost {
     return this.#closing;
   }
 
+  /** Releases every file and the lock whatever fails, and throws the first failure. */
   async #close(): Promise<void> {
+    const failures: unknown[] = [];
+    const attempt = async (step: () => Promise<unknown> | undefined): Promise<void> => {
+      try {
+        await step();
+      } catch (error) {
+        failures.push(error);
+      }
+    };
     if (this.#running > 0) {
       await new Promise<void>((resolve) => (this.#whenIdle = resolve));
     }
-    await this.splitter.stop();
-    await this.schema.settled();
-    const isFlushed = this.#mayWrite() && (await this.background.flushForClose());
-    await this.background.stop();
-    await this.installer.stop();
+    let isFlushed = false;
+    await attempt(async () => {
+      await this.splitter.stop();
+      await this.schema.settled();
+      isFlushed = this.#mayWrite() && (await this.background.flushForClose());
+    });
+    await attempt(() => this.background.stop());
+    await attempt(() => this.installer.stop());
+    await attempt(() => this.#endWrites(isFlushed));
+    await attempt(() => this.#closeLog());
+    await attempt(() => this.files.close());
+    await attempt(() => this.manifest.close());
+    await attempt(() => this.env.executor.close());
+    await attempt(() => this.#lock?.release());
+    if (failures.length > 0) throw failures[0];
+  }
+
+  async #endWrites(isFlushed: boolean): Promise<void> {
     const mayWrite = this.#mayWrite();
     this.queue.stop(new StoreClosedException('the store is closed'));
-    try {
-      if (mayWrite) {
-        await this.log?.sync();
-        const flushedEdits = isFlushed ? buildFlushedEdits(this) : [];
-        await this.oracle.close();
-        await this.log?.close();
-        await this.#noteLogEnd(flushedEdits);
-      }
-    } finally {
-      await this.#closeFiles();
-    }
+    if (!mayWrite) return;
+    await this.log?.sync();
+    const flushedEdits = isFlushed ? buildFlushedEdits(this) : [];
+    await this.oracle.close();
+    await this.log?.close();
+    await this.#noteLogEnd(flushedEdits);
   }
 
   #mayWrite(): boolean {
@@ -304,18 +321,12 @@ export class RegionServer implements TransactionHost, BackupHost {
     }
   }
 
-  /** Gives back every file and the lock, whatever fails on the way. */
-  async #closeFiles(): Promise<void> {
+  async #closeLog(): Promise<void> {
     try {
       await this.log?.close();
     } catch (error) {
       // A displaced holder may not write the log's end, and has been told so.
       if (this.#lock?.isLost?.() !== true) throw error;
-    } finally {
-      await this.files.close();
-      await this.manifest.close();
-      await this.env.executor.close();
-      await this.#lock?.release();
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Shields the oracle from a wall clock that leaps far ahead while the store is open. A stamp can
- * never be taken back, so one commit under such a clock would put the store into the future.
+ * Shields the store from a wall clock that leaps far ahead while it is open. Neither a TSO nor an
+ * expiry can be taken back.
  *
  * A leap is told from passing time by the monotonic clock. It may be true (a machine that has just
  * learnt the date), so it is followed once it has lasted for `PROBATION_MS`.

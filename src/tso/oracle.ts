@@ -179,7 +179,7 @@ export class Oracle {
    */
   nextForCheckpoint(): void {
     if (!this.isClockBehind) return this.next();
-    const now = this.#nowMs();
+    const now = this.nowMs();
     const isDataAhead = this.#physicalMs > horizonMs(this.#options, this.#knobs, now);
     this.#moveTo(Math.max(this.#physicalMs + 1, isDataAhead ? this.#lastMs + 1 : now));
     this.#give();
@@ -198,7 +198,7 @@ export class Oracle {
     return (
       this.#logical < LOGICAL_MAX ||
       this.#knobs.enable_tso_forward_when_counter_full ||
-      this.#nowMs() > this.#physicalMs
+      this.nowMs() > this.#physicalMs
     );
   }
 
@@ -235,7 +235,7 @@ export class Oracle {
   closeMillisecond(ms: number): bigint {
     invariant(ms + 1 < PHYSICAL_LIMIT_MS, 'a time in range', ms);
     if (this.#initialized && !this.#stopped) {
-      this.#tickIfOverdue(this.#nowMs());
+      this.#tickIfOverdue(this.nowMs());
       if (ms + 1 > this.#physicalMs) this.#moveTo(ms + 1);
       const leapMs = this.#leapLimitMs();
       if (ms > this.#promisedMs && (leapMs === 0 || ms - this.#promisedMs <= leapMs)) {
@@ -260,13 +260,17 @@ export class Oracle {
     return this.#knobs.tso_clock_forward_threshold_second * 1000;
   }
 
-  #nowMs(): number {
+  /**
+   * Returns the guarded clock: wall time without a leap that is on probation (leap_guard.ts).
+   * Everything that expires goes by it.
+   */
+  nowMs(): number {
     const now = this.#leapGuard.nowMs(this.#leapLimitMs()) + this.#knobs.tso_time_offset_debug_mode;
     return Math.min(Math.max(now, 0), PHYSICAL_LIMIT_MS - 2);
   }
 
   #followClock(): void {
-    const now = this.#nowMs();
+    const now = this.nowMs();
     this.#tickIfOverdue(now);
     if (now > this.#physicalMs) this.#moveTo(now);
     else if (this.#physicalMs - now > FAR_MS) this.#takeBack(now);
@@ -392,7 +396,7 @@ export class Oracle {
   async #reserve(nextMs: number): Promise<void> {
     if (this.#saving !== null) return this.#saving;
     const duration = this.#knobs.tso_service_window_duration_ms;
-    const end = windowEnd(this.#record.windowEndMs, nextMs, this.#nowMs(), duration);
+    const end = windowEnd(this.#record.windowEndMs, nextMs, this.nowMs(), duration);
     await this.#save({ windowEndMs: end, external: true, cleanCursor: null });
   }
 
@@ -421,7 +425,7 @@ export class Oracle {
         await this.#options.persistence.save(record);
         this.#record = record; // Only now: memory never knows more than the disk.
         this.#external = record.external;
-        this.#savedAtMs = this.#nowMs();
+        this.#savedAtMs = this.nowMs();
         this.metrics.tso_state_persisted++;
         this.metrics.observePersist(this.#env.clock.monotonicMs() - startedMs);
         return;
@@ -435,7 +439,7 @@ export class Oracle {
   // ---- Calibration and ticks -----------------------------------------------------------------------------------------
 
   async #calibrate(): Promise<void> {
-    const now = this.#nowMs();
+    const now = this.nowMs();
     const threshold = this.#knobs.tso_clock_backward_startup_threshold_ms;
     this.#clockMaxMs = Math.max(this.#clockMaxMs, now);
     if (this.#lastMs > horizonMs(this.#options, this.#knobs, now)) {
@@ -487,7 +491,7 @@ export class Oracle {
     }
     // An idle store does not write each second: whoever comes next runs the tick.
     this.#idle = !this.#allocated;
-    if (!this.#idle) this.#tick(this.#nowMs());
+    if (!this.#idle) this.#tick(this.nowMs());
   }
 
   /** A busy event loop must not stop the clock: whoever finds the tick overdue runs it. */
@@ -576,7 +580,7 @@ export class Oracle {
 
   /** The oracle at one moment. Gives no stamp. */
   snapshot(): OracleSnapshot {
-    if (this.#initialized && !this.#stopped) this.#tickIfOverdue(this.#nowMs());
+    if (this.#initialized && !this.#stopped) this.#tickIfOverdue(this.nowMs());
     return {
       windowEndPhysicalTime: this.#external ? this.#record.windowEndMs : this.#physicalMs,
       currentTso: this.cursor(),

@@ -99,16 +99,11 @@ function planCommit(
 
 /** Returns the wait until the oracle may begin a new millisecond, or null if it may now. */
 function clockWait(server: TransactionHost): Promise<void> | null {
-  const aheadMs = server.oracle.physicalMs + 1 - clockMs(server);
+  const aheadMs = server.oracle.physicalMs + 1 - server.oracle.nowMs();
   // A lead that a repair has accepted may be a year: it is not waited out.
   if (aheadMs > server.oracle.knobs.tso_clock_backward_startup_threshold_ms + AHEAD_MS_MAX)
     return null;
   return aheadMs > AHEAD_MS_MAX ? server.env.timers.sleep(aheadMs - AHEAD_MS_MAX) : null;
-}
-
-/** What the oracle's clock shows. */
-export function clockMs(server: TransactionHost): number {
-  return server.env.clock.nowMs() + server.oracle.knobs.tso_time_offset_debug_mode;
 }
 
 /** Distributes the cells over the current regions. Throws if a table or family is gone. */

@@ -10,7 +10,7 @@ import { STAGED_REMEDY } from '../manifest/index.ts';
 import { TableHasPreparedTransactions, TransactionException } from '../model/index.ts';
 import type { AbortReason } from '../model/index.ts';
 import { decodeGroups, digestOf } from './cells.ts';
-import { clockMs, commitTransaction } from './commit_step.ts';
+import { commitTransaction } from './commit_step.ts';
 import { Conflict, ConflictCheck, LookAgain, rowsOfGroup } from './conflicts.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import { preparedPuts, recordBytes, recordPuts, slotRow } from './ledger.ts';
@@ -53,7 +53,7 @@ export class Decider {
   /** Makes the folded transaction PREPARED, durably. Throws TXN_CONFLICT and TXN_ABORTED, having aborted it. */
   async prepare(txn: Txn, timeoutMs: number): Promise<void> {
     noteTouched(txn);
-    const nowMs = clockMs(this.#parts.server);
+    const nowMs = this.#parts.server.oracle.nowMs();
     const change = { state: 'PREPARED', preparedMs: nowMs, expiresMs: nowMs + timeoutMs } as const;
     const conflicts = new ConflictCheck(this.#parts, txn);
     try {
@@ -196,7 +196,7 @@ export class Decider {
       },
       gone: () => new TableGone(txn),
     };
-    const nowMs = clockMs(server);
+    const nowMs = server.oracle.nowMs();
     const record = recordOfTxn(txn, {
       state: 'COMMITTED',
       finishedMs: nowMs,
@@ -220,7 +220,7 @@ export class Decider {
   async abort(txn: Txn, reason: AbortReason, by: DecidedBy = 'other'): Promise<void> {
     const { server, ledger, metrics, stager } = this.#parts;
     if (txn.state === 'ABORTED') return;
-    const nowMs = clockMs(server);
+    const nowMs = server.oracle.nowMs();
     const isHeuristic = isHeuristicDecision(txn, by);
     const change = { state: 'ABORTED', reason, finishedMs: nowMs, expiresMs: null } as const;
     const tso = await commitTransaction(server, ledger, {
@@ -314,7 +314,7 @@ export class Decider {
     // Nothing was committed since the opening: this is what recovery found.
     const lastMs = Number(joinHalves(server.readPoint.high, server.readPoint.low) >> 18n);
     const fromMs = downSinceMs === null ? lastMs : Math.min(lastMs, downSinceMs);
-    const downMs = lastMs === 0 ? 0 : Math.max(0, clockMs(server) - fromMs);
+    const downMs = lastMs === 0 ? 0 : Math.max(0, server.oracle.nowMs() - fromMs);
     const prepared = slots.map((slot) => this.#recovered(slot, downMs));
     await stager.recover(prepared, fates);
     registry.recovered(prepared, slotCount);

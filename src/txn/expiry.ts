@@ -1,12 +1,12 @@
 /**
- * Time-outs, by wall time: of open transactions, of prepared ones, of terminal records. A clock that outruns the monotonic
- * one by the oracle's threshold suspends it: nothing is ended because a clock was set.
+ * Time-outs of open and prepared transactions, and the expiry of labels, by the oracle's guarded
+ * clock. An abort loses data, so a step that this clock follows suspends them too, if it exceeds
+ * `tso_clock_backward_startup_threshold_ms`.
  */
 import type { TransactionHost } from '../engine/index.ts';
 import { StoreException } from '../io/index.ts';
 import type { Timer } from '../io/index.ts';
 import type { AbortReason } from '../model/index.ts';
-import { clockMs } from './commit_step.ts';
 import type { Decider } from './decider.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import type { Ledger, LedgerRecord } from './ledger.ts';
@@ -50,7 +50,7 @@ export class Expiry {
 
   start(): void {
     const { server } = this.#parts;
-    this.#startWallMs = clockMs(server);
+    this.#startWallMs = server.oracle.nowMs();
     this.#startMonotonicMs = server.env.clock.monotonicMs();
     this.#schedule();
   }
@@ -75,7 +75,7 @@ export class Expiry {
   async tick(): Promise<void> {
     const { server, registry } = this.#parts;
     if (this.#clockRan()) return;
-    const nowMs = clockMs(server);
+    const nowMs = server.oracle.nowMs();
     this.#ticks++;
     try {
       for (const txn of registry.all()) {
@@ -97,7 +97,7 @@ export class Expiry {
     const { exclusively, decider, server } = this.#parts;
     await exclusively(txn, async () => {
       // Verbs came before: perhaps it is decided, or was loaded again.
-      if (txn.isDecided || dueReason(txn, clockMs(server)) === null) return;
+      if (txn.isDecided || dueReason(txn, server.oracle.nowMs()) === null) return;
       await decider.abort(txn, reason);
       server.logger.warn(
         { label: txn.facts.label, txnId: String(txn.facts.id), reason },
@@ -119,7 +119,7 @@ export class Expiry {
   /** The wall clock was set forward by more than the threshold while we watched. */
   #clockRan(): boolean {
     const { server } = this.#parts;
-    const wall = clockMs(server) - this.#startWallMs;
+    const wall = server.oracle.nowMs() - this.#startWallMs;
     const monotonic = server.env.clock.monotonicMs() - this.#startMonotonicMs;
     const isAhead = wall - monotonic > server.oracle.knobs.tso_clock_backward_startup_threshold_ms;
     if (isAhead && !this.#isSuspended) {
@@ -152,7 +152,7 @@ export class Expiry {
   async #dueRecords(after: bigint): Promise<LedgerRecord[]> {
     const { server, ledger, knobs } = this.#parts;
     const { label_keep_max_second: keep, label_num_threshold: most } = knobs();
-    const before = clockMs(server) - keep * 1000;
+    const before = server.oracle.nowMs() - keep * 1000;
     const isCount = this.#keptAtFirst === null;
     let surplus = this.#keptAtFirst === null ? 0 : this.#keptAtFirst + this.#keptSince() - most;
     const keptSince = this.#keptSince();

@@ -6,7 +6,6 @@ import { crc32c, putU32 } from '../cell/index.ts';
 import type { TransactionHost } from '../engine/index.ts';
 import { TransactionException } from '../model/index.ts';
 import type { LoadOptions, LoadResult } from '../model/index.ts';
-import { clockMs } from './commit_step.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import { encodePiece } from './load.ts';
 import type { LoadBuffers, LoadPiece } from './load.ts';
@@ -65,7 +64,7 @@ export class IncomingLoad {
     this.#encode(piece);
     // Reserve the number: a load without one may start before this one ends.
     this.txn.nextSeq = Math.max(this.txn.nextSeq, this.#seq + 1);
-    this.txn.lastUsedMs = clockMs(server);
+    this.txn.lastUsedMs = server.oracle.nowMs();
     registry.incoming.add(this.#own);
     await stager.spillIfLarge(this.#own, registry.memoryBytes);
   }
@@ -87,7 +86,7 @@ export class IncomingLoad {
         { status: txn.status() },
       );
     }
-    const loadedMs = clockMs(this.#dependencies.server);
+    const loadedMs = this.#dependencies.server.oracle.nowMs();
     await this.#handOver(loadedMs);
     txn.requests.set(seq, { loadedMs, crc, rows, cells, bytes });
     txn.readable = null;
@@ -95,7 +94,7 @@ export class IncomingLoad {
     txn.rows += rows;
     txn.cells += cells;
     txn.bytes += bytes;
-    txn.lastUsedMs = clockMs(this.#dependencies.server);
+    txn.lastUsedMs = this.#dependencies.server.oracle.nowMs();
     return { seq, rows, cells, bytes, duplicate: false };
   }
 
@@ -115,7 +114,7 @@ export class IncomingLoad {
     const { txn_max_request_bytes: bytesMax, txn_max_rows_per_request: rowsMax } = knobs();
     const limits = { bytesMax, rowsMax, bytesBefore: own.bytes, rowsBefore: own.rows };
     const builder = encodePiece(server, piece, this.#options, limits, buffers);
-    const batch = builder.build(this.#seq, clockMs(server), memory, own.cells);
+    const batch = builder.build(this.#seq, server.oracle.nowMs(), memory, own.cells);
     this.#checksum.add(batch);
     own.rows += builder.operations;
     own.cells += builder.cellCount;

@@ -7,7 +7,6 @@
 import type { TransactionHost } from '../engine/index.ts';
 import { put, remove } from '../manifest/index.ts';
 import { TransactionException } from '../model/index.ts';
-import { clockMs } from './commit_step.ts';
 import type { Stager } from './staging/stager.ts';
 
 /** A setting of the manifest: since when the damage is known, Unix milliseconds. */
@@ -76,7 +75,7 @@ export class LedgerDamage {
       `${refusal.message}; transactions are refused until it is restored; tables are served and prepared transactions are kept`,
     );
     if (isNew && server.oracle.refusal() === null) {
-      const record = { name: SINCE_SETTING, value: String(clockMs(server)) };
+      const record = { name: SINCE_SETTING, value: String(server.oracle.nowMs()) };
       await server.manifest.commit([put('setting', record)]);
     }
     for (const label of await stager.finishKnown()) {

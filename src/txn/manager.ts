@@ -31,7 +31,6 @@ import { Adopter } from './adoption.ts';
 import type { AdoptedName, Adoption } from './adoption.ts';
 import { answerOf, isEmpty, statusOf } from './answers.ts';
 import { digestOf } from './cells.ts';
-import { clockMs } from './commit_step.ts';
 import { Decider } from './decider.ts';
 import type { DecidedBy } from './decider.ts';
 import { alreadyDecided, labelExists, refusalOf, sealed } from './errors.ts';
@@ -122,7 +121,7 @@ export class TransactionManager implements Transactions {
 
   /** What waits for its decision, and whether the ledger can be read. */
   pending(): PendingTransactions {
-    const counts = this.registry.pending(this.server.env.clock.nowMs());
+    const counts = this.registry.pending(this.server.oracle.nowMs());
     const { damage } = this.ledger;
     return damage === null ? counts : { ...counts, damage };
   }
@@ -213,7 +212,7 @@ export class TransactionManager implements Transactions {
       this.#checkRunning(asked.namespace);
       const { first: id } = await this.server.oracle.allocate(1);
       const startTso = asked.isolation === 'snapshot' ? this.#readPoint() : null;
-      const txn = new Txn({ ...asked, id, startTso, createdMs: clockMs(this.server) });
+      const txn = new Txn({ ...asked, id, startTso, createdMs: this.server.oracle.nowMs() });
       if (startTso !== null) {
         const owner = `transaction ${asked.label}`;
         const lease = asked.timeoutMs + asked.preparedTimeoutMs;
@@ -438,7 +437,7 @@ export class TransactionManager implements Transactions {
     if (label === undefined) throw badRequest('a tombstone needs a label');
     const { first: id } = await this.server.oracle.allocate(1);
     const asked = checkBegin({ label, namespace: namespace ?? 'default' }, this.#knobs);
-    const txn = new Txn({ ...asked, id, startTso: null, createdMs: clockMs(this.server) });
+    const txn = new Txn({ ...asked, id, startTso: null, createdMs: this.server.oracle.nowMs() });
     this.registry.add(txn);
     await this.decider.abort(txn, 'TOMBSTONE');
     return txn.status();
@@ -492,7 +491,7 @@ export class TransactionManager implements Transactions {
       const txn = await this.#find(name);
       if (!(txn instanceof Txn)) throw alreadyDecided(txn);
       if (txn.state !== 'OPEN') throw sealed(txn.status(), txn.isEnded);
-      txn.lastUsedMs = clockMs(this.server);
+      txn.lastUsedMs = this.server.oracle.nowMs();
       return readSnapshot(this.server, txn, table, read);
     });
   }

@@ -145,6 +145,19 @@ describe('layers', () => {
     ]);
   });
 
+  test("inside an open store, time comes from the oracle's guarded clock", () => {
+    const files = sourceFiles().filter((file) =>
+      ['region', 'engine', 'txn', 'feed', 'embedded'].includes(layerOf(file)),
+    );
+    // These name regions and date snapshots, or run before the oracle. Nothing expires by them.
+    expect(files.filter((file) => /clock\)?\.nowMs\b/i.test(codeOf(file))).sort()).toEqual([
+      'engine/admin/region_changes.ts',
+      'engine/admin/table_edits.ts',
+      'engine/admin/table_snapshots.ts',
+      'engine/open/open.ts',
+    ]);
+  });
+
   test('txn and backup do not touch the stores of a region', () => {
     const stores =
       /\b(?:RegionVersion|formerStores|liveStore)\b|egions?(?:\[\w+\]!?)?\.(?:stores|current)\b/;

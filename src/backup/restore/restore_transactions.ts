@@ -281,7 +281,7 @@ export class RestoredTransactions {
     ids: ReadonlyMap<BuiltTable, TableIds>,
   ): LedgerRecord {
     const { server, tso, familyOf } = this.#parts;
-    const pastMs = Math.max(0, server.env.clock.nowMs() - physicalMsOf(tso));
+    const pastMs = Math.max(0, server.oracle.nowMs() - physicalMsOf(tso));
     const origins = families.map((one) => {
       const { table, family } = familyOf(one)!;
       const { tableId, familyIds } = ids.get(table)!;

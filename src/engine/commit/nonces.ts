@@ -4,7 +4,6 @@
  * Of more than one and a half million within that time the oldest may go sooner (nonce_table.ts).
  */
 import { toError } from '../../io/index.ts';
-import type { Clock } from '../../io/index.ts';
 import { mapKeyOf, u64 } from '../../cell/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { Edit, NoncesRecord } from '../../manifest/index.ts';
@@ -31,15 +30,15 @@ export async function readRepeated<T>(
 }
 
 export class Nonces {
-  readonly #clock: Clock;
+  readonly #nowMs: () => number;
   readonly #committed: NonceTable;
   /** For each nonce that is under way and not committed, the last request in its line; it settles when it has its answer. */
   readonly #running = new Map<string, Promise<unknown>>();
   #newestTso = 0n;
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
-    this.#committed = new NonceTable(clock.nowMs() >>> 0);
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs;
+    this.#committed = new NonceTable(nowMs() >>> 0);
   }
 
   get size(): number {
@@ -129,6 +128,6 @@ export class Nonces {
   }
 
   #oldestKept(): bigint {
-    return BigInt(Math.floor(this.#clock.nowMs()) - NONCE_KEPT_MS) << TSO_LOGICAL_BITS;
+    return BigInt(Math.floor(this.#nowMs()) - NONCE_KEPT_MS) << TSO_LOGICAL_BITS;
   }
 }

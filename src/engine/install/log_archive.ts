@@ -79,7 +79,7 @@ export class LogArchive {
 
   /** Everybody who needs it. */
   needs(): LogNeed[] {
-    const nowMs = this.#env.clock.nowMs();
+    const nowMs = this.#oracle.nowMs();
     const needs: LogNeed[] = [...this.#holds].map(({ tso, owner }) => ({ tso, owner }));
     for (const { log, tso, owner, expiresMs } of this.#manifest.all('hold')) {
       if (log && (expiresMs === null || nowMs <= expiresMs)) needs.push({ tso, owner });

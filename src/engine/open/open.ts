@@ -104,7 +104,7 @@ async function openInMemory(env: Env, settings: Settings, logger: Logger): Promi
     oracle,
     log: null,
     catalog: new Catalog(),
-    nonces: new Nonces(env.clock),
+    nonces: new Nonces(() => oracle.nowMs()),
     recovery,
   });
 }
@@ -157,7 +157,8 @@ async function recover(opened: Opened): Promise<RegionServer> {
   const catalog = new Catalog();
   await forgetUnsynced(manifest, logger);
   catalog.load({ manifest, files });
-  const nonces = new Nonces(env.clock);
+  // The oracle starts after the replay, and until then no leap of the clock can be recognized.
+  const nonces = new Nonces(() => (server.current?.oracle ?? env.clock).nowMs());
   nonces.restore(manifest.all('nonces'));
   const replay = new LogReplay(catalog, manifest, nonces);
   const logOptions = {

@@ -5,7 +5,6 @@
  * What lives in memory has a lease, so that a forgotten one cannot hold space for ever; a named pin is a record of the
  * manifest, lives until it is released or its lease ends, and survives reopening.
  */
-import type { Clock } from '../../io/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { Edit, Manifest, SnapshotRecord } from '../../manifest/index.ts';
 import {
@@ -72,12 +71,12 @@ export interface OldestNeed {
 
 export class Pins {
   readonly #manifest: Manifest;
-  readonly #clock: Clock;
+  readonly #nowMs: () => number;
   readonly #holds = new Set<PastHold>();
 
-  constructor(parts: { readonly manifest: Manifest; readonly clock: Clock }) {
+  constructor(parts: { readonly manifest: Manifest; readonly nowMs: () => number }) {
     this.#manifest = parts.manifest;
-    this.#clock = parts.clock;
+    this.#nowMs = parts.nowMs;
   }
 
   /** Keeps what readers at `tso` see, until the release or the end of the lease. */
@@ -91,16 +90,16 @@ export class Pins {
   }
 
   #hold(tso: bigint, owner: string, leaseMs: number, isSnapshot: boolean): PastHold {
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.#nowMs();
     return new PastHold({ tso, owner, isSnapshot, leaseMs, nowMs, holds: this.#holds });
   }
 
   isLive(hold: PastHold): boolean {
-    return hold.isLive(this.#clock.nowMs());
+    return hold.isLive(this.#nowMs());
   }
 
   renew(hold: PastHold): void {
-    hold.renew(this.#clock.nowMs());
+    hold.renew(this.#nowMs());
   }
 
   /** Null: nobody needs the past. */
@@ -120,7 +119,7 @@ export class Pins {
 
   /** Returns whether a user's snapshot, named or not, pins exactly this TSO. */
   isPinned(tso: bigint): boolean {
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.#nowMs();
     return (
       [...this.#holds].some((hold) => hold.isSnapshot && hold.tso === tso && hold.isLive(nowMs)) ||
       this.list().some((pin) => pin.tso === tso)
@@ -128,7 +127,7 @@ export class Pins {
   }
 
   *#needs(): Generator<OldestNeed & { readonly isPromised: boolean }> {
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.#nowMs();
     for (const hold of this.#holds) {
       const { tso, owner, isSnapshot } = hold;
       if (hold.isLive(nowMs)) yield { tso, owner, isPromised: isSnapshot };
@@ -145,7 +144,7 @@ export class Pins {
 
   /** Pins that live in the manifest, by name. */
   list(): PinDescription[] {
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.#nowMs();
     const pins = [...this.#manifest.all('snapshot')].filter((record) => isLivePin(record, nowMs));
     return pins.map(describePin).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
@@ -153,7 +152,7 @@ export class Pins {
   /** Throws SnapshotDoesNotExistException. */
   named(name: string): PinDescription {
     const record = this.#manifest.get('snapshot', name);
-    if (record === undefined || !isLivePin(record, this.#clock.nowMs())) {
+    if (record === undefined || !isLivePin(record, this.#nowMs())) {
       throw new SnapshotDoesNotExistException(`There is no pinned snapshot ${name}`);
     }
     return describePin(record);
@@ -164,7 +163,7 @@ export class Pins {
     if (name === '') throw new IllegalArgumentException('the name of a snapshot must not be empty');
     const record = this.#manifest.get('snapshot', name);
     if (record === undefined) return;
-    if (record.kind === 'pin' && !isLivePin(record, this.#clock.nowMs())) return;
+    if (record.kind === 'pin' && !isLivePin(record, this.#nowMs())) return;
     throw new SnapshotExistsException(`Snapshot ${name} already exists`);
   }
 
@@ -175,7 +174,7 @@ export class Pins {
     options: { readonly owner: string; readonly leaseMs: number | null },
   ): Promise<PinDescription> {
     this.checkFree(name);
-    const createdMs = this.#clock.nowMs();
+    const createdMs = this.#nowMs();
     const record: SnapshotRecord = {
       name,
       tso,
@@ -200,7 +199,7 @@ export class Pins {
 
   /** Edits that take away named pins whose lease has ended. */
   expired(): Edit[] {
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.#nowMs();
     return [...this.#manifest.all('snapshot')]
       .filter((record) => record.kind === 'pin' && !isLivePin(record, nowMs))
       .map(({ name }) => remove('snapshot', name));

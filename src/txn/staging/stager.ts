@@ -14,7 +14,7 @@ import type { Edit, FileRecord, TransactionRecord } from '../../manifest/index.t
 import { TransactionException } from '../../model/index.ts';
 import { digestText } from '../cells.ts';
 import { originOf } from '../origins.ts';
-import { clockMs, commitTransaction } from '../commit_step.ts';
+import { commitTransaction } from '../commit_step.ts';
 import type { TransactionCommit } from '../commit_step.ts';
 import { LookAgain } from '../conflicts.ts';
 import type { TransactionKnobs } from '../knobs.ts';
@@ -80,7 +80,7 @@ export class Stager {
     if (txn.staged !== null) await this.#mergeRuns(txn.staged, folder);
     const { batches } = txn;
     const runs = await env.executor.run(
-      runJob({ batches, prefix: this.#runPrefix(folder), nowMs: clockMs(this.#server) }),
+      runJob({ batches, prefix: this.#runPrefix(folder), nowMs: this.#server.oracle.nowMs() }),
     );
     txn.staged ??= { runs: [], files: [], bytes: 0, isVerified: true };
     txn.staged.runs.push(...runs);
@@ -94,7 +94,7 @@ export class Stager {
     const { env } = this.#server;
     for (let runs = runsToMerge(staged.runs); runs.length > 0; runs = runsToMerge(staged.runs)) {
       const merged = await env.executor.run(
-        mergeJob({ runs, prefix: this.#runPrefix(folder), nowMs: clockMs(this.#server) }),
+        mergeJob({ runs, prefix: this.#runPrefix(folder), nowMs: this.#server.oracle.nowMs() }),
       );
       staged.runs = [...staged.runs.filter((run) => !runs.includes(run)), merged];
       for (const { path } of runs) await env.fs.remove(path);
@@ -123,7 +123,7 @@ export class Stager {
         batches: txn.batches,
         timestamps: txn.facts.timestamps,
         loadedMs: new Map([...txn.requests].map(([seq, { loadedMs }]) => [seq, loadedMs])),
-        nowMs: clockMs(this.#server),
+        nowMs: this.#server.oracle.nowMs(),
       }),
     );
     const paths = sealed.files.map(({ summary }) => layout.relative(summary.path));

@@ -17,7 +17,7 @@ function applied(kept: readonly NoncesRecord[], edits: readonly Edit<'nonces'>[]
 }
 
 test('a first that committed and whose answer failed is not run again', async () => {
-  const nonces = new Nonces(clock);
+  const nonces = new Nonces(() => clock.nowMs());
   const first = nonces.once(
     nonce,
     async (): Promise<bigint> => {
@@ -36,7 +36,7 @@ test('a first that committed and whose answer failed is not run again', async ()
 });
 
 test('a first that wrote nothing leaves the nonce free', async () => {
-  const nonces = new Nonces(clock);
+  const nonces = new Nonces(() => clock.nowMs());
   await nonces.once(
     nonce,
     async () => 'nothing',
@@ -52,7 +52,7 @@ test('a first that wrote nothing leaves the nonce free', async () => {
 });
 
 test('repeats of one that fails take their turns, and each is woken once', async () => {
-  const nonces = new Nonces(clock);
+  const nonces = new Nonces(() => clock.nowMs());
   const looks = vi.spyOn(NonceTable.prototype, 'get');
   const answers = Array.from({ length: 300 }, (_, i) => {
     const first = async (): Promise<string> => {
@@ -101,7 +101,7 @@ test('every kind of write honours it', async () => {
 });
 
 test('only nonces of commits that are on the disk are noted for the next open', async () => {
-  const nonces = new Nonces(clock);
+  const nonces = new Nonces(() => clock.nowMs());
   const other = Uint8Array.from({ length: 16 }, (_, i) => 2 * i);
   const atMs = BigInt(clock.nowMs()) << 18n;
   for (const [bytes, tso] of [[nonce, atMs + 5n] as const, [other, atMs + 6n] as const]) {
@@ -112,7 +112,7 @@ test('only nonces of commits that are on the disk are noted for the next open', 
     await nonces.once(bytes, first, async () => 0n);
   }
   // Power takes what is above: its repeat must be written, not answered.
-  const next = new Nonces(clock);
+  const next = new Nonces(() => clock.nowMs());
   next.restore(applied([], nonces.checkpoint([], atMs + 5n)));
   const run = (bytes: Uint8Array): Promise<string> =>
     next.once(
@@ -127,7 +127,7 @@ test('only nonces of commits that are on the disk are noted for the next open', 
 test('checkpoints write each nonce once, and give it up after its time', async () => {
   let nowMs = clock.nowMs();
   const moving = { ...clock, nowMs: () => nowMs };
-  const nonces = new Nonces(moving);
+  const nonces = new Nonces(() => moving.nowMs());
   const nonceOf = (i: number): Uint8Array => nonceBytes({ group: 1n, nonce: BigInt(i) });
   const bytesOf = (records: readonly NoncesRecord[]): number =>
     records.reduce((sum, { body }) => sum + body.length, 0);
@@ -145,7 +145,7 @@ test('checkpoints write each nonce once, and give it up after its time', async (
     expect(bytesOf(kept)).toBeLessThanOrEqual(6 * 3000 * 24);
     expect(nonces.checkpoint(kept, tsos.at(-1)!)).toEqual([]);
   }
-  const next = new Nonces(moving);
+  const next = new Nonces(() => moving.nowMs());
   // As an earlier version left them: the same nonces more than once.
   next.restore([...kept, ...kept]);
   expect(next.size).toBe(5 * 3000);
