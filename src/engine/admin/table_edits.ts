@@ -45,7 +45,14 @@ export function buildCreateEdits(
   tso: bigint,
 ): Edit[] {
   const { tableId, familyIds } = ids ?? takeTableIds(manifest, schema);
-  const regionIdMs = clock.nowMs();
+  // Clients tell a table from an earlier one by its regions' names, so those must not come again.
+  let regionIdMs = clock.nowMs();
+  for (const earlier of manifest.all('table')) {
+    if (earlier.name !== schema.name) continue;
+    for (const region of manifest.regionsOf(earlier.id)) {
+      regionIdMs = Math.max(regionIdMs, region.regionIdMs + 1);
+    }
+  }
   const regions = startKeys.map((startKey, i) => ({
     id: manifest.takeId('region'),
     tableId,
