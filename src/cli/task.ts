@@ -37,6 +37,7 @@ const ENGINE_TASKS: Readonly<
   diff: ['diff', 'use cellar scan --raw --time-range'],
   push: ['push', NAME_THE_STORE],
   'push-status': ['push', NAME_THE_STORE],
+  'pull-status': ['pull', NAME_THE_STORE],
   'push-cancel': ['push', NAME_THE_STORE],
   pull: ['pull', NAME_THE_STORE],
   unfollow: ['pull', NAME_THE_STORE],

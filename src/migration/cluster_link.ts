@@ -10,6 +10,7 @@ import { MigrationException } from './errors.ts';
 export type ClusterOptions = Omit<ConnectOptions, 'signal' | 'env' | 'native'>;
 
 const STOP_CHECK_MS = 100;
+const CLEANUP_TIMEOUT_MS = 30_000;
 
 /**
  * Runs `use` with a connection to the cluster. Stopping `work` also ends the calls that wait for a
@@ -45,4 +46,10 @@ export async function withCluster<T>(
   } finally {
     timer.cancel();
   }
+}
+
+/** Returns a view of the connection that still works after the command was interrupted. */
+export function forCleanup(cluster: ClusterConnection): ClusterConnection {
+  const { signal } = new AbortController();
+  return cluster.withOptions({ signal, timeoutMs: CLEANUP_TIMEOUT_MS });
 }

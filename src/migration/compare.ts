@@ -2,11 +2,13 @@
 import type { Work } from '../backup/index.ts';
 import { TAG_TTL, compareBytes, equalBytes, u16, u64 } from '../cell/index.ts';
 import { TTL_FOREVER, familySettings } from '../model/index.ts';
-import type { Cell, Result, TableSchema } from '../model/index.ts';
+import type { Cell, Result, Scanner, TableSchema } from '../model/index.ts';
 import { isSameColumn, sizeOf } from './copy.ts';
+import { keyText } from './feed_batch.ts';
 
 /** HBase's default for hbase.master.maxclockskew. */
 const CLOCK_SKEW_MS = 30_000;
+export const ROWS_PER_GET = 200;
 const STEP_BYTES: number = 256 * 1024;
 
 type Results = AsyncIterable<Result | null> | Iterable<Result | null>;
@@ -48,6 +50,33 @@ export async function firstDifference(
   } finally {
     await Promise.all([left.return(), right.return()]);
   }
+}
+
+/**
+ * Returns whether each cell of the scan is among those that `read` returns for its row, with the
+ * same timestamp and value. Emptying the scanned table then loses nothing. Closes the scan.
+ */
+export async function isRedundant(
+  scanner: Scanner,
+  read: (rows: Uint8Array[]) => Promise<(Result | null)[]>,
+  work: Work,
+): Promise<boolean> {
+  const keyOf = ({ row, family, qualifier, ts }: Cell): string =>
+    `${ts} ${row.length} ${keyText(row)}${family}:${keyText(qualifier)}`;
+  await using scan = scanner;
+  for (let results; (results = await scan.nextBatch(ROWS_PER_GET)).length > 0;) {
+    const missing = new Map(results.flatMap(({ cells }) => cells).map((c) => [keyOf(c), c]));
+    const rows = new Map(results.map(({ row }) => [keyText(row), row]));
+    let bytes = 0;
+    for await (const cell of cellsOf(await read([...rows.values()]))) {
+      const key = keyOf(cell);
+      if (missing.has(key) && equalBytes(missing.get(key)!.value, cell.value)) missing.delete(key);
+      bytes += sizeOf(cell);
+    }
+    if (missing.size > 0) return false;
+    await work.step(bytes);
+  }
+  return true;
 }
 
 async function* cellsOf(results: Results): AsyncGenerator<Cell, void> {

@@ -4,7 +4,7 @@ import type { EmbeddedConnection } from '../engine/index.ts';
 import type { TransactionStatus, Transactions } from '../model/index.ts';
 import { MigrationException } from './errors.ts';
 import { nameOf } from './push_state.ts';
-import type { PushState } from './push_state.ts';
+import type { PushedTable } from './push_state.ts';
 
 const POLL_MS = 50;
 /** The most that `Transactions#list` returns. */
@@ -14,34 +14,40 @@ const LABELS_SHOWN = 10;
 /** An open store, with its two-phase transactions if it has them. */
 export type LocalStore = EmbeddedConnection & { readonly transactions?: Transactions };
 
-/** Returns the pushed tables that still take writes. */
-export function writableTables({ server }: LocalStore, state: PushState): string[] {
-  return state.tables
-    .map(nameOf)
-    .filter((name) => server.catalog.find(name)?.settings.readOnly === false);
+/** Returns those of the tables that still take writes. */
+export function writableTables(
+  { server }: LocalStore,
+  tables: readonly PushedTable[],
+): PushedTable[] {
+  return tables.filter((table) => server.catalog.find(nameOf(table))?.settings.readOnly === false);
 }
 
-/** Makes the pushed tables READONLY. `save` records them first, so that a crash cannot hide one. */
+/** Makes the tables READONLY. `save` records them first, so that a crash cannot hide one. */
 export async function freeze(
   store: LocalStore,
-  state: PushState,
+  tables: readonly PushedTable[],
   save: () => Promise<void>,
 ): Promise<void> {
-  const names = writableTables(store, state);
+  const writable = writableTables(store, tables);
   // Each alter flushes its table while writers wait. This leaves it little to flush.
-  for (const name of names) await store.admin.flush(name);
-  state.frozen = [...new Set([...state.frozen, ...names])];
+  for (const table of writable) await store.admin.flush(nameOf(table));
+  for (const table of writable) table.isFrozen = true;
   await save();
-  for (const name of names) await store.admin.alterTable({ name, READONLY: true });
+  for (const name of writable.map(nameOf)) await store.admin.alterTable({ name, READONLY: true });
 }
 
-/** Makes the tables of `freeze` writable again. The caller saves the state. */
-export async function thaw({ admin, server }: LocalStore, state: PushState): Promise<void> {
-  for (const name of state.frozen) {
-    if (server.catalog.find(name)?.settings.readOnly !== true) continue;
-    await admin.alterTable({ name, READONLY: null });
+/** Undoes `freeze` for these tables. The caller saves the state. */
+export async function thaw(
+  { admin, server }: LocalStore,
+  tables: readonly PushedTable[],
+): Promise<void> {
+  for (const table of tables.filter(({ isFrozen }) => isFrozen)) {
+    const name = nameOf(table);
+    if (server.catalog.find(name)?.settings.readOnly === true) {
+      await admin.alterTable({ name, READONLY: null });
+    }
+    table.isFrozen = false;
   }
-  state.frozen = [];
 }
 
 /**

@@ -8,8 +8,8 @@ export const keyText = (bytes: Uint8Array): string =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 
 /**
- * The client may reorder the mutations of one write when it retries some. So a write holds each
- * key once, and cells whose order matters go into successive writes.
+ * A write whose response was lost is sent again, over the part of it that was applied. So a write
+ * holds each key once, and cells whose order matters go into successive writes.
  */
 export class FeedBatch {
   /** By table: its writes in order, each with its cells by key. */
@@ -21,6 +21,10 @@ export class FeedBatch {
 
   get isFull(): boolean {
     return this.cells >= BATCH_CELLS || this.bytes >= BATCH_BYTES;
+  }
+
+  has(table: string): boolean {
+    return this.#writes.has(table);
   }
 
   /** `isOrdered`: the cell's family has NEW_VERSION_BEHAVIOR, where the order of writes counts. */

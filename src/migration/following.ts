@@ -1,12 +1,27 @@
-/** The record that a store is a replication peer: the manifest setting `pull.follow`, in JSON. */
+/**
+ * The records of a store that is a replication peer. They are manifest settings, in JSON:
+ *
+ *     pull.follow         Following
+ *     pull.copy.TABLE     FollowedCopy; absent if a release without it made the copy
+ *     pull.stall.TABLE    Stall, while the table's edits cannot be applied
+ */
 import type { RegionServer } from '../engine/index.ts';
 import { put, remove } from '../manifest/index.ts';
 import type { ManifestReader } from '../manifest/index.ts';
+import type { CopyPoint, ShippedEdit } from './copy_point.ts';
 
 const NAME = 'pull.follow';
+const COPY = 'pull.copy.';
+const STALL = 'pull.stall.';
+
+interface HasManifest {
+  readonly manifest: ManifestReader;
+}
 
 export interface Following {
   readonly url: string;
+  /** Absent in the record of an earlier release. */
+  readonly clusterId?: string;
   /** The id of the peer on the cluster. */
   readonly peer: string;
   readonly tables: readonly string[];
@@ -14,21 +29,63 @@ export interface Following {
   readonly copyingFor?: string;
 }
 
-/** Returns null if the store follows no cluster. */
-export function readFollowing({
-  manifest,
-}: {
-  readonly manifest: ManifestReader;
-}): Following | null {
-  const text = manifest.get('setting', NAME)?.value;
-  return text === undefined ? null : (JSON.parse(text) as Following);
+export interface FollowedCopy extends CopyPoint {
+  /** The local table that holds the copy. */
+  readonly tableId: number;
 }
 
-/** Saves the record durably; null removes it. */
-export function saveFollowing(
-  { manifest }: RegionServer,
-  following: Following | null,
+/** An edit that the cluster ships again and again, and why it fails. */
+export interface Stall extends ShippedEdit {
+  readonly cause: string;
+  readonly remedy: string;
+}
+
+function read({ manifest }: HasManifest, name: string): unknown {
+  const text = manifest.get('setting', name)?.value;
+  return text === undefined ? null : JSON.parse(text);
+}
+
+function save({ manifest }: RegionServer, name: string, record: object | null): Promise<void> {
+  if (record === null) return manifest.commit([remove('setting', name)]);
+  return manifest.commit([put('setting', { name, value: JSON.stringify(record) })]);
+}
+
+/** Returns null if the store follows no cluster. */
+export function readFollowing(store: HasManifest): Following | null {
+  return read(store, NAME) as Following | null;
+}
+
+export function saveFollowing(server: RegionServer, following: Following): Promise<void> {
+  return save(server, NAME, following);
+}
+
+/** Removes all the records. */
+export async function forgetFollowing({ manifest }: RegionServer): Promise<void> {
+  const names = [...manifest.all('setting')]
+    .map(({ name }) => name)
+    .filter((name) => name === NAME || name.startsWith(COPY) || name.startsWith(STALL));
+  if (names.length > 0) await manifest.commit(names.map((name) => remove('setting', name)));
+}
+
+export function readFollowedCopy(store: HasManifest, table: string): FollowedCopy | null {
+  return read(store, COPY + table) as FollowedCopy | null;
+}
+
+export function saveFollowedCopy(
+  server: RegionServer,
+  table: string,
+  copy: FollowedCopy,
 ): Promise<void> {
-  if (following === null) return manifest.commit([remove('setting', NAME)]);
-  return manifest.commit([put('setting', { name: NAME, value: JSON.stringify(following) })]);
+  return save(server, COPY + table, copy);
+}
+
+export function readStalls({ manifest }: HasManifest): Stall[] {
+  return [...manifest.all('setting')]
+    .filter(({ name }) => name.startsWith(STALL))
+    .map(({ value }) => JSON.parse(value) as Stall);
+}
+
+/** Saves the table's stall; null removes it. */
+export function saveStall(server: RegionServer, table: string, stall: Stall | null): Promise<void> {
+  return save(server, STALL + table, stall);
 }

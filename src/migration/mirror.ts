@@ -1,38 +1,27 @@
 /** Brings the cluster's tables to the state of the local ones at a TSO, and verifies them. */
 import { scanBytes } from '../backup/index.ts';
-import type { Work } from '../backup/index.ts';
 import { toStringBinary } from '../cell/index.ts';
-import type { ClusterConnection } from '../client/index.ts';
-import type { EmbeddedConnection } from '../engine/index.ts';
 import { changesOf } from '../feed/index.ts';
 import type { CommitChange } from '../feed/index.ts';
-import { SnapshotTooOld, familySettings, isHiddenTable } from '../model/index.ts';
+import { SnapshotTooOld, familySettings } from '../model/index.ts';
 import type { Cell } from '../model/index.ts';
-import { firstDifference } from './compare.ts';
+import { ROWS_PER_GET, firstDifference } from './compare.ts';
 import { EVERY_VERSION, SAVE_EVERY_MS, copyCells, passesOf } from './copy.ts';
 import { MigrationException } from './errors.ts';
 import { FeedBatch, keyText } from './feed_batch.ts';
-import { readFollowing } from './following.ts';
+import { isSameSchema, planTables, unfinishedTables } from './push_plan.ts';
+import type { Step } from './push_plan.ts';
 import { markLog, nameOf, savePushState } from './push_state.ts';
-import type { PushState, PushedTable, SourceTable } from './push_state.ts';
-import { dropIfPresent, isOccupied, prepareEmpty, retentionOf, specOf } from './schemas.ts';
+import type { PushedTable, SourceTable } from './push_state.ts';
+import type { PushRun, PushTargets } from './push_targets.ts';
 
 /** With more changed rows than this, a table is compared whole again. */
 const CHANGED_ROWS_MAX = 100_000;
-const ROWS_PER_GET = 200;
 const TSO_COUNTER_BITS = 18n;
 
-export interface MirrorDependencies {
-  readonly store: EmbeddedConnection;
-  readonly cluster: ClusterConnection;
-  readonly state: PushState;
-  readonly work: Work;
-  /** Whether tables of the cluster that hold other data may be emptied. */
-  readonly replace: boolean;
-}
-
 export class Mirror {
-  readonly #deps: MirrorDependencies;
+  readonly #deps: PushRun;
+  readonly #targets: PushTargets;
   /** For each table that was found equal in this run: the rows that have changed since. */
   readonly #changedRows = new Map<string, Set<string>>();
   #savedMs = 0;
@@ -42,8 +31,14 @@ export class Mirror {
   /** The tables that were copied a second time. */
   readonly recopied: Set<string> = new Set();
 
-  constructor(deps: MirrorDependencies) {
+  constructor(deps: PushRun, targets: PushTargets) {
     this.#deps = deps;
+    this.#targets = targets;
+  }
+
+  /** The tables that this run works on. */
+  get tables(): PushedTable[] {
+    return unfinishedTables(this.#deps);
   }
 
   /** Takes a new TSO and brings every table to it, by a copy or by the feed. */
@@ -51,13 +46,13 @@ export class Mirror {
     const { store, state } = this.#deps;
     this.tso = await markLog(store.server, state);
     await this.#alignTables();
-    for (const table of state.tables) await this.#copy(table);
+    for (const table of this.tables) await this.#copy(table);
     try {
       await this.#feed();
     } catch (error) {
       if (!(error instanceof SnapshotTooOld)) throw error;
       this.counts.gaps++;
-      for (const table of state.tables) if (table.tso < this.tso) await this.#copyAgain(table);
+      for (const table of this.tables) if (table.tso < this.tso) await this.#copyAgain(table);
     }
   }
 
@@ -66,7 +61,7 @@ export class Mirror {
    * again. Throws MigrationException if it still differs.
    */
   async verify(): Promise<void> {
-    for (const table of this.#deps.state.tables) {
+    for (const table of this.tables) {
       if ((await this.#compare(table)) === null) continue;
       await this.#copyAgain(table);
       const cell = await this.#compare(table);
@@ -80,68 +75,54 @@ export class Mirror {
 
   save(): Promise<void> {
     this.#savedMs = this.#deps.work.elapsedMs;
-    return savePushState(this.#deps.store.server, this.#deps.state, this.tso);
+    return savePushState(this.#deps.store.server, this.#deps.state);
   }
 
-  async #saveIfDue(): Promise<void> {
-    if (this.#deps.work.elapsedMs - this.#savedMs >= SAVE_EVERY_MS) await this.save();
-  }
-
-  /** Returns the wanted tables as of `tso`. */
-  #sources(): SourceTable[] {
-    const { store, state } = this.#deps;
-    const { tso } = this;
-    return [...store.server.manifest.all('table')]
-      .filter(({ name }) => state.wanted?.includes(name) ?? !isHiddenTable(name))
-      .filter(({ createdTso, droppedTso }) => createdTso <= tso && (droppedTso ?? tso + 1n) > tso)
-      .map(({ id, schemas }) => {
-        const { schema, familyIds } = schemas.findLast((version) => version.tso <= tso)!;
-        return { id, schema, familyIds };
-      });
+  /** Also confirms that the cluster's tables which are being written are still the push's own. */
+  async #saveIfDue(written: readonly PushedTable[]): Promise<void> {
+    if (this.#deps.work.elapsedMs - this.#savedMs < SAVE_EVERY_MS) return;
+    for (const table of written) await this.#targets.confirm(table);
+    await this.save();
   }
 
   /** Follows the tables that were created, altered, truncated or dropped, which the feed omits. */
   async #alignTables(): Promise<void> {
-    const { store, cluster, state, replace } = this.#deps;
-    const sources = new Map(this.#sources().map((source) => [source.schema.name, source]));
-    const known = new Set(state.tables.map(nameOf));
-    const added = [...sources.values()].filter(({ schema }) => !known.has(schema.name));
-    const following = readFollowing(store.server);
-    for (const { schema } of added) {
-      if (following?.tables.includes(schema.name) === true) {
-        throw new MigrationException(
-          `cannot push table ${schema.name}: it follows ${following.url}, so its changes could loop. Leave it out with --tables, or run cellar pull --unfollow`,
-        );
-      }
-      if (replace || !(await isOccupied(cluster, schema.name))) continue;
-      throw new MigrationException(
-        `cannot push table ${schema.name}: it is in use on ${state.url}. Leave it out with --tables, or give --replace to delete its cells there`,
-      );
+    const { state } = this.#deps;
+    const steps = await planTables(this.#deps, this.#targets, this.tso);
+    state.clusterId = this.#targets.clusterId;
+    for (const { name, source, pushed } of steps) {
+      if (pushed !== undefined || source === undefined) continue;
+      // An entry of this name is that of an earlier table, which was cut over.
+      const isFrozen = state.tables.some((table) => nameOf(table) === name && table.isFrozen);
+      const added = { ...this.#planCopy(source), regions: null, isFrozen, cutoverTso: null };
+      state.tables = [...state.tables.filter((table) => nameOf(table) !== name), added];
     }
-    for (const table of state.tables) {
-      const source = sources.get(nameOf(table));
-      if (source === undefined) await dropIfPresent(cluster, nameOf(table));
-      else await this.#alignSchema(table, source);
-    }
-    state.tables = [
-      ...state.tables.filter((table) => sources.has(nameOf(table))),
-      ...added.map((source) => this.#planCopy(source)),
-    ];
+    await this.save();
+    for (const step of steps) await this.#align(step);
     await this.save();
   }
 
-  async #alignSchema(table: PushedTable, source: SourceTable): Promise<void> {
-    const { admin } = this.#deps.cluster;
-    const spec = specOf(source.schema);
-    const isValid = table.isPrepared && keepsCells(table.source, source);
-    if (!isValid || !(await admin.tableExists(spec.name))) {
-      if (table.isPrepared) this.recopied.add(spec.name);
-      Object.assign(table, this.#planCopy(source));
-    } else if (specText(table.source) !== specText(source)) await admin.alterTable(spec);
-    table.source = source;
+  async #align({ name, source, pushed, target, action }: Step): Promise<void> {
+    const { state } = this.#deps;
+    if (pushed === undefined) return;
+    if (source === undefined) {
+      if (action === 'drop') await this.#targets.drop(pushed);
+      state.tables = state.tables.filter((table) => table !== pushed);
+      return;
+    }
+    if (target.kind === 'own') {
+      const isAltered = action === 'continue' && !isSameSchema(pushed.source, source);
+      if (isAltered || !target.isMarked) await this.#targets.alter(source.schema);
+      pushed.regions = target.regions;
+    }
+    if (action !== 'continue') {
+      if (pushed.isPrepared) this.recopied.add(name);
+      Object.assign(pushed, this.#planCopy(source));
+    }
+    pushed.source = source;
   }
 
-  #planCopy(source: SourceTable): PushedTable {
+  #planCopy(source: SourceTable): Pick<PushedTable, 'source' | 'tso' | 'isPrepared' | 'passes'> {
     this.#changedRows.delete(source.schema.name);
     return { source, tso: this.tso, isPrepared: false, passes: passesOf(source.schema) };
   }
@@ -161,7 +142,7 @@ export class Mirror {
     this.#begin(`copying ${name}`, scanBytes(store, [name]));
     if (!table.isPrepared) {
       const { splits } = await store.admin.describeTable(name);
-      await prepareEmpty(cluster, table.source.schema, splits);
+      await this.#targets.prepare(table, splits, () => this.save());
       table.isPrepared = true;
       await this.save();
     }
@@ -171,7 +152,7 @@ export class Mirror {
         await cluster.table(name).writeCells(cells);
         this.counts.copiedCells += cells.length;
         table.passes[0] = { families, raw, start: cells.at(-1)!.row };
-        await this.#saveIfDue();
+        await this.#saveIfDue([table]);
       };
       const scanner = store.table(name).scan({ ...EVERY_VERSION, ...pass, asOf: table.tso });
       await copyCells(scanner, write, work);
@@ -181,8 +162,8 @@ export class Mirror {
 
   /** Sends the logged commits up to `tso`. Throws SnapshotTooOld if the log has lost some. */
   async #feed(): Promise<void> {
-    const { store, cluster, state, work } = this.#deps;
-    const behind = state.tables.filter(({ tso }) => tso < this.tso);
+    const { store, cluster, work } = this.#deps;
+    const behind = this.tables.filter(({ tso }) => tso < this.tso);
     if (behind.length === 0) return;
     const routes = new Map(behind.map((table) => [nameOf(table), routeOf(table)]));
     const from = behind.reduce((min, { tso }) => (tso < min ? tso : min), this.tso) + 1n;
@@ -194,8 +175,8 @@ export class Mirror {
       this.counts.fedCells += batch.cells;
       work.begin(this.#lagText(complete));
       await work.step(batch.bytes);
+      await this.#saveIfDue(behind.filter((table) => batch.has(nameOf(table))));
       batch = new FeedBatch();
-      await this.#saveIfDue();
     };
     this.#begin(this.#lagText(complete), 0);
     const window = { from, to: this.tso + 1n, tables: [...routes.keys()] };
@@ -237,13 +218,18 @@ export class Mirror {
   }
 
   /** Compares the table whole or, if it was equal before, the rows that have changed since. */
-  async #compare({ source: { schema } }: PushedTable): Promise<Cell | null> {
+  async #compare(table: PushedTable): Promise<Cell | null> {
+    const cell = await this.#firstDifference(table);
+    if (cell === null) this.#changedRows.set(nameOf(table), new Set());
+    return cell;
+  }
+
+  async #firstDifference({ source: { schema } }: PushedTable): Promise<Cell | null> {
     const { store, cluster, work } = this.#deps;
     const { name } = schema;
     const [here, there] = [store.table(name), cluster.table(name)];
     const families = schema.families.map((family) => family.name);
     const changed = this.#changedRows.get(name);
-    this.#changedRows.set(name, new Set());
     this.#begin(`comparing ${name}`, changed === undefined ? scanBytes(store, [name]) : 0);
     if (changed === undefined) {
       const scan = { ...EVERY_VERSION, families };
@@ -280,18 +266,4 @@ interface Route {
 function routeOf({ tso, source }: PushedTable): Route {
   const settings = source.schema.families.map((family) => familySettings(family));
   return { after: tso, families: new Map(settings.map((s) => [s.name, s.newVersionBehavior])) };
-}
-
-/** Returns whether a copy of `old` stays valid: the same table, and its families' same rules. */
-function keepsCells(old: SourceTable, now: SourceTable): boolean {
-  const rulesOf = ({ schema, familyIds }: SourceTable): string[] =>
-    schema.families.map((family) => JSON.stringify([familyIds[family.name], retentionOf(family)]));
-  const current = rulesOf(now);
-  return old.id === now.id && rulesOf(old).every((rules) => current.includes(rules));
-}
-
-/** Returns the schema without READONLY, which the cut-over changes. */
-function specText({ schema }: SourceTable): string {
-  const attributes = Object.entries(schema.attributes).filter(([name]) => name !== 'READONLY');
-  return JSON.stringify([attributes, schema.configuration, schema.families]);
 }

@@ -7,9 +7,12 @@ import type { RegionServer } from '../engine/index.ts';
 import { put, remove } from '../manifest/index.ts';
 import type { TableSchema } from '../model/index.ts';
 import type { CopyPass } from './copy.ts';
+import type { RegionSample } from './identity.ts';
 import { retentionOf } from './schemas.ts';
 
 const PREFIX = 'pull.position.';
+/** Version 1 has no number, and no `origin`. */
+const VERSION = 2;
 
 /** The copy of one table. */
 export interface PullRequest {
@@ -18,37 +21,51 @@ export interface PullRequest {
   readonly range: object;
 }
 
+export interface PullPosition {
+  /** The scans that remain. */
+  readonly passes: readonly CopyPass[];
+  /** The cluster and the table that the cells came from. */
+  readonly origin?: { readonly clusterId: string; readonly regions: RegionSample };
+}
+
 /**
- * Returns text that changes with anything that would make a position wrong: another cluster or
- * range, other families on either side, or a local table that was truncated or created again.
+ * Returns text that changes with another URL or range, other families on either side, or a local
+ * table that was truncated or created again.
  */
-function fingerprint({ manifest, catalog }: RegionServer, request: PullRequest): string {
+export function fingerprint({ manifest, catalog }: RegionServer, request: PullRequest): string {
   const { url, source, range } = request;
   const id = catalog.find(source.name)?.id ?? null;
-  const local = [...manifest.all('table')].find((table) => table.id === id);
+  const local = id === null ? undefined : manifest.get('table', id);
   const families = source.families.map((family) => [family.name, retentionOf(family)]);
   return JSON.stringify(
     plainOf([url, range, families, id, local?.schemas.at(-1)?.familyIds ?? null]),
   );
 }
 
-/** Returns the scans that remain of this very copy; null if it has to begin. */
-export function readPosition(server: RegionServer, request: PullRequest): CopyPass[] | null {
+/** Returns the position of this very request into this very local table; null if it has none. */
+export function readPosition(server: RegionServer, request: PullRequest): PullPosition | null {
   const text = server.manifest.get('setting', PREFIX + request.source.name)?.value;
   if (text === undefined) return null;
-  const { of, passes } = richOf(JSON.parse(text)) as { of: string; passes: CopyPass[] };
-  return of === fingerprint(server, request) ? passes : null;
+  const saved = richOf(JSON.parse(text)) as PullPosition & { of: string; version?: number };
+  const isKnown = (saved.version ?? 1) <= VERSION;
+  return isKnown && saved.of === fingerprint(server, request) ? saved : null;
 }
 
-/** Saves the position durably, after the cells that it covers. */
+/** Saves the position durably, after the cells that it covers. `of` is the copy's fingerprint. */
 export async function savePosition(
   server: RegionServer,
-  request: PullRequest,
-  passes: readonly CopyPass[],
+  table: string,
+  position: Required<PullPosition> & { readonly of: string },
 ): Promise<void> {
-  const value = JSON.stringify(plainOf({ of: fingerprint(server, request), passes }));
+  const value = JSON.stringify(plainOf({ version: VERSION, ...position }));
   await server.sync();
-  await server.manifest.commit([put('setting', { name: PREFIX + request.source.name, value })]);
+  await server.manifest.commit([put('setting', { name: PREFIX + table, value })]);
+}
+
+/** Returns the existing tables of pulls that have not ended. */
+export function unfinishedPulls({ manifest, catalog }: RegionServer): string[] {
+  const names = catalog.userTables().map(({ name }) => name);
+  return names.filter((name) => manifest.get('setting', PREFIX + name) !== undefined).sort();
 }
 
 /** Removes the tables' positions, so that no pull resumes them. */

@@ -2,7 +2,7 @@
 import { Work } from '../backup/index.ts';
 import type { WorkOptions } from '../backup/index.ts';
 import { parseClusterUrl } from '../client/index.ts';
-import type { ClusterConnection } from '../client/index.ts';
+import { TableNotEnabledException, TableNotFoundException } from '../model/index.ts';
 import { canonicalTableName } from '../model/index.ts';
 import { withCluster } from './cluster_link.ts';
 import type { ClusterOptions } from './cluster_link.ts';
@@ -11,22 +11,31 @@ import type { LocalStore } from './cutover.ts';
 import { MigrationException } from './errors.ts';
 import { exclusively } from './exclusive.ts';
 import { Mirror } from './mirror.ts';
+import { checkLocalTables, planTables, wantedTables } from './push_plan.ts';
+import type { PushAction } from './push_plan.ts';
 import { nameOf, newPushState, readPushState, removePushState } from './push_state.ts';
-import type { PushState } from './push_state.ts';
+import type { PushState, PushedTable } from './push_state.ts';
+import { PushTargets } from './push_targets.ts';
+import type { PushRun } from './push_targets.ts';
 
 /** A round that takes no longer than this has caught up. */
 const CAUGHT_UP_MS = 1_000;
 /** Writers that are faster than the cluster must not put off the cut-over for ever. */
 const ROUNDS_MAX = 5;
 const TRANSACTION_WAIT_MS = 10_000;
+/** A table is disabled before it is dropped. A push waits this long for the drop. */
+const DROP_WAIT_MS = 30_000;
+const DROP_POLL_MS = 50;
 
 export interface PushOptions extends WorkOptions {
   /** Default: all, including those that are created meanwhile. */
   readonly tables?: readonly string[];
   /** False stops after the comparison; the next push continues from there. Default true. */
   readonly cutover?: boolean;
-  /** Empties tables of the cluster that have the name of a pushed one and hold cells. */
+  /** Empties tables of the cluster that are in use and not this push's own, after a snapshot. */
   readonly replace?: boolean;
+  /** Only checks, and reports the `plan`. */
+  readonly dryRun?: boolean;
   /** How long the cut-over waits for undecided transactions. Default 10,000. */
   readonly transactionWaitMs?: number;
   readonly connection?: ClusterOptions;
@@ -41,20 +50,27 @@ export interface PushStatus {
   readonly isCutOver: boolean;
   /** The local tables that the push has made READONLY. */
   readonly frozen: readonly string[];
+  /** The tables whose push is complete. */
+  readonly cutOver: readonly string[];
+  /** The cluster's snapshots of the tables that were replaced. */
+  readonly snapshots: readonly string[];
 }
 
-/** The status at the end, and the work of this run. */
+/** The status of the requested tables at the end, and the work of this run. */
 export interface PushReport extends PushStatus {
   readonly copiedCells: number;
   readonly fedCells: number;
   readonly gaps: number;
   readonly recopied: readonly string[];
+  /** Only in a dry run: what the push would do to each table on the cluster. */
+  readonly plan?: readonly { readonly table: string; readonly action: PushAction }[];
 }
 
 /**
- * Begins or resumes a push. After the cut-over it only reports: the cluster has its own writers by
- * then. Throws MigrationException, TableNotFoundException, TableNotEnabledException,
- * InterruptedIOException and the client's errors. A cut-over that fails is undone.
+ * Begins or resumes the push of the requested tables. A table that is cut over is only reported: the
+ * cluster has its own writers by then. Throws MigrationException, TableNotFoundException,
+ * TableNotEnabledException, InterruptedIOException and the client's errors. A cut-over that fails
+ * is undone.
  */
 export async function pushStore(
   store: LocalStore,
@@ -62,23 +78,31 @@ export async function pushStore(
   options: PushOptions = {},
 ): Promise<PushReport> {
   parseClusterUrl(url);
+  const wanted = options.tables?.map(canonicalTableName) ?? null;
   return exclusively(store.server, 'push', async () => {
-    const state = stateFor(store, url, options);
-    if (state.cutoverTso !== null) {
-      return { ...statusOf(state), copiedCells: 0, fedCells: 0, gaps: 0, recopied: [] };
-    }
+    const state = stateFor(store, url);
+    const hasWork = checkLocalTables({ store, state, wanted });
     const work = new Work(store.server.env, options);
     return withCluster(store, { url, options: options.connection }, work, async (cluster) => {
-      const mirror = new Mirror({ store, cluster, state, work, replace: options.replace === true });
-      try {
-        await catchUp(mirror, work);
-        if (options.cutover !== false)
-          await cutOver({ store, cluster, state, work }, mirror, options);
-      } catch (error) {
-        await settleFailure(store, state, mirror);
-        throw error;
+      const run = { store, cluster, state, work, wanted, replace: options.replace === true };
+      const targets = await PushTargets.of(run);
+      const mirror = new Mirror(run, targets);
+      const report = (): PushReport => ({
+        ...statusOf(state, wantedTables(run)),
+        ...mirror.counts,
+        recopied: [...mirror.recopied],
+      });
+      if (options.dryRun === true) {
+        const steps = await planTables(run, targets, store.server.readPoint.appliedTso);
+        return { ...report(), plan: steps.map(({ name, action }) => ({ table: name, action })) };
       }
-      return { ...statusOf(state), ...mirror.counts, recopied: [...mirror.recopied] };
+      if (hasWork) await move(run, mirror, options);
+      for (const table of wantedTables(run)) await targets.handOver(table);
+      // Every table may have been dropped meanwhile.
+      const isEmpty = wantedTables(run).length === 0;
+      return isEmpty
+        ? { ...report(), tso: mirror.tso, isCutOver: options.cutover !== false }
+        : report();
     });
   });
 }
@@ -86,7 +110,7 @@ export async function pushStore(
 /** Returns the saved position of the push; null if none was begun. */
 export function pushStatus({ server }: LocalStore): PushStatus | null {
   const state = readPushState(server);
-  return state === null ? null : statusOf(state);
+  return state === null ? null : statusOf(state, state.tables);
 }
 
 /**
@@ -97,40 +121,84 @@ export function cancelPush(store: LocalStore): Promise<PushStatus | null> {
   return exclusively(store.server, 'push', async () => {
     const state = readPushState(store.server);
     if (state === null) return null;
-    const status = statusOf(state);
-    await thaw(store, state);
+    const status = statusOf(state, state.tables);
+    await thaw(store, state.tables);
     await removePushState(store.server);
     return status;
   });
 }
 
-function statusOf({ url, tables, frozen, cutoverTso }: PushState): PushStatus {
-  const isCopied = tables.length > 0 && tables.every(({ passes }) => passes.length === 0);
-  const oldest = isCopied ? tables.map(({ tso }) => tso).reduce((a, b) => (a < b ? a : b)) : null;
-  const tso = cutoverTso ?? oldest;
-  return { url, tables: tables.map(nameOf).sort(), tso, isCutOver: cutoverTso !== null, frozen };
+function statusOf({ url, snapshots }: PushState, tables: readonly PushedTable[]): PushStatus {
+  const namesOf = (some: readonly PushedTable[]): string[] => some.map(nameOf).sort();
+  const byTso = tables.toSorted((a, b) => Number(a.tso - b.tso));
+  const oldest = byTso.find(({ cutoverTso }) => cutoverTso === null);
+  const isCopied = tables.every(({ passes }) => passes.length === 0);
+  return {
+    url,
+    tables: namesOf(tables),
+    tso: isCopied ? (oldest?.tso ?? byTso.at(-1)?.cutoverTso ?? null) : null,
+    isCutOver: tables.length > 0 && oldest === undefined,
+    frozen: namesOf(tables.filter(({ isFrozen }) => isFrozen)),
+    cutOver: namesOf(tables.filter(({ cutoverTso }) => cutoverTso !== null)),
+    snapshots,
+  };
 }
 
-/** Returns the state to resume, or a new one. Throws if the request does not fit it or the store. */
-function stateFor({ server }: LocalStore, url: string, { tables }: PushOptions): PushState {
+/** Returns the state to resume, or a new one. Throws MigrationException if it has another URL. */
+function stateFor({ server }: LocalStore, url: string): PushState {
   if (server.log === null) {
     throw new MigrationException(
       'cannot push a store in memory, which has no change feed: use cellar export and import',
     );
   }
-  const wanted = tables === undefined ? null : [...new Set(tables.map(canonicalTableName))].sort();
   const saved = readPushState(server);
-  if (saved === null) {
-    const names = wanted ?? server.catalog.userTables().map(({ name }) => name);
-    if (names.length === 0) throw new MigrationException('there is no table to push');
-    for (const name of names) server.catalog.enabled(name);
-    return newPushState(url, wanted);
-  }
-  if (saved.url === url && (wanted === null || String(wanted) === String(saved.wanted)))
-    return saved;
+  if (saved === null || saved.tables.length === 0) return newPushState(server, url);
+  if (saved.url === url) return saved;
   throw new MigrationException(
-    `this store has a push of ${saved.wanted?.join(',') ?? 'all tables'} to ${saved.url}: repeat that command, or end it with cellar push --cancel`,
+    `this store has a push to ${saved.url}: give that URL, or end it with cellar push --cancel`,
   );
+}
+
+/** Catches up and cuts over. A table that is dropped meanwhile makes it continue without it. */
+async function move(run: PushRun, mirror: Mirror, options: PushOptions): Promise<void> {
+  try {
+    for (;;) {
+      try {
+        await catchUp(mirror, run.work);
+        if (options.cutover !== false) await cutOver(run, mirror, options);
+        return;
+      } catch (error) {
+        if (!(await isFromDrop(error, run, mirror.tables))) throw error;
+      }
+    }
+  } catch (error) {
+    await settleFailure(run.store, mirror);
+    throw error;
+  }
+}
+
+/** Returns whether the error comes from a local table that is now dropped or enabled again. */
+async function isFromDrop(
+  error: unknown,
+  { store, work }: PushRun,
+  tables: readonly PushedTable[],
+): Promise<boolean> {
+  if (!(error instanceof TableNotFoundException || error instanceof TableNotEnabledException)) {
+    return false;
+  }
+  const { catalog } = store.server;
+  const disabled = (): string[] =>
+    tables.map(nameOf).filter((name) => catalog.find(name)?.enabled === false);
+  if (disabled().length === 0) {
+    return tables.some((table) => catalog.find(nameOf(table))?.id !== table.source.id);
+  }
+  for (const deadlineMs = work.elapsedMs + DROP_WAIT_MS; work.elapsedMs < deadlineMs;) {
+    work.begin(`waiting for the drop of disabled table ${disabled().join(', ')}`);
+    work.check();
+    await work.env.timers.sleep(DROP_POLL_MS);
+    if (disabled().length === 0) return true;
+  }
+  return false;
 }
 
 /** Leaves both sides equal as of a recent TSO. */
@@ -150,40 +218,29 @@ async function catchUp(mirror: Mirror, work: Work): Promise<void> {
   });
 }
 
-interface Sides {
-  readonly store: LocalStore;
-  readonly cluster: ClusterConnection;
-  readonly state: PushState;
-  readonly work: Work;
-}
-
 async function cutOver(
-  { store, cluster, state, work }: Sides,
+  { store, work }: PushRun,
   mirror: Mirror,
   { transactionWaitMs = TRANSACTION_WAIT_MS }: PushOptions,
 ): Promise<void> {
   // The loop repeats for a table that was created during the cut-over.
   do {
     work.begin('stopping local writes');
-    await freeze(store, state, () => mirror.save());
+    await freeze(store, mirror.tables, () => mirror.save());
     await awaitTransactions(store, transactionWaitMs, work);
     await mirror.advance();
     await mirror.verify();
-  } while (writableTables(store, state).length > 0);
-  state.cutoverTso = mirror.tso;
+  } while (writableTables(store, mirror.tables).length > 0);
+  for (const table of mirror.tables) table.cutoverTso = mirror.tso;
   await mirror.save();
-  // Tables that were READONLY before the push had to be writable on the cluster until now.
-  for (const name of state.tables.map(nameOf)) {
-    if (!state.frozen.includes(name)) await cluster.admin.alterTable({ name, READONLY: true });
-  }
 }
 
-/** Restarts local writes and saves the position. A push that has claimed no table is forgotten. */
-async function settleFailure(store: LocalStore, state: PushState, mirror: Mirror): Promise<void> {
-  if (state.cutoverTso !== null || mirror.tso === 0n) return;
+/** Restarts local writes and saves the position. */
+async function settleFailure(store: LocalStore, mirror: Mirror): Promise<void> {
+  if (mirror.tso === 0n) return;
   try {
-    await thaw(store, state);
-    await (state.tables.length === 0 ? removePushState(store.server) : mirror.save());
+    await thaw(store, mirror.tables);
+    await mirror.save();
   } catch (error) {
     // The caller reports the first failure. The last saved state is still valid.
     store.server.logger.warn({ err: error }, 'failed to save the position of a push');

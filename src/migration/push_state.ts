@@ -9,9 +9,10 @@ import type { Edit } from '../manifest/index.ts';
 import type { TableSchema } from '../model/index.ts';
 import type { CopyPass } from './copy.ts';
 import { MigrationException } from './errors.ts';
+import type { RegionSample } from './identity.ts';
 
 const NAME = 'push';
-const VERSION = 1;
+const VERSION = 2;
 
 /** A local table at some TSO. */
 export interface SourceTable {
@@ -20,7 +21,7 @@ export interface SourceTable {
   readonly familyIds: Readonly<Record<string, number>>;
 }
 
-/** A table on the cluster that belongs to this push. */
+/** A local table that is being pushed, or was. */
 export interface PushedTable {
   source: SourceTable;
   /** Once `passes` is empty, the cluster has every logged commit up to this TSO. */
@@ -29,48 +30,75 @@ export interface PushedTable {
   isPrepared: boolean;
   /** What remains of the copy as of `tso`. */
   passes: CopyPass[];
+  /** The regions of the cluster's table when it was last seen to be this push's own; else null. */
+  regions: RegionSample | null;
+  /** The cut-over has made, or is about to make, the local table READONLY. */
+  isFrozen: boolean;
+  /** Set when the table's push is complete. The cluster's table is then no longer the push's. */
+  cutoverTso: bigint | null;
 }
 
 export interface PushState {
   readonly version: number;
+  /** Random. The cluster's tables that belong to this push carry it as an attribute. */
+  readonly id: string;
   readonly url: string;
-  /** The tables asked for; null for all, including those created later. */
-  readonly wanted: readonly string[] | null;
+  /** Null until a run has found that it may change the cluster. */
+  clusterId: string | null;
   tables: PushedTable[];
-  /** The tables that the cut-over has made, or is about to make, READONLY. */
-  frozen: string[];
-  /** Set when the push is complete. */
-  cutoverTso: bigint | null;
+  /** The cluster's snapshots of the tables that were replaced. */
+  readonly snapshots: string[];
 }
 
-export const nameOf = ({ source }: PushedTable): string => source.schema.name;
+/** Version 1 knew the cluster and its tables by name alone, and had one cut-over for all. */
+interface FirstState {
+  readonly version: 1;
+  readonly url: string;
+  readonly tables: readonly Pick<PushedTable, 'source' | 'tso' | 'isPrepared' | 'passes'>[];
+  readonly frozen: readonly string[];
+  readonly cutoverTso: bigint | null;
+}
 
-export function newPushState(url: string, wanted: readonly string[] | null): PushState {
-  return { version: VERSION, url, wanted, tables: [], frozen: [], cutoverTso: null };
+export const nameOf = ({ source }: Pick<PushedTable, 'source'>): string => source.schema.name;
+
+export function newPushState({ env }: RegionServer, url: string): PushState {
+  const id = Buffer.from(env.random.bytes(16)).toString('hex');
+  return { version: VERSION, id, url, clusterId: null, tables: [], snapshots: [] };
 }
 
 /** Returns null if no push was begun. Throws MigrationException for the state of a newer program. */
-export function readPushState({ manifest }: RegionServer): PushState | null {
-  const text = manifest.get('setting', NAME)?.value;
+export function readPushState(server: RegionServer): PushState | null {
+  const text = server.manifest.get('setting', NAME)?.value;
   if (text === undefined) return null;
-  const state = richOf(JSON.parse(text)) as PushState;
-  if (state.version === VERSION) return state;
+  const state = richOf(JSON.parse(text)) as { readonly version: number };
+  if (state.version === VERSION) return state as PushState;
+  if (state.version === 1) return upgrade(server, state as FirstState);
   throw new MigrationException('a newer version of Cellar began this push: continue with that one');
 }
 
-/** Returns the edits that save the state. The hold also covers `tso`, for copies yet to begin. */
-function buildEdits({ env }: RegionServer, state: PushState, tso: bigint): Edit[] {
+function upgrade(server: RegionServer, { url, tables, frozen, cutoverTso }: FirstState): PushState {
+  const upgraded = tables.map((table) => {
+    return { ...table, regions: null, isFrozen: frozen.includes(nameOf(table)), cutoverTso };
+  });
+  return { ...newPushState(server, url), tables: upgraded };
+}
+
+/** Returns the edits that save the state. The hold also covers `more`, for copies yet to begin. */
+function buildEdits({ env }: RegionServer, state: PushState, ...more: bigint[]): Edit[] {
   const setting = put('setting', { name: NAME, value: JSON.stringify(plainOf(state)) });
-  if (state.cutoverTso !== null) return [setting, remove('hold', NAME)];
-  const oldest = state.tables.reduce((min, table) => (table.tso < min ? table.tso : min), tso);
+  const unfinished = state.tables.filter(({ cutoverTso }) => cutoverTso === null);
+  const needed = [...unfinished.map(({ tso }) => tso), ...more];
+  if (needed.length === 0) return [setting, remove('hold', NAME)];
+  const oldest = needed.reduce((a, b) => (a < b ? a : b));
   // The record at `oldest` stays too: it proves to the feed that the log reaches back far enough.
   const hold = { id: NAME, owner: `push to ${state.url}`, tso: oldest - 1n, log: true };
   return [setting, put('hold', { ...hold, createdMs: env.clock.nowMs(), expiresMs: null })];
 }
 
-/** Saves the state durably. `tso` is the latest result of `markLog`. */
-export function savePushState(server: RegionServer, state: PushState, tso: bigint): Promise<void> {
-  return server.manifest.commit(buildEdits(server, state, tso));
+/** Saves the state durably. A push without tables is forgotten. */
+export function savePushState(server: RegionServer, state: PushState): Promise<void> {
+  if (state.tables.length === 0) return removePushState(server);
+  return server.manifest.commit(buildEdits(server, state));
 }
 
 /**

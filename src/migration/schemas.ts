@@ -2,6 +2,9 @@
 import { familySettings, parseTableName } from '../model/index.ts';
 import type { FamilySchema, PortableConnection, TableSchema, TableSpec } from '../model/index.ts';
 
+/** The table attribute that holds the id of the push which owns the table, until its cut-over. */
+export const OWNER = 'CELLAR_PUSH';
+
 /** Returns the attributes that decide which cells of a family are visible, with their defaults. */
 export function retentionOf(family: FamilySchema): Record<string, string> {
   const settings = familySettings(family);
@@ -60,6 +63,19 @@ export async function prepareEmpty(
   await admin.alterTable({ ...spec, families: [...spec.families!, ...surplus] });
 }
 
+/** Takes a snapshot of a table that is about to be emptied, and returns its name. */
+export async function snapshotBeforeEmptying(
+  { admin }: PortableConnection,
+  table: string,
+): Promise<string> {
+  const taken = new Set((await admin.listSnapshots()).map(({ name }) => name));
+  const nameAt = (count: number): string => `${table.replace(':', '.')}-replaced-${count}`;
+  let count = 1;
+  while (taken.has(nameAt(count))) count++;
+  await admin.snapshot(nameAt(count), table);
+  return nameAt(count);
+}
+
 /** Drops the table, if it exists. */
 export async function dropIfPresent({ admin }: PortableConnection, name: string): Promise<void> {
   if (!(await admin.tableExists(name))) return;
@@ -77,7 +93,9 @@ export function localSchemaOf(schema: TableSchema): TableSchema {
   const strip = <T extends FamilySchema>(owner: T): T => {
     const kept = Object.entries(owner.attributes).filter(
       ([name, text]) =>
-        !CLUSTER_ONLY.test(name) && !(name.startsWith('COMPRESSION') && MISSING_CODECS.test(text)),
+        name !== OWNER &&
+        !CLUSTER_ONLY.test(name) &&
+        !(name.startsWith('COMPRESSION') && MISSING_CODECS.test(text)),
     );
     return { ...owner, attributes: Object.fromEntries(kept) };
   };

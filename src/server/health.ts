@@ -1,5 +1,6 @@
 /** Judges a store's health. `/health`, `/api/status` and the metrics all report this one judgement. */
 import { StoreConnection } from '../embedded/index.ts';
+import { listStalls } from '../migration/index.ts';
 import type { Connection, StoreStatus } from '../model/index.ts';
 
 export interface Health {
@@ -13,7 +14,8 @@ const DAMAGED_FILES_SHOWN_MAX = 10;
 
 export function judgeHealth(connection: Connection, status: StoreStatus): Health {
   const { fatal, flushFailure, logFailure, transactions, damagedFiles = [] } = status;
-  const oracle = connection instanceof StoreConnection ? connection.service.oracle : null;
+  const store = connection instanceof StoreConnection ? connection : null;
+  const oracle = store?.service.oracle;
   const refusal = oracle?.refusal()?.message ?? null;
   // The oracle retries saving its state, so that refusal ends when the disk has space again.
   const isTemporary = refusal !== null && oracle?.snapshot().reason === 'STATE_NOT_SAVED';
@@ -25,6 +27,7 @@ export function judgeHealth(connection: Connection, status: StoreStatus): Health
     logFailure === undefined ? null : `the WAL cannot grow: ${logFailure}`,
     flushFailure === undefined ? null : `flushes fail: ${flushFailure}`,
     transactions?.damage,
+    ...(store === null ? [] : listStalls(store).map(({ message }) => message)),
     ...damagedFiles.slice(0, DAMAGED_FILES_SHOWN_MAX).map((text) => `damaged store file: ${text}`),
     hidden > 0 ? `${hidden} more store files are damaged` : null,
   ].filter((problem) => typeof problem === 'string');

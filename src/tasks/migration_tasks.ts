@@ -1,9 +1,10 @@
 /** `cellar push` and `cellar pull` as tasks, so that they run where the store is open. */
 import type { WorkOptions } from '../backup/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';
-import { cancelPush, pullTables, pushStatus, pushStore, unfollow } from '../migration/index.ts';
-import type { ClusterOptions, Following, PullOptions, PullReport } from '../migration/index.ts';
-import type { PushOptions, PushReport, PushStatus } from '../migration/index.ts';
+import { cancelPush, pushStatus, pushStore } from '../migration/index.ts';
+import { pullStatus, pullTables, unfollow } from '../migration/index.ts';
+import type { Following, PeerOptions, PullOptions, PullReport } from '../migration/index.ts';
+import type { PullStatus, PushOptions, PushReport, PushStatus } from '../migration/index.ts';
 import { IllegalArgumentException, requireObject, requireText, shown } from '../model/index.ts';
 
 export type MigrationTask =
@@ -11,10 +12,8 @@ export type MigrationTask =
   | { readonly task: 'push-status' }
   | { readonly task: 'push-cancel' }
   | { readonly task: 'pull'; readonly url: string; readonly options: PullOptions }
-  | {
-      readonly task: 'unfollow';
-      readonly options: { readonly url?: string; readonly connection?: ClusterOptions };
-    };
+  | { readonly task: 'pull-status'; readonly options: PeerOptions }
+  | { readonly task: 'unfollow'; readonly options: PeerOptions & { readonly force?: boolean } };
 
 export interface MigrationResults {
   readonly push: PushReport;
@@ -22,6 +21,7 @@ export interface MigrationResults {
   readonly 'push-status': { readonly push: PushStatus | null };
   readonly 'push-cancel': { readonly push: PushStatus | null };
   readonly pull: PullReport;
+  readonly 'pull-status': PullStatus;
   readonly unfollow: { readonly following: Following | null };
 }
 
@@ -34,11 +34,12 @@ const COPYING = {
 
 /** For each task, the type of each of its options. */
 const OPTIONS: Readonly<Record<MigrationTask['task'], Readonly<Record<string, string>>>> = {
-  push: { ...COPYING, cutover: 'boolean', transactionWaitMs: 'number' },
+  push: { ...COPYING, cutover: 'boolean', dryRun: 'boolean', transactionWaitMs: 'number' },
   'push-status': {},
   'push-cancel': {},
   pull: { ...COPYING, range: 'object', follow: 'string' },
-  unfollow: { url: 'string', connection: 'object' },
+  'pull-status': { url: 'string', connection: 'object' },
+  unfollow: { url: 'string', connection: 'object', force: 'boolean' },
 };
 
 export const MIGRATION_KINDS: readonly string[] = Object.keys(OPTIONS);
@@ -61,6 +62,8 @@ export async function runMigration(
       return { push: await cancelPush(store) };
     case 'pull':
       return pullTables(store, task.url, { ...task.options, ...work });
+    case 'pull-status':
+      return pullStatus(store, { ...task.options, ...work });
     case 'unfollow':
       return { following: await unfollow(store, { ...task.options, ...work }) };
   }

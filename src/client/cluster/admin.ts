@@ -128,8 +128,9 @@ export class HBaseAdmin implements PortableAdmin {
   }
 
   /** @internal */
-  async clusterStatus(): Promise<Decoded<'ClusterStatus'> | undefined> {
-    return (await this.#run('clusterStatus', (calls) => calls.read('GetClusterStatus', {}))).status;
+  async clusterStatus(parts: number[] = []): Promise<Decoded<'ClusterStatus'> | undefined> {
+    const read = (calls: AdminCalls) => calls.read('GetClusterStatus', { values: parts });
+    return (await this.#run('clusterStatus', read)).status;
   }
 
   async createTable(spec: TableSpec, options: CreateTableOptions = {}): Promise<void> {

@@ -52,8 +52,8 @@ export interface ClusterConnection extends PortableConnection {
   withOptions(limits: OperationLimits): ClusterConnection;
   /** @internal Makes a call with the usual retries, and returns the response message. */
   callServer(call: ServerCall): Promise<Uint8Array>;
-  /** @internal Returns the master's ClusterStatus message. */
-  clusterStatus(): ReturnType<HBaseAdmin['clusterStatus']>;
+  /** @internal Returns the master's ClusterStatus, or its parts of these Option numbers. */
+  clusterStatus(parts?: number[]): ReturnType<HBaseAdmin['clusterStatus']>;
   /** @internal */
   readonly peers: ReplicationPeers;
 }
@@ -150,8 +150,8 @@ export class HBaseConnection implements ClusterConnection {
   }
 
   /** @internal */
-  clusterStatus(): ReturnType<HBaseAdmin['clusterStatus']> {
-    return new HBaseAdmin(this.#cluster, this.#limits).clusterStatus();
+  clusterStatus(parts?: number[]): ReturnType<HBaseAdmin['clusterStatus']> {
+    return new HBaseAdmin(this.#cluster, this.#limits).clusterStatus(parts);
   }
 
   close(): Promise<void> {

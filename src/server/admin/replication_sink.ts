@@ -3,6 +3,7 @@
  * Cells have their final timestamps, so a batch that is shipped again changes nothing.
  */
 import { ROW_AT, equalBytes, keyValueFault, u16, u32 } from '../../cell/index.ts';
+import { Shipment } from '../../migration/index.ts';
 import { DoNotRetryIOException, canonicalTableName } from '../../model/index.ts';
 import { ASYNC_WAL, mutationOfBlock } from '../../mutation/index.ts';
 import type { ByteMutation } from '../../mutation/index.ts';
@@ -18,12 +19,14 @@ const META_FAMILY: Uint8Array = Buffer.from('METAFAMILY');
 export function replicationSink({
   connection,
   engine,
+  env,
   place,
   logger,
 }: ServerParts): AdminHandler<'ReplicateWALEntry'> {
   const ownId = place.clusterId.replaceAll('-', '');
   return async (request, call) => {
     const block = new CellBlock(call.cells);
+    const shipment = new Shipment(connection);
     for (const { key, keyValues, cellCount = 0 } of request.entries) {
       if (key?.table === undefined || keyValues.length > 0) {
         throw new DoNotRetryIOException(
@@ -34,13 +37,19 @@ export function replicationSink({
       const cells = block.bytes.subarray(block.at, block.skip(cellCount));
       // The edit has been here before: applying it again would close a loop.
       if (key.clusterIds.some((id) => hexOf(id) === ownId)) continue;
-      const { rows, markers } = splitByRow(cells);
-      if (markers > 0) logger.warn({ table }, 'skipped a replicated bulk load or other WAL marker');
-      for (const row of rows) {
-        // The source has given up, and may already be shipping newer edits.
-        call.signal.throwIfAborted();
-        await engine.mutations.mutateRow(table, [row], null);
-      }
+      const write = async (): Promise<void> => {
+        const { rows, markers } = splitByRow(cells);
+        if (markers > 0)
+          logger.warn({ table }, 'skipped a replicated bulk load or other WAL marker');
+        for (const row of rows) {
+          // The source has given up, and may already be shipping newer edits.
+          call.signal.throwIfAborted();
+          await engine.mutations.mutateRow(table, [row], null);
+        }
+      };
+      const { region = '', sequence = 0, writeMs = env.clock.nowMs() } = key;
+      const edit = { table, region, sequence: Number(sequence), writeMs: Number(writeMs) };
+      await shipment.apply(edit, write, call.signal);
     }
     await connection.sync();
     return {};

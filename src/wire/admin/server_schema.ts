@@ -22,7 +22,13 @@ export const SERVER_MESSAGES = {
   WithServerInfo: { info: [1, 'ServerInfo'] },
 
   Uuid: { least: [1, 'uint64'], most: [2, 'uint64'] },
-  WalKey: { table: [2, 'string'], clusterIds: [8, 'Uuid[]'] },
+  WalKey: {
+    region: [1, 'string'],
+    table: [2, 'string'],
+    sequence: [3, 'uint64'],
+    writeMs: [4, 'uint64'],
+    clusterIds: [8, 'Uuid[]'],
+  },
   WalEntry: { key: [1, 'WalKey'], keyValues: [2, 'bytes[]'], cellCount: [3, 'int32'] },
   WalEntries: { entries: [1, 'WalEntry[]'] },
 

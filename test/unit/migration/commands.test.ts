@@ -15,6 +15,7 @@ describe('cellar push and pull', TIMEOUT, () => {
     const table = store.table(s.name);
     await fill(table, 20);
     expect((await run('push --status')).stdout).toBe('This store has no push\n');
+    expect((await run(`push ${s.url} --dry-run`)).stdout).toContain(`${s.name}: would be created`);
     expect((await run(`push ${s.url} --no-cutover`)).stdout).toMatch(/^Copied 20 [^]*writes go on/);
     await table.put('late', { 'f:a': '1' });
     const report = JSON.parse((await run(`push ${s.url} --json`)).stdout);
@@ -28,8 +29,11 @@ describe('cellar push and pull', TIMEOUT, () => {
       stderr: expect.stringContaining('--cancel'),
     });
     expect((await run('push --cancel')).stdout).toContain('1 table(s) take writes again');
-    expect((await run(pull)).stdout).toBe(`Pulled 11 cell(s) of ${s.name}\n`);
+    expect((await run(pull)).stdout).toBe(
+      `Pulled 11 cell(s) of ${s.name}\nSnapshot ${s.name}-replaced-1 has the table as it was\n`,
+    );
     expect(await dump(table)).toEqual(await dump(s.cluster.table(s.name), { prefix: 'r1' }));
+    expect((await run('pull --status')).stdout).toBe('This store follows no cluster\n');
     expect((await run('pull --unfollow')).stdout).toBe('This store follows no cluster\n');
   });
 
@@ -63,7 +67,9 @@ describe('cellar push and pull', TIMEOUT, () => {
     'push http://localhost',
     'push hbase+rpc://localhost --cancel',
     'push --status --cancel',
+    'push --status --dry-run',
     'pull',
+    'pull --status --force',
     'pull localhost',
     'pull hbase+rpc://localhost --follow localhost:1 --prefix a',
   ])('%s is a usage error', async (command) => {

@@ -1,6 +1,7 @@
 /** `cellar pull`: copies tables of an HBase cluster into the store, and follows them. */
 import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../../../cell/index.ts';
+import type { PeerOptions, PeerStatus, PullStatus } from '../../../migration/index.ts';
 import { UsageError } from '../../context.ts';
 import type { CliContext } from '../../context.ts';
 import { withNewStore } from './new_store.ts';
@@ -26,6 +27,8 @@ interface PullFlags extends MigrationFlags {
   readonly prefix?: string;
   readonly follow?: string;
   readonly unfollow?: boolean;
+  readonly force?: boolean;
+  readonly status?: boolean;
 }
 
 const RANGE = ['start', 'stop', 'prefix'] as const;
@@ -33,19 +36,25 @@ const RANGE = ['start', 'stop', 'prefix'] as const;
 export function addPullCommand(program: Command, context: CliContext): void {
   const follow = new Option('--follow <HOST:PORT>', 'then replicate to this address of the store');
   const unfollow = new Option('--unfollow', 'remove the replication peer; the local tables stay');
+  const status = new Option('--status', 'show unfinished pulls, the lag of the peer, and stalls');
+  const copying = [...RANGE, 'follow', 'tables', 'replace'];
   addMigrationOptions(program.command('pull [URL]'))
     .description('copy tables of an HBase cluster into the store, once or continuously')
     .option('--start <ROW>', 'first row')
     .option('--stop <ROW>', 'row to stop before')
     .option('--prefix <BYTES>', 'rows that begin with these bytes')
-    .option('--replace', 'delete the cells of local tables of the same names')
+    .option('--replace', 'empty local tables of the same names, after a snapshot')
     .addOption(follow.conflicts([...RANGE]))
-    .addOption(unfollow.conflicts([...RANGE, 'follow', 'tables', 'replace']))
+    .addOption(unfollow.conflicts(copying))
+    .option('--force', 'with --unfollow: forget the peer without asking the cluster')
+    .addOption(status.conflicts([...copying, 'unfollow']))
     .addHelpText('after', PULL_HELP)
     .action(async (url: string | undefined, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<PullFlags>();
       const printer = context.printer(flags);
-      await (flags.unfollow === true ? stopFollowing : pull)(url, flags, context, printer);
+      if (flags.force && !flags.unfollow) throw new UsageError('--force goes with --unfollow');
+      const run = flags.unfollow ? stopFollowing : flags.status ? showStatus : pull;
+      await run(url, flags, context, printer);
       await printer.flush();
     });
 }
@@ -56,7 +65,8 @@ async function pull(
   context: CliContext,
   printer: Printer,
 ): Promise<void> {
-  if (url === undefined) throw new UsageError("pull takes the cluster's URL, or --unfollow");
+  if (url === undefined)
+    throw new UsageError("pull takes the cluster's URL, --status or --unfollow");
   const { follow } = flags;
   const range: Record<string, Uint8Array> = {};
   for (const name of RANGE) {
@@ -72,8 +82,9 @@ async function pull(
     : run());
   if (report === null) return;
   const lines = report.tables.map(
-    ({ table, cells, isResumed }) =>
-      `Pulled ${cells} ${isResumed ? 'more ' : ''}cell(s) of ${table}`,
+    ({ table, cells, isResumed, snapshot }) =>
+      `Pulled ${cells} ${isResumed ? 'more ' : ''}cell(s) of ${table}` +
+      (snapshot === undefined ? '' : `\nSnapshot ${snapshot} has the table as it was`),
   );
   if (report.peer !== null) {
     lines.push(`Following as peer ${report.peer}: keep the store served at ${follow}`);
@@ -87,8 +98,8 @@ async function stopFollowing(
   context: CliContext,
   printer: Printer,
 ): Promise<void> {
-  const connection = await clusterOptionsOf(flags, context.io);
-  const options = { connection, ...(url === undefined ? {} : { url }) };
+  const force = flags.force === true;
+  const options = { ...(await peerOptionsOf(url, flags, context)), ...(force && { force }) };
   const done = await runOrAsk(
     context,
     storeFlagsOf(flags),
@@ -97,7 +108,55 @@ async function stopFollowing(
   );
   if (done === null) return;
   const { following } = done;
-  const text =
-    following === null ? 'This store follows no cluster' : `Removed peer ${following.peer}`;
-  printer.either(done, text);
+  if (following === null) return printer.either(done, 'This store follows no cluster');
+  const { peer } = following;
+  const forgotten = `Forgot peer ${peer}. If the cluster still has it, run remove_peer in its shell`;
+  printer.either(done, force ? forgotten : `Removed peer ${peer}`);
+}
+
+async function peerOptionsOf(
+  url: string | undefined,
+  flags: PullFlags,
+  { io }: CliContext,
+): Promise<PeerOptions> {
+  return { connection: await clusterOptionsOf(flags, io), ...(url === undefined ? {} : { url }) };
+}
+
+async function showStatus(
+  url: string | undefined,
+  flags: PullFlags,
+  context: CliContext,
+  printer: Printer,
+): Promise<void> {
+  const task = { task: 'pull-status', options: await peerOptionsOf(url, flags, context) } as const;
+  const status = await runOrAsk(context, storeFlagsOf(flags), task, 'asking');
+  if (status !== null) printer.either({ ...status }, statusText(status));
+}
+
+function statusText({ unfinished, following, peer, stalls }: PullStatus): string {
+  const lines = stalls.map(({ message }) => `Warning: ${message}`);
+  if (unfinished.length > 0) {
+    lines.push(
+      `The pull of ${unfinished.join(', ')} has not ended. Unless it is running, repeat it`,
+    );
+  }
+  if (following === null || peer === null) lines.push('This store follows no cluster');
+  else {
+    const { url, tables } = following;
+    lines.push(
+      `Following ${tables.join(', ')} on ${url} as peer ${following.peer}`,
+      peerText(peer),
+    );
+  }
+  return lines.join('\n');
+}
+
+function peerText(peer: PeerStatus): string {
+  if (peer.state === 'unknown') return `The cluster could not be asked: ${peer.reason}`;
+  if (peer.state === 'absent') {
+    return 'The cluster no longer has the peer: run cellar pull --unfollow, and pull again with --replace';
+  }
+  const lag = `${(peer.lagMs / 1000).toFixed(1)} s behind, with ${peer.logs} log(s) queued`;
+  if (peer.state === 'enabled') return `The peer is ${lag}`;
+  return `The peer is disabled, ${lag}: finish the pull, or run enable_peer in HBase's shell`;
 }

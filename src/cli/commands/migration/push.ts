@@ -1,6 +1,6 @@
 /** `cellar push`: moves the store to an HBase cluster. */
 import { Option, type Command } from 'commander';
-import type { PushReport, PushStatus } from '../../../migration/index.ts';
+import type { PushAction, PushReport, PushStatus } from '../../../migration/index.ts';
 import { UsageError } from '../../context.ts';
 import type { CliContext } from '../../context.ts';
 import { PEERS_HELP, addMigrationOptions, copyOptionsOf, storeFlagsOf } from './options.ts';
@@ -13,23 +13,26 @@ caught up, and compares both sides. Then it cuts over: the local tables become R
 last changes are sent and compared. Repeat the command to resume it.
 ${PEERS_HELP}
 
+  cellar push hbase+zk://zk1,zk2/hbase --data DIR --dry-run
   cellar push hbase+zk://zk1,zk2/hbase --data DIR --no-cutover
   cellar push hbase+zk://zk1,zk2/hbase --data DIR`;
 
 interface PushFlags extends MigrationFlags {
   readonly cutover: boolean;
+  readonly dryRun?: boolean;
   readonly status?: boolean;
   readonly cancel?: boolean;
 }
 
 export function addPushCommand(program: Command, context: CliContext): void {
-  const alone = ['tables', 'replace', 'cutover', 'bandwidth'];
+  const alone = ['tables', 'replace', 'cutover', 'bandwidth', 'dryRun'];
   const status = new Option('--status', 'show how far the push has come');
   const cancel = new Option('--cancel', 'undo the cut-over and forget the push');
   addMigrationOptions(program.command('push [URL]'))
     .description('move the store to an HBase cluster while it is in use')
     .option('--no-cutover', 'stop after the comparison; local writes go on')
-    .option('--replace', "delete the cells of the cluster's tables of the same names")
+    .option('--replace', "empty the cluster's tables of the same names, after a snapshot")
+    .option('--dry-run', 'list what would be created, emptied and dropped, and try the codecs')
     .addOption(status.conflicts([...alone, 'cancel']))
     .addOption(cancel.conflicts(alone))
     .addHelpText('after', PUSH_HELP)
@@ -50,7 +53,8 @@ export function addPushCommand(program: Command, context: CliContext): void {
 type Shown = [Record<string, unknown>, string] | null;
 
 async function push(url: string, flags: PushFlags, context: CliContext): Promise<Shown> {
-  const options = { ...(await copyOptionsOf(url, flags, context.io)), cutover: flags.cutover };
+  const shared = await copyOptionsOf(url, flags, context.io);
+  const options = { ...shared, cutover: flags.cutover, ...(flags.dryRun && { dryRun: true }) };
   const report = await runOrAsk(
     context,
     storeFlagsOf(flags),
@@ -71,17 +75,39 @@ async function manage(flags: PushFlags, context: CliContext): Promise<Shown> {
   return [done, `Cancelled the push to ${url}; ${frozen.length} table(s) take writes again`];
 }
 
+const PLANNED: Readonly<Record<PushAction, string>> = {
+  create: 'would be created',
+  fill: 'exists and is empty; would be filled',
+  continue: 'would be brought up to date',
+  empty: 'would be emptied and copied again',
+  replace: 'is in use; would be emptied after a snapshot',
+  drop: 'would be dropped',
+  leave: 'was dropped here; would be left as it is',
+};
+
 function reportText(report: PushReport): string {
-  const { copiedCells, fedCells, recopied } = report;
+  const { copiedCells, fedCells, recopied, plan, url } = report;
+  if (plan !== undefined) {
+    const lines = plan.map(({ table, action }) => `${table}: ${PLANNED[action]}`);
+    return [...lines, `Dry run: ${plan.length} table(s) to push to ${url}`].join('\n');
+  }
   const again = recopied.length === 0 ? '' : `; copied again: ${recopied.join(', ')}`;
   return `Copied ${copiedCells} cell(s) and sent ${fedCells} from the change feed${again}\n${statusText(report)}`;
 }
 
-function statusText({ url, tables, tso, isCutOver, frozen }: PushStatus): string {
-  const what = `${tables.length} table(s) on ${url}`;
+function statusText(status: PushStatus): string {
+  const { snapshots } = status;
+  const kept = `\nThe cluster has snapshots of the replaced tables: ${snapshots.join(', ')}`;
+  return positionText(status) + (snapshots.length === 0 ? '' : kept);
+}
+
+function positionText({ url, tables, tso, isCutOver, frozen, cutOver }: PushStatus): string {
   if (isCutOver) {
-    return `Cut over at TSO ${tso}: ${what} are equal\nLocal writes are stopped; cellar push --cancel allows them again`;
+    return `Cut over at TSO ${tso}: ${tables.length} table(s) on ${url} are equal\nLocal writes are stopped; cellar push --cancel allows them again`;
   }
+  const done = cutOver.length === 0 ? '' : `Cut over: ${cutOver.join(', ')}\n`;
+  const what = `${tables.length - cutOver.length} table(s) on ${url}`;
   const position = tso === null ? 'are being copied' : `have the changes up to TSO ${tso}`;
-  return `Not cut over: ${what} ${position}\nLocal writes ${frozen.length === 0 ? 'go on' : 'are stopped'}; the log is kept until the cut-over or cellar push --cancel`;
+  const writes = frozen.every((name) => cutOver.includes(name)) ? 'go on' : 'are stopped';
+  return `${done}Not cut over: ${what} ${position}\nLocal writes ${writes}; the log is kept until the cut-over or cellar push --cancel`;
 }

@@ -1,0 +1,290 @@
+/** A push or a pull changes only what is its own, and a refusal changes nothing. */
+import { describe, expect, test, vi } from 'vitest';
+import { open } from '../../../src/embedded/index.ts';
+import { memoryEnv } from '../../../src/io/index.ts';
+import { pullStatus, pullTables, pushStatus, pushStore } from '../../../src/migration/index.ts';
+import { readPushState, savePushState } from '../../../src/migration/push_state.ts';
+import { DoNotRetryIOException } from '../../../src/model/index.ts';
+import type { PortableConnection } from '../../../src/model/index.ts';
+import { HBaseAdmin } from '../../../src/client/cluster/admin.ts';
+import { HBaseTable } from '../../../src/client/cluster/table.ts';
+import { startServer } from '../../../src/server/index.ts';
+import { TIMEOUT, dump, fill, sides } from '../../support/migration.ts';
+
+const NO_CUTOVER = { cutover: false };
+const THEIRS = ['theirs/f/a/1/Put/1'];
+
+async function create(db: PortableConnection, name: string, rows = 3) {
+  await db.admin.createTable({ name, families: ['f'] });
+  await fill(db.table(name), rows);
+}
+
+async function drop({ admin }: PortableConnection, name: string) {
+  await admin.disableTable(name);
+  await admin.dropTable(name);
+}
+
+/** The ways in which a name comes to mean another table. */
+const REPLACEMENTS = {
+  truncated: (db: PortableConnection, name: string) => db.admin.truncateTable(name),
+  'created again': async (db: PortableConnection, name: string) => {
+    await drop(db, name);
+    await db.admin.createTable({ name, families: ['f'], SPLITS: ['m'] });
+  },
+};
+const putTheirs = (db: PortableConnection, name: string) =>
+  db.table(name).put('theirs', { 'f:a': '1' }, { ts: 1 });
+
+/** Returns options that stop a command after its first batch. */
+function stopEarly() {
+  let cells = 0;
+  return {
+    onProgress: (figures: { cells: number }) => void (cells = figures.cells),
+    isStopped: () => cells > 0,
+  };
+}
+
+/** Runs `event` once, after the first call of the method. */
+function afterFirst<T extends object>(owner: T, method: keyof T, event: () => Promise<unknown>) {
+  const target = owner as Record<string, (...args: unknown[]) => Promise<unknown>>;
+  const original = target[method as string]!;
+  return vi.spyOn(target, method as string).mockImplementationOnce(async function (
+    this: unknown,
+    ...args
+  ) {
+    const result = await original.apply(this, args);
+    await event();
+    return result;
+  });
+}
+
+describe('push', TIMEOUT, () => {
+  test.each(Object.entries(REPLACEMENTS))(
+    'spares a table that was %s there',
+    async (_, replace) => {
+      await using s = await sides();
+      await create(s.store, s.name);
+      await pushStore(s.store, s.url, NO_CUTOVER);
+      await replace(s.cluster, s.name);
+      await putTheirs(s.cluster, s.name);
+      await expect(pushStore(s.store, s.url)).rejects.toThrow('--replace');
+      await drop(s.store, s.name);
+      expect(await pushStore(s.store, s.url)).toMatchObject({ tables: [], isCutOver: true });
+      expect(await dump(s.cluster.table(s.name))).toEqual(THEIRS);
+      expect(s.store.server.archive.needs()).toEqual([]);
+    },
+  );
+
+  test('spares a table that another creates while an earlier one is copied', async () => {
+    await using s = await sides();
+    const [a, b] = [`${s.name}a`, `${s.name}b`];
+    for (const name of [a, b]) await create(s.store, name);
+    using _event = afterFirst(HBaseTable.prototype, 'writeCells', async () => {
+      await create(s.cluster, b, 0);
+      await putTheirs(s.cluster, b);
+    });
+    for (let run = 0; run < 2; run++) {
+      await expect(pushStore(s.store, s.url)).rejects.toThrow(`${b}: it is in use`);
+    }
+    expect(await dump(s.cluster.table(b))).toEqual(THEIRS);
+  });
+
+  test('still knows its table after a split', async () => {
+    await using s = await sides();
+    await create(s.store, s.name);
+    await pushStore(s.store, s.url, NO_CUTOVER);
+    await s.cluster.admin.split(s.name, 'r1');
+    expect(await pushStore(s.store, s.url)).toMatchObject({ isCutOver: true, copiedCells: 0 });
+  });
+
+  test('from an older copy of the store spares a table that was cut over', async () => {
+    await using s = await sides();
+    await create(s.store, s.name, 0);
+    await pushStore(s.store, s.url, NO_CUTOVER);
+    const older = readPushState(s.store.server)!;
+    await pushStore(s.store, s.url);
+    await putTheirs(s.cluster, s.name);
+    await savePushState(s.store.server, older);
+    await expect(pushStore(s.store, s.url)).rejects.toThrow('--replace');
+    expect(await dump(s.cluster.table(s.name))).toEqual(THEIRS);
+  });
+
+  test('takes tables one after another, and then all the rest', async () => {
+    await using s = await sides();
+    const [a, b, c] = [`${s.name}a`, `${s.name}b`, `${s.name}c`];
+    for (const name of [a, b, c]) await create(s.store, name);
+    await pushStore(s.store, s.url, { tables: [a], cutover: false });
+    expect(await pushStore(s.store, s.url, { tables: [b] })).toMatchObject({ frozen: [b] });
+    expect(pushStatus(s.store)).toMatchObject({ isCutOver: false, cutOver: [b] });
+    await s.store.table(a).put('late', { 'f:a': '1' });
+    await putTheirs(s.cluster, b);
+    await s.reopen();
+    const report = await pushStore(s.store, s.url);
+    expect(report).toMatchObject({ cutOver: [a, b, c], copiedCells: 3, fedCells: 1 });
+    const counts = await Promise.all([a, b, c].map((name) => s.cluster.table(name).count()));
+    expect(counts).toEqual([4, 4, 3]);
+
+    await s.store.admin.alterTable({ name: a, READONLY: null });
+    await expect(pushStore(s.store, s.url)).rejects.toThrow('made writable');
+    await s.store.admin.truncateTable(a);
+    await expect(pushStore(s.store, s.url)).rejects.toThrow(`${a}: it is in use`);
+  });
+
+  test.each(['a', 'b'])('goes on when table %s is dropped during the copy of a', async (end) => {
+    await using s = await sides();
+    const [a, b] = [`${s.name}a`, `${s.name}b`];
+    for (const name of [a, b]) await create(s.store, name);
+    const [dropped, kept] = end === 'a' ? [a, b] : [b, a];
+    using _event = afterFirst(HBaseTable.prototype, 'writeCells', () =>
+      s.store.admin.disableTable(dropped),
+    );
+    let dropping: Promise<void> | undefined;
+    const report = await pushStore(s.store, s.url, {
+      onProgress: ({ what }) => {
+        if (what.startsWith('waiting')) dropping ??= s.store.admin.dropTable(dropped);
+      },
+    });
+    await dropping;
+    expect(report).toMatchObject({ isCutOver: true, tables: [kept] });
+    expect(await s.cluster.admin.listTables({ pattern: `${s.name}.*` })).toEqual([kept]);
+  });
+
+  test('lists its plan in a dry run, and keeps a snapshot of what it replaces', async () => {
+    await using s = await sides();
+    const names = [...'abcdef'].map((end) => s.name + end);
+    const [same, emptied, dropped, created, filled, replaced] = names as [string, ...string[]];
+    for (const name of names.slice(0, 3)) await create(s.store, name);
+    await pushStore(s.store, s.url, NO_CUTOVER);
+    await s.store.admin.truncateTable(emptied!);
+    await drop(s.store, dropped!);
+    for (const name of names.slice(3)) await create(s.store, name);
+    for (const name of [filled!, replaced!]) await create(s.cluster, name, 0);
+    await putTheirs(s.cluster, replaced!);
+    const content = async () => {
+      const tables = await s.cluster.admin.listTables({ pattern: `${s.name}.*` });
+      return [pushStatus(s.store), tables, await dump(s.cluster.table(emptied!))];
+    };
+    const before = await content();
+
+    for (const dryRun of [true, false]) {
+      await expect(pushStore(s.store, s.url, { dryRun })).rejects.toThrow('--replace');
+    }
+    expect((await pushStore(s.store, s.url, { dryRun: true, replace: true })).plan).toEqual([
+      { table: same, action: 'continue' },
+      { table: emptied, action: 'empty' },
+      { table: dropped, action: 'drop' },
+      { table: created, action: 'create' },
+      { table: filled, action: 'fill' },
+      { table: replaced, action: 'replace' },
+    ]);
+    expect(await content()).toEqual(before);
+
+    const { snapshots } = await pushStore(s.store, s.url, { replace: true });
+    expect(snapshots).toEqual([`${replaced}-replaced-1`]);
+    await s.cluster.admin.cloneSnapshot(snapshots[0]!, `${s.name}clone`);
+    expect(await dump(s.cluster.table(`${s.name}clone`))).toEqual(THEIRS);
+  });
+
+  test('is refused before its first table if the cluster lacks a codec', async () => {
+    await using s = await sides();
+    await create(s.store, `${s.name}a`);
+    const families = [{ name: 'f', COMPRESSION: 'ZSTD' }];
+    await s.store.admin.createTable({ name: `${s.name}b`, families });
+    // HBase: TableDescriptorChecker.
+    const refusal = new DoNotRetryIOException("Compression algorithm 'zstd' failed its test");
+    using creations = vi.spyOn(HBaseAdmin.prototype, 'createTable').mockRejectedValue(refusal);
+    for (const dryRun of [true, false]) {
+      await expect(pushStore(s.store, s.url, { dryRun })).rejects.toThrow('its codec ZSTD');
+    }
+    const tried = creations.mock.calls.map(([spec]) => spec.families);
+    expect(tried).toEqual([families, families]);
+    expect(pushStatus(s.store)).toBeNull();
+  });
+});
+
+describe('pull', TIMEOUT, () => {
+  test.each(Object.entries(REPLACEMENTS))('does not resume from a table %s', async (_, replace) => {
+    await using s = await sides();
+    const tables = [s.name];
+    await create(s.cluster, s.name, 10);
+    await expect(pullTables(s.store, s.url, { tables, ...stopEarly() })).rejects.toThrow();
+    expect((await pullStatus(s.store)).unfinished).toEqual(tables);
+    await replace(s.cluster, s.name);
+    await putTheirs(s.cluster, s.name);
+    await expect(pullTables(s.store, s.url, { tables })).rejects.toThrow('--replace');
+    expect(await s.store.table(s.name).count()).toBe(10);
+    const [pulled] = (await pullTables(s.store, s.url, { tables, replace: true })).tables;
+    expect(await dump(s.store.table(s.name))).toEqual(THEIRS);
+    await s.store.admin.cloneSnapshot(pulled!.snapshot!, 'clone');
+    expect(await s.store.table('clone').count()).toBe(10);
+  });
+
+  test('begins again when the table is truncated there during the copy', async () => {
+    await using s = await sides();
+    await create(s.cluster, s.name);
+    using _event = afterFirst(s.store.service.mutations, 'mutateRow', async () => {
+      await s.cluster.admin.truncateTable(s.name);
+      await putTheirs(s.cluster, s.name);
+    });
+    await pullTables(s.store, s.url, { tables: [s.name] });
+    expect(await dump(s.store.table(s.name))).toEqual(THEIRS);
+  });
+
+  test('stops when the local table is replaced during the copy', async () => {
+    await using s = await sides();
+    await create(s.cluster, s.name);
+    using _event = afterFirst(s.store.service.mutations, 'mutateRow', async () => {
+      await s.store.admin.truncateTable(s.name);
+      await putTheirs(s.store, s.name);
+    });
+    await expect(pullTables(s.store, s.url, { tables: [s.name] })).rejects.toThrow('local table');
+    expect(await dump(s.store.table(s.name))).toEqual(THEIRS);
+  });
+
+  test('that fails puts back the tables that it replaced, filled and created', async () => {
+    await using s = await sides();
+    const tables = [`${s.name}a`, `${s.name}b`, `${s.name}:c`, `${s.name}d`];
+    await s.cluster.admin.createNamespace(s.name);
+    for (const name of tables) await create(s.cluster, name);
+    await create(s.store, tables[0]!, 0);
+    await putTheirs(s.store, tables[0]!);
+    await s.store.admin.createTable({ name: tables[1]!, families: [{ name: 'g', VERSIONS: 7 }] });
+    const { admin } = s.store;
+    const content = async () => [
+      await admin.listNamespaces(),
+      await admin.listSnapshots(),
+      await Promise.all((await admin.listTables()).map((name) => admin.describeTable(name))),
+      await Promise.all(tables.slice(0, 2).map((name) => dump(s.store.table(name)))),
+      await pullStatus(s.store),
+    ];
+    const before = await content();
+    const onProgress = ({ what }: { what: string }) => {
+      if (what === tables[3]) throw new Error('cut');
+    };
+    const pulled = pullTables(s.store, s.url, { tables, replace: true, onProgress });
+    await expect(pulled).rejects.toThrow('cut');
+    expect(await content()).toEqual(before);
+  });
+});
+
+test('a push and a pull notice another cluster at their URL', async () => {
+  await using store = await open('store', { env: memoryEnv() });
+  await using first = await startServer({ port: 0 });
+  const address = first.addresses.rpc!;
+  const url = `hbase+rpc://${address}`;
+  await create(store, 'pushed');
+  await create(first.connection, 'pulled');
+  await pushStore(store, url, NO_CUTOVER);
+  const tables = ['pulled'];
+  await expect(pullTables(store, url, { tables, ...stopEarly() })).rejects.toThrow('interrupted');
+  await first.close();
+
+  await using second = await startServer({ port: Number(address.split(':')[1]) });
+  for (const name of ['pushed', 'pulled']) {
+    await create(second.connection, name, 0);
+    await putTheirs(second.connection, name);
+  }
+  await expect(pushStore(store, url, { replace: true })).rejects.toThrow('is now cluster');
+  expect(await dump(second.connection.table('pushed'))).toEqual(THEIRS);
+  await expect(pullTables(store, url, { tables })).rejects.toThrow('--replace');
+});
