@@ -10,8 +10,9 @@ export { importTables } from './transfer/import.ts';
 export type { ImportOptions, ImportedTable } from './transfer/import.ts';
 export { verifyExport } from './formats/verify_export.ts';
 export type { Fault, VerifyOptions, VerifyReport } from './formats/verify_export.ts';
-export { createBackup, reconcile } from './create/create_backup.ts';
-export type { BackupOptions } from './create/create_backup.ts';
+export { createBackup } from './create/create_backup.ts';
+export { reconcile } from './create/own_backups.ts';
+export type { BackupOptions } from './create/take.ts';
 export type { Backup } from './chain/format.ts';
 export { chainOf, chooseChain, findBackup, listBackups } from './chain/chains.ts';
 export type { BackupSet, BrokenBackup } from './chain/chains.ts';
@@ -23,7 +24,9 @@ export {
   summaryOf,
   verifyBackups,
 } from './manage/backup_admin.ts';
-export type { BackupSummary, PruneRule } from './manage/backup_admin.ts';
+export type { BackupSummary } from './manage/backup_admin.ts';
+export type { PruneRule } from './manage/prune.ts';
+export { storeText } from './chain/copies.ts';
 export { restoreBackup, restoreIntoServer } from './restore/restore.ts';
 export type { RestoreOptions, RestoreReport } from './restore/restore_run.ts';
 export { planRestore } from './restore/dry_run.ts';

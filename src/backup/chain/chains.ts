@@ -2,6 +2,7 @@
 import type { Env } from '../../io/index.ts';
 import { StoreException } from '../../io/index.ts';
 import { physicalMsOf, tsoAsOf } from '../../tso/index.ts';
+import { storeText } from './copies.ts';
 import { BACKUP_MANIFEST, PARTIAL_PREFIX, readBackup } from './format.ts';
 import type { Backup } from './format.ts';
 import { requireFolder } from '../common/checked_file.ts';
@@ -26,9 +27,26 @@ const BACKUP_ID = /^\d{8}T\d{9}Z-/;
 /** Reads the manifests of all backups in a folder. Throws FileNotFoundException. */
 export async function listBackups(env: Env, dir: string): Promise<BackupSet> {
   await requireFolder(env, dir);
+  return readBackups(env, dir, await env.fs.list(dir));
+}
+
+/** Returns the names in a folder that are ids of backups, in order, and reads none of them. */
+export async function backupIdsIn(env: Env, dir: string): Promise<string[]> {
+  return (await env.fs.list(dir)).filter((name) => BACKUP_ID.test(name)).sort();
+}
+
+/** Returns the id in a backup's closing record. A merge appends `m` and a count to the last id. */
+export const closingId = (id: string): string => id.replace(/(?:m\d+)+$/, '');
+
+/** Reads the manifests of the backups with these names. */
+export async function readBackups(
+  env: Env,
+  dir: string,
+  ids: readonly string[],
+): Promise<BackupSet> {
   const backups: Backup[] = [];
   const broken: BrokenBackup[] = [];
-  for (const id of await env.fs.list(dir)) {
+  for (const id of ids) {
     if (id.startsWith('.')) continue;
     if ((await env.fs.stat(`${dir}/${id}/${BACKUP_MANIFEST}`)) === null) {
       const isFolder = (await env.fs.stat(`${dir}/${id}`))?.isDirectory === true;
@@ -58,7 +76,9 @@ export const isBackupOf = (backup: Backup, id: string): boolean =>
 
 /** Throws BackupException, naming what there is. */
 export function findBackup(set: BackupSet, id: string): Backup {
-  const found = set.backups.find((backup) => isBackupOf(backup, id));
+  const found =
+    set.backups.find((backup) => backup.id === id) ??
+    set.backups.find((backup) => isBackupOf(backup, id));
   if (found !== undefined) return found;
   const broken = set.broken.find((backup) => backup.id === id);
   if (broken !== undefined) throw new BackupException(`backup ${id} in ${set.dir}: ${broken.what}`);
@@ -100,7 +120,8 @@ export function dependentsOf(set: BackupSet, backup: Backup): Backup[] {
     const hangs = parents.some(({ id, replaces }) =>
       [id, ...replaces].includes(other.parentId ?? ''),
     );
-    if (other !== backup && hangs) found.push(other);
+    // An interrupted merge leaves backups that are part of this one.
+    if (hangs && !isBackupOf(backup, other.id)) found.push(other);
   }
   return found;
 }
@@ -113,33 +134,56 @@ export interface ChosenChain {
   readonly tso: bigint;
 }
 
+export interface ChainOptions {
+  /** Only this backup's chain. */
+  readonly id: string | null;
+  /** Null: all that were backed up. */
+  readonly tables: readonly string[] | null;
+  /** The backups to choose from, the oldest first. Default: all. */
+  readonly among?: readonly Backup[];
+}
+
 /**
- * The chain that covers a moment (null: the newest there is) with these tables: up to the backup in which it lies. With `id`
- * only that backup's chain. Throws BackupException, saying what is covered.
+ * Returns the chain that covers a point in time (null: the newest), up to the backup in which that
+ * lies. Throws BackupException, which says what is covered.
  */
-export function chooseChain(
-  set: BackupSet,
-  asOf: AsOfMoment,
-  options: { readonly id: string | null; readonly tables: readonly string[] | null },
-): ChosenChain {
-  const candidates =
-    options.id === null ? [...set.backups].reverse() : [findBackup(set, options.id)];
-  const fitting = candidates.filter((backup) => hasTables(backup, options.tables));
+export function chooseChain(set: BackupSet, asOf: AsOfMoment, options: ChainOptions): ChosenChain {
+  const { id, tables, among = set.backups } = options;
+  const candidates = id === null ? among.toReversed() : [findBackup(set, id)];
+  if (id !== null && !among.includes(candidates[0]!)) {
+    throw new BackupException(
+      `backup ${id} is of ${storeText(candidates[0]!)}, not of the named one`,
+    );
+  }
+  const fitting = candidates.filter((backup) => hasTables(backup, tables));
   const newest = fitting[0];
   if (newest === undefined) {
     throw new BackupException(
       candidates.length === 0
         ? `${set.dir} holds no complete backup${brokenText(set)}`
-        : `no backup in ${set.dir} has tables ${(options.tables ?? []).join(', ')}`,
+        : `no backup in ${set.dir} has tables ${(tables ?? []).join(', ')}`,
     );
   }
-  if (asOf === null) {
-    if (options.id === null) refuseNewerBroken(set, newest);
-    return { chain: chainOf(set, newest), tso: newest.toTso };
-  }
-  const tso = typeof asOf === 'bigint' ? asOf : tsoAsOf(asOf.getTime());
+  if (asOf === null && id === null) refuseNewerBroken(set, newest);
+  const chosen =
+    asOf === null
+      ? { chain: chainOf(set, newest), tso: endOf(newest, id ?? newest.id) }
+      : chainCovering(set, fitting, typeof asOf === 'bigint' ? asOf : tsoAsOf(asOf.getTime()));
+  if (id === null && tables === null) refuseFewerTables(among, chosen);
+  return chosen;
+}
+
+/** Returns where the backup `id` ended, which may have been merged into this one since. */
+function endOf({ parts, replaces, toTso }: Backup, id: string): bigint {
+  // Each backup that is no merge has one part.
+  const taken = replaces.filter((old) => closingId(old) === old);
+  return parts[taken.indexOf(closingId(id))]?.toTso ?? toTso;
+}
+
+/** Prefers a chain of all tables, and then the newest of `backups`. */
+function chainCovering(set: BackupSet, backups: readonly Backup[], tso: bigint): ChosenChain {
   const reasons: string[] = [];
-  for (const backup of fitting) {
+  for (const backup of backups.toSorted((a, b) => Number(b.all) - Number(a.all))) {
     try {
       const chain = chainOf(set, backup);
       const base = firstTso(chain[0]!);
@@ -155,7 +199,7 @@ export function chooseChain(
     }
   }
   const wanted = `${tso} (${new Date(physicalMsOf(tso)).toISOString()})`;
-  const remedy = set.backups.every(({ toTso }) => toTso < tso)
+  const remedy = backups.every(({ toTso }) => toTso < tso)
     ? '; if the store still exists, take an incremental backup of it and restore again'
     : '';
   throw new BackupException(
@@ -163,7 +207,29 @@ export function chooseChain(
   );
 }
 
-/** Who asks for the newest state must not get an older one unawares. */
+/** A chain of some tables must not pass for the whole store while earlier backups hold others. */
+function refuseFewerTables(backups: readonly Backup[], { chain, tso }: ChosenChain): void {
+  const last = chain.at(-1)!;
+  if (last.all) return;
+  const earlier = backups.filter((backup) =>
+    backup.kind === 'full' ? firstTso(backup) <= tso : backup.fromTso < tso,
+  );
+  // A table that the last backup of all tables lacks had been dropped.
+  const since = earlier.slice(
+    Math.max(
+      0,
+      earlier.findLastIndex(({ all }) => all),
+    ),
+  );
+  const wider = since.findLast(({ tables }) => !hasTables(last, tables));
+  if (wider === undefined) return;
+  const others = wider.tables.filter((table) => !last.tables.includes(table));
+  throw new BackupException(
+    `backup ${last.id} has only ${last.tables.join(', ')}, and would leave out ${others.join(', ')} of backup ${wider.id}: choose with --tables or --id`,
+  );
+}
+
+/** A caller that asks for the newest state must not get an older one unawares. */
 function refuseNewerBroken({ broken, dir }: BackupSet, newest: Backup): void {
   const newer = broken.findLast(({ id }) => id > newest.id);
   if (newer === undefined) return;
@@ -183,5 +249,7 @@ const brokenText = ({ broken }: BackupSet): string =>
     ? ''
     : `; damaged: ${broken.map(({ id, what }) => `${id} (${what})`).join(', ')}`;
 
-export const hasTables = (backup: Backup, tables: readonly string[] | null): boolean =>
-  backup.all || (tables ?? []).every((table) => backup.tables.includes(table));
+export const hasTables = (
+  backup: Pick<Backup, 'all' | 'tables'>,
+  tables: readonly string[] | null,
+): boolean => backup.all || (tables ?? []).every((table) => backup.tables.includes(table));

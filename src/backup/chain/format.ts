@@ -6,8 +6,10 @@
  *     DEST/<id>/log/<n>/…          log segments with the records of one part (wal/format.ts), whole records as they were
  *     DEST/.partial-<id>/          under way, or broken off
  *
- *     format "cellar-backup", version 1; 3 with a ledger in some part (2: one without heuristic outcomes)
+ *     format "cellar-backup", version 1; 3 with a ledger in some part (2: one without heuristic outcomes); 4 with a branch
  *     id, kind (full, incremental), parentId, storeId, createdMs, fromTso, toTso
+ *     storeDir        the path of the data folder; absent: not known
+ *     branch          id, sinceTso (copies.ts); absent in the first branch of a store's backups
  *     all, tables     whose tables: all, those made later, too, or those named
  *     linked          files are links to those of the store: to damage one is to damage both
  *     replaces        backups that were merged into this one
@@ -37,7 +39,7 @@ import { leavesFolder, readSealed, writeSealed } from '../common/sealed_json.ts'
 export const BACKUP_MANIFEST = 'backup.json';
 export const PARTIAL_PREFIX = '.partial-';
 const FORMAT = 'cellar-backup';
-const VERSION_MAX = 3;
+const VERSION_MAX = 4;
 
 /**
  * live: of the state. history: of the state, too, with `dropTso` above it. loaded: came whole at `addedTso`. covering: has commits
@@ -104,6 +106,14 @@ export interface BackupPart {
   readonly logAt?: LogPlace;
 }
 
+/** Backups that one copy of a store took, after another copy had continued its earlier ones. */
+export interface BackupBranch {
+  /** The id of its first backup. */
+  readonly id: string;
+  /** Not below the end of any backup that the other copies had taken when it began. */
+  readonly sinceTso: bigint;
+}
+
 export interface Backup {
   readonly format: string;
   readonly version: number;
@@ -111,6 +121,9 @@ export interface Backup {
   readonly kind: 'full' | 'incremental';
   readonly parentId: string | null;
   readonly storeId: string;
+  /** The path of the store's data folder. Absent in backups of earlier releases. */
+  readonly storeDir?: string;
+  readonly branch?: BackupBranch;
   readonly createdMs: number;
   readonly fromTso: bigint;
   readonly toTso: bigint;
@@ -127,10 +140,12 @@ export type BackupBody = Omit<Backup, 'format' | 'version'>;
 
 /**
  * Returns the backup with the lowest version whose readers understand it. A reader of version 1
- * takes staged files for those of a table; one of version 2 forgets heuristic XA outcomes.
+ * takes staged files for those of a table; one of version 2 forgets heuristic XA outcomes; one of
+ * version 3 takes two copies of a store for one.
  */
 export function sealedOf(body: BackupBody): Backup {
-  const version = body.parts.some(({ ledger }) => ledger !== undefined) ? 3 : 1;
+  const hasLedger = body.parts.some(({ ledger }) => ledger !== undefined);
+  const version = body.branch !== undefined ? 4 : hasLedger ? 3 : 1;
   return { format: FORMAT, version, ...body };
 }
 

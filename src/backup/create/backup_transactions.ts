@@ -33,15 +33,18 @@ export function splitLedger(tables: readonly CapturedTable[]): {
   };
 }
 
-/** The ledger now, for a part that goes on from a chain; null: there is none, or the chain does not have what came before. */
-export function ledgerOf(server: BackupHost, chain: readonly Backup[]): CatalogTable | null {
+/**
+ * Returns the ledger for the part that follows `parent`. Returns null if there is none, or if the
+ * chain lacks its earlier commits: a part has the ledger only if all since its creation have it.
+ */
+export function ledgerOf(server: BackupHost, parent: Backup): CatalogTable | null {
   const { manifest, catalog } = server;
   const state = catalog.find(hiddenName(LEDGER_TABLE));
   const record = state === undefined ? undefined : manifest.get('table', state.id);
   if (record === undefined) return null;
-  const isWhole = chain
-    .flatMap(({ parts }) => parts)
-    .every(({ ledger, toTso }) => ledger !== undefined || toTso < record.createdTso);
+  const isWhole = parent.parts.every(
+    ({ ledger, toTso }) => ledger !== undefined || toTso < record.createdTso,
+  );
   if (!isWhole) return null;
   return { record, regions: regionsOf(server, record.id) };
 }
@@ -114,15 +117,6 @@ export function stagedRecords(
   }
   const release = files.hold(records.map(({ record }) => record.path));
   return { records, release };
-}
-
-/** The staged files that a chain has already, by their paths in the data folder. */
-export function stagedIn(chain: readonly Backup[]): Set<string> {
-  const paths = chain
-    .flatMap(({ parts }) => parts)
-    .flatMap((part) => stagedOf(part))
-    .map(({ record }) => record.path);
-  return new Set(paths);
 }
 
 export const stagedOf = ({ files }: BackupPart): BackedRecord[] =>

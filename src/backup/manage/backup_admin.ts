@@ -18,7 +18,7 @@ import {
   dependentsOf,
   findBackup,
   firstTso,
-  hasTables,
+  isBackupOf,
   listBackups,
   partialsIn,
 } from '../chain/chains.ts';
@@ -27,6 +27,8 @@ import { copyChecked, entryFault, syncFolders } from '../common/checked_file.ts'
 import { BackupException } from '../common/errors.ts';
 import { changingBackups } from '../common/folder_lock.ts';
 import type { Fault, VerifyOptions, VerifyReport } from '../formats/verify_export.ts';
+import { choosePruned } from './prune.ts';
+import type { PruneRule } from './prune.ts';
 import { transactionFaults } from './verify_transactions.ts';
 import { Work } from '../common/work.ts';
 import type { WorkOptions } from '../common/work.ts';
@@ -170,10 +172,12 @@ async function merge(work: Work, dest: string, ids: readonly string[]): Promise<
         parts.push(await movePart(work, `${dest}/${backup.id}`, partial, part, parts.length));
       }
     }
-    const { storeId, createdMs, toTso, all, tables, prepared } = last;
+    const { storeId, storeDir, branch, createdMs, toTso, all, tables, prepared } = last;
     const merged = {
       id,
       storeId,
+      ...(storeDir === undefined ? {} : { storeDir }),
+      ...(branch === undefined ? {} : { branch }),
       createdMs,
       toTso,
       all,
@@ -206,10 +210,21 @@ function rowOf(set: BackupSet, ids: readonly string[]): Backup[] {
   for (const [i, backup] of row.entries()) {
     const before = row[i - 1];
     if (before === undefined) continue;
-    const hangs = [before.id, ...before.replaces].includes(backup.parentId ?? '');
+    const hangs = isBackupOf(before, backup.parentId ?? '');
     if (!hangs || before.toTso !== backup.fromTso) {
       throw new BackupException(
         `backup ${backup.id} does not follow ${before.id}: they cannot be merged`,
+      );
+    }
+    const orphan = set.backups.find(
+      ({ id, fromTso, parentId }) =>
+        isBackupOf(before, parentId ?? '') &&
+        fromTso === before.toTso &&
+        !row.some((member) => isBackupOf(member, id)),
+    );
+    if (orphan !== undefined) {
+      throw new BackupException(
+        `cannot merge ${before.id} with ${backup.id}: backup ${orphan.id} follows it too, and would lose its parent; delete that one first`,
       );
     }
   }
@@ -297,13 +312,13 @@ export function deleteBackups(
 async function removeChosen(
   env: Env,
   dest: string,
-  choose: (set: BackupSet) => string[],
+  choose: (set: BackupSet) => string[] | Promise<string[]>,
   { dryRun = false }: DeleteOptions,
 ): Promise<string[]> {
   if (dryRun) return choose(await listBackups(env, dest));
   return changingBackups(new Work(env, {}), dest, async () => {
     await sweepAdmin(env, dest);
-    const ids = choose(await listBackups(env, dest));
+    const ids = await choose(await listBackups(env, dest));
     for (const id of ids) await removeFolder(env, dest, id);
     return ids;
   });
@@ -314,6 +329,12 @@ function withDependents(set: BackupSet, ids: readonly string[], cascade: boolean
   const broken = set.broken.map(({ id }) => id).filter((id) => ids.includes(id));
   const gone = new Set(ids.filter((id) => !broken.includes(id)).map((id) => findBackup(set, id)));
   for (const backup of [...gone]) {
+    if (!ids.includes(backup.id)) {
+      const named = ids.filter((id) => isBackupOf(backup, id));
+      throw new BackupException(
+        `cannot delete ${named.join(', ')}: merged into ${backup.id}, which holds other backups too; delete that one if all may go`,
+      );
+    }
     const dependents = dependentsOf(set, backup).filter((other) => !gone.has(other));
     if (dependents.length > 0 && !cascade) {
       throw new BackupException(
@@ -326,45 +347,25 @@ function withDependents(set: BackupSet, ids: readonly string[], cascade: boolean
   return [...ordered.map(({ id }) => id), ...broken];
 }
 
-/** What `prune` keeps: so many of the newest chains, or those that reach into so many milliseconds before now. */
-export type PruneRule = { readonly chains: number } | { readonly ageMs: number };
-
-/**
- * Deletes whole chains that the rule does not keep. Against a chain count only newer ones of the same store that have all its
- * tables: the last backup of a table always stays.
- */
+/** Deletes whole chains that the rule does not keep, and returns the ids of their backups. */
 export function pruneBackups(
   env: Env,
   dest: string,
   rule: PruneRule,
   options: DeleteOptions = {},
 ): Promise<string[]> {
-  return removeChosen(env, dest, (set) => prunable(env, set, rule), options);
+  return removeChosen(env, dest, (set) => choosePruned(env, set, rule), options);
 }
-
-function prunable(env: Env, set: BackupSet, rule: PruneRule): string[] {
-  const fulls = set.backups.filter(({ kind }) => kind === 'full').reverse();
-  const oldestMs = 'ageMs' in rule ? env.clock.nowMs() - rule.ageMs : 0;
-  const gone: string[] = [];
-  for (const [i, full] of fulls.entries()) {
-    const members = [full, ...dependentsOf(set, full)];
-    const newestMs = Math.max(...members.map(({ createdMs }) => createdMs));
-    const newer = fulls.slice(0, i).filter((other) => standsFor(other, full)).length;
-    const isKept =
-      'chains' in rule ? newer < Math.max(1, rule.chains) : newer === 0 || newestMs >= oldestMs;
-    if (!isKept) gone.push(...withDependents(set, [full.id], true));
-  }
-  return gone;
-}
-
-const standsFor = (newer: Backup, older: Backup): boolean =>
-  newer.storeId === older.storeId && (older.all ? newer.all : hasTables(newer, older.tables));
 
 /** A backup in figures. */
 export interface BackupSummary {
   readonly id: string;
   readonly kind: 'full' | 'incremental';
   readonly parentId: string | null;
+  /** The store that took it. A copy of a data folder has the same id. */
+  readonly storeId: string;
+  /** The path of that store's data folder; null if an earlier release took the backup. */
+  readonly storeDir: string | null;
   /** The moments that it gives, together with those it hangs on. */
   readonly fromTso: bigint;
   readonly toTso: bigint;
@@ -389,6 +390,8 @@ export function summaryOf(backup: Backup): BackupSummary {
     id,
     kind,
     parentId,
+    storeId: backup.storeId,
+    storeDir: backup.storeDir ?? null,
     fromTso: kind === 'full' ? firstTso(backup) : backup.fromTso,
     toTso: backup.toTso,
     createdMs,

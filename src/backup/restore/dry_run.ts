@@ -2,8 +2,10 @@
 import { CorruptionException, type Env, viewEnv } from '../../io/index.ts';
 import { readManifest } from '../../manifest/index.ts';
 import { TableExistsException } from '../../model/index.ts';
+import { listBackups } from '../chain/chains.ts';
 import { verifyBackups } from '../manage/backup_admin.ts';
-import { restoreBackup } from './restore.ts';
+import { chooseForRestore, refuseForeign } from './choose.ts';
+import { restoreNew } from './restore.ts';
 import type { RestoreOptions, RestoreReport } from './restore_run.ts';
 
 const VIEW_ROOT = '/cellar-dry-run';
@@ -23,19 +25,25 @@ export async function planRestore(
   dir: string | null,
   options: RestoreOptions,
 ): Promise<RestorePlan> {
+  const manifest = dir === null ? null : await readManifest(env, dir);
+  const target = dir === null || manifest === null ? null : { dir, manifest };
+  const choice = await chooseForRestore(env, await listBackups(env, dest), target, options);
   const view = viewEnv(env, VIEW_ROOT);
   await view.fs.ensureFolder(VIEW_ROOT);
-  const report = await restoreBackup(view, dest, `${VIEW_ROOT}/store`, { ...options, link: true });
+  const report = await restoreNew(view, dest, `${VIEW_ROOT}/store`, choice, {
+    ...options,
+    link: true,
+  });
   const [fault] = (await verifyBackups(env, dest, report.backups, options)).faults;
   if (fault !== undefined) {
     throw new CorruptionException(`a backup is damaged: ${fault.what};`, fault.path, 0);
   }
-  const target = dir === null ? null : await readManifest(env, dir);
-  const replaces = [...(target?.all('table') ?? [])]
+  const replaces = [...(manifest?.all('table') ?? [])]
     .filter(({ name, droppedTso }) => droppedTso === null && report.tables.includes(name))
     .map(({ name }) => name);
   if (replaces.length > 0 && options.overwrite !== true) {
     throw new TableExistsException(`${dir} has table ${replaces.join(', ')}: rename or overwrite`);
   }
+  refuseForeign(choice, replaces);
   return { ...report, replaces };
 }

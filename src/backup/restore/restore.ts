@@ -9,12 +9,12 @@ import { openServer } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
 import { IoException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { canonicalTableName } from '../../model/index.ts';
 import { TransactionManager } from '../../txn/index.ts';
 import type { Backup } from '../chain/format.ts';
-import { chooseChain, listBackups } from '../chain/chains.ts';
-import type { AsOfMoment, ChosenChain } from '../chain/chains.ts';
+import { listBackups } from '../chain/chains.ts';
 import { requireFolder } from '../common/errors.ts';
+import { chooseForRestore } from './choose.ts';
+import type { RestoreChoice } from './choose.ts';
 import { Restore } from './restore_run.ts';
 import type { RestoreOptions, RestoreReport, RestoreTarget } from './restore_run.ts';
 import { buildAside, isVacant } from '../common/store_place.ts';
@@ -31,20 +31,21 @@ export async function restoreBackup(
   dir: string,
   options: RestoreOptions = {},
 ): Promise<RestoreReport> {
-  const chosen = await chooseForRestore(env, dest, options);
+  const set = await listBackups(env, dest);
   const stat = await env.fs.stat(dir);
   if (stat !== null && !stat.isDirectory) throw new IoException(`${dir} is a file`, dir);
-  if (!(await isVacant(env, dir))) {
-    const server = await openServer(dir, openOptions(env, options, true));
-    try {
-      return await withManager(server, (manager) =>
-        restoreInto({ server, manager, isNew: false }, dest, chosen, options),
-      );
-    } finally {
-      await server.close();
-    }
+  if (await isVacant(env, dir)) {
+    return restoreNew(env, dest, dir, await chooseForRestore(env, set, null, options), options);
   }
-  return restoreNew(env, dest, dir, chosen, options);
+  const server = await openServer(dir, openOptions(env, options, true));
+  try {
+    const choice = await chooseForRestore(env, set, { dir, manifest: server.manifest }, options);
+    return await withManager(server, (manager) =>
+      restoreInto({ server, manager, isNew: false }, dest, choice, options),
+    );
+  } finally {
+    await server.close();
+  }
 }
 
 /** The transactions of a store that nobody else has open. */
@@ -74,26 +75,17 @@ const openOptions = (
   ...(logger === undefined ? {} : { logger }),
 });
 
-async function chooseForRestore(
-  env: Env,
-  dest: string,
-  options: RestoreOptions,
-): Promise<ChosenChain> {
-  const asOf: AsOfMoment = options.asOf ?? null;
-  const tables = options.tables?.map(canonicalTableName) ?? null;
-  return chooseChain(await listBackups(env, dest), asOf, { id: options.id ?? null, tables });
-}
-
-function restoreNew(
+/** Restores a chain into the vacant folder `dir`. */
+export function restoreNew(
   env: Env,
   dest: string,
   dir: string,
-  chosen: ChosenChain,
+  choice: RestoreChoice,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
   return buildStore(env, dir, options, (server) =>
     withManager(server, (manager) =>
-      restoreInto({ server, manager, isNew: true }, dest, chosen, options),
+      restoreInto({ server, manager, isNew: true }, dest, choice, options),
     ),
   );
 }
@@ -123,19 +115,21 @@ export async function restoreIntoServer(
   manager: TransactionManager | null = null,
 ): Promise<RestoreReport> {
   requireFolder(server.env, 'restore');
-  const chosen = await chooseForRestore(server.env, dest, options);
-  return restoreInto({ server, manager, isNew: false }, dest, chosen, options);
+  const { env, layout, manifest } = server;
+  const set = await listBackups(env, dest);
+  const choice = await chooseForRestore(env, set, { dir: layout.dir, manifest }, options);
+  return restoreInto({ server, manager, isNew: false }, dest, choice, options);
 }
 
 async function restoreInto(
   target: RestoreTarget,
   dest: string,
-  { chain, tso }: ChosenChain,
+  choice: RestoreChoice,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
   const work = new Work(target.server.env, options);
   const dirOf = (backup: Backup): string => `${dest}/${backup.id}`;
-  const restore = new Restore({ target, work, dirOf, chain, tso, options });
+  const restore = new Restore({ target, work, dirOf, choice, options });
   await restore.check();
   return restore.run();
 }
@@ -152,8 +146,7 @@ export async function restoreFrom(
     target,
     work,
     dirOf: () => dir,
-    chain: [state],
-    tso: state.toTso,
+    choice: { chain: [state], tso: state.toTso, isForeign: false },
     options,
   }).run();
 }

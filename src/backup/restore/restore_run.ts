@@ -27,6 +27,9 @@ import { logOfPart } from '../chain/part_log.ts';
 import { TableBuilder } from './built_table.ts';
 import { copyChecked, entryFault, entryLengthFault, linkSynced } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
+import { putOrigin, refuseForeign } from './choose.ts';
+import type { ChoiceOptions, RestoreChoice } from './choose.ts';
+import { enabledAsOf } from './enabled.ts';
 import { isWithin, rowsOf, spread } from './file_rows.ts';
 import { placeTables } from './place_tables.ts';
 import { RestoredTransactions } from './restore_transactions.ts';
@@ -46,12 +49,7 @@ interface FileCopy {
 /** Set in the family id of a group of old values. */
 const BEFORE_GROUP_BIT = 0x80000000;
 
-export interface RestoreOptions extends WorkOptions {
-  /** A TSO, or a time, which includes all commits of its millisecond. Default: the newest state. */
-  readonly asOf?: bigint | Date;
-  /** The backup whose chain is used. Default: the newest that covers `asOf`. */
-  readonly id?: string;
-  readonly tables?: readonly string[];
+export interface RestoreOptions extends WorkOptions, ChoiceOptions {
   readonly rename?: Readonly<Record<string, string>>;
   /** The number of files copied at a time. Default 2. */
   readonly parallel?: number;
@@ -73,6 +71,8 @@ export interface RestoreOptions extends WorkOptions {
 
 export interface RestoreReport {
   readonly tso: bigint;
+  /** The store that took the backups. */
+  readonly storeId: string;
   readonly backups: readonly string[];
   readonly tables: readonly string[];
   readonly files: number;
@@ -99,8 +99,7 @@ export interface RestoreParts {
   readonly work: Work;
   /** The folder in which a backup's files are. */
   readonly dirOf: (backup: Backup) => string;
-  readonly chain: readonly Backup[];
-  readonly tso: bigint;
+  readonly choice: RestoreChoice;
   readonly options: RestoreOptions;
 }
 
@@ -110,6 +109,7 @@ export class Restore {
   readonly #server: BackupHost;
   readonly #work: Work;
   readonly #dirOf: (backup: Backup) => string;
+  readonly #choice: RestoreChoice;
   readonly #chain: readonly Backup[];
   readonly #tso: bigint;
   readonly #options: RestoreOptions;
@@ -123,14 +123,15 @@ export class Restore {
   #files = 0;
   #commits = 0;
 
-  constructor({ target, work, dirOf, chain, tso, options }: RestoreParts) {
+  constructor({ target, work, dirOf, choice, options }: RestoreParts) {
     const { server } = target;
     this.#into = target;
     this.#server = server;
     this.#work = work;
     this.#dirOf = dirOf;
-    this.#chain = chain;
-    this.#tso = tso;
+    this.#choice = choice;
+    this.#chain = choice.chain;
+    this.#tso = choice.tso;
     this.#options = options;
     this.#builder = new TableBuilder(server, work, options.gatherBytes);
     this.#transactions = this.#transactionsOf(options);
@@ -212,7 +213,8 @@ export class Restore {
 
   async run(): Promise<RestoreReport> {
     try {
-      this.#makeTables();
+      await this.#makeTables();
+      if (this.#options.overwrite === true) refuseForeign(this.#choice, this.#replaced());
       await this.#checkKnown();
       for (const backup of this.#chain) {
         for (const part of backup.parts) {
@@ -222,6 +224,7 @@ export class Restore {
       await this.#transactions?.plan();
       await this.#checkUnread();
       await this.#builder.spill();
+      if (this.#into.isNew) await this.#server.manifest.commit([putOrigin(this.#chain[0]!)]);
       return this.#report(await this.#place());
     } catch (error) {
       await this.#builder.discard();
@@ -229,6 +232,11 @@ export class Restore {
     } finally {
       await this.#transactions?.discard();
     }
+  }
+
+  #replaced(): string[] {
+    const names = this.#builder.tables.map(({ schema }) => schema.name);
+    return names.filter((name) => this.#server.catalog.find(name) !== undefined);
   }
 
   #place(): Promise<bigint> {
@@ -255,6 +263,7 @@ export class Restore {
   #report(placedTso: bigint): RestoreReport {
     return {
       tso: this.#tso,
+      storeId: this.#chain[0]!.storeId,
       backups: this.#chain.map(({ id }) => id),
       tables: this.#builder.tables.map(({ schema }) => schema.name).sort(),
       files: this.#files,
@@ -268,7 +277,7 @@ export class Restore {
 
   // ---- The catalog as of the moment --------------------------------------------------------------------------------
 
-  #makeTables(): void {
+  async #makeTables(): Promise<void> {
     const last = this.#lastPart();
     const [first] = this.#chain[0]!.parts;
     this.#namespaces = last.catalog.namespaces;
@@ -277,12 +286,16 @@ export class Restore {
         record.createdTso <= this.#tso &&
         (record.droppedTso === null || record.droppedTso > this.#tso),
     );
-    for (const table of this.#chosen(alive)) {
+    const chosen = this.#chosen(alive);
+    const dir = this.#dirOf(this.#chain.find(({ parts }) => parts.includes(last))!);
+    const enabled = await enabledAsOf(this.#server.env, dir, last, chosen, this.#tso);
+    for (const table of chosen) {
       // Where the table was in the full backup, its files fit the borders of then.
       const full = first!.catalog.tables.find(({ record }) => record.id === table.record.id);
       this.#makeTable(
         table,
         (full ?? table).regions.map(({ startKey }) => startKey),
+        enabled.has(table.record.name),
       );
     }
     for (const [key, target] of this.#transactions?.families() ?? []) {
@@ -313,10 +326,10 @@ export class Restore {
     return canonicalTableName(entry?.[1] ?? name);
   }
 
-  #makeTable({ record }: CatalogTable, startKeys: readonly Uint8Array[]): void {
+  #makeTable({ record }: CatalogTable, startKeys: readonly Uint8Array[], isEnabled: boolean): void {
     const version = record.schemas.findLast(({ tso }) => tso <= this.#tso) ?? record.schemas[0]!;
     const schema: TableSchema = { ...version.schema, name: this.#target(record.name) };
-    const table = this.#builder.table(schema, startKeys, record.enabled);
+    const table = this.#builder.table(schema, startKeys, isEnabled);
     for (const [family, id] of Object.entries(version.familyIds)) {
       this.#families.set(`${record.id}/${id}`, { table, family });
     }

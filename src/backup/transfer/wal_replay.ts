@@ -36,6 +36,7 @@ import { openReadOnly, throwForFolder } from '../views/read_only.ts';
 import { isVacant } from '../common/store_place.ts';
 import { Work } from '../common/work.ts';
 import type { WorkOptions } from '../common/work.ts';
+import { copiesText, groupByCopy } from '../chain/copies.ts';
 
 const BEFORE_GROUP_BIT = 0x80000000;
 const BATCH_CELLS = 2000;
@@ -112,8 +113,11 @@ function requireWhole(set: BackupSet): void {
   const [broken] = set.broken;
   if (broken !== undefined)
     throw new BackupException(`backup ${broken.id} in ${set.dir} is damaged: ${broken.what}`);
-  if (new Set(set.backups.map(({ storeId }) => storeId)).size > 1) {
-    throw new BackupException(`${set.dir} holds backups of several stores: their logs are not one`);
+  const copies = groupByCopy(set.backups);
+  if (copies.length > 1) {
+    throw new BackupException(
+      `${set.dir} holds backups of several stores, whose logs are not one: ${copiesText(copies)}; move the chain to replay into a folder of its own`,
+    );
   }
   for (const backup of set.backups) chainOf(set, backup);
 }
@@ -126,7 +130,15 @@ export async function logOfBackups(env: Env, dest: string): Promise<LogSource> {
   const logs: LogSource['logs'][number][] = [];
   for (const { id, parts } of set.backups) {
     for (const part of parts) {
-      for (const { record } of part.catalog.tables) tables.set(record.id, record);
+      for (const { record } of part.catalog.tables) {
+        // A data folder that was put back gives the same ids to new tables.
+        if ((tables.get(record.id) ?? record).createdTso !== record.createdTso) {
+          throw new BackupException(
+            `${dest} holds backups from before and after the store was put back, whose logs are not one: move the chain to replay into a folder of its own`,
+          );
+        }
+        tables.set(record.id, record);
+      }
       const log = logOfPart(`${dest}/${id}`, part);
       if (log !== null) logs.push({ ...log, toTso: part.toTso });
     }

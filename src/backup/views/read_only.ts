@@ -30,6 +30,8 @@ export interface ReadOnlyOptions extends WorkOptions {
   readonly asOf?: bigint | Date;
   /** Of a folder of backups: whose chain. */
   readonly id?: string;
+  /** Of a folder with backups of several stores: the id of one, or its start. */
+  readonly store?: string;
   readonly logger?: Logger;
 }
 

@@ -9,6 +9,7 @@ import {
   planRestore,
   pruneBackups,
   restoreBackup,
+  storeText,
   summaryOf,
   verifyBackups,
 } from '../../backup/index.ts';
@@ -44,7 +45,8 @@ backup in BACKUPS from the log, which the store keeps for it. Writers continue m
 
 const RESTORE_HELP = `
 BACKUPS is the folder of \`backup create\`. DIR is a new folder or an existing store; without DIR, the store of --data or --server.
-A table that exists there is an error, unless --overwrite is given.
+A table that exists there is an error, unless --overwrite is given. --store or --id must name
+the source if it is another store, or if BACKUPS holds backups of several.
   cellar restore /backups restored
   cellar restore /backups restored --as-of 2026-05-01T12:00:00Z --tables orders --rename orders=orders_of_may
 An interrupted restore leaves DIR as it was.`;
@@ -115,7 +117,7 @@ function summaryText(summary: BackupSummary): string {
   const prepared = waiting === 0 ? '' : `, ${waiting} prepared transaction(s)`;
   const covers =
     fromTso === toTso ? `at ${timeText(toTso)}` : `${timeText(fromTso)} to ${timeText(toTso)}`;
-  const whose = all ? 'all tables' : tables.join(', ');
+  const whose = `${storeText(summary)}, ${all ? 'all tables' : 'only'}: ${tables.join(', ')}`;
   return `${id}: ${kind}, ${covers}, ${whose}, ${files} file(s), ${bytes} bytes${linked ? ', linked' : ''}${prepared}`;
 }
 
@@ -151,6 +153,7 @@ function describeLines(summary: BackupSummary): string[] {
   return [
     `backup      ${id}`,
     `kind        ${kind}${summary.linked ? ', its files are links to those of the store' : ''}`,
+    `store       ${summary.storeId}${summary.storeDir === null ? '' : ` (${summary.storeDir})`}`,
     `hangs on    ${parentId ?? '-'}`,
     `from        ${fromTso} (${timeText(fromTso)})`,
     `to          ${toTso} (${timeText(toTso)})`,
@@ -275,6 +278,7 @@ function addDelete(group: Command, context: CliContext): void {
 interface RestoreFlags extends TargetOptions {
   readonly asOf?: AsOf;
   readonly id?: string;
+  readonly store?: string;
   readonly tables?: string;
   readonly rename?: string[];
   readonly overwrite?: boolean;
@@ -292,6 +296,7 @@ function addRestore(program: Command, context: CliContext): void {
     .description('restore backups, as of any point in time, into a new or existing store')
     .option('--as-of <TIME>', 'a TSO or a time; default: the newest state', parseAsOf)
     .option('--id <ID>', 'the backup whose chain is used')
+    .option('--store <ID>', 'the store whose backups are used, as `backup list` shows it')
     .option('--tables <TABLE,...>', 'only these tables')
     .option('--rename <OLD=NEW...>', 'rename tables')
     .option('--overwrite', 'replace tables of the same name')
@@ -301,7 +306,7 @@ function addRestore(program: Command, context: CliContext): void {
     .addHelpText('after', RESTORE_HELP)
     .action(async (dest: string, dir: string | undefined, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<RestoreFlags>();
-      const { asOf, id, tables, bandwidth } = flags;
+      const { asOf, id, store, tables, bandwidth } = flags;
       const options: RestoreOptions = {
         rename: parsePairs(flags.rename),
         overwrite: flags.overwrite === true,
@@ -310,6 +315,7 @@ function addRestore(program: Command, context: CliContext): void {
         transactions: flags.withoutTransactions === true ? 'leave' : 'restore',
         ...(asOf === undefined || asOf === 'now' ? {} : { asOf }),
         ...(id === undefined ? {} : { id }),
+        ...(store === undefined ? {} : { store }),
         ...(tables === undefined ? {} : { tables: tables.split(',') }),
         ...(bandwidth === undefined ? {} : { bytesPerSecondMax: bandwidth }),
       };
@@ -378,6 +384,6 @@ function printRestore(report: RestoreReport, dir: string, printer: Printer): voi
   const waiting = prepared === 0 ? '' : `, ${prepared} prepared transaction(s)`;
   printer.either(
     { dir, ...report },
-    `Restored ${tables.join(', ')} as of ${tso} (${timeText(tso)}) into ${dir}: ${files} file(s) of ${backups.length} backup(s), ${commits} commit(s) of the log${waiting}`,
+    `Restored ${tables.join(', ')} as of ${tso} (${timeText(tso)}) into ${dir}: ${files} file(s) of ${backups.length} backup(s) of ${storeText(report)}, ${commits} commit(s) of the log${waiting}`,
   );
 }

@@ -72,10 +72,13 @@ export function addForkCommands(program: Command, context: CliContext, run: Runn
     .description('run a read-only command on a backup or data folder in place')
     .option('--as-of <TIME>', 'a TSO or a time', parseAsOf)
     .option('--id <ID>', 'the backup whose chain is read')
+    .option('--store <ID>', 'the store whose backups are read')
     .allowUnknownOption()
     .addHelpText('after', AT_HELP)
     .action(async (dir: string, _words: string[], _: unknown, command: Command) => {
-      const flags = command.optsWithGlobals<GlobalOptions & { asOf?: AsOf; id?: string }>();
+      const flags = command.optsWithGlobals<
+        GlobalOptions & { asOf?: AsOf; id?: string; store?: string }
+      >();
       await at(dir, command.args.slice(1), flags, context, run);
     });
 }
@@ -83,7 +86,7 @@ export function addForkCommands(program: Command, context: CliContext, run: Runn
 async function at(
   dir: string,
   words: readonly string[],
-  flags: GlobalOptions & { asOf?: AsOf; id?: string },
+  flags: GlobalOptions & { asOf?: AsOf; id?: string; store?: string },
   context: CliContext,
   run: Runner,
 ): Promise<void> {
@@ -108,7 +111,7 @@ async function at(
 /** Null after Ctrl-C; `served`: a server has the folder open, and may be asked. */
 async function openInPlace(
   dir: string,
-  { asOf, id }: { readonly asOf?: AsOf; readonly id?: string },
+  { asOf, id, store }: { readonly asOf?: AsOf; readonly id?: string; readonly store?: string },
   context: CliContext,
   mayAsk: boolean,
 ): Promise<EmbeddedConnection | 'served' | null> {
@@ -119,6 +122,7 @@ async function openInPlace(
         ...progress.options,
         ...(asOf === undefined || asOf === 'now' ? {} : { asOf }),
         ...(id === undefined ? {} : { id }),
+        ...(store === undefined ? {} : { store }),
       }),
     );
   } catch (error) {

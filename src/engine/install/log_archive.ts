@@ -43,7 +43,7 @@ export class LogArchive {
   readonly #files: StoreFiles;
   readonly #log: LogWriter | null;
   readonly #oracle: Oracle;
-  /** Folders that backups of this process are being written to. */
+  /** The ids of the backups that this process is taking. */
   readonly underWay: Set<string> = new Set();
   readonly #holds = new Set<{ tso: bigint; owner: string }>();
   /** Releases and passes take turns: each goes by who needed the log, and by what was archived, when it began. */
@@ -188,6 +188,8 @@ export interface BackupDetail {
   /** Tables made later belong to the chain, too. */
   readonly all: boolean;
   readonly tables: readonly string[];
+  /** No incremental backup follows, so it needs no log. */
+  readonly standalone?: boolean;
 }
 
 export function packBackupDetail(detail: BackupDetail): Uint8Array {
@@ -197,8 +199,9 @@ export function packBackupDetail(detail: BackupDetail): Uint8Array {
 /** An unreadable detail is one of all tables: that keeps most. */
 export function backupDetail(record: BackupRecord): BackupDetail {
   try {
-    const { all, tables } = JSON.parse(Buffer.from(record.detail).toString('utf8')) as BackupDetail;
-    return { all: all === true, tables: Array.isArray(tables) ? tables : [] };
+    const text = Buffer.from(record.detail).toString('utf8');
+    const { all, tables, standalone = false } = JSON.parse(text) as BackupDetail;
+    return { all: all === true, tables: Array.isArray(tables) ? tables : [], standalone };
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     return { all: true, tables: [] };
@@ -213,8 +216,9 @@ function backupNeeds(records: readonly BackupRecord[]): LogNeed[] {
   );
   const parents = new Set(live.map(({ parentId }) => parentId));
   const newest = live.filter(({ id }) => !parents.has(id));
-  return newest
-    .filter((record) => !newest.some((other) => supersedes(other, record)))
+  const chained = newest.filter((record) => backupDetail(record).standalone !== true);
+  return chained
+    .filter((record) => !chained.some((other) => supersedes(other, record)))
     .map(({ id, toTso, location }) => ({
       tso: toTso,
       owner: `backup ${id} in ${location.slice(0, location.lastIndexOf('#'))}`,

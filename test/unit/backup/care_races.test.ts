@@ -5,8 +5,7 @@ import {
   mergeBackups,
   verifyBackups,
 } from '../../../src/backup/manage/backup_admin.ts';
-import { reconcile } from '../../../src/backup/create/create_backup.ts';
-import { createBackup } from '../../../src/backup/index.ts';
+import { createBackup, reconcile } from '../../../src/backup/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { contentOf, onStore } from '../../support/transactions.ts';
 import {

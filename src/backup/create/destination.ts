@@ -1,0 +1,97 @@
+/** The folder that a store backs up into: its key, its unfinished backups and the next id. */
+import { crc32 } from 'node:zlib';
+import type { BackupHost } from '../../engine/index.ts';
+import { IoException, parentOf, removeIfEmpty } from '../../io/index.ts';
+import type { Env } from '../../io/index.ts';
+import { refuseManagedPlace, resolvePlace } from '../../manifest/index.ts';
+import { IllegalArgumentException } from '../../model/index.ts';
+import { partialsIn } from '../chain/chains.ts';
+import { PARTIAL_PREFIX } from '../chain/format.ts';
+import { crcText } from '../common/checked_file.ts';
+
+/** A file with 16 hex digits by which stores know a folder of backups wherever it is mounted. */
+const KEY_FILE = '.cellar-id';
+
+/** Throws IoException or IllegalArgumentException if backups must not be written to `dest`. */
+export async function checkDestination({ env, layout }: BackupHost, dest: string): Promise<void> {
+  const stat = await env.fs.stat(dest);
+  if (stat !== null && !stat.isDirectory) throw new IoException(`${dest} is a file`, dest);
+  const [place, own] = [await resolvePlace(env.fs, dest), await resolvePlace(env.fs, layout.dir)];
+  if (place === own || place.startsWith(`${own}/`)) {
+    throw new IllegalArgumentException(
+      `backups of ${layout.dir} must be outside it, not in ${dest}`,
+    );
+  }
+  await refuseManagedPlace(env.fs, dest, 'back up to');
+}
+
+/** Returns the folder's key, or null if no backup was ever completed in it. */
+export async function readKey(env: Env, dest: string): Promise<string | null> {
+  const path = `${dest}/${KEY_FILE}`;
+  if ((await env.fs.stat(path)) === null) return null;
+  return Buffer.from(await env.fs.readFile(path)).toString('latin1');
+}
+
+export const newKey = (env: Env): string => Buffer.from(env.random.bytes(8)).toString('hex');
+
+/** Gives the folder its key, durably. The caller holds the folder's lock. */
+export async function writeKey(env: Env, dest: string, key: string): Promise<void> {
+  const passing = `${dest}/${KEY_FILE}.new`;
+  await env.fs.remove(passing);
+  const handle = await env.fs.open(passing, 'create');
+  try {
+    await handle.write(Buffer.from(key, 'latin1'), 0);
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+  await env.fs.rename(passing, `${dest}/${KEY_FILE}`);
+  await env.fs.syncFolder(dest);
+}
+
+/** Undoes `writeKey`, also one that failed. */
+export async function removeKey(env: Env, dest: string): Promise<void> {
+  for (const name of [`${KEY_FILE}.new`, KEY_FILE]) await env.fs.remove(`${dest}/${name}`);
+}
+
+/** Returns a function that removes the folders which `dest` lacks now, as far as they are empty. */
+export async function restorerOf({ fs }: Env, dest: string): Promise<() => Promise<void>> {
+  const absent: string[] = [];
+  for (let at = dest; parentOf(at) !== at && (await fs.stat(at)) === null; at = parentOf(at)) {
+    absent.push(at);
+  }
+  return async () => {
+    for (const folder of absent) await removeIfEmpty(fs, folder);
+  };
+}
+
+/**
+ * Returns an id such as `20261130T173500123Z-4f2a`. It sorts after the folder's other ids even if
+ * the clock has gone back, or differs between two machines.
+ */
+export function nextId(env: Env, ids: readonly string[]): string {
+  const newest = /^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d)(\d{3})Z.*/s;
+  const lastMs = Date.parse(ids.at(-1)?.replace(newest, '$1-$2-$3:$4:$5.$6Z') ?? '') || 0;
+  const time = new Date(Math.max(env.clock.nowMs(), lastMs + 1)).toISOString();
+  return `${time.replaceAll(/[-:.]/g, '')}-${Buffer.from(env.random.bytes(2)).toString('hex')}`;
+}
+
+const storePrefix = ({ manifest }: BackupHost): string =>
+  `${PARTIAL_PREFIX}${manifest.store.storeId.slice(0, 8)}-`;
+
+/** Returns how the names of the store's unfinished backups begin. A copy elsewhere has others. */
+export async function partialPrefix(server: BackupHost): Promise<string> {
+  const storeDir = await resolvePlace(server.env.fs, server.layout.dir);
+  return `${storePrefix(server)}${crcText(crc32(storeDir))}@`;
+}
+
+/** Removes the unfinished backups that a crash of this store has left. */
+export async function removeAbandoned(server: BackupHost, dest: string): Promise<void> {
+  const prefix = await partialPrefix(server);
+  for (const name of await partialsIn(server.env, dest)) {
+    const isOfOldRelease = name.startsWith(storePrefix(server)) && !name.includes('@');
+    if (!name.startsWith(prefix) && !isOfOldRelease) continue;
+    const id = name.slice(prefix.length);
+    if (!server.archive.underWay.has(id)) await server.env.fs.remove(`${dest}/${name}`);
+  }
+}

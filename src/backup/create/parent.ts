@@ -1,0 +1,88 @@
+/** Chooses the backup that an incremental one continues, or says why there is none. */
+import { backupDetail } from '../../engine/index.ts';
+import type { BackupHost } from '../../engine/index.ts';
+import type { BackupRecord } from '../../manifest/index.ts';
+import { hasTables } from '../chain/chains.ts';
+import { branchKey, storeText } from '../chain/copies.ts';
+import { BACKUP_MANIFEST } from '../chain/format.ts';
+import type { Backup } from '../chain/format.ts';
+import { BackupException } from '../common/errors.ts';
+import { closedInLog, firstReadable, rivalIn } from './own_backups.ts';
+import type { Survey } from './own_backups.ts';
+
+/**
+ * Returns the store's newest backup in the folder that has the tables `wanted`. For null, a chain
+ * of all tables is preferred. Throws BackupException, which asks for a full backup.
+ */
+export async function chooseParent(
+  server: BackupHost,
+  survey: Survey,
+  wanted: readonly string[] | null,
+): Promise<Backup> {
+  const { dest, own, last } = survey;
+  refuseRival(survey);
+  const chained = own.filter((record) => backupDetail(record).standalone !== true);
+  const fitting = chained.filter((record) => hasTables(backupDetail(record), wanted));
+  const ofAll = wanted === null ? fitting.filter((record) => backupDetail(record).all) : [];
+  const candidates = ofAll.length > 0 ? ofAll : fitting;
+  const parent =
+    candidates[0]?.id === last?.id ? last : await firstReadable(server, dest, candidates);
+  if (parent === null) {
+    const why =
+      candidates.length > 0 || own.length === 0
+        ? `${dest} has no backup of this store`
+        : chained.length === 0
+          ? `the store does not keep its log for the backups in ${dest}`
+          : `no backup in ${dest} has the tables ${wanted?.join(', ')}`;
+    throw new BackupException(`${why}: take a full backup first`);
+  }
+  if (last !== null && branchKey(parent) !== branchKey(last)) {
+    throw new BackupException(
+      `backup ${parent.id} in ${dest} is from before this store and a copy of it parted: take a full backup`,
+    );
+  }
+  // Earlier releases, which wrote no `storeDir`, also recorded the increments of other copies.
+  const isUnproved = parent.storeDir === undefined && parent.parts.at(-1)?.kind === 'log';
+  if (isUnproved && (await closedInLog(server, parent.toTso, [parent])).length === 0) {
+    throw notTakenHere(parent, dest);
+  }
+  return parent;
+}
+
+/**
+ * Throws BackupException unless an incremental backup may follow `parent` now. It checks that each
+ * backup of the chain is there, and reads none.
+ */
+export async function requireChain(
+  { env }: BackupHost,
+  survey: Survey,
+  parent: Backup,
+): Promise<void> {
+  const { dest, own } = survey;
+  refuseRival(survey);
+  // By TSO, because a merge changes ids.
+  const byEnd = new Map<bigint, BackupRecord>(own.map((record) => [record.toTso, record]));
+  for (let [id, tso] = [parent.id, parent.toTso]; ;) {
+    const link = byEnd.get(tso);
+    if (
+      link === undefined ||
+      (await env.fs.stat(`${dest}/${link.id}/${BACKUP_MANIFEST}`)) === null
+    ) {
+      throw new BackupException(
+        `the incremental backup depends on ${id}, which is missing from ${dest}: take a full backup`,
+      );
+    }
+    if (link.parentId === null) return;
+    [id, tso] = [link.parentId, link.fromTso];
+  }
+}
+
+function refuseRival(survey: Survey): void {
+  const rival = rivalIn(survey);
+  if (rival !== null) throw notTakenHere(rival, survey.dest);
+}
+
+const notTakenHere = (backup: Backup, dest: string): BackupException =>
+  new BackupException(
+    `cannot back up incrementally: this store has no record of backup ${backup.id} of ${storeText(backup)} in ${dest}; it was repaired or put back from a copy, or a copy of it runs elsewhere: take a full backup`,
+  );

@@ -1,0 +1,332 @@
+/**
+ * Writes the content of a backup while the store is at work. A full one copies the files of a
+ * checkpoint. An incremental one copies the WAL since its parent, and the files that bypassed it.
+ */
+import { verifyFile } from '../../check/index.ts';
+import type { Capture, CapturedTable, BackupHost } from '../../engine/index.ts';
+import type { Edit } from '../../manifest/index.ts';
+import type { LogPlace } from '../../wal/index.ts';
+import type {
+  BackedFile,
+  BackedRecord,
+  Backup,
+  BackupBody,
+  BackupCatalog,
+  BackupPart,
+  PreparedName,
+  SkippedRange,
+} from '../chain/format.ts';
+import { coveringRecords, incrementalCatalog, loadedFiles } from '../chain/increments.ts';
+import { copyChecked, linkSynced, readEntry, syncFolders } from '../common/checked_file.ts';
+import { BackupException } from '../common/errors.ts';
+import { sideBySide } from '../common/work.ts';
+import type { Work, WorkOptions } from '../common/work.ts';
+import {
+  ledgerNames,
+  ledgerOf,
+  namesOf,
+  splitLedger,
+  stagedRecords,
+} from './backup_transactions.ts';
+import type { PreparedReader } from './backup_transactions.ts';
+import { copyLog } from './log_copy.ts';
+import { holdHistory, tableNames, withState } from './store_state.ts';
+import type { StoreState } from './store_state.ts';
+
+export interface BackupOptions extends WorkOptions {
+  /** Default: all tables, including those created later. */
+  readonly tables?: readonly string[];
+  /** Only the commits since the newest backup in the folder that has the tables. */
+  readonly incremental?: boolean;
+  /** Full only: link store files instead of copying them. The log and the manifest never are. */
+  readonly link?: boolean;
+  /** For a full backup: no incremental one will follow, so the store keeps no WAL for it. */
+  readonly standalone?: boolean;
+  /** The number of files copied at a time. Default 2. */
+  readonly parallel?: number;
+}
+
+/** A backup that is being taken. */
+export interface Target {
+  readonly server: BackupHost;
+  readonly preparedAsOf: PreparedReader;
+  readonly work: Work;
+  readonly id: string;
+  /** The folder while it is written. */
+  readonly partial: string;
+  readonly options: BackupOptions;
+  /** Returns the manifest edit that is committed at the backup's last TSO, to prove whose it is. */
+  readonly closingEdit: (backup: BackupBody) => Edit;
+}
+
+/** Writes the files of a full backup, and returns its manifest. */
+export async function fullBackup(target: Target): Promise<BackupBody> {
+  const { server, work, id, options } = target;
+  const all = options.tables === undefined;
+  const createdMs = server.env.clock.nowMs();
+  work.begin('flushing');
+  const common = { id, kind: 'full', parentId: null, fromTso: 0n, createdMs } as const;
+  const shell = (toTso: bigint, names: readonly string[]): BackupBody => ({
+    ...common,
+    storeId: server.manifest.store.storeId,
+    toTso,
+    all,
+    tables: names,
+    linked: options.link === true,
+    replaces: [],
+    parts: [],
+  });
+  // A new TSO, so that the backup also covers the time since the last commit.
+  const { logAt } = await mark(
+    server,
+    id,
+    () => [],
+    () => null,
+  );
+  const further = (tso: bigint, names: readonly string[]): Edit[] => [
+    target.closingEdit(shell(tso, names)),
+  ];
+  const { preparedAsOf } = target;
+  const wishes = { owner: `backup ${id}`, tables: options.tables ?? null, preparedAsOf, further };
+  return withState(server, wishes, async (state) => {
+    const { tso, tables } = state.capture;
+    const names = splitLedger(tables).own.map(({ record }) => record.name);
+    return { ...shell(tso, names), ...(await captured(target, state, logAt)) };
+  });
+}
+
+/** The base part, with the transactions that are prepared. */
+async function captured(
+  target: Target,
+  { capture, prepared }: StoreState,
+  logAt: LogPlace | null,
+): Promise<Pick<Backup, 'parts' | 'prepared'>> {
+  const { server, options } = target;
+  const { tso } = capture;
+  const { own, ledger } = splitLedger(capture.tables);
+  const tableIds =
+    options.tables === undefined ? null : new Set(own.map(({ record }) => record.id));
+  const staged = stagedRecords(server, prepared, { from: tso, to: tso }, tableIds);
+  try {
+    const part: BackupPart = {
+      kind: 'base',
+      fromTso: 0n,
+      toTso: tso,
+      catalog: catalogOf(server, own),
+      ...(ledger === null ? {} : { ledger }),
+      files: await backUpFiles(target, [...rolesOf(capture), ...staged.records]),
+      log: [],
+      skipped: [],
+      ...(logAt === null ? {} : { logAt }),
+    };
+    return { parts: [part], prepared: namesOf(prepared) };
+  } finally {
+    await staged.release();
+  }
+}
+
+function rolesOf(capture: Capture): BackedRecord[] {
+  return capture.tables.flatMap(({ files }) =>
+    files.map(({ record, isHistory }) => ({ role: isHistory ? 'history' : 'live', record })),
+  );
+}
+
+function catalogOf(server: BackupHost, tables: readonly CapturedTable[]): BackupCatalog {
+  return {
+    namespaces: [...server.manifest.all('namespace')],
+    tables: tables.map(({ record, regions }) => ({ record, regions })),
+  };
+}
+
+/** Copies (or links) the physical files of these records, each once. */
+async function backUpFiles(
+  target: Target,
+  records: readonly BackedRecord[],
+): Promise<BackedFile[]> {
+  const { server, work, partial, options } = target;
+  const byPath = new Map<string, BackedRecord[]>();
+  for (const backed of records) {
+    const known = byPath.get(backed.record.path);
+    if (known === undefined) byPath.set(backed.record.path, [backed]);
+    else known.push(backed);
+  }
+  const files = [...byPath].map(([path, of]) => ({ path, of }));
+  for (const { path } of files) {
+    work.bytesTotal += (await server.env.fs.stat(server.layout.resolve(path)))?.sizeBytes ?? 0;
+  }
+  const folders = new Set(files.map(({ path }) => `${partial}/files/${folderOf(path)}`));
+  for (const folder of folders) await server.env.fs.ensureFolder(folder);
+  const done: BackedFile[] = [];
+  await sideBySide(files, options.parallel ?? 2, async ({ path, of }) => {
+    work.begin(path);
+    const from = server.layout.resolve(path);
+    const to = `${partial}/files/${path}`;
+    // The backup's own checksum would only seal the damage.
+    const context = { work, nativeChecksums: server.files.nativeChecksums };
+    await verifyFile(context, { path: from, records: of.map(({ record }) => record) }, 'checksums');
+    const facts =
+      options.link === true
+        ? await linkFile(work, from, to)
+        : await copyChecked(work, from, to, null);
+    done.push({ path: `files/${path}`, ...facts, records: of });
+  });
+  if (files.length > 0) await syncFolders(server.env, folders, partial);
+  done.sort((a, b) => (a.path < b.path ? -1 : 1));
+  return done;
+}
+
+async function linkFile(
+  work: Work,
+  from: string,
+  to: string,
+): Promise<{ sizeBytes: number; crc32: string }> {
+  await linkSynced(work.env, from, to);
+  return readEntry(work, to);
+}
+
+const folderOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
+
+/** Writes the files of an incremental backup, and returns its manifest. */
+export async function incrementalBackup(target: Target, parent: Backup): Promise<BackupBody> {
+  const { server, id } = target;
+  const hold = server.archive.hold(parent.toTso, `backup ${id}`);
+  const history = holdHistory(server, `backup ${id}`);
+  try {
+    const names = parent.all ? null : parent.tables;
+    const shell = (toTso: bigint): BackupBody => ({
+      id,
+      kind: 'incremental',
+      parentId: parent.id,
+      storeId: parent.storeId,
+      createdMs: server.env.clock.nowMs(),
+      fromTso: parent.toTso,
+      toTso,
+      all: parent.all,
+      tables: names ?? tableNames(server, null),
+      linked: false,
+      replaces: [],
+      parts: [],
+    });
+    const { to, logAt, seen } = await mark(
+      server,
+      id,
+      (tso) => [target.closingEdit(shell(tso))],
+      (tso) => ({ catalog: incrementalCatalog(server, names, parent.toTso), body: shell(tso) }),
+    );
+    const { catalog, body } = seen;
+    await server.installer.whenRecorded();
+    const { part, prepared } = await incrementalPart(target, { parent, catalog, to, logAt });
+    return { ...body, ...(prepared === null ? {} : { prepared }), parts: [part] };
+  } finally {
+    history.release();
+    hold.release();
+  }
+}
+
+interface Increment {
+  readonly parent: Backup;
+  readonly catalog: BackupCatalog;
+  readonly to: bigint;
+  readonly logAt: LogPlace | null;
+}
+
+async function incrementalPart(
+  target: Target,
+  { parent, catalog, to, logAt }: Increment,
+): Promise<{ readonly part: BackupPart; readonly prepared: PreparedName[] | null }> {
+  const { server, work } = target;
+  const from = parent.toTso;
+  const names = parent.all ? null : parent.tables;
+  const tableIds = new Set(catalog.tables.map(({ record }) => record.id));
+  const ledger = ledgerOf(server, parent);
+  const isNone = ledgerNames(server).length === 0;
+  const prepared = ledger === null ? [] : await target.preparedAsOf(to);
+  const wanted = names === null ? null : tableIds;
+  const staged = stagedRecords(server, prepared, { from, to }, wanted);
+  try {
+    work.begin('log');
+    const logged = ledger === null ? tableIds : new Set([...tableIds, ledger.record.id]);
+    const copied = await copyLog({
+      work,
+      server,
+      from,
+      to,
+      top: target.partial,
+      dir: 'log/0',
+      startAt: parent.parts.at(-1)?.logAt ?? null,
+      tableIds: names === null ? null : logged,
+    });
+    // The chain has the staged files of the transactions that were prepared at its end.
+    const known = new Set<bigint | undefined>(parent.prepared?.map(({ txnId }) => txnId));
+    const fresh = staged.records.filter(({ txnId }) => !known.has(txnId));
+    const loaded = loadedFiles(server, tableIds, from, to);
+    const files = await backUpFiles(target, [...loaded, ...(ledger === null ? [] : fresh)]);
+    const covering = await coveringFiles(target, copied.skipped, tableIds, to);
+    const part: BackupPart = {
+      kind: 'log',
+      fromTso: from,
+      toTso: to,
+      catalog,
+      ...(ledger === null ? {} : { ledger }),
+      files: [...files, ...covering],
+      log: copied.log,
+      skipped: copied.skipped,
+      ...(logAt === null ? {} : { logAt }),
+    };
+    return { part, prepared: ledger === null && !isNone ? null : namesOf(prepared) };
+  } finally {
+    await staged.release();
+  }
+}
+
+/**
+ * Commits the backup's control record with `editsAt`, and syncs everything up to it. `look` sees the
+ * tables as of that record.
+ */
+async function mark<T>(
+  server: BackupHost,
+  id: string,
+  editsAt: (tso: bigint) => readonly Edit[],
+  look: (tso: bigint) => T,
+): Promise<{ readonly to: bigint; readonly logAt: LogPlace | null; readonly seen: T }> {
+  let to = 0n;
+  // Taken before the record, so that every later commit lies after this position.
+  const logAt = server.log?.endPlace ?? null;
+  const seen = await server.schema.inOrder(async () => {
+    to = await server.installer.commitControl({ kind: 'backup', id }, editsAt);
+    return look(to);
+  });
+  await server.sync();
+  return { to, logAt, seen };
+}
+
+/** The files that hold the commits of these ranges, which are flushed for that. */
+async function coveringFiles(
+  target: Target,
+  skipped: readonly SkippedRange[],
+  tableIds: ReadonlySet<number>,
+  to: bigint,
+): Promise<BackedFile[]> {
+  if (skipped.length === 0) return [];
+  const { server } = target;
+  for (const id of tableIds) {
+    const table = server.catalog.byId(id);
+    if (table !== undefined) await server.background.flushTable(table);
+  }
+  // A compaction moves a delete marker into history. Once that is gone, no file has the marker.
+  const { floors } = server.past;
+  if (floors.of(null) > to || [...tableIds].some((id) => floors.of(id) > skipped[0]!.first)) {
+    throw new BackupException(
+      'cannot back up incrementally: SKIP_WAL commits were removed together with their history, region or table: take a full backup',
+    );
+  }
+  const backed = coveringRecords(server, tableIds, skipped);
+  const release = server.files.hold(backed.map(({ record }) => record.path));
+  try {
+    // A file that was loaded and covers, too, has its place already.
+    const files = await backUpFiles({ ...target, partial: `${target.partial}/skipped` }, backed);
+    return files.map((file) => ({ ...file, path: `skipped/${file.path}` }));
+  } finally {
+    await release();
+  }
+}
