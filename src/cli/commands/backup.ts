@@ -117,8 +117,9 @@ function summaryText(summary: BackupSummary): string {
   const prepared = waiting === 0 ? '' : `, ${waiting} prepared transaction(s)`;
   const covers =
     fromTso === toTso ? `at ${timeText(toTso)}` : `${timeText(fromTso)} to ${timeText(toTso)}`;
-  const whose = `${storeText(summary)}, ${all ? 'all tables' : 'only'}: ${tables.join(', ')}`;
-  return `${id}: ${kind}, ${covers}, ${whose}, ${files} file(s), ${bytes} bytes${linked ? ', linked' : ''}${prepared}`;
+  const whose = all ? 'all tables' : tables.join(', ');
+  const source = `; of ${storeText(summary)}${all ? `, with ${tables.join(', ') || 'no table'}` : ''}`;
+  return `${id}: ${kind}, ${covers}, ${whose}, ${files} file(s), ${bytes} bytes${linked ? ', linked' : ''}${prepared}${source}`;
 }
 
 function addList(group: Command, context: CliContext): void {
@@ -384,6 +385,6 @@ function printRestore(report: RestoreReport, dir: string, printer: Printer): voi
   const waiting = prepared === 0 ? '' : `, ${prepared} prepared transaction(s)`;
   printer.either(
     { dir, ...report },
-    `Restored ${tables.join(', ')} as of ${tso} (${timeText(tso)}) into ${dir}: ${files} file(s) of ${backups.length} backup(s) of ${storeText(report)}, ${commits} commit(s) of the log${waiting}`,
+    `Restored ${tables.join(', ')} as of ${tso} (${timeText(tso)}) into ${dir}: ${files} file(s) of ${backups.length} backup(s), ${commits} commit(s) of the log${waiting}`,
   );
 }
