@@ -13,7 +13,7 @@ import {
   locate,
 } from '../codec/index.ts';
 import type { Codec, CompressionName } from '../codec/index.ts';
-import { CorruptionException } from '../io/index.ts';
+import { CorruptionException, isUnreadable } from '../io/index.ts';
 import type { FileHandle, SizedFile } from '../io/index.ts';
 import {
   MAGIC_BLOOM_META,
@@ -69,8 +69,7 @@ export interface Parts {
 /** Throws IoException, CorruptionException and UnsupportedFormatException. */
 export async function readParts(handle: FileHandle, options: HFileReaderOptions): Promise<Parts> {
   const file = { handle, sizeBytes: await handle.size() };
-  const tailSize = Math.min(file.sizeBytes, TAIL_SIZE);
-  const tail = await readFully(handle, file.sizeBytes - tailSize, tailSize);
+  const tail = await readTail(file);
   const trailer = trailerOf(tail, handle.path, file.sizeBytes);
   const compression = compressionOfId(trailer.compressionId);
   if (compression === null) {
@@ -86,8 +85,7 @@ export async function readParts(handle: FileHandle, options: HFileReaderOptions)
 /** As `readParts`, blocking the thread. Returns null if the file's codec is not loaded. */
 export function readPartsSync(file: SizedFile, options: HFileReaderOptions): Parts | null {
   const { handle, sizeBytes } = file;
-  const tailSize = Math.min(sizeBytes, TAIL_SIZE);
-  const tail = readFullySync(handle, sizeBytes - tailSize, tailSize);
+  const tail = readTailSync(file);
   const trailer = trailerOf(tail, handle.path, sizeBytes);
   const compression = compressionOfId(trailer.compressionId);
   if (compression === null) return null;
@@ -96,6 +94,30 @@ export function readPartsSync(file: SizedFile, options: HFileReaderOptions): Par
   const size = sectionSizeOf(file, trailer);
   const section = sectionIn(tail, size) ?? readFullySync(handle, trailer.loadOnOpenOffset, size);
   return decodeParts(file, { trailer, compression, codec, section }, options);
+}
+
+/** The tail may hold data blocks, whose bad sector must not keep the whole file closed. */
+async function readTail({ handle, sizeBytes }: SizedFile): Promise<Buffer> {
+  const read = (size: number): Promise<Buffer> =>
+    readFully(handle, Math.max(0, sizeBytes - size), Math.min(sizeBytes, size));
+  try {
+    return await read(TAIL_SIZE);
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    return read(TRAILER_SIZE);
+  }
+}
+
+/** As `readTail`, blocking the thread. */
+function readTailSync({ handle, sizeBytes }: SizedFile): Buffer {
+  const read = (size: number): Buffer =>
+    readFullySync(handle, Math.max(0, sizeBytes - size), Math.min(sizeBytes, size));
+  try {
+    return read(TAIL_SIZE);
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    return read(TRAILER_SIZE);
+  }
 }
 
 function sectionSizeOf({ handle, sizeBytes }: SizedFile, trailer: Trailer): number {

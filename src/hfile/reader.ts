@@ -5,7 +5,7 @@
  * no input makes it hang, crash, or allocate far beyond the size of the block it claims to be.
  * A reader may be used by any number of cursors at once. Closing it while cursors move is the caller's mistake.
  */
-import { CorruptionException } from '../io/index.ts';
+import { CorruptionException, isUnreadable } from '../io/index.ts';
 import type { FileHandle, FileSystem } from '../io/index.ts';
 import type {
   BlockRequest,
@@ -218,7 +218,14 @@ export class HFileReader implements BlockSource {
 
   /** Reads data blocks that stand side by side, in one read. They do not go to the cache by themselves; `isKept`: they will. */
   async loadRun(requests: readonly BlockRequest[], isKept: boolean): Promise<CachedBlock[]> {
-    const buffers = await this.#readRun(requests, isKept);
+    let buffers: Buffer[];
+    try {
+      buffers = await this.#readRun(requests, isKept);
+    } catch (error) {
+      // The bad sector may lie in a block that the caller never reaches.
+      if (!isUnreadable(error) || requests.length === 1) throw error;
+      return [await this.#read(requests[0]!)];
+    }
     const blocks: CachedBlock[] = [];
     for (const [i, request] of requests.entries()) {
       try {

@@ -47,6 +47,8 @@ export interface SizedFile {
 
 /** A held folder lock. `release` is idempotent. */
 export interface FolderLock {
+  /** Set if the lock is weaker than it should be on this system. */
+  readonly warning?: string | null;
   /** Rewrites the note for whoever comes second, e.g. once the HTTP port is known. */
   setAddress(address: string | null): Promise<void>;
   release(): Promise<void>;
@@ -58,6 +60,8 @@ export interface FolderLock {
 
 /** Paths are absolute or relative to the process, with '/' between parts on every platform. */
 export interface FileSystem {
+  /** Absent: no two paths lead to one folder. */
+  readonly hasSymbolicLinks?: boolean;
   open(path: string, mode: OpenMode): Promise<FileHandle>;
   /** As `open` for reading, blocking the thread. Absent: files cannot be opened that way. */
   openToReadSync?(path: string): SizedFile;

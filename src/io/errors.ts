@@ -55,11 +55,27 @@ export class IoException extends StoreException {
   readonly code: string = 'IoException';
   readonly retryable: boolean = false;
   readonly path: string;
+  /** Set if the disk cannot read the bytes: a bad sector, or a checksum of the file system. */
+  declare readonly isUnreadable?: true;
   constructor(message: string, path: string, options?: ErrorOptions) {
     super(message, options);
     this.path = path;
   }
 }
+
+/** Returns the error of a read that the disk cannot serve. */
+export const unreadable = (message: string, path: string, options?: ErrorOptions): IoException =>
+  Object.assign(new IoException(message, path, options), { isUnreadable: true });
+
+/** Returns whether the disk could not read bytes of a file. */
+export const isUnreadable = (error: unknown): error is IoException =>
+  error instanceof IoException && error.isUnreadable === true;
+
+/** Returns whether an error shows that a file is corrupt, missing or unreadable. */
+export const isDamage = (error: unknown): error is CorruptionException | IoException =>
+  error instanceof CorruptionException ||
+  error instanceof FileNotFoundException ||
+  isUnreadable(error);
 
 export class FileNotFoundException extends IoException {
   override readonly code: string = 'FileNotFoundException';

@@ -22,3 +22,4 @@ export { connectionsAllowed } from './real/descriptor_limit.ts';
 export { nextTick } from './real/timers.ts';
 export { sharedBytes } from './shared_bytes.ts';
 export { nextTurn } from './next_turn.ts';
+export { type Hole, overriding, readingAround } from './unreadable.ts';

@@ -52,6 +52,20 @@ export async function linkOrCopy(fs: FileSystem, from: string, to: string): Prom
   }
 }
 
+/** Gives a file this content, atomically and durably, by way of `<path>.new`. Throws IoException. */
+export async function replaceFile(fs: FileSystem, path: string, bytes: Uint8Array): Promise<void> {
+  const handle = await fs.open(`${path}.new`, 'write');
+  try {
+    await handle.truncate(0);
+    await handle.write(bytes, 0);
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+  await fs.rename(`${path}.new`, path);
+  await fs.syncFolder(parentOf(path));
+}
+
 /** Renames a file, or copies and removes it if `to` is on another device. Throws IoException. */
 export async function moveFile(fs: FileSystem, from: string, to: string): Promise<void> {
   try {
@@ -67,6 +81,16 @@ export async function moveFile(fs: FileSystem, from: string, to: string): Promis
 /** Returns the names in a folder; none if it is absent or a file. */
 export async function listIfFolder(fs: FileSystem, folder: string): Promise<string[]> {
   return (await fs.stat(folder))?.isDirectory === true ? fs.list(folder) : [];
+}
+
+/** As `listIfFolder`; none for a folder that this user may not read, such as a mount's lost+found. */
+export async function listIfPermitted(fs: FileSystem, folder: string): Promise<string[]> {
+  try {
+    return await listIfFolder(fs, folder);
+  } catch (error) {
+    if (error instanceof ReadOnlyException) return [];
+    throw error;
+  }
 }
 
 /** Removes a folder if it is empty, and leaves anything else. */

@@ -11,7 +11,7 @@ import type {
   SeekKey,
   SourceState,
 } from '../cell/index.ts';
-import { CorruptionException, FileNotFoundException, IoException, invariant } from '../io/index.ts';
+import { isDamage, IoException, invariant } from '../io/index.ts';
 import type { FileSystem } from '../io/index.ts';
 import { HFileReader, PROBE_ABSENT, PROBE_WAIT, WatchedFile } from '../hfile/index.ts';
 import type {
@@ -182,8 +182,7 @@ export class StoreFile {
 
   /** Records the error of a read if it shows damage, so that the store's status reports it. */
   noteFailure(error: unknown): void {
-    const isDamage = error instanceof CorruptionException || error instanceof FileNotFoundException;
-    if (isDamage) this.damage = error.message;
+    if (isDamage(error)) this.damage = error.message;
   }
 
   /** Keeps the file on disk until `released` is called. */

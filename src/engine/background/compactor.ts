@@ -4,7 +4,7 @@
  * one hot region does not starve the others. A worker rewrites the files of a pinned version.
  */
 import { NEWEST, isLess } from '../../cell/index.ts';
-import { CorruptionException, FileNotFoundException } from '../../io/index.ts';
+import { isDamage } from '../../io/index.ts';
 import type { Env, Timer } from '../../io/index.ts';
 import {
   COMPACTION_RULES,
@@ -291,7 +291,7 @@ export class Compactor {
   }
 
   #noteDamage(place: FilePlace, chosen: readonly StoreFile[], error: unknown): void {
-    if (!(error instanceof CorruptionException || error instanceof FileNotFoundException)) return;
+    if (!isDamage(error)) return;
     const file = chosen.find(({ info }) => info.path === error.path);
     if (file === undefined || this.#damaged.has(file)) return;
     this.#damaged.add(file);

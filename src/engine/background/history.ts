@@ -6,7 +6,7 @@
  * A deletion first raises the GC horizon in memory, which refuses older reads at once. One install
  * then removes the records and makes the horizon durable. The files go with their last reader.
  */
-import { CorruptionException, FileNotFoundException } from '../../io/index.ts';
+import { isDamage } from '../../io/index.ts';
 import type { Env, Timer } from '../../io/index.ts';
 import { droppedIdKey, flushedKey, remove, put } from '../../manifest/index.ts';
 import type { Edit, Manifest, TableRecord } from '../../manifest/index.ts';
@@ -266,9 +266,7 @@ export class History {
         try {
           await files.withPinned(place.region.current, () => this.#merge(place, chosen));
         } catch (error) {
-          const isDamage =
-            error instanceof CorruptionException || error instanceof FileNotFoundException;
-          if (!isDamage) throw error;
+          if (!isDamage(error)) throw error;
           // The other stores go on. The damaged file leaves with its retention.
           this.failures++;
           this.#parts.logger.error({ err: error }, 'failed to merge history files');

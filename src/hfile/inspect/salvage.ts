@@ -4,7 +4,7 @@
  * searched for block headers.
  */
 import { NO_BYTES, u16, u32 } from '../../cell/index.ts';
-import { type Codec, COMPRESSION_IDS, Codecs, FormatFault } from '../../codec/index.ts';
+import { COMPRESSION_IDS, Codecs, FormatFault } from '../../codec/index.ts';
 import type { CompressionName } from '../../codec/index.ts';
 import { CorruptionException, type FileHandle, type FileSystem } from '../../io/index.ts';
 import { BLOCK_HEADER_SIZE, BLOCK_SIZE_MAX, checkBlock, openBlock } from '../block.ts';
@@ -120,7 +120,7 @@ class BlockSearch {
   readonly #handle: FileHandle;
   readonly #options: SalvageOptions;
   readonly #shapes: readonly BlockCells[];
-  readonly #codecs: (Codec | null)[] = [];
+  readonly #codecs: Codecs = new Codecs();
   readonly #window: Buffer = Buffer.allocUnsafeSlow(SEARCH_BYTES);
 
   constructor(handle: FileHandle, known: CellsShape | null, options: SalvageOptions) {
@@ -134,9 +134,6 @@ class BlockSearch {
   }
 
   async run(): Promise<Salvaged> {
-    for (const name of Object.keys(COMPRESSION_IDS) as CompressionName[]) {
-      this.#codecs.push(await new Codecs().load(name));
-    }
     const size = await this.#handle.size();
     const lost: LostRows[] = [];
     let lastKey: Uint8Array | null = null;
@@ -180,7 +177,9 @@ class BlockSearch {
   /** Tries the codecs and cell shapes; a wrong one fails the checks of sizes and cells. */
   async #decode(stored: Uint8Array, at: number): Promise<BlockCells | null> {
     const context = { path: this.#handle.path, checksums: this.#options.checksums };
-    for (const codec of this.#codecs) {
+    for (const name of Object.keys(COMPRESSION_IDS) as CompressionName[]) {
+      // Loaded only when it is tried: a simulation cannot wait for a module.
+      const codec = await this.#codecs.load(name);
       for (const cells of this.#shapes) {
         const loading = Promise.resolve().then(() =>
           cells.load(openBlock({ ...context, codec }, stored, 0, stored.length, at)),

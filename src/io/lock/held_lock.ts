@@ -55,6 +55,15 @@ export class HeldLock implements FolderLock, Fence {
     this.#heartbeat = systemTimers.setInterval(() => this.#beat(), HEARTBEAT_MS).unref();
   }
 
+  get warning(): string | null {
+    const { means } = this.#kernel;
+    if (means.includes('flock') || means.includes('pipe')) return null;
+    return (
+      `could not take flock on ${this.#folder}: only the LOCK file keeps out processes of other containers, ` +
+      'and they take over if this one stalls; install flock(1), allow child processes, or use a disk that has locks'
+    );
+  }
+
   check(): void {
     if (performance.now() - this.#checkedAtMs > CHECK_VALID_MS) this.isLost();
     if (this.#loss !== null) throw this.#loss;

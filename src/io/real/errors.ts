@@ -5,6 +5,7 @@ import {
   FileNotFoundException,
   IoException,
   ReadOnlyException,
+  unreadable,
 } from '../errors.ts';
 import { isError } from '../realms.ts';
 
@@ -38,6 +39,11 @@ export function toIoException(error: unknown, doing: string, path: string): IoEx
     case 'EACCES':
     case 'EPERM':
       return new ReadOnlyException(message, path, options);
+    case 'EIO':
+    case 'EBADMSG':
+      // A copy does not tell which side failed; reading its source again does.
+      if (/^(?:read$|copy )/.test(doing)) return unreadable(message, path, options);
+      return new IoException(message, path, options);
     default:
       return new IoException(message, path, options);
   }

@@ -102,6 +102,7 @@ function openDescriptor(path: string, mode: OpenMode): Promise<number> {
 const withSlashes = (native: string): string => native.replaceAll(path.sep, '/');
 
 export class RealFs implements FileSystem {
+  readonly hasSymbolicLinks: boolean = true;
   /** The locks that are held, by the prefix of the paths that they guard. */
   readonly #fences = new Map<string, Fence>();
   readonly #pool: FilePool;

@@ -9,7 +9,7 @@
  * Pages are copied on write: a page that two places refer to is marked shared and never changed again. So a crash, which
  * is a copy of everything, costs a reference a page.
  */
-import { invariant } from '../errors.ts';
+import { invariant, unreadable } from '../errors.ts';
 import type { SeededRandom } from './random.ts';
 
 export const SECTOR_SIZE = 512;
@@ -93,6 +93,8 @@ export class SimFile {
   /** Names that lead here. */
   linkCount = 0;
   modifiedMs = 0;
+  /** Offsets of the pages that the disk cannot read. They stay so until the file is cut. */
+  readonly #unreadable = new Set<number>();
   #pages: Pages = [];
   #sizeBytes = 0;
   #dirty: Sectors = new Map();
@@ -116,6 +118,20 @@ export class SimFile {
   /** True if a crash could lose something of it. */
   get isDirty(): boolean {
     return this.#dirty.size > 0 || this.#layers.length > 0 || this.#sizeBytes !== this.#durableSize;
+  }
+
+  /** Makes the page with this offset unreadable. */
+  breakSector(at: number): void {
+    this.#unreadable.add(at - (at % PAGE_SIZE));
+  }
+
+  /** Throws IoException if one of these bytes is unreadable. */
+  checkReadable(path: string, at: number, length: number): void {
+    const end = Math.min(at + length, this.#sizeBytes);
+    for (const page of this.#unreadable) {
+      if (Math.max(page, at) >= Math.min(page + PAGE_SIZE, end)) continue;
+      throw unreadable(`cannot read ${path}: bad sector (injected)`, path);
+    }
   }
 
   read(buf: Uint8Array, at: number): number {
@@ -150,6 +166,7 @@ export class SimFile {
   }
 
   truncate(sizeBytes: number): void {
+    for (const page of this.#unreadable) if (page >= sizeBytes) this.#unreadable.delete(page);
     if (sizeBytes < this.#sizeBytes) {
       cutPages(this.#pages, sizeBytes);
       for (const index of [...this.#dirty.keys()]) {
@@ -220,6 +237,7 @@ export class SimFile {
   fork(random: SeededRandom): SimFile {
     const copy = new SimFile(this.#isVolatile);
     copy.modifiedMs = this.modifiedMs;
+    for (const page of this.#unreadable) copy.#unreadable.add(page);
     copy.#pages = share(this.#pages);
     copy.#sizeBytes = this.#sizeBytes;
     copy.#dirty = new Map(this.#dirty);

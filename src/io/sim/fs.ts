@@ -125,7 +125,10 @@ export class SimFs implements FileSystem, SimDisk {
   }
 
   readFile(path: string): Promise<Uint8Array> {
-    return this.#later('readFile', path, () => this.peek(path));
+    return this.#later('readFile', path, () => {
+      this.#file('read', path).checkReadable(path, 0, Infinity);
+      return this.peek(path);
+    });
   }
 
   list(path: string): Promise<string[]> {
@@ -286,6 +289,11 @@ export class SimFs implements FileSystem, SimDisk {
   /** Xors the byte at `at` with `mask`, in the cache and on the disk. */
   flip(path: string, at: number, mask: number = 1): void {
     this.#file('flip', path).flip(at, mask);
+  }
+
+  /** Makes the 4 KiB around an offset unreadable, as a bad sector does, with no operation counted. */
+  breakSector(path: string, at: number): void {
+    this.#file('read', path).breakSector(at);
   }
 
   /** Cuts (or extends with zeros) a file, in the cache and on the disk, with no operation counted. */
@@ -469,6 +477,7 @@ export class SimFs implements FileSystem, SimDisk {
     }
     const found = this.#tree.find(to);
     if (found?.kind === 'folder') throw new IoException(`cannot copy to ${to}: a folder`, to);
+    node.checkReadable(to, 0, Infinity);
     const target = found ?? this.#createFile(to);
     const bytes = new Uint8Array(node.sizeBytes);
     node.read(bytes, 0);

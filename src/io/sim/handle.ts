@@ -88,6 +88,7 @@ export class SimFileHandle implements FileHandle {
 
   #readNow(fault: FsFault, buf: Uint8Array, at: number): number {
     if (fault !== null) throw faultError(fault, 'read', this.path);
+    this.#file.checkReadable(this.path, at, buf.length);
     return this.#file.read(buf, at);
   }
 
