@@ -30,7 +30,7 @@ export { storeText } from './chain/copies.ts';
 export { restoreBackup, restoreIntoServer } from './restore/restore.ts';
 export type { RestoreOptions, RestoreReport } from './restore/restore_run.ts';
 export { planRestore } from './restore/dry_run.ts';
-export { openReadOnly } from './views/read_only.ts';
+export { openReadOnly, throwForFolder, viewOfFolder } from './views/read_only.ts';
 export type { ReadOnlyOptions } from './views/read_only.ts';
 export { forkStore } from './views/fork.ts';
 export type { ForkOptions, ForkReport } from './views/fork.ts';

@@ -9,7 +9,8 @@ import {
   type VerifyRange,
   verifyRange,
 } from '../hfile/index.ts';
-import { CorruptionException, type Env, FileNotFoundException } from '../io/index.ts';
+import { CorruptionException, type Env, type FileSystem, type Hole } from '../io/index.ts';
+import { isDamage, readingAround } from '../io/index.ts';
 import {
   type DataLayout,
   type FileRecord,
@@ -41,11 +42,23 @@ interface SliceOutput {
 
 /** The job of a worker. Throws CorruptionException and IoException. */
 export async function verifySlice(input: SliceInput, env: Env): Promise<SliceOutput> {
+  const holes: Hole[] = [];
+  const [outcome] = await Promise.allSettled([readSlice(input, readingAround(env.fs, holes))]);
+  if (holes[0] !== undefined) throw holeError(holes[0]);
+  if (outcome.status === 'rejected') throw outcome.reason;
+  return outcome.value;
+}
+
+/** Returns the damage that an unreadable sector is. */
+export const holeError = ({ path, from }: Hole): CorruptionException =>
+  new CorruptionException('the disk cannot read a sector', path, from);
+
+async function readSlice(input: SliceInput, fs: FileSystem): Promise<SliceOutput> {
   const { path, identity } = input;
   const checksums = input.nativeChecksums ? await loadChecksums() : javascriptChecksums;
   let reader: HFileReader;
   try {
-    reader = await HFileReader.open(env.fs, path, new BlockCache(0), { checksums, identity });
+    reader = await HFileReader.open(fs, path, new BlockCache(0), { checksums, identity });
   } catch (error) {
     // The store could read the file when it took it in.
     if (!(error instanceof UnsupportedFormatException)) throw error;
@@ -155,9 +168,7 @@ export async function checkFiles(
       const found = await verifyFile(context, file, 'cells', (n) => work.step(n));
       cells += found;
     } catch (error) {
-      const isDamage =
-        error instanceof CorruptionException || error instanceof FileNotFoundException;
-      if (!isDamage) throw error;
+      if (!isDamage(error)) throw error;
       // A compaction of the running store may have replaced the file meanwhile.
       if (![...manifest.all('file')].some((record) => record.path === relative)) return;
       const isRepairable = !records.some((record) => isTransactionFile(manifest, record));

@@ -13,7 +13,7 @@ import {
   salvageBlocks,
   type Salvaged,
 } from '../hfile/index.ts';
-import { CorruptionException } from '../io/index.ts';
+import { CorruptionException, readingAround } from '../io/index.ts';
 import type { DataLayout, FileRecord, ManifestReader } from '../manifest/index.ts';
 import { checkFiles, type DamagedFile, identityOf } from './file_check.ts';
 import type { CheckContext } from './report.ts';
@@ -30,7 +30,7 @@ export async function salvageFile(
   file: DamagedFile,
   onBlock: (cells: BlockCells) => Promise<void> = () => work.step(0),
 ): Promise<Salvaged> {
-  const { fs } = work.env;
+  const fs = readingAround(work.env.fs);
   const { path, records } = file;
   if ((await fs.stat(path)) === null) return NOTHING_LEFT;
   const identity = identityOf(file);

@@ -18,7 +18,7 @@ export interface CheckContext {
   readonly nativeChecksums: boolean;
 }
 
-export type CheckedPart = 'manifest' | 'regions' | 'store files' | 'log' | 'log archive';
+export type CheckedPart = 'manifest' | 'regions' | 'store files' | 'log' | 'log archive' | 'repair';
 
 /** One piece of damage. */
 export interface Finding {
@@ -38,7 +38,8 @@ export interface CheckReport {
 /** Data that a repair could not bring back. */
 export interface Loss {
   /**
-   * `rows`: cells of a table. `snapshot`: cells of a snapshot. `history`: reads as of before
+   * `rows`: cells of a table; without a family, the table may lack any rows.
+   * `snapshot`: cells of a snapshot. `history`: reads as of before
    * `lastTso`. `commits`: commits of the log. `catalog`: changes of tables and regions.
    */
   readonly kind: 'rows' | 'snapshot' | 'history' | 'commits' | 'catalog';

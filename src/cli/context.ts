@@ -1,4 +1,5 @@
 /** What a run of the command line has to do with the world: parameters, so that tests run it in process. */
+import type { OpenOptions } from '../engine/index.ts';
 import type { RemoteConnection } from '../client/index.ts';
 import type { Env } from '../io/index.ts';
 import type { Connection } from '../model/index.ts';
@@ -8,7 +9,7 @@ import type { ServeHost } from './server/host.ts';
 /** A connection to a folder, a server or a cluster. */
 export type Store = Connection | RemoteConnection;
 
-export interface StoreAccess {
+export interface StoreAccess extends OpenOptions {
   /** Fail if the folder holds no store, rather than make one. */
   readonly mustExist: boolean;
   /** Repairs a lost state of the oracle: above every TSO found and this one. */

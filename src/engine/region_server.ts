@@ -1,7 +1,7 @@
 /** One open store: wires the engine's components together and shuts them down in order. */
 import type { Env, FolderLock, StoreException } from '../io/index.ts';
 import { putLogEnd } from '../manifest/index.ts';
-import type { DataLayout, Edit, Manifest } from '../manifest/index.ts';
+import type { DataLayout, Edit, FolderClaim, Manifest } from '../manifest/index.ts';
 import { StoreClosedException } from '../model/index.ts';
 import type { FileDescription, RegionDescription, StoreStatus } from '../model/index.ts';
 import type { Oracle } from '../tso/index.ts';
@@ -49,6 +49,7 @@ interface Parts {
   readonly settings: Settings;
   readonly logger: Logger;
   readonly lock: FolderLock | null;
+  readonly claim: FolderClaim | null;
   readonly files: StoreFiles;
   readonly manifest: Manifest;
   readonly readPoint: ReadPoint;
@@ -92,6 +93,7 @@ export class RegionServer implements TransactionHost, BackupHost {
   /** Memory of the running interactive transactions. */
   transactBytes = 0;
   readonly #lock: FolderLock | null;
+  readonly #claim: FolderClaim | null;
   /** Operations that `close` waits for. */
   #running = 0;
   #whenIdle: (() => void) | null = null;
@@ -111,6 +113,7 @@ export class RegionServer implements TransactionHost, BackupHost {
     this.files = parts.files;
     this.recovery = parts.recovery;
     this.#lock = parts.lock;
+    this.#claim = parts.claim;
     this.queue = commitQueueOf(parts);
     for (const table of this.catalog.tables()) this.queue.grew(table.memstoreHeapBytes);
     this.#listen();
@@ -290,6 +293,7 @@ export class RegionServer implements TransactionHost, BackupHost {
     await attempt(() => this.files.close());
     await attempt(() => this.manifest.close());
     await attempt(() => this.env.executor.close());
+    await attempt(() => this.#claim?.release());
     await attempt(() => this.#lock?.release());
     if (failures.length > 0) throw failures[0];
   }

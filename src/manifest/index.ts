@@ -20,3 +20,6 @@ export * from './log_bounds.ts';
 export * from './named_files.ts';
 export * from './set_aside.ts';
 export * from './salvage.ts';
+export * from './data_files.ts';
+export * from './lost_files.ts';
+export * from './folder_claim.ts';

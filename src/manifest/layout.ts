@@ -8,6 +8,9 @@ import { diskName } from './disk_names.ts';
 /** The namespace of names without a colon. */
 export const DEFAULT_NAMESPACE = 'default';
 
+/** On disk: names the writer of a folder that is reached through a link (folder_claim.ts). */
+export const OWNER_FOLDER = '.cellar-owner';
+
 /** The folders and files below one data folder. */
 export class DataLayout {
   readonly dir: string;
@@ -37,6 +40,10 @@ export class DataLayout {
   /** The disk reserve, and the staging folders of bulk loads. */
   get tmp(): string {
     return `${this.dir}/tmp`;
+  }
+  /** The report of a repair that has not ended. */
+  get repairReport(): string {
+    return `${this.dir}/cellar-repair.json`;
   }
   /** `data/<namespace>/<table>`; `table` as users write it, with or without its namespace. */
   table(table: string): string {

@@ -43,10 +43,13 @@ export const putLogFlushed = ({ segment, offset, firstTso, lastTso }: FlushedRec
  * incremental backup would leave out the lost commits, and the next backup must be a full one.
  */
 export function acceptLogLoss(manifest: ManifestReader): Edit[] {
-  const backups = [...manifest.all('backup')].map(({ id }) => remove('backup', id));
   const bounds = [LOG_START, LOG_END, LOG_FLUSHED].map((name) => remove('setting', name));
-  return [...bounds, ...backups];
+  return [...bounds, ...endBackupChains(manifest)];
 }
+
+/** Returns the edits after which no incremental backup is taken before a full one. */
+export const endBackupChains = (manifest: ManifestReader): Edit[] =>
+  [...manifest.all('backup')].map(({ id }) => remove('backup', id));
 
 /** Returns the recorded bounds. Throws CorruptionException for a malformed setting. */
 export function logBoundsOf(manifest: ManifestReader): LogBounds {

@@ -8,7 +8,7 @@ import { DoNotRetryIOException, StoreClosedException } from '../model/index.ts';
 import { ManifestFailedException } from './errors.ts';
 import { KIND_CHECKPOINT, maintainsLogStart, RECORD_LENGTH_MAX } from './format.ts';
 import { createRecordFile, editsOf, Journal, SHARED_BYTES_MAX } from './journal.ts';
-import { DataLayout } from './layout.ts';
+import { DataLayout, OWNER_FOLDER } from './layout.ts';
 import { LOG_START } from './log_bounds.ts';
 import { checkAgainstCopy, ManifestCopy, manifestCopyPath, readImage } from './manifest_copy.ts';
 import { encodedSizeMax, Packer } from './pack.ts';
@@ -429,7 +429,7 @@ function tooLarge(sizeBytes: number): DoNotRetryIOException {
 async function refuseDataWithoutManifest(env: Env, layout: DataLayout): Promise<void> {
   for (const folder of [layout.data, layout.wal]) {
     if ((await env.fs.stat(folder)) === null) continue;
-    if ((await env.fs.list(folder)).length > 0) {
+    if ((await env.fs.list(folder)).some((name) => name !== OWNER_FOLDER)) {
       throw new CorruptionException(
         `the manifest is missing, but ${folder} holds data`,
         layout.manifest,

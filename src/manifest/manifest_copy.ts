@@ -7,7 +7,12 @@
  * manifest once reached that far. Open uses this to tell a cut manifest from a torn tail, and
  * repair takes the lost records from here.
  */
-import { CorruptionException, type FileSystem, StoreException } from '../io/index.ts';
+import {
+  CorruptionException,
+  type FileSystem,
+  readingAround,
+  StoreException,
+} from '../io/index.ts';
 import { decodeHeader, type FileIdentity, wholeRecords } from './format.ts';
 import type { FoundFile } from './record_file.ts';
 
@@ -21,10 +26,13 @@ export interface ManifestImage {
   readonly buf: Uint8Array;
 }
 
-/** Reads a record file. Returns null if it is absent or its header is damaged. */
+/**
+ * Reads a record file, with zeros for unreadable sectors. Returns null if it is absent or its
+ * header is damaged.
+ */
 export async function readImage(fs: FileSystem, path: string): Promise<ManifestImage | null> {
   if ((await fs.stat(path)) === null) return null;
-  const buf = await fs.readFile(path);
+  const buf = await readingAround(fs).readFile(path);
   try {
     return { path, buf, identity: decodeHeader(buf, path) };
   } catch (error) {

@@ -43,6 +43,10 @@ export function isTransactionFile(manifest: ManifestReader, record: FileRecord):
   return record.kind === 'staged' || (table !== undefined && isHiddenTable(table.name));
 }
 
+/** On disk: the transaction status table (txn/ledger.ts), in HBase's own namespace. */
+export const LEDGER_TABLE = 'hbase:cellar_txn';
+export const LEDGER_FAMILIES: readonly string[] = ['p', 'r'];
+
 /** What to do about a damaged file of the ledger, which no repair touches. */
 export const LEDGER_REMEDY =
   'restore the file from a copy and reopen the store, or export the tables and import them into a new store';

@@ -2,7 +2,7 @@
 import { isAbsolutePath, listIfFolder, parentOf, removeIfEmpty } from '../io/index.ts';
 import type { FileSystem } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
-import type { DataLayout } from './layout.ts';
+import { type DataLayout, OWNER_FOLDER } from './layout.ts';
 
 /** The folders that Cellar manages in a data folder. */
 const MANAGED: ReadonlySet<string> = new Set(['manifest', 'wal', 'data', 'archive', 'txn', 'tmp']);
@@ -72,7 +72,9 @@ export async function findCollision(fs: FileSystem, dir: string): Promise<string
     if (stat === null) continue;
     if (!stat.isDirectory) return folder;
     // Content in data/ may be that of a lost manifest, which is reported as damage.
-    const foreign = (await fs.list(folder)).find((entry) => own[name]?.test(entry) === false);
+    const foreign = (await fs.list(folder)).find(
+      (entry) => entry !== OWNER_FOLDER && own[name]?.test(entry) === false,
+    );
     if (foreign !== undefined) return `${folder}/${foreign}`;
   }
   return null;

@@ -1,11 +1,12 @@
 /** Rebuilds the manifest's state from whatever is left of its files, and writes it back. */
-import { CorruptionException, type Env, type FileSystem } from '../io/index.ts';
+import { CorruptionException, type Env, type FileSystem, overriding } from '../io/index.ts';
 import {
   type CurrentPointer,
   decodeCurrent,
   generationOf,
   HEADER_SIZE,
   maintainsLogStart,
+  manifestFileName,
   type RecordSpan,
   versionOf,
   wholeRecords,
@@ -26,7 +27,9 @@ export interface SalvagedManifest {
   readonly isUnbroken: boolean;
   /** Two sources agree on where the records end. */
   readonly isConfirmed: boolean;
-  /** All files that were found. */
+  /** Where the last whole record ends. */
+  readonly endAt: number;
+  /** The manifest's files that were found. */
   readonly paths: readonly string[];
   /** Above every generation that was found. */
   readonly nextGeneration: number;
@@ -69,11 +72,13 @@ export async function salvageManifest(
   const isOutdated = (pointer?.generation ?? 0) > generation;
   const atEnd = sources.filter(({ records }) => records.at(-1)?.nextAt === endAt);
   const generations = [...names.map(generationOf), copies[0]?.generation, pointer?.generation];
+  const own = names.filter((name) => name === CURRENT || generationOf(name) !== null);
   return {
     state,
     isUnbroken: sources.length > 0 && !hasGap && !isOutdated && endAt >= vouched,
     isConfirmed: atEnd.length === 2 || vouched === endAt,
-    paths: [...names.map((name) => `${folder}/${name}`), ...copies.map(({ path }) => path)],
+    endAt,
+    paths: [...own.map((name) => `${folder}/${name}`), ...copies.map(({ path }) => path)],
     nextGeneration: 1 + Math.max(0, ...generations.map((found) => found ?? 0)),
   };
 }
@@ -158,12 +163,14 @@ export async function replaceManifest(
   await env.fs.ensureFolder(folder);
   await env.fs.syncFolder(dir);
   const identity = { generation, storeId: state.get('store', ONLY)!.storeId };
-  const file = await createRecordFile(env, folder, new Packer(), identity, state.capture());
-  try {
-    await prepareSwitch(env.fs, folder, file);
-    await performSwitch(env.fs, folder);
-    await new ManifestCopy(env.fs, dir, null).follow(file, new Uint8Array(0));
-  } finally {
-    await file.close();
-  }
+  // Without CURRENT, a later salvage would take a half-written file for the newest manifest.
+  const fs = overriding(env.fs, { open: (path, mode) => env.fs.open(`${path}.new`, mode) });
+  const edits = state.capture();
+  const file = await createRecordFile({ ...env, fs }, folder, new Packer(), identity, edits);
+  await file.close();
+  const path = `${folder}/${manifestFileName(generation)}`;
+  await env.fs.rename(`${path}.new`, path);
+  await prepareSwitch(env.fs, folder, file);
+  await performSwitch(env.fs, folder);
+  await new ManifestCopy(env.fs, dir, null).follow({ path, endAt: file.endAt }, new Uint8Array(0));
 }

@@ -6,15 +6,15 @@ import type { DataLayout } from './layout.ts';
 export const lostAndFound = (layout: DataLayout): string => `${layout.dir}/lost+found`;
 
 /**
- * Moves a file of the data folder, or with `keep` copies it, to the same relative path below
- * `lost+found`, durably. Nothing there is overwritten: a taken name gets a number. Returns the new
+ * Moves a file of the data folder, or copies or links it with `by`, to the same relative path
+ * below `lost+found`, durably. Nothing there is overwritten: a taken name gets a number. Returns the new
  * path. Throws IoException.
  */
 export async function setAside(
   fs: FileSystem,
   layout: DataLayout,
   path: string,
-  options: { readonly keep?: boolean } = {},
+  { by = moveFile }: { readonly by?: typeof moveFile } = {},
 ): Promise<string> {
   const wanted = `${lostAndFound(layout)}/${layout.relative(path)}`;
   let target = wanted;
@@ -23,8 +23,7 @@ export async function setAside(
   for (let at = folderOf(target); at.length > layout.dir.length; at = folderOf(at)) {
     await fs.syncFolder(folderOf(at));
   }
-  if (options.keep === true) await copySynced(fs, path, target);
-  else await moveFile(fs, path, target);
+  await by(fs, path, target);
   await fs.syncFolder(folderOf(target));
   await fs.syncFolder(folderOf(path));
   return target;

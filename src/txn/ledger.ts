@@ -19,8 +19,8 @@
 import { putU32, putU64, toBytes, u32, u64 } from '../cell/index.ts';
 import { CellEncoder, hiddenName } from '../engine/index.ts';
 import type { TransactionHost, TableState } from '../engine/index.ts';
-import { CorruptionException, FileNotFoundException, invariant } from '../io/index.ts';
-import { LEDGER_REMEDY } from '../manifest/index.ts';
+import { CorruptionException, invariant, isDamage } from '../io/index.ts';
+import { LEDGER_FAMILIES, LEDGER_REMEDY, LEDGER_TABLE } from '../manifest/index.ts';
 import { TableExistsException, TransactionException } from '../model/index.ts';
 import type {
   AbortReason,
@@ -35,8 +35,8 @@ import type {
 import type { MutationBuffer } from '../region/index.ts';
 import type { FamilyOrigin } from './origins.ts';
 
-/** In HBase's own namespace, as its system tables are. */
-export const LEDGER_TABLE = 'hbase:cellar_txn';
+export { LEDGER_TABLE };
+
 const STATE_ROW: Uint8Array = Buffer.from('s');
 const PIECE_BYTES: number = 1 << 20;
 
@@ -131,7 +131,7 @@ export class Ledger {
     try {
       await this.#server.schema.createTable({
         name: LEDGER_TABLE,
-        families: ['p', 'r'],
+        families: [...LEDGER_FAMILIES],
         DURABILITY: 'FSYNC_WAL',
       });
     } catch (error) {
@@ -219,8 +219,7 @@ export class Ledger {
   }
 
   #asDamage(error: unknown): unknown {
-    const isDamage = error instanceof CorruptionException || error instanceof FileNotFoundException;
-    if (!isDamage) return error;
+    if (!isDamage(error)) return error;
     const message = `the transaction status table is damaged: ${error.message}; ${LEDGER_REMEDY}`;
     this.#damage ??= message;
     const { path } = error;

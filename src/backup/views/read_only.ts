@@ -2,13 +2,13 @@
  * Opens a data folder or a backup in place, to read only: nothing on the disk is changed. Store files are read where they lie;
  * the log and the manifest are brought into memory, as is what a backup's log adds to its files.
  */
-import { EmbeddedConnection, openServer } from '../../engine/index.ts';
-import type { Logger, RegionServer } from '../../engine/index.ts';
+import { EmbeddedConnection, openServer, SILENT } from '../../engine/index.ts';
+import type { Logger, OpenOptions, RegionServer } from '../../engine/index.ts';
 import {
   CorruptionException,
   FileNotFoundException,
   FolderLockedException,
-  isLockFileName,
+  listIfPermitted,
   viewEnv,
 } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
@@ -24,6 +24,8 @@ const VIEW_ROOT = '/cellar-view';
 const VIEW_STORE = `${VIEW_ROOT}/store`;
 /** Segments are allocated whole, here in memory, and nobody commits. */
 const VIEW_SEGMENT_BYTES: number = 64 * 1024;
+
+const VIEWED = ['manifest', 'cellar-manifest.copy', 'wal', 'data', 'archive', 'txn'];
 
 export interface ReadOnlyOptions extends WorkOptions {
   /** Of a backup: the moment to restore; of a data folder reads say it themselves. */
@@ -93,6 +95,20 @@ async function openView(
   return { server: await open().catch((error) => throwForFolder(error, dir)), moment: null };
 }
 
+/**
+ * Returns where and how to open a view of the data folder `dir`, whose lock the caller holds. The
+ * view takes writes, into memory. Throws IoException.
+ */
+export async function viewOfFolder(
+  env: Env,
+  dir: string,
+): Promise<{ readonly dir: string; readonly options: OpenOptions }> {
+  const view = viewEnv(env, VIEW_ROOT);
+  await linkTree(env, view, dir, VIEW_STORE, true);
+  const options = { env: view, autoCompact: false, logSegmentBytes: VIEW_SEGMENT_BYTES };
+  return { dir: VIEW_STORE, options: { ...options, logger: SILENT } };
+}
+
 /** Throws the error of a view of the data folder `dir`, with damage at the file's real path. */
 export function throwForFolder(error: unknown, dir: string): never {
   if (!(error instanceof CorruptionException) || !error.path.startsWith(VIEW_STORE)) throw error;
@@ -136,8 +152,8 @@ async function linkTree(
   isTop = false,
 ): Promise<void> {
   await view.fs.ensureFolder(to);
-  for (const name of await env.fs.list(from)) {
-    if (isTop && (isLockFileName(name) || name === 'tmp' || name === 'lost+found')) continue;
+  for (const name of await listIfPermitted(env.fs, from)) {
+    if (isTop && !VIEWED.includes(name)) continue;
     const stat = await env.fs.stat(`${from}/${name}`);
     if (stat?.isDirectory === true) await linkTree(env, view, `${from}/${name}`, `${to}/${name}`);
     else if (stat !== null) await view.fs.link(`${from}/${name}`, `${to}/${name}`);

@@ -1,30 +1,32 @@
 /** Replaces a damaged store file by a new one with its whole blocks, or by its misplaced self. */
+import { isDeepStrictEqual } from 'node:util';
 import { compressionNamed } from '../../codec/index.ts';
 import { encodingNamed, type HFileSummary, rowOfKey, writeBlocks } from '../../hfile/index.ts';
 import type { HFileWriterOptions, Salvaged } from '../../hfile/index.ts';
-import { CorruptionException } from '../../io/index.ts';
+import { CorruptionException, IoException, parentOf } from '../../io/index.ts';
 import { copySynced, floorSetting, isWholeFile, put, remove } from '../../manifest/index.ts';
-import type { FileRecord, ManifestReader } from '../../manifest/index.ts';
+import { type FileRecord, type ManifestReader, putLostFile } from '../../manifest/index.ts';
 import { type FamilySchema, familySettings } from '../../model/index.ts';
 import { type DamagedFile, verifyFile } from '../file_check.ts';
 import { clipToRecord, salvageFile } from '../lost_rows.ts';
 import type { RepairPlan } from './plan.ts';
+import { referenceOf } from './tables.ts';
 
-/** Repairs the damaged files that may be repaired, and plans to set them aside. */
-export async function repairFiles(
+/** Plans to replace the damaged files that may be repaired, and to set them aside. */
+export async function planFileRepairs(
   plan: RepairPlan,
   damaged: readonly DamagedFile[],
 ): Promise<void> {
   const pathsBySize = new Map<number, string[]>();
   for (const { path } of damaged) {
-    const size = (await plan.context.work.env.fs.stat(path))?.sizeBytes;
+    const size = (await plan.fs.stat(path))?.sizeBytes;
     if (size !== undefined) pathsBySize.set(size, [...(pathsBySize.get(size) ?? []), path]);
   }
   for (const file of damaged.filter(({ isRepairable }) => isRepairable)) {
     // The record of a reference or a part says too little to recognize its file.
     const size = file.records.find(isWholeFile)?.sizeBytes ?? -1;
     const found = await findMisplaced(plan, file, pathsBySize.get(size) ?? []);
-    await (found === null ? repairFile(plan, file) : takeBack(plan, file, found));
+    await (found === null ? planSalvage(plan, file) : planCopy(plan, file, found));
   }
 }
 
@@ -47,65 +49,77 @@ async function findMisplaced(
 }
 
 /** Copies instead of renaming, so that nothing changes before the manifest does. */
-async function takeBack(plan: RepairPlan, file: DamagedFile, found: string): Promise<void> {
-  const { fs } = plan.context.work.env;
+async function planCopy(plan: RepairPlan, file: DamagedFile, found: string): Promise<void> {
+  const { fs } = plan;
   plan.actions.push(`replace ${file.path} by its content, found intact in ${found}`);
   if ((await fs.stat(file.path)) !== null) plan.unwanted.push(file.path);
-  if (plan.isDryRun) return;
-  const { folder, path } = newPathBeside(plan, file);
-  await fs.ensureFolder(folder);
-  await copySynced(fs, found, path);
-  await fs.syncFolder(folder);
-  for (const record of file.records) {
-    plan.apply(put('file', { ...record, path: plan.layout.relative(path) }));
-  }
+  plan.fileSteps.push(async () => {
+    const path = newPathBeside(plan, file);
+    await fs.ensureFolder(parentOf(path));
+    await copySynced(fs, found, path);
+    await fs.syncFolder(parentOf(path));
+    for (const record of file.records) {
+      plan.apply(put('file', { ...record, path: plan.layout.relative(path) }));
+    }
+  });
 }
 
-function newPathBeside(plan: RepairPlan, { path }: DamagedFile): { folder: string; path: string } {
-  const folder = path.slice(0, path.lastIndexOf('/'));
+function newPathBeside(plan: RepairPlan, { path }: DamagedFile): string {
   const name = Buffer.from(plan.context.work.env.random.bytes(16)).toString('hex');
-  return { folder, path: `${folder}/${name}${path.endsWith('.history') ? '.history' : ''}` };
+  return `${parentOf(path)}/${name}${path.endsWith('.history') ? '.history' : ''}`;
 }
 
-/** Salvages one file and records what is lost. */
-async function repairFile(plan: RepairPlan, file: DamagedFile): Promise<void> {
+/** Plans the salvage of one file, and records what is lost. */
+async function planSalvage(plan: RepairPlan, file: DamagedFile): Promise<void> {
   const { path, records } = file;
-  const { salvaged, summary } = await rewrite(plan, file);
+  const salvaged = await salvageFile(plan.context, file);
+  const kept: FileRecord[] = [];
   for (const record of records) {
     const isLostHistory = record.kind === 'history' && salvaged.lost.length > 0;
     if (isLostHistory) loseHistory(plan, path, record);
     else loseRows(plan, path, record, salvaged);
     if (isLostHistory || salvaged.cellCount === 0) forget(plan, record);
-    else if (summary !== null) plan.apply(put('file', salvagedRecord(plan, record, summary)));
+    else kept.push(record);
   }
-  if ((await plan.context.work.env.fs.stat(path)) === null) {
-    plan.actions.push(`forget the missing ${path}`);
+  plan.fileSteps.push(async () => {
+    const remainder = kept.length === 0 ? null : await rewrite(plan, file, salvaged, kept);
+    if (salvaged.lost.length > 0) remember(plan, file, remainder);
+  });
+  if ((await plan.fs.stat(path)) === null) {
+    plan.actions.push(`go on without the missing ${path}`);
     return;
   }
   plan.unwanted.push(path);
   plan.actions.push(`salvage ${salvaged.cellCount} cell(s) of ${path} and set it aside`);
 }
 
-/** `summary` is null in a dry run, and if nothing is left. */
+/** Writes the whole blocks into a new file for these records, and returns its relative path. */
 async function rewrite(
   plan: RepairPlan,
   file: DamagedFile,
-): Promise<{ salvaged: Salvaged; summary: HFileSummary | null }> {
-  const { context } = plan;
-  const { fs } = context.work.env;
-  const salvaged = await salvageFile(context, file);
-  const isLostHistory = salvaged.lost.length > 0 && file.records.every(isHistory);
-  if (plan.isDryRun || salvaged.cellCount === 0 || isLostHistory)
-    return { salvaged, summary: null };
-  const { folder, path } = newPathBeside(plan, file);
-  const summary = await writeBlocks(fs, path, writerOptions(plan, file.records[0]!), (onBlock) =>
-    salvageFile(context, file, onBlock),
-  );
-  await fs.syncFolder(folder);
-  return { salvaged, summary };
+  planned: Salvaged,
+  records: readonly FileRecord[],
+): Promise<string> {
+  const { context, fs } = plan;
+  const path = newPathBeside(plan, file);
+  const summary = await writeBlocks(fs, path, writerOptions(plan, records[0]!), async (onBlock) => {
+    // A failing disk may lose more on the second pass than the report says.
+    if (isDeepStrictEqual(await salvageFile(context, file, onBlock), planned)) return;
+    const message = `cannot salvage ${file.path}: its damage has changed; run the repair again`;
+    throw new IoException(message, file.path);
+  });
+  await fs.syncFolder(parentOf(path));
+  for (const record of records) plan.apply(put('file', salvagedRecord(plan, record, summary!)));
+  return plan.layout.relative(path);
 }
 
-const isHistory = ({ kind }: FileRecord): boolean => kind === 'history';
+/** Keeps the live records of a file, so that a later repair can take the file back. */
+function remember(plan: RepairPlan, file: DamagedFile, remainder: string | null): void {
+  const records = file.records
+    .filter((one) => one.kind !== 'history' && one.regionId !== null && one.removedTso === null)
+    .map((record) => ({ ...record, reference: referenceOf(plan.state, record) }));
+  if (records.length > 0) plan.apply(putLostFile({ path: records[0]!.path, records, remainder }));
+}
 
 function writerOptions(plan: RepairPlan, record: FileRecord): HFileWriterOptions {
   const createdMs = plan.context.work.env.clock.nowMs();

@@ -1,5 +1,6 @@
-/** The state that the steps of one repair share. */
+/** What one repair will do and lose. */
 import { NO_BYTES } from '../../cell/index.ts';
+import { type FileSystem, type Hole, readingAround } from '../../io/index.ts';
 import type { DataLayout, Edit, IdKind, ManifestState } from '../../manifest/index.ts';
 import { ONLY, put } from '../../manifest/index.ts';
 import type { CheckContext, Loss } from '../report.ts';
@@ -11,22 +12,39 @@ const NEXT_ID = {
   file: 'nextFileId',
 } as const;
 
-/** Steps change `state` in memory; the manifest on the disk is replaced once, at the end. */
+/** Returns a loss whose bounds are open unless they are given. */
+export function openLoss(loss: Pick<Loss, 'kind' | 'path'> & Partial<Loss>): Loss {
+  const open = { startRow: NO_BYTES, stopRow: NO_BYTES, firstTso: null, lastTso: null };
+  return { table: null, family: null, ...open, ...loss };
+}
+
+/** Planning changes `state` in memory, and leaves every write to the steps. */
 export class RepairPlan {
   readonly context: CheckContext;
   readonly layout: DataLayout;
   readonly state: ManifestState;
-  readonly isDryRun: boolean;
+  /** The unreadable sectors that `fs` has met. */
+  readonly holes: Hole[] = [];
+  /** Reads zeros for unreadable sectors. */
+  readonly fs: FileSystem;
   readonly actions: string[] = [];
-  readonly losses: Loss[] = [];
-  /** Files to move to `lost+found` once the new manifest no longer needs them. */
+  losses: Loss[] = [];
+  /** Steps that write store files under new names, and put their records into `state`. */
+  readonly fileSteps: (() => Promise<void>)[] = [];
+  /** Steps that change the log in place. */
+  readonly logSteps: (() => Promise<void>)[] = [];
+  /** Files to move to `lost+found`, unless the new manifest names them. */
   readonly unwanted: string[] = [];
+  /** The log will not reach the bounds that the manifest records. */
+  losesLog = false;
+  /** The backup chains end even if nothing is lost. */
+  endsBackupChains = false;
 
-  constructor(context: CheckContext, layout: DataLayout, state: ManifestState, isDryRun: boolean) {
+  constructor(context: CheckContext, layout: DataLayout, state: ManifestState) {
     this.context = context;
     this.layout = layout;
     this.state = state;
-    this.isDryRun = isDryRun;
+    this.fs = readingAround(context.work.env.fs, this.holes);
   }
 
   apply(...edits: readonly Edit[]): void {
@@ -34,9 +52,8 @@ export class RepairPlan {
   }
 
   /** Records a loss; bounds that are not given are open. */
-  lose(loss: Pick<Loss, 'kind' | 'path'> & Partial<Loss>): void {
-    const open = { startRow: NO_BYTES, stopRow: NO_BYTES, firstTso: null, lastTso: null };
-    this.losses.push({ table: null, family: null, ...open, ...loss });
+  lose(loss: Parameters<typeof openLoss>[0]): void {
+    this.losses.push(openLoss(loss));
   }
 
   /** Makes sure that `takeId` never returns this id. */

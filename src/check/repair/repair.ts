@@ -1,71 +1,135 @@
 /**
- * Repairs a data folder and deletes nothing. New files are written first, then the manifest is
- * replaced atomically, then damaged files move to `lost+found`. An interrupted repair is run again.
+ * Repairs a data folder and deletes nothing. It first plans the whole repair without writing, and
+ * then acts in this order, so that an interrupted repair can be run again and hides nothing:
+ *
+ * 1. The report of losses becomes durable.
+ * 2. Salvaged store files are written under new names.
+ * 3. The manifest is replaced atomically. It ends the backup chains, if content changes.
+ * 4. The log is salvaged in place. The manifest then forgets how far the log once reached.
+ * 5. Damaged files, and at last the report, move to `lost+found`.
  */
-import { CorruptionException } from '../../io/index.ts';
-import { DataLayout, floorSetting, namedFiles, ONLY, put, remove } from '../../manifest/index.ts';
+import { CorruptionException, FileNotFoundException, type Hole } from '../../io/index.ts';
+import { type Env, isUnreadable, listIfFolder, readingAround } from '../../io/index.ts';
+import { acceptLogLoss, copySynced, DataLayout, endBackupChains } from '../../manifest/index.ts';
+import { floorSetting, FolderClaim, namedFiles, ONLY, put, remove } from '../../manifest/index.ts';
 import { replaceManifest, salvageManifest, setAside } from '../../manifest/index.ts';
-import type { SalvagedManifest } from '../../manifest/index.ts';
-import { storeIdOfLog } from '../../wal/index.ts';
+import { type Edit, LOG_FLUSHED, type SalvagedManifest } from '../../manifest/index.ts';
+import { segmentNumber, storeIdOfLog } from '../../wal/index.ts';
 import { requireManifest } from '../check_store.ts';
 import { checkFiles } from '../file_check.ts';
 import { liveTables, regionFault } from '../region_check.ts';
-import type { CheckContext, RepairReport } from '../report.ts';
-import { repairFiles } from './files.ts';
-import { repairLog } from './log.ts';
+import type { CheckContext, Finding, Loss, RepairReport } from '../report.ts';
+import { planFileRepairs } from './files.ts';
+import { beginReport, distinctLosses, endReport, readUnfinished } from './journal.ts';
+import { planLogRepair } from './log.ts';
+import { TSO_LOGICAL_BITS } from './orphan_file.ts';
 import { Orphans } from './orphans.ts';
 import { RepairPlan } from './plan.ts';
+import { takeBackReturned } from './returned.ts';
 import { resetRegions } from './tables.ts';
 
+export interface RepairOptions {
+  readonly dryRun: boolean;
+  /** Takes the report. Until it has settled, a later run would report the losses again. */
+  readonly onReport?: (report: RepairReport) => Promise<void>;
+}
+
+/** What is left of the manifest. */
+interface FoundManifest extends SalvagedManifest {
+  /** An open would refuse it. */
+  readonly isDamaged: boolean;
+}
+
 /**
- * Repairs the store in `dir`, whose lock the caller holds; with `dryRun` it only reports. Throws
- * FileNotFoundException if the folder holds no store, NewerVersionException and IoException.
+ * Repairs the store in `dir`, whose lock the caller holds; with `dryRun` it only reports. The
+ * losses include those of an interrupted repair. Throws FileNotFoundException if the folder holds
+ * no store, NewerVersionException and IoException.
  */
 export async function repairFolder(
   context: CheckContext,
   dir: string,
-  options: { readonly dryRun: boolean },
+  { dryRun, onReport }: RepairOptions,
 ): Promise<RepairReport> {
   const { env } = context.work;
   const layout = new DataLayout(dir);
-  const { storeId, isDamaged } = await lookAtManifest(context, layout);
-  const salvaged = await salvageManifest(env, dir, storeId);
-  const plan = new RepairPlan(context, layout, salvaged.state, options.dryRun);
-  if (isDamaged) plan.actions.push('rebuild the manifest from its whole records and its copy');
-  repairRegions(plan);
-  const orphans = new Orphans(plan);
-  const isSure = salvaged.isUnbroken && salvaged.isConfirmed;
-  await orphans.findFiles();
-  await repairLog(plan, (record) => orphans.noteRecord(record));
-  const isBehind =
-    !salvaged.isUnbroken ||
-    orphans.hasLogged ||
-    (!isSure && (orphans.hasNewerFile || (await lacksFiles(plan))));
-  if (isBehind) acceptManifestLoss(plan, orphans);
-  const { damaged } = await checkFiles(context, layout, plan.state);
-  await repairFiles(plan, damaged);
-  if (!options.dryRun && plan.actions.length > 0) await carryOut(plan, salvaged);
-  const remaining = damaged
-    .filter(({ isRepairable }) => !isRepairable)
-    .map(({ part, path, problem, remedy }) => ({ part, path, problem, remedy }));
-  return { actions: plan.actions, losses: plan.losses, remaining };
-}
-
-/** A readable manifest says which store this is; otherwise the log does. */
-async function lookAtManifest(
-  { work }: CheckContext,
-  layout: DataLayout,
-): Promise<{ storeId: string | null; isDamaged: boolean }> {
+  const found = await findManifest(env, layout);
+  const readState = (): Promise<typeof found.state> => Promise.resolve(found.state);
+  const claim = dryRun ? null : await FolderClaim.take(env.fs, layout, readState);
   try {
-    const manifest = await requireManifest(work.env, layout.dir);
-    return { storeId: manifest.get('store', ONLY)!.storeId, isDamaged: false };
-  } catch (error) {
-    if (!(error instanceof CorruptionException)) throw error;
-    return { storeId: await storeIdOfLog(work.env.fs, layout.wal), isDamaged: true };
+    const plan = new RepairPlan(context, layout, found.state);
+    const remaining = await planRepair(plan, found);
+    const acts = claim !== null && plan.actions.length > 0;
+    if (acts) await carryOut(plan, found, claim);
+    const report = { actions: plan.actions, losses: plan.losses, remaining };
+    await onReport?.(report);
+    if (acts) await endReport(env, layout);
+    return report;
+  } finally {
+    await claim?.release();
   }
 }
 
-function repairRegions(plan: RepairPlan): void {
+/** A manifest that an open would take is taken as it is. Otherwise the log names the store. */
+async function findManifest(env: Env, layout: DataLayout): Promise<FoundManifest> {
+  const holes: Hole[] = [];
+  const around = { ...env, fs: readingAround(env.fs, holes) };
+  const state = await requireManifest(env, layout.dir).catch((error: unknown) => {
+    if (error instanceof CorruptionException || isUnreadable(error)) return null;
+    throw error;
+  });
+  const storeId = state?.get('store', ONLY)!.storeId ?? (await storeIdOfLog(around.fs, layout.wal));
+  const salvaged = await salvageManifest(around, layout.dir, storeId);
+  if (state !== null) {
+    // A repair may lose the record of a flush, and the WAL then has to supply those cells.
+    state.apply(remove('setting', LOG_FLUSHED));
+    return { ...salvaged, state, isUnbroken: true, isDamaged: false };
+  }
+  // Records in an unreadable sector at the end look like a torn write.
+  const isCut = holes.some(
+    ({ path, to }) => path.startsWith(layout.manifest) && to > salvaged.endAt,
+  );
+  return { ...salvaged, isUnbroken: salvaged.isUnbroken && !isCut, isDamaged: true };
+}
+
+/** Fills the plan, and returns the damage that a repair leaves alone. Writes nothing. */
+async function planRepair(plan: RepairPlan, found: FoundManifest): Promise<Finding[]> {
+  const { context, layout, state } = plan;
+  const unfinished = await readUnfinished(plan.fs, layout);
+  if (unfinished !== null) {
+    plan.actions.push('finish an interrupted repair, whose losses are listed again');
+    plan.losses.push(...unfinished.losses);
+    plan.unwanted.push(...unfinished.unwanted.filter((path) => path.startsWith(layout.data)));
+  }
+  if (found.isDamaged)
+    plan.actions.push('rebuild the manifest from its whole records and its copy');
+  planRegionRepairs(plan);
+  await takeBackReturned(plan);
+  const orphans = new Orphans(plan);
+  await orphans.findFiles();
+  await planLogRepair(plan, (record) => orphans.noteRecord(record));
+  if (found.paths.length === 0 && !orphans.hasFiles && !(await hasLog(plan))) {
+    throw new FileNotFoundException(`${layout.dir} holds no store`, layout.dir);
+  }
+  if (await hasLostRecords(plan, found, orphans)) acceptManifestLoss(plan, orphans);
+  const { damaged } = await checkFiles(context, layout, state);
+  await planFileRepairs(plan, damaged);
+  plan.losses = distinctLosses(plan.losses);
+  // No backup can carry such a change: a restore of its chain would have other rows than the store.
+  if (plan.endsBackupChains || plan.losesLog || plan.losses.some(changesRows)) {
+    if (state.size('backup') > 0) plan.actions.push('end the backup chains: take a full backup');
+    plan.apply(...endBackupChains(state));
+  }
+  return damaged
+    .filter(({ isRepairable }) => !isRepairable)
+    .map(({ part, path, problem, remedy }) => ({ part, path, problem, remedy }));
+}
+
+const changesRows = ({ kind }: Loss): boolean => kind !== 'history' && kind !== 'snapshot';
+
+const hasLog = async ({ fs, layout }: RepairPlan): Promise<boolean> =>
+  (await listIfFolder(fs, layout.wal)).some((name) => segmentNumber(name) > 0);
+
+function planRegionRepairs(plan: RepairPlan): void {
   for (const kind of ['table', 'region', 'file'] as const) {
     for (const { id } of plan.state.all(kind)) plan.reserveId(kind, id);
   }
@@ -77,9 +141,24 @@ function repairRegions(plan: RepairPlan): void {
   }
 }
 
-async function lacksFiles({ context, layout, state }: RepairPlan): Promise<boolean> {
+/**
+ * Whether the manifest is behind the files or the log. A newer file alone proves nothing: an
+ * interrupted flush, load or restore leaves such files in a healthy store.
+ */
+async function hasLostRecords(
+  plan: RepairPlan,
+  found: FoundManifest,
+  orphans: Orphans,
+): Promise<boolean> {
+  if (!found.isUnbroken || orphans.hasLogged) return true;
+  if (found.isConfirmed) return false;
+  const isSuspect = found.isDamaged || plan.losesLog;
+  return (isSuspect && orphans.hasNewerFile) || lacksFiles(plan);
+}
+
+async function lacksFiles({ fs, layout, state }: RepairPlan): Promise<boolean> {
   for (const path of namedFiles(state).keys()) {
-    if ((await context.work.env.fs.stat(layout.resolve(path))) === null) return true;
+    if ((await fs.stat(layout.resolve(path))) === null) return true;
   }
   return false;
 }
@@ -90,16 +169,29 @@ function acceptManifestLoss(plan: RepairPlan, orphans: Orphans): void {
   plan.lose({ kind: 'catalog', path: plan.layout.manifest });
   orphans.adopt();
   plan.apply(remove('oracle', ONLY));
-  const nowTso = BigInt(plan.context.work.env.clock.nowMs()) << 18n;
+  const nowTso = BigInt(plan.context.work.env.clock.nowMs()) << TSO_LOGICAL_BITS;
   for (const { id } of liveTables(plan.state)) {
     plan.apply(put('setting', { name: floorSetting(id), value: nowTso.toString() }));
   }
 }
 
-async function carryOut(plan: RepairPlan, old: SalvagedManifest): Promise<void> {
+async function carryOut(plan: RepairPlan, old: FoundManifest, claim: FolderClaim): Promise<void> {
+  const { layout, fs, state } = plan;
   const { env } = plan.context.work;
-  const { layout } = plan;
-  for (const path of old.paths) await setAside(env.fs, layout, path, { keep: true });
-  await replaceManifest(env, layout.dir, plan.state, old.nextGeneration);
-  for (const path of plan.unwanted) await setAside(env.fs, layout, path);
+  let generation = old.nextGeneration;
+  const install = (edits: readonly Edit[]): Promise<void> => {
+    plan.apply(...edits);
+    return replaceManifest(env, layout.dir, state, generation++);
+  };
+  await beginReport(fs, plan);
+  for (const step of plan.fileSteps) await step();
+  for (const path of old.paths) await setAside(fs, layout, path, { by: copySynced });
+  await install([]);
+  await claim.renew(state, install);
+  for (const step of plan.logSteps) await step();
+  if (plan.losesLog) await install(acceptLogLoss(state));
+  const named = new Set(Array.from(state.all('file'), ({ path }) => layout.resolve(path)));
+  for (const path of plan.unwanted) {
+    if (!named.has(path) && (await fs.stat(path)) !== null) await setAside(fs, layout, path);
+  }
 }

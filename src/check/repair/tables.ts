@@ -1,9 +1,9 @@
 /** Makes the records of tables, families and regions that the manifest has lost. */
 import { compareBytes, NO_BYTES } from '../../cell/index.ts';
 import { encodedRegionName, flushedKey, put, remove } from '../../manifest/index.ts';
-import { splitTableName } from '../../manifest/index.ts';
+import { type FileReference, type ManifestReader, splitTableName } from '../../manifest/index.ts';
 import type { FileRecord, RegionRecord, TableRecord } from '../../manifest/index.ts';
-import { parseFamily } from '../../model/index.ts';
+import { isHiddenTable, parseFamily } from '../../model/index.ts';
 import { holdsRows, liveRegions } from '../region_check.ts';
 import type { RepairPlan } from './plan.ts';
 
@@ -13,7 +13,8 @@ const ALL_VERSIONS = 0x7fffffff;
 /** Adds a table without families, of one region. */
 export function addTable(plan: RepairPlan, id: number, name: string): void {
   const { namespace } = splitTableName(name);
-  if (name.includes(':') && plan.state.get('namespace', namespace) === undefined) {
+  const hasNamespace = name.includes(':') && !isHiddenTable(name);
+  if (hasNamespace && plan.state.get('namespace', namespace) === undefined) {
     plan.apply(put('namespace', { name: namespace, configuration: {}, createdTso: 1n }));
   }
   const schema = { name, attributes: {}, configuration: {}, families: [] };
@@ -47,6 +48,15 @@ export function ensureFamily(
   return familyId;
 }
 
+/** Returns the rows that a record stands for, in a form that outlives its region. */
+export function referenceOf(state: ManifestReader, file: FileRecord): FileReference | null {
+  const region = file.regionId === null ? undefined : state.get('region', file.regionId);
+  if (file.reference !== null || region === undefined || !file.flags.includes('part')) {
+    return file.reference;
+  }
+  return { fileId: file.id, fromRow: region.startKey, toRow: region.endKey };
+}
+
 /** Replaces the regions of a table by one that has all their files. */
 export function resetRegions(plan: RepairPlan, table: TableRecord): void {
   const { state } = plan;
@@ -54,10 +64,7 @@ export function resetRegions(plan: RepairPlan, table: TableRecord): void {
   const id = plan.takeId('region');
   for (const file of [...state.all('file')]) {
     if (file.tableId !== table.id || file.regionId === null) continue;
-    const old = state.get('region', file.regionId);
-    const isPart = file.flags.includes('part') && old !== undefined;
-    const rows = isPart ? { fileId: file.id, fromRow: old.startKey, toRow: old.endKey } : null;
-    plan.apply(put('file', { ...file, regionId: id, reference: file.reference ?? rows }));
+    plan.apply(put('file', { ...file, regionId: id, reference: referenceOf(state, file) }));
   }
   for (const old of liveRegions(state, table.id)) {
     plan.apply(remove('region', old.id));

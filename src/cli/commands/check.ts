@@ -1,12 +1,13 @@
 /** `cellar check`: verifies a data folder or a running server, and with `--repair` salvages a folder. */
 import type { Command } from 'commander';
-import { Work } from '../../backup/index.ts';
+import { throwForFolder, viewOfFolder, Work } from '../../backup/index.ts';
 import { toStringBinary } from '../../cell/index.ts';
 import { checkFolder, repairFolder } from '../../check/index.ts';
 import type { CheckContext, Loss, RepairReport } from '../../check/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
+import type { OpenOptions } from '../../engine/index.ts';
 import { FileNotFoundException, FolderLockedException, ReadOnlyException } from '../../io/index.ts';
-import { CorruptionException, type FolderLock } from '../../io/index.ts';
+import { type FolderLock, isDamage } from '../../io/index.ts';
 import { DataLayout, readManifest } from '../../manifest/index.ts';
 import { type CheckLine, checkLines, engineLines } from '../../tasks/index.ts';
 import { plannedRepair } from '../../tso/index.ts';
@@ -15,7 +16,7 @@ import { parseInteger } from '../arguments.ts';
 import { type CliContext, EXIT_FAILED, UsageError } from '../context.ts';
 import type { Printer } from '../output.ts';
 import { runOrAsk } from '../task.ts';
-import { guarded, workProgress } from '../work_progress.ts';
+import { guarded, type WorkProgress, workProgress } from '../work_progress.ts';
 import { addBandwidth } from './export.ts';
 
 interface CheckFlags extends TargetOptions {
@@ -63,15 +64,21 @@ export function addCheckCommand(program: Command, context: CliContext): void {
 async function check(context: CliContext, flags: CheckFlags, printer: Printer): Promise<void> {
   if (flags.server !== undefined) return checkOnServer(context, flags, printer);
   try {
-    const report = await onFolder(context, flags, 'checking', checkFolder);
-    if (report === null) return;
-    printLines(context, printer, checkLines(report));
-    if (report.findings.length > 0) return;
+    await onFolder(context, flags, 'checking', async (work, dir, progress) => {
+      const report = await checkFolder(work, dir);
+      progress.clear();
+      printLines(context, printer, checkLines(report));
+      if (report.findings.length > 0) return;
+      // An open recovers and migrates, so it gets a view whose writes go to memory.
+      const view = await viewOfFolder(work.work.env, dir);
+      await checkOpened(context, view.dir, view.options, printer).catch((error: unknown) =>
+        throwForFolder(error, dir),
+      );
+    });
   } catch (error) {
     if (!(error instanceof FolderLockedException) || error.holderAddress === null) throw error;
     return checkOnServer(context, flags, printer);
   }
-  await checkOpened(context, flags, printer);
 }
 
 async function checkOnServer(
@@ -90,15 +97,23 @@ async function checkOnServer(
 
 async function repair(context: CliContext, flags: CheckFlags, printer: Printer): Promise<void> {
   const dryRun = flags.dryRun === true;
-  const report = await onFolder(context, flags, 'repairing', (work, dir) =>
-    dryRun ? planRepair(work, dir) : repairFolder(work, dir, { dryRun }),
-  );
+  const report = await onFolder(context, flags, 'repairing', async (work, dir, progress) => {
+    const onReport = async (done: RepairReport): Promise<void> => {
+      progress.clear();
+      printRepair(done, dryRun, printer);
+      await printer.flush();
+    };
+    if (!dryRun) return repairFolder(work, dir, { dryRun, onReport });
+    const planned = await planRepair(work, dir);
+    await onReport(planned);
+    return planned;
+  });
   if (report === null) return;
-  printRepair(report, dryRun, printer);
   const checked =
     report.remaining.length > 0 ? [{ part: 'store files' as const, summary: '' }] : [];
   printLines(context, printer, checkLines({ checked, findings: report.remaining }));
-  if (!dryRun) await checkOpened(context, flags, printer);
+  const tsoFloor = flags.tsoFloor ?? 0n;
+  if (!dryRun) await checkOpened(context, context.dataFolder(flags), { tsoFloor }, printer);
   else if (report.actions.length > 0) context.exitStatus = EXIT_FAILED;
 }
 
@@ -107,7 +122,7 @@ async function planRepair(context: CheckContext, dir: string): Promise<RepairRep
   const { env } = context.work;
   const report = await repairFolder(context, dir, { dryRun: true });
   const manifest = await readManifest(env, dir).catch((error: unknown) => {
-    if (error instanceof CorruptionException) return null;
+    if (isDamage(error)) return null;
     throw error;
   });
   const action = manifest && plannedRepair(manifest, env.clock.nowMs());
@@ -122,7 +137,7 @@ async function onFolder<T>(
   context: CliContext,
   flags: CheckFlags,
   verb: string,
-  job: (context: CheckContext, dir: string) => Promise<T>,
+  job: (context: CheckContext, dir: string, progress: WorkProgress) => Promise<T>,
 ): Promise<T | null> {
   const { env } = context.io;
   const dir = context.dataFolder(flags);
@@ -139,26 +154,26 @@ async function onFolder<T>(
     if (!(error instanceof ReadOnlyException)) throw error;
   }
   try {
+    if (typeof lock?.warning === 'string') await context.io.stderr.write(`${lock.warning}\n`);
     const progress = workProgress(context, verb);
     const work = new Work(env, { ...progress.options, ...rateOf(flags) });
-    return await guarded(context, progress, () => job({ work, nativeChecksums: true }, dir));
+    return await guarded(context, progress, () =>
+      job({ work, nativeChecksums: true }, dir, progress),
+    );
   } finally {
     await lock?.release();
     await env.executor.close();
   }
 }
 
-/** Opens the store for the oracle and the transactions; with --repair that renews a lost oracle. */
+/** Opens the store for the oracle and the transactions; `tsoFloor` renews a lost oracle. */
 async function checkOpened(
   context: CliContext,
-  flags: CheckFlags,
+  dir: string,
+  options: OpenOptions,
   printer: Printer,
 ): Promise<void> {
-  const floor = flags.repair === true ? { tsoFloor: flags.tsoFloor ?? 0n } : {};
-  const store = await context.io.openStore(context.dataFolder(flags), {
-    mustExist: true,
-    ...floor,
-  });
+  const store = await context.io.openStore(dir, { ...options, mustExist: true });
   try {
     if (!(store instanceof StoreConnection))
       throw new UsageError('this command needs a local store');
@@ -197,8 +212,11 @@ function lossText(loss: Loss): string {
     case 'history':
       return `reads of table ${table} as of before ${lastTso} (${path})`;
     case 'catalog':
-      return 'changes of tables, settings and snapshots, and reads of the past; dropped rows may be back';
+      return 'changes of tables, settings and snapshots, prepared transactions, and reads of the past; dropped rows may be back';
     default: {
+      if (loss.kind === 'rows' && family === null) {
+        return `table ${table}, which may lack any of its rows (${path})`;
+      }
       const rows = `rows ['${toStringBinary(startRow)}', '${toStringBinary(stopRow)}')`;
       const owner = loss.kind === 'rows' ? 'table' : 'snapshot';
       return `${owner} ${table}, family ${family}, ${rows}, ${commits} (${path})`;

@@ -7,7 +7,7 @@
  * there were no snapshot. A clone is a table of a new id with records of the same files; its cells keep their write numbers.
  */
 import type { Env } from '../../io/index.ts';
-import { put, remove } from '../../manifest/index.ts';
+import { markClones, put, remove } from '../../manifest/index.ts';
 import type {
   DataLayout,
   Edit,
@@ -164,6 +164,7 @@ export class TableSnapshots {
         this.#place(record, i, { ...described, name: names[i]! }, null, true),
       );
       await schema.placeTables({ kind: 'cloneSnapshot', snapshot: name }, places);
+      await this.#markClones();
     });
   }
 
@@ -181,7 +182,13 @@ export class TableSnapshots {
         return this.#place(record, i, described, current, current === null);
       });
       await schema.placeTables({ kind: 'restoreSnapshot', snapshot: name }, places);
+      await this.#markClones();
     });
+  }
+
+  #markClones(): Promise<void> {
+    const { env, layout, manifest } = this.#parts;
+    return markClones(env.fs, layout, manifest);
   }
 
   #place(

@@ -4,17 +4,21 @@ import {
   DiskFullException,
   folderlessEnv,
   invariant,
+  isUnreadable,
   realEnv,
 } from '../../io/index.ts';
 import type { Env, FolderLock } from '../../io/index.ts';
 import {
   DataLayout,
+  FolderClaim,
   Manifest,
   acceptLogLoss,
   flushedRecordsOf,
   logBoundsOf,
+  markClones,
   putLogEnd,
   putLogStart,
+  readManifest,
   requireNamedFiles,
 } from '../../manifest/index.ts';
 import { IllegalArgumentException, shown } from '../../model/index.ts';
@@ -64,11 +68,16 @@ export async function openServer(
   const folder = env.fs.absolute?.(dir) ?? dir;
   await prepareFolder(env, folder, settings.mustExist);
   const lock = await env.fs.lockFolder(folder, { address: settings.address });
+  let claim: FolderClaim | null = null;
   try {
-    return await openFolder(env, folder, settings, logger, lock, options.env === undefined);
+    claim = await FolderClaim.take(env.fs, new DataLayout(folder), () => readManifest(env, folder));
+    const nativeChecksums = options.env === undefined;
+    return await openFolder({ env, dir: folder, settings, logger, lock, claim, nativeChecksums });
   } catch (error) {
-    await lock.release();
-    if (error instanceof CorruptionException) error.message += repairAdvice(dir);
+    await Promise.all([claim?.release(), lock.release()]);
+    if (error instanceof CorruptionException || isUnreadable(error)) {
+      error.message += repairAdvice(dir);
+    }
     throw error;
   }
 }
@@ -98,6 +107,7 @@ async function openInMemory(env: Env, settings: Settings, logger: Logger): Promi
     settings,
     logger,
     lock: null,
+    claim: null,
     files,
     manifest,
     readPoint,
@@ -109,19 +119,12 @@ async function openInMemory(env: Env, settings: Settings, logger: Logger): Promi
   });
 }
 
-async function openFolder(
-  env: Env,
-  dir: string,
-  given: Settings,
-  logger: Logger,
-  lock: FolderLock,
-  nativeChecksums: boolean,
-): Promise<RegionServer> {
-  const startMs = env.clock.monotonicMs();
-  const manifest = await Manifest.open(env, dir);
+async function openFolder(locked: Omit<Opened, 'manifest' | 'startMs'>): Promise<RegionServer> {
+  const startMs = locked.env.clock.monotonicMs();
+  const manifest = await Manifest.open(locked.env, locked.dir);
   try {
-    const settings = withKeptSettings(given, manifest);
-    return await recover({ env, dir, settings, logger, lock, nativeChecksums, manifest, startMs });
+    const settings = withKeptSettings(locked.settings, manifest);
+    return await recover({ ...locked, settings, manifest, startMs });
   } catch (error) {
     await manifest.close();
     throw error;
@@ -134,6 +137,7 @@ interface Opened {
   readonly settings: Settings;
   readonly logger: Logger;
   readonly lock: FolderLock;
+  readonly claim: FolderClaim;
   readonly nativeChecksums: boolean;
   readonly manifest: Manifest;
   readonly startMs: number;
@@ -187,7 +191,7 @@ async function recover(opened: Opened): Promise<RegionServer> {
     cells: replay.cells,
     tookMs: env.clock.monotonicMs() - startMs,
     cleanClose: recovered.cleanEnd,
-    notes: notesOf(recovered),
+    notes: [...notesOf(recovered), ...(await folderNotes(opened, layout))],
   };
   for (const note of recovery.notes) logger.warn({ data: dir }, note);
   await tidyFolder(opened, layout, recovered.cleanEnd ? null : recordedBefore);
@@ -197,6 +201,7 @@ async function recover(opened: Opened): Promise<RegionServer> {
     settings,
     logger,
     lock,
+    claim: opened.claim,
     files,
     manifest,
     readPoint,
@@ -213,15 +218,17 @@ async function recover(opened: Opened): Promise<RegionServer> {
 
 /** Runs once recovery has found the store whole. `recordedBefore` is null after a clean close. */
 async function tidyFolder(
-  { env: { fs }, settings, logger, manifest }: Opened,
+  { env: { fs }, settings, logger, manifest, claim }: Opened,
   layout: DataLayout,
   recordedBefore: ReadonlySet<string> | null,
 ): Promise<void> {
+  await claim.renew(manifest, (edits) => manifest.commit(edits));
   await sweepTmp(fs, layout);
   if (recordedBefore !== null)
     await sweepStoreFiles({ fs, layout, manifest, logger }, recordedBefore);
   await migrateUnlessFull(manifest, logger);
   await keepSettings(settings, manifest, logger);
+  await markClones(fs, layout, manifest);
   await fillReserve(fs, layout);
 }
 
@@ -232,6 +239,12 @@ async function migrateUnlessFull(manifest: Manifest, logger: Logger): Promise<vo
     if (!(error instanceof DiskFullException)) throw error;
     logger.warn({ err: error }, 'failed to migrate the manifest: the first write tries again');
   }
+}
+
+async function folderNotes({ env, lock }: Opened, layout: DataLayout): Promise<string[]> {
+  const notes = typeof lock.warning === 'string' ? [lock.warning] : [];
+  if ((await env.fs.stat(layout.repairReport)) === null) return notes;
+  return [...notes, "a repair was interrupted: run 'cellar check --repair' to see what it lost"];
 }
 
 function notesOf({ notes, lost }: RecoveredLog): string[] {

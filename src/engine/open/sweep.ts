@@ -5,14 +5,11 @@
 import { TRAILER_MAGIC, TRAILER_SIZE } from '../../hfile/index.ts';
 import { IoException, listIfFolder, removeIfEmpty } from '../../io/index.ts';
 import type { FileSystem } from '../../io/index.ts';
-import { setAside } from '../../manifest/index.ts';
+import { baseName, lostFiles, setAside, storeFilePaths } from '../../manifest/index.ts';
 import type { DataLayout, Manifest } from '../../manifest/index.ts';
 import type { Logger } from '../logger.ts';
 
 const BULK_FOLDER = /^[0-9a-f]{32}$/;
-const STORE_FILE = /^[0-9a-f]{32}(?:\.history|\.staged)?$/;
-/** Store files lie in data/<namespace>/<table>/<region>/<family>. */
-const FAMILY_DEPTH = 4;
 
 export interface SweepDependencies {
   readonly fs: FileSystem;
@@ -45,8 +42,10 @@ export async function sweepStoreFiles(
 ): Promise<void> {
   // Base names are random and unique. Paths may be spelt otherwise by a disk that folds names.
   const recorded = recordedNames(manifest);
+  // A file that has come back waits in its place for the next repair.
+  for (const { path } of lostFiles(manifest)) recorded.add(baseName(path));
   let removed = 0;
-  for await (const path of storeFilesBelow(fs, layout.data, FAMILY_DEPTH)) {
+  for await (const path of storeFilePaths(fs, layout)) {
     const name = baseName(path);
     if (recorded.has(name) || (await fs.stat(path))?.isDirectory !== false) continue;
     try {
@@ -65,19 +64,6 @@ export async function sweepStoreFiles(
   }
   if (removed > 0) logger.info({ files: removed }, 'removed files of unfinished work');
 }
-
-async function* storeFilesBelow(
-  fs: FileSystem,
-  folder: string,
-  depth: number,
-): AsyncGenerator<string> {
-  for (const name of await listIfFolder(fs, folder)) {
-    if (depth > 0) yield* storeFilesBelow(fs, `${folder}/${name}`, depth - 1);
-    else if (STORE_FILE.test(name)) yield `${folder}/${name}`;
-  }
-}
-
-const baseName = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
 
 async function endsWithTrailer(fs: FileSystem, path: string): Promise<boolean> {
   const handle = await fs.open(path, 'read');

@@ -1,0 +1,199 @@
+/** Repairs after bad sectors, a lost manifest and returned files, and of stores that need none. */
+import { describe, expect, test } from 'vitest';
+import { type SimEnv, simEnv } from '../../../src/io/index.ts';
+import { on, openOn, session } from '../../support/machine.ts';
+import { fill, findings, keysIn, killedStore, loseManifest } from '../../support/sim_check.ts';
+import { offsetOf, repair, unreported } from '../../support/sim_check.ts';
+
+const MANIFEST = '/db/manifest/MANIFEST-000001';
+const COPY = '/db/cellar-manifest.copy';
+const sizeOf = (env: SimEnv, path: string) => env.fs.peek(path).length;
+const incremental = (env: SimEnv) =>
+  session(env, (db) => db.backups.create('/backups', { incremental: true }));
+
+describe('an unreadable sector', () => {
+  test.each([
+    { place: 'block', rowsLeast: 85 },
+    { place: 'trailer', rowsLeast: 85 },
+    { place: 'log header', rowsLeast: 100 },
+    { place: 'log record', rowsLeast: 85 },
+    { place: 'log end', rowsLeast: 85 },
+    { place: 'unused log', rowsLeast: 100 },
+    { place: 'manifest', rowsLeast: 100 },
+    { place: 'CURRENT', rowsLeast: 100 },
+  ])('in the $place is found and repaired', async ({ place, rowsLeast }) => {
+    const { env, file, segment, tsos } = await killedStore();
+    const [path, at] = {
+      block: [file, 10_000],
+      trailer: [file, sizeOf(env, file) - 1],
+      'log header': [segment, 0],
+      'log record': [segment, offsetOf(env, segment, 'of r075')],
+      'log end': [segment, offsetOf(env, segment, 'of r099')],
+      'unused log': [segment, sizeOf(env, segment) - 1],
+      manifest: [MANIFEST, 0],
+      CURRENT: ['/db/manifest/CURRENT', 0],
+    }[place] as [string, number];
+    env.fs.breakSector(path, at);
+    expect(await findings(env)).toMatchObject([{ path }]);
+    const before = env.fs.digest();
+    const planned = await repair(env, true);
+    expect(env.fs.digest()).toBe(before);
+    expect(await repair(env)).toEqual(planned);
+    expect(await findings(env)).toEqual([]);
+    expect(await unreported(env, tsos, planned.losses)).toEqual([]);
+    expect((await keysIn(env)).length).toBeGreaterThanOrEqual(rowsLeast);
+    if (planned.losses.length > 0) await expect(incremental(env)).rejects.toThrow('full');
+    if (['unused log', 'manifest', 'CURRENT'].includes(place)) expect(planned.losses).toEqual([]);
+  });
+
+  test("in the manifest's copy does not keep the store closed", async () => {
+    const { env } = await killedStore();
+    env.fs.breakSector(COPY, 0);
+    expect(await keysIn(env)).toHaveLength(100);
+  });
+
+  test('fails only the reads that need it, and compactions go around its file', async () => {
+    const { env, file } = await killedStore();
+    env.fs.breakSector(file, offsetOf(env, file, 'of r050'));
+    await session(env, async (db) => {
+      expect(await db.table('t').scan({ stop: 'r035' }).toArray()).toHaveLength(35);
+      for (let i = 0; i < 6; i++) {
+        await fill(db, 100 + 60 * i, 160 + 60 * i);
+        await db.admin.flush();
+        await env.timers.sleep(1000);
+      }
+      const files = (await db.files('t')).filter(({ kind }) => kind === 'store');
+      expect(files.length).toBeLessThan(5);
+    });
+  });
+});
+
+describe('after the loss of the manifest', () => {
+  async function withTransactions(isFlushed: boolean) {
+    const env = simEnv({ seed: 2 });
+    await session(
+      env,
+      async (db) => {
+        for (const table of ['committed', 'prepared']) {
+          await db.admin.createTable({ name: table, families: ['f'], SPLITS: ['b'] });
+          const txn = db.transaction({ label: table });
+          await txn.begin();
+          await txn.load(['a', 'c'].map((row) => ({ table, put: row, values: { 'f:q': 'v' } })));
+          await txn.prepare();
+          if (table === 'committed') await txn.commit();
+          await env.timers.sleep(10);
+        }
+        await db.table('committed').put('a', { 'f:q': 'later' });
+        await db.admin.flush('committed');
+        if (isFlushed) await db.server.background.flushTable(db.transactions.ledger.state!);
+      },
+      { transactions: { txn_spill_bytes: 1 }, autoCompact: false },
+    );
+    return env;
+  }
+
+  test.each([false, true])('committed files are adopted (flushed: %s)', async (isFlushed) => {
+    const env = await withTransactions(isFlushed);
+    await loseManifest(env);
+    const { losses } = await repair(env);
+    expect(new Set(losses.map(({ table }) => table))).toEqual(new Set([null, 'prepared']));
+    expect(await keysIn(env, 'committed')).toEqual(['a', 'c']);
+    await session(env, async (db) => {
+      expect(await db.admin.listTables()).toEqual(['committed']);
+      expect((await db.table('committed').get('a'))!.text('f:q')).toBe('later');
+      expect((await db.transactions.status({ label: 'committed' })).state).toBe('COMMITTED');
+    });
+  });
+
+  test('a clone is named', async () => {
+    const { env } = await killedStore();
+    await session(env, async (db) => {
+      await db.admin.snapshot('s', 't');
+      await db.admin.cloneSnapshot('s', 'Twin');
+    });
+    await loseManifest(env);
+    expect((await repair(env)).losses).toMatchObject([{ kind: 'catalog' }, { table: 'Twin' }]);
+  });
+
+  test("other programs' files stay untouched", async () => {
+    const { env, file, segment } = await killedStore();
+    const foreign = [
+      '/db/wal/notes/todo.txt',
+      '/db/manifest/old/MANIFEST-000009',
+      file.replace('/t/', '/t.bak/'),
+      file.replace('/t/', '/copy of t/').replace(/.{4}$/, '0000'),
+    ];
+    await loseManifest(env);
+    for (const path of foreign) env.fs.plant(path, env.fs.peek(file));
+    env.fs.flip(segment, offsetOf(env, segment, 'of r080'));
+    await repair(env);
+    for (const path of foreign) {
+      expect(Buffer.compare(env.fs.peek(path), env.fs.peek(file))).toBe(0);
+      expect(await env.drive(env.fs.stat(path.replace('/db', '/db/lost+found')))).toBeNull();
+    }
+    const tables = await session(env, (db) => db.admin.listTables(), { tsoFloor: 0n });
+    expect(tables).toEqual(['t']);
+  });
+
+  test('a folder that never held a store is refused', async () => {
+    const env = simEnv({ seed: 1 });
+    env.fs.plant('/project/data/input.csv', Buffer.from('a,b'));
+    const before = env.fs.digest();
+    await expect(repair(env, false, '/project')).rejects.toThrow('holds no store');
+    expect(env.fs.digest()).toBe(before);
+  });
+});
+
+test('a healthy store is left as it is, with the file of an interrupted flush', async () => {
+  const { env, file } = await killedStore();
+  const later = env.kill();
+  const flushed = await session(later, async (db) => {
+    await fill(db, 100, 110);
+    await db.admin.flush();
+    return (await db.files('t')).map(({ path }) => `/db/${path}`).find((path) => path !== file)!;
+  });
+  env.fs.plant(flushed, later.fs.peek(flushed));
+  await env.drive(env.fs.remove(COPY));
+  expect(await findings(env)).toEqual([]);
+  const before = env.fs.digest();
+  expect(await repair(env)).toEqual({ actions: [], losses: [], remaining: [] });
+  expect(env.fs.digest()).toBe(before);
+});
+
+test.each(['missing', 'damaged'])('a file that was %s is taken back', async (how) => {
+  const { env: first, file } = await killedStore();
+  await session(first, (db) => db.admin.snapshot('s', 't'));
+  const bytes = first.fs.peek(file);
+  if (how === 'missing') await first.drive(first.fs.remove(file));
+  else first.fs.flip(file, 10_000);
+  await repair(first);
+  await session(
+    first,
+    async (db) => {
+      await db.admin.split('t', 'r030');
+      await db.table('t').put('r001', { 'f:q': 'newer' });
+      await db.backups.create('/backups');
+    },
+    { autoCompact: false },
+  );
+  first.fs.plant(file, bytes);
+  // The sweep after a kill must leave the file in its place.
+  await on(first, async () => fill(await openOn(first, { autoCompact: false }), 99, 100));
+  const env = first.kill();
+  await session(env, () => Promise.resolve(), { autoCompact: false });
+
+  expect(await findings(env)).toMatchObject([{ path: file }]);
+  expect((await repair(env)).losses).toEqual([]);
+  expect(await findings(env)).toEqual([]);
+  await session(env, async (db) => {
+    const rows = await db
+      .table('t')
+      .scan({ raw: true, versions: 9, start: 'r002', stop: 'r099' })
+      .toArray();
+    expect(rows.flatMap(({ cells }) => cells)).toHaveLength(97);
+    expect((await db.table('t').get('r001'))!.text('f:q')).toBe('newer');
+    await db.admin.cloneSnapshot('s', 'copy');
+    expect(await db.table('copy').count()).toBe(100);
+  });
+  await expect(incremental(env)).rejects.toThrow('full');
+});
