@@ -23,10 +23,16 @@ export class RemoteScanner implements Scanner {
   #ahead: Promise<readonly Result[] | null> | null = null;
   #filling: Promise<void> | null = null;
   #isClosed = false;
+  /** Thrown by every later call, because an empty batch would look like the end of the scan. */
+  #failure: { readonly error: unknown } | null = null;
 
   constructor(source: PageSource, spec: ScanSpec) {
     this.#source = source;
     this.#bytesMax = spec.maxResultSizeBytes;
+  }
+
+  get #hasEnded(): boolean {
+    return this.#isClosed && this.#failure === null;
   }
 
   toArray(): Promise<Result[]> {
@@ -38,7 +44,7 @@ export class RemoteScanner implements Scanner {
       if (this.#at < this.#page.length) {
         return Promise.resolve({ done: false, value: this.#page[this.#at++]! });
       }
-      if (this.#isClosed) return Promise.resolve({ done: true, value: undefined });
+      if (this.#hasEnded) return Promise.resolve({ done: true, value: undefined });
       return this.#fill().then(next);
     };
     return {
@@ -59,7 +65,7 @@ export class RemoteScanner implements Scanner {
       const taken = this.#page.slice(this.#at, this.#at + count - results.length);
       this.#at += taken.length;
       results = results.length === 0 ? taken : results.concat(taken);
-      if (results.length === count || this.#isClosed) return results;
+      if (results.length === count || this.#hasEnded) return results;
       for (const result of taken) bytes += result.packed.length;
       if (bytes >= this.#bytesMax) return results;
     }
@@ -71,6 +77,7 @@ export class RemoteScanner implements Scanner {
   }
 
   async #turnPage(): Promise<void> {
+    if (this.#failure !== null) throw this.#failure.error;
     try {
       const page = await (this.#ahead ?? this.#source.fetch());
       this.#ahead = null;
@@ -82,6 +89,7 @@ export class RemoteScanner implements Scanner {
       this.#ahead = this.#source.fetch();
       this.#ahead.catch(() => undefined); // Thrown when the page is needed.
     } catch (error) {
+      this.#failure = { error };
       await this.close();
       throw error;
     }

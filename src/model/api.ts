@@ -295,7 +295,10 @@ export interface GroupTransaction {
  */
 export interface Scanner extends AsyncIterable<Result>, AsyncDisposable {
   [Symbol.asyncIterator](): AsyncIterator<Result>;
-  /** Returns up to `count` more results (default 1000), or an empty array at the end. */
+  /**
+   * Returns up to `count` more results (default 1000), or an empty array at the end. After a
+   * failure, every call throws the same error: open a new scan after the last row.
+   */
   nextBatch(count?: number): Promise<Result[]>;
   /** Returns all remaining results, and closes the scan. */
   toArray(): Promise<Result[]>;

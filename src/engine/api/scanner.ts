@@ -38,6 +38,8 @@ export class EmbeddedScanner implements Scanner {
   /** A region's filter was done before it let anything through: the regions behind it are not read. */
   #isFilteredOut = false;
   #isClosed = false;
+  /** Thrown by every later call, because an empty batch would look like the end of the scan. */
+  #failure: { readonly error: unknown } | null = null;
   /** Results fetched and not yet handed out by the iterator. */
   #ready: readonly Result[] = [];
   #readyAt = 0;
@@ -96,18 +98,19 @@ export class EmbeddedScanner implements Scanner {
     if (!Number.isSafeInteger(count) || count < 1) {
       throw new IllegalArgumentException(`a batch has at least 1 result, not ${count}`);
     }
+    if (this.#failure !== null) throw this.#failure.error;
     if (this.#isClosed) return [];
-    this.#server.checkOpen();
-    this.#moment ??= await this.#begin();
-    if (this.#hold !== null) this.#server.pins.renew(this.#hold);
     const batch = this.#batch;
-    batch.takeRoomOf(this.#server.reads.spareRoom);
     const limits = {
       resultsMax: count,
       bytesMax: this.#spec.maxResultSizeBytes,
       examinedMax: EXAMINED_MAX,
     };
     try {
+      this.#server.checkOpen();
+      this.#moment ??= await this.#begin();
+      if (this.#hold !== null) this.#server.pins.renew(this.#hold);
+      batch.takeRoomOf(this.#server.reads.spareRoom);
       for (;;) {
         this.#check();
         const scanner = this.#current ?? this.#nextRegion(this.#moment);
@@ -125,9 +128,11 @@ export class EmbeddedScanner implements Scanner {
           await this.#server.env.timers.sleep(0);
       }
     } catch (error) {
+      this.#failure ??= { error };
       await this.close();
-      throw error;
     }
+    // An overlapping call may have failed while this one waited.
+    if (this.#failure !== null) throw this.#failure.error;
     return this.#take();
   }
 
