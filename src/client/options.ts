@@ -46,6 +46,11 @@ export interface ConnectOptions {
   readonly credentials?: ApiCredentials;
   /** True: treat a Cellar server as Apache HBase, to try a program before it moves. */
   readonly native?: boolean;
+  /**
+   * Repeats puts, deletes, increments and appends whose outcome is unknown. On Apache HBase such a
+   * write may be applied twice. Default false: it throws OutcomeUnknownException.
+   */
+  readonly retryWrites?: boolean;
   readonly env?: ClientEnv;
   /** @internal Opens every socket, whatever address a server is known by. */
   readonly dial?: (signal: AbortSignal) => Promise<Socket>;
@@ -107,6 +112,7 @@ export interface Settings {
   readonly timeoutMs: number;
   readonly callTimeoutMs: number;
   readonly connectTimeoutMs: number;
+  readonly retryWrites: boolean;
   readonly user: string;
   readonly tls: NodeTlsOptions | null;
   readonly kerberos: KerberosOptions | null;
@@ -123,6 +129,7 @@ const CONNECT_NAMES: ReadonlySet<string> = new Set([
   'kerberos',
   'credentials',
   'native',
+  'retryWrites',
   'env',
   'dial',
 ]);
@@ -136,18 +143,20 @@ export function parseSettings(options: ConnectOptions): Settings {
   requireText('user', user);
   const kerberos = optionalPart(options.kerberos, 'kerberos');
   checkOptionNames(kerberos ?? {}, new Set(['service', 'host', 'principal']), 'kerberos');
-  const { credentials = {}, native = false } = options;
+  const { credentials = {}, native = false, retryWrites = false } = options;
   if (typeof credentials === 'string') {
     throw new IllegalArgumentException('credentials must be { user, password } or { token }');
   }
   checkOptionNames(credentials, new Set(['user', 'password', 'token']), 'credentials');
-  if (typeof native !== 'boolean') {
-    throw new IllegalArgumentException(`native must be true or false, not ${shown(native)}`);
+  for (const [name, value] of Object.entries({ native, retryWrites })) {
+    if (typeof value === 'boolean') continue;
+    throw new IllegalArgumentException(`${name} must be true or false, not ${shown(value)}`);
   }
   return {
     timeoutMs: duration(options.timeoutMs, 'timeoutMs', 180_000),
     callTimeoutMs: duration(options.callTimeoutMs, 'callTimeoutMs', 60_000),
     connectTimeoutMs: duration(options.connectTimeoutMs, 'connectTimeoutMs', 10_000),
+    retryWrites,
     user,
     tls: optionalPart(options.tls, 'tls'),
     kerberos,

@@ -12,7 +12,7 @@ import type { ProtoReader } from '../../wire/index.ts';
 import { copyMessage } from '../cluster/registry.ts';
 import { reviveError } from '../errors.ts';
 import type { Address, Limits } from '../options.ts';
-import type { Session } from '../rpc/session.ts';
+import type { Repeatable, Session } from '../rpc/session.ts';
 import type { ApiCredentials } from '../txn/index.ts';
 import { authorizationOf } from '../txn/api_client.ts';
 
@@ -51,6 +51,11 @@ export class Invoker {
     return this.#invoke(target, method, args, false);
   }
 
+  /** Calls a write again if its response is lost. Its mutations must have nonces. */
+  writeWithNonces<T>(target: ExtensionTarget, method: string, ...args: unknown[]): Promise<T> {
+    return this.#invoke(target, method, args, 'write');
+  }
+
   /** Releases a scanner, pin, feed or transaction. The server also does so when the socket closes. */
   async release(id: string): Promise<void> {
     const invoker = this.withLimits({ timeoutMs: 1000, signal: undefined });
@@ -61,23 +66,26 @@ export class Invoker {
     target: ExtensionTarget,
     method: string,
     args: unknown[],
-    isRepeatable: boolean,
+    isRepeatable: Repeatable,
   ): Promise<T> {
     const message = encodeValues([this.#authorization, target, method, args]);
     const request = { method: INVOKE, message, cells: NO_BYTES, priority: 0 };
     const what = target[0] === 'table' ? `${method} on table '${target[1]}'` : method;
-    const [isOk, value] = await this.session.run(what, this.limits, async (op) => {
+    return this.session.run(what, this.limits, async (op) => {
       for (; ; await op.pause()) {
+        let response: unknown[];
         try {
           // There is no other server to try, so one call may take the whole time.
-          return await op.call(this.#address, EXTENSION_SERVICE, request, decode, Infinity);
+          response = await op.call(this.#address, EXTENSION_SERVICE, request, decode, Infinity);
         } catch (failure) {
           op.judge(failure, isRepeatable);
+          continue;
         }
+        const [isOk, value] = response;
+        if (isOk !== true) throw value;
+        return value as T;
       }
     });
-    if (isOk !== true) throw value;
-    return value as T;
   }
 
   /** Returns an object with the listed methods, each `'read'` or `'write'`, of a server's object. */

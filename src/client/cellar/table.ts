@@ -3,6 +3,7 @@ import { isBytes } from '../../io/index.ts';
 import type { HiddenPut, PutOptions, ReadOptions, Table } from '../../model/index.ts';
 import { batchWith } from '../../model/conveniences.ts';
 import type { Invoker } from './invoker.ts';
+import { addNonces } from './nonces.ts';
 import { scanRemotely, sendableRead } from './reads.ts';
 import { transactRemotely } from './transact.ts';
 
@@ -41,11 +42,17 @@ export function serverReads(
 
 export function serverTable(invoker: Invoker, name: string): ServerTable {
   const target = ['table', name] as const;
+  const send = <T>(method: string, ...args: unknown[]): Promise<T> => {
+    const { session } = invoker;
+    const marked = session.settings.retryWrites ? addNonces(method, args, session) : null;
+    if (marked === null) return invoker.write(target, method, ...args);
+    return invoker.writeWithNonces(target, method, ...marked);
+  };
   /** Calls a write whose arguments may hold `onHidden` callbacks or filters. */
   const write = async <T>(method: string, ...args: unknown[]): Promise<T> => {
     const listeners: Listener[] = [];
     const sent = args.map((argument) => sendable(argument, listeners));
-    if (listeners.length === 0) return invoker.write(target, method, ...sent);
+    if (listeners.length === 0) return send(method, ...sent);
     const [value, hidden] = await invoker.write<[T, [number, HiddenPut][]]>(
       ['session'],
       'reporting',
@@ -60,13 +67,13 @@ export function serverTable(invoker: Invoker, name: string): ServerTable {
     ...serverReads(invoker, name),
     put: (row, values, options) =>
       options?.onHidden === undefined
-        ? invoker.write(target, 'put', row, values, options)
+        ? send('put', row, values, options)
         : write<[{ ok: boolean; tso: bigint; error: Error }]>('batch', [
             { put: row, values, options },
           ]).then(([outcome]) => (outcome.ok ? outcome.tso : Promise.reject(outcome.error))),
-    delete: (...args) => invoker.write(target, 'delete', ...args),
-    increment: (...args) => invoker.write(target, 'increment', ...args),
-    append: (...args) => invoker.write(target, 'append', ...args),
+    delete: (...args) => send('delete', ...args),
+    increment: (...args) => send('increment', ...args),
+    append: (...args) => send('append', ...args),
     batch: (operations, options = {}) => batchWith(options, () => write('batch', operations)),
     mutateRow: (...args) => write('mutateRow', ...args),
     mutateRows: (mutations) => write('mutateRows', mutations),

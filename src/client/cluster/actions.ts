@@ -18,6 +18,9 @@ import type {
 import {
   toRowMutations,
   checkOperation,
+  isBlind,
+  isDelta,
+  nonceBytes,
   toByteCondition,
   toByteMutation,
 } from '../../mutation/index.ts';
@@ -25,6 +28,7 @@ import type { ByteMutation } from '../../mutation/index.ts';
 import { encodeCondition, encodeGetOptions } from '../../wire/client/index.ts';
 import { notOnHBase } from '../errors.ts';
 import { toFilterSpec } from '../portable_filter.ts';
+import type { Session } from '../rpc/session.ts';
 
 const NO_MUTATIONS: readonly ByteMutation[] = [];
 const DEFAULT_GET: Uint8Array = new Uint8Array(0);
@@ -38,6 +42,8 @@ export interface Action {
   readonly condition: Uint8Array | null;
   /** It needs a RegionAction of its own. */
   readonly isAtomic: boolean;
+  /** A write that is repeated after an unknown outcome. */
+  readonly isRetried?: true;
 }
 
 /** Returns a checked row that the caller cannot change any more. */
@@ -67,6 +73,21 @@ export function getAction(row: Bytes, get: Uint8Array): Action {
 
 export function writeAction(mutation: ByteMutation): Action {
   return { row: mutation.row, get: null, mutations: [mutation], condition: null, isAtomic: false };
+}
+
+/**
+ * Returns the action as it is sent under `retryWrites`. Three kinds of write are never repeated. A
+ * condition would be judged against its own write. A delete of the newest version would take a
+ * second one. In an atomic change, a nonce holds back the increments but not the puts beside them.
+ */
+export function withRetries(action: Action, session: Session): Action {
+  const { get, condition, mutations, isAtomic } = action;
+  if (!session.settings.retryWrites || get !== null || condition !== null) return action;
+  if (mutations.every(isBlind)) return { ...action, isRetried: true };
+  const mutation = mutations[0]!;
+  if (isAtomic || !isDelta(mutation)) return action;
+  const nonce = nonceBytes(session.takeNonce());
+  return { ...action, mutations: [{ ...mutation, nonce }], isRetried: true };
 }
 
 /** Returns the byte form. Throws UnsupportedOperationException for options that HBase lacks. */

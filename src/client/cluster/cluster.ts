@@ -3,7 +3,7 @@ import type { RpcRequest } from '../../wire/client/index.ts';
 import type { Address } from '../options.ts';
 import type { Decode } from '../rpc/channel.ts';
 import { isStaleLocation } from '../rpc/session.ts';
-import type { Operation, Session } from '../rpc/session.ts';
+import type { Operation, Repeatable, Session } from '../rpc/session.ts';
 import { CLIENT_SERVICE, Locator } from './locator.ts';
 import type { Location } from './locator.ts';
 import type { Registry } from './registry.ts';
@@ -11,8 +11,7 @@ import type { Registry } from './registry.ts';
 export interface RegionCall<T> {
   readonly table: string;
   readonly row: Uint8Array;
-  /** False for a write: see `Operation#judge`. */
-  readonly isRepeatable: boolean;
+  readonly isRepeatable: Repeatable;
   /** Default: ClientService. */
   readonly service?: string;
   /** Builds the request for each location. */

@@ -1,9 +1,9 @@
 /**
  * Runs actions as one Multi for each server, with a RegionAction for each region. Failures come by
- * call, region or action; only the failed actions are grouped and sent again.
+ * call, region or action; the failed actions are grouped and sent again.
  */
 import { toError } from '../../io/index.ts';
-import { MUTATE_PUT, needsNewestVersion } from '../../mutation/index.ts';
+import { isBlind } from '../../mutation/index.ts';
 import type { OperationOutcome, Result } from '../../model/index.ts';
 import {
   joinResults,
@@ -13,7 +13,7 @@ import {
 } from '../../wire/client/index.ts';
 import type { RegionResponse, RpcRequest } from '../../wire/client/index.ts';
 import { MalformedMessageException, ProtoWriter, latin1 } from '../../wire/index.ts';
-import { errorOfFailure } from '../errors.ts';
+import { OutcomeUnknownException, errorOfFailure } from '../errors.ts';
 import { Unanswered } from '../rpc/channel.ts';
 import type { Operation } from '../rpc/session.ts';
 import type { Action } from './actions.ts';
@@ -40,6 +40,8 @@ export class MultiRun {
   /** Writes that may be applied twice without harm. */
   readonly #isIdempotent: boolean;
   readonly #outcomes: (OperationOutcome | undefined)[];
+  /** The writes that are sent again although they were, or may have been, applied. */
+  readonly #inDoubt = new Set<number>();
 
   constructor(
     op: Operation,
@@ -64,8 +66,12 @@ export class MultiRun {
         if (this.#op.leftMs > 0) this.#op.renew();
       }
     } catch (error) {
-      // None of the remaining actions has been applied.
       for (const index of this.#actions.keys()) this.#outcomes[index] ??= failed(error);
+    }
+    for (const index of this.#inDoubt) {
+      const outcome = this.#outcomes[index]!;
+      if (outcome.ok || isUnknown(outcome)) continue;
+      this.#outcomes[index] = failed(this.#op.unknown(outcome.error));
     }
     return this.#outcomes as OperationOutcome[];
   }
@@ -89,8 +95,26 @@ export class MultiRun {
     for (let left = window; ; await this.#op.pause()) {
       const servers = await this.#group(left);
       await Promise.all([...servers.values()].map((groups) => this.#send(groups)));
-      left = left.filter((index) => this.#outcomes[index] === undefined);
-      if (left.length === 0) return;
+      if (left.every((index) => this.#outcomes[index] !== undefined)) return;
+      this.#reopenOvertakers(window);
+      left = window.filter((index) => this.#outcomes[index] === undefined);
+    }
+  }
+
+  /**
+   * A server may put off one write of a row and apply the next. That one is then sent again after
+   * the first, so that the row ends as the caller's order has it. Both are plain puts or deletes.
+   */
+  #reopenOvertakers(window: readonly number[]): void {
+    const waiting = new Set<string>();
+    for (const index of window) {
+      const { row, get } = this.#actions[index]!;
+      const outcome = this.#outcomes[index];
+      if (outcome === undefined) waiting.add(latin1(row));
+      else if (outcome.ok && get === null && waiting.has(latin1(row))) {
+        this.#outcomes[index] = undefined;
+        this.#inDoubt.add(index);
+      }
     }
   }
 
@@ -157,6 +181,8 @@ export class MultiRun {
       }
       writer.end(region);
     }
+    const { nonceGroup } = this.#op.session;
+    if (nonceGroup !== 0n) writer.bigint(2, nonceGroup);
     return { method: MULTI, message: writer.take(), cells: block.take(), priority: 0 };
   }
 
@@ -213,7 +239,10 @@ export class MultiRun {
     const ofRead = verdict(true);
     const ofWrite = this.#isIdempotent ? ofRead : verdict(false);
     for (const index of indexes) {
-      this.#outcomes[index] = this.#actions[index]!.get === null ? ofWrite : ofRead;
+      const { get, isRetried } = this.#actions[index]!;
+      const isInDoubt = isRetried === true && isUnknown(ofWrite);
+      if (isInDoubt) this.#inDoubt.add(index);
+      this.#outcomes[index] = get !== null || isInDoubt ? ofRead : ofWrite;
     }
   }
 }
@@ -229,6 +258,9 @@ export const failed = (error: unknown): OperationOutcome => ({
   error: toError(error),
 });
 
+const isUnknown = (outcome: OperationOutcome | undefined): boolean =>
+  outcome?.ok === false && outcome.error instanceof OutcomeUnknownException;
+
 const omitted = (): Unanswered =>
   new Unanswered(new MalformedMessageException('the response to a Multi omits an action'), true);
 
@@ -238,13 +270,16 @@ const OTHER = 2;
 
 function kindOf({ get, isAtomic, mutations }: Action): number {
   if (get !== null) return GET;
-  const first = mutations[0]!;
-  return isAtomic || first.type < MUTATE_PUT || needsNewestVersion(first) ? OTHER : BLIND_WRITE;
+  return !isAtomic && isBlind(mutations[0]!) ? BLIND_WRITE : OTHER;
 }
 
 /**
  * Divides the actions into waves that run one after another. A server keeps the order of plain puts
  * and deletes only, so any other action of a row waits for that row's previous action.
+ *
+ * A wave has one kind of action. When gets fill a response, HBase skips the cells of the wrong
+ * mutation, and reports a put that it has lost as done. And an increment between plain writes divides
+ * them into batches that fail separately.
  */
 function planWaves(actions: readonly Action[]): number[][] {
   const kinds = actions.map(kindOf);
@@ -259,5 +294,7 @@ function planWaves(actions: readonly Action[]): number[][] {
     last.set(key, { wave, kind });
     (waves[wave] ??= []).push(index);
   }
-  return waves;
+  const ofOneKind = (wave: number[]): number[][] =>
+    [GET, BLIND_WRITE, OTHER].map((kind) => wave.filter((index) => kinds[index] === kind));
+  return waves.flatMap(ofOneKind);
 }

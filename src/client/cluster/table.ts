@@ -64,6 +64,7 @@ import {
   ownRow,
   rowAction,
   toAction,
+  withRetries,
   writeAction,
 } from './actions.ts';
 import type { Action } from './actions.ts';
@@ -143,17 +144,20 @@ export class HBaseTable implements PortableTable {
   }
 
   #mutate(what: string, given: Mutation): Promise<RowResponse> {
-    const mutation = convertMutation(given);
+    const { session } = this.#cluster;
+    const { mutations, isRetried } = withRetries(writeAction(convertMutation(given)), session);
+    const mutation = mutations[0]!;
     return this.#call(what, {
       table: this.#table,
       row: mutation.row,
-      isRepeatable: false,
+      isRepeatable: isRetried ? 'write' : false,
       decode: readRowResponse,
       request: ({ specifier }) => {
         const writer = new ProtoWriter();
         const block = new ProtoWriter(mutation.to - mutation.from);
         writer.bytes(1, specifier);
         writeMutation(writer, 2, mutation, block);
+        if (mutation.nonce !== null) writer.bigint(4, session.nonceGroup);
         return { method: MUTATE, message: writer.take(), cells: block.take(), priority: 0 };
       },
     });
@@ -188,8 +192,9 @@ export class HBaseTable implements PortableTable {
     isIdempotent?: boolean,
   ): Promise<OperationOutcome[]> {
     const { session, locator } = this.#cluster;
+    const sent = actions.map((action) => withRetries(action, session));
     return session.run(`${what} on table '${this.name}'`, this.#limits, (op) =>
-      new MultiRun(op, locator, this.#table, actions, isIdempotent).run(),
+      new MultiRun(op, locator, this.#table, sent, isIdempotent).run(),
     );
   }
 

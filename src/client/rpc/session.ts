@@ -1,7 +1,8 @@
 /** The sockets of one connection, and the retries of its operations. */
-import { NO_BYTES } from '../../cell/index.ts';
+import { NO_BYTES, u64 } from '../../cell/index.ts';
 import { StoreException } from '../../io/index.ts';
 import { StoreClosedException } from '../../model/index.ts';
+import type { Nonce } from '../../model/index.ts';
 import type { RpcRequest } from '../../wire/client/index.ts';
 import {
   AuthenticationException,
@@ -18,6 +19,12 @@ const PAUSE_LONGEST_MS = 2000;
 /** A server's unclassified exception is usually deterministic, such as a filter's. */
 const UNCLASSIFIED_RETRIES_MAX = 2;
 
+/**
+ * Whether a call may be repeated after the server may have run it: true for a read, false for a
+ * write. A `'write'` is repeated too, but a later failure leaves its outcome unknown.
+ */
+export type Repeatable = boolean | 'write';
+
 export function requestOf(method: string, message: Uint8Array, priority: number = 0): RpcRequest {
   return { method: Buffer.from(method), message, cells: NO_BYTES, priority };
 }
@@ -27,6 +34,8 @@ export class Session {
   readonly env: ClientEnv;
   /** By service, then by address. */
   readonly #channels = new Map<string, Map<string, Channel>>();
+  #nonceGroup = 0n;
+  #nonces = 0n;
   #running = 0;
   #closing: Promise<void> | null = null;
   #whenIdle: (() => void) | null = null;
@@ -42,6 +51,17 @@ export class Session {
 
   get isClosing(): boolean {
     return this.#closing !== null;
+  }
+
+  /** Random and the same for all nonces of the connection; 0, which means none, before the first. */
+  get nonceGroup(): bigint {
+    return this.#nonceGroup;
+  }
+
+  /** Returns a nonce that no other write has. */
+  takeNonce(): Nonce {
+    this.#nonceGroup ||= (u64(this.env.random.bytes(8), 0) >> 1n) | 1n;
+    return { group: this.#nonceGroup, nonce: ++this.#nonces };
   }
 
   /** Throws StoreClosedException. */
@@ -66,9 +86,12 @@ export class Session {
   async run<T>(what: string, limits: Limits, work: (op: Operation) => Promise<T>): Promise<T> {
     this.checkOpen();
     limits.signal?.throwIfAborted();
+    const op = new Operation(this, what, limits);
     this.#running++;
     try {
-      return await work(new Operation(this, what, limits));
+      return await work(op);
+    } catch (error) {
+      throw op.isInDoubt ? op.unknown(error) : error;
     } finally {
       if (--this.#running === 0) this.#whenIdle?.();
     }
@@ -140,6 +163,8 @@ export class Operation {
   /** Names the operation in errors. */
   readonly what: string;
   readonly signal: AbortSignal | undefined;
+  /** An attempt of a repeated write may have been applied. */
+  isInDoubt = false;
   readonly #timeoutMs: number;
   #deadlineMs: number;
   #pauses = 0;
@@ -180,15 +205,16 @@ export class Operation {
     return channel.call(request, decode, Math.min(leftMs, timeoutMs), signal);
   }
 
-  /**
-   * Returns if the failed call may be repeated; otherwise throws the error for the caller.
-   * `isRepeatable` is false for a write, which is repeated only if the server cannot have run it.
-   */
-  judge(failure: unknown, isRepeatable: boolean): void {
+  /** Returns if the failed call may be repeated; otherwise throws the error for the caller. */
+  judge(failure: unknown, isRepeatable: Repeatable): void {
+    const mayHaveRun = (cause: unknown): void => {
+      if (isRepeatable === false) throw this.unknown(cause);
+      if (isRepeatable === 'write') this.isInDoubt = true;
+    };
     if (failure instanceof Unanswered) {
       const { reason } = failure;
       if (reason instanceof AuthenticationException) throw reason;
-      if (failure.isSent && !isRepeatable) throw this.unknown(reason);
+      if (failure.isSent) mayHaveRun(reason);
       this.signal?.throwIfAborted();
       // A time-out at the deadline says less than the failure that caused the retries.
       if (this.leftMs > 0 || this.#lastFailure === null) this.#lastFailure = reason;
@@ -198,7 +224,7 @@ export class Operation {
     if (!ELSEWHERE.has(code) && !LATER.has(code)) {
       const isFinal = !(failure instanceof StoreException) || !failure.retryable;
       if (isFinal || failure instanceof TimeoutException) throw failure;
-      if (!isRepeatable) throw this.unknown(failure);
+      mayHaveRun(failure);
       if (!STOPPED.has(code) && this.#unclassified >= UNCLASSIFIED_RETRIES_MAX) throw failure;
     }
     this.#lastFailure = failure;

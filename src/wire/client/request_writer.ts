@@ -89,7 +89,9 @@ export function writeGet(
 /** Returns the fields of a Scan other than its bounds, which change from region to region. */
 export function encodeScanOptions(spec: ScanSpec, filter: FilterSpec | null): Uint8Array {
   const writer = new ProtoWriter(64);
-  writeRead(writer, SCAN_FIELDS, spec, filter);
+  // HBase refuses a reversed scan that loads families on demand (ReversedRegionScannerImpl).
+  const read = spec.reversed ? { ...spec, loadColumnFamiliesOnDemand: false } : spec;
+  writeRead(writer, SCAN_FIELDS, read, filter);
   if (spec.raw) writeAttribute(writer, SCAN_FIELDS.attribute, '_raw_', TRUE);
   if (spec.batch !== STORE_LIMIT_NONE) writer.uint32(9, spec.batch);
   writer.count(10, spec.maxResultSizeBytes);
@@ -178,7 +180,7 @@ function writeTimeRange(writer: ProtoWriter, field: number, range: TimeRangeSpec
 
 /**
  * Writes a MutationProto. Its cells are appended to `block`, or go into the message if `block` is
- * null: coprocessor calls have no cell block.
+ * null: coprocessor calls have no cell block. The group of its nonce is the request's to write.
  */
 export function writeMutation(
   writer: ProtoWriter,
@@ -198,6 +200,7 @@ export function writeMutation(
   // The log numbers durability levels as MutationProto.Durability does.
   if (mutation.durability !== 0) writer.uint32(6, mutation.durability);
   if (!mutation.timeRange.isAllTime) writeTimeRange(writer, 7, mutation.timeRange);
+  if (mutation.nonce !== null) writer.uint64(9, u32(mutation.nonce, 8), u32(mutation.nonce, 12));
   let count = 0;
   for (let at = from; at < to; at += 4 + u32(cells, at), count++) {
     if (block === null) writeColumnValue(writer, mutation, at + 4);

@@ -6,7 +6,8 @@ import { defineConfig } from 'vitest/config';
 import { ROUNDS } from './shared_cluster.ts';
 
 const API = [
-  'test/process/client/parity.test.ts',
+  'test/process/client/{parity,retries}.test.ts',
+  'test/process/migration/follower.test.ts',
   'test/unit/{client/docs,migration/pull}.test.ts',
 ];
 const FAULTS = ['test/interop/hbase-cluster/faults.cluster.ts'];
@@ -16,7 +17,7 @@ const SHORT = { rpc: [...API, PAGES], faults: FAULTS };
 const LONG = {
   rpc: [
     ...API,
-    'test/process/{client/conformance,cli/targets,migration/push}.test.ts',
+    'test/process/{client/conformance,cli/targets,migration/push,migration/ownership}.test.ts',
     'test/unit/client/copying.test.ts',
   ],
   zk: [...API, PAGES],
