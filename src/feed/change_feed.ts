@@ -21,7 +21,7 @@ import type {
   CommitChange,
   GapChange,
 } from '../model/change.ts';
-import { gapFor, gapOfControl } from './gaps.ts';
+import { gapFor, gapOfControl, gapOfSkipped } from './gaps.ts';
 import { FeedNames } from './names.ts';
 import { stagedChanges } from './staged_changes.ts';
 
@@ -180,7 +180,7 @@ class Feed {
   /** Commits that skipped the log are named by the next record, which may lie beyond the window. */
   *#gapBefore(record: LogRecord): Generator<Change> {
     if (record.hasSkipped && record.skippedLast >= this.#next && record.skippedFirst < this.#to) {
-      yield { kind: 'gap', first: record.skippedFirst, last: record.skippedLast, tables: null };
+      yield* this.#ifWanted(gapOfSkipped(this.#server.manifest, record));
     }
   }
 

@@ -1,4 +1,5 @@
 /** Finds the changes that the WAL orders but has no cells for, and the tables that they touched. */
+import { tablePath } from '../manifest/index.ts';
 import type { Manifest } from '../manifest/index.ts';
 import type { GapChange } from '../model/change.ts';
 import { LEDGER_TABLE } from '../txn/index.ts';
@@ -13,6 +14,21 @@ export function gapOfControl(manifest: Manifest, record: LogRecord): GapChange |
   return { kind: 'gap', first: tso, last: tso, tables: changedBy(manifest, control, tso) };
 }
 
+/** Returns the gap of the SKIP_WAL commits that a record names. */
+export function gapOfSkipped(manifest: Manifest, record: LogRecord): GapChange {
+  const { skippedFirst: first, skippedLast: last, skippedTables: ids } = record;
+  return { kind: 'gap', first, last, tables: ids === null ? null : namesOf(manifest, ids) };
+}
+
+/** Returns the tables in whose folders these files lay, or null if one of them is not known. */
+export function tablesOfFiles(manifest: Manifest, paths: readonly string[]): string[] | null {
+  const known = [...manifest.all('table')].map(({ name }) => name);
+  const names = paths.flatMap(
+    (path) => known.find((name) => path.startsWith(`data/${tablePath(name)}/`)) ?? [],
+  );
+  return names.length === paths.length ? names : null;
+}
+
 /** Returns the gap as a feed of the tables `wanted` (null: all) gets it, or null if it does not. */
 export function gapFor(gap: GapChange, wanted: ReadonlySet<string> | null): GapChange | null {
   if (gap.tables === null) return gap;
@@ -23,7 +39,7 @@ export function gapFor(gap: GapChange, wanted: ReadonlySet<string> | null): GapC
 }
 
 /** Returns the names of the tables, or null if the manifest has forgotten one. */
-export function namesOf(manifest: Manifest, ids: readonly number[]): string[] | null {
+function namesOf(manifest: Manifest, ids: readonly number[]): string[] | null {
   const names = ids.flatMap((id) => manifest.get('table', id)?.name ?? []);
   return names.length === ids.length ? names : null;
 }

@@ -6,6 +6,7 @@ import { BlockCache, HFileReader } from '../hfile/index.ts';
 import type { FileRecord } from '../manifest/index.ts';
 import type { Change, ChangeCell, ChangedTable } from '../model/change.ts';
 import { changeCell } from './change_cell.ts';
+import { gapFor, tablesOfFiles } from './gaps.ts';
 import type { FeedNames } from './names.ts';
 
 const PIECE_CELLS = 5_000;
@@ -33,7 +34,9 @@ export async function* stagedChanges(
   const files = filesOf(server, tso);
   const found = new Set(files.map(({ path }) => path));
   if (record === null || record.some((path) => !found.has(path))) {
-    yield { kind: 'gap', first: tso, last: tso, tables: null };
+    const names = record === null ? null : tablesOfFiles(server.manifest, record);
+    const gap = gapFor({ kind: 'gap', first: tso, last: tso, tables: names }, wanted);
+    if (gap !== null) yield gap;
     return;
   }
   const release = server.files.hold(files.map(({ path }) => path));

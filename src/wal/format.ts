@@ -33,6 +33,9 @@
  *          …     n  body
  *          …   0-7  padding     zeros up to a multiple of 8
  *
+ * Body of a record of kind 250 … 252 that has a skipped range: the ids (4 each) of the tables that
+ * those commits wrote. Empty if they are not known. Readers may ignore it, as the first ones did.
+ *
  * Body of a commit, groups one after the other (other kinds: opaque):
  *          0     4  table id
  *          4     4  family id; with its top bit set the group holds old values of the rows (CHANGE_BEFORE), not replayed
@@ -69,6 +72,7 @@ export const LABEL_BYTES_MAX = 300;
 export const RECORD_LENGTH_MAX = 0x3fffffff;
 export const GROUP_HEADER_SIZE = 12;
 export const CELL_HEADER_SIZE = 4;
+export const TABLE_ID_SIZE = 4;
 
 export const FLAG_NONCE = 1;
 export const FLAG_LABEL = 2;
@@ -81,13 +85,13 @@ export const DURABILITY_SHIFT = 4;
 /** Kinds of record. On disk. */
 export const KIND_COMMIT = 1;
 export const KIND_CONTROL = 2;
-/** From here on kinds are the log's own; their bodies are empty or of no meaning. */
+/** From here on kinds are the log's own; recovery ignores their bodies. */
 export const KIND_OWN_MIN = 240;
 /** The segment ends here, another follows. */
 export const KIND_SEGMENT_END = 250;
 /** The log was closed cleanly. */
 export const KIND_CLOSE = 251;
-/** Says which commits skipped the log when no other record could. */
+/** Says which commits skipped the log, and which tables they wrote. */
 export const KIND_SKIPPED = 252;
 /** Lies over a damaged range after salvage; the body is what is left of it. */
 export const KIND_LOST = 253;

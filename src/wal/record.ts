@@ -13,12 +13,15 @@ import {
   GROUP_HEADER_SIZE,
   KIND_AT,
   KIND_COMMIT,
+  KIND_LOST,
+  KIND_OWN_MIN,
   LABEL_LENGTH_AT,
   LENGTH_AT,
   NONCE_SIZE,
   RECORD_HEADER_SIZE,
   SKIPPED_AT,
   SYNCED_TO_AT,
+  TABLE_ID_SIZE,
   TRANSACTION_SIZE,
   TSO_AT,
 } from './format.ts';
@@ -132,6 +135,13 @@ export class LogRecord {
 
   get skippedLast(): bigint {
     return joinHalves(this.skippedLastHigh, this.skippedLastLow);
+  }
+
+  /** The ids of the tables that the skipped commits wrote; null if the record does not say. */
+  get skippedTables(): number[] | null {
+    if (this.kind < KIND_OWN_MIN || this.kind === KIND_LOST || this.bodyLength === 0) return null;
+    const length = this.bodyLength / TABLE_ID_SIZE;
+    return Array.from({ length }, (_, i) => u32(this.buf, this.bodyAt + i * TABLE_ID_SIZE));
   }
 
   /** A view of the body, valid as long as the record. */

@@ -20,6 +20,7 @@ import {
   RECORD_MAGIC,
   SKIPPED_AT,
   SYNCED_TO_AT,
+  TABLE_ID_SIZE,
   TRANSACTION_SIZE,
   TSO_AT,
 } from './format.ts';
@@ -45,6 +46,8 @@ export class RecordWriter {
   skippedFirstLow = 0;
   skippedLastHigh = 0;
   skippedLastLow = 0;
+  /** The ids of the tables that they wrote. */
+  readonly skippedTables: Set<number> = new Set();
   #buf: Uint8Array = new Uint8Array(0);
   #words: DataView = NO_WORDS;
   #startAt = 0;
@@ -144,6 +147,15 @@ export class RecordWriter {
     this.#at = to + length;
   }
 
+  /** Makes the ids of the skipped commits' tables the body, unless they exceed `sizeMax` bytes. */
+  putSkippedTables(sizeMax: number): void {
+    if (this.skippedTables.size * TABLE_ID_SIZE > sizeMax) return;
+    for (const id of this.skippedTables) {
+      this.#words.setUint32(this.#at, id);
+      this.#at += TABLE_ID_SIZE;
+    }
+  }
+
   /** Ends the record; gives its size in bytes, padding included. The caller counts it in the batch. */
   end(): number {
     invariant(this.#open, 'no log record is begun');
@@ -156,6 +168,7 @@ export class RecordWriter {
     this.#open = false;
     this.skippedFirstHigh = this.skippedFirstLow = 0;
     this.skippedLastHigh = this.skippedLastLow = 0;
+    if (this.skippedTables.size > 0) this.skippedTables.clear();
     return size;
   }
 

@@ -14,11 +14,13 @@ import { LogClosedException, LogFailedException } from './errors.ts';
 import {
   align8,
   compareHalves,
+  controlSizeMax,
   KIND_CLOSE,
   KIND_OWN_MIN,
   KIND_SEGMENT_END,
   KIND_SKIPPED,
   RECORD_HEADER_SIZE,
+  TABLE_ID_SIZE,
   sealRecords,
   SEGMENT_HEADER_SIZE,
   STORE_ID_SIZE,
@@ -66,6 +68,8 @@ export class LogWriter {
   readonly #rolledTo: OpenSegment[] = [];
   #syncedSegment = 0;
   #syncedOffset = 0;
+  /** The last `roomFor` also made room for a record that names the skipped commits' tables. */
+  #hasRoomForSkipped = false;
   #openHigh = 0;
   #openLow = 0;
   #openDurability = 0;
@@ -129,7 +133,7 @@ export class LogWriter {
    */
   roomFor(bytes: number): boolean {
     this.#checkAlive();
-    const need = align8(bytes);
+    const need = this.#needFor(bytes);
     const batch = this.#gathering;
     const space = this.#space;
     if (space.current === null) return false;
@@ -139,7 +143,14 @@ export class LogWriter {
     batch.ensure(need + RESERVE);
     if (isFull) this.#roll();
     space.allocateAhead();
+    this.#hasRoomForSkipped = this.#encoder.skippedTables.size > 0;
     return true;
+  }
+
+  /** A commit's body cannot name the tables of skipped commits, so a record before it does. */
+  #needFor(bytes: number): number {
+    const tables = this.#encoder.skippedTables.size;
+    return align8(bytes) + (tables === 0 ? 0 : controlSizeMax(tables * TABLE_ID_SIZE));
   }
 
   /**
@@ -149,7 +160,7 @@ export class LogWriter {
    */
   async makeRoom(bytes: number): Promise<void> {
     while (!this.roomFor(bytes)) {
-      const need = align8(bytes);
+      const need = this.#needFor(bytes);
       const batch = this.#gathering;
       const isBatchFull = batch.length > 0 && batch.length + need > this.#batchBytesMax;
       const isSplit = batch.splitAt >= 0 && this.#space.fitsNext(need);
@@ -165,6 +176,7 @@ export class LogWriter {
     this.#checkTso(tsoHigh, tsoLow);
     invariant(kind > 0 && kind < KIND_OWN_MIN, 'kind of a log record', kind);
     invariant(durability >= ASYNC_WAL && durability <= FSYNC_WAL, 'durability', durability);
+    if (this.#hasRoomForSkipped) this.#appendSkipped();
     this.#openHigh = tsoHigh;
     this.#openLow = tsoLow;
     this.#openDurability = durability;
@@ -220,6 +232,14 @@ export class LogWriter {
     this.end();
   }
 
+  /** Takes note of a table that the next commit given to `skipped` writes. */
+  skippedTable(tableId: number): void {
+    const { skippedTables } = this.#encoder;
+    if (skippedTables.has(tableId)) return;
+    skippedTables.add(tableId);
+    this.#hasRoomForSkipped = false;
+  }
+
   /** Takes note of a commit that skips the log: the next record will name it. Needs no room. */
   skipped(tsoHigh: number, tsoLow: number): void {
     this.#checkAlive();
@@ -235,7 +255,7 @@ export class LogWriter {
     if (this.#encoder.hasSkipped) {
       await this.makeRoom(RECORD_HEADER_SIZE);
       // Another record may have named them meanwhile.
-      if (this.#encoder.hasSkipped) this.#appendOwn(KIND_SKIPPED);
+      if (this.#encoder.hasSkipped) this.#appendSkipped();
     }
     const { flight, hasUnsynced } = this.#progress;
     if (this.#gathering.length > 0 || flight !== null || hasUnsynced) await this.#waitForTurn(true);
@@ -321,13 +341,19 @@ export class LogWriter {
     this.metrics.bytes += size;
   }
 
-  /** A record of the log's own, in the room that every segment keeps. */
-  #appendOwn(kind: number): void {
+  #appendSkipped(): void {
+    this.#appendOwn(KIND_SKIPPED, this.#hasRoomForSkipped ? Infinity : 0);
+  }
+
+  /** Appends a record of the log's own. By default it fits the room that every segment keeps. */
+  #appendOwn(kind: number, bodySizeMax: number = RESERVE / 2 - RECORD_HEADER_SIZE): void {
     const batch = this.#gathering;
-    batch.ensure(RESERVE);
+    batch.ensure(RESERVE + this.#encoder.skippedTables.size * TABLE_ID_SIZE);
     const { lastHigh: tsoHigh, lastLow: tsoLow } = batch;
     const head = { kind, tsoHigh, tsoLow, nonce: null, label: null, durability: FSYNC_WAL };
     this.#encoder.begin(batch, batch.buf.length, head);
+    this.#encoder.putSkippedTables(bodySizeMax);
+    this.#hasRoomForSkipped = false;
     const size = this.#encoder.end();
     batch.addOwn(size);
     this.#count(size);

@@ -260,7 +260,10 @@ export class CellarConnection implements ServerConnection {
       for (;;) {
         const changes = await invoker.read<Change[] | null>(SESSION, 'feedNext', id, waitMs);
         if (changes === null) return;
-        yield* changes;
+        // An older server's gaps name no tables.
+        yield* changes.map((one) =>
+          one.kind === 'gap' ? { ...one, tables: one.tables ?? null } : one,
+        );
       }
     } catch (error) {
       if (signal?.aborted !== true) throw error;

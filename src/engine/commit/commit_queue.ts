@@ -30,6 +30,7 @@ export interface CommitLog {
   group(tableId: number, familyId: number): void;
   cell(buf: Uint8Array, at: number, length: number, words?: DataView): void;
   end(): void;
+  skippedTable(tableId: number): void;
   skipped(tsoHigh: number, tsoLow: number): void;
   appendControl(
     kind: number,
@@ -524,6 +525,7 @@ export class CommitQueue {
     }
     if (familyIndex >= 0) this.memstoreHeapBytes += memstore.heapBytes - heapBefore;
     if (logged && mutation.old !== null) this.#writeOld(tableId, families, mutation.old);
+    if (!logged) this.#log.skippedTable(tableId);
     region.newestHigh = high;
     region.newestLow = low;
     region.writeRequests++;

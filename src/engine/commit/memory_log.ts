@@ -37,6 +37,10 @@ export class MemoryLog implements CommitLog {
     this.#advance(this.#high, this.#low);
   }
 
+  skippedTable(): void {
+    // There is no feed to report it to.
+  }
+
   skipped(tsoHigh: number, tsoLow: number): void {
     this.#advance(tsoHigh, tsoLow);
   }

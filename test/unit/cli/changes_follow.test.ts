@@ -222,7 +222,7 @@ test.each(['folder', 'server'])('a gap in debezium goes to standard error: %s', 
   );
   expect(await follower.status).toBe(0);
   expect(follower.text.split('\n')).toEqual([
-    `stderr: {"gap":["${skipped}","${skipped}"],"tables":null}`,
+    `stderr: {"gap":["${skipped}","${skipped}"],"tables":["t"]}`,
     expect.stringContaining('"op":"c"'),
     '',
   ]);

@@ -2,7 +2,9 @@
 import { expect, test } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { FEED_FORMATS, FeedFormatter } from '../../../src/feed/index.ts';
-import { onStore } from '../../support/transactions.ts';
+import { simEnv } from '../../../src/io/index.ts';
+import { prepare, STAGED, X } from '../../support/races.ts';
+import { onStore, openOn } from '../../support/transactions.ts';
 
 async function gapsOf(store: StoreConnection, from: bigint, tables?: string[]) {
   const gaps = [];
@@ -23,6 +25,9 @@ async function fill(store: StoreConnection): Promise<bigint> {
   return store.tso();
 }
 
+const skip = (store: StoreConnection, table: string) =>
+  store.table(table).put('r', { 'f:q': '' }, { durability: 'SKIP_WAL' });
+
 type Step = (store: StoreConnection) => Promise<unknown>;
 const disabled =
   (step: Step): Step =>
@@ -31,6 +36,16 @@ const disabled =
 
 test.each<[string, string[], Step]>([
   ['dropFamily', ['a'], ({ admin }) => admin.dropFamily('a', 'g')],
+  ['SKIP_WAL', ['a'], (store) => skip(store, 'a')],
+  [
+    'SKIP_WAL before a logged commit',
+    ['a', 'b'],
+    async (store) => {
+      await skip(store, 'b');
+      await skip(store, 'a');
+      await store.table('other').put('r', { 'f:q': '' });
+    },
+  ],
   ['a truncation', ['a'], ({ admin }) => admin.truncateTable('a')],
   ['a drop', ['a'], disabled(({ admin }) => admin.dropTable('a'))],
   ['a clone', ['c'], ({ admin }) => admin.cloneSnapshot('s', 'c')],
@@ -85,6 +100,43 @@ test('gaps outlast the history; one whose table is forgotten goes to every feed'
     expect(await gapsOf(store, from)).toEqual([['a'], null, ['c']]);
     expect(await gapsOf(store, from, ['other'])).toEqual([null]);
   }));
+
+test('SKIP_WAL gaps name their tables across segments and a restart', () => {
+  const env = simEnv({ seed: 1 });
+  const run = async (): Promise<void> => {
+    const first = await openOn(env, {});
+    const from = await fill(first);
+    const wanted = [];
+    for (let i = 0; i < 200; i++) {
+      wanted.push([i % 3 === 0 ? 'a' : 'b']);
+      await skip(first, wanted[i]![0]!);
+      if (i < 199) await first.table('other').put('r', { 'f:q': 'x'.repeat(7 * i) });
+    }
+    await first.close();
+    await using store = await openOn(env, {});
+    expect(await gapsOf(store, from)).toEqual(wanted);
+    expect(await gapsOf(store, from, ['other'])).toEqual([]);
+  };
+  return env.drive(run(), 10_000_000);
+});
+
+test('a staged transaction whose files were compacted is a gap of its table', () =>
+  onStore(
+    1,
+    async (store, env) => {
+      await store.admin.createTable({ name: 'other', families: ['f'] });
+      await prepare(store);
+      const from = await store.tso();
+      await store.transactions.commit(X);
+      await store.table('t').put('r', { 'f:z': '' });
+      await store.admin.flush();
+      await store.admin.compact('t', { major: true });
+      await env.timers.sleep(1000);
+      expect(await gapsOf(store, from)).toEqual([['t']]);
+      expect(await gapsOf(store, from, ['other'])).toEqual([]);
+    },
+    STAGED,
+  ));
 
 test.each(FEED_FORMATS)('a gap in the format %s names its tables', (format) => {
   const options = { encoding: 'utf8', mode: 'DETAIL', heartbeats: true, serverId: 's' } as const;
