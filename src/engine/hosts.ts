@@ -62,7 +62,7 @@ export interface BackupHost extends Host {
   readonly archive: LogArchive;
   readonly schema: Pick<
     SchemaChanges,
-    'inOrder' | 'namespaces' | 'createNamespace' | 'placeTables'
+    'inOrder' | 'namespaces' | 'createNamespace' | 'dropNamespace' | 'placeTables'
   >;
   readonly background: CaptureParts['background'] & Pick<Background, 'flushTable' | 'releaseLog'>;
   /** Returns a new TSO. */

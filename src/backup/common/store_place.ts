@@ -7,6 +7,7 @@ import { FolderLockedException, IoException, parentOf, removeIfEmpty } from '../
 import type { Env } from '../../io/index.ts';
 import { DataLayout, refuseManagedPlace } from '../../manifest/index.ts';
 import { ensureDurableFolder } from './checked_file.ts';
+import { newFoldersOf } from './new_folders.ts';
 
 const BUILDING = '.restoring';
 /** An empty file that proves a folder to be an unfinished store, which may be removed. */
@@ -39,25 +40,42 @@ export async function buildAside<T>(
   const [beside, inside] = [`${dir}${BUILDING}`, `${dir}/${BUILDING}`];
   for (const left of [beside, inside]) await removeAbandoned(env, left);
   const building = !isThere || (await isReplaceable(env, dir)) ? beside : inside;
-  await ensureDurableFolder(env, building);
-  // Exclusive, so that of two concurrent builds only one goes on, and may clean up.
-  await (await fs.open(`${building}/${MARKER}`, 'create')).close();
+  const removeParents = await newFoldersOf(env, parentOf(dir));
+  try {
+    await ensureDurableFolder(env, building);
+    // Exclusive, so that of two concurrent builds only one goes on, and may remove files.
+    await (await fs.open(`${building}/${MARKER}`, 'create')).close();
+  } catch (error) {
+    await removeIfEmpty(fs, building);
+    await removeParents();
+    throw error;
+  }
+  const moves: Move[] = [];
   try {
     await fs.syncFolder(building);
     const built = await build(building);
     if (!(await isVacant(env, dir))) throw new IoException(`${dir} is no longer empty`, dir);
-    if (building === inside) await moveUp(env, building, dir);
+    if (building === inside) await moveUp(env, building, dir, moves);
     else {
       await removeIfEmpty(fs, dir);
-      await fs.rename(building, dir);
+      await move(env, [building, dir], moves);
       await fs.syncFolder(parentOf(dir));
       await fs.remove(`${dir}/${MARKER}`);
     }
     return built;
   } catch (error) {
+    for (const [from, to] of moves.toReversed()) await fs.rename(to, from);
     await removeMarked(env, building);
+    await (isThere ? fs.ensureFolder(dir) : removeParents());
     throw error;
   }
+}
+
+type Move = readonly [from: string, to: string];
+
+async function move({ fs }: Env, step: Move, moves: Move[]): Promise<void> {
+  await fs.rename(...step);
+  moves.push(step);
 }
 
 /** Removes what a crash left at `building`. Throws if it is in use, or is not provably Cellar's. */
@@ -101,14 +119,15 @@ async function isReplaceable({ fs }: Env, dir: string): Promise<boolean> {
   }
 }
 
-async function moveUp({ fs }: Env, building: string, dir: string): Promise<void> {
+async function moveUp(env: Env, building: string, dir: string, moves: Move[]): Promise<void> {
+  const { fs } = env;
   const { manifest } = new DataLayout(building);
   for (const name of await fs.list(building)) {
     const path = `${building}/${name}`;
-    if (path !== manifest && name !== MARKER) await fs.rename(path, `${dir}/${name}`);
+    if (path !== manifest && name !== MARKER) await move(env, [path, `${dir}/${name}`], moves);
   }
   await fs.syncFolder(dir);
-  await fs.rename(manifest, new DataLayout(dir).manifest);
+  await move(env, [manifest, new DataLayout(dir).manifest], moves);
   await fs.syncFolder(dir);
   await fs.remove(building);
 }

@@ -14,6 +14,7 @@ import type { Backup, BackupBody, BackupBranch } from '../chain/format.ts';
 import { ensureDurableFolder } from '../common/checked_file.ts';
 import { requireFolder } from '../common/errors.ts';
 import { changingBackups } from '../common/folder_lock.ts';
+import { newFoldersOf } from '../common/new_folders.ts';
 import { Work } from '../common/work.ts';
 import { preparedReaderOf } from './backup_transactions.ts';
 import {
@@ -24,7 +25,6 @@ import {
   readKey,
   removeAbandoned,
   removeKey,
-  restorerOf,
   writeKey,
 } from './destination.ts';
 import { recordOf, rivalIn, surveyBackups } from './own_backups.ts';
@@ -55,7 +55,7 @@ export async function createBackup(
   const { env, archive } = server;
   const plan = await planBackup(server, dest, options);
   const { id, partial, parent, work } = plan;
-  const removeFolders = await restorerOf(env, dest);
+  const removeFolders = await newFoldersOf(env, dest);
   let published: Backup | null = null;
   archive.underWay.add(id);
   try {

@@ -1,7 +1,7 @@
 /** The folder that a store backs up into: its key, its unfinished backups and the next id. */
 import { crc32 } from 'node:zlib';
 import type { BackupHost } from '../../engine/index.ts';
-import { IoException, parentOf, removeIfEmpty } from '../../io/index.ts';
+import { IoException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { refuseManagedPlace, resolvePlace } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
@@ -52,17 +52,6 @@ export async function writeKey(env: Env, dest: string, key: string): Promise<voi
 /** Undoes `writeKey`, also one that failed. */
 export async function removeKey(env: Env, dest: string): Promise<void> {
   for (const name of [`${KEY_FILE}.new`, KEY_FILE]) await env.fs.remove(`${dest}/${name}`);
-}
-
-/** Returns a function that removes the folders which `dest` lacks now, as far as they are empty. */
-export async function restorerOf({ fs }: Env, dest: string): Promise<() => Promise<void>> {
-  const absent: string[] = [];
-  for (let at = dest; parentOf(at) !== at && (await fs.stat(at)) === null; at = parentOf(at)) {
-    absent.push(at);
-  }
-  return async () => {
-    for (const folder of absent) await removeIfEmpty(fs, folder);
-  };
 }
 
 /**

@@ -159,7 +159,30 @@ export async function mergeBackups(
 async function merge(work: Work, dest: string, ids: readonly string[]): Promise<Backup> {
   const { env } = work;
   const set = await listBackups(env, dest);
+  // A merge that was interrupted while it removed its sources is finished.
+  const begun = set.backups.findLast(({ replaces }) => ids.every((id) => replaces.includes(id)));
+  const sources = set.backups.filter(({ id }) => begun?.replaces.includes(id) === true);
+  if (begun !== undefined && ids.length > 1 && sources.length > 0) {
+    return removeSources(env, dest, begun, sources);
+  }
   const row = rowOf(set, ids);
+  return removeSources(env, dest, await writeMerged(work, dest, row), row);
+}
+
+async function removeSources(
+  env: Env,
+  dest: string,
+  merged: Backup,
+  sources: readonly Backup[],
+): Promise<Backup> {
+  await sweepAdmin(env, dest);
+  // The last first, so that a crash leaves a chain.
+  for (const { id } of sources.toReversed()) await removeFolder(env, dest, id);
+  return merged;
+}
+
+async function writeMerged(work: Work, dest: string, row: readonly Backup[]): Promise<Backup> {
+  const { env } = work;
   const first = row[0]!;
   const last = row.at(-1)!;
   const id = `${last.id}m${row.length}`;
@@ -193,9 +216,10 @@ async function merge(work: Work, dest: string, ids: readonly string[]): Promise<
     await env.fs.ensureFolder(partial);
     await writeBackup(env, partial, merged);
     await env.fs.rename(partial, `${dest}/${id}`);
-    await env.fs.syncFolder(dest);
-    // The last first: what a crash leaves of them hangs together.
-    for (const { id: old } of row.toReversed()) await removeFolder(env, dest, old);
+    await env.fs.syncFolder(dest).catch(async (error: unknown) => {
+      await env.fs.rename(`${dest}/${id}`, partial);
+      throw error;
+    });
     return sealedOf(merged);
   } catch (error) {
     await env.fs.remove(partial);

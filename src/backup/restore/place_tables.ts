@@ -1,14 +1,7 @@
 /** Makes built tables those of the store, all in one commit. */
 import type { BackupHost, TableIds, TableState, TableToPlace } from '../../engine/index.ts';
-import type {
-  Edit,
-  FileRecord,
-  NamespaceRecord,
-  RegionRecord,
-  TableRecord,
-} from '../../manifest/index.ts';
+import type { Edit, FileRecord, RegionRecord, TableRecord } from '../../manifest/index.ts';
 import {
-  DEFAULT_NAMESPACE,
   TableExistsException,
   TsoNotCalibrated,
   familySettings,
@@ -17,6 +10,7 @@ import {
 import { physicalMsOf } from '../../tso/index.ts';
 import type { Control } from '../../wal/index.ts';
 import type { BuiltTable, TableBuilder } from './built_table.ts';
+import type { NewNamespaces } from './new_namespaces.ts';
 import { BackupException } from '../common/errors.ts';
 
 export interface PlaceOptions {
@@ -24,7 +18,7 @@ export interface PlaceOptions {
   readonly overwrite: boolean;
   /** Cells get the commit's write number instead of their own. */
   readonly restamp: boolean;
-  readonly namespaces: readonly NamespaceRecord[];
+  readonly namespaces: NewNamespaces;
   readonly control: Control;
   /** Numbers of the tables that are known already. */
   readonly ids?: ReadonlyMap<BuiltTable, TableIds>;
@@ -42,7 +36,8 @@ export async function placeTables(builder: TableBuilder, options: PlaceOptions):
   if (options.restamp) await restamp(tables);
   else raiseOracle(server, newestOf(tables), 'the newest cell was written');
   await builder.sync();
-  await makeNamespaces(server, tables, options);
+  for (const { schema } of tables)
+    await options.namespaces.ensure(parseTableName(schema.name).namespace);
   let placedTso = 0n;
   await server.schema.inOrder(async () => {
     const places = tables.map((table): TableToPlace => ({
@@ -141,18 +136,4 @@ export function raiseOracle({ oracle, env }: BackupHost, newest: bigint, what: s
   const refusal = oracle.refusal();
   if (refusal instanceof TsoNotCalibrated) throw refusal;
   oracle.raiseAbove(newest);
-}
-
-async function makeNamespaces(
-  { manifest, schema }: BackupHost,
-  tables: readonly BuiltTable[],
-  { namespaces }: PlaceOptions,
-): Promise<void> {
-  for (const table of tables) {
-    const { namespace } = parseTableName(table.schema.name);
-    if (namespace === DEFAULT_NAMESPACE || manifest.get('namespace', namespace) !== undefined)
-      continue;
-    const known = namespaces.find(({ name }) => name === namespace);
-    await schema.createNamespace(namespace, known?.configuration ?? {});
-  }
 }

@@ -10,7 +10,7 @@ import { verifyFile } from '../../check/index.ts';
 import { BlockCache, HFileReader } from '../../hfile/index.ts';
 import { CorruptionException, IoException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { FileRecord, NamespaceRecord } from '../../manifest/index.ts';
+import type { FileRecord } from '../../manifest/index.ts';
 import {
   IllegalArgumentException,
   TableNotFoundException,
@@ -31,6 +31,7 @@ import { putOrigin, refuseForeign } from './choose.ts';
 import type { ChoiceOptions, RestoreChoice } from './choose.ts';
 import { enabledAsOf } from './enabled.ts';
 import { isWithin, rowsOf, spread } from './file_rows.ts';
+import { NewNamespaces } from './new_namespaces.ts';
 import { placeTables } from './place_tables.ts';
 import { RestoredTransactions } from './restore_transactions.ts';
 import type { FamilyTarget, StagedSource } from './restore_transactions.ts';
@@ -117,7 +118,7 @@ export class Restore {
   /** By `<table id>/<family id>`. */
   readonly #families = new Map<string, FamilyTarget>();
   readonly #transactions: RestoredTransactions | null;
-  #namespaces: readonly NamespaceRecord[] = [];
+  readonly #namespaces: NewNamespaces;
   /** Files that were read, and so checked. */
   readonly #read = new Set<BackedFile>();
   #files = 0;
@@ -134,6 +135,7 @@ export class Restore {
     this.#tso = choice.tso;
     this.#options = options;
     this.#builder = new TableBuilder(server, work, options.gatherBytes);
+    this.#namespaces = new NewNamespaces(server, this.#lastPart().catalog.namespaces);
     this.#transactions = this.#transactionsOf(options);
   }
 
@@ -227,6 +229,7 @@ export class Restore {
       if (this.#into.isNew) await this.#server.manifest.commit([putOrigin(this.#chain[0]!)]);
       return this.#report(await this.#place());
     } catch (error) {
+      await this.#namespaces.undo();
       await this.#builder.discard();
       throw error;
     } finally {
@@ -280,7 +283,6 @@ export class Restore {
   async #makeTables(): Promise<void> {
     const last = this.#lastPart();
     const [first] = this.#chain[0]!.parts;
-    this.#namespaces = last.catalog.namespaces;
     const alive = last.catalog.tables.filter(
       ({ record }) =>
         record.createdTso <= this.#tso &&

@@ -7,7 +7,6 @@ import { takeTableIds } from '../../engine/index.ts';
 import type { BackupHost, TableIds } from '../../engine/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { Edit, FileRecord, TransactionRecord } from '../../manifest/index.ts';
-import { DEFAULT_NAMESPACE } from '../../model/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
 import {
   blockOf,
@@ -196,7 +195,7 @@ export class RestoredTransactions {
     // The ledger names them before the tables are there: nobody else may get them.
     await server.manifest.commit([remove('setting', 'restore')]);
     await this.#raiseOracle();
-    await this.#makeNamespaces(options);
+    for (const { record } of this.#coming) await options.namespaces.ensure(record.namespace);
     const further: Edit[] = [];
     for (const one of this.#coming) further.push(...(await this.#placeStaged(one, ids)));
     let placedTso = 0n;
@@ -230,15 +229,6 @@ export class RestoredTransactions {
       }
     }
     raiseOracle(this.#parts.server, newest, 'the newest transaction began');
-  }
-
-  async #makeNamespaces({ namespaces }: PlaceOptions): Promise<void> {
-    const { schema } = this.#parts.server;
-    for (const namespace of new Set(this.#coming.map(({ record }) => record.namespace))) {
-      if (namespace === DEFAULT_NAMESPACE || schema.namespaces().includes(namespace)) continue;
-      const known = namespaces.find(({ name }) => name === namespace);
-      await schema.createNamespace(namespace, known?.configuration ?? {});
-    }
   }
 
   /** Copies its files; answers the records that make them its own. */

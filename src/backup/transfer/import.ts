@@ -22,9 +22,12 @@ import { put, remove } from '../../manifest/index.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
+  NoSuchColumnFamilyException,
+  TableNotEnabledException,
   TableNotFoundException,
   canonicalTableName,
   familySettings,
+  parseTable,
   parseTableName,
 } from '../../model/index.ts';
 import type {
@@ -32,7 +35,9 @@ import type {
   Durability,
   FilterInput,
   PortableConnection,
+  TableDescription,
   TableSchema,
+  TableSpec,
 } from '../../model/index.ts';
 import { PackedCell } from '../../region/index.ts';
 import { SKIP_WAL } from '../../mutation/index.ts';
@@ -97,7 +102,12 @@ export async function importTables(
   const chosen = chooseTables(source, options);
   const missing = await missingTables(store, chosen, options);
   if (options.skipVerify !== true) await checkFiles(work, dir, source);
-  for (const [name, schema] of missing) await createTable(store, { ...schema, name }, options);
+  const specs = [...missing].map(([name, schema]) => specOf({ ...schema, name }, options));
+  for (const spec of specs) parseTable(spec);
+  for (const { table, target } of chosen.filter((one) => !missing.has(one.target))) {
+    await new TableImport({ store, work, source, table, target, options }).check();
+  }
+  for (const spec of specs) await createTable(store, spec);
   const parts = chosen.flatMap((one) => {
     const { table } = one;
     const isSplit = 'kind' in store && isSeparable(source, table, options);
@@ -192,15 +202,15 @@ async function missingTables(
   return missing;
 }
 
-async function createTable(
-  { admin }: PortableConnection,
-  schema: TableSchema,
-  options: ImportOptions,
-): Promise<void> {
-  const { namespace } = parseTableName(schema.name);
+async function createTable({ admin }: PortableConnection, spec: TableSpec): Promise<void> {
+  const { namespace } = parseTableName(spec.name);
   if (!(await admin.listNamespaces()).includes(namespace)) await admin.createNamespace(namespace);
+  await admin.createTable(spec);
+}
+
+function specOf(schema: TableSchema, options: ImportOptions): TableSpec {
   const families = new Map(Object.entries(options.renameFamilies ?? {}));
-  await admin.createTable({
+  return {
     ...schema.attributes,
     name: schema.name,
     configuration: schema.configuration,
@@ -209,7 +219,7 @@ async function createTable(
       name: families.get(name) ?? name,
       configuration,
     })),
-  });
+  };
 }
 
 async function checkFiles(work: Work, dir: string, source: ImportSource): Promise<void> {
@@ -264,13 +274,55 @@ class TableImport {
     this.#filter = filter === undefined ? null : filterMaker(filter)({ reversed: false, random });
   }
 
-  async run(): Promise<Counts> {
-    const { format } = this.#from;
-    const renames = Object.keys(this.#options.renameFamilies ?? {}).length > 0;
+  /**
+   * Throws what the target would refuse, and writes nothing. The cells are read only if the export's
+   * manifest leaves a doubt; without a manifest, unless `skipVerify`.
+   */
+  async check(): Promise<void> {
+    const { enabled, families } = await this.#describeTarget();
+    if (!enabled) {
+      throw new TableNotEnabledException(`cannot import into ${this.#target}: it is disabled`);
+    }
+    const has = (family: string): boolean => families.some(({ name }) => name === family);
+    const exported = this.#exported();
+    const isSettled =
+      exported === undefined
+        ? this.#options.skipVerify === true || this.#loadingStore() !== null
+        : exported.schema.families.every(({ name }) => has(this.#renamed(name))) &&
+          (exported.deletes === 0 || this.#orderedFamilies.length === 0);
+    if (isSettled) return;
+    for (const file of this.#from.files) {
+      for await (const cells of readCells(this.#work.env, this.#from.format, file)) {
+        const lacking = this.#admit(cells).find((cell) => !has(this.#familyOf(cell)));
+        if (lacking !== undefined) {
+          throw new NoSuchColumnFamilyException(
+            `cannot import into ${this.#target}: it has no family ${this.#familyOf(lacking)}; add it, or use --rename-family`,
+          );
+        }
+        this.#work.check();
+      }
+    }
+  }
+
+  async #describeTarget(): Promise<TableDescription> {
+    const described = await this.#store.admin.describeTable(this.#target);
+    this.#orderedFamilies = described.families
+      .filter((family) => familySettings(family).newVersionBehavior)
+      .map(({ name }) => name);
+    return described;
+  }
+
+  /** Returns the store if it takes the files by a bulk load. A server cannot see them. */
+  #loadingStore(): Connection | null {
     const store = this.#store;
-    // A server cannot see this machine's files.
-    if (format === 'hfile' && this.#filter === null && !renames && !('kind' in store))
-      await this.#bulkLoad(store);
+    const renames = Object.keys(this.#options.renameFamilies ?? {}).length > 0;
+    const isWhole = this.#from.format === 'hfile' && this.#filter === null && !renames;
+    return isWhole && !('kind' in store) ? store : null;
+  }
+
+  async run(): Promise<Counts> {
+    const store = this.#loadingStore();
+    if (store !== null) await this.#bulkLoad(store);
     else await this.#writeAll();
     return {
       puts: this.#writer.puts,
@@ -296,10 +348,7 @@ class TableImport {
   }
 
   async #writeAll(): Promise<void> {
-    const { families } = await this.#store.admin.describeTable(this.#target);
-    this.#orderedFamilies = families
-      .filter((family) => familySettings(family).newVersionBehavior)
-      .map(({ name }) => name);
+    await this.#describeTarget();
     const began = this.#progress();
     for (const [index, file] of this.#from.files.entries()) {
       if (index < began.file) {
@@ -404,9 +453,27 @@ class TableImport {
     await this.#store.server.manifest.commit([remove('setting', this.#setting)]);
   }
 
-  async #write(cells: readonly Uint8Array[]): Promise<void> {
+  /** Returns the cells that the filter keeps. Throws for a marker that the target cannot take. */
+  #admit(cells: readonly Uint8Array[]): readonly Uint8Array[] {
     if (this.#orderedFamilies.length > 0) for (const cell of cells) this.#refuseOrderedMarker(cell);
-    const kept = this.#filter === null ? cells : cells.filter((cell) => !this.#isFiltered(cell));
+    return this.#filter === null ? cells : cells.filter((cell) => !this.#isFiltered(cell));
+  }
+
+  #renamed(family: string): string {
+    const { renameFamilies = {} } = this.#options;
+    return Object.hasOwn(renameFamilies, family) ? renameFamilies[family]! : family;
+  }
+
+  /** Returns the family of the target that a cell goes to. */
+  #familyOf(cell: Uint8Array): string {
+    this.#view.setKeyValue(cell, 0, cell.length);
+    const { rowAt, rowLength, qualifierAt } = this.#view;
+    const name = cell.subarray(rowAt + rowLength + 1, qualifierAt);
+    return this.#renamed(Buffer.from(name).toString('latin1'));
+  }
+
+  async #write(cells: readonly Uint8Array[]): Promise<void> {
+    const kept = this.#admit(cells);
     this.#filtered += cells.length - kept.length;
     await this.#writer.write(kept);
     this.#work.cells += cells.length;
@@ -433,10 +500,8 @@ class TableImport {
   /** An export has a marker before the puts that it hides; there it would hide none of them. */
   #refuseOrderedMarker(cell: Uint8Array): void {
     this.#view.setKeyValue(cell, 0, cell.length);
-    const { rowAt, rowLength, qualifierAt, timestampAt } = this.#view;
-    if (cell[timestampAt + 8] === TYPE_PUT) return;
-    const name = Buffer.from(cell.subarray(rowAt + rowLength + 1, qualifierAt)).toString('latin1');
-    const family = new Map(Object.entries(this.#options.renameFamilies ?? {})).get(name) ?? name;
+    if (cell[this.#view.timestampAt + 8] === TYPE_PUT) return;
+    const family = this.#familyOf(cell);
     if (!this.#orderedFamilies.includes(family)) return;
     throw new DoNotRetryIOException(
       `cannot import delete markers into table ${this.#target}: family ${family} has NEW_VERSION_BEHAVIOR, so deleted cells would come back; export without raw`,

@@ -239,11 +239,19 @@ function parseKeep(text: string): PruneRule {
 }
 
 function addDelete(group: Command, context: CliContext): void {
-  const tellStore = async (flags: DeleteFlags, dest: string): Promise<void> => {
-    // The store, where one is named, gives free the log that only they needed.
-    const isNamed = flags.server ?? flags.data ?? context.io.variables['CELLAR_DATA'];
-    if (isNamed === undefined || flags.dryRun === true) return;
-    await runOrAsk(context, flags, { task: 'reconcile', dest }, 'releasing the WAL');
+  const deleteFrom = async (
+    flags: DeleteFlags,
+    dest: string,
+    remove: () => Promise<string[]>,
+  ): Promise<void> => {
+    const store = flags.server ?? flags.data ?? context.io.variables['CELLAR_DATA'];
+    if (store === undefined || flags.dryRun === true) return print(flags, await remove());
+    const reconcile = (): Promise<null> =>
+      runOrAsk(context, flags, { task: 'reconcile', dest }, 'releasing the WAL');
+    // Also beforehand, so that a store which cannot be reached refuses the command.
+    await reconcile();
+    await print(flags, await remove());
+    await reconcile();
   };
   const print = async (flags: DeleteFlags, gone: readonly string[]): Promise<void> => {
     const printer = context.printer(flags);
@@ -260,9 +268,9 @@ function addDelete(group: Command, context: CliContext): void {
     .option('--dry-run', DRY_RUN)
     .action(async (dest: string, ids: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<DeleteFlags & { cascade?: boolean }>();
-      const gone = await deleteBackups(context.io.env, dest, ids, flags.cascade === true, flags);
-      await tellStore(flags, dest);
-      await print(flags, gone);
+      await deleteFrom(flags, dest, () =>
+        deleteBackups(context.io.env, dest, ids, flags.cascade === true, flags),
+      );
     });
   addTargetOptions(group.command('prune <BACKUPS>'))
     .description('delete old chains: a full backup with its incremental ones')
@@ -270,9 +278,7 @@ function addDelete(group: Command, context: CliContext): void {
     .option('--dry-run', DRY_RUN)
     .action(async (dest: string, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<PruneFlags>();
-      const gone = await pruneBackups(context.io.env, dest, flags.keep, flags);
-      await tellStore(flags, dest);
-      await print(flags, gone);
+      await deleteFrom(flags, dest, () => pruneBackups(context.io.env, dest, flags.keep, flags));
     });
 }
 
