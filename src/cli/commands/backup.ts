@@ -118,8 +118,12 @@ function summaryText(summary: BackupSummary): string {
   const covers =
     fromTso === toTso ? `at ${timeText(toTso)}` : `${timeText(fromTso)} to ${timeText(toTso)}`;
   const whose = all ? 'all tables' : tables.join(', ');
-  const source = `; of ${storeText(summary)}${all ? `, with ${tables.join(', ') || 'no table'}` : ''}`;
-  return `${id}: ${kind}, ${covers}, ${whose}, ${files} file(s), ${bytes} bytes${linked ? ', linked' : ''}${prepared}${source}`;
+  return `${id}: ${kind}, ${covers}, ${whose}, ${files} file(s), ${bytes} bytes${linked ? ', linked' : ''}${prepared}`;
+}
+
+function listLine(summary: BackupSummary): string {
+  const tables = summary.all ? `, with ${summary.tables.join(', ') || 'no table'}` : '';
+  return `${summaryText(summary)}; of ${storeText(summary)}${tables}`;
 }
 
 function addList(group: Command, context: CliContext): void {
@@ -130,7 +134,7 @@ function addList(group: Command, context: CliContext): void {
       const printer = context.printer(command.optsWithGlobals<GlobalOptions>());
       const { backups, broken } = await listBackups(context.io.env, dest);
       for (const summary of backups.map(summaryOf)) {
-        printer.either({ ...summary }, summaryText(summary));
+        printer.either({ ...summary }, listLine(summary));
       }
       for (const { id, what } of broken) {
         printer.either({ id, damaged: what }, `${id}: damaged: ${what}`);
