@@ -14,6 +14,7 @@ import type { Step } from './push_plan.ts';
 import { markLog, nameOf, savePushState } from './push_state.ts';
 import type { PushedTable, SourceTable } from './push_state.ts';
 import type { PushRun, PushTargets } from './push_targets.ts';
+import { familyNames } from './schemas.ts';
 
 /** With more changed rows than this, a table is compared whole again. */
 const CHANGED_ROWS_MAX = 100_000;
@@ -91,10 +92,21 @@ export class Mirror {
     const steps = await planTables(this.#deps, this.#targets, this.tso);
     state.clusterId = this.#targets.clusterId;
     for (const { name, source, pushed } of steps) {
-      if (pushed !== undefined || source === undefined) continue;
+      if (source === undefined) continue;
+      const families = [...new Set([...(pushed?.families ?? []), ...familyNames(source.schema)])];
+      if (pushed !== undefined) {
+        pushed.families = families;
+        continue;
+      }
       // An entry of this name is that of an earlier table, which was cut over.
       const isFrozen = state.tables.some((table) => nameOf(table) === name && table.isFrozen);
-      const added = { ...this.#planCopy(source), regions: null, isFrozen, cutoverTso: null };
+      const added = {
+        ...this.#planCopy(source),
+        regions: null,
+        families,
+        isFrozen,
+        cutoverTso: null,
+      };
       state.tables = [...state.tables.filter((table) => nameOf(table) !== name), added];
     }
     await this.save();
@@ -228,7 +240,7 @@ export class Mirror {
     const { store, cluster, work } = this.#deps;
     const { name } = schema;
     const [here, there] = [store.table(name), cluster.table(name)];
-    const families = schema.families.map((family) => family.name);
+    const families = familyNames(schema);
     const changed = this.#changedRows.get(name);
     this.#begin(`comparing ${name}`, changed === undefined ? scanBytes(store, [name]) : 0);
     if (changed === undefined) {

@@ -32,7 +32,7 @@ export interface PulledTable {
   readonly cells: number;
   /** Present if this run has continued the copy of an earlier one. */
   readonly isResumed?: true;
-  /** The local snapshot of the table that was replaced. */
+  /** The local snapshot of the cells that the table held before this run emptied it. */
   readonly snapshot?: string;
 }
 
@@ -101,13 +101,12 @@ async function pullFrom(run: PullRun, { tables, follow }: PullOptions): Promise<
     for (const pull of pulls) {
       const [before, resumed] = [work.cells, pull.isResumable && { isResumed: true as const }];
       await pull.copy(clusterClock);
-      pulled.push({ table: pull.name, cells: work.cells - before, ...resumed });
+      const snapshot = run.targets.snapshotOf(pull.name);
+      const kept = snapshot !== null && { snapshot };
+      pulled.push({ table: pull.name, cells: work.cells - before, ...resumed, ...kept });
     }
   };
   await (following === null ? copyAll() : asPeer(run, following, copyAll));
   await removePositions(server, names);
-  const snapshots = await run.targets.settle(run.replace);
-  const withSnapshot = (one: PulledTable): PulledTable =>
-    snapshots.has(one.table) ? { ...one, snapshot: snapshots.get(one.table)! } : one;
-  return { tables: pulled.map(withSnapshot), peer: following?.peer ?? null };
+  return { tables: pulled, peer: following?.peer ?? null };
 }

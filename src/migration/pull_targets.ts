@@ -52,20 +52,9 @@ export class PullTargets {
     return change;
   }
 
-  /**
-   * Makes the changes final, and returns the snapshots that stay, by table. Without `replace`, a
-   * snapshot holds only a copy that the pull has abandoned, and is deleted.
-   */
-  async settle(replace: boolean): Promise<Map<string, string>> {
-    const snapshots = new Map<string, string>();
-    for (const [table, { snapshot }] of this.#changes) {
-      if (snapshot !== null) snapshots.set(table, snapshot);
-    }
-    this.#changes.clear();
-    this.#namespaces.length = 0;
-    if (replace) return snapshots;
-    for (const snapshot of snapshots.values()) await this.#store.admin.deleteSnapshot(snapshot);
-    return new Map();
+  /** Returns the snapshot of the table as the run found it; null if it needed none. */
+  snapshotOf(table: string): string | null {
+    return this.#changes.get(table)?.snapshot ?? null;
   }
 
   /** Puts back what the run found. Logs a failure, because the caller has an error to report. */

@@ -6,7 +6,7 @@ import { nameOf } from './push_state.ts';
 import type { PushedTable, SourceTable } from './push_state.ts';
 import { inUse, mayDrop } from './push_targets.ts';
 import type { PushRun, PushTargets, Target } from './push_targets.ts';
-import { retentionOf } from './schemas.ts';
+import { familyNames, retentionOf } from './schemas.ts';
 
 /**
  * | action   | the cluster's table                                             |
@@ -14,7 +14,7 @@ import { retentionOf } from './schemas.ts';
  * | create   | is absent                                                       |
  * | fill     | exists and is empty                                             |
  * | continue | has a valid copy, or part of one                                |
- * | empty    | has a copy that a change of the local table has made invalid    |
+ * | empty    | has a copy that a change on either side has made invalid        |
  * | replace  | is foreign: it is emptied after a snapshot                      |
  * | drop     | is the copy of a table that was dropped                         |
  * | leave    | is absent or foreign, and the local table was dropped           |
@@ -102,10 +102,11 @@ function chooseAction({ source, pushed, target }: Omit<Step, 'action'>): PushAct
       return 'fill';
     case 'foreign':
       return 'replace';
-    case 'own':
-      return pushed?.isPrepared === true && keepsCells(pushed.source, source)
-        ? 'continue'
-        : 'empty';
+    case 'own': {
+      if (pushed?.isPrepared !== true || !keepsCells(pushed.source, source)) return 'empty';
+      const copied = familyNames(pushed.source.schema);
+      return copied.every((family) => target.families.includes(family)) ? 'continue' : 'empty';
+    }
   }
 }
 

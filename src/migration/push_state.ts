@@ -10,6 +10,7 @@ import type { TableSchema } from '../model/index.ts';
 import type { CopyPass } from './copy.ts';
 import { MigrationException } from './errors.ts';
 import type { RegionSample } from './identity.ts';
+import { familyNames } from './schemas.ts';
 
 const NAME = 'push';
 const VERSION = 2;
@@ -32,6 +33,8 @@ export interface PushedTable {
   passes: CopyPass[];
   /** The regions of the cluster's table when it was last seen to be this push's own; else null. */
   regions: RegionSample | null;
+  /** Every family that the push has given the cluster's table, or is about to. */
+  families: string[];
   /** The cut-over has made, or is about to make, the local table READONLY. */
   isFrozen: boolean;
   /** Set when the table's push is complete. The cluster's table is then no longer the push's. */
@@ -78,7 +81,14 @@ export function readPushState(server: RegionServer): PushState | null {
 
 function upgrade(server: RegionServer, { url, tables, frozen, cutoverTso }: FirstState): PushState {
   const upgraded = tables.map((table) => {
-    return { ...table, regions: null, isFrozen: frozen.includes(nameOf(table)), cutoverTso };
+    const isFrozen = frozen.includes(nameOf(table));
+    return {
+      ...table,
+      regions: null,
+      families: familyNames(table.source.schema),
+      isFrozen,
+      cutoverTso,
+    };
   });
   return { ...newPushState(server, url), tables: upgraded };
 }

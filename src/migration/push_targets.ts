@@ -3,7 +3,7 @@
  * push makes on the cluster is made here.
  *
  * A table is the push's own if it carries the push's id, which a table created by another does not,
- * and has not been truncated by another since, which its regions show.
+ * has not been truncated by another since, which its regions show, and has no family of another's.
  */
 import type { Work } from '../backup/index.ts';
 import type { ClusterConnection } from '../client/index.ts';
@@ -18,7 +18,7 @@ import { checkCluster, sampleRegions } from './identity.ts';
 import type { RegionSample } from './identity.ts';
 import { nameOf } from './push_state.ts';
 import type { PushState, PushedTable } from './push_state.ts';
-import { OWNER, dropIfPresent, isOccupied, prepareEmpty } from './schemas.ts';
+import { OWNER, dropIfPresent, familyNames, isOccupied, prepareEmpty } from './schemas.ts';
 import { snapshotBeforeEmptying, specOf } from './schemas.ts';
 
 /** One run of the command. */
@@ -36,7 +36,12 @@ export interface PushRun {
 /** The cluster's table of some name. A `foreign` one may hold cells that the push did not write. */
 export type Target =
   | { readonly kind: 'absent' | 'empty' | 'foreign'; readonly isMarked: boolean }
-  | { readonly kind: 'own'; readonly isMarked: boolean; readonly regions: RegionSample };
+  | {
+      readonly kind: 'own';
+      readonly isMarked: boolean;
+      readonly regions: RegionSample;
+      readonly families: readonly string[];
+    };
 
 export const mayDrop = ({ kind, isMarked }: Target): boolean =>
   kind === 'own' || (kind === 'empty' && isMarked);
@@ -61,19 +66,22 @@ export class PushTargets {
     const { cluster, state } = this.#run;
     await checkPushCluster(this.#run, this.clusterId);
     if (!(await cluster.admin.tableExists(name))) return { kind: 'absent', isMarked: false };
-    const { attributes, enabled } = await cluster.admin.describeTable(name);
-    const isMarked = attributes[OWNER] === state.id;
+    const description = await cluster.admin.describeTable(name);
+    const isMarked = description.attributes[OWNER] === state.id;
+    const families = familyNames(description);
+    const hasOwnFamilies = families.every((family) => pushed?.families.includes(family));
     const earlier = pushed?.regions ?? null;
     const { regions, isSameTable } = await sampleRegions(cluster, name, earlier);
     // Splits may replace every region of a growing table. A truncation never adds a region.
     const isUnbroken = isSameTable || regions.count > (earlier?.count ?? Infinity);
-    if (isMarked && isUnbroken) return { kind: 'own', isMarked, regions };
+    const own = { kind: 'own', isMarked, regions, families } as const;
+    if (isMarked && isUnbroken && hasOwnFamilies) return own;
     if (!(await isOccupied(cluster, name))) return { kind: 'empty', isMarked };
     const isOfFirstVersion = pushed?.isPrepared === true && earlier === null;
-    if (isOfFirstVersion && enabled && (await this.#holdsOnlyPushedCells(pushed))) {
-      return { kind: 'own', isMarked, regions };
-    }
-    return { kind: 'foreign', isMarked };
+    const isProvable = isOfFirstVersion && hasOwnFamilies && description.enabled;
+    return isProvable && (await this.#holdsOnlyPushedCells(pushed))
+      ? own
+      : { kind: 'foreign', isMarked };
   }
 
   /** A state of version 1 has no proof of ownership, so the table's content must be the proof. */

@@ -5,6 +5,9 @@ import type { FamilySchema, PortableConnection, TableSchema, TableSpec } from '.
 /** The table attribute that holds the id of the push which owns the table, until its cut-over. */
 export const OWNER = 'CELLAR_PUSH';
 
+export const familyNames = ({ families }: TableSchema): string[] =>
+  families.map(({ name }) => name);
+
 /** Returns the attributes that decide which cells of a family are visible, with their defaults. */
 export function retentionOf(family: FamilySchema): Record<string, string> {
   const settings = familySettings(family);

@@ -89,6 +89,22 @@ describe('push', TIMEOUT, () => {
     expect(await dump(s.cluster.table(b))).toEqual(THEIRS);
   });
 
+  test("restores a family that was dropped there, and spares another's family", async () => {
+    await using s = await sides();
+    await s.store.admin.createTable({ name: s.name, families: ['f', 'g'] });
+    await s.store.table(s.name).put('r', { 'f:a': '1', 'g:a': '1' });
+    await pushStore(s.store, s.url, NO_CUTOVER);
+    await s.cluster.admin.dropFamily(s.name, 'g');
+    expect((await pushStore(s.store, s.url, NO_CUTOVER)).recopied).toEqual([s.name]);
+    await s.store.admin.dropFamily(s.name, 'g');
+    expect((await pushStore(s.store, s.url, NO_CUTOVER)).recopied).toEqual([s.name]);
+    await s.cluster.admin.addFamily(s.name, 'other');
+    await s.cluster.table(s.name).put('theirs', { 'other:a': '1' });
+    await s.store.admin.truncateTable(s.name);
+    await expect(pushStore(s.store, s.url)).rejects.toThrow('--replace');
+    expect(await s.cluster.table(s.name).exists('theirs')).toBe(true);
+  });
+
   test('still knows its table after a split', async () => {
     await using s = await sides();
     await create(s.store, s.name);

@@ -101,7 +101,6 @@ test('an interrupted pull ends without --replace if the cluster has its cells', 
   expect((await pullStatus(s.store)).unfinished).toEqual(['pulled']);
   await pullTables(s.store, URL, { connection: s.connection, tables: ['pulled'] });
   expect(await s.store.table('pulled').count()).toBe(5010);
-  expect(await s.store.admin.listSnapshots()).toEqual([]);
 });
 
 test('an interrupted pull is not continued from another table', async () => {
