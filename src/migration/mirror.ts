@@ -194,9 +194,9 @@ export class Mirror {
     const window = { from, to: this.tso + 1n, tables: [...routes.keys()] };
     for await (const change of changesOf(store.server, window)) {
       if (change.kind === 'gap') {
-        // A gap does not name its tables. Comparing them whole finds those to copy again.
+        // The next comparison reads these tables whole, and so finds those to copy again.
         this.counts.gaps++;
-        this.#changedRows.clear();
+        for (const name of change.tables ?? routes.keys()) this.#changedRows.delete(name);
       }
       if (change.kind !== 'commit') continue;
       this.#gather(change, routes, batch);

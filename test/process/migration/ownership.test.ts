@@ -105,6 +105,21 @@ describe('push', TIMEOUT, () => {
     expect(await s.cluster.table(s.name).exists('theirs')).toBe(true);
   });
 
+  test('compares whole again only the table that a gap names', async () => {
+    await using s = await sides();
+    const [a, b] = [`${s.name}a`, `${s.name}b`];
+    for (const name of [a, b]) await create(s.store, name);
+    // The cut-over begins with a flush, after the first comparison.
+    using _event = afterFirst(s.store.admin, 'flush', () =>
+      s.store.table(a).put('unlogged', { 'f:a': '1' }, { durability: 'SKIP_WAL' }),
+    );
+    using scans = vi.spyOn(HBaseTable.prototype, 'scan');
+    expect(await pushStore(s.store, s.url)).toMatchObject({ gaps: 1, recopied: [a] });
+    const scanned = (scans.mock.contexts as HBaseTable[]).map(({ name }) => name);
+    expect(scanned.filter((name) => name === b)).toHaveLength(1);
+    expect(await s.cluster.table(a).exists('unlogged')).toBe(true);
+  });
+
   test('still knows its table after a split', async () => {
     await using s = await sides();
     await create(s.store, s.name);
