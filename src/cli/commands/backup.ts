@@ -111,19 +111,19 @@ function addCreate(group: Command, context: CliContext): void {
 
 const timeText = (tso: bigint): string => new Date(physicalMsOf(tso)).toISOString();
 
-function summaryText(summary: BackupSummary): string {
+function summaryText(summary: BackupSummary, source = ''): string {
   const { id, kind, fromTso, toTso, all, tables, files, bytes, linked } = summary;
   const waiting = summary.prepared?.length ?? 0;
   const prepared = waiting === 0 ? '' : `, ${waiting} prepared transaction(s)`;
   const covers =
     fromTso === toTso ? `at ${timeText(toTso)}` : `${timeText(fromTso)} to ${timeText(toTso)}`;
   const whose = all ? 'all tables' : tables.join(', ');
-  return `${id}: ${kind}, ${covers}, ${whose}, ${files} file(s), ${bytes} bytes${linked ? ', linked' : ''}${prepared}`;
+  return `${id}: ${kind}, ${covers}, ${whose}${source}, ${files} file(s), ${bytes} bytes${linked ? ', linked' : ''}${prepared}`;
 }
 
 function listLine(summary: BackupSummary): string {
-  const tables = summary.all ? `, with ${summary.tables.join(', ') || 'no table'}` : '';
-  return `${summaryText(summary)}; of ${storeText(summary)}${tables}`;
+  const tables = summary.all ? ` (${summary.tables.join(', ')})` : '';
+  return summaryText(summary, `${tables} of ${storeText(summary)}`);
 }
 
 function addList(group: Command, context: CliContext): void {
