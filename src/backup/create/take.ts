@@ -192,6 +192,13 @@ export async function incrementalBackup(target: Target, parent: Backup): Promise
   const hold = server.archive.hold(parent.toTso, `backup ${id}`);
   const history = holdHistory(server, `backup ${id}`);
   try {
+    await server.archive.settled();
+    // The WAL may still reach back to the parent after a later backup was deleted. Files do not.
+    if (server.archive.releasedTso > parent.toTso) {
+      throw new BackupException(
+        `cannot back up incrementally: files that were loaded after backup ${parent.id} went into a later backup, which is gone: take a full backup`,
+      );
+    }
     const names = parent.all ? null : parent.tables;
     const shell = (toTso: bigint): BackupBody => ({
       id,

@@ -4,11 +4,12 @@
  * the log does not carry, the files of bulk loads and clones, is named once more by records of their own, so that it is
  * still there when a backup takes the commits of that time.
  *
- *     setting            value
- *     log.archive.from   TSO in decimal digits: the log above it is kept until the setting goes
+ *     setting                value
+ *     log.archive.from       TSO in decimal digits: the log above it is kept until the setting goes
+ *     log.archive.released   TSO in decimal digits: the last load whose files are no longer kept
  */
 import type { Env } from '../../io/index.ts';
-import { remove } from '../../manifest/index.ts';
+import { put, remove } from '../../manifest/index.ts';
 import type { BackupRecord, DataLayout, FileRecord, Manifest } from '../../manifest/index.ts';
 import { tsoFrom } from '../../tso/index.ts';
 import type { Oracle } from '../../tso/index.ts';
@@ -19,6 +20,8 @@ import type { StoreFiles } from '../state/store_files.ts';
 
 /** Name of the setting that keeps the log whoever needs it. */
 export const ARCHIVE_SETTING = 'log.archive.from';
+
+const RELEASED_SETTING = 'log.archive.released';
 
 /** Of a record that names a file once more for the archive. */
 export const ARCHIVED_FLAG = 'archived';
@@ -102,6 +105,11 @@ export class LogArchive {
     return least;
   }
 
+  /** The TSO of the last commit whose files were kept and have been released; 0 if there is none. */
+  get releasedTso(): bigint {
+    return BigInt(this.#manifest.get('setting', RELEASED_SETTING)?.value ?? 0);
+  }
+
   get isWanted(): boolean {
     return this.neededAbove() !== null;
   }
@@ -159,9 +167,12 @@ export class LogArchive {
         (neededNow === null || addedTso <= neededNow),
     );
     if (gone.length > 0) {
+      let last = this.releasedTso;
+      for (const { addedTso } of gone) if (addedTso > last) last = addedTso;
+      const released = put('setting', { name: RELEASED_SETTING, value: String(last) });
       const release = this.#files.hold(gone.map(({ path }) => path));
       try {
-        await this.#manifest.commit(gone.map(({ id }) => remove('file', id)));
+        await this.#manifest.commit([...gone.map(({ id }) => remove('file', id)), released]);
       } finally {
         await release();
       }

@@ -168,3 +168,23 @@ test('a replay of backups does not pass over what only a full one holds', async 
   expect(await ok(cli, `wal replay b --to ${to}`)).toMatch(/^Replayed 1 commit/);
   expect(await ok(cli, `wal replay b --from ${from}`)).toMatch(/^Replayed 1 commit/);
 });
+
+test('two stores share a folder of backups', async () => {
+  const cli = await filled();
+  const { storeId } = JSON.parse(await ok(cli, 'backup create backups --json')) as {
+    storeId: string;
+  };
+  const store = storeId.slice(0, 8);
+  await ok(cli, 'backup create backups');
+  await ok(cli, 'create people info --data other');
+  await ok(cli, 'backup create backups --data other');
+  const list = await ok(cli, 'backup list backups');
+  expect(list).toContain(`all tables (orders, people) of store ${store} (`);
+  for (const command of ['restore backups new', 'at backups count people']) {
+    expect((await cli.run(words(command))).stderr).toContain('choose with --store or --id');
+  }
+  expect(await ok(cli, `at backups --store ${store} scan people`)).toContain('Alice');
+  expect(await ok(cli, `restore backups new --store ${store}`)).toContain('orders, people');
+  expect((await cli.run(words('backup prune backups --keep 1 --data none'))).status).toBe(1);
+  expect(await ok(cli, 'backup list backups')).toBe(list);
+});

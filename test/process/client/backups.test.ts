@@ -32,6 +32,12 @@ test('backups and settings', async () => {
   });
   await expect(stopped).rejects.toMatchObject({ code: 'InterruptedIOException' });
 
+  const gaps = [];
+  for await (const change of db.changes({ tables: ['restored'] })) {
+    if (change.kind === 'gap') gaps.push(change.tables);
+  }
+  expect(gaps).toEqual([['restored']]);
+
   await db.setKnob('txn_intent_wait_ms', 123);
   expect(await db.knobs()).toEqual(store.knobs());
   expect(store.knobs().find(({ name }) => name === 'txn_intent_wait_ms')?.value).toBe(123);

@@ -1,10 +1,15 @@
 /** A command that is refused, or fails, leaves what it found. */
 import { expect, test } from 'vitest';
-import { listBackups, mergeBackups, restoreBackup } from '../../../src/backup/index.ts';
+import {
+  deleteBackups,
+  listBackups,
+  mergeBackups,
+  restoreBackup,
+} from '../../../src/backup/index.ts';
 import { open, type StoreConnection } from '../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
 import { copyTree, treeOf } from '../../support/copy_tree.ts';
-import { INCREMENTAL } from '../../support/races.ts';
+import { INCREMENTAL, writeToLoad } from '../../support/races.ts';
 import { contentOf, onStore, SMALL } from '../../support/transactions.ts';
 
 /**
@@ -53,6 +58,20 @@ test('a refused backup creates no folder, and forgets no chain', () =>
     await env.fs.remove('/b');
     await env.fs.rename('/away', '/b');
     expect((await store.backups.create('/b', INCREMENTAL)).parentId).toBe(full.id);
+  }));
+
+test('a chain whose last backup was deleted ends if that held loaded files', () =>
+  onStore(1, async (store, env) => {
+    const redo = async () => {
+      const { id } = await store.backups.create('/b', INCREMENTAL);
+      await deleteBackups(env, '/b', [id], false);
+      return store.backups.create('/b', INCREMENTAL);
+    };
+    const full = await store.backups.create('/b');
+    expect((await redo()).parentId).toBe(full.id);
+    await writeToLoad(env, ['r']);
+    await store.admin.bulkLoad('t', '/in');
+    await expect(redo()).rejects.toThrow('take a full backup');
   }));
 
 test('a backup that fails leaves neither files nor a hold on the WAL', () =>

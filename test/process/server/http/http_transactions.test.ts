@@ -343,7 +343,7 @@ test('debezium has a line for a gap only on request; a trailer counts them', asy
   const { bytes, gaps } = await raw(`${url}/api/changes?format=debezium`);
   expect([JSON.parse(bytes.toString()), gaps]).toMatchObject([{ op: 'c' }, '1']);
   expect((await raw(`${url}/api/changes?format=debezium&heartbeat=0`)).bytes.toString()).toMatch(
-    /^\{"gap":/,
+    /^\{"gap":\["\d+","\d+"\],"tables":\["t"\]\}$/m,
   );
   expect((await raw(`${url}/api/changes?format=cell&mode=MIN_DELTA`)).status).toBe(400);
 });
