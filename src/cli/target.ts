@@ -18,6 +18,7 @@ import type { ConnectFlags } from './connect_options.ts';
 import { UsageError } from './context.ts';
 import type { CliContext, CliIo, GlobalOptions, Store, StoreAccess } from './context.ts';
 import type { Printer } from './output.ts';
+import { withNewStore } from './new_store.ts';
 
 export interface TargetOptions extends GlobalOptions, ConnectFlags {
   readonly server?: string;
@@ -51,8 +52,8 @@ export const targetCommand = (parent: Command, usage: string): Command =>
   addTargetOptions(parent.command(usage));
 
 /**
- * Runs `work` on the target and closes it. Throws UsageError for a bad URL, and what opening the
- * folder or connecting throws.
+ * Runs `work` on the target and closes it. A store that was created for work that fails is removed.
+ * Throws UsageError for a bad URL, and what opening the folder or connecting throws.
  */
 export async function withTarget<T>(
   context: CliContext,
@@ -60,15 +61,19 @@ export async function withTarget<T>(
   work: (target: Target) => Promise<T>,
   access: StoreAccess = { mustExist: true },
 ): Promise<T> {
-  const target =
-    flags.server === undefined
-      ? await openFolder(context.dataFolder(flags), flags, context.io, access)
-      : await openServer(flags.server, flags, context.io);
-  try {
-    return await work(target);
-  } finally {
-    if (target.kind !== 'http') await target.store.close();
-  }
+  const run = async (opening: Promise<Target>): Promise<T> => {
+    const target = await opening;
+    try {
+      return await work(target);
+    } finally {
+      if (target.kind !== 'http') await target.store.close();
+    }
+  };
+  const { io } = context;
+  if (flags.server !== undefined) return run(openServer(flags.server, flags, io));
+  const folder = context.dataFolder(flags);
+  const onFolder = (): Promise<T> => run(openFolder(folder, flags, io, access));
+  return access.mustExist ? onFolder() : withNewStore(io.env, folder, onFolder);
 }
 
 /** Runs `work` on a connection to the target, then flushes the printer. Throws as `withTarget`. */

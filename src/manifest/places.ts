@@ -7,6 +7,9 @@ import { type DataLayout, OWNER_FOLDER } from './layout.ts';
 /** The folders that Cellar manages in a data folder. */
 const MANAGED: ReadonlySet<string> = new Set(['manifest', 'wal', 'data', 'archive', 'txn', 'tmp']);
 
+/** All that a store has in its data folder, apart from the lock and what a repair leaves. */
+export const STORE_ENTRIES: readonly string[] = [...MANAGED, 'cellar-manifest.copy'];
+
 /** In `tmp/`: the file that keeps space for dropping a table on a full disk. */
 export const RESERVE_NAME = 'cellar.reserve';
 

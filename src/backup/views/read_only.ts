@@ -12,7 +12,7 @@ import {
   viewEnv,
 } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { DataLayout } from '../../manifest/index.ts';
+import { DataLayout, STORE_ENTRIES } from '../../manifest/index.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
 import { BACKUP_MANIFEST } from '../chain/format.ts';
 import { holdsBackups } from '../manage/backup_admin.ts';
@@ -24,8 +24,6 @@ const VIEW_ROOT = '/cellar-view';
 const VIEW_STORE = `${VIEW_ROOT}/store`;
 /** Segments are allocated whole, here in memory, and nobody commits. */
 const VIEW_SEGMENT_BYTES: number = 64 * 1024;
-
-const VIEWED = ['manifest', 'cellar-manifest.copy', 'wal', 'data', 'archive', 'txn'];
 
 export interface ReadOnlyOptions extends WorkOptions {
   /** Of a backup: the moment to restore; of a data folder reads say it themselves. */
@@ -153,7 +151,7 @@ async function linkTree(
 ): Promise<void> {
   await view.fs.ensureFolder(to);
   for (const name of await listIfPermitted(env.fs, from)) {
-    if (isTop && !VIEWED.includes(name)) continue;
+    if (isTop && (name === 'tmp' || !STORE_ENTRIES.includes(name))) continue;
     const stat = await env.fs.stat(`${from}/${name}`);
     if (stat?.isDirectory === true) await linkTree(env, view, `${from}/${name}`, `${to}/${name}`);
     else if (stat !== null) await view.fs.link(`${from}/${name}`, `${to}/${name}`);

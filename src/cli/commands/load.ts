@@ -5,6 +5,7 @@ import {
   IllegalArgumentException,
   NoSuchColumnFamilyException,
   TableNotFoundException,
+  whileDisabled,
 } from '../../model/index.ts';
 import type { PortableConnection } from '../../model/index.ts';
 import { separatorName } from '../../text/index.ts';
@@ -150,7 +151,19 @@ async function run(
       );
     }
   }
-  await load(target, defaultFamily, errorsMax);
+  let isRefused = true;
+  try {
+    await load(target, defaultFamily, errorsMax);
+    isRefused = target.context.exitStatus === EXIT_FAILED;
+  } finally {
+    // The load's own error is the one to report.
+    if (isRefused && known === null) await dropIfEmpty(store, table).catch(() => undefined);
+  }
+}
+
+async function dropIfEmpty(store: PortableConnection, table: string): Promise<void> {
+  if ((await store.table(table).scan({ limit: 1 }).toArray()).length > 0) return;
+  await whileDisabled(store.admin, table, () => store.admin.dropTable(table));
 }
 
 async function load(

@@ -28,3 +28,20 @@ test.each([
   expect(stdout + stderr).toContain('TableHasPreparedTransactions');
   expect(JSON.parse((await cli.run(words('describe t --json'))).stdout).enabled).toBe(isEnabled);
 });
+
+test.each(['create nowhere:t f', 'namespace create hbase', 'import absent --create'])(
+  '%s leaves no new store',
+  async (command) => {
+    const cli = new CliHarness(open);
+    expect((await cli.run(words(command))).status).toBe(1);
+    expect(await cli.env.fs.stat('store')).toBeNull();
+  },
+);
+
+test('load --create leaves no table if no line can be loaded', async () => {
+  const cli = await withPrepared(true);
+  await cli.writeFile('in.csv', 'one field\n');
+  const ran = await cli.run(words('load new in.csv --create --columns HBASE_ROW_KEY,f:a,f:b'));
+  expect(ran).toMatchObject({ status: 1, stderr: expect.stringContaining('no line could be') });
+  expect((await cli.run(words('list'))).stdout).toBe('t\n');
+});

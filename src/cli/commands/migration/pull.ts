@@ -4,7 +4,6 @@ import { fromStringBinary } from '../../../cell/index.ts';
 import type { PeerOptions, PeerStatus, PullStatus } from '../../../migration/index.ts';
 import { UsageError } from '../../context.ts';
 import type { CliContext } from '../../context.ts';
-import { withNewStore } from './new_store.ts';
 import { PEERS_HELP, addMigrationOptions, clusterOptionsOf } from './options.ts';
 import { copyOptionsOf, storeFlagsOf } from './options.ts';
 import type { MigrationFlags } from './options.ts';
@@ -76,10 +75,8 @@ async function pull(
   const shared = await copyOptionsOf(url, flags, context.io);
   const options = { ...shared, range, ...(follow === undefined ? {} : { follow }) };
   const task = { task: 'pull', url, options } as const;
-  const run = () => runOrAsk(context, storeFlagsOf(flags), task, 'pulling', { mustExist: false });
-  const report = await (flags.server === undefined
-    ? withNewStore(context.io.env, context.dataFolder(flags), run)
-    : run());
+  const access = { mustExist: false };
+  const report = await runOrAsk(context, storeFlagsOf(flags), task, 'pulling', access);
   if (report === null) return;
   const lines = report.tables.map(
     ({ table, cells, isResumed, snapshot }) =>

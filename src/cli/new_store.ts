@@ -1,25 +1,25 @@
-/** Removes the store that a pull has created, if the pull ends before it has put anything there. */
-import { StoreException, isLockFileName, removeIfEmpty } from '../../../io/index.ts';
-import type { Env } from '../../../io/index.ts';
-import { DataLayout, readManifest } from '../../../manifest/index.ts';
-import { readFollowing } from '../../../migration/index.ts';
-import { isHiddenTable } from '../../../model/index.ts';
+/** Removes the store that a command has created, if it fails before it has put a table there. */
+import { StoreException, removeIfEmpty } from '../io/index.ts';
+import type { Env } from '../io/index.ts';
+import { DataLayout, readManifest, STORE_ENTRIES } from '../manifest/index.ts';
+import { readFollowing } from '../migration/index.ts';
+import { isHiddenTable } from '../model/index.ts';
 
 /**
- * Returns the result of `pull`, which may create a store in `folder` and closes it again. If it
+ * Returns the result of `work`, which may create a store in `folder` and closes it again. If it
  * throws or returns null, a folder that was absent or empty is left so, unless it has a table.
  */
 export async function withNewStore<T>(
   env: Env,
   folder: string,
-  pull: () => Promise<T | null>,
-): Promise<T | null> {
+  work: () => Promise<T>,
+): Promise<T> {
   const { fs } = env;
   const before = await fs.stat(folder);
   const isNew = before === null || (before.isDirectory && (await fs.list(folder)).length === 0);
   let result: T | null = null;
   try {
-    return (result = await pull());
+    return (result = await work());
   } finally {
     if (isNew && result === null) await removeUnused(env, folder, before !== null).catch(keepStore);
   }
@@ -28,23 +28,22 @@ export async function withNewStore<T>(
 async function removeUnused(env: Env, folder: string, keepsFolder: boolean): Promise<void> {
   const { fs } = env;
   if ((await fs.stat(new DataLayout(folder).manifest)) === null) return;
-  // Another process may have opened the store since the pull closed it.
+  // Another process may have opened the store since the command closed it.
   const lock = await fs.lockFolder(folder, { address: null });
   try {
     const manifest = await readManifest(env, folder);
     // The record of a peer is what `--unfollow` needs to remove it from the cluster.
     if (manifest === null || readFollowing({ manifest }) !== null) return;
-    if ([...manifest.all('table')].some(({ name }) => !isHiddenTable(name))) return;
-    for (const name of await fs.list(folder)) {
-      if (!isLockFileName(name)) await fs.remove(`${folder}/${name}`);
-    }
+    const tables = [...manifest.all('table')];
+    if (tables.some(({ name, droppedTso }) => droppedTso === null && !isHiddenTable(name))) return;
+    for (const name of STORE_ENTRIES) await fs.remove(`${folder}/${name}`);
   } finally {
     await lock.release();
   }
   if (!keepsFolder) await removeIfEmpty(fs, folder);
 }
 
-/** The pull's own error is the one to report. */
+/** The command's own error is the one to report. */
 function keepStore(error: unknown): void {
   if (!(error instanceof StoreException)) throw error;
 }
