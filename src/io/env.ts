@@ -93,6 +93,11 @@ export interface FileSystem {
    * Throws `FolderLockedException` naming the holder (process id, its note). The lock of a killed process is taken over.
    */
   lockFolder(path: string, note: LockNote): Promise<FolderLock>;
+  /**
+   * As `lockFolder`, for a caller that only reads: it writes nothing, and keeps out only those that
+   * see the kernel's lock. Returns null if only `lockFolder` can tell whether the folder is free.
+   */
+  lockFolderToRead?(path: string): Promise<Pick<FolderLock, 'release'> | null>;
   /** What the current holder of the folder wrote; null if nobody holds it. */
   lockHolder(path: string): Promise<LockHolder | null>;
 }

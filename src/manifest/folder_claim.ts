@@ -129,7 +129,8 @@ export class FolderClaim {
     this.#count = Math.max(this.#count, owner.count);
     const reachesIt = (await this.#targetIn(owner.path, shared.name)) === shared.target;
     if (reachesIt && (await this.#fs.realPath(owner.path)) !== this.#path) {
-      throw this.#refusal(shared, `the store in ${owner.path} uses it`, 'remove the other folder');
+      const alternative = 'if this folder is to replace that one, move that one away';
+      throw this.#refusal(shared, `the store in ${owner.path} uses it`, alternative);
     }
     // A manifest that a repair rebuilds has no count.
     const isBehind = own === null ? owner.path !== this.#path : own.count < owner.count;
@@ -148,7 +149,7 @@ export class FolderClaim {
       if (error instanceof DiskFullException) return;
       if (!(error instanceof FolderLockedException)) throw error;
       const cause = `process ${error.holderPid} writes to it for another folder`;
-      throw this.#refusal(shared, cause, 'stop that process and remove its folder');
+      throw this.#refusal(shared, cause, 'use the folder of that process');
     }
   }
 

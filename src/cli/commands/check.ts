@@ -146,12 +146,14 @@ async function onFolder<T>(
   if (found.every((stat) => stat === null)) {
     throw new FileNotFoundException(`${dir} holds no store`, dir);
   }
-  let lock: FolderLock | null = null;
+  const writes = flags.repair === true && flags.dryRun !== true;
+  let lock: Pick<FolderLock, 'release' | 'warning'> | null = null;
   try {
-    lock = await env.fs.lockFolder(dir, { address: null });
+    if (!writes) lock = (await env.fs.lockFolderToRead?.(dir)) ?? null;
+    lock ??= await env.fs.lockFolder(dir, { address: null });
   } catch (error) {
     // A read-only medium can be checked without the lock.
-    if (!(error instanceof ReadOnlyException)) throw error;
+    if (writes || !(error instanceof ReadOnlyException)) throw error;
   }
   try {
     if (typeof lock?.warning === 'string') await context.io.stderr.write(`${lock.warning}\n`);

@@ -15,7 +15,7 @@ import { randomBytes } from 'node:crypto';
 import { constants, promises } from 'node:fs';
 import * as path from 'node:path';
 import { performance } from 'node:perf_hooks';
-import type { LockHolder, LockNote } from '../env.ts';
+import type { FolderLock, LockHolder, LockNote } from '../env.ts';
 import { FolderLockedException, IoException } from '../errors.ts';
 import { isDiskFull, systemCode } from '../real/errors.ts';
 import { renameWithRetries } from '../real/rename.ts';
@@ -83,6 +83,20 @@ export async function lockRealFolder(
     await promises.rm(temp, { force: true }).catch(() => undefined);
     throw error;
   }
+}
+
+/** Implements `FileSystem.lockFolderToRead`. */
+export async function lockRealFolderToRead(
+  folderPath: string,
+): Promise<Pick<FolderLock, 'release'> | null> {
+  const folder = await promises.realpath(folderPath);
+  const record = (await readChain(folder))?.record ?? null;
+  const kernel = await takeKernelLock(folder);
+  if (kernel === null) return null;
+  const isFree = record === null || judgeHolder(record, ownRecord(folder, kernel, null)) === 'gone';
+  if (isFree && kernel.means.length > 0) return { release: async () => kernel.release() };
+  kernel.release();
+  return null;
 }
 
 /** Implements `FileSystem.lockHolder`. A holder that cannot be seen from here counts as alive. */

@@ -19,7 +19,7 @@ import { systemCode, toIoException } from './errors.ts';
 import { FilePool } from './file_pool.ts';
 import { RealFileHandle } from './handle.ts';
 import type { Fence } from '../lock/held_lock.ts';
-import { lockRealFolder, realLockHolder } from '../lock/take.ts';
+import { lockRealFolder, lockRealFolderToRead, realLockHolder } from '../lock/take.ts';
 import { renameWithRetries } from './rename.ts';
 
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
@@ -245,6 +245,10 @@ export class RealFs implements FileSystem {
       if (this.#fences.get(prefix) === lock) this.#fences.delete(prefix);
     };
     return lock;
+  }
+
+  lockFolderToRead(path: string): Promise<Pick<FolderLock, 'release'> | null> {
+    return guard('lock', path, () => lockRealFolderToRead(path));
   }
 
   lockHolder(path: string): Promise<LockHolder | null> {

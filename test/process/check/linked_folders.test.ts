@@ -103,3 +103,18 @@ test.runIf(process.platform === 'linux').each([true, false])(
     expect(said).toEqual(hasFlock ? [] : [expect.stringContaining('could not take flock')]);
   },
 );
+
+test("a reader's lock keeps writers out and leaves the folder as it is", async () => {
+  const { a, b } = await linkedStore('data');
+  {
+    await using _ = await open(a, options);
+    expect(await env.fs.lockFolderToRead!(a)).toBeNull();
+    copy(a, b);
+  }
+  const state = () => [fs.statSync(b).mtimeMs, fs.readFileSync(`${b}/LOCK`, 'utf8')];
+  const before = state();
+  const lock = await env.fs.lockFolderToRead!(b);
+  await expect(open(b, options)).rejects.toThrow('is in use');
+  await lock!.release();
+  expect(state()).toEqual(before);
+});

@@ -6,13 +6,18 @@ import { Manifest, ONLY, put, remove } from '../../../src/manifest/index.ts';
 import { LEDGER_TABLE } from '../../../src/txn/index.ts';
 import { runCli } from '../../../src/cli/run.ts';
 import { cliLogger, openFolder } from '../../../src/cli/store.ts';
-import { memoryEnv } from '../../../src/io/index.ts';
+import { memoryEnv, simEnv } from '../../../src/io/index.ts';
 import type { Env, SimFs } from '../../../src/io/index.ts';
 import { words } from '../../support/cli.ts';
+import { createFilled, on, openOn } from '../../support/machine.ts';
 
 /** The command line on a machine of its own, with stores as the program opens them. */
 class Machine {
-  readonly env: Env = memoryEnv();
+  readonly env: Env;
+
+  constructor(env: Env = memoryEnv()) {
+    this.env = env;
+  }
 
   async run(argv: readonly string[]): Promise<{ status: number; stdout: string; stderr: string }> {
     const text = { stdout: '', stderr: '' };
@@ -123,4 +128,16 @@ test('a damaged ledger is told, with its file', async () => {
   const ran = await cli.run(words('check --json'));
   expect(ran.status).toBe(1);
   expect(ran.stdout).toContain(files[0]!.path);
+});
+
+test('check writes nothing, also after a kill', async () => {
+  const env = simEnv({ seed: 1 });
+  await on(env, async () => createFilled(await openOn(env, {}, 'store')));
+  const killed = env.kill();
+  // The simulated disk has no lock for readers.
+  await on(killed, async () => (await killed.fs.lockFolder('store', { address: null })).release());
+  const before = killed.fs.digest();
+  const ran = await killed.drive(new Machine(killed).run(words('check')));
+  expect(ran).toMatchObject({ status: 0, stdout: expect.stringContaining('oracle') });
+  expect(killed.fs.digest()).toBe(before);
 });
