@@ -1,4 +1,5 @@
 /** Data folders that share `wal/` or `data/` through a symbolic link have one writer. */
+import type * as ChildProcess from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, describe, expect, test, vi } from 'vitest';
@@ -7,7 +8,7 @@ import { check, env, repair, rowsIn } from '../../support/check.ts';
 
 const childProcess = vi.hoisted(() => ({ hasFlock: true }));
 vi.mock('node:child_process', async (original) => {
-  const real = await original<typeof import('node:child_process')>();
+  const real = await original<typeof ChildProcess>();
   const spawnSync = (...args: Parameters<typeof real.spawnSync>) =>
     childProcess.hasFlock ? real.spawnSync(...args) : { status: null };
   return { ...real, spawnSync };

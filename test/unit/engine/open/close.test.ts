@@ -12,7 +12,10 @@ test.each([
   await on(env, async () => {
     const db = await openOn(env);
     await createFilled(db);
-    vi.spyOn(db.server[part] as any, method).mockRejectedValue(new Error('broken'));
+    vi.spyOn(
+      db.server[part] as unknown as Record<typeof method, () => Promise<void>>,
+      method,
+    ).mockRejectedValue(new Error('broken'));
     await expect(db.close()).rejects.toThrow('broken');
   });
   expect(await session(env, rowsOf)).toEqual(['r=t']);
