@@ -49,7 +49,9 @@ const UNCHECKED = [
 ];
 
 export default tseslint.config(
-  { ignores: ['**/dist/**', 'bench/peers/**', 'data/**', '**/target/**', ...UNCHECKED] },
+  {
+    ignores: ['**/dist/**', 'build/**', 'bench/peers/**', 'data/**', '**/target/**', ...UNCHECKED],
+  },
   js.configs.recommended,
   {
     languageOptions: { globals: globals.node },

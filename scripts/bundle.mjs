@@ -66,7 +66,7 @@ function importing(code) {
 }
 
 /** The licences of the packages inside. */
-function licences(moduleIds) {
+export function licences(moduleIds) {
   const folders = new Set(
     moduleIds.flatMap((id) => /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(id)?.[1] ?? []),
   );
