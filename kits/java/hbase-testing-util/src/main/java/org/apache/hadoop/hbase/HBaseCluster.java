@@ -1,0 +1,69 @@
+package org.apache.hadoop.hbase;
+
+import io.cellardb.testing.hbase.Unsupported;
+import java.io.Closeable;
+import java.io.IOException;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.conf.Configured;
+
+/** A cluster as its clients see it, with the signatures of HBase's class of this name. */
+public abstract class HBaseCluster extends Configured implements Closeable {
+  public HBaseCluster(Configuration conf) {
+    super(conf);
+  }
+
+  public abstract ClusterMetrics getClusterMetrics() throws IOException;
+
+  public abstract ServerName getServerHoldingRegion(TableName table, byte[] regionName)
+      throws IOException;
+
+  public abstract boolean waitForActiveAndReadyMaster(long timeoutMs) throws IOException;
+
+  public abstract void waitUntilShutDown() throws IOException;
+
+  public abstract void shutdown() throws IOException;
+
+  public boolean waitForActiveAndReadyMaster() throws IOException {
+    return waitForActiveAndReadyMaster(Long.MAX_VALUE);
+  }
+
+  public ServerName getServerHoldingMeta() throws IOException {
+    return getClusterMetrics().getLiveServerMetrics().keySet().iterator().next();
+  }
+
+  public boolean isDistributedCluster() {
+    return false;
+  }
+
+  public void startRegionServer(String host, int port) throws IOException {
+    throw Unsupported.internals("startRegionServer");
+  }
+
+  public void stopRegionServer(ServerName server) throws IOException {
+    throw Unsupported.internals("stopRegionServer");
+  }
+
+  public void killRegionServer(ServerName server) throws IOException {
+    throw Unsupported.internals("killRegionServer");
+  }
+
+  public void waitForRegionServerToStop(ServerName server, long timeoutMs) throws IOException {
+    throw Unsupported.internals("waitForRegionServerToStop");
+  }
+
+  public void startMaster(String host, int port) throws IOException {
+    throw Unsupported.internals("startMaster");
+  }
+
+  public void stopMaster(ServerName server) throws IOException {
+    throw Unsupported.internals("stopMaster");
+  }
+
+  public void killMaster(ServerName server) throws IOException {
+    throw Unsupported.internals("killMaster");
+  }
+
+  public void waitForMasterToStop(ServerName server, long timeoutMs) throws IOException {
+    throw Unsupported.internals("waitForMasterToStop");
+  }
+}

@@ -1,0 +1,87 @@
+package org.apache.hadoop.hbase;
+
+import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.util.UUID;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.FileUtil;
+import org.apache.hadoop.fs.Path;
+
+/** The part of {@link HBaseTestingUtility} that needs no server: a configuration and a folder. */
+public class HBaseCommonTestingUtility {
+  public static final String BASE_TEST_DIRECTORY_KEY = "test.build.data.basedirectory";
+  public static final String DEFAULT_BASE_TEST_DIRECTORY = "target/test-data";
+
+  protected final Configuration conf;
+  private final File testDir = newTestDir();
+
+  public HBaseCommonTestingUtility() {
+    this(null);
+  }
+
+  /** Uses this very configuration, not a copy; null stands for a new one. */
+  public HBaseCommonTestingUtility(Configuration conf) {
+    this.conf = conf == null ? HBaseConfiguration.create() : conf;
+  }
+
+  public Configuration getConfiguration() {
+    return conf;
+  }
+
+  /** Returns a local folder for this instance alone. The caller creates it. */
+  public Path getDataTestDir() {
+    return new Path(testDir.getPath());
+  }
+
+  public Path getDataTestDir(String name) {
+    return new Path(getDataTestDir(), name);
+  }
+
+  public Path getRandomDir() {
+    return new Path(newTestDir().getPath());
+  }
+
+  /** Deletes the folder, unless hbase.testing.preserve.testdir is set. Returns false on failure. */
+  public boolean cleanupTestDir() {
+    return Boolean.getBoolean("hbase.testing.preserve.testdir")
+        || !testDir.exists()
+        || FileUtil.fullyDelete(testDir);
+  }
+
+  public static UUID getRandomUUID() {
+    return UUID.randomUUID();
+  }
+
+  /** Returns a port that is free now. */
+  public static int randomFreePort() {
+    try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      return socket.getLocalPort();
+    } catch (IOException e) {
+      throw new UncheckedIOException("cannot find a free port", e);
+    }
+  }
+
+  public <E extends Exception> long waitFor(long timeoutMs, Waiter.Predicate<E> predicate)
+      throws E {
+    return Waiter.waitFor(conf, timeoutMs, predicate);
+  }
+
+  public <E extends Exception> long waitFor(
+      long timeoutMs, long intervalMs, Waiter.Predicate<E> predicate) throws E {
+    return Waiter.waitFor(conf, timeoutMs, intervalMs, predicate);
+  }
+
+  public <E extends Exception> long waitFor(
+      long timeoutMs, long intervalMs, boolean failIfTimeout, Waiter.Predicate<E> predicate)
+      throws E {
+    return Waiter.waitFor(conf, timeoutMs, intervalMs, failIfTimeout, predicate);
+  }
+
+  private static File newTestDir() {
+    String base = System.getProperty(BASE_TEST_DIRECTORY_KEY, DEFAULT_BASE_TEST_DIRECTORY);
+    return new File(base, getRandomUUID().toString()).getAbsoluteFile();
+  }
+}

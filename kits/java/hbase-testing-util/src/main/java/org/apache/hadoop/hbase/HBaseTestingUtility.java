@@ -1,0 +1,108 @@
+package org.apache.hadoop.hbase;
+
+import io.cellardb.testing.hbase.RowHelpers;
+import io.cellardb.testing.hbase.Unsupported;
+import java.io.IOException;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.hbase.client.ColumnFamilyDescriptor;
+import org.apache.hadoop.hbase.client.RegionInfo;
+import org.apache.hadoop.hbase.client.TableDescriptor;
+import org.apache.hadoop.hbase.regionserver.HRegion;
+import org.apache.hadoop.hbase.regionserver.HRegionServer;
+
+/**
+ * Starts Cellar in the place of HBase's mini cluster, with the signatures of HBase's class of this
+ * name. Each start gives an empty store. The superclasses have the methods that work; this class
+ * adds those that throw UnsupportedOperationException.
+ *
+ * <p>Overloads with a parameter of a server's type are left out, because javac would then need
+ * hbase-server for every call of that name. Hadoop's mini clusters are declared as Object, because
+ * their classes are in Hadoop's test jars.
+ */
+public class HBaseTestingUtility extends RowHelpers {
+  public HBaseTestingUtility() {
+    this(null);
+  }
+
+  /** Uses this very configuration, which a start points at the server. */
+  public HBaseTestingUtility(Configuration conf) {
+    super(conf);
+  }
+
+  public static HBaseTestingUtility createLocalHTU() {
+    return new HBaseTestingUtility();
+  }
+
+  public static HBaseTestingUtility createLocalHTU(Configuration conf) {
+    return new HBaseTestingUtility(conf);
+  }
+
+  public void restartHBaseCluster(int regionServers) throws IOException, InterruptedException {
+    throw Unsupported.because(
+        "restartHBaseCluster",
+        "the store is in memory and ends with the server",
+        "call startMiniHBaseCluster() for an empty one");
+  }
+
+  public void restartHBaseCluster(StartMiniClusterOption option)
+      throws IOException, InterruptedException {
+    restartHBaseCluster(option.getNumRegionServers());
+  }
+
+  public Object startMiniMapReduceCluster() throws IOException {
+    throw Unsupported.because(
+        "startMiniMapReduceCluster",
+        "Cellar has no YARN",
+        "remove the call, and jobs run in Hadoop's local runner");
+  }
+
+  /** Does nothing, as in HBase when none was started. */
+  public void shutdownMiniMapReduceCluster() {}
+
+  /** Does nothing, as in HBase when none was started. */
+  public void shutdownMiniDFSCluster() throws IOException {}
+
+  public Object startMiniDFSCluster(int dataNodes) throws Exception {
+    throw Unsupported.hdfs("startMiniDFSCluster");
+  }
+
+  public Object getDFSCluster() {
+    throw Unsupported.hdfs("getDFSCluster");
+  }
+
+  public HRegionServer getRSForFirstRegionInTable(TableName table)
+      throws IOException, InterruptedException {
+    throw Unsupported.internals("getRSForFirstRegionInTable");
+  }
+
+  public HRegion getSplittableRegion(TableName table, int attemptsMax) {
+    throw Unsupported.internals("getSplittableRegion");
+  }
+
+  public HRegion createLocalHRegion(TableDescriptor table, byte[] startKey, byte[] endKey)
+      throws IOException {
+    throw Unsupported.internals("createLocalHRegion");
+  }
+
+  public HRegion createLocalHRegion(RegionInfo region, TableDescriptor table) throws IOException {
+    throw Unsupported.internals("createLocalHRegion");
+  }
+
+  public HRegion createTestRegion(String table, ColumnFamilyDescriptor family) throws IOException {
+    throw Unsupported.internals("createTestRegion");
+  }
+
+  public static HRegion createRegionAndWAL(
+      RegionInfo region, Path root, Configuration conf, TableDescriptor table) throws IOException {
+    throw Unsupported.internals("createRegionAndWAL");
+  }
+
+  public void expireMasterSession() throws Exception {
+    throw Unsupported.internals("expireMasterSession");
+  }
+
+  public void expireRegionServerSession(int index) throws Exception {
+    throw Unsupported.internals("expireRegionServerSession");
+  }
+}

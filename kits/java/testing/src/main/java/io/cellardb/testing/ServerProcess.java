@@ -1,0 +1,138 @@
+package io.cellardb.testing;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.InterruptedIOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+
+/**
+ * A process of {@code cellar serve}. It stops when its standard input ends, so it also ends with a
+ * JVM that is killed.
+ */
+final class ServerProcess {
+  private static final int START_SECONDS_MAX = 120;
+  private static final int STOP_SECONDS_MAX = 10;
+  private static final int OUTPUT_LINES_MAX = 200;
+
+  private final Process process;
+  private final Deque<String> output = new ArrayDeque<>();
+  private final CountDownLatch readyOrEnded = new CountDownLatch(1);
+  private volatile String readyLine;
+
+  /** Starts the first source that works. The exception has the output of every attempt. */
+  static ServerProcess start(List<String> arguments) throws IOException {
+    StringBuilder failures = new StringBuilder();
+    for (ServerCommands.Source source : ServerCommands.sources()) {
+      try {
+        List<String> command = new ArrayList<>(source.prepare());
+        command.addAll(Arrays.asList("serve", "--json", "--stop-with-input", "--port", "0"));
+        command.addAll(arguments);
+        return new ServerProcess(command);
+      } catch (InterruptedIOException e) {
+        throw e;
+      } catch (IOException e) {
+        failures.append('\n').append(e.getMessage());
+      }
+    }
+    throw new IOException(
+        "cannot start Cellar:"
+            + failures
+            + "\nThe server is the program that CELLAR_BIN names, else this jar's executable,"
+            + " else its script under Node 20.19 or newer.");
+  }
+
+  private ServerProcess(List<String> command) throws IOException {
+    ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
+    // These describe the developer's own store, which tests must not open or reset.
+    builder.environment().remove("CELLAR_DATA");
+    builder.environment().remove("CELLAR_CONFIG");
+    process = builder.start();
+    Thread reader = new Thread(this::readOutput, "cellar-output");
+    reader.setDaemon(true);
+    reader.start();
+    awaitReady(String.join(" ", command));
+  }
+
+  private void awaitReady(String command) throws IOException {
+    try {
+      boolean isInTime = readyOrEnded.await(START_SECONDS_MAX, SECONDS);
+      if (readyLine != null) {
+        return;
+      }
+      stop();
+      String outcome =
+          isInTime
+              ? " ended with status " + process.waitFor()
+              : " was not ready after " + START_SECONDS_MAX + " s";
+      throw new IOException(command + outcome + ":\n" + output());
+    } catch (InterruptedException e) {
+      process.destroyForcibly();
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted while starting Cellar");
+    }
+  }
+
+  /** Reads to the end, because a full pipe would block the server. */
+  private void readOutput() {
+    try (BufferedReader lines =
+        new BufferedReader(new InputStreamReader(process.getInputStream(), UTF_8))) {
+      for (String line = lines.readLine(); line != null; line = lines.readLine()) {
+        if (readyLine == null && line.startsWith("{\"ready\":true")) {
+          readyLine = line;
+          readyOrEnded.countDown();
+        } else {
+          record(line);
+        }
+      }
+    } catch (IOException e) {
+      record("cannot read the rest of the output: " + e);
+    } finally {
+      readyOrEnded.countDown();
+    }
+  }
+
+  private void record(String line) {
+    synchronized (output) {
+      if (output.size() == OUTPUT_LINES_MAX) {
+        output.removeFirst();
+      }
+      output.addLast(line);
+    }
+  }
+
+  /** Returns the line of JSON with the server's addresses. */
+  String readyLine() {
+    return readyLine;
+  }
+
+  /** Returns the last lines that the server has printed. */
+  String output() {
+    synchronized (output) {
+      return String.join("\n", output);
+    }
+  }
+
+  /** Stops the server and waits until its ports are free. Kills one that does not stop. */
+  void stop() {
+    try {
+      process.getOutputStream().close();
+      if (!process.waitFor(STOP_SECONDS_MAX, SECONDS)) {
+        process.destroyForcibly().waitFor();
+      }
+    } catch (IOException e) {
+      process.destroyForcibly();
+    } catch (InterruptedException e) {
+      process.destroyForcibly();
+      Thread.currentThread().interrupt();
+    }
+  }
+}

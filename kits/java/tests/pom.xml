@@ -1,0 +1,108 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!--
+  Uses the installed kit as an application does; `npm run suite kits` runs it.
+
+    -Dhbase.version=2.6.3-hadoop3    picks the client
+    -Dhbase.client=hbase-client      picks the client that is not shaded
+    -Pkit,with-zookeeper             adds hbase-zookeeper, which has its own MiniZooKeeperCluster
+    -Pmini-cluster                   runs HelpersTest on HBase itself, to check what it expects
+-->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>io.cellardb</groupId>
+    <artifactId>cellar-kits</artifactId>
+    <version>0.2.0</version>
+  </parent>
+  <artifactId>cellar-kits-tests</artifactId>
+  <name>Tests of the installed kit</name>
+
+  <properties>
+    <hbase.client>hbase-shaded-client</hbase.client>
+    <junit5.version>5.11.4</junit5.version>
+    <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
+  </properties>
+
+  <dependencies>
+    <dependency>
+      <groupId>org.junit.jupiter</groupId>
+      <artifactId>junit-jupiter</artifactId>
+      <version>${junit5.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.junit.vintage</groupId>
+      <artifactId>junit-vintage-engine</artifactId>
+      <version>${junit5.version}</version>
+      <scope>test</scope>
+    </dependency>
+  </dependencies>
+
+  <profiles>
+    <profile>
+      <id>kit</id>
+      <activation>
+        <activeByDefault>true</activeByDefault>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.hbase</groupId>
+          <artifactId>${hbase.client}</artifactId>
+          <version>${hbase.version}</version>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>io.cellardb</groupId>
+          <artifactId>cellar-hbase-testing-util</artifactId>
+          <version>${project.version}</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>with-zookeeper</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.hbase</groupId>
+          <artifactId>hbase-zookeeper</artifactId>
+          <version>${hbase.version}</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>mini-cluster</id>
+      <properties>
+        <argLine>-XX:TieredStopAtLevel=1 --add-opens=java.base/java.lang=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED --add-exports=java.base/jdk.internal.misc=ALL-UNNAMED</argLine>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.hbase</groupId>
+          <artifactId>hbase-shaded-testing-util</artifactId>
+          <version>2.6.3-hadoop3</version>
+          <scope>test</scope>
+        </dependency>
+        <dependency>
+          <groupId>org.mockito</groupId>
+          <artifactId>mockito-core</artifactId>
+          <version>4.11.0</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+      <build>
+        <directory>target/mini-cluster</directory>
+        <plugins>
+          <plugin>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <failOnWarning>false</failOnWarning>
+              <testIncludes>
+                <include>**/HelpersTest.java</include>
+              </testIncludes>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
+</project>

@@ -1,0 +1,121 @@
+package io.cellardb.tests;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.hbase.HBaseTestingUtility;
+import org.apache.hadoop.hbase.MiniHBaseCluster;
+import org.apache.hadoop.hbase.StartMiniClusterOption;
+import org.apache.hadoop.hbase.TableName;
+import org.apache.hadoop.hbase.client.Connection;
+import org.apache.hadoop.hbase.client.ConnectionFactory;
+import org.apache.hadoop.hbase.testing.TestingHBaseCluster;
+import org.apache.hadoop.hbase.testing.TestingHBaseClusterOption;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Starts, stops and refusals of the classes that stand in for HBase's. */
+class MiniClusterTest {
+  static final TableName T = TableName.valueOf("t");
+  final HBaseTestingUtility util = new HBaseTestingUtility();
+
+  @AfterEach
+  void stop() throws Exception {
+    util.shutdownMiniCluster();
+  }
+
+  static boolean listens(int port) throws IOException {
+    try (Socket socket = new Socket("127.0.0.1", port)) {
+      return true;
+    } catch (ConnectException e) {
+      return false;
+    }
+  }
+
+  @Test
+  void eachStartGivesAnEmptyStoreOnTheSamePort() throws Exception {
+    int port = util.startMiniZKCluster().getClientPort();
+    util.startMiniHBaseCluster(StartMiniClusterOption.builder().numRegionServers(4).build());
+    util.createTable(T, "f");
+    util.shutdownMiniHBaseCluster();
+    assertFalse(listens(port));
+    util.startMiniHBaseCluster();
+    assertEquals(port, util.getZkCluster().getClientPort());
+    assertEquals(0, util.getAdmin().listTableNames().length);
+    util.shutdownMiniCluster();
+    assertFalse(listens(port));
+    assertNull(util.getZkCluster());
+  }
+
+  @Test
+  void aPortInUseFailsWithTheServersOutputAndALaterStartWorks() throws Exception {
+    int port;
+    try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+      port = taken.getLocalPort();
+      util.getConfiguration().setInt("test.hbase.zookeeper.property.clientPort", port);
+      String message = assertThrows(IOException.class, util::startMiniCluster).getMessage();
+      assertTrue(message.contains("in use"), message);
+    }
+    util.startMiniCluster();
+    assertEquals(port, util.getZkCluster().getClientPort());
+  }
+
+  @Test
+  void theInsidesOfAServerAreRefused() throws Exception {
+    Configuration conf = util.getConfiguration();
+    conf.set("hbase.coprocessor.region.classes", "org.example.Observer");
+    String message =
+        assertThrows(UnsupportedOperationException.class, util::startMiniCluster).getMessage();
+    assertTrue(message.contains("org.example.Observer"), message);
+    conf.set(
+        "hbase.coprocessor.region.classes",
+        "org.apache.hadoop.hbase.coprocessor.MultiRowMutationEndpoint");
+    MiniHBaseCluster cluster = util.startMiniCluster();
+    message =
+        assertThrows(UnsupportedOperationException.class, () -> cluster.abortRegionServer(0))
+            .getMessage();
+    assertTrue(message.contains("insides of a region server"), message);
+    assertThrows(UnsupportedOperationException.class, () -> cluster.getRegions(T));
+    assertThrows(UnsupportedOperationException.class, () -> util.restartHBaseCluster(1));
+  }
+
+  @Test
+  void theTestFolderIsRemoved() throws Exception {
+    util.startMiniCluster();
+    Path file = util.getDataTestDirOnTestFS("file");
+    util.getTestFileSystem().create(file).close();
+    util.shutdownMiniCluster();
+    assertFalse(util.getTestFileSystem().exists(file));
+  }
+
+  @Test
+  void testingHBaseCluster() throws Exception {
+    TestingHBaseCluster cluster =
+        TestingHBaseCluster.create(TestingHBaseClusterOption.builder().build());
+    assertThrows(IllegalStateException.class, cluster::stop);
+    cluster.start();
+    try (Connection connection = ConnectionFactory.createConnection(cluster.getConf())) {
+      assertEquals(connection.getAdmin().getMaster(), cluster.getActiveMasterAddress().get());
+      assertEquals(1, cluster.getRegionServerAddresses().size());
+      assertThrows(UnsupportedOperationException.class, cluster::startRegionServer);
+      cluster.stopHBaseCluster();
+      assertTrue(cluster.isClusterRunning());
+      assertFalse(cluster.getActiveMasterAddress().isPresent());
+      cluster.startHBaseCluster();
+      assertTrue(cluster.isHBaseClusterRunning());
+    } finally {
+      cluster.stop();
+    }
+    assertFalse(cluster.isClusterRunning());
+  }
+}
