@@ -1,0 +1,106 @@
+"""A process of `cellar serve`."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import threading
+from collections import deque
+from collections.abc import Sequence
+from typing import Any
+
+from cellardb.command import SOURCES, commands
+
+_SERVE = ("serve", "--json", "--stop-with-input", "--port", "0")
+_START_SECONDS_MAX = 120
+_STOP_SECONDS_MAX = 10
+_OUTPUT_LINES_MAX = 200
+# These describe the developer's own store, which tests must not open or reset.
+_HIDDEN_VARIABLES = ("CELLAR_DATA", "CELLAR_CONFIG")
+
+
+class CellarError(RuntimeError):
+    """The server did not start, refused a request, or did not answer."""
+
+
+class ServerProcess:
+    """A server that stops when its standard input ends, and so ends with tests that are killed."""
+
+    ready: dict[str, Any]
+    """The server's ready line, which has its addresses."""
+
+    @classmethod
+    def start(cls, arguments: Sequence[str]) -> ServerProcess:
+        """Starts the first command that works. The CellarError has the output of every attempt."""
+        failures = []
+        for command in commands():
+            try:
+                return cls([*command, *_SERVE, *arguments])
+            except (OSError, CellarError) as error:
+                failures.append(str(error))
+        raise CellarError("\n".join(["cannot start Cellar:", *failures, SOURCES]))
+
+    def __init__(self, command: list[str]) -> None:
+        self.ready = {}
+        self._output: deque[str] = deque(maxlen=_OUTPUT_LINES_MAX)
+        self._ready_or_ended = threading.Event()
+        self._process = subprocess.Popen(
+            command,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            # A buffer's lock could be held in a forked child for ever.
+            bufsize=0,
+            env={k: v for k, v in os.environ.items() if k not in _HIDDEN_VARIABLES},
+            # Ctrl-C is for the tests: their teardown, or a debugger, still needs the server.
+            start_new_session=True,
+        )
+        if hasattr(os, "register_at_fork"):
+            # A forked child's copy of the pipe would keep the server alive.
+            os.register_at_fork(after_in_child=self._close_input)
+        threading.Thread(target=self._read_output, name="cellar-output", daemon=True).start()
+        is_in_time = False
+        try:
+            is_in_time = self._ready_or_ended.wait(_START_SECONDS_MAX)
+        finally:
+            if not self.ready:
+                self.stop()
+        if not self.ready:
+            outcome = (
+                f"ended with status {self._process.returncode}"
+                if is_in_time
+                else f"was not ready after {_START_SECONDS_MAX} s"
+            )
+            raise CellarError(f"{' '.join(command)} {outcome}:\n{self.output()}")
+
+    def output(self) -> str:
+        """Returns the last lines that the server has printed."""
+        return "".join(self._output.copy())
+
+    def stop(self) -> None:
+        """Stops the server and waits until its ports are free. Kills one that does not stop."""
+        self._close_input()
+        try:
+            self._process.wait(_STOP_SECONDS_MAX)
+        except subprocess.TimeoutExpired:
+            self._process.kill()
+            self._process.wait()
+
+    def _close_input(self) -> None:
+        assert self._process.stdin is not None
+        self._process.stdin.close()
+
+    def _read_output(self) -> None:
+        """Reads to the end, because a full pipe would block the server."""
+        assert self._process.stdout is not None
+        try:
+            with self._process.stdout as lines:
+                for line in lines:
+                    if not self.ready and line.startswith(b'{"ready":true'):
+                        self.ready = json.loads(line)
+                        self._ready_or_ended.set()
+                    else:
+                        self._output.append(line.decode(errors="replace"))
+        finally:
+            self._ready_or_ended.set()
