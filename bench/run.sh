@@ -16,6 +16,7 @@ case $name in
   memory) compile --noCheck && exec node $compiled/main.js --part memory "$@" ;;
   backup | check | client | flink | micro | txn) compile && exec node "$compiled/$name/main.js" "$@" ;;
   gateway) build && exec sh bench/gateway/run.sh "$@" ;;
+  kit) exec bash bench/kit/run.sh "$@" ;;
   startup) build && exec node bench/startup/startup.mjs "$@" ;;
   *)
     echo "no benchmark is called $name; docs/bench.md lists them" >&2

@@ -1,6 +1,6 @@
 #!/bin/sh
-# happybase's own tests against the built-in Thrift 1 gateway, in each transport and protocol, and
-# then the pytest recipe. No Java runs. THRIFT=HOST:PORT tests that gateway instead.
+# happybase's own tests against the built-in Thrift 1 gateway, in each transport and protocol.
+# No Java runs. THRIFT=HOST:PORT tests that gateway instead.
 . "$(dirname "$0")/../lib.sh"
 python=$(python_with happybase==1.3.0 pytest)
 tests=$cache/happybase
@@ -31,8 +31,3 @@ for format in ${FORMATS:-buffered/binary framed/binary buffered/compact framed/c
     "$python" -m pytest -q -p no:cacheprovider tests > "$tests/log" || { cat "$tests/log"; exit 1; }
   tail -1 "$tests/log"
 done
-[ -z "${THRIFT:-}" ] || exit 0
-printf 'examples/pytest: '
-CELLAR="node ${CELLAR_DIST:-$root/dist}/cli/main.cjs" \
-  "$python" -B -m pytest -q -p no:cacheprovider "$root/examples/pytest" > "$tests/log" || { cat "$tests/log"; exit 1; }
-tail -1 "$tests/log"

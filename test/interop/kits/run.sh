@@ -1,0 +1,106 @@
+#!/usr/bin/env bash
+# Builds the executable and the kits as docs/testing-hbase.md says, and tests what was built. Needs
+# Java 17, Maven and Python, and installs the rest. Arguments select parts; all but `package` use
+# the last build.
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
+. "$root/test/interop/recipes/blocks.sh"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+version=$(node -p 'require(process.argv[1]).version' "$root/package.json")
+export MAVEN_OPTS=${MAVEN_OPTS:--XX:TieredStopAtLevel=1 -XX:+UseSerialGC}
+export XDG_CACHE_HOME=$work/cache PIP_DISABLE_PIP_VERSION_CHECK=1 PYTHONDONTWRITEBYTECODE=1
+unset CELLAR_BIN
+
+# Replaces the PATH by one with every program but Node's.
+hide_node() {
+  local folder folders
+  mkdir "$work/path"
+  IFS=: read -ra folders <<<"$PATH"
+  # ln refuses a name that an earlier folder has supplied.
+  for folder in "${folders[@]}"; do ln -s "$folder"/* "$work/path" 2>/dev/null || true; done
+  rm -f "$work/path"/{node,nodejs,npm,npx}
+  PATH=$work/path
+}
+
+# expect TEXT COMMAND…: the command must succeed and print the text. Shows its output if not.
+expect() {
+  local text=$1
+  shift
+  if "$@" >"$work/log" 2>&1 && grep -F -- "$text" "$work/log" | tail -1; then return; fi
+  cat "$work/log"
+  echo "failed: $* (expected: $text)" >&2
+  return 1
+}
+
+kit_tests() { expect 'Failures: 0, Errors: 0, Skipped: 0' mvn -B -f "$root/kits/java/tests" test "$@"; }
+
+part_package() { cd "$root" && bash -ec "$(block sh 1)"; }
+
+part_executable() { node --test "$root/test/interop/kits/executable.mjs"; }
+
+part_manual() {
+  mkdir -p "$work/java/src/test/java" "$work/python"
+  python3 -m venv "$work/python/.venv"
+  hide_node
+  cd "$work/java"
+  block xml 1 >pom.xml
+  block java 1 >src/test/java/OrdersTest.java
+  expect 'Tests run: 2, Failures: 0, Errors: 0, Skipped: 0' mvn -B test
+  cd "$work/python"
+  . .venv/bin/activate
+  CLONE=$root expect "$version" bash -ec "$(block sh 2)"
+  block python 1 >test_orders.py
+  expect '2 passed' pytest
+}
+
+part_python() {
+  python3 -m venv "$work/venv"
+  . "$work/venv/bin/activate"
+  pip install -q "$root/build/cellardb-$version-py3-none-any.whl" \
+    happybase==1.3.0 mypy==2.5.0 pytest==9.2.0 pytest-xdist==3.9.0 ruff==0.17.8
+  cd "$root/kits/python"
+  ruff check --no-cache
+  ruff format --check --no-cache
+  mypy --cache-dir "$work/mypy"
+  pytest -q -p no:cacheprovider
+}
+
+part_java() {
+  mvn -B -q -N -f "$root/kits/java" spotless:check checkstyle:check
+  kit_tests
+}
+
+# The later lines, shaded and not, and with HBase's own MiniZooKeeperCluster on the class path.
+part_clients() {
+  local tests='-Dtest=!ServerSourceTest'
+  kit_tests "$tests" -Dhbase.version=2.4.15
+  kit_tests "$tests" -Dhbase.version=2.6.3-hadoop3
+  kit_tests "$tests" -Dhbase.version=2.5.11-hadoop3 -Dhbase.client=hbase-client -Pkit,with-zookeeper
+}
+
+part_mini-cluster() { kit_tests -Pmini-cluster; }
+
+part_beam() {
+  cd "$work"
+  mvn -B -q -f "$root/test/interop/kits/beam" -Dkit.version="$version" -DoutputDirectory="$work/beam" \
+    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
+  if compgen -G 'beam/hbase-*test*'; then
+    echo "one of HBase's test jars is on the class path" >&2
+    return 1
+  fi
+  expect 'OK (25 tests)' java -cp 'beam/*' org.junit.runner.JUnitCore org.apache.beam.sdk.io.hbase.HBaseIOTest
+}
+
+PARTS=(package executable manual python java clients mini-cluster beam)
+for part; do
+  if [[ " ${PARTS[*]} " != *" $part "* ]]; then
+    echo "no part is called $part; the parts are: ${PARTS[*]}" >&2
+    exit 2
+  fi
+done
+[ $# -gt 0 ] || set -- "${PARTS[@]}"
+for part; do
+  echo "-- $part"
+  ("part_$part")
+done
