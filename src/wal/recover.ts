@@ -447,7 +447,7 @@ class Recovery {
 
   #anyStoreId(): Uint8Array {
     const known = this.#survey.chain.find((segment) => segment.header !== null);
-    return known?.header?.storeId ?? new Uint8Array(STORE_ID_SIZE);
+    return this.#options.storeId ?? known?.header?.storeId ?? new Uint8Array(STORE_ID_SIZE);
   }
 
   /** Removes everything behind the end, last first, so that an interrupted cut ends at the same place. */

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { u32 } from '../../../src/cell/index.ts';
 import { CorruptionException, IoException, type SimEnv } from '../../../src/io/index.ts';
-import { LogVersionException } from '../../../src/wal/index.ts';
+import { LogVersionException, recoverLog, storeIdOfLog } from '../../../src/wal/index.ts';
 import { SYNC_WAL } from '../../../src/mutation/index.ts';
 import { DIR, lineOf, linesTo, machine, openLog, recordsOf, withLog, type Log } from './harness.ts';
 
@@ -302,4 +302,13 @@ test('a failed sync while recovering fails it; the next one gives the same', asy
   await expect(recordsOf(env)).rejects.toThrow(IoException);
   env.fs.failWhen = null;
   expect(await recordsOf(env)).toEqual(linesTo(3));
+});
+
+test("salvage gives the only segment's lost header the store's id", async () => {
+  const env = await smallLog(3, true);
+  const storeId = Buffer.from((await env.drive(storeIdOfLog(env.fs, DIR)))!, 'hex');
+  expect(storeId.some((byte) => byte !== 0)).toBe(true);
+  env.fs.flip(FIRST, 20);
+  await env.drive(recoverLog(env, DIR, { storeId, salvage: true }, () => undefined));
+  expect(await env.drive(storeIdOfLog(env.fs, DIR))).toBe(storeId.toString('hex'));
 });
