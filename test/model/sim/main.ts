@@ -1,9 +1,11 @@
 /**
  * `npm run sim -- --seed N --minutes M`: runs seeds N, N+1, … and prints what they did, each minute and at the end.
  * `--steps K` ends each seed after K operations; `--seeds C` runs C seeds; `--verbose` prints every operation and answer.
+ * `--operator` runs the operator's commands (../operator) instead of the engine's operations.
  * `--fresh` draws the first seed at random and prints it; `--keep-going` runs on after a failure.
  */
 import { randomInt } from 'node:crypto';
+import { OPERATOR_STEPS_DEFAULT, OperatorSimulation } from '../operator/operator.ts';
 import { SimFailure } from './history.ts';
 import { Simulation, type SimulationReport } from './simulation.ts';
 
@@ -22,7 +24,7 @@ function argumentsOf(words: readonly string[]): Arguments {
   const given: Arguments = {
     seed: 1,
     minutes: Infinity,
-    steps: STEPS_DEFAULT,
+    steps: words.includes('--operator') ? OPERATOR_STEPS_DEFAULT : STEPS_DEFAULT,
     seeds: Infinity,
     verbose: false,
     keepGoing: false,
@@ -30,6 +32,7 @@ function argumentsOf(words: readonly string[]): Arguments {
   let isReplay = false;
   for (let i = 0; i < words.length; i++) {
     const name = words[i]!;
+    if (name === '--operator') continue;
     if (['--verbose', '--keep-going', '--fresh'].includes(name)) {
       if (name === '--verbose') given.verbose = true;
       else if (name === '--keep-going') given.keepGoing = true;
@@ -60,7 +63,7 @@ class Totals {
   #seeds = 0;
   readonly #sums = new Map<string, number>();
 
-  add(report: SimulationReport): void {
+  add(report: Pick<SimulationReport, 'done'> & { faults: object }): void {
     this.#seeds++;
     const { faults, done, ...counts } = report;
     for (const [kind, count] of Object.entries(done)) this.#add(kind, count);
@@ -98,10 +101,12 @@ export async function main(
 ): Promise<number> {
   const { seed: first, minutes, steps, seeds, verbose, keepGoing } = argumentsOf(words);
   if (words.includes('--fresh')) print(`fresh seeds from ${first}`);
+  const isOperator = words.includes('--operator');
+  const Kind = isOperator ? OperatorSimulation : Simulation;
   let status = 0;
   const totals = new Totals();
   for (let seed = first; seed < first + seeds && totals.minutes < minutes; seed++) {
-    const simulation = new Simulation({ seed, steps, ...(verbose ? { print } : {}) });
+    const simulation = new Kind({ seed, steps, ...(verbose ? { print } : {}) });
     try {
       const report = await simulation.run();
       totals.add(report);
@@ -112,7 +117,9 @@ export async function main(
       const step = error instanceof SimFailure && error.step > 0 ? error.step : journal.step;
       print(`FAILED seed ${seed} step ${step} (of ${journal.step} so far)`);
       print(error instanceof Error ? (error.stack ?? error.message) : String(error));
-      print(`replay: npm run sim -- --seed ${seed} --steps ${steps}`);
+      print(
+        `replay: npm run sim -- ${isOperator ? '--operator ' : ''}--seed ${seed} --steps ${steps}`,
+      );
       status = 1;
       if (!keepGoing) break;
     }

@@ -1,0 +1,260 @@
+/** Backups of every kind, merges, prunes and restores. */
+import {
+  deleteBackups,
+  listBackups,
+  mergeBackups,
+  pruneBackups,
+  restoreBackup,
+  verifyBackups,
+} from '../../../src/backup/index.ts';
+import type { RestoreOptions } from '../../../src/backup/index.ts';
+import { describe, differences, filtered, overlaid, readContent } from './content.ts';
+import type { Content } from './content.ts';
+import { adoptNewStore } from './transfers.ts';
+import { BACKUP_FOLDERS, check, isPlain, STORES } from './world.ts';
+import type { BackupModel, Draw, Store, World } from './world.ts';
+
+const covers = (backup: BackupModel, tables: readonly string[] | null) =>
+  backup.tables === null || tables?.every((name) => backup.tables!.includes(name)) === true;
+
+const list = (world: World, dest: string) =>
+  world.machine.inspect(async ({ env }) =>
+    (await env.fs.stat(dest)) === null ? [] : (await listBackups(env, dest)).backups,
+  );
+
+/** Asserts that a backup verifies and restores what the model has for it. */
+async function expectRestorable(world: World, dest: string, id: string, { content }: BackupModel) {
+  const found = await world.machine.inspect(async (process) => {
+    const { faults } = await verifyBackups(process.env, dest, [id]);
+    check(faults.length === 0, `backup ${id} does not verify: ${JSON.stringify(faults)}`);
+    if (content.size === 0) return content;
+    await restoreBackup(process.env, dest, '/restored', { id, transactions: 'leave' });
+    return readContent(await process.open('/restored'));
+  });
+  const wrong = differences(content, found);
+  check(wrong.length === 0, `in backup ${id}, ${describe(wrong)}`);
+}
+
+/** Whether the store took all of its identity's backups in the folder, and the newest can go on. */
+function hasChain(store: Store, backups: readonly BackupModel[]) {
+  const own = backups.filter(({ identity }) => identity === store.identity);
+  const isTaken = own.every(({ order }) => store.backups.includes(order));
+  const newest = own.at(-1);
+  const isLast = newest?.order === store.backups.at(-1);
+  return !store.isRepaired && isTaken && isLast && newest?.tables === null && !newest.isStandalone;
+}
+
+export const backup: Draw = (world) => {
+  const dir = world.pickStore((store) => store.content.size > 0);
+  if (dir === undefined) return null;
+  const { random } = world;
+  const dest = random.chance(0.8) ? BACKUP_FOLDERS[0]! : world.pick(BACKUP_FOLDERS)!;
+  const hasOwn = world.stores.get(dir)!.backups.length > 0;
+  const incremental = random.chance(hasOwn ? 0.65 : 0.1);
+  const options = {
+    incremental,
+    ...(incremental ? {} : { standalone: random.chance(0.3), link: random.chance(0.2) }),
+    ...(random.chance(0.15)
+      ? { tables: [world.pick(world.stores.get(dir)!.content.keys())!] }
+      : {}),
+  };
+  const run = async () => {
+    const store = world.stores.get(dir);
+    if (store === undefined || store.damage?.isTouched === true) return;
+    const models = world.backups.get(dest)!;
+    const hasTables = (options.tables ?? []).every((name) => store.content.has(name));
+    const canGoOn = options.tables === undefined && hasChain(store, [...models.values()]);
+    const outcome = await world.attemptOn(
+      dir,
+      (db, { work }) => db.backups.create(dest, { ...options, ...work }),
+      store.damage === null && hasTables && store.content.size > 0 && (!incremental || canGoOn),
+    );
+    await world.expectUnchanged(dir);
+    const listed = await list(world, dest);
+    const added = listed.filter(({ toTso }) => !models.has(toTso));
+    check(listed.length - added.length === models.size, 'a backup removed another');
+    if (outcome.kind !== 'interrupted') {
+      const count = outcome.kind === 'done' ? 1 : 0;
+      check(added.length === count, `the backup was ${outcome.kind} and added ${added.length}`);
+    }
+    for (const { id, toTso, fromTso, all, tables, kind } of added) {
+      const isIn = (name: string) => all || tables.includes(name);
+      const points = store.points.filter(({ tso }) => tso > fromTso && kind === 'incremental');
+      const model: BackupModel = {
+        order: world.next(),
+        identity: store.identity,
+        dir,
+        tables: all ? null : tables,
+        content: filtered(store.content, isIn),
+        points: points.map(({ tso, content }) => ({ tso, content: filtered(content, isIn) })),
+        // The store may have no hold for the WAL after an interruption.
+        isStandalone: options.standalone === true || outcome.kind !== 'done',
+        mayHavePending: store.mayHavePending,
+      };
+      // Without a chain of all tables, an incremental backup continues one of some.
+      const hasWhole = [...models.values()].some(
+        (one) => one.identity === store.identity && one.tables === null && !one.isStandalone,
+      );
+      const asked = options.tables ?? (incremental && !hasWhole ? [] : null);
+      check(covers(model, asked), `backup ${id} has only ${tables.join()}`);
+      models.set(toTso, model);
+      store.backups.push(model.order);
+      store.isRepaired = false;
+      await expectRestorable(world, dest, id, model);
+    }
+  };
+  return { text: `backup ${dir} to ${dest} ${JSON.stringify(options)}`, targets: [dir, dest], run };
+};
+
+/** Takes the removals into the model, asserts that one of the rest restores, and returns them. */
+async function noteRemovals(world: World, dest: string) {
+  const models = world.backups.get(dest)!;
+  const listed = await list(world, dest);
+  const removed = [...models].filter(([tso]) => !listed.some(({ toTso }) => toTso === tso));
+  for (const [tso] of removed) models.delete(tso);
+  for (const { id, toTso } of listed) check(models.has(toTso), `backup ${id} has come back`);
+  const sample = world.pick(listed);
+  if (sample !== undefined)
+    await expectRestorable(world, dest, sample.id, models.get(sample.toTso)!);
+  return removed.map(([, model]) => model);
+}
+
+const pickFolder = (world: World, countMin: number) =>
+  world.pick(BACKUP_FOLDERS.filter((dest) => world.backups.get(dest)!.size >= countMin));
+
+export const prune: Draw = (world) => {
+  const dest = pickFolder(world, 2);
+  if (dest === undefined) return null;
+  const rule = world.random.chance(0.8) ? { chains: 1 } : { ageMs: world.random.int(3_600_000) };
+  const run = async () => {
+    await world.attempt(({ env }) => pruneBackups(env, dest, rule), true);
+    const removed = await noteRemovals(world, dest);
+    const kept = [...world.backups.get(dest)!.values()];
+    for (const gone of removed) {
+      const standsFor = (one: BackupModel) =>
+        one.identity === gone.identity && one.order > gone.order && covers(one, gone.tables);
+      check(kept.some(standsFor), `prune removed the newest backup of store ${gone.identity}`);
+    }
+  };
+  return { text: `prune ${dest} ${JSON.stringify(rule)}`, targets: [dest], run };
+};
+
+/** Merges a backup with its parent, or deletes one. */
+export const tidy: Draw = (world) => {
+  const dest = pickFolder(world, 2);
+  if (dest === undefined) return null;
+  const toTso = world.pick(world.backups.get(dest)!.keys())!;
+  const merges = world.random.chance(0.7);
+  const run = async () => {
+    const listed = await list(world, dest);
+    const chosen = listed.find((one) => one.toTso === toTso);
+    const parent = listed.find(({ id }) => id === chosen?.parentId);
+    if (chosen === undefined || (merges && parent === undefined)) return;
+    const goes = world.backups.get(dest)!.get(merges ? parent!.toTso : toTso)!;
+    const outcome = await world.attempt<unknown>(
+      ({ env, work }) =>
+        merges
+          ? mergeBackups(env, dest, [parent!.id, chosen.id], work)
+          : deleteBackups(env, dest, [chosen.id], false),
+      false,
+    );
+    const removed = await noteRemovals(world, dest);
+    const mayGo = outcome.kind === 'refused' ? [] : [goes];
+    check(
+      removed.every((one) => mayGo.includes(one)),
+      'a backup is gone that was not named',
+    );
+    check(outcome.kind !== 'done' || removed.length === 1, 'the named backup is still there');
+  };
+  return { text: `${merges ? 'merge' : 'delete'} ${toTso} in ${dest}`, targets: [dest], run };
+};
+
+/** Returns the newest of one store's backups, if that leaves out no table unasked. */
+function newestOf(backups: BackupModel[], tables: string[] | null) {
+  const newest = backups.filter((one) => covers(one, tables)).slice(-1);
+  const last = backups.at(-1);
+  if (tables !== null || last === undefined || last.tables === null) return newest;
+  const since = backups.slice(Math.max(0, backups.indexOf(newest[0]!)));
+  const hasAll = since.every((one) => covers(last, one.tables ?? [...one.content.keys()]));
+  return hasAll ? [last] : [];
+}
+
+/** Returns the backups that a restore without an id may take: none if it must ask. */
+function defaultChoices(all: BackupModel[], world: World, dir: string, tables: string[] | null) {
+  const target = world.stores.get(dir);
+  const of = (identity?: number | null) => all.filter((one) => one.identity === identity);
+  const taken = of(target?.identity).filter(({ order }) => target!.backups.includes(order));
+  // After a folder was put back, the backups that were taken at its path are its own, too.
+  const atPath = of(target?.identity).filter((one) => one.dir === dir || taken.includes(one));
+  if (taken.length > 0) return [taken, atPath].flatMap((own) => newestOf(own, tables));
+  const near = [of(target?.identity), of(target?.origin)].filter((some) => some.length > 0);
+  if (near.length > 0) return [atPath, ...near].flatMap((some) => newestOf(some, tables));
+  const offered = all.filter(
+    (one) => tables === null || tables.every((name) => one.content.has(name)),
+  );
+  if (new Set(offered.map(({ identity }) => identity)).size > 1) return [];
+  const replaces = (name: string) => target?.content.has(name) && (tables?.includes(name) ?? true);
+  return newestOf(of(offered[0]?.identity), tables).filter(
+    ({ content }) => ![...content.keys()].some(replaces),
+  );
+}
+
+export const restore: Draw = (world) => {
+  const dest = pickFolder(world, 1);
+  if (dest === undefined) return null;
+  const { random } = world;
+  const dir = world.pick(STORES)!;
+  const [toTso, named] = world.pick(world.backups.get(dest)!)!;
+  const isNamed = random.chance(0.5);
+  const point = isNamed && random.chance(0.7) ? world.pick(named.points) : undefined;
+  const table = random.chance(0.25) ? world.pick((point ?? named).content.keys()) : undefined;
+  const tables = table === undefined ? null : [table];
+  const options: RestoreOptions = {
+    overwrite: random.chance(0.8),
+    transactions: 'leave',
+    ...(point === undefined ? {} : { asOf: point.tso }),
+    ...(tables === null ? {} : { tables }),
+  };
+  const run = async () => {
+    const target = world.stores.get(dir);
+    const id = (await list(world, dest)).find((one) => one.toTso === toTso)?.id;
+    if ((target !== undefined && target.damage !== null) || (isNamed && id === undefined)) return;
+    const models = [...world.backups.get(dest)!.values()];
+    const sources = isNamed ? [{ ...named, ...point }] : defaultChoices(models, world, dir, tables);
+    const restored = sources.map(({ content }) =>
+      filtered(content, (name) => tables?.includes(name) ?? true),
+    );
+    const all = { ...options, ...(isNamed ? { id: id! } : {}) };
+    const fits = target === undefined || (isPlain(target) && options.overwrite === true);
+    const outcome = await world.attempt(
+      ({ env, work }) => restoreBackup(env, dest, dir, { ...all, ...work }),
+      isNamed && fits && restored[0]!.size > 0,
+    );
+    check(outcome.kind !== 'done' || restored.length > 0, 'a restore chose without being asked');
+    if (target === undefined)
+      await adoptNewStore(world, dir, outcome.kind, restored, sources[0]?.identity);
+    else await expectRestoredInto(world, dir, outcome.kind, restored);
+    if (outcome.kind !== 'done' || !isNamed) return;
+    for (const [name, { isEnabled }] of restored[0]!) {
+      const wasEnabled = isEnabled && named.content.get(name)?.isEnabled !== false;
+      const isNow = world.stores.get(dir)!.content.get(name)!.isEnabled;
+      check(isNow || !wasEnabled, `the restored table ${name} is disabled`);
+    }
+  };
+  const which = isNamed ? `backup ${toTso} as of ${point?.tso ?? 'its end'}` : 'the newest';
+  const how = `tables ${table ?? 'all'}, overwrite ${options.overwrite}`;
+  return { text: `restore ${which} of ${dest} into ${dir}, ${how}`, targets: [dir], run };
+};
+
+async function expectRestoredInto(world: World, dir: string, kind: string, restored: Content[]) {
+  const store = world.stores.get(dir)!;
+  const before = store.content;
+  const after = restored.map((one) => overlaid(before, one));
+  await world.expect(dir, [
+    ...(kind === 'done' ? [] : [before]),
+    ...(kind === 'refused' ? [] : after),
+  ]);
+  store.isClosed = kind === 'done';
+  if (kind !== 'done' && differences(before, store.content).length === 0) return;
+  for (const name of restored[0]!.keys()) store.unfinished.delete(name);
+}

@@ -1,0 +1,170 @@
+/** Push and pull, with a far server that other people write to, and that may be replaced. */
+import type { StoreConnection } from '../../../src/embedded/index.ts';
+import { cancelPush, pullTables, pushStore } from '../../../src/migration/index.ts';
+import { describe, differences, filtered, overlaid, readContent } from './content.ts';
+import { FAR_DIR, type Process } from './machine.ts';
+import { FAR_URL, serveFar } from './network.ts';
+import { check, isPlain, TABLES, type Draw, type World } from './world.ts';
+
+/** So slow that positions, which are saved every second, are saved within a copy. */
+const BYTES_PER_SECOND = 200;
+
+async function withFar<T>(process: Process, use: (options: object) => Promise<T>) {
+  await using db = await process.open(FAR_DIR, false);
+  await using far = await serveFar(process.env, db);
+  return await use({ connection: far.link, bytesPerSecondMax: BYTES_PER_SECOND, ...process.work });
+}
+
+const observeFar = (world: World) =>
+  world.machine.inspect(async (process) => readContent(await process.open(FAR_DIR, false)));
+
+/** Asserts that the far server's tables are as they were, but for `mayChange`; returns them all. */
+async function expectFar(world: World, mayChange: (name: string) => boolean) {
+  const found = await observeFar(world);
+  const wrong = differences(world.far.content, found).filter(({ table }) => !mayChange(table));
+  check(wrong.length === 0, `on the far server, ${describe(wrong)}`);
+  return found;
+}
+
+/** Somebody else makes a table of this name on the far server, in place of any that is there. */
+async function createForeign(world: World, name: string) {
+  const values = ['r1', 'r5', 'theirs'].map((row) => [row, `v${world.next()}`] as const);
+  const create = async (db: StoreConnection) => {
+    if (await db.admin.tableExists(name)) {
+      if (await db.admin.isEnabled(name)) await db.admin.disableTable(name);
+      await db.admin.dropTable(name);
+    }
+    await db.admin.createTable({ name, families: ['f'] });
+    for (const [row, value] of values) await db.table(name).put(row, { 'f:q': value });
+    await db.close();
+  };
+  world.interruption = null;
+  await world.attempt(async (process) => create(await process.open(FAR_DIR, false)), true);
+  const cells = new Map(values.map(([row, value]) => [`${row} f`, value]));
+  world.far.content.set(name, { families: ['f'], isEnabled: true, cells });
+  world.far.owners.delete(name);
+}
+
+export const othersWrite: Draw = (world) => {
+  const name = world.pick(TABLES)!;
+  const run = () => createForeign(world, name);
+  return { text: `others create ${name} on the far server`, targets: [FAR_DIR], run };
+};
+
+export const replaceFar: Draw = (world) => {
+  const names = TABLES.filter(() => world.random.chance(0.4));
+  const run = async () => {
+    await world.machine.remove(FAR_DIR);
+    world.far = { content: new Map(), owners: new Map() };
+    for (const name of names) await createForeign(world, name);
+  };
+  return { text: `another server, with [${names.join()}], has the URL`, targets: [FAR_DIR], run };
+};
+
+export const push: Draw = (world) => {
+  const dir = world.pickStore((store) => store.damage === null && store.content.size > 0);
+  if (dir === undefined) return null;
+  const { random } = world;
+  const tables = random.chance(0.35) ? [world.pick(world.stores.get(dir)!.content.keys())!] : null;
+  const options = { cutover: random.chance(0.4), replace: random.chance(0.15) };
+  const run = async () => {
+    const store = world.stores.get(dir);
+    if (store?.damage !== null) return;
+    const { far } = world;
+    const names = tables ?? [...store.content.keys()];
+    const isOwn = (name: string) => far.owners.get(name) === store.identity;
+    const isFree = (name: string) => (far.content.get(name)?.cells.size ?? 0) === 0;
+    // A push goes on with the tables of the one before it.
+    const mayTake = (name: string) =>
+      (store.push !== null || names.includes(name)) && (isFree(name) || options.replace);
+    const fits = names.every((name) => store.content.has(name) && mayTake(name));
+    const outcome = await world.attemptOn(
+      dir,
+      (db, process) =>
+        withFar(process, (link) =>
+          pushStore(db, FAR_URL, { ...options, ...link, ...(tables === null ? {} : { tables }) }),
+        ),
+      isPlain(store) && names.length > 0 && fits,
+    );
+    await world.expectUnchanged(dir);
+    const isFirstRefusal = outcome.kind === 'refused' && isPlain(store);
+    const found = await expectFar(
+      world,
+      (name) => !isFirstRefusal && (isOwn(name) || mayTake(name)),
+    );
+    for (const name of found.keys()) {
+      if (!isFirstRefusal && mayTake(name)) far.owners.set(name, store.identity);
+    }
+    far.content = found;
+    const cutOver = store.push?.cutOver ?? [];
+    if (outcome.kind === 'done') {
+      // After its cut-over, a table belongs to the writers of the cluster.
+      const isOpen = (name: string) => names.includes(name) && !cutOver.includes(name);
+      const wrong = differences(filtered(store.content, isOpen), filtered(found, isOpen));
+      const cells = wrong.filter(({ row, found }) => row !== null || found === undefined);
+      check(cells.length === 0, `the push is done, but on the far server ${describe(cells)}`);
+    }
+    if (isFirstRefusal) return;
+    const mayCutOver = options.cutover && outcome.kind !== 'refused';
+    store.push = { cutOver: [...cutOver, ...(mayCutOver ? names : [])] };
+  };
+  const text = `push ${dir}, tables ${tables?.join() ?? 'all'} ${JSON.stringify(options)}`;
+  return { text, targets: [dir, FAR_DIR], run };
+};
+
+export const cancel: Draw = (world) => {
+  const dir = world.pickStore((store) => store.damage === null && store.push !== null);
+  if (dir === undefined) return null;
+  const run = async () => {
+    const store = world.stores.get(dir);
+    if (store?.damage !== null) return;
+    if ((await world.attemptOn(dir, cancelPush, true)).kind === 'done') store.push = null;
+    await world.expectUnchanged(dir);
+  };
+  return { text: `push --cancel ${dir}`, targets: [dir], run };
+};
+
+export const pull: Draw = (world) => {
+  const dir = world.pickStore();
+  if (dir === undefined || world.far.content.size === 0) return null;
+  const tables = world.random.chance(0.3) ? [world.pick(world.far.content.keys())!] : null;
+  let replace = world.random.chance(0.5);
+  const run = async () => {
+    const store = world.stores.get(dir);
+    if (store?.damage !== null) return;
+    const [before, sinceMs] = [store.content, world.machine.nowMs];
+    const names = tables ?? [...world.far.content.keys()];
+    const source = filtered(world.far.content, (name) => names.includes(name));
+    const isFree = (name: string) => (before.get(name)?.cells.size ?? 0) === 0;
+    const fits = names.every(
+      (name) => source.get(name)?.isEnabled && (replace || !before.has(name)),
+    );
+    const options = { replace, ...(tables === null ? {} : { tables }) };
+    const outcome = await world.attemptOn(
+      dir,
+      (db, process) => withFar(process, (link) => pullTables(db, FAR_URL, { ...options, ...link })),
+      isPlain(store) && names.length > 0 && fits,
+    );
+    await expectFar(world, () => false);
+    const mine = names.filter(
+      (name) => replace || isFree(name) || store.unfinished.get(name) === 'pull',
+    );
+    // A push changes a table under a pull, which is no snapshot.
+    const blurred = mine.filter((name) => !replace && world.far.owners.has(name) && !isFree(name));
+    const pulled = filtered(source, (name) => mine.includes(name));
+    const after = overlaid(before, pulled);
+    check(outcome.kind !== 'done' || pulled.size === source.size, 'a pull took a table in use');
+    const unsure = { done: blurred, refused: [], interrupted: mine }[outcome.kind];
+    await world.expect(dir, [outcome.kind === 'done' ? after : before], unsure);
+    world.noteWrites(store, sinceMs, [before, after]);
+    if (outcome.kind === 'refused') return;
+    for (const name of mine) {
+      if (outcome.kind === 'done') store.unfinished.delete(name);
+      else if (store.content.has(name)) store.unfinished.set(name, 'pull');
+    }
+    // The operator resumes, and does not begin anew.
+    replace = false;
+  };
+  const text = `pull into ${dir}, tables ${tables?.join() ?? 'all'}, replace ${replace}`;
+  return { text, targets: [dir, FAR_DIR], run };
+};

@@ -1,0 +1,24 @@
+/** A few seeds of the operator. `npm run sim -- --operator` runs it for longer. */
+import { expect, test } from 'vitest';
+import { seeds } from '../../support/rounds.ts';
+import { OPERATOR_STEPS_DEFAULT, OperatorSimulation } from './operator.ts';
+
+async function run(seed: number, steps: number) {
+  const simulation = new OperatorSimulation({ seed, steps });
+  return simulation.run().catch((cause: unknown) => {
+    const last = simulation.journal.last.slice(-15).join('\n');
+    throw new Error(`npm run sim -- --operator --seed ${seed} --steps ${steps}\n${last}`, {
+      cause,
+    });
+  });
+}
+
+test.each(seeds(10))('the operator meets no fault with seed %i', async (seed) => {
+  const { done } = await run(seed, OPERATOR_STEPS_DEFAULT);
+  expect(done['done']).toBeGreaterThan(10);
+  expect(done['interrupted']).toBeGreaterThan(0);
+});
+
+test('a seed replays: the same commands with the same outcomes', async () => {
+  expect(await run(11, 10)).toEqual(await run(11, 10));
+});

@@ -1,0 +1,100 @@
+/**
+ * An operator in the simulator: a seeded run of commands on stores, backups, exports and a far
+ * server. A command may be interrupted at any I/O, and is then given again, at once or after the
+ * world has changed. A plain model holds the content of each copy, and three things are asserted:
+ *
+ * 1. After success the content is the model's, or a reported loss covers the difference.
+ * 2. After a refusal no content has changed.
+ * 3. What belongs to others never changes: other folders, foreign files, others' far tables.
+ *
+ * So that refusing everything does not pass, a command must succeed where the model knows no reason
+ * against it. `npm run sim -- --operator` runs it.
+ */
+import { Codecs } from '../../../src/codec/index.ts';
+import { loadChecksums } from '../../../src/hfile/checksums.ts';
+import { loadAdminCodec } from '../../../src/wire/admin/codec.ts';
+import { Journal } from '../sim/journal.ts';
+import { createStore, truncateInShell, work } from './application.ts';
+import { backup, prune, restore, tidy } from './backups.ts';
+import * as folders from './folders.ts';
+import { INTERRUPTIONS } from './machine.ts';
+import { cancel, othersWrite, pull, push, replaceFar } from './migration.ts';
+import { exportTables, fork, importTable } from './transfers.ts';
+import { check, World, type Command, type Draw } from './world.ts';
+
+export const OPERATOR_STEPS_DEFAULT = 40;
+
+const { copyFolder, damage, leaveNote, lookAt, removeManifestCopy, removeStore } = folders;
+const { repair, returnFiles } = folders;
+
+/** A seed draws mostly from one theme: faults need several related commands in a row. */
+const THEMES: Draw[][] = [
+  [backup, backup, backup, backup, restore, restore, prune, tidy, copyFolder, createStore],
+  [damage, damage, repair, repair, repair, returnFiles, lookAt, removeManifestCopy, leaveNote],
+  [push, push, push, pull, pull, othersWrite, othersWrite, replaceFar, cancel],
+  [backup, restore, restore, removeManifestCopy, repair, fork, exportTables, importTable],
+];
+const EVERYTHING = [...new Set([...THEMES.flat(), removeStore, truncateInShell])];
+
+export class OperatorSimulation {
+  readonly journal: Journal;
+  readonly #world: World;
+  readonly #steps: number;
+  #files = new Map<string, string>();
+
+  constructor(options: { seed: number; steps: number; print?: (line: string) => void }) {
+    this.journal = new Journal(options.print ?? null);
+    this.#world = new World(options.seed, this.journal);
+    this.#steps = options.steps;
+  }
+
+  /** Throws OperatorFailure, or the error of a bug. */
+  async run() {
+    await loadModules();
+    const world = this.#world;
+    const { random } = world;
+    const theme = world.pick(THEMES)!;
+    let repeats: { command: Command; atStep: number }[] = [];
+    for (const draw of [createStore, work]) await this.#give(draw(world)!);
+    while (this.journal.step < this.#steps || repeats.length > 0) {
+      const due = repeats.find(({ atStep }) => atStep <= this.journal.step);
+      repeats = repeats.filter((one) => one !== due);
+      const draws = random.chance(0.25) ? [work] : random.chance(0.8) ? theme : EVERYTHING;
+      const command = due?.command ?? world.pick(draws)!(world);
+      if (command === null) continue;
+      const mayStrike = this.journal.step < this.#steps && random.chance(due ? 0.1 : 0.3);
+      world.interruption = mayStrike ? world.pick(INTERRUPTIONS)! : null;
+      await this.#give(command, due !== undefined);
+      if (world.wasInterrupted)
+        repeats.push({ command, atStep: this.journal.step + random.int(4) });
+    }
+    const done = Object.fromEntries(this.journal.counts);
+    return { steps: this.journal.step, done, faults: {}, digest: this.journal.digest() };
+  }
+
+  /** Runs a command, and asserts that it changes no file that is not its own. */
+  async #give(command: Command, isRepeat = false) {
+    const world = this.#world;
+    this.journal.nextStep();
+    this.journal.note(() => `${this.journal.step}: ${isRepeat ? 'again: ' : ''}${command.text}`);
+    const foreign = new Set(world.foreignFiles);
+    world.wasInterrupted = false;
+    await command.run();
+    const [before, after] = [this.#files, await world.machine.files()];
+    for (const path of new Set([...before.keys(), ...after.keys()])) {
+      // A new store is built beside its place, in a folder whose name begins with that of the place.
+      const isTarget = command.targets.some((dir) => path.startsWith(dir));
+      const isForeign = foreign.has(path) && world.foreignFiles.has(path);
+      check(
+        (isTarget && !isForeign) || before.get(path) === after.get(path),
+        `${path} has changed`,
+      );
+    }
+    this.#files = after;
+  }
+}
+
+/** Virtual time cannot wait for a module to load. */
+async function loadModules() {
+  await Promise.all([loadAdminCodec(), loadChecksums(), new Codecs().loadAll()]);
+}
