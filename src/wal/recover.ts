@@ -117,6 +117,7 @@ export async function recoverLog(
 class Recovery {
   readonly #env: Env;
   readonly #dir: string;
+  readonly #storeId: Uint8Array | undefined;
   readonly #survey: Survey;
   readonly #salvage: boolean;
   readonly #isDryRun: boolean;
@@ -152,6 +153,7 @@ class Recovery {
   ) {
     this.#env = env;
     this.#dir = dir;
+    this.#storeId = options.storeId;
     this.#survey = survey;
     this.#salvage = options.salvage ?? false;
     this.#isDryRun = options.dryRun ?? false;
@@ -447,7 +449,7 @@ class Recovery {
 
   #anyStoreId(): Uint8Array {
     const known = this.#survey.chain.find((segment) => segment.header !== null);
-    return this.#options.storeId ?? known?.header?.storeId ?? new Uint8Array(STORE_ID_SIZE);
+    return this.#storeId ?? known?.header?.storeId ?? new Uint8Array(STORE_ID_SIZE);
   }
 
   /** Removes everything behind the end, last first, so that an interrupted cut ends at the same place. */

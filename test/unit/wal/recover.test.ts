@@ -306,8 +306,7 @@ test('a failed sync while recovering fails it; the next one gives the same', asy
 
 test("salvage gives the only segment's lost header the store's id", async () => {
   const env = await smallLog(3, true);
-  const storeId = Buffer.from((await env.drive(storeIdOfLog(env.fs, DIR)))!, 'hex');
-  expect(storeId.some((byte) => byte !== 0)).toBe(true);
+  const storeId = Buffer.alloc(16, 7);
   env.fs.flip(FIRST, 20);
   await env.drive(recoverLog(env, DIR, { storeId, salvage: true }, () => undefined));
   expect(await env.drive(storeIdOfLog(env.fs, DIR))).toBe(storeId.toString('hex'));
