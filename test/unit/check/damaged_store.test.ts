@@ -1,11 +1,6 @@
 /** A running store with one damaged file: check, compactions, export, backup. And deleted rows. */
 import { expect, test } from 'vitest';
-import {
-  planRestore,
-  deleteBackups,
-  listBackups,
-  pruneBackups,
-} from '../../../src/backup/index.ts';
+import { planRestore, deleteBackups, pruneBackups } from '../../../src/backup/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv, type SimFs } from '../../../src/io/index.ts';
 import { runTask } from '../../../src/tasks/index.ts';
@@ -78,7 +73,7 @@ test.each([{ link: false }, { link: true }])('a backup fails (%j)', async (optio
     code: 'CorruptionException',
     path,
   });
-  expect((await listBackups(env, '/b')).backups).toEqual([]);
+  expect(await env.fs.stat('/b')).toBeNull();
   await db.close();
 });
 
