@@ -8,7 +8,8 @@ import { connect } from '../../../src/client/index.ts';
 import { HBASE_URL, dropAll } from '../../support/backends.ts';
 import { scratchFolder, serve } from '../../support/processes.ts';
 
-const BLOCK = /<!-- run by test\/interop\/hbase-cluster\/pages.cluster.ts -->\n```(js|sh)\n([^]*?)```/g;
+const BLOCK =
+  /<!-- run by test\/interop\/hbase-cluster\/pages.cluster.ts -->\n```(js|sh)\n([^]*?)```/g;
 const PAGE_URL = 'hbase+zk://zk1:2181/hbase';
 
 async function runProgram(code: string, cwd: string): Promise<void> {
