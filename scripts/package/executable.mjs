@@ -1,5 +1,5 @@
 // Makes a single executable application from the running Node and one script.
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
   copyFileSync,
@@ -10,6 +10,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
@@ -32,40 +33,46 @@ const LICENCE_PATHS = [
  *
  * @param {string} script
  * @param {string} target
- * @returns {Promise<void>}
  */
-export async function writeExecutable(script, target) {
+export function writeExecutable(script, target) {
   if (process.config.variables.node_shared || !readFileSync(process.execPath).includes(FUSE)) {
     throw new Error(
       `cannot make an executable from ${process.execPath}: it is not self-contained; ` +
         'use a build from nodejs.org',
     );
   }
-  const blob = buildBlob(script);
-  copyFileSync(process.execPath, target);
-  chmodSync(target, 0o755);
-  const isMac = process.platform === 'darwin';
-  if (isMac) execFileSync('codesign', ['--remove-signature', target]);
-  const { inject } = await import('postject');
-  await inject(target, RESOURCE, blob, { sentinelFuse: FUSE, machoSegmentName: MACHO_SEGMENT });
-  if (isMac) execFileSync('codesign', ['--sign', '-', target]);
-}
-
-/** @type {(script: string) => Buffer} */
-function buildBlob(script) {
   const cwd = mkdtempSync(path.join(tmpdir(), 'cellar-package-'));
   try {
     const config = { main: 'main.cjs', output: 'blob', disableExperimentalSEAWarning: true };
     writeFileSync(path.join(cwd, config.main), script);
     writeFileSync(path.join(cwd, 'sea.json'), JSON.stringify(config));
-    execFileSync(process.execPath, ['--experimental-sea-config', 'sea.json'], {
-      cwd,
-      stdio: 'pipe',
-    });
-    return readFileSync(path.join(cwd, config.output));
+    runQuietly(cwd, process.execPath, '--experimental-sea-config', 'sea.json');
+    copyFileSync(process.execPath, target);
+    chmodSync(target, 0o755);
+    const isMac = process.platform === 'darwin';
+    if (isMac) runQuietly(cwd, 'codesign', '--remove-signature', target);
+    const postject = createRequire(import.meta.url).resolve('postject/dist/cli.js');
+    const names = ['--sentinel-fuse', FUSE, '--macho-segment-name', MACHO_SEGMENT];
+    runQuietly(cwd, process.execPath, postject, target, RESOURCE, config.output, ...names);
+    if (isMac) runQuietly(cwd, 'codesign', '--sign', '-', target);
+    // A Node whose binary the injection does not suit fails here, and not in a user's tests.
+    runQuietly(cwd, target, '--version');
   } finally {
     rmSync(cwd, { recursive: true });
   }
+}
+
+/**
+ * Shows the output only in the error: postject warns about section names in every Linux binary.
+ *
+ * @type {(cwd: string, ...command: string[]) => void}
+ */
+function runQuietly(cwd, ...command) {
+  const env = { ...process.env, XDG_CACHE_HOME: cwd };
+  const { status, error, stdout, stderr } = spawnSync(command[0], command.slice(1), { cwd, env });
+  if (status === 0) return;
+  const cause = error?.message ?? `${stdout}${stderr}`;
+  throw new Error(`cannot make the executable: ${command.join(' ')} failed\n${cause}`);
 }
 
 /**

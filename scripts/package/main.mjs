@@ -41,7 +41,7 @@ async function buildExecutable() {
   rmSync(out, { recursive: true, force: true });
   mkdirSync(path.dirname(path.join(server, executable)), { recursive: true });
   writeFileSync(path.join(server, 'main.cjs'), script);
-  await writeExecutable(script, path.join(server, executable));
+  writeExecutable(script, path.join(server, executable));
   copyFileSync(path.join(server, executable), path.join(out, fileName));
   for (const [name, text] of Object.entries(notices)) {
     for (const folder of [out, server]) writeFileSync(path.join(folder, name), text);

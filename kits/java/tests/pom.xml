@@ -88,6 +88,19 @@
           <version>4.11.0</version>
           <scope>test</scope>
         </dependency>
+        <!-- Signatures.java reflects on a method that returns its MiniKdc. -->
+        <dependency>
+          <groupId>org.apache.hadoop</groupId>
+          <artifactId>hadoop-minikdc</artifactId>
+          <version>3.3.6</version>
+          <scope>test</scope>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
       </dependencies>
       <build>
         <directory>target/mini-cluster</directory>

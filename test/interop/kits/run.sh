@@ -79,7 +79,13 @@ part_clients() {
   kit_tests "$tests" -Dhbase.version=2.5.11-hadoop3 -Dhbase.client=hbase-client -Pkit,with-zookeeper
 }
 
-part_mini-cluster() { kit_tests -Pmini-cluster; }
+# Checks against HBase itself what HelpersTest expects, and the signatures of the kit's stand-ins.
+part_mini-cluster() {
+  kit_tests -Pmini-cluster
+  mvn -B -q -f "$root/kits/java/tests" -Pmini-cluster dependency:build-classpath -Dmdep.outputFile="$work/hbase.path"
+  java -cp "$(cat "$work/hbase.path")" "$root/test/interop/kits/Signatures.java" \
+    "$root/build/cellar-hbase-testing-util-$version.jar" "$root/build/cellar-testing-$version.jar"
+}
 
 part_beam() {
   cd "$work"

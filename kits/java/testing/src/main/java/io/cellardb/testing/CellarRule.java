@@ -30,7 +30,12 @@ public final class CellarRule extends ManagedCellar implements TestRule {
 
   @Override
   boolean isWithin(Object inner, Object outer) {
-    for (Description child : ((Description) outer).getChildren()) {
+    Description scope = (Description) outer;
+    // Some runners make up their tests' descriptions while they run.
+    if (scope.isSuite() && scope.getClassName().equals(((Description) inner).getClassName())) {
+      return true;
+    }
+    for (Description child : scope.getChildren()) {
       if (child.equals(inner) || isWithin(inner, child)) {
         return true;
       }
