@@ -57,7 +57,7 @@ export class HeldLock implements FolderLock, Fence {
 
   get warning(): string | null {
     const { means } = this.#kernel;
-    if (means.includes('flock') || means.includes('pipe')) return null;
+    if (['flock', 'pipe', 'file'].some((name) => means.includes(name))) return null;
     return (
       `could not take flock on ${this.#folder}: only the LOCK file keeps out processes of other containers, ` +
       'and they take over if this one stalls; install flock(1), allow child processes, or use a disk that has locks'

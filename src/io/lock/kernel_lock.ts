@@ -6,18 +6,22 @@
  *     system       means
  *     Linux        flock(2) on the directory, and a socket in the abstract namespace
  *     macOS, BSD   flock(2) on the directory, taken by open(2) with O_EXLOCK
- *     Windows      a named pipe
+ *     Windows      a named pipe, and a file that is kept open (held_file.ts)
  *
  * Node has no flock(2). On Linux, flock(1) takes the lock on a descriptor that it inherits; the
  * lock belongs to the open file description, which stays open here after flock(1) has exited. It
  * is seen from every container. The socket needs no other program, but is seen only within one
  * network namespace. A socket file in the folder would serve both purposes, but `fs.cp` refuses to
  * copy one and some disks cannot hold one.
+ *
+ * On Windows, the pipe survives the removal of any file, but is not seen from other containers or
+ * machines, and Wine gives one pipe name to two listeners. The open file covers those cases.
  */
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { systemCode } from '../real/errors.ts';
+import { holdFile, type Outcome } from './held_file.ts';
 import { networkSpace } from './process_identity.ts';
 
 /** A held kernel lock. */
@@ -31,9 +35,6 @@ export interface KernelLock {
   readonly means: readonly string[];
   release(): void;
 }
-
-/** `absent`: this system does not offer the means. */
-type Outcome = 'held' | 'busy' | 'absent';
 
 /** From <fcntl.h> of macOS and the BSDs; Node does not export it. */
 const O_EXLOCK = 0x20;
@@ -66,7 +67,11 @@ async function takeAll(
   if (process.platform === 'win32') {
     const folderId = idOf(statSync(folder, { bigint: true }));
     const pipe = await listen(`\\\\.\\pipe\\cellar-lock-${folderId.replace(':', '-')}`, releases);
-    return pipe === 'busy' ? null : { folderId, means: pipe === 'held' ? ['pipe'] : [] };
+    if (pipe === 'busy') return null;
+    const means = pipe === 'held' ? ['pipe'] : [];
+    const file = holdFile(folder, releases);
+    if (file === 'held') means.push('file');
+    return file === 'busy' ? null : { folderId, means };
   }
   const { descriptor, outcome } = openDirectory(folder);
   if (descriptor === null) return null;

@@ -1,6 +1,6 @@
 /**
- * Who a process is, beyond its number: numbers are reused, and survive neither a reboot nor a container. Where the
- * platform tells (Linux), a process is its number, the start time of that number, the boot and the number space.
+ * Identifies a process. Process ids are reused, and mean nothing after a reboot or in another
+ * container, so on Linux the identity also has the start time, the boot id and the PID namespace.
  */
 import { readFileSync, readlinkSync } from 'node:fs';
 import * as os from 'node:os';
@@ -8,11 +8,11 @@ import { systemCode } from '../real/errors.ts';
 
 export interface ProcessIdentity {
   readonly pid: number;
-  /** In the platform's own unit; empty where it is not told. */
+  /** In the platform's own unit; empty if unknown. */
   readonly startTime: string;
-  /** Tells one run of the machine from the next; empty where it is not told. */
+  /** Differs after each boot of the machine; empty if unknown. */
   readonly boot: string;
-  /** The space in which `pid` counts (a container has its own); empty where there is but one. */
+  /** The PID namespace; empty if unknown. */
   readonly pidSpace: string;
   readonly host: string;
 }
@@ -20,11 +20,13 @@ export interface ProcessIdentity {
 /** `unknown`: it cannot be seen from here, being in another container or on another machine. */
 export type Liveness = 'alive' | 'dead' | 'unknown';
 
+/** Returns what `read` finds in /proc; empty if the system has no such entry. */
 function textOrEmpty(read: () => string): string {
+  // Wine shows the /proc of Linux, whose process ids are not those of Windows.
+  if (process.platform === 'win32') return '';
   try {
     return read().trim();
   } catch (error) {
-    // Every failure means the same: this platform does not tell.
     if (systemCode(error) !== '') return '';
     throw error;
   }
@@ -74,7 +76,8 @@ export function livenessOf(other: ProcessIdentity, own: ProcessIdentity): Livene
     // Another boot of this machine, or another machine, which then has a name of its own.
     if (own.boot !== other.boot) return own.host === other.host ? 'dead' : 'unknown';
     if (own.pidSpace !== other.pidSpace) return 'unknown';
-  } else if (own.host !== other.host) {
+  } else if (own.host !== other.host || own.boot !== other.boot) {
+    // Windows and Linux share a host name under WSL and Wine, but not their process ids.
     return 'unknown';
   }
   if (!pidExists(other.pid) || isZombie(other.pid)) return 'dead';

@@ -9,9 +9,11 @@ import { systemCode } from '../real/errors.ts';
 import type { ProcessIdentity } from './process_identity.ts';
 
 export const LOCK_NAME = 'LOCK';
+/** Starts the names of the files that takers keep open on Windows (held_file.ts). */
+export const HELD_PREFIX = 'LOCK.held.';
 export const HEARTBEAT_MS = 2_000;
 
-const SIDE_FILE = /^LOCK\.(?:[0-9a-f]{32}|damaged-\d+-\d+|tmp\.\d+\.[0-9a-f]{32})$/;
+const SIDE_FILE = /^LOCK\.(?:(?:held\.)?[0-9a-f]{32}|damaged-\d+-\d+|tmp\.\d+\.[0-9a-f]{32})$/;
 
 export interface LockRecord extends ProcessIdentity {
   /** Never used twice. */
@@ -36,7 +38,7 @@ export interface LockFile {
   readonly modifiedMs: number;
 }
 
-/** Returns whether the lock makes files of this name: `LOCK`, successors and temporary files. */
+/** Returns whether the lock makes files of this name: `LOCK` and the files beside it. */
 export const isLockFileName = (name: string): boolean => name === LOCK_NAME || SIDE_FILE.test(name);
 
 /** Returns the path under which a record is written before it is published. */

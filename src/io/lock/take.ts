@@ -21,6 +21,7 @@ import { isDiskFull, systemCode } from '../real/errors.ts';
 import { renameWithRetries } from '../real/rename.ts';
 import { pause } from '../real/timers.ts';
 import { diskKindOf } from './disk_kind.ts';
+import { isHeldFile } from './held_file.ts';
 import { HeldLock } from './held_lock.ts';
 import { takeKernelLock, type KernelLock } from './kernel_lock.ts';
 import { livenessOf, ownIdentity } from './process_identity.ts';
@@ -227,7 +228,7 @@ function lockedBy(folder: string, record: LockRecord | null, remedy = ''): Folde
 /** Removes the files that dead or outrun takers left beside the lock. Only the holder may. */
 async function sweep(folder: string): Promise<void> {
   for (const name of await promises.readdir(folder)) {
-    if (name === LOCK_NAME || !isLockFileName(name)) continue;
+    if (name === LOCK_NAME || !isLockFileName(name) || isHeldFile(folder, name)) continue;
     const file = path.join(folder, name);
     if (name.startsWith(`${LOCK_NAME}.tmp.`)) {
       // A recent one is about to be linked by a live process.

@@ -15,6 +15,7 @@ const own = {
 };
 const container = { pidSpace: 'pid:[9]', host: 'c0ffee' };
 const released = { folderId: '', means: [], disk: '' };
+const windows = { boot: '', folderId: '7:8', means: ['pipe', 'file'], disk: 'unknown' };
 const elsewhere = { boot: 'other', host: 'other' };
 
 test.each([
@@ -28,6 +29,7 @@ test.each([
   ['another host on NFS', { ...elsewhere, disk: 'network' }, 'network', 'remote'],
   ['an NFS client, seen from the server', { ...elsewhere, disk: 'network' }, 'local', 'remote'],
   ['this host name on NFS after a boot', { boot: 'other', disk: 'network' }, 'network', 'watch'],
+  ['Windows, seen from WSL', { ...windows, pid: 2 ** 30 }, 'unknown', 'watch'],
   ['0.1.0, alive', released, 'local', 'alive'],
   ['0.1.0, dead', { ...released, pid: 2 ** 30 }, 'local', 'gone'],
   ['0.1.0 in a container', { ...released, ...container }, 'local', 'watch'],
