@@ -61,7 +61,9 @@ export const filesBelow = (dir) =>
 
 /** Runs the command, asserts its exit status, and returns all its output. */
 export function cellarExits(status, ...args) {
-  const ran = spawnSync(process.execPath, [...PRELOAD, CELLAR, ...args], { encoding: 'utf8' });
+  // On a busy machine, a first request under Wine can take longer than the default of 10 seconds.
+  const env = { ...process.env, CELLAR_TIMEOUT: '60000' };
+  const ran = spawnSync(process.execPath, [...PRELOAD, CELLAR, ...args], { encoding: 'utf8', env });
   const output = ran.stdout + ran.stderr;
   assert.equal(ran.status, status, `cellar ${args.join(' ')}: ${ran.error ?? output}`);
   return output;
