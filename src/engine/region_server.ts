@@ -284,6 +284,7 @@ export class RegionServer implements TransactionHost, BackupHost {
     await attempt(async () => {
       await this.splitter.stop();
       await this.schema.settled();
+      await this.queue.recentPuts.settled();
       isFlushed = this.#mayWrite() && (await this.background.flushForClose());
     });
     await attempt(() => this.background.stop());

@@ -122,8 +122,8 @@ export class EmbeddedTable implements Table {
       if (isPut) distinct = this.#encoder.put(buffer, table, row, values!, spec);
       else this.#encoder.delete(buffer, table, row, spec);
       const isAdmitted = isOnCredit
-        ? queue.canAdmitOnCredit(region, buffer)
-        : queue.canAdmit(region, buffer);
+        ? queue.canAdmitOnCredit(region, buffer, this.#batchMs)
+        : queue.canAdmit(region, buffer, this.#batchMs);
       if (!isAdmitted) return null;
       const requested = toDurability(spec?.durability);
       const options = this.#byteRows.optionsOf(table, buffer, requested, this.#batchMs);

@@ -18,6 +18,8 @@ import { FSYNC_WAL, SKIP_WAL } from '../../mutation/index.ts';
 import type { RecordHead } from '../../wal/index.ts';
 import { Indexer } from './indexer.ts';
 import { MemoryWaits } from './memory_waits.ts';
+import { RecentPuts } from './recent_puts.ts';
+import type { StampClock } from './recent_puts.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import { WritePacer } from './write_pacer.ts';
 import type { FamilyState, TableState } from '../state/table_state.ts';
@@ -42,10 +44,7 @@ export interface CommitLog {
 }
 
 /** Gives commit stamps; see tso/oracle.ts. */
-export interface CommitClock {
-  readonly high: number;
-  readonly low: number;
-  readonly physicalMs: number;
+export interface CommitClock extends StampClock {
   /** Null when `next` will give a stamp; otherwise why not. */
   refusal(): StoreException | null;
   hasRoom(): boolean;
@@ -154,6 +153,7 @@ export class CommitQueue {
   readonly #indexer: Indexer;
   /** Slows writers before memory stops them. */
   readonly pacer: WritePacer;
+  readonly recentPuts: RecentPuts;
   /** Hashes of the rows that got a marker without timestamp in millisecond `#markerMs`. */
   readonly #markedRows = new Set<number>();
   #markerMs = 0;
@@ -209,6 +209,7 @@ export class CommitQueue {
     this.#timers = timers;
     this.#indexer = new Indexer(timers);
     this.pacer = new WritePacer(timers);
+    this.recentPuts = new RecentPuts(parts.clock, parts.readPoint, timers);
     this.#memoryWaits = new MemoryWaits({
       clock,
       timers,
@@ -228,15 +229,17 @@ export class CommitQueue {
   }
 
   /**
-   * Whether a commit of this mutation to this region may be made at once, in the same turn; if not, ask `admit` what to
-   * wait for. Throws why writes are refused: closed, log failed, oracle not calibrated.
+   * Returns whether this mutation may be committed at once, in the same turn. If not, it goes
+   * through `lockedCommit`. `batchMs` is that of its `CommitOptions`. Throws as `checkTakesWrites`.
    */
-  canAdmit(region: Region, mutation: MutationBuffer): boolean {
+  canAdmit(region: Region, mutation: MutationBuffer, batchMs: number): boolean {
+    if (this.recentPuts.waitFor(region, mutation, batchMs) !== null) return false;
     return this.#hasRoom(region, mutation) && this.pacer.mayGo(this.#shareUsed(region));
   }
 
   /** As `canAdmit`, for a writer that is slowed afterwards (`WritePacer#repay`). */
-  canAdmitOnCredit(region: Region, mutation: MutationBuffer): boolean {
+  canAdmitOnCredit(region: Region, mutation: MutationBuffer, batchMs: number): boolean {
+    if (this.recentPuts.waitFor(region, mutation, batchMs) !== null) return false;
     if (!this.#hasRoom(region, mutation)) return false;
     this.pacer.lend(this.#shareUsed(region));
     return true;
@@ -510,12 +513,14 @@ export class CommitQueue {
     let familyIndex = -1;
     let memstore = region.stores[0]!.memstore;
     let heapBefore = 0;
+    let keepsVersions = false;
     for (let i = 0; i < count; i++) {
       if (mutation.family[i] !== familyIndex) {
         if (familyIndex >= 0) this.memstoreHeapBytes += memstore.heapBytes - heapBefore;
         familyIndex = mutation.family[i]!;
         memstore = region.stores[familyIndex]!.memstore;
         heapBefore = memstore.heapBytes;
+        keepsVersions ||= families[familyIndex]!.settings.versions > 1;
         if (logged) this.#log.group(tableId, families[familyIndex]!.id);
       }
       const at = mutation.at[i]!;
@@ -524,6 +529,7 @@ export class CommitQueue {
       if (memstore.append(buf, at, length, high, low, words)) this.#indexer.appended(memstore);
     }
     if (familyIndex >= 0) this.memstoreHeapBytes += memstore.heapBytes - heapBefore;
+    if (keepsVersions) this.recentPuts.note(region, mutation);
     if (logged && mutation.old !== null) this.#writeOld(tableId, families, mutation.old);
     if (!logged) this.#log.skippedTable(tableId);
     region.newestHigh = high;

@@ -74,7 +74,7 @@ export class IncrementNow {
     try {
       const delta = this.#delta.setAmount(amount, this.#amount);
       const sumAt = delta.apply(mutation, table, row, column, old);
-      if (!this.#queue.canAdmit(region, mutation)) return null;
+      if (!this.#queue.canAdmit(region, mutation, 0)) return null;
       const options = optionsOf(table, mutation);
       this.#queue.commit(table, region, mutation, options, true);
       if (mayKnow) this.#last.note(table, region, column, row, sumAt, mutation);

@@ -1,8 +1,8 @@
 /**
  * The commit loop of every write that may wait: row writes, interactive transactions and the
- * commit of a two-phase transaction. It locks the rows, prepares the cells, waits for
- * admission, and then validates and commits in one synchronous step. If a table changed during a
- * wait, the write is planned again.
+ * commit of a two-phase transaction. It locks the rows, prepares the cells, waits for the
+ * clock (`RecentPuts`) and for admission, and then validates and commits in one synchronous step.
+ * If a table changed during a wait, the write is planned again.
  *
  * Locks are released when the commit is applied, not when it is durable, so many updates of one
  * row share a WAL sync.
@@ -71,6 +71,9 @@ export async function lockedCommit<T>(
   queue: CommitQueue,
   makePlan: () => WritePlan<T>,
 ): Promise<T> {
+  const { recentPuts } = queue;
+  // Puts of a later millisecond are concurrent with this write, so it waits once at most.
+  const recentMs = recentPuts.ms;
   for (;;) {
     const plan = makePlan();
     const barrier = barrierOf(plan) ?? intentOf(plan);
@@ -85,6 +88,10 @@ export async function lockedCommit<T>(
       if (!plan.tables.every(hasSameVersion)) continue;
       const parts = await prepareParts(queue, plan, rows);
       if (parts === null) continue;
+      for (const { region, mutation } of parts) {
+        const wait = recentPuts.ms === recentMs ? recentPuts.waitFor(region, mutation, 0) : null;
+        if (wait !== null) await wait;
+      }
       while (parts.length > 0 && plan.tables.every(hasSameVersion)) {
         const wait = barrierOf(plan) ?? plan.admit(parts);
         if (wait === null) break;

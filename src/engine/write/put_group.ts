@@ -23,6 +23,7 @@ export class PutGroup {
   readonly #server: WriteDependencies;
   readonly #table: TableState;
   readonly #region: Region;
+  readonly #batchMs: number;
   readonly #optionsOf: (buffer: MutationBuffer, durability: number) => CommitOptions;
   readonly #buffer: MutationBuffer;
   /** Hashes of the rows; two rows of one hash only cost a commit. */
@@ -34,11 +35,13 @@ export class PutGroup {
     readonly server: WriteDependencies;
     readonly table: TableState;
     readonly region: Region;
+    readonly batchMs: number;
     readonly optionsOf: (buffer: MutationBuffer, durability: number) => CommitOptions;
   }) {
     this.#server = parts.server;
     this.#table = parts.table;
     this.#region = parts.region;
+    this.#batchMs = parts.batchMs;
     this.#optionsOf = parts.optionsOf;
     this.#buffer = parts.server.rows.take();
   }
@@ -77,7 +80,7 @@ export class PutGroup {
   commit(): boolean {
     const buffer = this.#buffer;
     try {
-      if (!this.#server.queue.canAdmit(this.#region, buffer)) return false;
+      if (!this.#server.queue.canAdmit(this.#region, buffer, this.#batchMs)) return false;
       const options = this.#optionsOf(buffer, this.#durability);
       this.#server.queue.commit(this.#table, this.#region, buffer, options, this.#isDistinct);
       this.#region.writeRequests += this.count - 1;

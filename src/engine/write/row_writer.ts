@@ -40,6 +40,8 @@ export interface RowOperation<T> {
   readonly row: Uint8Array;
   /** All rows to lock, or null if that is `row` alone. `prepare` throws for rows of other regions. */
   readonly rows: readonly Uint8Array[] | null;
+  /** The timestamp that it shares with its batch, or 0. */
+  readonly batchMs: number;
   /** Runs synchronously on a free row. Returns null, with nothing written, if it cannot. */
   runFast(table: TableState, region: Region): Promise<T> | null;
   prepare(table: TableState, region: Region, mutation: MutationBuffer): Steps<Prepared<T>>;
@@ -129,7 +131,7 @@ export class RowWriter {
       const steps = operation.prepare(table, region, mutation);
       const step = steps.next();
       if (step.done !== true) begun = { mutation, steps, wait: step.value };
-      else if (!step.value.writes || this.#queue.canAdmit(region, mutation)) {
+      else if (!step.value.writes || this.#queue.canAdmit(region, mutation, operation.batchMs)) {
         return this.#finish(table, region, mutation, operation, step.value);
       }
     } catch (error) {

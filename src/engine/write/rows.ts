@@ -72,7 +72,7 @@ export class ByteRows {
     const buffer = rows.take();
     try {
       const distinct = encodeCells(buffer, table, mutation, NO_FLOOR);
-      if (!queue.canAdmit(region, buffer)) return false;
+      if (!queue.canAdmit(region, buffer, batchMs)) return false;
       const options = this.optionsOf(table, buffer, mutation.durability, batchMs);
       queue.commit(table, region, buffer, options, distinct);
       return true;
@@ -94,7 +94,7 @@ export class ByteRows {
     const table = server.catalog.writable(tableName);
     const optionsOf = (buffer: MutationBuffer, durability: number): CommitOptions =>
       this.optionsOf(table, buffer, durability, batchMs);
-    return new PutGroup({ server, table, region, optionsOf });
+    return new PutGroup({ server, table, region, batchMs, optionsOf });
   }
 
   /** Commits mutations of one row, all or none, if the condition on that row holds. */
