@@ -31,7 +31,7 @@ export function clusterStatus(
     hbaseVersion: wants('hbaseVersion') ? { value: HBASE_VERSION } : null,
     liveServers: wants('liveServers') ? [{ server, load: serverLoad(cluster) }] : null,
     clusterId: wants('clusterId') ? { value: cluster.clusterId } : null,
-    master: wants('master') ? server : null,
+    master: wants('master') ? encodeServerName(cluster.masterName(peer)) : null,
     balancerOn: wants('balancerOn') ? cluster.switches.isOn('balancer') : null,
     masterInfoPort: wants('masterInfoPort') ? cluster.place.httpPort : null,
     serversName: wants('serversName') ? [server] : null,

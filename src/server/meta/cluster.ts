@@ -40,6 +40,15 @@ export class Cluster {
     return { ...this.place.addressFor(peer), startCode: this.place.startCode };
   }
 
+  /**
+   * Returns the master's name: the same address with another start code. Tools such as Canary
+   * count region servers by removing the master's name from the list.
+   */
+  masterName(peer: { readonly localAddress: string }): ServerName {
+    const server = this.serverName(peer);
+    return { ...server, startCode: server.startCode + 1 };
+  }
+
   close(): Promise<void> {
     return this.system.close();
   }

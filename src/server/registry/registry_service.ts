@@ -11,13 +11,16 @@ const NO_SEQUENCE_NUMBER = -1;
 const nameFor = (cluster: Cluster, { peer }: RpcCall): Uint8Array =>
   encodeServerName(cluster.serverName(peer));
 
+const masterFor = (cluster: Cluster, { peer }: RpcCall): Uint8Array =>
+  encodeServerName(cluster.masterName(peer));
+
 /** Returns ClientMetaService, which a client calls before any other. */
 export function registryService(cluster: Cluster): RpcService {
   const region = encodeRegionInfo(META_REGION);
   return schemaService('ClientMetaService', {
     GetClusterId: () => ({ value: cluster.clusterId }),
-    GetActiveMaster: (_, call) => ({ value: nameFor(cluster, call) }),
-    GetMasters: (_, call) => ({ masters: [{ server: nameFor(cluster, call), isActive: true }] }),
+    GetActiveMaster: (_, call) => ({ value: masterFor(cluster, call) }),
+    GetMasters: (_, call) => ({ masters: [{ server: masterFor(cluster, call), isActive: true }] }),
     GetMetaRegionLocations: (_, call) => ({
       locations: [{ region, server: nameFor(cluster, call), seqNum: NO_SEQUENCE_NUMBER }],
       extension: EXTENSION_VERSION,

@@ -80,7 +80,10 @@ function topNode(
       return node(new MessageWriter().text(1, cluster.clusterId));
     case 'master':
       return node(
-        new MessageWriter().bytes(1, encodeServerName(server)).int(2, 0).int(3, place.httpPort),
+        new MessageWriter()
+          .bytes(1, encodeServerName(cluster.masterName(peer)))
+          .int(2, 0)
+          .int(3, place.httpPort),
         true,
       );
     case 'meta-region-server':

@@ -157,7 +157,9 @@ describe('znodes', () => {
     const active = decodeServerName(messageOf(await getData('/hbase/master')).message(1)!);
     expect(`${active.host}:${active.port}`).toBe(server.addresses.rpc);
     const meta = messageOf(await getData('/hbase/meta-region-server'));
-    expect(decodeServerName(meta.message(1)!)).toEqual(active);
+    const { startCode, ...address } = decodeServerName(meta.message(1)!);
+    expect(active).toMatchObject(address);
+    expect(active.startCode).not.toBe(startCode);
     expect(meta.int(3, 0)).toBe(3);
   });
 
