@@ -113,8 +113,16 @@ function filterOf(
     case 'FilterList':
       return filterList(body, depth, items);
     default:
-      throw new DoNotRetryIOException(`java.lang.ClassNotFoundException: ${className}`);
+      throw unknownFilter(className);
   }
+}
+
+/** hbase-spark sends its own filter for every `where`, which a stock HBase lacks too. */
+function unknownFilter(className: string): DoNotRetryIOException {
+  const remedy = className.endsWith('.SparkSQLPushDownFilter')
+    ? '; set the option hbase.spark.pushdown.columnfilter=false, so that Spark filters the rows itself'
+    : '';
+  return new DoNotRetryIOException(`java.lang.ClassNotFoundException: ${className}${remedy}`);
 }
 
 function within(body: Uint8Array | null, depth: number, items: ItemCount): FilterSpec {

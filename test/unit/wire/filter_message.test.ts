@@ -59,6 +59,14 @@ describe('from hostile hands', () => {
     expect(() => readFilter(new ProtoReader(filter), 0)).toThrow('nested deeper than 100');
   });
 
+  test("the error for hbase-spark's filter names the option that avoids it", () => {
+    const name = Buffer.from('org.apache.hadoop.hbase.spark.SparkSQLPushDownFilter');
+    const bytes = Buffer.concat([Buffer.of(0x0a, name.length), name]);
+    expect(() => readFilter(new ProtoReader(bytes), 0)).toThrow(
+      /ClassNotFoundException: .*PushDownFilter.*hbase\.spark\.pushdown\.columnfilter=false/,
+    );
+  });
+
   test('an unknown class is named', () => {
     const bytes = Buffer.from('0a0b636f6d2e65782e4d696e65', 'hex');
     expect(() => readFilter(new ProtoReader(bytes), 0)).toThrow(
