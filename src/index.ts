@@ -172,6 +172,7 @@ export type {
   TableDescription,
   TableHistory,
   TableSchema,
+  TableSnapshotOptions,
   TableSpec,
   TimeRange,
   Timestamp,

@@ -22,6 +22,7 @@ export type { LockedRow, SeenTable, WritePlan } from './write/locked_commit.ts';
 export { RowIntents } from './state/row_intents.ts';
 export { middleRow } from './admin/split_point.ts';
 export { splitPolicyOf } from './admin/split_policy.ts';
+export { withoutFaults } from './admin/schema_faults.ts';
 export { captureTables } from './admin/checkpoint.ts';
 export type { Capture, CapturedFile, CapturedTable } from './admin/checkpoint.ts';
 export {
@@ -35,7 +36,7 @@ export type { ArchiveHold, BackupDetail, LogNeed } from './install/log_archive.t
 export type { TableToPlace } from './admin/schema_changes.ts';
 export { takeTableIds } from './state/table_ids.ts';
 export type { TableIds } from './state/table_ids.ts';
-export { MERGED_FLAG, PART_FLAG } from './state/store_files.ts';
+export { MERGED_FLAG, PART_FLAG, liveRecords, rowsOf } from './state/store_files.ts';
 export {
   isRowWrittenInMemory,
   isRowWrittenSince,

@@ -1,4 +1,5 @@
 /** Creates and aligns the table that receives a copy, on either side. */
+import { withoutFaults } from '../engine/index.ts';
 import { familySettings, parseTableName } from '../model/index.ts';
 import type { FamilySchema, PortableConnection, TableSchema, TableSpec } from '../model/index.ts';
 
@@ -102,5 +103,5 @@ export function localSchemaOf(schema: TableSchema): TableSchema {
     );
     return { ...owner, attributes: Object.fromEntries(kept) };
   };
-  return { ...strip(schema), families: schema.families.map(strip) };
+  return withoutFaults({ ...strip(schema), families: schema.families.map(strip) });
 }

@@ -27,6 +27,7 @@ import type {
 import type { ExplainTarget, ReadExplanation } from './explain.ts';
 import type { Result } from './result.ts';
 import type { FamilySpec, TableDescription, TableSpec } from './descriptors/schema.ts';
+import type { TableSnapshotOptions } from './descriptors/snapshot_options.ts';
 
 /** A program typed against this runs on `open()` and on `connect()` alike. */
 export interface PortableConnection extends AsyncDisposable {
@@ -113,7 +114,7 @@ export interface PortableAdmin extends Omit<
   'snapshot' | 'listSnapshots' | 'cloneSnapshot' | 'bulkLoad' | 'normalize'
 > {
   /** A snapshot of Apache HBase holds one table. */
-  snapshot(name: string, table: string): Promise<void>;
+  snapshot(name: string, table: string, options?: TableSnapshotOptions): Promise<void>;
   listSnapshots(options?: { pattern?: string }): Promise<PortableSnapshot[]>;
   cloneSnapshot(name: string, table: string): Promise<void>;
 }
@@ -379,7 +380,11 @@ export interface Admin {
    * Takes a table snapshot: of one table, or of several at one TSO. Copies no data and blocks no
    * writers. Throws SnapshotExistsException or TableNotFoundException.
    */
-  snapshot(name: string, tables: string | readonly string[]): Promise<void>;
+  snapshot(
+    name: string,
+    tables: string | readonly string[],
+    options?: TableSnapshotOptions,
+  ): Promise<void>;
   /**
    * Returns the table snapshots, sorted by name. `pattern` is a regular expression for the whole
    * name.

@@ -15,6 +15,7 @@ export * from './descriptors/sanity.ts';
 export * from './descriptors/schema_parse.ts';
 export * from './descriptors/family_settings.ts';
 export * from './descriptors/splits.ts';
+export * from './descriptors/snapshot_options.ts';
 export * from './descriptors/describe.ts';
 export * from './read_spec.ts';
 export * from './typed_table.ts';

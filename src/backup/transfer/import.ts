@@ -13,7 +13,7 @@ import { createHash } from 'node:crypto';
 import { inspect } from 'node:util';
 import { TYPE_PUT } from '../../cell/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
-import { EmbeddedConnection } from '../../engine/index.ts';
+import { EmbeddedConnection, withoutFaults } from '../../engine/index.ts';
 import { filterMaker, isIncluded } from '../../filter/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { CorruptionException } from '../../io/index.ts';
@@ -102,7 +102,11 @@ export async function importTables(
   const chosen = chooseTables(source, options);
   const missing = await missingTables(store, chosen, options);
   if (options.skipVerify !== true) await checkFiles(work, dir, source);
-  const specs = [...missing].map(([name, schema]) => specOf({ ...schema, name }, options));
+  // An export may be older than a check of schemas, or name a class that only its cluster has.
+  const isCellar = !('kind' in store && store.kind === 'hbase');
+  const specs = [...missing].map(([name, schema]) =>
+    specOf({ ...(isCellar ? withoutFaults(schema) : schema), name }, options),
+  );
   for (const spec of specs) parseTable(spec);
   for (const { table, target } of chosen.filter((one) => !missing.has(one.target))) {
     await new TableImport({ store, work, source, table, target, options }).check();

@@ -1,12 +1,14 @@
 /** The shell's commands on store files and snapshots. */
 import { twoColumns } from '../output.ts';
 import {
+  hashArgument,
   requireArgumentCount,
   textArgument,
   type ShellArguments,
   type ShellCommand,
   type ShellSession,
 } from './session.ts';
+import { hashObject } from './table_arguments.ts';
 
 const TOOLS = 'tools';
 const SNAPSHOTS = 'snapshots';
@@ -61,13 +63,17 @@ export const FILE_COMMANDS: readonly ShellCommand[] = [
   onNames('major_compact', TOOLS, ['table'], "major_compact 't'", ({ store }, [table]) =>
     store.admin.compact(table!, { major: true }),
   ),
-  onNames(
-    'snapshot',
-    SNAPSHOTS,
-    ['table', 'snapshot'],
-    "snapshot 't', 'name'",
-    ({ store }, [table, name]) => store.admin.snapshot(name!, table!),
-  ),
+  {
+    name: 'snapshot',
+    group: SNAPSHOTS,
+    usage: "snapshot 't', 'name'\nsnapshot 't', 'name', {MAX_FILESIZE => 21474836480}",
+    run({ store }, args) {
+      requireArgumentCount(args, 2, 3);
+      const table = textArgument(args, 0, 'table');
+      const name = textArgument(args, 1, 'snapshot');
+      return store.admin.snapshot(name, table, hashObject(hashArgument(args, 2)));
+    },
+  },
   {
     name: 'list_snapshots',
     group: SNAPSHOTS,

@@ -10,6 +10,7 @@ import {
   checkOptionNames,
   checkSnapshotName,
   parseTable,
+  snapshotAttributes,
   parseTableName,
   requireObject,
   splitKeysOf,
@@ -28,6 +29,7 @@ import type {
   RegionSwitch,
   TableDescription,
   TableSchema,
+  TableSnapshotOptions,
   TableSpec,
   TruncateOptions,
 } from '../../model/index.ts';
@@ -269,13 +271,18 @@ export class HBaseAdmin implements PortableAdmin {
     });
   }
 
-  async snapshot(name: string, tables: string | readonly string[]): Promise<void> {
+  async snapshot(
+    name: string,
+    tables: string | readonly string[],
+    options: TableSnapshotOptions = {},
+  ): Promise<void> {
     checkSnapshotName(name);
+    const maxFileSize = snapshotAttributes(name, options)['MAX_FILESIZE'] ?? null;
     const [first, ...others] = [tables].flat();
     if (others.length > 0) throw notOnHBase('A snapshot of several tables', 'take one of each');
     return this.#on('snapshot', first!, async (calls, table) => {
       if ((await calls.state(table)) === null) throw tableNotFound(table);
-      const request = { snapshot: { name, table } };
+      const request = { snapshot: { name, table, maxFileSize } };
       const { procId } = await calls.write('Snapshot', request);
       if (procId !== undefined) return calls.finished(procId);
       return calls.until(async () => (await calls.read('IsSnapshotDone', request)).value === true);

@@ -36,6 +36,7 @@ import {
   removeNamespace,
 } from './namespaces.ts';
 import { buildAlterEdits, buildCreateEdits, buildDropEdits, tableRecordOf } from './table_edits.ts';
+import { refuseNewFaults } from './schema_faults.ts';
 import type { NewTable, TableEditSources } from './table_edits.ts';
 
 export interface SchemaDependencies extends TableEditSources {
@@ -138,6 +139,7 @@ export class SchemaChanges {
 
   async createTable(spec: TableSpec): Promise<void> {
     const schema = parseTable(spec);
+    refuseNewFaults(null, schema);
     const startKeys = ['', ...splitKeysOf(spec)].map(toKey);
     const place = { schema, startKeys, enabled: true, replaces: null };
     await this.inOrder(() =>
@@ -288,6 +290,7 @@ export class SchemaChanges {
 
   async #alter(table: TableState, schema: TableSchema, force: boolean): Promise<void> {
     const { manifest, past, installer } = this.#deps;
+    refuseNewFaults(table.schema, schema);
     const names = new Set(schema.families.map(({ name }) => name));
     const leaving = table.families.filter(({ settings }) => !names.has(settings.name));
     let keepsHistory = true;

@@ -30,10 +30,26 @@ export interface SplitSizes {
 
 const sameRow = (row: Uint8Array): Uint8Array => row;
 
+const POLICY_NAMES = [
+  'SteppingSplitPolicy',
+  'ConstantSizeRegionSplitPolicy',
+  'IncreasingToUpperBoundRegionSplitPolicy',
+  'BusyRegionSplitPolicy',
+  'DisabledRegionSplitPolicy',
+  'KeyPrefixRegionSplitPolicy',
+  'DelimitedKeyPrefixRegionSplitPolicy',
+] as const;
+
+const policyNamed = (given: string): (typeof POLICY_NAMES)[number] | undefined =>
+  POLICY_NAMES.find((name) => name === given.replace(/^.*[.$]/, ''));
+
+/** Returns whether this is one of HBase's policies, with or without its package. */
+export const isSplitPolicy = (given: string): boolean => policyNamed(given) !== undefined;
+
 /** The policy of a table. Throws DoNotRetryIOException for one that is unknown or lacks its setting. */
 export function splitPolicyOf(schema: TableSchema, sizes: SplitSizes): SplitPolicy {
   const given = schema.attributes['SPLIT_POLICY'] ?? 'SteppingSplitPolicy';
-  const name = given.replace(/^.*[.$]/, '');
+  const name = policyNamed(given);
   const { maxFileSizeBytes } = sizes;
   const initial = 2 * sizes.memstoreFlushSizeBytes;
   const increasing = (count: number): number =>
@@ -66,7 +82,7 @@ export function splitPolicyOf(schema: TableSchema, sizes: SplitSizes): SplitPoli
       };
       return { name, isDisabled: false, sizeMax: increasing, splitRow };
     }
-    default:
+    case undefined:
       throw new DoNotRetryIOException(`SPLIT_POLICY ${given} of table ${schema.name} is unknown`);
   }
 }

@@ -25,8 +25,9 @@ import {
   canonicalTableName,
   isHiddenTable,
   checkSnapshotName,
+  snapshotAttributes,
 } from '../../model/index.ts';
-import type { SnapshotDescription, TableSchema } from '../../model/index.ts';
+import type { SnapshotDescription, TableSchema, TableSnapshotOptions } from '../../model/index.ts';
 import { takeCheckpoint } from './checkpoint.ts';
 import type { Capture, CaptureParts } from './checkpoint.ts';
 import type { LogArchive } from '../install/log_archive.ts';
@@ -43,6 +44,8 @@ export interface TableSnapshotsParts extends CaptureParts {
   readonly archive: LogArchive;
 }
 
+type Attributes = TableSchema['attributes'];
+
 export class TableSnapshots {
   readonly #parts: TableSnapshotsParts;
 
@@ -50,14 +53,19 @@ export class TableSnapshots {
     this.#parts = parts;
   }
 
-  async create(name: string, tables: string | readonly string[]): Promise<void> {
+  async create(
+    name: string,
+    tables: string | readonly string[],
+    options: TableSnapshotOptions = {},
+  ): Promise<void> {
     checkSnapshotName(name);
+    const attributes = snapshotAttributes(name, options);
     const names = [...new Set([tables].flat().map(canonicalTableName))];
     if (names.length === 0) throw new IllegalArgumentException(`snapshot ${name} names no table`);
-    await this.#parts.schema.inOrder(() => this.#create(name, names));
+    await this.#parts.schema.inOrder(() => this.#create(name, names, attributes));
   }
 
-  async #create(name: string, names: readonly string[]): Promise<void> {
+  async #create(name: string, names: readonly string[], attributes: Attributes): Promise<void> {
     const { manifest, catalog } = this.#parts;
     const checkFree = (): void => {
       if (manifest.get('snapshot', name) === undefined) return;
@@ -68,13 +76,13 @@ export class TableSnapshots {
     const control = { kind: 'snapshot', snapshot: name } as const;
     const capture = await takeCheckpoint(this.#parts, control, tables, (taken) => {
       checkFree(); // A pin may have taken the name meanwhile.
-      return this.#buildEdits(name, taken);
+      return this.#buildEdits(name, taken, attributes);
     });
     await capture.release();
   }
 
   /** Returns the edits that record a checkpoint's store files as a snapshot. */
-  #buildEdits(name: string, { tso, tables }: Capture): Edit[] {
+  #buildEdits(name: string, { tso, tables }: Capture, attributes: Attributes): Edit[] {
     const { manifest, env } = this.#parts;
     const named: FileRecord[] = [];
     const kept = tables.map((table): SnapshotTable => {
@@ -98,7 +106,10 @@ export class TableSnapshots {
       expiresMs: null,
       tableIds: tables.map((table) => table.record.id),
       fileIds: named.map(({ id }) => id),
-      schemas: tables.map((table) => table.record.schemas.at(-1)!.schema),
+      schemas: tables.map((table) => {
+        const { schema } = table.record.schemas.at(-1)!;
+        return { ...schema, attributes: { ...schema.attributes, ...attributes } };
+      }),
       tables: kept,
     };
     return [put('snapshot', record), ...named.map((file) => put('file', file))];

@@ -20,6 +20,7 @@ import type {
   RegionSwitch,
   SnapshotDescription,
   TableDescription,
+  TableSnapshotOptions,
   TableSpec,
   TruncateOptions,
 } from '../../model/index.ts';
@@ -154,8 +155,12 @@ export class EmbeddedAdmin implements Admin {
     return this.#run(() => background.compactTable(catalog.get(name), options.major === true));
   }
 
-  snapshot(name: string, tables: string | readonly string[]): Promise<void> {
-    return this.#run(() => this.#server.snapshots.create(name, tables));
+  snapshot(
+    name: string,
+    tables: string | readonly string[],
+    options?: TableSnapshotOptions,
+  ): Promise<void> {
+    return this.#run(() => this.#server.snapshots.create(name, tables, options));
   }
 
   async listSnapshots(options: { pattern?: string } = {}): Promise<SnapshotDescription[]> {

@@ -114,6 +114,7 @@ export class Compactor {
   }
 
   #chooseUnasked(place: FilePlace): readonly StoreFile[] | null {
+    if (!place.table.settings.compactionEnabled) return null;
     const isLoading = this.#loadTimer !== null;
     if (isLoading) this.#putOff.set(place.region, place.table);
     const store = storeAt(place);
@@ -189,8 +190,12 @@ export class Compactor {
     return next;
   }
 
-  /** Compacts the region's stores now and waits. `isMajor`: all files of each store. */
+  /**
+   * Compacts the region's stores now and waits. `isMajor`: all files of each store. As in HBase,
+   * COMPACTION_ENABLED false stops requested compactions too.
+   */
   compact(table: TableState, region: Region, isMajor: boolean): Promise<void> {
+    if (!table.settings.compactionEnabled) return Promise.resolve();
     return this.#compactEach(placesOf(table, region), isMajor, (store) =>
       isMajor ? store.files : this.#choose(table, store),
     );

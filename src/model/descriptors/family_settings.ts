@@ -52,6 +52,7 @@ export function tableSettings(schema: TableSchema): TableSettings {
     storeFileSync: text('STORE_FILE_SYNC').toUpperCase() === 'TRUE',
     readOnly: text('READONLY').toUpperCase() === 'TRUE',
     changeBefore: text('CHANGE_BEFORE').toUpperCase() === 'TRUE',
+    compactionEnabled: text('COMPACTION_ENABLED').toUpperCase() === 'TRUE',
     maxFileSizeBytes: Number(text('MAX_FILESIZE')),
     maxCellSizeBytes: maxCellSize(schema),
     maxRowSizeBytes: maxRowSize(schema),

@@ -31,11 +31,19 @@ export function checkTable(table: TableSchema): void {
   }
   for (const name of TABLE_NUMBERS) numberOf(table, name, true);
   checkHasFamily(table);
-  const off = table.attributes[SANITY_CHECKS] ?? table.configuration[SANITY_CHECKS];
-  if (off?.toLowerCase() === 'false') return;
+  if (!hasSanityChecks(table)) return;
   checkTableAttributes(table);
   for (const family of table.families) checkFamily(family);
 }
+
+/** Returns false if the table has turned off the checks that HBase lets it turn off. */
+export function hasSanityChecks({ attributes, configuration }: TableSchema): boolean {
+  return (attributes[SANITY_CHECKS] ?? configuration[SANITY_CHECKS])?.toLowerCase() !== 'false';
+}
+
+/** Returns the message of such a check, with HBase's remedy. */
+export const withBypassHint = (message: string): string =>
+  `${message} Set ${SANITY_CHECKS} to false at conf or table descriptor if you want to bypass sanity checks`;
 
 /** Throws DoNotRetryIOException for a table without families; no setting turns this check off. */
 export function checkHasFamily({ name, families }: TableSchema): void {
@@ -53,9 +61,7 @@ export function checkTexts(texts: Readonly<Record<string, string>>): void {
 }
 
 function insane(message: string): never {
-  throw new DoNotRetryIOException(
-    `${message} Set ${SANITY_CHECKS} to false at conf or table descriptor if you want to bypass sanity checks`,
-  );
+  throw new DoNotRetryIOException(withBypassHint(message));
 }
 
 /** The attribute as a number, its default if absent; a text that is none is refused (a client wrote it raw). */

@@ -75,6 +75,7 @@ export interface TableSettings {
   readonly readOnly: boolean;
   /** The log keeps old values (Cellar's own attribute CHANGE_BEFORE). */
   readonly changeBefore: boolean;
+  readonly compactionEnabled: boolean;
   readonly maxFileSizeBytes: number;
   /** Of one cell; Infinity for no limit. */
   readonly maxCellSizeBytes: number;

@@ -26,6 +26,7 @@ interface Told {
   readonly type: number;
   readonly owner: string;
   readonly ttl: string;
+  readonly maxFileSize: string | null;
 }
 
 export function snapshotHandlers(master: Master): AdminHandlers {
@@ -45,9 +46,12 @@ export function snapshotHandlers(master: Master): AdminHandlers {
             const text = `Snapshot '${name}' already stored on the filesystem.`;
             throw new SnapshotExistsException(text);
           }
-          await takings.run(name, () => snapshots.create(name, snapshotTable(master, asked)));
-          const owner = call.peer.user;
-          told.set(name, { type: asked.type ?? FLUSH, owner, ttl: asked.ttl ?? '0' });
+          const { type = FLUSH, ttl = '0', maxFileSize = null } = asked;
+          const options = { MAX_FILESIZE: maxFileSize ?? 0 };
+          await takings.run(name, () =>
+            snapshots.create(name, snapshotTable(master, asked), options),
+          );
+          told.set(name, { type, owner: call.peer.user, ttl, maxFileSize });
         },
       );
       return { expectedTimeoutMs: EXPECTED_TIMEOUT_MS, procId };
@@ -139,6 +143,15 @@ async function restore({ engine }: Master, asked: Decoded<'Snapshot'>): Promise<
 
 function describe(snapshot: SnapshotDescription, told: Told | undefined): Encodable<'Snapshot'> {
   const { name, tables, createdMs } = snapshot;
-  const { type = FLUSH, owner = '', ttl = '0' } = told ?? {};
-  return { name, table: tables[0] ?? '', createdMs, type, version: LAYOUT_VERSION, owner, ttl };
+  const { type = FLUSH, owner = '', ttl = '0', maxFileSize = null } = told ?? {};
+  return {
+    name,
+    table: tables[0] ?? '',
+    createdMs,
+    type,
+    version: LAYOUT_VERSION,
+    owner,
+    ttl,
+    maxFileSize,
+  };
 }

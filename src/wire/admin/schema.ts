@@ -97,6 +97,7 @@ const MASTER_MESSAGES = {
     version: [5, 'int32'],
     owner: [6, 'string'],
     ttl: [8, 'int64'],
+    maxFileSize: [9, 'int64'],
   },
   WithSnapshot: { snapshot: [1, 'Snapshot'], nonceGroup: [2, 'uint64'], nonce: [3, 'uint64'] },
   Snapshots: { snapshots: [1, 'Snapshot[]'] },

@@ -10,6 +10,7 @@ import { processHost } from '../../../src/cli/serve.ts';
 import { KNOBS } from '../../../src/embedded/knobs.ts';
 import { OPEN_OPTIONS } from '../../../src/embedded/named_options.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
+import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES } from '../../../src/model/index.ts';
 import { operations } from '../../../src/server/http/openapi/operations.ts';
 import { ROUTE_PARAMETERS } from '../../../src/server/http/route_parameters.ts';
 import { ROOT, textOf } from '../../support/pages.ts';
@@ -98,7 +99,36 @@ function commands(): string {
   return text;
 }
 
+/** What the engine does with each attribute. A new attribute must be added here. */
+const TREATMENTS = {
+  honoured: `VERSIONS MIN_VERSIONS TTL KEEP_DELETED_CELLS NEW_VERSION_BEHAVIOR DATA_BLOCK_ENCODING
+    BLOOMFILTER IN_MEMORY COMPRESSION BLOCKSIZE DURABILITY STORE_FILE_SYNC READONLY CHANGE_BEFORE
+    MAX_FILESIZE MEMSTORE_FLUSHSIZE SPLIT_POLICY COMPACTION_ENABLED SPLIT_ENABLED MERGE_ENABLED
+    REGION_REPLICATION NORMALIZATION_ENABLED NORMALIZER_TARGET_REGION_COUNT
+    NORMALIZER_TARGET_REGION_SIZE_MB`,
+  ignored: `INDEX_BLOCK_ENCODING REPLICATION_SCOPE BLOCKCACHE CACHE_DATA_ON_WRITE
+    CACHE_INDEX_ON_WRITE CACHE_BLOOMS_ON_WRITE EVICT_BLOCKS_ON_CLOSE PREFETCH_BLOCKS_ON_OPEN
+    COMPRESS_TAGS COMPRESSION_COMPACT COMPRESSION_COMPACT_MAJOR COMPRESSION_COMPACT_MINOR
+    DFS_REPLICATION STORAGE_POLICY IN_MEMORY_COMPACTION IS_MOB MOB_THRESHOLD
+    MOB_COMPACT_PARTITION_POLICY ENCRYPTION_KEY FLUSH_POLICY REGION_MEMSTORE_REPLICATION PRIORITY
+    IS_META OWNER ERASURE_CODING_POLICY`,
+  refused: 'ENCRYPTION',
+};
+
+function attributes(): string {
+  const lists = [FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES].map((list) => list.map(({ name }) => name));
+  expect(Object.values(TREATMENTS).join(' ').split(/\s+/).sort()).toEqual(
+    [...new Set(lists.flat())].sort(),
+  );
+  const rows = Object.entries(TREATMENTS).map(([treatment, names]) => {
+    const isTreated = (name: string): boolean => names.split(/\s+/).includes(name);
+    return [treatment, ...lists.map((list) => list.filter(isTreated).sort().map(code).join(' '))];
+  });
+  return table(['', 'of a family', 'of a table'], rows);
+}
+
 test.each([
+  { page: 'docs/differences.md', name: 'attributes', generate: attributes },
   { page: 'docs/settings.md', name: 'options', generate: options },
   { page: 'docs/settings.md', name: 'knobs', generate: knobs },
   { page: 'docs/http.md', name: 'routes', generate: routes },

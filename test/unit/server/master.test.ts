@@ -104,7 +104,10 @@ describe('registry', () => {
       endKey: Buffer.alloc(0),
       split: false,
     });
-    expect(decodeServerName(location.message(2)!)).toEqual(active);
+    expect(decodeServerName(location.message(2)!)).toMatchObject({
+      host: active.host,
+      port: active.port,
+    });
     expect(location.int(3, 0)).toBe(-1);
     registry.close();
   });
@@ -352,6 +355,24 @@ describe('the cluster', () => {
     const one = (await master.call('GetClusterStatus', message().int(1, 1).finish())).message(1)!;
     expect(one.has(5)).toBe(true);
     expect(one.has(2)).toBe(false);
+  });
+
+  test("the master's name is not that of the region server", async () => {
+    const status = (await master.call('GetClusterStatus')).message(1)!;
+    const [own, region] = [7, 11].map((field) => decodeServerName(status.message(field)!));
+    expect(own).toMatchObject({ host: region!.host, port: region!.port });
+    expect(own).not.toEqual(region);
+  });
+
+  test("a snapshot's max_file_size is listed, and goes to its clone", async () => {
+    await master.call('CreateTable', createRequest('sized', ['f']));
+    const request = (table: string) =>
+      message().bytes(1, message().text(1, 'sized').text(2, table).int(9, 5e9).finish()).finish();
+    await master.call('Snapshot', request('sized'));
+    expect((await master.call('GetCompletedSnapshots')).message(1)!.int(9, 0)).toBe(5e9);
+    await master.call('RestoreSnapshot', request('resized'));
+    const { attributes } = await server.connection.admin.describeTable('resized');
+    expect(attributes['MAX_FILESIZE']).toBe('5000000000');
   });
 
   test('switches answer what they were', async () => {
