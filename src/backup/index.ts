@@ -32,6 +32,8 @@ export type { RestoreOptions, RestoreReport } from './restore/restore_run.ts';
 export { planRestore } from './restore/dry_run.ts';
 export { openReadOnly, throwForFolder, viewOfFolder } from './views/read_only.ts';
 export type { ReadOnlyOptions } from './views/read_only.ts';
+export { exportSnapshot } from './snapshot/export_snapshot.ts';
+export type { ExportedSnapshot } from './snapshot/export_snapshot.ts';
 export { forkStore } from './views/fork.ts';
 export type { ForkOptions, ForkReport } from './views/fork.ts';
 export { diffMoments, diffStores, scanBytes } from './views/diff.ts';

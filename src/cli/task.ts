@@ -32,6 +32,7 @@ const ENGINE_TASKS: Readonly<
   reconcile: ['backup', USE_SNAPSHOTS],
   restore: ['restore', USE_SNAPSHOTS],
   fork: ['fork', 'use cellar snapshot clone'],
+  'snapshot-export': ['snapshot export', "use HBase's ExportSnapshot"],
   replay: ['wal replay', "use HBase's WALPlayer"],
   archive: ['wal archive', 'set hbase.master.logcleaner.ttl'],
   diff: ['diff', 'use cellar scan --raw --time-range'],
@@ -130,6 +131,7 @@ function absolute(task: Task): Task {
   if (isMigration(task)) return task;
   switch (task.task) {
     case 'export':
+    case 'snapshot-export':
       return { ...task, out: path.resolve(task.out) };
     case 'check':
     case 'explain':

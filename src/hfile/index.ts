@@ -38,6 +38,8 @@ export { compareCellToKey } from './data_block.ts';
 export { replaceLatest } from './data_block.ts';
 export { copyRows } from './hbase/copy_rows.ts';
 export { readHBaseTable } from './hbase/folders.ts';
+export { SNAPSHOTS, archivePathOf, encodeSnapshot } from './hbase/snapshot_layout.ts';
+export type { HBaseSnapshot, SnapshotFile } from './hbase/snapshot_layout.ts';
 export { inSequenceOrder } from './hbase/store_files.ts';
 export type { ForeignFile } from './hbase/store_files.ts';
 export { rowOfKey } from './inspect/block_cells.ts';

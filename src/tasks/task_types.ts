@@ -6,6 +6,7 @@ import type {
   Difference,
   ExportManifest,
   ExportOptions,
+  ExportedSnapshot,
   ForkOptions,
   ForkReport,
   ImportOptions,
@@ -61,6 +62,7 @@ export type Task =
   | { readonly task: 'explain'; readonly table: string; readonly target: ExplainTarget }
   | ({ readonly task: 'read'; readonly table: string } & ReadTask)
   | { readonly task: 'snapshot'; readonly action: SnapshotAction }
+  | { readonly task: 'snapshot-export'; readonly snapshot: string; readonly out: string }
   /** Backups in this folder were deleted: the log that only they needed may go. */
   | { readonly task: 'reconcile'; readonly dest: string };
 
@@ -78,6 +80,7 @@ export interface TaskResults extends MigrationResults {
   readonly explain: ReadExplanation;
   readonly read: ReadReport;
   readonly snapshot: readonly (SnapshotDescription | PortableSnapshot)[];
+  readonly 'snapshot-export': readonly ExportedSnapshot[];
   readonly reconcile: null;
 }
 

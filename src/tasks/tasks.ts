@@ -3,6 +3,7 @@ import {
   Work,
   createBackup,
   diffMoments,
+  exportSnapshot,
   forkStore,
   keepLog,
   reconcile,
@@ -63,6 +64,8 @@ async function run(
       );
     case 'fork':
       return forkStore(server, task.dir, { ...task.options, ...work });
+    case 'snapshot-export':
+      return exportSnapshot(server, env, task.snapshot, task.out, work);
     case 'replay':
       return replay(connection, task, work, env);
     case 'archive':
@@ -129,6 +132,7 @@ const KINDS: ReadonlySet<string> = new Set([
   'explain',
   'read',
   'snapshot',
+  'snapshot-export',
   'reconcile',
   ...MIGRATION_KINDS,
 ]);
@@ -147,6 +151,9 @@ export function taskOf(value: unknown): Task {
   if (kind === 'diff') return diffOf(task!);
   if (kind === 'archive') return archiveOf(task!);
   if (kind === 'snapshot') return { task: kind, action: snapshotActionOf(task!['action']) };
+  if (kind === 'snapshot-export' && typeof task!['snapshot'] !== 'string') {
+    throw new IllegalArgumentException('snapshot must be a name');
+  }
   const place = PLACES[kind] ?? 'dest';
   for (const name of [place, ...(task!['hfiles'] === undefined ? [] : ['hfiles'])]) {
     const path = task![name];
@@ -168,6 +175,7 @@ export function taskOf(value: unknown): Task {
 /** The member that names the folder. */
 const PLACES: Readonly<Record<string, string>> = {
   export: 'out',
+  'snapshot-export': 'out',
   import: 'dir',
   fork: 'dir',
   replay: 'src',

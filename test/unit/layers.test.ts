@@ -64,6 +64,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'restore',
     'views',
     'transfer',
+    'snapshot',
     'index.ts',
   ],
 };

@@ -1,4 +1,4 @@
-/** `cellar snapshot`: create, list, delete, clone and restore snapshots of tables. */
+/** `cellar snapshot`: create, list, delete, clone, restore and export snapshots of tables. */
 import type { Command } from 'commander';
 import type { Task, TaskResults } from '../../tasks/index.ts';
 import type { PortableSnapshot, SnapshotDescription } from '../../model/index.ts';
@@ -12,11 +12,16 @@ const CLONE_HELP = `
   cellar snapshot clone monday copy
   cellar snapshot clone monday orders=orders2 items=items2    (a snapshot of several tables)`;
 
+const EXPORT_HELP = `
+DIR gets the layout that HBase's ExportSnapshot writes, and may hold other snapshots. With --server
+it is a folder on the server's machine. A snapshot of several tables becomes one for each table,
+named NAME-NAMESPACE-TABLE.`;
+
 /** Adds the commands to the program. */
 export function addSnapshotCommands(program: Command, context: CliContext): void {
   const snapshot = program
     .command('snapshot')
-    .description('take, clone, restore and delete table snapshots');
+    .description('take, clone, restore, export and delete table snapshots');
   const add = (words: string): Command => addTargetOptions(snapshot.command(words));
   add('create <NAME> <TABLE...>')
     .description('take a snapshot of these tables, all as of one TSO')
@@ -60,6 +65,31 @@ export function addSnapshotCommands(program: Command, context: CliContext): void
         printer.either({ restored: true, snapshot: name }, `Restored snapshot ${name}`),
       ),
     );
+  add('export <NAME> <DIR>')
+    .description("write a snapshot in HBase's folder layout, for HBase's tools and clusters")
+    .addHelpText('after', EXPORT_HELP)
+    .action((name: string, out: string, _: unknown, command: Command) =>
+      runExport(context, command.optsWithGlobals<TargetOptions>(), name, out),
+    );
+}
+
+async function runExport(
+  context: CliContext,
+  flags: TargetOptions,
+  snapshot: string,
+  out: string,
+): Promise<void> {
+  const task = { task: 'snapshot-export', snapshot, out } as const;
+  const exported = await runOrAsk(context, flags, task, 'exporting');
+  const printer = context.printer(flags);
+  for (const { name, ...facts } of exported ?? []) {
+    const { table, regions, files, sizeBytes } = facts;
+    printer.either(
+      { exported: true, snapshot: name, dir: out, ...facts },
+      `Exported snapshot ${name} of ${table} to ${out}: ${regions} region(s), ${files} file(s), ${sizeBytes} bytes`,
+    );
+  }
+  await printer.flush();
 }
 
 async function run(

@@ -4,16 +4,14 @@
  *     table folder      ROOT/data/<namespace>/<table>/{.tabledesc, <region>/{.regioninfo, <family>/…}}
  *     exported snapshot ROOT/.hbase-snapshot/<name>/data.manifest, with the files in ROOT/archive
  */
-import { createHash } from 'node:crypto';
 import { compareBytes } from '../../cell/index.ts';
 import { UnsupportedFormatException } from '../../codec/index.ts';
 import { CorruptionException, type FileSystem } from '../../io/index.ts';
 import { IllegalArgumentException, type TableSchema } from '../../model/index.ts';
 import { decodeRegionInfo, decodeTable, Fields, type RegionInfo } from '../../wire/index.ts';
+import { SNAPSHOTS, SNAPSHOT_MANIFEST, encodedNameOf } from './snapshot_layout.ts';
 import { decodeMessage, type ForeignFile, type ListedRegion, resolveFiles } from './store_files.ts';
 
-const SNAPSHOTS = '.hbase-snapshot';
-const SNAPSHOT_MANIFEST = 'data.manifest';
 const REGION_INFO = '.regioninfo';
 const RECOVERED_EDITS = 'recovered.edits';
 
@@ -86,15 +84,6 @@ async function readSnapshot(fs: FileSystem, dir: string): Promise<HBaseTable> {
     schema,
     files: await resolveFiles(fs, place, serving(regions, path)),
   };
-}
-
-/** HBase: RegionInfo#encodeRegionName. */
-function encodedNameOf({ table, startKey, regionIdMs }: RegionInfo): string {
-  return createHash('md5')
-    .update(`${table},`)
-    .update(startKey)
-    .update(`,${regionIdMs}`)
-    .digest('hex');
 }
 
 async function readTableFolder(

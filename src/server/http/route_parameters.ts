@@ -35,7 +35,7 @@ export const ROUTE_PARAMETERS: Readonly<Record<string, RouteParameters>> = {
   '/api/admin/tasks': {
     body: [
       ...['task', 'table', 'tables', 'options', 'out', 'dir', 'dest', 'src', 'hfiles', 'keep'],
-      ...['from', 'to', 'target', 'get', 'scan', 'count', 'action'],
+      ...['from', 'to', 'target', 'get', 'scan', 'count', 'action', 'snapshot'],
     ],
   },
   '/api/changes': {

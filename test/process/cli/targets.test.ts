@@ -80,6 +80,7 @@ const EVERYWHERE: readonly Step[] = [
   ['snapshot create @_s @', 'Created snapshot @_s of @\n'],
   ['snapshot list @.*', /^@_s: @ .*\(TIME\).*\n$/],
   ['snapshot clone @_s @_clone', 'Cloned snapshot @_s to @_clone\n'],
+  ['snapshot create @_kept @', 'Created snapshot @_kept of @\n'],
   ['snapshot delete @_s', 'Deleted snapshot @_s\n'],
   ['count @_clone', '3 row(s)\n'],
   ['split @_copy p', 'Split @_copy\n'],
@@ -117,6 +118,7 @@ const WITH_HTTP: readonly Step[] = [
   ['backup create /backups', /^Created \S+: full, at TIME, all tables, /],
   ['restore /backups --tables @ --rename @=@_back', /^Restored @_back as of TSO/],
   ['fork /fork', /^Forked \d+ table/],
+  ['snapshot export @_kept /snapshots', /^Exported snapshot @_kept of @ to \/snapshots: \d region/],
   ['diff @ --from now', /differen/],
   ['wal archive', /^needed above TSO by backup \S+ in \/backups$/m],
 ];
@@ -142,7 +144,7 @@ const refused =
 
 /** These print figures of the process, such as its memory and request counts, or its paths. */
 const OF_THE_PROCESS =
-  /^(stats|shell .* status|explain|changes|tso$|check|backup|restore|fork|wal)/;
+  /^(stats|shell .* status|explain|changes|tso$|check|backup|restore|fork|wal|snapshot export)/;
 /** On Apache HBase these show no TSO and no files, or show what the cluster adds. */
 const OF_THE_ENGINE = /^(export|compact|snapshot list|namespace list|describe)/;
 

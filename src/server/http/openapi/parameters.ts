@@ -78,6 +78,7 @@ function taskSchemas(): Record<string, Schema> {
     options: object('The options of the library function of this task.'),
     out: text('Folder on the server to export into.'),
     scan: object('The scan options of a read.'),
+    snapshot: text('The table snapshot to export.'),
     src: text('Folder on the server with the log to replay.'),
     table: text('A table.'),
     tables: { type: ['array', 'null'], description: 'The tables to export; null: all.' },
