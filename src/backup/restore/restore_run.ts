@@ -31,6 +31,7 @@ import { putOrigin, refuseForeign } from './choose.ts';
 import type { ChoiceOptions, RestoreChoice } from './choose.ts';
 import { enabledAsOf } from './enabled.ts';
 import { isWithin, rowsOf, spread } from './file_rows.ts';
+import { refuseForgotten, tablesAsOf } from './forgotten.ts';
 import { NewNamespaces } from './new_namespaces.ts';
 import { placeTables } from './place_tables.ts';
 import { RestoredTransactions } from './restore_transactions.ts';
@@ -283,12 +284,9 @@ export class Restore {
   async #makeTables(): Promise<void> {
     const last = this.#lastPart();
     const [first] = this.#chain[0]!.parts;
-    const alive = last.catalog.tables.filter(
-      ({ record }) =>
-        record.createdTso <= this.#tso &&
-        (record.droppedTso === null || record.droppedTso > this.#tso),
-    );
-    const chosen = this.#chosen(alive);
+    const wanted = this.#options.tables?.map(canonicalTableName) ?? null;
+    await refuseForgotten(this.#server.env, this.#dirOf, this.#choice, wanted);
+    const chosen = this.#chosen(tablesAsOf(last, this.#tso));
     const dir = this.#dirOf(this.#chain.find(({ parts }) => parts.includes(last))!);
     const enabled = await enabledAsOf(this.#server.env, dir, last, chosen, this.#tso);
     for (const table of chosen) {
