@@ -1,5 +1,6 @@
 /** Chooses the chains that `prune` deletes. */
 import type { Env } from '../../io/index.ts';
+import { TSO_KNOB_DEFAULTS } from '../../tso/index.ts';
 import { dependentsOf, hasTables } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import { groupByCopy } from '../chain/copies.ts';
@@ -18,7 +19,7 @@ type Chain = readonly Backup[];
  * outranked only by chains of the same running store that hold a newer state of all its tables.
  */
 export async function choosePruned(env: Env, set: BackupSet, rule: PruneRule): Promise<string[]> {
-  const oldestMs = 'ageMs' in rule ? env.clock.nowMs() - rule.ageMs : Infinity;
+  const oldestMs = 'ageMs' in rule ? trustedNowMs(env, set) - rule.ageMs : Infinity;
   const count = 'chains' in rule ? Math.max(1, rule.chains) : 1;
   const kept: Chain[] = [];
   const pruned: Chain[] = [];
@@ -44,6 +45,17 @@ export async function choosePruned(env: Env, set: BackupSet, rule: PruneRule): P
   const staying = new Set(kept.flat());
   const gone = new Set(pruned.flatMap((chain) => chain.toReversed()));
   return [...gone].filter((backup) => !staying.has(backup)).map(({ id }) => id);
+}
+
+/**
+ * Returns the time from which ages count: the clock's, or the newest backup's if the clock has leapt
+ * since. No store is open to tell a leap from a long pause, and a deletion cannot be taken back.
+ */
+function trustedNowMs({ clock }: Env, { backups }: BackupSet): number {
+  const nowMs = clock.nowMs();
+  const newestMs = backups.reduce((ms, { createdMs }) => Math.max(ms, createdMs), 0);
+  const leapMs = TSO_KNOB_DEFAULTS.tso_clock_forward_threshold_second * 1000;
+  return nowMs - newestMs > leapMs ? newestMs : nowMs;
 }
 
 const covers = (newer: Backup, older: Backup): boolean =>

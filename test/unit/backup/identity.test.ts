@@ -237,6 +237,23 @@ describe('a restore', () => {
 
 describe('prune', () => {
   test(
+    'by age does not follow a clock that leapt after the last backup',
+    onSite(async (site) => {
+      const day = 86_400_000;
+      const ids = [];
+      for (const row of 'abc') {
+        site.env.clock.step(20 * day);
+        ids.push((await site.backUp('/db', row)).id);
+      }
+      const pruned = () => pruneBackups(site.env, '/b', { ageMs: 30 * day }, { dryRun: true });
+      site.env.clock.step(15 * day);
+      expect(await pruned()).toEqual([ids[1], ids[0]]);
+      site.env.clock.step(365 * day);
+      expect(await pruned()).toEqual([ids[0]]);
+    }),
+  );
+
+  test(
     'ranks a chain by its newest backup',
     onSite(async (site) => {
       await site.backUp('/db', 'a');
