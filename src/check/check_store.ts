@@ -1,8 +1,8 @@
 /** The whole check of a store, closed or running: manifest, regions, store files and log. */
 import { CorruptionException, type Env, FileNotFoundException } from '../io/index.ts';
-import { type Hole, isUnreadable, readingAround } from '../io/index.ts';
+import { type Hole, IoException, isUnreadable, readingAround } from '../io/index.ts';
 import { DataLayout, logBoundsOf, type ManifestReader, readManifest } from '../manifest/index.ts';
-import { baseName, type ManifestState, storeFilePaths } from '../manifest/index.ts';
+import { baseName, FolderClaim, type ManifestState, storeFilePaths } from '../manifest/index.ts';
 import { recoverLog, segmentPath, type SegmentVerdict, verifyLog } from '../wal/index.ts';
 import { checkFiles, holeError } from './file_check.ts';
 import { checkArchive, checkCells, recoverOptionsOf } from './log_check.ts';
@@ -73,6 +73,8 @@ export async function checkFolder(context: CheckContext, dir: string): Promise<C
   await checkUnfinished(env, layout, report);
   const [manifest] = read;
   if (manifest === undefined) return report;
+  // The linked files of a copy are another store's, and say nothing about this one.
+  if (!(await ownsLinkedFolders(env, layout, manifest, report))) return report;
   await checkTables(
     context,
     layout,
@@ -164,6 +166,22 @@ async function checkTables(
     const path = layout.resolve(returned.path);
     const remedy = `${RUN_REPAIR} to take it back, or move it out of the data folder`;
     report.add('store files', path, `${path}, which a repair gave up, is back`, remedy);
+  }
+}
+
+async function ownsLinkedFolders(
+  env: Env,
+  layout: DataLayout,
+  manifest: ManifestReader,
+  report: Report,
+): Promise<boolean> {
+  try {
+    await FolderClaim.verify(env.fs, layout, () => Promise.resolve(manifest));
+    return true;
+  } catch (error) {
+    if (!(error instanceof IoException)) throw error;
+    report.add('manifest', error.path, error.message, 'settle that first; a repair cannot');
+    return false;
   }
 }
 

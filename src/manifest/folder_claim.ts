@@ -41,6 +41,8 @@ export class FolderClaim {
   readonly #path: string | null;
   readonly #shared: Shared[] = [];
   readonly #locks: FolderLock[] = [];
+  /** The claim in this folder's manifest. */
+  #own: Claim | null = null;
   #count = 0;
 
   private constructor(fs: FileSystem, path: string | null) {
@@ -49,10 +51,11 @@ export class FolderClaim {
   }
 
   /**
-   * Locks the linked folders. `readState` returns the manifest, or null if there is none; it is
-   * called only if there are links. Throws IoException if another data folder has the claim.
+   * Throws IoException if another data folder has the claim, and changes nothing. `readState` returns
+   * the manifest, or null if there is none; it is called only if there are links. The result holds
+   * no lock.
    */
-  static async take(
+  static async verify(
     fs: FileSystem,
     layout: DataLayout,
     readState: () => Promise<ManifestReader | null>,
@@ -61,12 +64,22 @@ export class FolderClaim {
     const claim = new FolderClaim(fs, await fs.realPath(layout.dir));
     await claim.#findShared();
     if (claim.#shared.length === 0) return claim;
-    const own = parseClaim((await readState())?.get('setting', SETTING)?.value);
+    claim.#own = parseClaim((await readState())?.get('setting', SETTING)?.value);
+    for (const shared of claim.#shared) await claim.#judge(shared);
+    return claim;
+  }
+
+  /** As `verify`, and then locks the linked folders. */
+  static async take(
+    fs: FileSystem,
+    layout: DataLayout,
+    readState: () => Promise<ManifestReader | null>,
+  ): Promise<FolderClaim> {
+    // Judged before the locks too, so that a refused copy creates nothing.
+    const claim = await FolderClaim.verify(fs, layout, readState);
     try {
-      // Judged before the locks too, so that a refused copy creates nothing.
-      for (const shared of claim.#shared) await claim.#judge(shared, own);
       for (const shared of claim.#shared) await claim.#lock(shared);
-      for (const shared of claim.#shared) await claim.#judge(shared, own);
+      for (const shared of claim.#shared) await claim.#judge(shared);
     } catch (error) {
       await claim.release();
       throw error;
@@ -121,7 +134,8 @@ export class FolderClaim {
     return stat?.isDirectory === true ? this.#fs.realPath(path) : null;
   }
 
-  async #judge(shared: Shared, own: Claim | null): Promise<void> {
+  async #judge(shared: Shared): Promise<void> {
+    const own = this.#own;
     const path = claimPath(shared);
     const bytes = (await this.#fs.stat(path)) === null ? [] : await this.#fs.readFile(path);
     const owner = parseClaim(Buffer.from(bytes).toString()) ?? own;

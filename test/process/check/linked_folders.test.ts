@@ -49,6 +49,11 @@ describe.each(['wal', 'data', 'manifest'])('a linked %s/', (name) => {
     }
     await expect(open(b, options)).rejects.toThrow('symbolic link');
     await expect(repair(b)).rejects.toThrow('symbolic link');
+    await expect(repair(b, true)).rejects.toThrow('symbolic link');
+    expect((await check(b)).findings).toMatchObject([
+      { problem: expect.stringContaining(`the store in ${a} uses it`) },
+    ]);
+    expect((await check(a)).findings).toEqual([]);
     await expectWhole(a);
   });
 
