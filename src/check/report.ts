@@ -41,8 +41,9 @@ export interface Loss {
    * `rows`: cells of a table; without a family, the table may lack any rows.
    * `snapshot`: cells of a snapshot. `history`: reads as of before
    * `lastTso`. `commits`: commits of the log. `catalog`: changes of tables and regions.
+   * `deletes`: cells of a file that was taken back may be visible although they were deleted.
    */
-  readonly kind: 'rows' | 'snapshot' | 'history' | 'commits' | 'catalog';
+  readonly kind: 'rows' | 'snapshot' | 'history' | 'commits' | 'catalog' | 'deletes';
   readonly path: string;
   /** The table or snapshot; null: any table. */
   readonly table: string | null;

@@ -137,14 +137,14 @@ function writerOptions(plan: RepairPlan, record: FileRecord): HFileWriterOptions
   };
 }
 
-interface Owner {
+export interface Owner {
   readonly kind: 'rows' | 'snapshot';
   readonly name: string;
   readonly family: FamilySchema | undefined;
 }
 
 /** Returns the table or snapshot that a record belongs to. */
-function ownerOf(manifest: ManifestReader, { tableId, familyId }: FileRecord): Owner | null {
+export function ownerOf(manifest: ManifestReader, { tableId, familyId }: FileRecord): Owner | null {
   const isIt = (ids: Readonly<Record<string, number>>) => (family: FamilySchema) =>
     ids[family.name] === familyId;
   const table = manifest.get('table', tableId);

@@ -24,6 +24,7 @@ import { beginReport, distinctLosses, endReport, readUnfinished } from './journa
 import { planLogRepair } from './log.ts';
 import { TSO_LOGICAL_BITS } from './orphan_file.ts';
 import { Orphans } from './orphans.ts';
+import { forgetOwnerless } from './ownerless.ts';
 import { RepairPlan } from './plan.ts';
 import { takeBackReturned } from './returned.ts';
 import { resetRegions } from './tables.ts';
@@ -54,6 +55,7 @@ export async function repairFolder(
   const layout = new DataLayout(dir);
   const found = await findManifest(env, layout);
   const readState = (): Promise<typeof found.state> => Promise.resolve(found.state);
+  if (dryRun) await FolderClaim.verify(env.fs, layout, readState);
   const claim = dryRun ? null : await FolderClaim.take(env.fs, layout, readState);
   try {
     const plan = new RepairPlan(context, layout, found.state);
@@ -103,6 +105,7 @@ async function planRepair(plan: RepairPlan, found: FoundManifest): Promise<Findi
   if (found.isDamaged)
     plan.actions.push('rebuild the manifest from its whole records and its copy');
   planRegionRepairs(plan);
+  if (!found.isUnbroken) forgetOwnerless(plan);
   await takeBackReturned(plan);
   const orphans = new Orphans(plan);
   await orphans.findFiles();

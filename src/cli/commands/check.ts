@@ -208,7 +208,10 @@ function printRepair({ actions, losses }: RepairReport, dryRun: boolean, printer
 function lossText(loss: Loss): string {
   const { table, family, startRow, stopRow, firstTso, lastTso, path } = loss;
   const commits = `commits ${firstTso ?? 'from the start of the log'} to ${lastTso ?? 'the end'}`;
+  const rows = `rows ['${toStringBinary(startRow)}', '${toStringBinary(stopRow)}')`;
   switch (loss.kind) {
+    case 'deletes':
+      return `deletes in table ${table}, family ${family}, ${rows}, if they were compacted while ${path} was away: those cells are back`;
     case 'commits':
       return `${commits}, of any table, unless they were flushed (${path})`;
     case 'history':
@@ -219,7 +222,6 @@ function lossText(loss: Loss): string {
       if (loss.kind === 'rows' && family === null) {
         return `table ${table}, which may lack any of its rows (${path})`;
       }
-      const rows = `rows ['${toStringBinary(startRow)}', '${toStringBinary(stopRow)}')`;
       const owner = loss.kind === 'rows' ? 'table' : 'snapshot';
       return `${owner} ${table}, family ${family}, ${rows}, ${commits} (${path})`;
     }

@@ -1,5 +1,6 @@
 /** Repairs after bad sectors, a lost manifest and returned files, and of stores that need none. */
 import { describe, expect, test } from 'vitest';
+import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { type SimEnv, simEnv } from '../../../src/io/index.ts';
 import { on, openOn, session } from '../../support/machine.ts';
 import { fill, findings, keysIn, killedStore, loseManifest } from '../../support/sim_check.ts';
@@ -50,6 +51,47 @@ describe('an unreadable sector', () => {
     const { env } = await killedStore();
     env.fs.breakSector(COPY, 0);
     expect(await keysIn(env)).toHaveLength(100);
+  });
+
+  test.each(['start', 'end'])('at the %s of a manifest without a copy', async (place) => {
+    const { env, tsos } = await killedStore();
+    await session(env, async (db) => {
+      for (let i = 0; i < 12; i++) {
+        for (const [row, tso] of await fill(db, 100 + i, 101 + i)) tsos.set(row, tso);
+        await db.admin.flush();
+      }
+    });
+    await env.drive(env.fs.remove(COPY));
+    const names = await env.drive(env.fs.list('/db/manifest'));
+    const path = `/db/manifest/${names.find((name) => name.startsWith('MANIFEST-'))}`;
+    const lastAt = env.fs.peek(path).findLastIndex((byte) => byte !== 0);
+    expect(lastAt).toBeGreaterThan(4096);
+    env.fs.breakSector(path, place === 'start' ? 0 : lastAt);
+    await expect(keysIn(env)).rejects.toThrow(path);
+    expect(await findings(env)).toMatchObject([{ path }]);
+    expect((await repair(env)).losses).toContainEqual(expect.objectContaining({ kind: 'catalog' }));
+    expect(await findings(env)).toEqual([]);
+    expect(await keysIn(env)).toEqual([...tsos.keys()]);
+  });
+
+  test.each([0, 10_000])('at %i of an archived segment costs only the chain', async (at) => {
+    const { env } = await killedStore();
+    const archiving = async (db: StoreConnection) => {
+      await fill(db, 100, 500);
+      await db.admin.flush();
+    };
+    await session(env, archiving, { logSegmentBytes: 65_536 });
+    const names = (await env.drive(env.fs.list('/db/archive/wal'))).sort();
+    const path = `/db/archive/wal/${names.at(-1)}`;
+    env.fs.breakSector(path, at);
+    expect(await keysIn(env)).toHaveLength(500);
+    await expect(incremental(env)).rejects.toThrow(path);
+    await session(env, (db) => db.backups.create('/elsewhere'));
+    expect(await findings(env)).toMatchObject([{ part: 'log archive', path }]);
+    expect((await repair(env)).losses).toEqual([]);
+    expect(await findings(env)).toEqual([]);
+    expect(await keysIn(env)).toHaveLength(500);
+    await expect(incremental(env)).rejects.toThrow('full');
   });
 
   test('fails only the reads that need it, and compactions go around its file', async () => {
@@ -103,6 +145,23 @@ describe('after the loss of the manifest', () => {
       expect((await db.table('committed').get('a'))!.text('f:q')).toBe('later');
       expect((await db.transactions.status({ label: 'committed' })).state).toBe('COMMITTED');
     });
+  });
+
+  test.each([12, 20])('or of its start, a table that a snapshot hides is named (%i)', async (n) => {
+    const { env } = await killedStore();
+    const work = async (db: StoreConnection) => {
+      for (let i = 0; i < n; i++) {
+        await fill(db, 100 + i, 101 + i);
+        await db.admin.flush();
+      }
+      await db.admin.snapshot('s', 't');
+    };
+    await session(env, work, { autoCompact: n === 12 });
+    await env.drive(env.fs.remove(COPY));
+    env.fs.breakSector(MANIFEST, 0);
+    const { losses } = await repair(env);
+    expect(losses).toContainEqual(expect.objectContaining({ kind: 'rows', table: 't' }));
+    expect(await findings(env)).toEqual([]);
   });
 
   test('a clone is named', async () => {
@@ -183,7 +242,7 @@ test.each(['missing', 'damaged'])('a file that was %s is taken back', async (how
   await session(env, () => Promise.resolve(), { autoCompact: false });
 
   expect(await findings(env)).toMatchObject([{ path: file }]);
-  expect((await repair(env)).losses).toEqual([]);
+  expect((await repair(env)).losses).toMatchObject([{ kind: 'deletes', path: file }]);
   expect(await findings(env)).toEqual([]);
   await session(env, async (db) => {
     const rows = await db
@@ -196,4 +255,22 @@ test.each(['missing', 'damaged'])('a file that was %s is taken back', async (how
     expect(await db.table('copy').count()).toBe(100);
   });
   await expect(incremental(env)).rejects.toThrow('full');
+});
+
+test('a deleted row that a returned file revives is in the report', async () => {
+  const { env, file } = await killedStore();
+  const bytes = env.fs.peek(file);
+  await env.drive(env.fs.remove(file));
+  await repair(env);
+  await session(env, async (db) => {
+    await db.table('t').delete('r010');
+    await db.admin.flush();
+    await db.admin.compact('t', { major: true });
+  });
+  env.fs.plant(file, bytes);
+  const { losses } = await repair(env);
+  expect(await keysIn(env)).toContain('r010');
+  expect(losses).toMatchObject([{ kind: 'deletes', table: 't', family: 'f' }]);
+  const { startRow, stopRow } = losses[0]!;
+  expect([startRow, stopRow].map((row) => Buffer.from(row).toString())).toEqual(['r000', 'r059\0']);
 });
