@@ -45,7 +45,10 @@ export async function surveyBackups(server: BackupHost, dest: string): Promise<S
   const present = new Set(ids);
   for (const record of records) {
     if (!present.has(record.id)) continue;
-    own.set(record.id, record.state === 'running' ? { ...record, state: 'complete' } : record);
+    // A record that kept the old path of a moved folder could outlive the folder, and hold the WAL.
+    const isMoved = locationKey(record) === key && record.location !== location;
+    const here = isMoved ? { ...record, location } : record;
+    own.set(record.id, here.state === 'running' ? { ...here, state: 'complete' } : here);
   }
 
   const newestId = ids.findLast((id) => own.has(id)) ?? '';

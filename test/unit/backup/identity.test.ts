@@ -235,6 +235,19 @@ describe('a restore', () => {
   );
 });
 
+test(
+  'a folder of backups that was moved, removed and made anew holds no WAL',
+  onSite(async (site) => {
+    const { fs } = site.env;
+    await site.with('/db', (store) => store.backups.create('/old'));
+    await fs.rename('/old', '/b');
+    await site.backUp('/db', 'a', INCREMENTAL);
+    await fs.remove('/b');
+    await site.backUp('/db', 'b', { standalone: true });
+    await site.with('/db', async ({ server }) => expect(server.archive.needs()).toEqual([]));
+  }),
+);
+
 describe('prune', () => {
   test(
     'by age does not follow a clock that leapt after the last backup',
