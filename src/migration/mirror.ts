@@ -25,6 +25,8 @@ export class Mirror {
   readonly #targets: PushTargets;
   /** For each table that was found equal in this run: the rows that have changed since. */
   readonly #changedRows = new Map<string, Set<string>>();
+  /** The tables whose difference a gap in the feed explains, until they are found equal. */
+  readonly #gapped = new Set<string>();
   #savedMs = 0;
   /** The TSO of the latest `advance`. */
   tso = 0n;
@@ -59,11 +61,13 @@ export class Mirror {
 
   /**
    * Compares both sides as of `tso`; local writers go on meanwhile. A table that differs is copied
-   * again. Throws MigrationException if it still differs.
+   * again, after a snapshot if another has written to it. Throws MigrationException if it still
+   * differs.
    */
   async verify(): Promise<void> {
     for (const table of this.tables) {
       if ((await this.#compare(table)) === null) continue;
+      if (!this.#gapped.has(nameOf(table))) await this.#targets.keepForeignCells(table);
       await this.#copyAgain(table);
       const cell = await this.#compare(table);
       if (cell === null) continue;
@@ -196,7 +200,10 @@ export class Mirror {
       if (change.kind === 'gap') {
         // The next comparison reads these tables whole, and so finds those to copy again.
         this.counts.gaps++;
-        for (const name of change.tables ?? routes.keys()) this.#changedRows.delete(name);
+        for (const name of change.tables ?? routes.keys()) {
+          this.#changedRows.delete(name);
+          this.#gapped.add(name);
+        }
       }
       if (change.kind !== 'commit') continue;
       this.#gather(change, routes, batch);
@@ -232,8 +239,10 @@ export class Mirror {
   /** Compares the table whole or, if it was equal before, the rows that have changed since. */
   async #compare(table: PushedTable): Promise<Cell | null> {
     const cell = await this.#firstDifference(table);
-    if (cell === null) this.#changedRows.set(nameOf(table), new Set());
-    return cell;
+    if (cell !== null) return cell;
+    this.#changedRows.set(nameOf(table), new Set());
+    this.#gapped.delete(nameOf(table));
+    return null;
   }
 
   async #firstDifference({ source: { schema } }: PushedTable): Promise<Cell | null> {

@@ -3,14 +3,15 @@
  * push makes on the cluster is made here.
  *
  * A table is the push's own if it carries the push's id, which a table created by another does not,
- * has not been truncated by another since, which its regions show, and has no family of another's.
+ * has not been truncated by another since, and has no family of another's. Its regions show a
+ * truncation; once splits have replaced them all, its cells do.
  */
 import type { Work } from '../backup/index.ts';
 import type { ClusterConnection } from '../client/index.ts';
 import { SnapshotTooOld } from '../model/index.ts';
 import type { Result, TableSchema } from '../model/index.ts';
 import { optionalCodecsOf, tryCodec } from './codec_probe.ts';
-import { isRedundant } from './compare.ts';
+import { firstDifference, isRedundant } from './compare.ts';
 import { EVERY_VERSION } from './copy.ts';
 import type { LocalStore } from './cutover.ts';
 import { MigrationException } from './errors.ts';
@@ -72,19 +73,35 @@ export class PushTargets {
     const hasOwnFamilies = families.every((family) => pushed?.families.includes(family));
     const earlier = pushed?.regions ?? null;
     const { regions, isSameTable } = await sampleRegions(cluster, name, earlier);
-    // Splits may replace every region of a growing table. A truncation never adds a region.
-    const isUnbroken = isSameTable || regions.count > (earlier?.count ?? Infinity);
+    // Splits may replace every region of a growing table, but may also follow a truncation.
+    const isSplit = isMarked && regions.count > (earlier?.count ?? Infinity);
+    const isReadable = pushed?.isPrepared === true && hasOwnFamilies && description.enabled;
+    const isUnbroken = isSameTable || (isSplit && isReadable && (await this.#hasFirstRow(pushed)));
     const own = { kind: 'own', isMarked, regions, families } as const;
     if (isMarked && isUnbroken && hasOwnFamilies) return own;
     if (!(await isOccupied(cluster, name))) return { kind: 'empty', isMarked };
-    const isOfFirstVersion = pushed?.isPrepared === true && earlier === null;
-    const isProvable = isOfFirstVersion && hasOwnFamilies && description.enabled;
+    // A state of version 1 has no regions, so the table's content is its only proof.
+    const isProvable = isReadable && (isSplit || earlier === null);
     return isProvable && (await this.#holdsOnlyPushedCells(pushed))
       ? own
       : { kind: 'foreign', isMarked };
   }
 
-  /** A state of version 1 has no proof of ownership, so the table's content must be the proof. */
+  /** Returns whether the cluster still has the first row of the copy, which a truncation removes. */
+  async #hasFirstRow({ source: { schema }, tso }: PushedTable): Promise<boolean> {
+    const { store, cluster, work } = this.#run;
+    try {
+      const [first] = await store.table(schema.name).scan({ limit: 1, asOf: tso }).toArray();
+      if (first === undefined) return false;
+      const there = await cluster.table(schema.name).get(first.row);
+      return there !== null && (await firstDifference(schema, [[first], [there]], work)) === null;
+    } catch (error) {
+      if (error instanceof SnapshotTooOld) return false;
+      throw error;
+    }
+  }
+
+  /** Returns whether the local table has, or had when it was pushed, every cell of the cluster's. */
   async #holdsOnlyPushedCells(pushed: PushedTable): Promise<boolean> {
     const { store, cluster, work } = this.#run;
     const name = nameOf(pushed);
@@ -143,6 +160,18 @@ export class PushTargets {
     }
     await prepareEmpty(cluster, this.#marked(pushed.source.schema), splits);
     pushed.regions = (await sampleRegions(cluster, name)).regions;
+  }
+
+  /**
+   * Takes a snapshot of the push's own table if it has a cell that the local one lacks, so that
+   * emptying it loses nobody's write. The caller saves the state.
+   */
+  async keepForeignCells(pushed: PushedTable): Promise<void> {
+    const { cluster, state } = this.#run;
+    const name = nameOf(pushed);
+    if ((await this.inspect(name, pushed)).kind !== 'own') return;
+    if (await this.#holdsOnlyPushedCells(pushed)) return;
+    state.snapshots.push(await snapshotBeforeEmptying(cluster, name));
   }
 
   /** Gives the schema to a table that `inspect` has just found to be the push's own. */
