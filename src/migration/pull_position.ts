@@ -68,6 +68,14 @@ export function unfinishedPulls({ manifest, catalog }: RegionServer): string[] {
   return names.filter((name) => manifest.get('setting', PREFIX + name) !== undefined).sort();
 }
 
+/** Returns a function that makes the table's position what it is now, if it has one. */
+export function rememberPosition({ manifest }: RegionServer, table: string): () => Promise<void> {
+  const saved = manifest.get('setting', PREFIX + table);
+  return async () => {
+    if (saved !== undefined) await manifest.commit([put('setting', saved)]);
+  };
+}
+
 /** Removes the tables' positions, so that no pull resumes them. */
 export async function removePositions(
   { manifest }: RegionServer,

@@ -2,7 +2,7 @@
 import type { EmbeddedConnection } from '../engine/index.ts';
 import { parseTableName } from '../model/index.ts';
 import type { TableDescription } from '../model/index.ts';
-import { removePositions } from './pull_position.ts';
+import { rememberPosition, removePositions } from './pull_position.ts';
 import { dropIfPresent, isOccupied, localSchemaOf, prepareEmpty } from './schemas.ts';
 import { snapshotBeforeEmptying } from './schemas.ts';
 
@@ -11,6 +11,8 @@ interface Change {
   readonly found: (TableDescription & { readonly id: number }) | null;
   /** Null if the table held no cells. */
   readonly snapshot: string | null;
+  /** A table that an earlier pull left incomplete must still be listed as such after an undo. */
+  readonly restorePosition: () => Promise<void>;
   /** The table that the run has left under the name. Any other is not the run's to undo. */
   id: number | undefined;
 }
@@ -46,6 +48,7 @@ export class PullTargets {
     const change = {
       found,
       snapshot: isUsed ? await snapshotBeforeEmptying(store, name) : null,
+      restorePosition: rememberPosition(store.server, name),
       id,
     };
     this.#changes.set(name, change);
@@ -72,10 +75,16 @@ export class PullTargets {
     }
   }
 
-  async #undo(name: string, { found, snapshot, id }: Change): Promise<void> {
-    const { admin, server, service } = this.#store;
-    if (server.catalog.find(name)?.id !== id) return;
+  async #undo(name: string, change: Change): Promise<void> {
+    const { server } = this.#store;
+    if (server.catalog.find(name)?.id !== change.id) return;
     await removePositions(server, [name]);
+    await this.#restoreTable(name, change);
+    await change.restorePosition();
+  }
+
+  async #restoreTable(name: string, { found, snapshot, id }: Change): Promise<void> {
+    const { admin, service } = this.#store;
     if (found === null) return dropIfPresent(this.#store, name);
     if (snapshot === null) {
       const { attributes, configuration, families } = found;

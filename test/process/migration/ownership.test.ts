@@ -27,6 +27,10 @@ async function drop({ admin }: PortableConnection, name: string) {
 /** The ways in which a name comes to mean another table. */
 const REPLACEMENTS = {
   truncated: (db: PortableConnection, name: string) => db.admin.truncateTable(name),
+  'truncated and split': async ({ admin }: PortableConnection, name: string) => {
+    await admin.truncateTable(name);
+    await admin.split(name, 'm');
+  },
   'created again': async (db: PortableConnection, name: string) => {
     await drop(db, name);
     await db.admin.createTable({ name, families: ['f'], SPLITS: ['m'] });
@@ -126,6 +130,36 @@ describe('push', TIMEOUT, () => {
     await pushStore(s.store, s.url, NO_CUTOVER);
     await s.cluster.admin.split(s.name, 'r1');
     expect(await pushStore(s.store, s.url)).toMatchObject({ isCutOver: true, copiedCells: 0 });
+  });
+
+  test.each(['truncated', 'dropped'])('follows a split table that is %s here', async (how) => {
+    await using s = await sides();
+    await create(s.store, s.name);
+    await pushStore(s.store, s.url, NO_CUTOVER);
+    await s.cluster.admin.split(s.name, 'r1');
+    await (how === 'dropped' ? drop(s.store, s.name) : s.store.admin.truncateTable(s.name));
+    await pushStore(s.store, s.url);
+    if (how === 'dropped') expect(await s.cluster.admin.tableExists(s.name)).toBe(false);
+    else expect(await dump(s.cluster.table(s.name))).toEqual([]);
+  });
+
+  test('keeps a snapshot of its own table if another has written to it', async () => {
+    await using s = await sides();
+    await create(s.store, s.name);
+    await pushStore(s.store, s.url, NO_CUTOVER);
+    // Neither a cell that the cluster lacks nor one that a gap leaves there needs a snapshot.
+    await s.cluster.table(s.name).delete('r0');
+    const again = { recopied: [s.name], snapshots: [] };
+    expect(await pushStore(s.store, s.url, NO_CUTOVER)).toMatchObject(again);
+    await s.store.table(s.name).delete('r1', { durability: 'SKIP_WAL' });
+    expect(await pushStore(s.store, s.url, NO_CUTOVER)).toMatchObject(again);
+
+    await putTheirs(s.cluster, s.name);
+    const { snapshots } = await pushStore(s.store, s.url);
+    expect(await dump(s.cluster.table(s.name))).toEqual(await dump(s.store.table(s.name)));
+    expect(snapshots).toEqual([`${s.name}-replaced-1`]);
+    await s.cluster.admin.cloneSnapshot(snapshots[0]!, `${s.name}clone`);
+    expect(await s.cluster.table(`${s.name}clone`).exists('theirs')).toBe(true);
   });
 
   test('from an older copy of the store spares a table that was cut over', async () => {
@@ -248,6 +282,17 @@ describe('pull', TIMEOUT, () => {
     expect(await dump(s.store.table(s.name))).toEqual(THEIRS);
     await s.store.admin.cloneSnapshot(pulled!.snapshot!, 'clone');
     expect(await s.store.table('clone').count()).toBe(10);
+  });
+
+  test('that fails with replace leaves an incomplete table listed', async () => {
+    await using s = await sides();
+    const tables = [s.name];
+    await create(s.cluster, s.name, 10);
+    for (const replace of [false, true]) {
+      const pulled = pullTables(s.store, s.url, { tables, replace, ...stopEarly() });
+      await expect(pulled).rejects.toThrow('interrupted');
+      expect((await pullStatus(s.store)).unfinished).toEqual(tables);
+    }
   });
 
   test('begins again when the table is truncated there during the copy', async () => {
