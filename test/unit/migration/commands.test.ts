@@ -21,6 +21,9 @@ describe('cellar push and pull', TIMEOUT, () => {
     const report = JSON.parse((await run(`push ${s.url} --json`)).stdout);
     expect(report).toMatchObject({ isCutOver: true, copiedCells: 0, fedCells: 1 });
     expect((await run('push --status')).stdout).toContain(`Cut over at TSO ${report.tso}:`);
+    // A repeat compares nothing, so it must not speak of the present.
+    expect((await run(`push ${s.url}`)).stdout).toContain('were equal then');
+    expect((await run(`push ${s.url} --dry-run`)).stdout).toContain(`${s.name}: is cut over`);
     await expect(table.put('later', { 'f:a': '1' })).rejects.toThrow('read only');
 
     const pull = `pull ${s.url} --tables ${s.name} --start r1 --stop r2 --replace`;

@@ -86,9 +86,11 @@ const PLANNED: Readonly<Record<PushAction, string>> = {
 };
 
 function reportText(report: PushReport): string {
-  const { copiedCells, fedCells, recopied, plan, url } = report;
+  const { copiedCells, fedCells, recopied, plan, url, cutOver } = report;
   if (plan !== undefined) {
     const lines = plan.map(({ table, action }) => `${table}: ${PLANNED[action]}`);
+    const done = cutOver.filter((name) => !plan.some(({ table }) => table === name));
+    lines.push(...done.map((table) => `${table}: is cut over; would be left as it is`));
     return [...lines, `Dry run: ${plan.length} table(s) to push to ${url}`].join('\n');
   }
   const again = recopied.length === 0 ? '' : `; copied again: ${recopied.join(', ')}`;
@@ -103,7 +105,7 @@ function statusText(status: PushStatus): string {
 
 function positionText({ url, tables, tso, isCutOver, frozen, cutOver }: PushStatus): string {
   if (isCutOver) {
-    return `Cut over at TSO ${tso}: ${tables.length} table(s) on ${url} are equal\nLocal writes are stopped; cellar push --cancel allows them again`;
+    return `Cut over at TSO ${tso}: ${tables.length} table(s) on ${url} were equal then\nLocal writes are stopped; cellar push --cancel allows them again`;
   }
   const done = cutOver.length === 0 ? '' : `Cut over: ${cutOver.join(', ')}\n`;
   const what = `${tables.length - cutOver.length} table(s) on ${url}`;
