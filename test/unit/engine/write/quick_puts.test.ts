@@ -52,8 +52,7 @@ const WRITES: Record<string, (table: Table, value: string) => Promise<unknown>> 
       { column: 'one:q', value: null },
       { put: 'r', values: { 'f:q': value } },
     ),
-  transact: (table, value) =>
-    table.transact({ rows: ['r'] }, async (tx) => tx.put('r', { 'f:q': value })),
+  transact: (table, value) => table.transact('r', async (tx) => tx.put('r', { 'f:q': value })),
 };
 
 test.each(Object.entries(WRITES))('awaited calls of %s keep their versions', (_, write) =>
