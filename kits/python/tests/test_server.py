@@ -6,6 +6,7 @@ import socket
 import subprocess
 import sys
 import time
+from contextlib import closing
 from importlib.metadata import version
 from pathlib import Path
 
@@ -40,8 +41,16 @@ def test_close_stops_the_server():
             server.reset("other")
     server.close()
     assert not listens(server.rpc)
-    with pytest.raises(CellarError, match="did not answer"):
-        server.reset()
+
+
+def test_a_closed_server_does_not_reset_the_next_one_on_its_port():
+    closed = Server()
+    closed.close()
+    with Server("--port", closed.rpc.rsplit(":", 1)[1]) as server, closing(server.connect()) as db:
+        db.create_table("kept", {"d": {}})
+        with pytest.raises(CellarError, match="has been closed"):
+            closed.reset()
+        assert db.tables() == [b"kept"]
 
 
 def test_the_server_ends_with_a_killed_parent_whose_fork_lives_on():
@@ -73,6 +82,16 @@ def test_cellar_bin_comes_first_and_has_no_fallback(monkeypatch, tmp_path):
     with pytest.raises(CellarError, match="status 3:\nno luck"):
         Server()
     assert subprocess.run([COMMAND]).returncode == 3
+
+
+def test_a_port_in_use_is_not_blamed_on_node(monkeypatch):
+    monkeypatch.setenv("PATH", "")
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        port = str(taken.getsockname()[1])
+        with pytest.raises(CellarError, match=f'"message":.*{port}') as failure:
+            Server("--port", port)
+    assert "main.cjs" not in str(failure.value)
+    assert "'node'" not in str(failure.value)
 
 
 def test_another_platform_runs_the_script_with_node(monkeypatch):

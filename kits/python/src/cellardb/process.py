@@ -16,6 +16,8 @@ _SERVE = ("serve", "--json", "--stop-with-input", "--port", "0")
 _START_SECONDS_MAX = 120
 _STOP_SECONDS_MAX = 10
 _OUTPUT_LINES_MAX = 200
+# Starts the line with which Cellar refuses to start. Any other command would refuse too.
+_OWN_ERROR = '\n{"error":'
 # These describe the developer's own store, which tests must not open or reset.
 _HIDDEN_VARIABLES = ("CELLAR_DATA", "CELLAR_CONFIG")
 
@@ -30,19 +32,25 @@ class ServerProcess:
     ready: dict[str, Any]
     """The server's ready line, which has its addresses."""
 
+    is_stopped: bool
+    """Whether `stop` was called."""
+
     @classmethod
     def start(cls, arguments: Sequence[str]) -> ServerProcess:
-        """Starts the first command that works. The CellarError has the output of every attempt."""
+        """Starts the first command that runs here. The CellarError has each attempt's output."""
         failures = []
         for command in commands():
             try:
                 return cls([*command, *_SERVE, *arguments])
             except (OSError, CellarError) as error:
+                if _OWN_ERROR in str(error):
+                    raise CellarError(f"cannot start Cellar: {error}") from None
                 failures.append(str(error))
         raise CellarError("\n".join(["cannot start Cellar:", *failures, SOURCES]))
 
     def __init__(self, command: list[str]) -> None:
         self.ready = {}
+        self.is_stopped = False
         self._output: deque[str] = deque(maxlen=_OUTPUT_LINES_MAX)
         self._ready_or_ended = threading.Event()
         self._process = subprocess.Popen(
@@ -80,6 +88,7 @@ class ServerProcess:
 
     def stop(self) -> None:
         """Stops the server and waits until its ports are free. Kills one that does not stop."""
+        self.is_stopped = True
         self._close_input()
         try:
             self._process.wait(_STOP_SECONDS_MAX)

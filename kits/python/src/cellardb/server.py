@@ -93,6 +93,9 @@ class Server:
 
     def _post(self, call: str, fixture: str) -> None:
         path = f"/api/admin/{call}?{urlencode({'fixture': fixture})}"
+        # Another server may have the port by now, and a reset would destroy its content.
+        if self._process.is_stopped:
+            raise CellarError(f"cannot POST {path}: this server has been closed; start a new one")
         # Not urllib, which would send the request to the proxy that the environment names.
         connection = HTTPConnection(urlsplit(self.http).netloc, timeout=_REQUEST_SECONDS_MAX)
         try:
