@@ -16,6 +16,7 @@ import org.apache.hadoop.conf.Configuration;
 /** A server with an empty store in memory, and its addresses. {@link Cellar} adds a client. */
 public final class CellarServer implements AutoCloseable {
   private static final int REQUEST_MS_MAX = 120_000;
+  private static final String CLIENT_QUORUM_KEY = "hbase.client.zookeeper.quorum";
 
   private final ServerProcess process;
 
@@ -62,8 +63,11 @@ public final class CellarServer implements AutoCloseable {
     conf.set("hbase.zookeeper.quorum", zooKeeper.substring(0, zooKeeper.lastIndexOf(':')));
     conf.setInt("hbase.zookeeper.property.clientPort", zooKeeperPort());
     conf.set("zookeeper.znode.parent", "/hbase");
-    // Clients prefer this quorum, and a hbase-site.xml may point it at a real cluster.
-    conf.unset("hbase.client.zookeeper.quorum");
+    // Clients prefer this quorum, and a hbase-site.xml may point it at a real cluster. If it were
+    // only unset, HBaseConfiguration.create(conf) would read it from that file again.
+    if (conf.get(CLIENT_QUORUM_KEY) != null) {
+      conf.set(CLIENT_QUORUM_KEY, zooKeeper);
+    }
     conf.set("hbase.masters", address("rpc"));
     conf.set("hbase.client.bootstrap.servers", address("rpc"));
     return conf;
@@ -76,6 +80,10 @@ public final class CellarServer implements AutoCloseable {
 
   /** Sends a POST to the HTTP API. Throws with the response if the server refuses it. */
   void post(String path) throws IOException {
+    // Another server may have the port by now, and a reset would destroy its content.
+    if (!process.isRunning()) {
+      throw new IOException("cannot POST " + path + ": Cellar has ended; its output:\n" + output());
+    }
     HttpURLConnection request =
         (HttpURLConnection)
             URI.create(address("http") + path).toURL().openConnection(Proxy.NO_PROXY);

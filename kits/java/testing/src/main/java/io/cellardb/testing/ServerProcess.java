@@ -23,12 +23,15 @@ final class ServerProcess {
   private static final int STOP_SECONDS_MAX = 10;
   private static final int OUTPUT_LINES_MAX = 200;
 
+  /** Starts the line with which Cellar refuses to start. Any other source would refuse too. */
+  private static final String OWN_ERROR = "\n{\"error\":";
+
   private final Process process;
   private final Deque<String> output = new ArrayDeque<>();
   private final CountDownLatch readyOrEnded = new CountDownLatch(1);
   private volatile String readyLine;
 
-  /** Starts the first source that works. The exception has the output of every attempt. */
+  /** Starts the first source that runs here. The exception has the output of every attempt. */
   static ServerProcess start(List<String> arguments) throws IOException {
     StringBuilder failures = new StringBuilder();
     for (ServerCommands.Source source : ServerCommands.sources()) {
@@ -40,6 +43,9 @@ final class ServerProcess {
       } catch (InterruptedIOException e) {
         throw e;
       } catch (IOException e) {
+        if (String.valueOf(e.getMessage()).contains(OWN_ERROR)) {
+          throw new IOException("cannot start Cellar: " + e.getMessage());
+        }
         failures.append('\n').append(e.getMessage());
       }
     }
@@ -107,6 +113,11 @@ final class ServerProcess {
       }
       output.addLast(line);
     }
+  }
+
+  /** Returns whether the process has not ended. */
+  boolean isRunning() {
+    return process.isAlive();
   }
 
   /** Returns the line of JSON with the server's addresses. */

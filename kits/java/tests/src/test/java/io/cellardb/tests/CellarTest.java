@@ -7,8 +7,12 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.cellardb.testing.Cellar;
+import io.cellardb.testing.CellarServer;
 import java.io.IOException;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.hbase.HBaseConfiguration;
 import org.apache.hadoop.hbase.client.Connection;
+import org.apache.hadoop.hbase.zookeeper.ZKConfig;
 import org.junit.jupiter.api.Test;
 
 class CellarTest {
@@ -41,9 +45,32 @@ class CellarTest {
   }
 
   @Test
+  void aClosedServerDoesNotResetTheNextOneOnItsPort() throws Exception {
+    Cellar closed = Cellar.start();
+    closed.close();
+    try (Cellar next = Cellar.start("--port", "" + closed.server().zooKeeperPort())) {
+      Rows.add(next.connection(), "a");
+      assertThrows(IOException.class, closed::reset);
+      assertEquals("a", Rows.keys(next.connection()));
+    }
+  }
+
+  @Test
   void aFailedStartShowsTheOutput() {
     String message =
         assertThrows(IOException.class, () -> Cellar.start("--no-such-flag")).getMessage();
     assertTrue(message.contains("unknown option '--no-such-flag'"), message);
+    assertFalse(message.contains("Node 20"), message);
+  }
+
+  @Test
+  void aSiteFileCannotPointACopyOfTheConfigurationElsewhere() throws Exception {
+    Configuration site = HBaseConfiguration.create();
+    site.set("hbase.client.zookeeper.quorum", "127.0.0.1:1");
+    try (CellarServer server = CellarServer.start()) {
+      // HBaseConfiguration.create(conf) merges in this way, over what it has read from the files.
+      HBaseConfiguration.merge(site, server.configure(new Configuration(site)));
+      assertEquals(server.address("zookeeper"), ZKConfig.getClientZKQuorumServersString(site));
+    }
   }
 }
