@@ -110,6 +110,7 @@ export class DroppedAfter implements CellSource {
   readonly #source: CellSource;
   readonly #high: number;
   readonly #low: number;
+  readonly #singleRows: boolean;
   readonly #copy: CellCopy = new CellCopy();
   #row: Uint8Array = new Uint8Array(0);
   /** The last move, and whether its source met WAIT behind hidden cells and has loaded since: made again, it goes on there. */
@@ -119,7 +120,9 @@ export class DroppedAfter implements CellSource {
   /** A backward move: it had passed the row, and waits for the one before. */
   #isLeaving = false;
 
-  constructor(source: CellSource, high: number, low: number) {
+  /** With `singleRows` it is read only within the row of its last `seek`, and looks no further. */
+  constructor(source: CellSource, high: number, low: number, singleRows: boolean = false) {
+    this.#singleRows = singleRows;
     this.#source = source;
     this.#high = high;
     this.#low = low;
@@ -130,14 +133,16 @@ export class DroppedAfter implements CellSource {
   }
 
   seek(key: SeekKey): SourceState {
-    return this.#resumes(SEEK)
-      ? this.#forward(this.#source.next())
-      : this.#forward(this.#source.seek(key));
+    if (this.#resumes(SEEK)) return this.#goOnForward();
+    const { row, rowAt, rowLength } = key;
+    if (this.#singleRows)
+      this.#row = Uint8Array.prototype.slice.call(row, rowAt, rowAt + rowLength);
+    return this.#forward(this.#source.seek(key));
   }
 
   seekToFirst(): SourceState {
     return this.#resumes(SEEK_TO_FIRST)
-      ? this.#forward(this.#source.next())
+      ? this.#goOnForward()
       : this.#forward(this.#source.seekToFirst());
   }
 
@@ -193,10 +198,17 @@ export class DroppedAfter implements CellSource {
     return WAIT;
   }
 
+  /** A step may need several loads, and none of them may send the move back to its start. */
+  #goOnForward(): SourceState {
+    const state = this.#source.next();
+    return state === WAIT ? this.#waitBehind() : this.#forward(state);
+  }
+
   /** Passes over hidden cells. */
   #forward(first: SourceState): SourceState {
     let state = first;
     while (state === READY && !isDroppedAfter(this.#source.cell, this.#high, this.#low)) {
+      if (this.#singleRows && !this.#isInRow()) return END;
       state = this.#source.next();
       if (state === WAIT) return this.#waitBehind();
     }

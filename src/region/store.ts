@@ -123,7 +123,7 @@ export class Store {
       }
       const source = open(file, 'history');
       if (source === null) continue;
-      sources.push(dropsByCell ? new DroppedAfter(source, high, low) : source);
+      sources.push(dropsByCell ? new DroppedAfter(source, high, low, points) : source);
     }
     return sources;
   }
