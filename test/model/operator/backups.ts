@@ -22,17 +22,43 @@ const list = (world: World, dest: string) =>
     (await env.fs.stat(dest)) === null ? [] : (await listBackups(env, dest)).backups,
   );
 
-/** Asserts that a backup verifies and restores what the model has for it. */
-async function expectRestorable(world: World, dest: string, id: string, { content }: BackupModel) {
-  const found = await world.machine.inspect(async (process) => {
+/** A table stays disabled only if it was so at the restored point or at the backup's end. */
+function expectEnabled(backup: BackupModel, restored: Content, found: Content) {
+  for (const [name, { isEnabled }] of restored) {
+    const wasEnabled = isEnabled && backup.content.get(name)?.isEnabled !== false;
+    check(found.get(name)!.isEnabled || !wasEnabled, `the restored table ${name} is disabled`);
+  }
+}
+
+/** Asserts that a backup verifies, and restores what the model has for its end and a point before. */
+async function expectRestorable(world: World, dest: string, id: string, backup: BackupModel) {
+  const point = world.pick(backup.points);
+  await world.machine.inspect(async (process) => {
     const { faults } = await verifyBackups(process.env, dest, [id]);
     check(faults.length === 0, `backup ${id} does not verify: ${JSON.stringify(faults)}`);
-    if (content.size === 0) return content;
-    await restoreBackup(process.env, dest, '/restored', { id, transactions: 'leave' });
-    return readContent(await process.open('/restored'));
+    for (const state of point === undefined ? [backup] : [backup, point]) {
+      if (state.content.size === 0) continue;
+      const asOf = 'tso' in state ? { asOf: state.tso } : {};
+      const dir = `/restored-${world.next()}`;
+      await restoreBackup(process.env, dest, dir, { id, transactions: 'leave', ...asOf });
+      const found = await readContent(await process.open(dir));
+      const wrong = differences(state.content, found);
+      check(wrong.length === 0, `in backup ${id}, ${describe(wrong)}`);
+      expectEnabled(backup, state.content, found);
+    }
   });
-  const wrong = differences(content, found);
-  check(wrong.length === 0, `in backup ${id}, ${describe(wrong)}`);
+}
+
+/** Asserts that for each backup which a prune takes, a newer one of its store and tables stays. */
+function expectNewestKept(all: readonly BackupModel[], removed: readonly BackupModel[]) {
+  for (const gone of removed) {
+    const standsFor = (one: BackupModel) =>
+      !removed.includes(one) &&
+      one.identity === gone.identity &&
+      one.order > gone.order &&
+      covers(one, gone.tables);
+    check(all.some(standsFor), `prune removes the newest backup of store ${gone.identity}`);
+  }
 }
 
 /** Whether the store took all of its identity's backups in the folder, and the newest can go on. */
@@ -44,19 +70,30 @@ function hasChain(store: Store, backups: readonly BackupModel[]) {
   return !store.isRepaired && isTaken && isLast && newest?.tables === null && !newest.isStandalone;
 }
 
-export const backup: Draw = (world) => {
+/** Operators mostly repeat their last backup's store, folder and tables, which makes long chains. */
+function drawRoutine(world: World) {
+  const { random, routine } = world;
+  if (routine !== null && world.stores.has(routine.dir) && random.chance(0.6)) return routine;
   const dir = world.pickStore((store) => store.content.size > 0);
   if (dir === undefined) return null;
-  const { random } = world;
   const dest = random.chance(0.8) ? BACKUP_FOLDERS[0]! : world.pick(BACKUP_FOLDERS)!;
+  const table = world.pick(world.stores.get(dir)!.content.keys())!;
+  return { dir, dest, ...(random.chance(0.25) ? { tables: [table] } : {}) };
+}
+
+export const backup: Draw = (world) => {
+  world.routine = drawRoutine(world);
+  if (world.routine === null) return null;
+  const { random } = world;
+  const { dir, dest, ...selection } = world.routine;
   const hasOwn = world.stores.get(dir)!.backups.length > 0;
-  const incremental = random.chance(hasOwn ? 0.65 : 0.1);
+  const incremental = random.chance(hasOwn ? 0.6 : 0.1);
   const options = {
     incremental,
-    ...(incremental ? {} : { standalone: random.chance(0.3), link: random.chance(0.2) }),
-    ...(random.chance(0.15)
-      ? { tables: [world.pick(world.stores.get(dir)!.content.keys())!] }
-      : {}),
+    ...(incremental
+      ? {}
+      : { standalone: random.chance(hasOwn ? 0.6 : 0.1), link: random.chance(0.2) }),
+    ...selection,
   };
   const run = async () => {
     const store = world.stores.get(dir);
@@ -101,6 +138,15 @@ export const backup: Draw = (world) => {
       store.backups.push(model.order);
       store.isRepaired = false;
       await expectRestorable(world, dest, id, model);
+      // A prune could follow any backup, so its plan is judged after each.
+      const pruned = await world.machine.inspect(({ env }) =>
+        pruneBackups(env, dest, { chains: 1 }, { dryRun: true }),
+      );
+      const going = listed.filter((one) => pruned.includes(one.id));
+      expectNewestKept(
+        [...models.values()],
+        going.map((one) => models.get(one.toTso)!),
+      );
     }
   };
   return { text: `backup ${dir} to ${dest} ${JSON.stringify(options)}`, targets: [dir, dest], run };
@@ -129,12 +175,7 @@ export const prune: Draw = (world) => {
   const run = async () => {
     await world.attempt(({ env }) => pruneBackups(env, dest, rule), true);
     const removed = await noteRemovals(world, dest);
-    const kept = [...world.backups.get(dest)!.values()];
-    for (const gone of removed) {
-      const standsFor = (one: BackupModel) =>
-        one.identity === gone.identity && one.order > gone.order && covers(one, gone.tables);
-      check(kept.some(standsFor), `prune removed the newest backup of store ${gone.identity}`);
-    }
+    expectNewestKept([...world.backups.get(dest)!.values()], removed);
   };
   return { text: `prune ${dest} ${JSON.stringify(rule)}`, targets: [dest], run };
 };
@@ -235,11 +276,7 @@ export const restore: Draw = (world) => {
       await adoptNewStore(world, dir, outcome.kind, restored, sources[0]?.identity);
     else await expectRestoredInto(world, dir, outcome.kind, restored);
     if (outcome.kind !== 'done' || !isNamed) return;
-    for (const [name, { isEnabled }] of restored[0]!) {
-      const wasEnabled = isEnabled && named.content.get(name)?.isEnabled !== false;
-      const isNow = world.stores.get(dir)!.content.get(name)!.isEnabled;
-      check(isNow || !wasEnabled, `the restored table ${name} is disabled`);
-    }
+    expectEnabled(named, restored[0]!, world.stores.get(dir)!.content);
   };
   const which = isNamed ? `backup ${toTso} as of ${point?.tso ?? 'its end'}` : 'the newest';
   const how = `tables ${table ?? 'all'}, overwrite ${options.overwrite}`;

@@ -46,14 +46,6 @@ export const leaveNote: Draw = (world) => {
   return { text: `somebody writes ${path}`, targets: [`/${path.split('/')[1]}`], run };
 };
 
-/** The copy of the manifest may be deleted, so that is no damage. */
-export const removeManifestCopy: Draw = (world) => {
-  const dir = world.pickStore();
-  if (dir === undefined) return null;
-  const run = () => world.machine.remove(`${dir}/${MANIFEST_COPY}`);
-  return { text: `remove the manifest's copy of ${dir}`, targets: [dir], run };
-};
-
 const HARMS = [
   'remove a store file',
   'flip a byte of a store file',
@@ -89,7 +81,8 @@ export const damage: Draw = (world) => {
     else if (harm.endsWith('its copy')) paths = [...below('manifest/'), ...below(MANIFEST_COPY)];
     else if (harm.endsWith('manifest')) paths = below('manifest/');
     else if (harm.includes('manifest')) paths = one(below('manifest/'));
-    if (paths.length === 0) return;
+    // A folder with nothing else in it is no store any more, and a repair says so.
+    if (paths.length === 0 || below('data/').length + below('wal/').length === 0) return;
     world.journal.note(() => `  ${paths.join(' ')}`);
     const originals = new Map(paths.map((path) => [path, machine.read(path)]));
     store.damage = { originals, losses: [], isTouched: false };
@@ -173,7 +166,10 @@ async function repairStore(world: World, dir: string) {
   const wasWhole = damage?.isTouched === false && (await findDamage(world, dir)) === null;
   const { kind, losses } = await runRepair(world, dir);
   store.isClosed = false;
-  if (damage === null) return world.expectUnchanged(dir);
+  if (damage === null) {
+    check(losses.length === 0, `the repair of a whole store lost ${JSON.stringify(losses)}`);
+    return world.expectUnchanged(dir);
+  }
   damage.isTouched = true;
   damage.losses.push(...losses);
   store.isRepaired = true;
@@ -198,9 +194,16 @@ async function repairStore(world: World, dir: string) {
 
 export const repair: Draw = (world) => {
   const damaged = world.pickStore((store) => store.damage !== null);
-  const dir = damaged ?? (world.random.chance(0.5) ? world.pickStore() : undefined);
+  const dir = damaged ?? world.pickStore(({ isClosed }) => !isClosed || world.random.chance(0.3));
   if (dir === undefined) return null;
-  const run = async () => (world.stores.has(dir) ? repairStore(world, dir) : undefined);
+  const removesCopy = damaged === undefined && world.random.chance(0.7);
+  const run = async () => {
+    if (!world.stores.has(dir)) return;
+    // The copy of the manifest may be deleted, so that is no damage.
+    const isWhole = world.stores.get(dir)!.damage === null;
+    if (removesCopy && isWhole) await world.machine.remove(`${dir}/${MANIFEST_COPY}`);
+    await repairStore(world, dir);
+  };
   return { text: `repair ${dir}`, targets: [dir], run };
 };
 

@@ -125,13 +125,16 @@ export const cancel: Draw = (world) => {
 };
 
 export const pull: Draw = (world) => {
-  const dir = world.pickStore();
+  const dir = world.pickStore((store) => store.damage === null && store.push === null);
   if (dir === undefined || world.far.content.size === 0) return null;
   const tables = world.random.chance(0.3) ? [world.pick(world.far.content.keys())!] : null;
-  let replace = world.random.chance(0.5);
+  let replace = world.random.chance(0.8);
   const run = async () => {
     const store = world.stores.get(dir);
     if (store?.damage !== null) return;
+    const begun = world.pick([...store.unfinished].filter(([, origin]) => origin === 'pull'));
+    // The far table is replaced before the pull resumes, more often than chance would have it.
+    if (begun !== undefined && world.random.chance(0.5)) await createForeign(world, begun[0]);
     const [before, sinceMs] = [store.content, world.machine.nowMs];
     const names = tables ?? [...world.far.content.keys()];
     const source = filtered(world.far.content, (name) => names.includes(name));

@@ -24,28 +24,53 @@ import { check, World, type Command, type Draw } from './world.ts';
 
 export const OPERATOR_STEPS_DEFAULT = 40;
 
-const { copyFolder, damage, leaveNote, lookAt, removeManifestCopy, removeStore } = folders;
+const { copyFolder, damage, leaveNote, lookAt, removeStore } = folders;
 const { repair, returnFiles } = folders;
 
 /** A seed draws mostly from one theme: faults need several related commands in a row. */
-const THEMES: Draw[][] = [
-  [backup, backup, backup, backup, restore, restore, prune, tidy, copyFolder, createStore],
-  [damage, damage, repair, repair, repair, returnFiles, lookAt, removeManifestCopy, leaveNote],
-  [push, push, push, pull, pull, othersWrite, othersWrite, replaceFar, cancel],
-  [backup, restore, restore, removeManifestCopy, repair, fork, exportTables, importTable],
-];
-const EVERYTHING = [...new Set([...THEMES.flat(), removeStore, truncateInShell])];
+const THEMES: Record<string, Draw[]> = {
+  backups: [backup, backup, backup, backup, restore, restore, prune, tidy, copyFolder, createStore],
+  repair: [damage, damage, repair, repair, repair, returnFiles, lookAt, leaveNote],
+  migration: [
+    push,
+    push,
+    push,
+    pull,
+    pull,
+    pull,
+    othersWrite,
+    othersWrite,
+    replaceFar,
+    cancel,
+    createStore,
+  ],
+  transfers: [backup, restore, repair, fork, exportTables, importTable, truncateInShell],
+};
+const EVERYTHING = [...new Set([...Object.values(THEMES).flat(), removeStore])];
+
+interface OperatorOptions {
+  readonly seed: number;
+  readonly steps: number;
+  /** Default: by the seed. */
+  readonly theme?: string | undefined;
+  readonly print?: (line: string) => void;
+}
 
 export class OperatorSimulation {
   readonly journal: Journal;
   readonly #world: World;
   readonly #steps: number;
+  readonly #theme: Draw[];
   #files = new Map<string, string>();
 
-  constructor(options: { seed: number; steps: number; print?: (line: string) => void }) {
+  constructor(options: OperatorOptions) {
     this.journal = new Journal(options.print ?? null);
     this.#world = new World(options.seed, this.journal);
     this.#steps = options.steps;
+    const names = Object.keys(THEMES);
+    const theme = THEMES[options.theme ?? names[options.seed % names.length]!];
+    if (theme === undefined) throw new Error(`the themes are ${names.join(', ')}`);
+    this.#theme = theme;
   }
 
   /** Throws OperatorFailure, or the error of a bug. */
@@ -53,13 +78,12 @@ export class OperatorSimulation {
     await loadModules();
     const world = this.#world;
     const { random } = world;
-    const theme = world.pick(THEMES)!;
     let repeats: { command: Command; atStep: number }[] = [];
     for (const draw of [createStore, work]) await this.#give(draw(world)!);
     while (this.journal.step < this.#steps || repeats.length > 0) {
       const due = repeats.find(({ atStep }) => atStep <= this.journal.step);
       repeats = repeats.filter((one) => one !== due);
-      const draws = random.chance(0.25) ? [work] : random.chance(0.8) ? theme : EVERYTHING;
+      const draws = random.chance(0.25) ? [work] : random.chance(0.8) ? this.#theme : EVERYTHING;
       const command = due?.command ?? world.pick(draws)!(world);
       if (command === null) continue;
       const mayStrike = this.journal.step < this.#steps && random.chance(due ? 0.1 : 0.3);

@@ -109,6 +109,7 @@ export class World {
   /** What strikes the next process. */
   interruption: Interruption | null = null;
   wasInterrupted = false;
+  routine: { dir: string; dest: string; tables?: string[] } | null = null;
   #lastNumber = 0;
 
   constructor(seed: number, journal: Journal) {

@@ -1,7 +1,8 @@
 /**
  * `npm run sim -- --seed N --minutes M`: runs seeds N, N+1, … and prints what they did, each minute and at the end.
  * `--steps K` ends each seed after K operations; `--seeds C` runs C seeds; `--verbose` prints every operation and answer.
- * `--operator` runs the operator's commands (../operator) instead of the engine's operations.
+ * `--operator` runs the operator's commands (../operator) instead of the engine's operations;
+ * `--theme NAME` then chooses what they are mostly about.
  * `--fresh` draws the first seed at random and prints it; `--keep-going` runs on after a failure.
  */
 import { randomInt } from 'node:crypto';
@@ -18,6 +19,7 @@ interface Arguments {
   seeds: number;
   verbose: boolean;
   keepGoing: boolean;
+  theme?: string | undefined;
 }
 
 function argumentsOf(words: readonly string[]): Arguments {
@@ -32,7 +34,8 @@ function argumentsOf(words: readonly string[]): Arguments {
   let isReplay = false;
   for (let i = 0; i < words.length; i++) {
     const name = words[i]!;
-    if (name === '--operator') continue;
+    if (name === '--theme') given.theme = words[++i];
+    if (name === '--operator' || name === '--theme') continue;
     if (['--verbose', '--keep-going', '--fresh'].includes(name)) {
       if (name === '--verbose') given.verbose = true;
       else if (name === '--keep-going') given.keepGoing = true;
@@ -99,14 +102,15 @@ export async function main(
   words: readonly string[],
   print: (line: string) => void,
 ): Promise<number> {
-  const { seed: first, minutes, steps, seeds, verbose, keepGoing } = argumentsOf(words);
+  const { seed: first, minutes, steps, seeds, verbose, keepGoing, theme } = argumentsOf(words);
   if (words.includes('--fresh')) print(`fresh seeds from ${first}`);
   const isOperator = words.includes('--operator');
+  const mode = isOperator ? `--operator ${theme === undefined ? '' : `--theme ${theme} `}` : '';
   const Kind = isOperator ? OperatorSimulation : Simulation;
   let status = 0;
   const totals = new Totals();
   for (let seed = first; seed < first + seeds && totals.minutes < minutes; seed++) {
-    const simulation = new Kind({ seed, steps, ...(verbose ? { print } : {}) });
+    const simulation = new Kind({ seed, steps, theme, ...(verbose ? { print } : {}) });
     try {
       const report = await simulation.run();
       totals.add(report);
@@ -117,9 +121,7 @@ export async function main(
       const step = error instanceof SimFailure && error.step > 0 ? error.step : journal.step;
       print(`FAILED seed ${seed} step ${step} (of ${journal.step} so far)`);
       print(error instanceof Error ? (error.stack ?? error.message) : String(error));
-      print(
-        `replay: npm run sim -- ${isOperator ? '--operator ' : ''}--seed ${seed} --steps ${steps}`,
-      );
+      print(`replay: npm run sim -- ${mode}--seed ${seed} --steps ${steps}`);
       status = 1;
       if (!keepGoing) break;
     }

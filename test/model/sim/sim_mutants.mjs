@@ -8,7 +8,10 @@ import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { newFolder, readSource, sources, transpile, writeBuilt } from '../../support/sim_build.mjs';
-import { MUTANTS } from './mutants.mjs';
+import { OPERATOR_MUTANTS } from '../operator/mutants.mjs';
+import { MUTANTS as ENGINE_MUTANTS } from './mutants.mjs';
+
+const MUTANTS = [...ENGINE_MUTANTS, ...OPERATOR_MUTANTS];
 
 const TIMEOUT_MS = 600_000;
 const RUNNER = fileURLToPath(new URL('./sim_mutant_run.mjs', import.meta.url));
@@ -34,10 +37,11 @@ function mutated({ name, file, from, to }) {
 }
 
 /** The result of one run: null if the simulator found nothing. */
-function run(folder, seeds, steps) {
+function run(folder, seeds, steps, theme) {
   return new Promise((resolve) => {
     const main = path.join(folder, 'test/model/sim/main.js');
-    const child = spawn(process.execPath, [RUNNER, main, '--seeds', seeds, '--steps', steps]);
+    const what = theme === undefined ? ['--steps', steps] : ['--operator', '--theme', theme];
+    const child = spawn(process.execPath, [RUNNER, main, '--seeds', seeds, ...what]);
     let output = '';
     child.stdout.on('data', (data) => (output += data));
     child.stderr.on('data', (data) => (output += data));
@@ -81,7 +85,12 @@ async function work(label) {
       const { mutant, text } = next;
       const startMs = performance.now();
       writeBuilt(folder, mutant.file, transpile(text, mutant.file));
-      const output = await run(folder, option('--seeds', '80'), option('--steps', '500'));
+      const output = await run(
+        folder,
+        option('--seeds', '80'),
+        option('--steps', '500'),
+        mutant.theme,
+      );
       writeBuilt(folder, mutant.file, originals.get(mutant.file));
       const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
       if (output === null) missed++;
@@ -98,7 +107,10 @@ async function checkUnchanged() {
   const folder = newFolder('unchanged');
   try {
     for (const [name, javascript] of originals) writeBuilt(folder, name, javascript);
-    const output = await run(folder, option('--seeds', '80'), option('--steps', '500'));
+    let output = null;
+    for (const theme of new Set(chosen.map((mutant) => mutant.theme))) {
+      output ??= await run(folder, option('--seeds', '80'), option('--steps', '500'), theme);
+    }
     if (output === null) return true;
     console.log(`the sources as they are fail: ${summary(output)}\n${output.slice(-2000)}`);
     return false;
