@@ -1,7 +1,8 @@
 // Turns src, test/model and test/support into JavaScript, file by file and without type checks, in a folder of its own below
 // node_modules/.cache, where packages are found as from the sources.
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
@@ -35,7 +36,8 @@ export function transpile(text, name) {
   if (existsSync(kept)) return readFileSync(kept, 'utf8');
   const javascript = compile(text, name);
   mkdirSync(path.dirname(kept), { recursive: true });
-  writeFileSync(kept, javascript);
+  writeFileSync(`${kept}.${process.pid}`, javascript);
+  renameSync(`${kept}.${process.pid}`, kept);
   return javascript;
 }
 
