@@ -317,6 +317,7 @@ test('settings fill in the defaults', () => {
     durability: 'USE_DEFAULT',
     storeFileSync: true,
     changeBefore: false,
+    compactionEnabled: true,
     readOnly: false,
     maxFileSizeBytes: 10737418240,
     maxCellSizeBytes: 10485760,
