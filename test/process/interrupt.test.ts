@@ -9,7 +9,7 @@ import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync } from 'node
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { listBackups, verifyBackups, verifyExport } from '../../src/backup/index.ts';
+import { verifyBackups, verifyExport } from '../../src/backup/index.ts';
 import { open } from '../../src/embedded/index.ts';
 import type { StoreConnection } from '../../src/embedded/index.ts';
 import { realEnv } from '../../src/io/index.ts';
@@ -121,7 +121,8 @@ describe.skipIf(process.platform === 'win32').each(['folder', 'server'])('on a %
       const partial = (): string[] =>
         namesIn(backups).filter((name) => name.startsWith('.partial'));
       await interrupted(['backup', 'create', backups, ...data], () => partial().length > 0);
-      expect(await listBackups(env, backups)).toMatchObject({ backups: [], broken: [] });
+      // A server removes the folder that it made after its client has gone.
+      await expect.poll(() => existsSync(backups), { timeout: 30_000 }).toBe(false);
       await ok(['backup', 'create', backups, ...data]);
       expect(partial()).toEqual([]);
       expect((await verifyBackups(env, backups, null)).faults).toEqual([]);
