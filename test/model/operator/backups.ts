@@ -128,9 +128,9 @@ export const backup: Draw = (world) => {
         isStandalone: options.standalone === true || outcome.kind !== 'done',
         mayHavePending: store.mayHavePending,
       };
-      // Without a chain of all tables, an incremental backup continues one of some.
+      // Without an own chain of all tables, an incremental backup continues one of some.
       const hasWhole = [...models.values()].some(
-        (one) => one.identity === store.identity && one.tables === null && !one.isStandalone,
+        (one) => store.backups.includes(one.order) && one.tables === null && !one.isStandalone,
       );
       const asked = options.tables ?? (incremental && !hasWhole ? [] : null);
       check(covers(model, asked), `backup ${id} has only ${tables.join()}`);
