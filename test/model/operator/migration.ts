@@ -99,7 +99,8 @@ export const push: Draw = (world) => {
     const cutOver = store.push?.cutOver ?? [];
     if (outcome.kind === 'done') {
       // After its cut-over, a table belongs to the writers of the cluster.
-      const isOpen = (name: string) => names.includes(name) && !cutOver.includes(name);
+      const pushed = names.filter((name) => store.content.has(name));
+      const isOpen = (name: string) => pushed.includes(name) && !cutOver.includes(name);
       const wrong = differences(filtered(store.content, isOpen), filtered(found, isOpen));
       const cells = wrong.filter(({ row, found }) => row !== null || found === undefined);
       check(cells.length === 0, `the push is done, but on the far server ${describe(cells)}`);
