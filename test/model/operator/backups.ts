@@ -227,7 +227,9 @@ function defaultChoices(all: BackupModel[], world: World, dir: string, tables: s
   const taken = of(target?.identity).filter(({ order }) => target!.backups.includes(order));
   // After a folder was put back, the backups that were taken at its path are its own, too.
   const atPath = of(target?.identity).filter((one) => one.dir === dir || taken.includes(one));
-  if (taken.length > 0) return [taken, atPath].flatMap((own) => newestOf(own, tables));
+  // A repair may have lost the records that tell its backups from those of a copy.
+  const ofCopies = target?.isRepaired === true ? of(target.identity) : [];
+  if (taken.length > 0) return [taken, atPath, ofCopies].flatMap((own) => newestOf(own, tables));
   const near = [of(target?.identity), of(target?.origin)].filter((some) => some.length > 0);
   if (near.length > 0) return [atPath, ...near].flatMap((some) => newestOf(some, tables));
   const offered = all.filter(

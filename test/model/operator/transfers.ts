@@ -1,4 +1,5 @@
 /** Forks, exports and imports. */
+import { EXPORT_MARKER } from '../../../src/backup/formats/export_manifest.ts';
 import { verifyExport } from '../../../src/backup/index.ts';
 import { filtered, overlaid, type Content } from './content.ts';
 import { check, isPlain, STORES, type Draw, type World } from './world.ts';
@@ -69,7 +70,8 @@ export const exportTables: Draw = (world) => {
       if ((await env.fs.stat(`${out}/_cellar.json`)) === null) return false;
       const { faults } = await verifyExport(env, out);
       check(faults.length === 0, `the export does not verify: ${JSON.stringify(faults)}`);
-      return true;
+      // Until its last step an export may be repeated, and so replaced.
+      return (await env.fs.stat(`${out}/${EXPORT_MARKER}`)) === null;
     });
     check(outcome.kind === 'interrupted' || isWhole === (outcome.kind === 'done'), 'no export');
     if (isWhole) world.exports.set(out, { id: world.next(), content: store.content });
