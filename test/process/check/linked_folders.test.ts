@@ -1,18 +1,11 @@
 /** Data folders that share `wal/` or `data/` through a symbolic link have one writer. */
-import type * as ChildProcess from 'node:child_process';
+import childProcess from 'node:child_process';
 import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
-import { afterAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import { check, env, repair, rowsIn } from '../../support/check.ts';
-
-const childProcess = vi.hoisted(() => ({ hasFlock: true }));
-vi.mock('node:child_process', async (original) => {
-  const real = await original<typeof ChildProcess>();
-  const spawnSync = (...args: Parameters<typeof real.spawnSync>) =>
-    childProcess.hasFlock ? real.spawnSync(...args) : { status: null };
-  return { ...real, spawnSync };
-});
 
 const root = fs.realpathSync(fs.mkdtempSync(`${tmpdir()}/cellar-links-`));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
@@ -102,9 +95,15 @@ test.runIf(process.platform === 'linux').each([true, false])(
   async (hasFlock) => {
     const warn = vi.fn();
     const logger = { debug: vi.fn(), info: vi.fn(), warn, error: vi.fn() };
-    childProcess.hasFlock = hasFlock;
+    // Test files share their modules, so `vi.mock` may come too late.
+    const spawnSync = vi.spyOn(childProcess, 'spawnSync');
+    if (!hasFlock) spawnSync.mockReturnValue({ status: null } as never);
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      spawnSync.mockRestore();
+      syncBuiltinESMExports();
+    });
     await using _ = await open(fs.mkdtempSync(`${root}/`), { ...options, logger });
-    childProcess.hasFlock = true;
     const said = warn.mock.calls.map(([, text]) => text);
     expect(said).toEqual(hasFlock ? [] : [expect.stringContaining('could not take flock')]);
   },
