@@ -214,8 +214,10 @@ async function createTable({ admin }: PortableConnection, spec: TableSpec): Prom
 
 function specOf(schema: TableSchema, options: ImportOptions): TableSpec {
   const families = new Map(Object.entries(options.renameFamilies ?? {}));
+  // A read-only table would refuse the import. A push leaves its tables so at the cut-over.
+  const attributes = Object.entries(schema.attributes).filter(([key]) => key !== 'READONLY');
   return {
-    ...schema.attributes,
+    ...Object.fromEntries(attributes),
     name: schema.name,
     configuration: schema.configuration,
     families: schema.families.map(({ name, attributes, configuration }) => ({

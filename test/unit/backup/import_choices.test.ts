@@ -24,6 +24,15 @@ test('a table is made with its namespace, whatever its families are called', () 
     expect(await contentOf(store, 'n:u')).toEqual(['r constructor:q=1']);
   }));
 
+test('a read-only table is imported into a writable one', () =>
+  onStore(1, async (store) => {
+    await store.table('t').put('r', { 'f:q': '1' });
+    await store.admin.alterTable({ name: 't', families: ['f'], READONLY: true });
+    await store.backups.export(['t'], '/out');
+    await store.backups.import('/out', { create: true, rename: { t: 'u' } });
+    expect(await contentOf(store, 'u')).toEqual(['r f:q=1']);
+  }));
+
 test('a damaged export makes no table, and an unfinished one is refused', () =>
   onStore(1, async (store, env) => {
     await store.table('t').put('r', { 'f:q': '1' });
