@@ -78,7 +78,7 @@ export async function surveyBackups(server: BackupHost, dest: string): Promise<S
 
   const isGone = (record: BackupRecord): boolean => {
     if (own.has(record.id) || underWay.has(record.id)) return false;
-    // A folder that was removed and made anew has another key. One without a key may be the mount
+    // A folder that was removed and recreated has another key. One without a key may be the mount
     // point of a disk that will be back.
     const isAtPath = record.location.startsWith(`${dest}#`);
     if (key === null) return isAtPath && record.state === 'running';

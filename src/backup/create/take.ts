@@ -1,5 +1,5 @@
 /**
- * Writes the content of a backup while the store is at work. A full one copies the files of a
+ * Writes the content of a backup while the store takes writes. A full one copies the files of a
  * checkpoint. An incremental one copies the WAL since its parent, and the files that bypassed it.
  */
 import { verifyFile } from '../../check/index.ts';
