@@ -41,8 +41,8 @@ export function start(...words: string[]) {
 }
 
 /** A server that comes back on the same port after a kill. */
-export async function serve(data: string) {
-  const words = (port: string) => ['serve', '--data', data, '--port', port, '--json'];
+export async function serve(data: string, ...flags: string[]) {
+  const words = (port: string) => ['serve', '--data', data, '--port', port, '--json', ...flags];
   let running = start(...words('0'));
   const { rpc } = await running.json();
   const restart = async (meanwhile?: () => Promise<unknown>) => {
