@@ -9,33 +9,53 @@
  * LZ4 block (lz4_Block_format.md): sequences of token (4 bits literal length, 4 bits match length - 4; 15 = more bytes
  * follow, 255 continues) · literals · u16 offset, little-endian. The last sequence has literals only.
  */
+import { wordsOf } from '../cell/index.ts';
 import { check } from './format_error.ts';
 
-/** Output of a copy whose ranges may overlap: the bytes repeat. */
-function copyWithin(out: Uint8Array, at: number, offset: number, length: number): void {
-  if (offset >= length && length >= 32) {
-    out.copyWithin(at, at - offset, at - offset + length);
-    return;
+/** Up to here, four bytes at a time are quicker than a native copy. */
+const WORDS_MAX = 128;
+
+/** The output of a decoder. Its caller checks that lengths and offsets lie within the buffers. */
+class Output {
+  readonly bytes: Uint8Array;
+  readonly #words: DataView;
+  readonly #input: Uint8Array;
+  readonly #inputWords: DataView;
+
+  constructor(input: Uint8Array, size: number, into: Uint8Array | undefined) {
+    this.bytes = into?.subarray(0, size) ?? new Uint8Array(size);
+    this.#words = wordsOf(this.bytes);
+    this.#input = input;
+    this.#inputWords = wordsOf(input);
   }
-  for (let i = 0; i < length; i++) out[at + i] = out[at - offset + i]!;
+
+  /** Copies input. Whole words may write up to three bytes too many, which later output replaces. */
+  literal(from: number, at: number, length: number): void {
+    const input = this.#input;
+    if (
+      length > WORDS_MAX ||
+      from + length + 3 > input.length ||
+      at + length + 3 > this.bytes.length
+    ) {
+      this.bytes.set(input.subarray(from, from + length), at);
+    } else copyFours(this.#inputWords, from, this.#words, at, length);
+  }
+
+  /** Repeats earlier output; the ranges may overlap. */
+  repeat(at: number, offset: number, length: number): void {
+    const { bytes } = this;
+    if (offset >= 4 && at + length + 3 <= bytes.length) {
+      copyFours(this.#words, at - offset, this.#words, at, length);
+    } else for (let i = 0; i < length; i++) bytes[at + i] = bytes[at - offset + i]!;
+  }
 }
 
-function copyLiteral(
-  input: Uint8Array,
-  at: number,
-  out: Uint8Array,
-  outAt: number,
-  length: number,
-): void {
-  if (length >= 64) {
-    out.set(input.subarray(at, at + length), outAt);
-    return;
-  }
-  for (let i = 0; i < length; i++) out[outAt + i] = input[at + i]!;
+function copyFours(from: DataView, fromAt: number, to: DataView, at: number, length: number): void {
+  for (let i = 0; i < length; i += 4) to.setInt32(at + i, from.getInt32(fromAt + i, true), true);
 }
 
 /** The bytes of a raw snappy chunk, at most `sizeMax`. Throws FormatFault. */
-export function decodeSnappy(input: Uint8Array, sizeMax: number): Uint8Array {
+export function decodeSnappy(input: Uint8Array, sizeMax: number, into?: Uint8Array): Uint8Array {
   let at = 0;
   let size = 0;
   for (let shift = 0; ; shift += 7) {
@@ -45,7 +65,7 @@ export function decodeSnappy(input: Uint8Array, sizeMax: number): Uint8Array {
     if (byte < 0x80) break;
   }
   check(size <= sizeMax, 'a snappy chunk is longer than its block');
-  const out = new Uint8Array(size);
+  const out = new Output(input, size, into);
   let filled = 0;
   while (at < input.length) {
     const tag = input[at++]!;
@@ -59,7 +79,7 @@ export function decodeSnappy(input: Uint8Array, sizeMax: number): Uint8Array {
         at += bytes;
       }
       check(length <= input.length - at && length <= size - filled, 'a snappy literal is too long');
-      copyLiteral(input, at, out, filled, length);
+      out.literal(at, filled, length);
       at += length;
       filled += length;
       continue;
@@ -67,17 +87,18 @@ export function decodeSnappy(input: Uint8Array, sizeMax: number): Uint8Array {
     const bytes = kind === 3 ? 4 : kind;
     check(at + bytes <= input.length, 'a snappy copy is cut off');
     const length = kind === 1 ? ((tag >> 2) & 7) + 4 : (tag >> 2) + 1;
-    const offset = littleEndian(input, at, bytes) + (kind === 1 ? (tag >> 5) << 8 : 0);
+    const high = kind === 1 ? tag >> 5 : input[at + 1]!;
+    const offset = kind === 3 ? littleEndian(input, at, bytes) : input[at]! | (high << 8);
     at += bytes;
     check(
       offset > 0 && offset <= filled && length <= size - filled,
       'a snappy copy is out of range',
     );
-    copyWithin(out, filled, offset, length);
+    out.repeat(filled, offset, length);
     filled += length;
   }
   check(filled === size, 'a snappy chunk ends early');
-  return out;
+  return out.bytes;
 }
 
 function littleEndian(input: Uint8Array, at: number, bytes: number): number {
@@ -87,8 +108,8 @@ function littleEndian(input: Uint8Array, at: number, bytes: number): number {
 }
 
 /** The bytes of a raw LZ4 block, at most `sizeMax`. Throws FormatFault. */
-export function decodeLz4(input: Uint8Array, sizeMax: number): Uint8Array {
-  const out = new Uint8Array(sizeMax);
+export function decodeLz4(input: Uint8Array, sizeMax: number, into?: Uint8Array): Uint8Array {
+  const out = new Output(input, sizeMax, into);
   let at = 0;
   let filled = 0;
   while (at < input.length) {
@@ -104,7 +125,7 @@ export function decodeLz4(input: Uint8Array, sizeMax: number): Uint8Array {
       literal <= input.length - at && literal <= sizeMax - filled,
       'an LZ4 literal is too long',
     );
-    copyLiteral(input, at, out, filled, literal);
+    out.literal(at, filled, literal);
     at += literal;
     filled += literal;
     if (at === input.length) break;
@@ -122,8 +143,8 @@ export function decodeLz4(input: Uint8Array, sizeMax: number): Uint8Array {
       offset > 0 && offset <= filled && match <= sizeMax - filled,
       'an LZ4 match is out of range',
     );
-    copyWithin(out, filled, offset, match);
+    out.repeat(filled, offset, match);
     filled += match;
   }
-  return out.subarray(0, filled);
+  return out.bytes.subarray(0, filled);
 }

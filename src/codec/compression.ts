@@ -47,14 +47,17 @@ export interface Codec {
   readonly id: number;
   /** Compresses `data`; the result is fresh. */
   compress(data: Uint8Array): Uint8Array;
-  /** Gives exactly `size` fresh bytes or throws FormatFault. Never allocates more than a small multiple of `size`. */
-  decompress(data: Uint8Array, size: number): Uint8Array;
+  /**
+   * Returns exactly `size` bytes or throws FormatFault. They are fresh, or the start of `into`, which
+   * has at least that size. Never allocates more than a small multiple of `size`.
+   */
+  decompress(data: Uint8Array, size: number, into?: Uint8Array): Uint8Array;
 }
 
-/** Compresses and decompresses one chunk. `decompress` may give any length up to `sizeMax` or throw. */
+/** Compresses and decompresses one chunk. `decompress` may give any length up to `sizeMax`, perhaps in `into`, or throw. */
 export interface ChunkCodec {
   compress(data: Uint8Array): Uint8Array;
-  decompress(data: Uint8Array, sizeMax: number): Uint8Array;
+  decompress(data: Uint8Array, sizeMax: number, into?: Uint8Array): Uint8Array;
 }
 
 export function compressionNamed(name: string): CompressionName | null {
@@ -153,10 +156,10 @@ function framed(name: CompressionName, chunks: ChunkCodec): Codec {
     name,
     id: COMPRESSION_IDS[name],
     compress: (data) => compressFramed(chunks, data),
-    decompress: (data, size) =>
+    decompress: (data, size, into) =>
       name === 'ZSTD' && data.length >= 4 && u32(data, 0) === ZSTD_MAGIC
         ? exactly(chunks.decompress(data, size), size)
-        : decompressFramed(chunks, data, size),
+        : decompressFramed(chunks, data, into?.subarray(0, size) ?? Buffer.allocUnsafeSlow(size)),
   };
 }
 
@@ -179,8 +182,8 @@ export function compressFramed(chunks: ChunkCodec, data: Uint8Array): Uint8Array
   return Buffer.concat(parts);
 }
 
-function decompressFramed(chunks: ChunkCodec, data: Uint8Array, size: number): Uint8Array {
-  const plain = Buffer.allocUnsafeSlow(size);
+function decompressFramed(chunks: ChunkCodec, data: Uint8Array, plain: Uint8Array): Uint8Array {
+  const size = plain.length;
   let at = 0;
   let filled = 0;
   while (at < data.length) {
@@ -193,12 +196,13 @@ function decompressFramed(chunks: ChunkCodec, data: Uint8Array, size: number): U
       const length = u32(data, at);
       at += 4;
       check(length > 0 && length <= data.length - at, 'a compressed chunk reaches past its block');
-      const chunk = chunks.decompress(data.subarray(at, at + length), runEnd - filled);
+      const room = plain.subarray(filled, runEnd);
+      const chunk = chunks.decompress(data.subarray(at, at + length), room.length, room);
       check(
         chunk.length > 0 && chunk.length <= runEnd - filled,
         'a compressed chunk has a wrong length',
       );
-      plain.set(chunk, filled);
+      if (chunk.buffer !== plain.buffer) plain.set(chunk, filled);
       filled += chunk.length;
       at += length;
     }
