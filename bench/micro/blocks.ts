@@ -2,12 +2,12 @@
 import type Benchmark from 'benchmark';
 import { CELL_LENGTH, cellBuffer, writeRow, keysOf } from './rows.ts';
 import { READY } from '../../src/cell/index.ts';
-import { decodeCells } from '../../src/hfile/block_decoding.ts';
 import { BloomChunk, addToBits } from '../../src/hfile/bloom.ts';
-import { DataBlock, OffsetList } from '../../src/hfile/data_block.ts';
 import { HASH_MURMUR, hashBytes } from '../../src/hfile/hashes.ts';
 import { BlockCache, HFileReader, HFileWriter } from '../../src/hfile/index.ts';
 import type { EncodingName } from '../../src/hfile/index.ts';
+import { convertBlock } from '../../src/hfile/rows/convert_block.ts';
+import { SpareBlocks } from '../../src/hfile/rows/row_block.ts';
 import { memoryEnv } from '../../src/io/index.ts';
 import { Memstore } from '../../src/region/memstore/index.ts';
 
@@ -47,12 +47,8 @@ export async function addBlocks(suite: Benchmark.Suite): Promise<void> {
       hasTags: reader.properties.hasTags,
       hasWriteNumbers: reader.properties.hasWriteNumbers,
     };
-    const scratch = new OffsetList();
-    const decode = (): DataBlock => {
-      const cells = decodeCells(block.encodingId, block.data, shape);
-      return new DataBlock(0, cells, shape, null, scratch, 'decoded');
-    };
-    suite.add(`block decode, ${encoding}, ${decode().cellCount} cells`, decode);
+    const lent = new SpareBlocks().lend();
+    suite.add(`block conversion, ${encoding}`, () => convertBlock(block, shape, null, lent));
   }
 }
 

@@ -133,7 +133,7 @@ export interface CellSource {
    * possible, or if the sink gives up. Only on the first cell of a row.
    */
   openRow?(sink: RunSink): boolean;
-  /** Moves to the next row, without WAIT. Only once the runs of `openRow` were read to their END. */
+  /** Moves to the next row, without WAIT. Only after `openRow`; a memstore's run must have been read to its END. */
   passRow?(): SourceState;
   /** True only if it is known to have no marker that reaches below its own timestamp: versions may be passed unseen. */
   hidesNothingOlder?(): boolean;
@@ -145,8 +145,6 @@ export interface CellSource {
   seekToLastRow(): SourceState;
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
   load(): Promise<void>;
-  /** As `load` where that needs no wait, and throws what it rejects with. False, or absent: nothing was done. */
-  loadNow?(): boolean;
   /** As `load`, blocking the thread. False, or absent: that is not possible, and nothing was done. */
   loadSync?(): boolean;
   /** Lets go of the blocks that it stands on; its next move is a `seek`. Absent: it holds none. */

@@ -75,3 +75,18 @@ export function copyBytes(
   if (length >= NATIVE_COPY_MIN) to.set(rangeOf(from, fromAt, length), toAt);
   else for (let i = 0; i < length; i++) to[toAt + i] = from[fromAt + i]!;
 }
+
+/** Copies any number of bytes in the quickest way. The ranges do not overlap. */
+export function copyRange(
+  from: Uint8Array,
+  fromWords: DataView | null,
+  fromAt: number,
+  to: Uint8Array,
+  toWords: DataView,
+  toAt: number,
+  length: number,
+): void {
+  if (fromWords !== null && length >= 16 && length < WORD_COPY_MAX) {
+    copyWords(fromWords, fromAt, toWords, toAt, length);
+  } else copyBytes(from, fromAt, to, toAt, length);
+}

@@ -64,9 +64,9 @@ export type BlockMagic =
   | typeof MAGIC_META
   | typeof MAGIC_FILE_INFO;
 
-const MAGICS: ReadonlySet<string> = new Set([
-  MAGIC_DATA,
+const MAGICS: readonly BlockMagic[] = [
   MAGIC_ENCODED_DATA,
+  MAGIC_DATA,
   MAGIC_LEAF_INDEX,
   MAGIC_INTERMEDIATE_INDEX,
   MAGIC_ROOT_INDEX,
@@ -75,7 +75,7 @@ const MAGICS: ReadonlySet<string> = new Set([
   MAGIC_DELETE_FAMILY_BLOOM_META,
   MAGIC_META,
   MAGIC_FILE_INFO,
-]);
+];
 
 /** A block with its data as it was before compression. */
 export interface PlainBlock {
@@ -99,7 +99,7 @@ export interface BlockContext {
 
 /**
  * Checks and decompresses the block that stands at `at` of `buf` and at `offset` of the file; it must end at or before
- * `end`. Throws CorruptionException.
+ * `end`. A compressed block may be decompressed into `room`. Throws CorruptionException.
  */
 export function openBlock(
   context: BlockContext,
@@ -107,9 +107,10 @@ export function openBlock(
   at: number,
   end: number,
   offset: number,
+  room?: Uint8Array,
 ): PlainBlock {
   try {
-    return open(context, buf, at, end, offset);
+    return open(context, buf, at, end, offset, room);
   } catch (error) {
     throw locate(error, context.path, offset);
   }
@@ -130,8 +131,8 @@ export function checkBlock(
 
 function checkFrame(checksums: Checksums, buf: Uint8Array, at: number, end: number): BlockMagic {
   check(end - at >= BLOCK_HEADER_SIZE, 'a block header is cut off');
-  const magic = Buffer.from(buf.buffer, buf.byteOffset + at, 8).toString('latin1');
-  if (!isBlockMagic(magic)) throw new FormatFault('a block has an unknown magic');
+  const magic = magicAt(buf, at);
+  if (magic === null) throw new FormatFault('a block has an unknown magic');
   const storedSize = u32(buf, at + STORED_SIZE_AT);
   const plainSize = u32(buf, at + PLAIN_SIZE_AT);
   const checksumType = buf[at + CHECKSUM_TYPE_AT]!;
@@ -156,12 +157,14 @@ function open(
   at: number,
   end: number,
   offset: number,
+  room?: Uint8Array,
 ): PlainBlock {
   const magic = checkFrame(context.checksums, buf, at, end);
   const plainSize = u32(buf, at + PLAIN_SIZE_AT);
   const dataEnd = at + u32(buf, at + DATA_SIZE_AT);
   const stored = buf.subarray(at + BLOCK_HEADER_SIZE, dataEnd);
-  const plain = context.codec === null ? stored : context.codec.decompress(stored, plainSize);
+  const into = room !== undefined && plainSize <= room.length ? room : undefined;
+  const plain = context.codec?.decompress(stored, plainSize, into) ?? stored;
   check(plain.length === plainSize, 'a block has another length than its header says');
   const sizeOnDisk = BLOCK_HEADER_SIZE + u32(buf, at + STORED_SIZE_AT);
   if (magic !== MAGIC_ENCODED_DATA)
@@ -170,8 +173,24 @@ function open(
   return { magic, offset, sizeOnDisk, encodingId: u16(plain, 0), data: plain.subarray(2) };
 }
 
-function isBlockMagic(text: string): text is BlockMagic {
-  return MAGICS.has(text);
+function magicAt(buf: Uint8Array, at: number): BlockMagic | null {
+  for (const magic of MAGICS) {
+    let i = 7;
+    while (i >= 0 && buf[at + i] === magic.charCodeAt(i)) i--;
+    if (i < 0) return magic;
+  }
+  return null;
+}
+
+/** Returns the size of the blocks that lie whole in `buf`, by their unchecked headers. */
+export function wholeBlocksSize(buf: Uint8Array): number {
+  let at = 0;
+  while (at + BLOCK_HEADER_SIZE <= buf.length) {
+    const end = at + BLOCK_HEADER_SIZE + u32(buf, at + STORED_SIZE_AT);
+    if (end > buf.length) break;
+    at = end;
+  }
+  return at;
 }
 
 /** Asserts that a block is one of the kinds that may stand where it was found. */
@@ -234,7 +253,9 @@ export class BlockOutput {
     buf.write(magic, at, 'latin1');
     putU32(buf, at + STORED_SIZE_AT, sizeOnDisk - BLOCK_HEADER_SIZE);
     putU32(buf, at + PLAIN_SIZE_AT, dataLength);
-    buf.writeBigInt64BE(BigInt(this.#previousOf(magic)), at + PREVIOUS_AT);
+    const previous = this.#previousOf(magic);
+    putU32(buf, at + PREVIOUS_AT, Math.floor(previous / 2 ** 32));
+    putU32(buf, at + PREVIOUS_AT + 4, previous >>> 0);
     buf[at + CHECKSUM_TYPE_AT] = CHECKSUM_CRC32C;
     putU32(buf, at + BYTES_PER_CHECKSUM_AT, BYTES_PER_CHECKSUM);
     putU32(buf, at + DATA_SIZE_AT, dataSize);

@@ -1,31 +1,30 @@
 /**
  * Blocks of store files in memory, within a budget of bytes.
  *
- * Five lists, each with the most recently used in front:
+ * Four lists, each with the most recently used in front:
  *     probation   data blocks read once. A scan passes through here and leaves the rest alone.
  *     protected   data blocks read again; at most PROTECTED_SHARE of the budget, what falls out goes back to probation.
  *     inMemory    data blocks of IN_MEMORY families; at most IN_MEMORY_SHARE are preferred (HBase: LruBlockCache).
  *     index       index blocks and Bloom chunks; at most INDEX_SHARE are preferred.
- *     outlines    of data blocks that were read for one row while the cache was full; at most OUTLINE_SHARE are preferred.
- * Room is made from index, inMemory or outlines if over its share, else from probation while it is over its own, else from
- * protected, inMemory, outlines, index, probation, in this order. Row indexes (rows/row_index.ts) take up
+ * Room is made from index or inMemory if over its share, else from probation while it is over its own, else from
+ * protected, inMemory, index, probation, in this order. Row indexes (rows/row_index.ts) take up
  * to ROW_INDEX_SHARE of the same budget.
+ *
+ * A full cache admits a data block only at its second miss within a while (`admits`), so reads that
+ * do not recur displace nothing and allocate nothing.
  *
  * A block taken out stays alive while a cursor refers to it: cursors need no pins. A hit looks in one map by number and
  * allocates nothing; it moves the block in its list only when something was added since its last move.
  */
 import { COLLECTED_BYTES_MIN, GarbageMeter, invariant } from '../io/index.ts';
-import { cellsOffsetOf } from './pieces/block_outline.ts';
-import type { BlockOutline } from './pieces/block_outline.ts';
-import type { DataBlock } from './data_block.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';
+import { SpareBlocks } from './rows/row_block.ts';
+import type { RowBlock } from './rows/row_block.ts';
 import { RowIndexBudget } from './rows/row_index_budget.ts';
 import type { IndexMemory } from './rows/row_index_budget.ts';
 
-export type CachedBlock = DataBlock | IndexChunk | BloomChunk;
-
-type CacheItem = CachedBlock | BlockOutline;
+export type CachedBlock = RowBlock | IndexChunk | BloomChunk;
 
 /** What kind of block stands at a place that an index names. */
 export type BlockKind = CachedBlock['kind'];
@@ -38,7 +37,7 @@ export interface BlockRequest {
   readonly sizeOnDisk: number;
 }
 
-export type CachePriority = 'normal' | 'inMemory' | 'index' | 'outline';
+export type CachePriority = 'normal' | 'inMemory' | 'index';
 
 export const CACHE_SIZE_DEFAULT: number = 64 * 1024 * 1024;
 const PROTECTED_SHARE = 0.6;
@@ -50,9 +49,12 @@ const PROBATION_SHARE = 0.1;
  */
 const STALE_FACTOR = 16;
 const IN_MEMORY_SHARE = 0.25;
-const INDEX_SHARE = 1 / 3;
-const OUTLINE_SHARE = 1 / 3;
+/** Every get needs index and Bloom blocks, and few need the same data block. */
+const INDEX_SHARE = 0.85;
 const ROW_INDEX_SHARE = 1 / 4;
+/** Misses are remembered for half as many small blocks as the cache holds. */
+const BYTES_PER_MISS = 8192;
+const MISSES_MAX = 1 << 18;
 /** Evicted blocks that may wait for a collection, beside the budget. */
 const GARBAGE_SHARE = 1 / 4;
 
@@ -69,7 +71,7 @@ export interface BlockCacheMetrics {
 /** A block's place in the cache, for who asks for it again and again. */
 export interface BlockHandle {
   /** Null once it has left the cache. */
-  readonly block: CacheItem | null;
+  readonly block: CachedBlock | null;
   /** Counts as a use. */
   touch(): void;
 }
@@ -77,14 +79,14 @@ export interface BlockHandle {
 class Entry implements BlockHandle {
   readonly file: CacheFile;
   readonly offset: number;
-  block: CacheItem | null;
+  block: CachedBlock | null;
   readonly sizeBytes: number;
   list: List;
   movedAt: number;
   before: Entry | null = null;
   after: Entry | null = null;
 
-  constructor(file: CacheFile, block: CacheItem, list: List, tick: number) {
+  constructor(file: CacheFile, block: CachedBlock, list: List, tick: number) {
     this.file = file;
     this.offset = block.offset;
     this.block = block;
@@ -128,7 +130,6 @@ class List {
 /** What looks for blocks of one file. */
 export interface BlockLookup {
   get(offset: number): CachedBlock | undefined;
-  has(offset: number): boolean;
 }
 
 /** Where a reader gets the place for its blocks. */
@@ -139,16 +140,20 @@ export interface CacheSource {
 /** The blocks of one file. Made by `BlockCache#file`, and closed once by each who got it. */
 export class CacheFile {
   readonly indexes: RowIndexBudget;
+  readonly spares: SpareBlocks;
   /** A row index of the whole file, which all users share. It is dropped with the blocks. */
   rowIndex: IndexMemory | null = null;
   readonly #cache: BlockCache;
   readonly #entries: Map<number, Entry> = new Map();
   readonly #onClosed: () => void;
+  readonly #seed: number;
   #users = 1;
 
   constructor(cache: BlockCache, onClosed: () => void) {
     this.#cache = cache;
     this.indexes = cache.indexes;
+    this.spares = cache.spares;
+    this.#seed = Math.imul(++cache.fileCount, 0x85ebca6b);
     this.#onClosed = onClosed;
   }
 
@@ -162,31 +167,12 @@ export class CacheFile {
   get(offset: number): CachedBlock | undefined {
     const entry = this.#entries.get(offset);
     if (entry === undefined) return this.#cache.countMiss();
-    const item = this.#cache.touch(entry);
-    return item?.kind === 'outline' ? undefined : item;
+    return this.#cache.touch(entry);
   }
 
-  /** The outline of the data block at an offset; null if none is kept. */
-  outlineOf(offset: number): BlockOutline | null {
-    const entry = this.#entries.get(cellsOffsetOf(offset));
-    if (entry?.block?.kind !== 'outline') return null;
-    this.#cache.moveUp(entry);
-    return entry.block;
-  }
-
-  /** Whether a data block of this size can be kept only in the place of others. */
-  lacksRoom(sizeBytes: number): boolean {
-    return this.#cache.lacksRoom(sizeBytes);
-  }
-
-  /** As `BlockCache#freeBytes`. */
-  get freeBytes(): number {
-    return this.#cache.freeBytes;
-  }
-
-  /** A piece of a block of this size is needed. True: the block is better read whole, and kept. */
-  wantsWhole(outline: BlockOutline, sizeBytes: number): boolean {
-    return this.#cache.wantsWhole(outline, sizeBytes);
+  /** Returns whether a data block that was just read should be added. Notes the miss if not. */
+  admits({ offset, sizeBytes }: RowBlock): boolean {
+    return this.#cache.admits(Math.imul((offset | 0) ^ this.#seed, 0x9e3779b1), sizeBytes);
   }
 
   /** Returns the block's entry, or null. It counts neither as a use nor as a miss. */
@@ -210,7 +196,7 @@ export class CacheFile {
   }
 
   /** Adds a block just read. A block already there, or a closed file, is left as it is. */
-  add(block: CacheItem, priority: CachePriority): void {
+  add(block: CachedBlock, priority: CachePriority): void {
     if (this.#users <= 0 || this.#entries.has(block.offset)) return;
     const entry = this.#cache.insert(this, block, priority);
     if (entry !== null) this.#entries.set(block.offset, entry);
@@ -237,14 +223,18 @@ export class CacheFile {
 
 export class BlockCache {
   readonly indexes: RowIndexBudget;
+  readonly spares: SpareBlocks;
   readonly #budgetBytes: number;
   readonly #probation: List = new List();
   readonly #protected: List = new List();
   readonly #inMemory: List = new List();
   readonly #index: List = new List();
-  readonly #outlines: List = new List();
   readonly #named = new Map<string, CacheFile>();
   readonly #garbage: GarbageMeter;
+  /** Hashes of blocks that were not admitted, each in one place. */
+  #missed: Int32Array | null = null;
+  /** For CacheFile only. */
+  fileCount = 0;
   #tick = 0;
   #hits = 0;
   #misses = 0;
@@ -254,6 +244,7 @@ export class BlockCache {
   /** `budgetBytes` 0 keeps nothing: every block is read when it is needed. */
   constructor(budgetBytes: number = CACHE_SIZE_DEFAULT) {
     this.#budgetBytes = budgetBytes;
+    this.spares = new SpareBlocks();
     this.#garbage = new GarbageMeter(
       Math.max(GARBAGE_SHARE * budgetBytes, 2 * COLLECTED_BYTES_MIN),
     );
@@ -274,8 +265,7 @@ export class BlockCache {
       this.#probation.sizeBytes +
       this.#protected.sizeBytes +
       this.#inMemory.sizeBytes +
-      this.#index.sizeBytes +
-      this.#outlines.sizeBytes
+      this.#index.sizeBytes
     );
   }
 
@@ -302,7 +292,7 @@ export class BlockCache {
     return undefined;
   }
 
-  touch(entry: Entry): CacheItem | undefined {
+  touch(entry: Entry): CachedBlock | undefined {
     this.#hits++;
     if (entry.list === this.#probation) this.#promote(entry);
     else this.moveUp(entry);
@@ -316,18 +306,19 @@ export class BlockCache {
     entry.movedAt = this.#tick;
   }
 
-  lacksRoom(sizeBytes: number): boolean {
+  admits(hash: number, sizeBytes: number): boolean {
     // What has just gone may have left up to its own size free.
-    return this.freeBytes < 2 * sizeBytes;
+    if (this.freeBytes >= 2 * sizeBytes) return true;
+    if (sizeBytes > this.#budgetBytes) return false;
+    const count = Math.min(Math.ceil(this.#budgetBytes / BYTES_PER_MISS), MISSES_MAX);
+    const missed = (this.#missed ??= new Int32Array(count));
+    const slot = (hash >>> 8) % count;
+    const isRepeated = missed[slot] === hash;
+    missed[slot] = hash;
+    return isRepeated;
   }
 
-  wantsWhole(outline: BlockOutline, sizeBytes: number): boolean {
-    if (!this.lacksRoom(sizeBytes)) return true;
-    const dataBytes = this.#probation.sizeBytes + this.#protected.sizeBytes;
-    return outline.isOftenRead(this.#misses, dataBytes / sizeBytes);
-  }
-
-  insert(file: CacheFile, block: CacheItem, priority: CachePriority): Entry | null {
+  insert(file: CacheFile, block: CachedBlock, priority: CachePriority): Entry | null {
     const list = this.#listFor(priority);
     this.#tick++;
     const entry = new Entry(file, block, list, this.#tick);
@@ -349,7 +340,6 @@ export class BlockCache {
 
   #listFor(priority: CachePriority): List {
     if (priority === 'index') return this.#index;
-    if (priority === 'outline') return this.#outlines;
     return priority === 'inMemory' ? this.#inMemory : this.#probation;
   }
 
@@ -379,18 +369,11 @@ export class BlockCache {
   #victim(): Entry | null {
     if (this.#index.sizeBytes > INDEX_SHARE * this.#budgetBytes) return this.#index.last;
     if (this.#inMemory.sizeBytes > IN_MEMORY_SHARE * this.#budgetBytes) return this.#inMemory.last;
-    if (this.#outlines.sizeBytes > OUTLINE_SHARE * this.#budgetBytes) return this.#outlines.last;
     const stale = this.#protected.last;
     if (stale !== null && this.#tick - stale.movedAt > STALE_FACTOR * this.#blockCount)
       return stale;
     const isProbationLarge = this.#probation.sizeBytes > PROBATION_SHARE * this.#budgetBytes;
     if (isProbationLarge && this.#probation.last !== null) return this.#probation.last;
-    return (
-      this.#protected.last ??
-      this.#inMemory.last ??
-      this.#outlines.last ??
-      this.#index.last ??
-      this.#probation.last
-    );
+    return this.#protected.last ?? this.#inMemory.last ?? this.#index.last ?? this.#probation.last;
   }
 }

@@ -12,7 +12,16 @@
  *     then for each cell: [varint tags length · tags] · [vlong write number]
  *     ROW_INDEX_V1  plain cells · u32 row count n · n × u32 offset · u32 size of the cells
  */
-import { KEY_OVERHEAD, ROW_LENGTH_MAX, putU16, putU32, u16, u32 } from '../cell/index.ts';
+import {
+  KEY_OVERHEAD,
+  ROW_LENGTH_MAX,
+  copyRange,
+  putU16,
+  putU32,
+  u16,
+  u32,
+  wordsOf,
+} from '../cell/index.ts';
 import { BLOCK_SIZE_MAX } from './block.ts';
 import { check, ByteReader, vlongSize } from '../codec/index.ts';
 import { TagDictionary } from './tag_dictionary.ts';
@@ -96,7 +105,9 @@ class DeltaDecoder {
   readonly #shape: CellsShape;
   readonly #size: number;
   readonly #tags: TagDictionary | null;
+  readonly #inWords: DataView;
   #out: Buffer;
+  #outWords: DataView;
   #outAt = 0;
   #previousAt = -1;
   #family: Uint8Array = new Uint8Array(0);
@@ -109,6 +120,8 @@ class DeltaDecoder {
     check(this.#size <= BLOCK_SIZE_MAX, 'an encoded block is too large');
     // Grown as cells come, so that a damaged size allocates little.
     this.#out = Buffer.allocUnsafeSlow(Math.min(this.#size, 4 * data.length + 1024) + SLACK);
+    this.#inWords = wordsOf(data);
+    this.#outWords = wordsOf(this.#out);
   }
 
   decode(encodingId: number): Uint8Array {
@@ -136,10 +149,10 @@ class DeltaDecoder {
     check(common <= keyLength && common <= previousKeyLength, 'a key shares too many bytes');
     this.#reserve(8 + keyLength + valueLength);
     const out = this.#out;
-    putU32(out, at, keyLength);
-    putU32(out, at + 4, valueLength);
-    const from = this.#previousAt + 8;
-    for (let i = 0; i < common; i++) out[at + 8 + i] = out[from + i]!;
+    const words = this.#outWords;
+    words.setInt32(at, keyLength);
+    words.setInt32(at + 4, valueLength);
+    copyRange(out, words, this.#previousAt + 8, out, words, at + 8, common);
     this.#outAt = at + 8 + common;
   }
 
@@ -151,17 +164,14 @@ class DeltaDecoder {
     const grown = Buffer.allocUnsafeSlow(capacity);
     this.#out.copy(grown, 0, 0, this.#outAt);
     this.#out = grown;
+    this.#outWords = wordsOf(grown);
   }
 
   /** Copies `length` bytes of input to the output, for which room was reserved. */
   #copy(length: number): void {
     const from = this.#in.skip(length);
-    const buf = this.#in.buf;
-    const out = this.#out;
-    const at = this.#outAt;
-    if (length < 64) for (let i = 0; i < length; i++) out[at + i] = buf[from + i]!;
-    else out.set(buf.subarray(from, from + length), at);
-    this.#outAt = at + length;
+    copyRange(this.#in.buf, this.#inWords, from, this.#out, this.#outWords, this.#outAt, length);
+    this.#outAt += length;
   }
 
   #prefixCell(): void {
@@ -216,7 +226,7 @@ class DeltaDecoder {
     check(common <= 2 + rowLength, 'a key shares more than its row');
     this.#copy(at + 2 + rowLength - this.#outAt);
     this.#out[this.#outAt] = family.length;
-    this.#out.set(family, this.#outAt + 1);
+    for (let i = 0; i < family.length; i++) this.#out[this.#outAt + 1 + i] = family[i]!;
     this.#outAt += 1 + family.length;
     this.#copy(end - this.#outAt);
   }
@@ -225,9 +235,7 @@ class DeltaDecoder {
   #familyOf(previousAt: number): Uint8Array {
     if (previousAt >= 0 && this.#family.length === 0) {
       const lengthAt = previousAt + 10 + u16(this.#out, previousAt + 8);
-      this.#family = Uint8Array.from(
-        this.#out.subarray(lengthAt + 1, lengthAt + 1 + this.#out[lengthAt]!),
-      );
+      this.#family = this.#out.subarray(lengthAt + 1, lengthAt + 1 + this.#out[lengthAt]!);
     }
     return this.#family;
   }

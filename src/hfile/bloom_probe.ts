@@ -23,6 +23,8 @@ interface ProbeParts {
   readonly cached: BlockLookup;
   readonly load: (request: BlockRequest) => Promise<CachedBlock>;
   readonly loadSync?: (request: BlockRequest) => CachedBlock;
+  /** As `HFileReader#readNow`. */
+  readonly readNow?: (request: BlockRequest) => CachedBlock | null;
 }
 
 export class BloomProbe {
@@ -163,8 +165,9 @@ export class BloomProbe {
     const isLoaded = loaded !== null && loaded.offset === offset;
     // Used once: from then on it is the cache that decides what stays in memory.
     if (isLoaded) this.#loaded = null;
-    const block = isLoaded ? loaded : this.#parts.cached.get(offset);
-    if (block === undefined || block.kind !== 'bloom') return PROBE_WAIT;
+    const { cached, readNow } = this.#parts;
+    const block = isLoaded ? loaded : (cached.get(offset) ?? readNow?.(requestFor(bloom, chunk)));
+    if (block?.kind !== 'bloom') return PROBE_WAIT;
     const { hashType, hashCount } = bloom;
     let known = hash;
     if (known?.fits(hashType, keyLength) !== true) {

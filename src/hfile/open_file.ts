@@ -48,6 +48,8 @@ export interface HFileReaderOptions {
   readonly stamp?: FileStamp | null;
   /** The family is IN_MEMORY. */
   readonly inMemory?: boolean;
+  /** Called once, when so many blocks of another layout were converted that a rewrite would have cost less. */
+  readonly onConvertedOften?: () => void;
   /** The file is refused as damaged unless it matches. Default: any file is taken. */
   readonly identity?: HFileIdentity;
 }
@@ -257,7 +259,7 @@ function readRoot(
 }
 
 /** Returns a copy that shares its memory with nothing else. */
-function ownCopyOf(bytes: Uint8Array): Buffer {
+export function ownCopyOf(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   copy.set(bytes);
   return copy;
@@ -266,24 +268,6 @@ function ownCopyOf(bytes: Uint8Array): Buffer {
 /** Returns `size` bytes in a new buffer. Throws CorruptionException at the end of the file. */
 export function readFully(handle: FileHandle, offset: number, size: number): Promise<Buffer> {
   return fill(handle, Buffer.allocUnsafeSlow(size), offset);
-}
-
-/**
- * Reads consecutive ranges, each into a buffer of its own, so that one that is cached does not keep
- * the others alive. Throws as `readFully`.
- */
-export async function readApart(
-  handle: FileHandle,
-  offset: number,
-  sizes: readonly number[],
-): Promise<Buffer[]> {
-  const buffers = sizes.map((size) => Buffer.allocUnsafeSlow(size));
-  const total = sizes.reduce((sum, size) => sum + size, 0);
-  if ((await handle.readScattered?.(buffers, offset)) === total) return buffers;
-  const whole = await readFully(handle, offset, total);
-  let at = 0;
-  for (const buffer of buffers) at += whole.copy(buffer, 0, at);
-  return buffers;
 }
 
 /** As `readFully`, blocking the thread. */

@@ -5,15 +5,10 @@
  * no input makes it hang, crash, or allocate far beyond the size of the block it claims to be.
  * A reader may be used by any number of cursors at once. Closing it while cursors move is the caller's mistake.
  */
-import { CorruptionException, isUnreadable } from '../io/index.ts';
+import { NO_BYTES } from '../cell/index.ts';
+import { CorruptionException, StoreException } from '../io/index.ts';
 import type { FileHandle, FileSystem } from '../io/index.ts';
-import type {
-  BlockRequest,
-  CacheFile,
-  CachedBlock,
-  CachePriority,
-  CacheSource,
-} from './block_cache.ts';
+import type { BlockRequest, CacheFile, CachedBlock, CacheSource } from './block_cache.ts';
 import {
   MAGIC_BLOOM_CHUNK,
   MAGIC_BLOOM_META,
@@ -26,9 +21,8 @@ import {
   openBlock,
 } from './block.ts';
 import type { BlockContext, PlainBlock } from './block.ts';
-import { decodeCells } from './block_decoding.ts';
+import { ENCODING_IDS } from './block_decoding.ts';
 import type { CellsShape } from './block_decoding.ts';
-import { PieceReader } from './pieces/piece_reader.ts';
 import { BloomChunk, decodeBloomMeta } from './bloom.ts';
 import type { BloomMeta } from './bloom.ts';
 import { BloomProbe } from './bloom_probe.ts';
@@ -37,18 +31,20 @@ import { check, locate } from '../codec/index.ts';
 import type { CompressionName } from '../codec/index.ts';
 import { HFileCursor } from './cursor.ts';
 import type { BlockSource, CursorOptions } from './cursor.ts';
-import { DataBlock, OffsetList } from './data_block.ts';
 import type { FileStamp } from './data_block.ts';
 import { IndexChunk, readNonRootEntries } from './index_chunk.ts';
 import type { IndexEntries } from './index_chunk.ts';
 import { readProperties } from './properties.ts';
 import type { HFileProperties } from './properties.ts';
-import { ReadAround } from './read_around.ts';
+import type { FileRange, ReadRange } from './read_ahead.ts';
+import { convertBlock } from './rows/convert_block.ts';
+import { SPARE_BYTES, memoryOf } from './rows/row_block.ts';
+import type { Memory, RowBlock } from './rows/row_block.ts';
 import { RowFinder } from './rows/row_finder.ts';
 import {
   fill,
   fillSync,
-  readApart,
+  ownCopyOf,
   readFully,
   readFullySync,
   readParts,
@@ -56,6 +52,11 @@ import {
 } from './open_file.ts';
 import type { HFileReaderOptions, Parts } from './open_file.ts';
 import type { FileInfo, Trailer } from './metadata.ts';
+
+/** A FAST_DIFF block begins with the size of its plain cells. */
+const PLAIN_SIZE_BYTES = 4;
+/** Less is not worth a compaction. */
+const CONVERTED_BYTES_MIN = 16 * 1024 * 1024;
 
 export class HFileReader implements BlockSource {
   readonly path: string;
@@ -74,17 +75,19 @@ export class HFileReader implements BlockSource {
   readonly probe: BloomProbe;
   readonly cached: CacheFile;
   readonly rows: RowFinder;
-  readonly pieces: PieceReader;
   readonly #handle: FileHandle;
   readonly context: BlockContext;
   readonly shape: CellsShape;
   readonly #isInMemory: boolean;
   readonly #loading: Map<number, Promise<CachedBlock>> = new Map();
-  readonly #scratch: OffsetList = new OffsetList();
-  readonly #around: ReadAround;
+  /** Whether blocks of our own layout can be read as they are stored. */
+  readonly #isInPlace: boolean;
+  #onConvertedOften: (() => void) | null;
+  #convertedBytes = 0;
+  #family: Uint8Array = NO_BYTES;
   #isClosed = false;
 
-  private constructor(parts: Parts, cache: CacheSource, isInMemory: boolean) {
+  private constructor(parts: Parts, cache: CacheSource, options: HFileReaderOptions) {
     this.path = parts.handle.path;
     this.sizeBytes = parts.sizeBytes;
     this.trailer = parts.trailer;
@@ -104,14 +107,10 @@ export class HFileReader implements BlockSource {
       hasWriteNumbers: this.properties.hasWriteNumbers,
       hasCompressedTags: this.properties.hasCompressedTags,
     };
-    this.#isInMemory = isInMemory;
-    this.#around = new ReadAround(parts.sizeBytes);
+    this.#isInMemory = options.inMemory ?? false;
+    this.#onConvertedOften = options.onConvertedOften ?? null;
+    this.#isInPlace = !this.shape.hasCompressedTags && (this.stamp?.timestamp ?? null) === null;
     this.rows = new RowFinder(this);
-    const isPlain = this.properties.encoding === 'NONE' && this.#isPlain(MAGIC_DATA);
-    this.pieces = new PieceReader(this, parts.handle, {
-      hasOutlines: isPlain && !isInMemory,
-      parse: (request, bytes) => this.#parse(request, bytes),
-    });
     this.probe = new BloomProbe({
       properties: this.properties,
       bloom: this.bloom,
@@ -119,6 +118,7 @@ export class HFileReader implements BlockSource {
       cached: this.cached,
       load: (request) => this.load(request),
       loadSync: (request) => this.loadSync(request),
+      readNow: (request) => this.readNow(request, true, null),
     });
   }
 
@@ -164,7 +164,7 @@ export class HFileReader implements BlockSource {
   static #of(parts: Parts, cache: CacheSource, options: HFileReaderOptions): HFileReader {
     let reader: HFileReader | null = null;
     try {
-      reader = new HFileReader(parts, cache, options.inMemory ?? false);
+      reader = new HFileReader(parts, cache, options);
       if (options.identity !== undefined) checkIdentity(reader, options.identity);
       return reader;
     } catch (error) {
@@ -192,7 +192,7 @@ export class HFileReader implements BlockSource {
   }
 
   /**
-   * Reads one block and, unless `isKept` is false, adds it to the cache. Callers that want the same block at the same time
+   * Reads one block and, unless `isKept` is false, offers it to the cache. Callers that want the same block at the same time
    * share one read.
    */
   async load(request: BlockRequest, isKept: boolean = true): Promise<CachedBlock> {
@@ -201,7 +201,7 @@ export class HFileReader implements BlockSource {
     if (under === undefined) this.#loading.set(request.offset, loading);
     try {
       const block = await loading;
-      if (isKept) this.cached.add(block, this.#priority(block));
+      if (isKept && this.#isAdmitted(block)) this.#keep(block);
       return block;
     } finally {
       if (under === undefined) this.#loading.delete(request.offset);
@@ -211,76 +211,51 @@ export class HFileReader implements BlockSource {
   /** As `load`, blocking the thread. */
   loadSync(request: BlockRequest, isKept: boolean = true): CachedBlock {
     const buf = readFullySync(this.#handle, request.offset, request.sizeOnDisk);
-    const block = this.#parse(request, buf);
-    if (isKept) this.keep(block);
+    const block = this.#parseOwn(request, buf);
+    if (isKept && this.#isAdmitted(block)) this.#keep(block);
     return block;
-  }
-
-  /** Reads data blocks that stand side by side, in one read. They do not go to the cache by themselves; `isKept`: they will. */
-  async loadRun(requests: readonly BlockRequest[], isKept: boolean): Promise<CachedBlock[]> {
-    let buffers: Buffer[];
-    try {
-      buffers = await this.#readRun(requests, isKept);
-    } catch (error) {
-      // The bad sector may lie in a block that the caller never reaches.
-      if (!isUnreadable(error) || requests.length === 1) throw error;
-      return [await this.#read(requests[0]!)];
-    }
-    const blocks: CachedBlock[] = [];
-    for (const [i, request] of requests.entries()) {
-      try {
-        blocks.push(this.#parse(request, buffers[i]!));
-      } catch (error) {
-        // Damage further on is met again, and told, by whoever gets there.
-        if (blocks.length === 0) throw error;
-        return blocks;
-      }
-    }
-    return blocks;
   }
 
   /**
-   * Notes that the data block of this index entry is about to be loaded, and may begin to read it
-   * together with its neighbours (read_around.ts). A neighbour's error is left to whoever needs it.
+   * As `load`, from `range`, or else by a read that is not expected to wait for the disk. A data
+   * block that the cache does not take is lent: `release` it. Returns null if the block must be
+   * loaded, also after an error, which `load` then reports.
    */
-  readAround(entries: IndexEntries, index: number): void {
-    const isAbsent = (offset: number): boolean =>
-      !this.cached.has(offset) && !this.#loading.has(offset);
-    if (!isAbsent(entries.offsets[index]!)) return;
-    const run = this.#around.runAt(entries, index, isAbsent, this.cached.freeBytes);
-    if (run === null) return;
-    const reading = this.#readRun(run, true);
-    for (const [i, request] of run.entries()) {
-      const loading = reading.then(
-        (buffers) => this.#admit(this.#parse(request, buffers[i]!)),
-        () => this.#read(request),
-      );
-      this.#loading.set(request.offset, loading);
-      const settle = (): boolean => this.#loading.delete(request.offset);
-      loading.then(settle, settle);
+  readNow(request: BlockRequest, isKept: boolean, range: FileRange | null): CachedBlock | null {
+    if (range === null && this.#handle.readIfQuick === undefined) return null;
+    const { offset, sizeOnDisk, kind } = request;
+    const lent = kind === 'data' ? this.cached.spares.lend() : null;
+    let block: CachedBlock | null = null;
+    try {
+      const memory = range ?? this.#memoryFor(sizeOnDisk, lent);
+      const at = range === null ? 0 : offset - range.offset;
+      const bytes = memory.bytes.subarray(at, at + sizeOnDisk);
+      if (range !== null || this.#handle.readIfQuick!(bytes, offset) === sizeOnDisk) {
+        // Index and Bloom blocks keep their bytes.
+        if (lent === null)
+          block = this.#parseOwn(request, range === null ? bytes : ownCopyOf(bytes));
+        else block = this.#parseData(request, memory, at, lent);
+      }
+    } catch (error) {
+      if (!(error instanceof StoreException)) throw error;
     }
-  }
-
-  /** Caches a block, and indexes its rows while they are in the processor's cache. */
-  #admit(block: CachedBlock): CachedBlock {
-    this.keep(block);
-    if (block.kind === 'data') this.rows.learn(block);
+    if (block === null) lent?.release();
+    else if (isKept && this.#isAdmitted(block)) this.#keep((block = lent?.keep() ?? block));
     return block;
   }
 
-  async #readRun(requests: readonly BlockRequest[], isKept: boolean): Promise<Buffer[]> {
-    const { offset } = requests[0]!;
-    const sizes = requests.map(({ sizeOnDisk }) => sizeOnDisk);
-    if (isKept) return readApart(this.#handle, offset, sizes);
-    const size = sizes.reduce((sum, one) => sum + one, 0);
-    const whole = await readFully(this.#handle, offset, size);
-    return requests.map((one) => whole.subarray(one.offset - offset).subarray(0, one.sizeOnDisk));
+  #memoryFor(sizeOnDisk: number, lent: RowBlock | null): Memory {
+    if (lent === null || sizeOnDisk > SPARE_BYTES)
+      return memoryOf(Buffer.allocUnsafeSlow(sizeOnDisk));
+    return this.context.codec === null ? lent.spare! : this.cached.spares.stored;
   }
 
-  /** Adds a block that `loadRun` gave to the cache. */
-  keep(block: CachedBlock): void {
-    this.cached.add(block, this.#priority(block));
-  }
+  /** For `ReadAhead`. */
+  readonly readRange: ReadRange = (offset, size) =>
+    readFully(this.#handle, offset, Math.min(size, this.sizeBytes - offset)).then(
+      (bytes) => ({ ...memoryOf(bytes), offset }),
+      () => null,
+    );
 
   /** Reads and checks one whole block and gives its plain data, whatever its kind, past the cache: for tools. */
   async readPlain(offset: number, sizeOnDisk: number): Promise<PlainBlock> {
@@ -298,54 +273,83 @@ export class HFileReader implements BlockSource {
     fillSync(this.#handle, buf, offset);
   }
 
-  #priority(block: CachedBlock): CachePriority {
-    if (block.kind !== 'data') return 'index';
-    return this.#isInMemory ? 'inMemory' : 'normal';
+  #isAdmitted(block: CachedBlock): boolean {
+    return block.kind !== 'data' || this.#isInMemory || this.cached.admits(block);
+  }
+
+  #keep(block: CachedBlock): void {
+    const ofData = this.#isInMemory ? 'inMemory' : 'normal';
+    this.cached.add(block, block.kind === 'data' ? ofData : 'index');
   }
 
   async #read(request: BlockRequest): Promise<CachedBlock> {
     const buf = await readFully(this.#handle, request.offset, request.sizeOnDisk);
-    return this.#parse(request, buf);
+    return this.#parseOwn(request, buf);
   }
 
-  #isPlain(magic: string): boolean {
-    const isStamped = this.stamp !== null && this.stamp.timestamp !== null;
-    return magic === MAGIC_DATA && this.context.codec === null && !isStamped;
-  }
-
-  #parse(request: BlockRequest, buf: Uint8Array): CachedBlock {
-    const context = this.context;
-    const { offset } = request;
-    const block = openBlock(context, buf, 0, buf.length, offset);
-    if (block.sizeOnDisk !== request.sizeOnDisk) {
-      throw new CorruptionException(
-        'a block has another size than its index says',
-        this.path,
-        offset,
-      );
+  /** Returns a block that has memory of its own, which may be `buf`. */
+  #parseOwn(request: BlockRequest, buf: Uint8Array): CachedBlock {
+    if (request.kind === 'data') {
+      return this.#parseData(request, memoryOf(buf), 0, this.cached.spares.lend()).keep();
     }
+    const { offset } = request;
+    const block = this.#open(request, buf, 0);
     try {
-      switch (request.kind) {
-        case 'data':
-          expectMagic(context, block, MAGIC_DATA, MAGIC_ENCODED_DATA);
-          return new DataBlock(
-            offset,
-            decodeCells(block.encodingId, block.data, this.shape),
-            this.shape,
-            this.stamp,
-            this.#scratch,
-            this.#isPlain(block.magic) ? 'plain' : 'decoded',
-          );
-        case 'index':
-          expectMagic(context, block, MAGIC_LEAF_INDEX, MAGIC_INTERMEDIATE_INDEX);
-          return new IndexChunk(offset, readNonRootEntries(block.data, this.sizeBytes), this.stamp);
-        case 'bloom':
-          expectMagic(context, block, MAGIC_BLOOM_CHUNK);
-          return new BloomChunk(offset, block.data);
+      if (request.kind === 'bloom') {
+        expectMagic(this.context, block, MAGIC_BLOOM_CHUNK);
+        return new BloomChunk(offset, block.data);
       }
+      expectMagic(this.context, block, MAGIC_LEAF_INDEX, MAGIC_INTERMEDIATE_INDEX);
+      return new IndexChunk(offset, readNonRootEntries(block.data, this.sizeBytes), this.stamp);
     } catch (error) {
       throw locate(error, this.path, offset);
     }
+  }
+
+  /** Fills `lent` with the data block that is stored at `at` of `memory`, and returns it. */
+  #parseData(request: BlockRequest, memory: Memory, at: number, lent: RowBlock): RowBlock {
+    const block = this.#open(request, memory.bytes, at, lent.spare!.bytes);
+    expectMagic(this.context, block, MAGIC_ENCODED_DATA, MAGIC_DATA);
+    lent.offset = request.offset;
+    lent.family = this.#family;
+    if (!this.#fillInPlace(lent, block, memory)) {
+      this.#countConversion(request.sizeOnDisk);
+      try {
+        convertBlock(block, this.shape, this.stamp, lent);
+      } catch (error) {
+        throw locate(error, this.path, request.offset);
+      }
+    }
+    this.#family = lent.family;
+    return lent;
+  }
+
+  /** Returns false if the block, which was read into `memory`, is not of our layout. */
+  #fillInPlace(lent: RowBlock, { encodingId, data }: PlainBlock, memory: Memory): boolean {
+    if (!this.#isInPlace || encodingId !== ENCODING_IDS.FAST_DIFF) return false;
+    const spare = lent.spare!;
+    const isStored = this.context.codec === null;
+    const place = isStored ? memory : data.buffer === spare.bytes.buffer ? spare : memoryOf(data);
+    const from = data.byteOffset - place.bytes.byteOffset;
+    return lent.fill(place, from + PLAIN_SIZE_BYTES, from + data.length, this.shape);
+  }
+
+  #countConversion(bytes: number): void {
+    this.#convertedBytes += bytes;
+    if (this.#convertedBytes < Math.max(2 * this.sizeBytes, CONVERTED_BYTES_MIN)) return;
+    this.#onConvertedOften?.();
+    this.#onConvertedOften = null;
+  }
+
+  #open(request: BlockRequest, buf: Uint8Array, at: number, room?: Uint8Array): PlainBlock {
+    const { offset, sizeOnDisk } = request;
+    const block = openBlock(this.context, buf, at, at + sizeOnDisk, offset, room);
+    if (block.sizeOnDisk === sizeOnDisk) return block;
+    throw new CorruptionException(
+      'a block has another size than its index says',
+      this.path,
+      offset,
+    );
   }
 }
 

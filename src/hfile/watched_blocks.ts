@@ -21,7 +21,6 @@ export class WatchedFile implements BlockSource {
   readonly indexLevels: number;
   readonly stamp: FileStamp | null;
   readonly cached: BlockSource['cached'];
-  readonly pieces: BlockSource['pieces'];
   readonly probe: BloomProbe;
   readonly #reader: HFileReader;
   readonly #watch: BlockWatch;
@@ -38,19 +37,7 @@ export class WatchedFile implements BlockSource {
       if (block !== undefined) watch.fromCache(block);
       return block;
     };
-    this.cached = {
-      has: (offset) => cached.has(offset),
-      get: (offset) => watched(cached.get(offset)),
-    };
-    this.pieces = {
-      cached,
-      noteRowRead: (block) => reader.pieces.noteRowRead(block),
-      loadPiece: async (request) => {
-        const piece = await reader.pieces.loadPiece(request);
-        watch.fromDisk(piece, request.size);
-        return piece;
-      },
-    };
+    this.cached = { get: (offset) => watched(cached.get(offset)) };
     const { properties, bloom, deleteFamilyBloom } = reader;
     this.probe = new BloomProbe({
       properties,
@@ -69,15 +56,5 @@ export class WatchedFile implements BlockSource {
     const block = await this.#reader.load(request, isKept);
     this.#watch.fromDisk(block, request.sizeOnDisk);
     return block;
-  }
-
-  async loadRun(requests: readonly BlockRequest[], isKept: boolean): Promise<CachedBlock[]> {
-    const blocks = await this.#reader.loadRun(requests, isKept);
-    for (const [i, block] of blocks.entries()) this.#watch.fromDisk(block, requests[i]!.sizeOnDisk);
-    return blocks;
-  }
-
-  keep(block: CachedBlock): void {
-    this.#reader.keep(block);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Writes an HFile of version 3: cells in order, one after the other. For the same cells and settings the bytes are those of
- * HBase's writer, but for the text of compressed blocks (HBase: HFileWriterImpl, StoreFileWriter).
+ * Writes an HFile of version 3: cells in order, one after the other. Without `rowBlocks` the bytes are those of HBase's
+ * writer for the same cells and settings, but for the text of compressed blocks (HBase: HFileWriterImpl, StoreFileWriter).
  *
  * `append` is synchronous and fills a buffer; when it answers true the caller awaits `drain` before the next cell. The
  * file is synced in steps while it grows, so that its last sync is short and none holds up the log's for long; the next cells
@@ -8,7 +8,13 @@
  */
 import { invariant } from '../io/index.ts';
 import type { FileHandle, FileSystem } from '../io/index.ts';
-import { KeptKey, TYPE_DELETE_FAMILY, TYPE_DELETE_FAMILY_VERSION, u16 } from '../cell/index.ts';
+import {
+  KeptKey,
+  TYPE_DELETE_FAMILY,
+  TYPE_DELETE_FAMILY_VERSION,
+  copyBytes,
+  u16,
+} from '../cell/index.ts';
 import type { CellView } from '../cell/index.ts';
 import {
   BlockOutput,
@@ -31,6 +37,8 @@ import { COMPRESSION_IDS, Codecs } from '../codec/index.ts';
 import type { Codec, CompressionName } from '../codec/index.ts';
 import { IndexWriter, indexKeyBetween } from './index_writer.ts';
 import type { IndexSummary } from './index_writer.ts';
+import type { BlockCursor } from './rows/block_cursor.ts';
+import { RowBlockBuilder } from './rows/row_block_builder.ts';
 import { TRAILER_SIZE, encodeFileInfo, encodeTrailer } from './metadata.ts';
 import { CellStatistics, fileInfoOf } from './writer_info.ts';
 
@@ -44,6 +52,7 @@ const BLOOM_ERROR_RATE_DEFAULT = 0.01;
 const SYNC_STEP_BYTES_DEFAULT: number = 1024 * 1024;
 /** A cell that is overwritten at one timestamp has any number of equal keys in the history. A seek never names a stored type, so it finds the first. */
 const SAME_KEYS_BYTES_MAX: number = 32 * 1024 * 1024;
+const ROW_CUT_FACTOR = 4;
 
 export interface HFileWriterOptions {
   /** Unix milliseconds, for hfile.CREATE_TIME_TS. */
@@ -51,6 +60,11 @@ export interface HFileWriterOptions {
   /** Plain bytes at which a data block is closed. Default 65536. */
   readonly blockSizeBytes?: number;
   readonly encoding?: EncodingName;
+  /**
+   * Writes FAST_DIFF blocks in which every row starts afresh (rows/row_block.ts). A block is then
+   * closed between two rows, and within a row only at ROW_CUT_FACTOR times its size.
+   */
+  readonly rowBlocks?: boolean;
   readonly compression?: CompressionName;
   readonly bloomType?: BloomType;
   /** Of ROWPREFIX_FIXED_LENGTH. */
@@ -113,7 +127,7 @@ export class HFileWriter {
   readonly #blockSizeBytes: number;
   readonly #syncStepBytes: number;
   readonly #output: BlockOutput;
-  readonly #block: DataBlockBuilder;
+  readonly #block: DataBlockBuilder | RowBlockBuilder;
   readonly #index: IndexWriter;
   readonly #bloomType: BloomType;
   readonly #bloomPrefixLength: number;
@@ -151,7 +165,7 @@ export class HFileWriter {
     this.path = handle.path;
     this.#fs = fs;
     this.#handle = handle;
-    this.#options = options;
+    this.#options = options.rowBlocks === true ? { ...options, encoding: 'FAST_DIFF' } : options;
     this.#blockSizeBytes = options.blockSizeBytes ?? BLOCK_SIZE_DEFAULT;
     this.#syncStepBytes = options.syncStepBytes ?? SYNC_STEP_BYTES_DEFAULT;
     this.#hasTags = options.hasTags ?? false;
@@ -161,11 +175,11 @@ export class HFileWriter {
       codec,
       this.#syncStepBytes + 2 * this.#blockSizeBytes,
     );
-    this.#block = new DataBlockBuilder(
-      options.encoding ?? 'NONE',
-      { hasTags: this.#hasTags, hasWriteNumbers: options.hasWriteNumbers ?? true },
-      this.#blockSizeBytes,
-    );
+    const shape = { hasTags: this.#hasTags, hasWriteNumbers: options.hasWriteNumbers ?? true };
+    this.#block =
+      options.rowBlocks === true
+        ? new RowBlockBuilder(shape, (ROW_CUT_FACTOR + 1) * this.#blockSizeBytes)
+        : new DataBlockBuilder(options.encoding ?? 'NONE', shape, this.#blockSizeBytes);
     this.#index = new IndexWriter(
       this.#output,
       options.indexChunkBytes ?? INDEX_CHUNK_BYTES_DEFAULT,
@@ -220,27 +234,74 @@ export class HFileWriter {
     const keyLength = cell.timestampAt + 9 - cell.at - 8;
     const shared = this.#orderAfterLast(cell);
     const block = this.#block;
-    // Cells of equal keys are kept in one block, as HBase does, while readers can take it.
-    if (block.cellCount > 0 && (shared !== SAME_KEY || block.plainSize >= SAME_KEYS_BYTES_MAX)) {
-      if (block.plainSize >= this.#blockSizeBytes || block.encodedSize >= this.#blockSizeBytes) {
-        this.#finishBlock();
-        this.#writeInlineBlocks(false);
-      }
+    if (this.#isBlockFull(shared)) {
+      this.#finishBlock();
+      this.#writeInlineBlocks(false);
     }
     if (block.cellCount === 0) {
-      this.#blockFirstKey = Uint8Array.from(
-        cell.block.subarray(cell.at + 8, cell.at + 8 + keyLength),
-      );
-      this.#firstKey ??= this.#blockFirstKey;
+      this.#blockFirstKey = copyOf(cell.block, cell.at + 8, keyLength);
+      this.#firstKey ??= Uint8Array.from(this.#blockFirstKey);
     }
     const startsRow = shared === OTHER_ROW;
-    block.append(cell, startsRow);
+    if (block instanceof RowBlockBuilder) block.append(cell, startsRow ? null : this.#last);
+    else block.append(cell, startsRow);
     this.#statistics.add(cell, keyLength, startsRow);
     this.#addToBlooms(cell, shared);
     if (shared !== SAME_KEY) this.#last.set(cell);
     this.#lastWriteHigh = cell.writeHigh;
     this.#lastWriteLow = cell.writeLow;
     return this.#output.bufferedSize >= this.#syncStepBytes;
+  }
+
+  #isBlockFull(shared: Shared): boolean {
+    const block = this.#block;
+    const sizeMax = this.#blockSizeBytes;
+    // Cells of equal keys are kept in one block, as HBase does, while readers can take it.
+    if (block.cellCount === 0 || (shared === SAME_KEY && block.plainSize < SAME_KEYS_BYTES_MAX)) {
+      return false;
+    }
+    if (block instanceof RowBlockBuilder) {
+      return block.length >= (shared === OTHER_ROW ? sizeMax : ROW_CUT_FACTOR * sizeMax);
+    }
+    return block.plainSize >= sizeMax || block.encodedSize >= sizeMax;
+  }
+
+  /** Returns whether `appendRow` can take the row that `row` stands at the start of. */
+  takesRow({ block, entry, isStamped }: BlockCursor): boolean {
+    return (
+      this.#block instanceof RowBlockBuilder &&
+      block!.isPlain(entry) &&
+      block!.hasTags === this.#hasTags &&
+      block!.hasWriteNumbers &&
+      this.#options.hasWriteNumbers !== false &&
+      !isStamped &&
+      block!.cellAt(entry + 1) - block!.cellAt(entry) <= ROW_CUT_FACTOR * this.#blockSizeBytes
+    );
+  }
+
+  /**
+   * As `append` of each cell of a row that it `takesRow`, but copies the encoded bytes. The next
+   * cell must be of a later row. Leaves `row` on its last cell.
+   */
+  appendRow(row: BlockCursor): boolean {
+    const { cell } = row;
+    row.fillValue();
+    const isDue = this.append(cell);
+    const from = row.nextAt;
+    const tagsBytes = this.#hasTags ? 2 : 0;
+    let cells = 0;
+    let plainSize = 0;
+    for (; row.nextAt < row.entryEnd; cells++) {
+      row.stepInEntry();
+      this.#statistics.add(cell, cell.valueAt - 8, false);
+      if (this.#bloomType === 'ROWCOL') this.#addColumn(this.#bloom!, cell);
+      const numberBytes = row.nextAt - row.valueAt - cell.valueLength - tagsBytes / 2;
+      plainSize += cell.length + tagsBytes + numberBytes;
+    }
+    if (cells === 0) return isDue;
+    (this.#block as RowBlockBuilder).appendEncoded(row.block!, from, row.nextAt, cells, plainSize);
+    this.#last.set(cell);
+    return isDue;
   }
 
   /** Writes what is buffered. Not while another call is under way. Rejects with IoException. */
@@ -389,7 +450,7 @@ export class HFileWriter {
     const key = indexKeyBetween(this.#blockBeforeLastKey, this.#blockFirstKey);
     this.#index.add(key, offset, sizes.sizeOnDisk);
     this.#plainSize += sizes.plainSizeWithHeader;
-    this.#blockBeforeLastKey = Uint8Array.from(this.#last.buf.subarray(0, this.#last.length));
+    this.#blockBeforeLastKey = copyOf(this.#last.buf, 0, this.#last.length);
     if (this.#firstDataBlockOffset < 0) this.#firstDataBlockOffset = offset;
     this.#lastDataBlockOffset = offset;
     this.#dataBlockCount++;
@@ -451,6 +512,13 @@ export class HFileWriter {
       hasTags: this.#hasTags,
     };
   }
+}
+
+/** Returns a copy in Node's pool, which is quicker than memory of its own. */
+function copyOf(bytes: Uint8Array, at: number, length: number): Uint8Array {
+  const copy = Buffer.allocUnsafe(length);
+  copyBytes(bytes, at, copy, 0, length);
+  return copy;
 }
 
 /** What a cell shares with the one before. */

@@ -24,8 +24,6 @@ export interface FileHandle {
   /** Fills `buf` from offset `at`; gives the count read, short only at the end of the file. */
   read(buf: Uint8Array, at: number): Promise<number>;
   readSync(buf: Uint8Array, at: number): number;
-  /** As `read`, into one buffer after the other. It may also be short for other reasons. Absent: use `read`. */
-  readScattered?(buffers: readonly Uint8Array[], at: number): Promise<number>;
   /** As `readSync` where that can be expected not to wait for a disk; else null, and nothing was read. Absent: never. */
   readIfQuick?(buf: Uint8Array, at: number): number | null;
   /** The buffers stay the caller's and must not change until the promise settles. */

@@ -5,8 +5,7 @@
 import { READY, WAIT } from '../cell/index.ts';
 import type { CellSource, CellView, SeekKey, SourceState } from '../cell/index.ts';
 import type { Env, Job } from '../io/index.ts';
-import { BlockCache, HFileReader, HFileWriter, encodingNamed } from '../hfile/index.ts';
-import { compressionNamed } from '../codec/index.ts';
+import { BlockCache, HFileReader, HFileWriter, familyFileOptions } from '../hfile/index.ts';
 import type { FileStamp, HFileSummary } from '../hfile/index.ts';
 import type { FamilySettings } from '../model/index.ts';
 import { CellCopy, dropHighOf, dropLowOf, isDroppedAfter } from './drop_tag.ts';
@@ -115,11 +114,7 @@ class Merge {
     const { settings, outputPath, nowMs } = this.#input;
     return HFileWriter.create(this.#env.fs, outputPath, {
       createdMs: nowMs,
-      blockSizeBytes: settings.blockSizeBytes,
-      encoding: encodingNamed(settings.dataBlockEncoding) ?? 'NONE',
-      compression: compressionNamed(settings.compression) ?? 'NONE',
-      bloomType: settings.bloomFilter,
-      bloomPrefixLength: settings.bloomPrefixLength,
+      ...familyFileOptions(settings),
       hasTags: true,
       isSynced: true,
     });

@@ -4,18 +4,18 @@
  * reads as of before the switch still find it. Runs on a worker: everything it needs is in its input.
  */
 import { READY, WAIT } from '../cell/index.ts';
-import type { CellSource, CellView } from '../cell/index.ts';
+import type { CellSource, CellView, RowRun, RunSink } from '../cell/index.ts';
 import { COLLECTED_BYTES_MIN, GarbageMeter } from '../io/index.ts';
 import type { Env, Job } from '../io/index.ts';
 import {
   BlockCache,
+  BlockCursor,
   HFileReader,
   HFileWriter,
-  encodingNamed,
+  familyFileOptions,
   javascriptChecksums,
   loadChecksums,
 } from '../hfile/index.ts';
-import { compressionNamed } from '../codec/index.ts';
 import type { Checksums, FileStamp, HFileIdentity, HFileSummary } from '../hfile/index.ts';
 import type { FamilySettings } from '../model/index.ts';
 import { imageCursor } from './memstore/index.ts';
@@ -23,9 +23,6 @@ import type { MemstoreImage } from './memstore/index.ts';
 import { CompactionMatcher, mergeOf } from './scan/index.ts';
 import type { CompactionKind } from './scan/index.ts';
 import { rowRangeOf } from './row_range_source.ts';
-
-/** A quarter of HBase's: a cold get reads a chunk of each file, and each hot range of rows keeps them in the cache. */
-const BLOOM_CHUNK_BYTES = 32 * 1024;
 
 /** A file to read. */
 export interface RewriteFile {
@@ -165,26 +162,54 @@ async function copyCells(copy: Copy): Promise<number> {
   const { env, input, matcher, source, output, history } = copy;
   const pace = new Pace(env, input.bytesPerSecondMax);
   const garbage = new GarbageMeter(COLLECTED_BYTES_MIN);
+  const drain = async (target: Output): Promise<void> => {
+    await target.drain();
+    // What was read from files for these bytes is garbage.
+    if (input.files.length > 0) garbage.add(target.drainedBytes);
+    await pace.keep(target.drainedBytes);
+  };
+  const row = input.memstores.length === 0 && matcher.keepsPlainRows ? new SoleRun() : null;
   let cellsRead = 0;
   let state = source.seekToFirst();
   for (; state === WAIT; state = source.seekToFirst()) await source.load();
   while (state === READY) {
     const { cell } = source;
+    const whole = row !== null && matcher.startsRow(cell) ? row.of(source) : null;
+    if (whole !== null && output.takesRow(whole)) {
+      cellsRead -= output.cellCount;
+      const isDue = output.appendRow(whole);
+      cellsRead += output.cellCount;
+      state = source.passRow!();
+      if (isDue) await drain(output);
+      continue;
+    }
     cellsRead++;
     const target = matcher.keeps(cell) ? output : history;
     if (target !== null) {
       if (!target.isOpen) await target.open();
-      if (target.append(cell)) {
-        await target.drain();
-        // What was read from files for these bytes is garbage.
-        if (input.files.length > 0) garbage.add(target.drainedBytes);
-        await pace.keep(target.drainedBytes);
-      }
+      if (target.append(cell)) await drain(target);
     }
     state = source.next();
     for (; state === WAIT; state = source.next()) await source.load();
   }
   return cellsRead;
+}
+
+/** Finds the rows that only one file has, which need no merging. */
+class SoleRun implements RunSink {
+  #run: BlockCursor | null = null;
+
+  /** Returns the run of the row that the source stands at the start of; null if it has several. */
+  of(source: CellSource): BlockCursor | null {
+    this.#run = null;
+    return source.openRow?.(this) === true ? this.#run : null;
+  }
+
+  add(run: RowRun): boolean {
+    if (this.#run !== null || !(run instanceof BlockCursor)) return false;
+    this.#run = run;
+    return true;
+  }
 }
 
 interface OutputParts {
@@ -218,12 +243,7 @@ class Output {
     const { settings, hasTags, isSynced, nowMs } = input;
     this.#writer = await HFileWriter.create(env.fs, this.#path, {
       createdMs: nowMs,
-      blockSizeBytes: settings.blockSizeBytes,
-      encoding: encodingNamed(settings.dataBlockEncoding) ?? 'NONE',
-      compression: compressionNamed(settings.compression) ?? 'NONE',
-      bloomType: settings.bloomFilter,
-      bloomChunkBytes: BLOOM_CHUNK_BYTES,
-      bloomPrefixLength: settings.bloomPrefixLength,
+      ...familyFileOptions(settings),
       hasTags,
       isSynced,
       isMajorCompaction: this.#isMajor,
@@ -233,6 +253,18 @@ class Output {
 
   append(cell: CellView): boolean {
     return this.#writer!.append(cell);
+  }
+
+  takesRow(row: BlockCursor): boolean {
+    return this.#writer?.takesRow(row) === true;
+  }
+
+  appendRow(row: BlockCursor): boolean {
+    return this.#writer!.appendRow(row);
+  }
+
+  get cellCount(): number {
+    return this.#writer!.cellCount;
   }
 
   async drain(): Promise<void> {

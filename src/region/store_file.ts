@@ -38,6 +38,8 @@ export interface FileContext {
   readonly fs: FileSystem;
   readonly cache: BlockCache;
   readonly readerOptions: HFileReaderOptions;
+  /** Called when a file begins to say that it `wantsRewrite`. */
+  onRewriteWanted?: () => void;
 }
 
 /** A read came to a file of a region that was replaced, or a table that was dropped, while the reader waited. */
@@ -50,6 +52,8 @@ export class StoreFile {
   readonly info: StoreFileInfo;
   /** The error with which the file was found damaged or missing; null if it never was. */
   damage: string | null = null;
+  /** The file is not of our layout, and its blocks are read again and again. */
+  wantsRewrite = false;
   readonly #context: FileContext;
   /** The file also has rows of other regions. */
   readonly #isPart: boolean;
@@ -106,7 +110,7 @@ export class StoreFile {
     tally: SourceTally | null = null,
   ): CellSource {
     this.#holders++;
-    return new PointSource(this, { ...options, singleRows: true }, window, hash, tally);
+    return new PointSource(this, options, window, hash, tally);
   }
 
   /** As `RowFinder#find`, for the rows of this region. Returns WAIT, too, if the file is not open. */
@@ -157,7 +161,12 @@ export class StoreFile {
 
   get #options(): HFileReaderOptions {
     const { stamp, inMemory } = this.info;
-    return { ...this.#context.readerOptions, stamp, inMemory, identity: identityOf(this.info) };
+    const onConvertedOften = (): void => {
+      this.wantsRewrite = true;
+      this.#context.onRewriteWanted?.();
+    };
+    const identity = identityOf(this.info);
+    return { ...this.#context.readerOptions, stamp, inMemory, identity, onConvertedOften };
   }
 
   async #open(): Promise<HFileReader> {
@@ -418,10 +427,6 @@ class PointSource extends LazySource {
     if (this.#waitsForBloom) return this.probe!.loadForRowSync(row, rowAt, rowLength);
     this.#columns!.giveUp(row, rowAt, rowLength, this.#window!.qualifiers!);
     return true;
-  }
-
-  loadNow(): boolean {
-    return !this.#waitsForBloom && !this.#waitsForColumns && this.cursor?.loadNow() === true;
   }
 
   rest(): void {

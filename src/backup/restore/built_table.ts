@@ -5,8 +5,7 @@
  */
 import { END, READY, WAIT, compareBytes, rowOfKey, u16 } from '../../cell/index.ts';
 import type { CellSource } from '../../cell/index.ts';
-import { BlockCache, HFileReader, HFileWriter, encodingNamed } from '../../hfile/index.ts';
-import { compressionNamed } from '../../codec/index.ts';
+import { BlockCache, HFileReader, HFileWriter, familyFileOptions } from '../../hfile/index.ts';
 import type { HFileSummary } from '../../hfile/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import { readerStampOf } from '../../engine/index.ts';
@@ -255,11 +254,7 @@ async function writeCells(
   if (state === END) return null;
   const writer = await HFileWriter.create(server.env.fs, server.layout.resolve(path), {
     createdMs: server.env.clock.nowMs(),
-    blockSizeBytes: family.blockSizeBytes,
-    encoding: encodingNamed(family.dataBlockEncoding) ?? 'NONE',
-    compression: compressionNamed(family.compression) ?? 'NONE',
-    bloomType: family.bloomFilter,
-    bloomPrefixLength: family.bloomPrefixLength,
+    ...familyFileOptions(family),
     hasTags: options.hasTags,
   });
   try {
@@ -270,7 +265,8 @@ async function writeCells(
       const { block, rowAt, timestampAt } = cell;
       const isRepeat =
         options.unique && compareBytes(block.subarray(rowAt, timestampAt + 9), key) === 0;
-      if (options.unique && !isRepeat) key = block.slice(rowAt, timestampAt + 9);
+      if (options.unique && !isRepeat)
+        key = Uint8Array.from(block.subarray(rowAt, timestampAt + 9));
       if (!isRepeat && writer.append(cell)) {
         await writer.drain();
         await work.step(writer.sizeBytes - drained);

@@ -1,7 +1,6 @@
 /** Replaces a damaged store file by a new one with its whole blocks, or by its misplaced self. */
 import { isDeepStrictEqual } from 'node:util';
-import { compressionNamed } from '../../codec/index.ts';
-import { encodingNamed, type HFileSummary, rowOfKey, writeBlocks } from '../../hfile/index.ts';
+import { familyFileOptions, type HFileSummary, rowOfKey, writeBlocks } from '../../hfile/index.ts';
 import type { HFileWriterOptions, Salvaged } from '../../hfile/index.ts';
 import { CorruptionException, IoException, parentOf } from '../../io/index.ts';
 import { copySynced, floorSetting, isWholeFile, put, remove } from '../../manifest/index.ts';
@@ -129,11 +128,7 @@ function writerOptions(plan: RepairPlan, record: FileRecord): HFileWriterOptions
   const settings = familySettings(family);
   return {
     ...common,
-    blockSizeBytes: settings.blockSizeBytes,
-    encoding: encodingNamed(settings.dataBlockEncoding) ?? 'NONE',
-    compression: compressionNamed(settings.compression) ?? 'NONE',
-    bloomType: settings.bloomFilter,
-    bloomPrefixLength: settings.bloomPrefixLength,
+    ...familyFileOptions(settings),
   };
 }
 

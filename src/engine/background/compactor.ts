@@ -4,6 +4,7 @@
  * one hot region does not starve the others. A worker rewrites the files of a pinned version.
  */
 import { NEWEST, isLess } from '../../cell/index.ts';
+import { familyFileOptions } from '../../hfile/index.ts';
 import { isDamage } from '../../io/index.ts';
 import type { Env, Timer } from '../../io/index.ts';
 import {
@@ -149,7 +150,12 @@ export class Compactor {
     );
     const forced = Math.max(isLoading ? FILES_FORCED_IN_LOAD : FILES_FORCED, rules.filesMin);
     const chosen = selectCompaction(sizes, rules, oldestFirst.length >= forced);
-    return chosen === null ? null : oldestFirst.slice(chosen.from, chosen.to).toReversed();
+    if (chosen !== null) return oldestFirst.slice(chosen.from, chosen.to).toReversed();
+    // A file of HBase or of an earlier release makes each miss of the cache convert a large block.
+    const costly = files.find(({ wantsRewrite }) => wantsRewrite);
+    return costly !== undefined && familyFileOptions(store.settings).rowBlocks === true
+      ? [costly]
+      : null;
   }
 
   #rulesNow({ regions }: TableState): CompactionRules {

@@ -100,6 +100,7 @@ export class Background {
         this.onNewFiles?.(table, region);
       },
     });
+    files.onRewriteWanted = () => env.timers.soon(() => this.#considerAll());
     this.flusher = new Flusher({
       env,
       queue,
@@ -196,6 +197,13 @@ export class Background {
   /** The region has new files: they may want compacting. */
   consider(table: TableState, region: Region): void {
     if (this.#parts.settings.autoCompact) this.compactor.consider(table, region);
+  }
+
+  #considerAll(): void {
+    if (this.#isClosing) return;
+    for (const table of this.#parts.catalog.userTables()) {
+      for (const region of table.regions) this.consider(table, region);
+    }
   }
 
   #flushed(table: TableState, region: Region): void {

@@ -261,10 +261,9 @@ export class Reads {
   ): Promise<Result | null> {
     const { reader } = cached;
     try {
-      // Without a wait the reader is free again before the next get comes.
       do {
         if (reader.isPaused) await this.#sleep(0);
-        else if (!reader.loadNow()) await reader.load();
+        else await reader.load();
       } while (reader.read(row, spec, high, low, nowMs, true) === WAIT);
       return reader.takeResult();
     } finally {
@@ -302,7 +301,7 @@ export class Reads {
         const state = reader.read(row, column.qualifier, timeRange, NEWEST, NEWEST, nowMs);
         if (state !== WAIT) return state === END ? null : keptCell(reader.cell);
         cached.isBusy = true;
-        if (!reader.loadNow()) yield reader.load();
+        yield reader.load();
       }
     } finally {
       if (cached.isBusy) reader.abandon();

@@ -87,6 +87,11 @@ export class StoreFiles {
     return new StoreFiles({ ...parts, context });
   }
 
+  /** Sets who is called when reads show that a file `wantsRewrite`. It is called within a read. */
+  set onRewriteWanted(listener: () => void) {
+    this.#context.onRewriteWanted = listener;
+  }
+
   /** Files are checked with the machine's own checksums. */
   get nativeChecksums(): boolean {
     return this.#context.readerOptions.checksums?.source === 'native';

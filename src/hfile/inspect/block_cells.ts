@@ -1,9 +1,9 @@
 /** The cells of one data block, decoded and checked for form and order. */
 import { type CellView, CellFields, isStoredType, u16, u32, wordsOf } from '../../cell/index.ts';
-import { check, vlongHigh, vlongLow } from '../../codec/index.ts';
+import { check } from '../../codec/index.ts';
 import { MAGIC_DATA, MAGIC_ENCODED_DATA, type PlainBlock } from '../block.ts';
 import { type CellsShape, decodeCells } from '../block_decoding.ts';
-import { checkCells, compareShort, OffsetList } from '../data_block.ts';
+import { checkCells, compareShort, OffsetList, placeCell } from '../data_block.ts';
 
 /** Orders two flat keys as HBase's CellComparator does. A shortened index key is a valid operand. */
 export function compareFlatKeys(a: Uint8Array, b: Uint8Array): number {
@@ -65,7 +65,8 @@ export class BlockCells {
     const words = wordsOf(cells.bytes);
     const count = checkCells(cells, words, this.shape, this.cells);
     check(count > 0, 'a data block is empty');
-    this.bytes = cells.bytes;
+    this.bytes = this.#view.block = cells.bytes;
+    this.#view.words = words;
     this.#checkOrder(words);
   }
 
@@ -129,26 +130,7 @@ export class BlockCells {
 
   /** Returns the cell with this index, valid until the next call. */
   cell(index: number): CellView {
-    const { bytes } = this;
-    const { hasTags, hasWriteNumbers } = this.shape;
-    const view = this.#view;
-    const at = this.cells.items[index]!;
-    view.block = bytes;
-    view.at = at;
-    view.rowAt = at + 10;
-    view.rowLength = u16(bytes, at + 8);
-    view.qualifierAt = view.rowAt + view.rowLength + 1 + bytes[view.rowAt + view.rowLength]!;
-    view.timestampAt = at + u32(bytes, at) - 1;
-    view.qualifierLength = view.timestampAt - view.qualifierAt;
-    view.valueAt = view.timestampAt + 9;
-    view.valueLength = u32(bytes, at + 4);
-    const valueEnd = view.valueAt + view.valueLength;
-    view.tagsAt = hasTags ? valueEnd + 2 : valueEnd;
-    view.tagsLength = hasTags ? u16(bytes, valueEnd) : 0;
-    const end = view.tagsAt + view.tagsLength;
-    view.length = (view.tagsLength === 0 ? valueEnd : end) - at;
-    view.writeHigh = hasWriteNumbers ? vlongHigh(bytes, end) : 0;
-    view.writeLow = hasWriteNumbers ? vlongLow(bytes, end) : 0;
-    return view;
+    placeCell(this.#view, this.#view.words!, this.cells.items[index]!, this.shape);
+    return this.#view;
   }
 }

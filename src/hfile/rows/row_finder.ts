@@ -2,49 +2,46 @@
  * Finds the run of cells that a file has of one row, synchronously and without a cursor.
  *
  * It asks the row index first. If that cannot tell, it searches: Bloom filter, block index, then
- * the cached block or a sub-block from the operating system's cache. Every so many searches it
- * adds one more block to the row index, so that building the index costs about as much as the
+ * the block, from the cache or by a read that needs no wait. Every so many searches it
+ * adds some more blocks to the row index, so that building the index costs about as much as the
  * searches that were made without it.
  */
-import { END, KEY_AT, READY, ROW_AT, WAIT, u16, wordsOf } from '../../cell/index.ts';
+import { END, READY, WAIT, u16 } from '../../cell/index.ts';
 import type { SeekKey, SourceState } from '../../cell/index.ts';
-import type { BlockRequest, CacheFile, CachedBlock } from '../block_cache.ts';
-import type { CellsShape } from '../block_decoding.ts';
-import type { PieceReader } from '../pieces/piece_reader.ts';
-import { BlockRun, cellEnd } from './block_run.ts';
-import type { CellRange } from './block_run.ts';
+import type { BlockKind, BlockRequest, CacheFile, CachedBlock } from '../block_cache.ts';
+import { BlockCursor } from './block_cursor.ts';
 import type { BloomMeta, KeyHash } from '../bloom.ts';
 import { PROBE_ABSENT, PROBE_WAIT } from '../bloom_probe.ts';
 import type { BloomProbe } from '../bloom_probe.ts';
 import { compareShort } from '../data_block.ts';
-import type { DataBlock, FileStamp } from '../data_block.ts';
+import type { FileStamp } from '../data_block.ts';
 import type { IndexChunk } from '../index_chunk.ts';
 import type { Trailer } from '../metadata.ts';
 import type { HFileProperties } from '../properties.ts';
+import { ROW_BLOCK_BYTES } from './row_block.ts';
+import type { RowBlock } from './row_block.ts';
 import { RowIndex } from './row_index.ts';
+import type { BlockEdges } from './row_index.ts';
 import type { RowIndexBudget } from './row_index_budget.ts';
 
-/** Searches that cost as much as reading and indexing one block. */
-const SEARCHES_PER_BLOCK = 64;
+/** Searches that cost as much as reading and indexing STEP_BYTES of blocks. */
+const SEARCHES_PER_STEP = 64;
+const STEP_BYTES = 64 * 1024;
 /** Searches between two requests for the memory of a row index. */
 const SEARCHES_PER_REQUEST = 4096;
-/** A sub-block with a larger row is read by a cursor. */
-const READ_BUFFER_SIZE = 16 * 1024;
 
 /** The part of `HFileReader` that a finder uses. */
 export interface SearchedFile {
-  readonly sizeBytes: number;
   readonly trailer: Trailer;
   readonly properties: HFileProperties;
-  readonly shape: CellsShape;
   readonly stamp: FileStamp | null;
   readonly root: IndexChunk;
   readonly indexLevels: number;
   readonly bloom: BloomMeta | null;
   readonly probe: BloomProbe;
   readonly cached: CacheFile;
-  readonly pieces: PieceReader;
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
+  readNow(request: BlockRequest, isKept: boolean, range: null): CachedBlock | null;
 }
 
 /** The rows that a finder is asked for: the same in every call. */
@@ -57,22 +54,15 @@ export interface KeyRange {
 
 /** Scratch space for one `find`. The run's cells are valid until the lookup is used again. */
 export class RowLookup {
-  readonly run: BlockRun = new BlockRun();
+  readonly run: BlockCursor = new BlockCursor();
   /** Set when the finder has begun to index a block. It never rejects. */
   indexing: Promise<void> | null = null;
-  #buffer: { -readonly [Field in keyof CellRange]: CellRange[Field] } | null = null;
+  /** The block that was read for the run, which may be lent. */
+  read: RowBlock | null = null;
 
-  /** Returns the read buffer, laid out for `size` bytes of the file's cells. */
-  bufferFor({ shape }: SearchedFile, size: number): CellRange {
-    if (this.#buffer === null) {
-      const bytes = Buffer.allocUnsafeSlow(READ_BUFFER_SIZE);
-      const words = wordsOf(bytes);
-      this.#buffer = { bytes, words, end: 0, hasTags: false, hasWriteNumbers: false };
-    }
-    this.#buffer.end = size;
-    this.#buffer.hasTags = shape.hasTags;
-    this.#buffer.hasWriteNumbers = shape.hasWriteNumbers;
-    return this.#buffer;
+  release(): void {
+    this.read?.release();
+    this.read = null;
   }
 }
 
@@ -120,6 +110,7 @@ export class RowFinder {
   find(key: SeekKey, hash: KeyHash, lookup: RowLookup, range: KeyRange): SourceState {
     const index = this.#index;
     let state: SourceState = END;
+    lookup.release();
     if (index !== null && !index.isDropped) {
       state = index.find(key, hash.first, lookup.run, this.#stamp);
       const isKnown = state === READY || (state === END && index.isComplete);
@@ -129,11 +120,6 @@ export class RowFinder {
     if (!range.mayHoldRow(key.row, key.rowAt, key.rowLength)) return END;
     this.#countSearch(lookup, range);
     return this.#search(key, hash, lookup, state === WAIT);
-  }
-
-  /** Adds a whole block that was read for a get to the row index, if the file has one. */
-  learn(block: DataBlock): void {
-    this.#index?.add(block, this.#reader.cached.handle(block.offset));
   }
 
   /** Releases the row index, unless it is shared. */
@@ -150,49 +136,45 @@ export class RowFinder {
       if (answer === PROBE_ABSENT) return END;
       if (answer === PROBE_WAIT) return WAIT;
     }
-    let chunk = reader.root;
+    let chunk: IndexChunk = reader.root;
     if (chunk.entries.count === 0) return END;
     for (let level = 1; ; level++) {
       const entry = Math.max(chunk.search(key), 0);
       if (reaches(chunk, entry + 1, key)) return WAIT;
-      const offset = chunk.entries.offsets[entry]!;
-      const handle = reader.cached.handle(offset);
-      const block = handle?.block;
-      if (level === reader.indexLevels) {
-        if (block?.kind !== 'data') {
-          return this.#searchDisk(key, offset, chunk.entries.sizes[entry]!, lookup);
-        }
-        handle!.touch();
-        this.#index?.add(block, handle);
-        return this.#startRun(block, block.search(key, 0), key, lookup);
+      const kind: BlockKind = level === reader.indexLevels ? 'data' : 'index';
+      const block = this.#blockOf(kind, chunk, entry, lookup);
+      if (block?.kind !== kind) return WAIT;
+      if (block.kind === 'data') {
+        const handle = this.#index === null ? null : reader.cached.handle(block.offset);
+        this.#index?.add(block, handle, edgesOf(chunk, entry));
+        const found = block.search(key);
+        if (found === block.entryCount || block.compareRow(found, key) !== 0) return END;
+        lookup.run.start(block, found, this.#stamp);
+        return READY;
       }
-      if (block?.kind !== 'index') return WAIT;
-      handle!.touch();
       chunk = block;
     }
   }
 
-  #searchDisk(key: SeekKey, offset: number, sizeOnDisk: number, lookup: RowLookup): SourceState {
-    const reader = this.#reader;
-    const known = reader.cached.outlineOf(offset);
-    if (known !== null && reader.cached.wantsWhole(known, sizeOnDisk)) return WAIT;
-    const outline = known ?? reader.pieces.outlineNow({ kind: 'data', offset, sizeOnDisk });
-    if (outline === null) return WAIT;
-    const piece = outline.pieceAt(outline.indexOf(key));
-    if (piece.size > READ_BUFFER_SIZE) return WAIT;
-    const cells = lookup.bufferFor(reader, piece.size);
-    if (!reader.pieces.readPieceNow(piece, cells.bytes.subarray(0, piece.size))) return WAIT;
-    reader.cached.countMiss();
-    // The checksum shows that these are the cells that were checked when the outline was made.
-    let at = 0;
-    while (at < cells.end && compareRow(cells, at, key) < 0) at = cellEnd(cells, at);
-    return this.#startRun(cells, at, key, lookup);
-  }
-
-  #startRun(cells: CellRange, at: number, key: SeekKey, lookup: RowLookup): SourceState {
-    if (at === cells.end || compareRow(cells, at, key) !== 0) return END;
-    lookup.run.start(cells, at, this.#reader.stamp, false);
-    return READY;
+  /** Returns null if the block must be loaded. */
+  #blockOf(
+    kind: BlockKind,
+    chunk: IndexChunk,
+    entry: number,
+    lookup: RowLookup,
+  ): CachedBlock | null {
+    const { cached } = this.#reader;
+    const offset = chunk.entries.offsets[entry]!;
+    const handle = cached.handle(offset);
+    if (handle !== null) {
+      handle.touch();
+      return handle.block;
+    }
+    const request: BlockRequest = { kind, offset, sizeOnDisk: chunk.entries.sizes[entry]! };
+    const block = this.#reader.readNow(request, true, null);
+    if (block !== null) cached.countMiss();
+    if (block?.kind === 'data') lookup.read = block;
+    return block;
   }
 
   #countSearch(lookup: RowLookup, range: KeyRange): void {
@@ -200,19 +182,19 @@ export class RowFinder {
     if (this.#index?.isDropped === true) this.#index = null;
     if (this.#index === null) {
       if (count % SEARCHES_PER_REQUEST === 0) this.#makeIndex();
-    } else if (count % SEARCHES_PER_BLOCK === 0 && this.#sweep.length > 0) {
+    } else if (count % SEARCHES_PER_STEP === 0 && this.#sweep.length > 0) {
       lookup.indexing = this.#indexing ??= this.#indexNext(this.#index, this.#sweep, range);
     }
   }
 
   #makeIndex(): void {
-    const { bloom, properties, trailer, cached, root, sizeBytes } = this.#reader;
+    const { bloom, properties, trailer, cached, root } = this.#reader;
     const hasKeyPerRow = properties.bloomType === 'ROW' || properties.bloomType === 'ROWCOL';
     const rowCount = Math.max(
       0,
       bloom !== null && hasKeyPerRow ? bloom.keyCount : trailer.cellCount,
     );
-    const blockCount = Math.max(root.entries.count, Math.ceil(sizeBytes / 65_536));
+    const blockCount = Math.max(root.entries.count, Math.ceil(trailer.plainSize / ROW_BLOCK_BYTES));
     if (!cached.indexes.admits(RowIndex.sizeOf(rowCount, blockCount))) return;
     this.#index = new RowIndex(rowCount, blockCount);
     cached.indexes.add(this.#index);
@@ -229,9 +211,10 @@ export class RowFinder {
     this.#indexing = null;
   }
 
-  /** Adds the next block that the index lacks, or finishes the index. */
+  /** Adds the next blocks that the index lacks, or finishes the index. */
   async #sweepOn(index: RowIndex, sweep: Level[], range: KeyRange): Promise<void> {
     const reader = this.#reader;
+    let bytesLeft = STEP_BYTES;
     for (let level = sweep.at(-1); level !== undefined; level = sweep.at(-1)) {
       const { count, offsets, sizes } = level.chunk.entries;
       if (level.next === count) {
@@ -246,7 +229,11 @@ export class RowFinder {
       if (kind === 'data' && index.has(offset)) continue;
       const block = await this.#fetch({ kind, offset, sizeOnDisk });
       if (block.kind === 'index') sweep.push({ chunk: block, next: 0 });
-      else if (block.kind === 'data') return reader.pieces.noteRowRead(block);
+      if (block.kind !== 'data') continue;
+      index.add(block, reader.cached.handle(offset), edgesOf(level.chunk, entry));
+      bytesLeft -= block.sizeBytes;
+      block.release();
+      if (bytesLeft <= 0) return;
     }
     index.finish();
     const isWhole = range.info.fromRow.length + range.info.toRow.length === 0;
@@ -255,8 +242,12 @@ export class RowFinder {
 
   /** Returns a block without adding it to the cache: no get has asked for it. */
   async #fetch(request: BlockRequest): Promise<CachedBlock> {
-    const cached = this.#reader.cached.handle(request.offset)?.block;
-    const block = cached?.kind === request.kind ? cached : await this.#reader.load(request, false);
+    const reader = this.#reader;
+    const cached = reader.cached.handle(request.offset)?.block;
+    const block =
+      cached?.kind === request.kind
+        ? cached
+        : (reader.readNow(request, false, null) ?? (await reader.load(request, false)));
     if (block.kind !== request.kind) throw new RangeError('an index names a block of another kind');
     return block;
   }
@@ -290,7 +281,11 @@ function compareEntry(
   return compareShort(entries.keys, at + 2, u16(entries.keys, at), row, rowAt, rowLength);
 }
 
-function compareRow({ bytes, words }: CellRange, at: number, key: SeekKey): number {
-  const length = words.getUint16(at + KEY_AT);
-  return compareShort(bytes, at + ROW_AT, length, key.row, key.rowAt, key.rowLength);
+/** An index key has no family only if it separates two rows. */
+function edgesOf({ entries }: IndexChunk, entry: number): BlockEdges {
+  const separates = (index: number): boolean => {
+    const at = entries.keysAt[index];
+    return at !== undefined && entries.keys[at + 2 + u16(entries.keys, at)] === 0;
+  };
+  return { startsRow: separates(entry), endsRow: separates(entry + 1) };
 }

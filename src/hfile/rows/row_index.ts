@@ -6,17 +6,16 @@
  * Open addressing with linear probing. The high bits of the hash choose the slot, which has two words:
  *
  *     0   number of the block, from 1, « 12 | low 12 bits of the hash; 0: the slot is free
- *     1   offset of the row's first cell in the block; EDGE for a block's first and last row,
- *         which may have cells in a neighbouring block
+ *     1   the row's first entry in the block; EDGE if it may have cells in a neighbouring block
  */
-import { END, KEY_AT, READY, ROW_AT, WAIT } from '../../cell/index.ts';
+import { END, READY, WAIT } from '../../cell/index.ts';
 import type { SeekKey, SourceState } from '../../cell/index.ts';
 import type { BlockHandle } from '../block_cache.ts';
-import { sameRowAt } from './block_run.ts';
-import type { BlockRun } from './block_run.ts';
+import { BlockCursor } from './block_cursor.ts';
 import { ColumnSet } from './column_set.ts';
-import type { DataBlock, FileStamp } from '../data_block.ts';
+import type { FileStamp } from '../data_block.ts';
 import { murmur } from '../hashes.ts';
+import type { RowBlock } from './row_block.ts';
 import type { IndexMemory } from './row_index_budget.ts';
 
 const TAG_BITS = 12;
@@ -34,6 +33,12 @@ const OBJECT_BYTES = 600;
 
 const slotsFor = (rowCount: number): number => Math.ceil(rowCount / LOAD) + 1;
 
+/** Whether a block's first and last row are known to have no cells in other blocks. */
+export interface BlockEdges {
+  readonly startsRow: boolean;
+  readonly endsRow: boolean;
+}
+
 export class RowIndex implements IndexMemory {
   readonly sizeBytes: number;
   usedAt = 0;
@@ -47,6 +52,7 @@ export class RowIndex implements IndexMemory {
   /** The blocks in the cache, by number. */
   readonly #handles: (BlockHandle | null)[] = [null];
   readonly #columns: ColumnSet = new ColumnSet();
+  readonly #cursor: BlockCursor = new BlockCursor();
   #qualifiers: readonly Uint8Array[] | null = null;
   #hasLeftOut = false;
 
@@ -66,7 +72,7 @@ export class RowIndex implements IndexMemory {
    * Looks a row up by its `murmur` hash. READY: `run` stands on its first cell. END: it has no
    * slot, so no added block has it. WAIT: the file probably has it, but it must be searched for.
    */
-  find(key: SeekKey, hash: number, run: BlockRun, stamp: FileStamp | null): SourceState {
+  find(key: SeekKey, hash: number, run: BlockCursor, stamp: FileStamp | null): SourceState {
     const table = this.#table;
     const tag = hash & TAG_MASK;
     let slot = this.#homeOf(hash);
@@ -75,12 +81,12 @@ export class RowIndex implements IndexMemory {
       if (word === 0) break;
       if ((word & TAG_MASK) === tag) {
         const handle = this.#handles[word >> TAG_BITS]!;
-        const block = handle === null ? null : (handle.block as DataBlock | null);
+        const block = handle === null ? null : (handle.block as RowBlock | null);
         const at = table[slot + 1]!;
         if (block === null || at === EDGE) return WAIT;
-        if (hasRow(block, at, key)) {
+        if (block.compareRow(at, key) === 0) {
           handle.touch();
-          run.start(block, at, stamp, false);
+          run.start(block, at, stamp);
           return READY;
         }
       }
@@ -105,14 +111,14 @@ export class RowIndex implements IndexMemory {
   }
 
   /** Adds the rows of a whole block, unless they are in. `handle` is the block's in the cache, if it is there. */
-  add(block: DataBlock, handle: BlockHandle | null): void {
+  add(block: RowBlock, handle: BlockHandle | null, edges: BlockEdges): void {
     const known = this.#numbers.get(block.offset);
     if (known !== undefined) this.#handles[known] = handle;
     else if (this.isDropped || this.#handles.length === BLOCKS_MAX) this.#hasLeftOut = true;
     else {
       const number = this.#handles.push(handle) - 1;
       this.#numbers.set(block.offset, number);
-      this.#addRows(block, number);
+      this.#addRows(block, number, edges);
     }
   }
 
@@ -127,20 +133,20 @@ export class RowIndex implements IndexMemory {
     this.#table = new Int32Array(0);
   }
 
-  #addRows(block: DataBlock, number: number): void {
-    const { bytes, words } = block;
-    const offsets = block.cellOffsets();
-    const count = offsets.length;
-    for (let from = 0, width = 1; from < count; from += width) {
-      const at = offsets[from]!;
-      // Rows mostly have as many cells as the row before, and then two comparisons find the end.
-      const guess = from + width - 1;
-      if (width > 1 && (guess >= count || !sameRowAt(words, at, offsets[guess]!))) width = 1;
-      while (from + width < count && sameRowAt(words, at, offsets[from + width]!)) width++;
-      this.#columns.addRow(words, offsets, from, from + width);
-      const hash = murmur(bytes, at + ROW_AT, words.getUint16(at + KEY_AT), 0);
-      this.#insert(hash, number, from === 0 || from + width === count ? EDGE : at);
+  #addRows(block: RowBlock, number: number, { startsRow, endsRow }: BlockEdges): void {
+    const cursor = this.#cursor;
+    const { bytes, words, entryCount } = block;
+    for (let entry = 0, next = 1; entry < entryCount; entry = next++) {
+      while (block.continuesRow(next)) next++;
+      const at = block.rowLengthAt(entry);
+      const isEdge = (entry === 0 && !startsRow) || (next === entryCount && !endsRow);
+      this.#insert(murmur(bytes, at + 2, words.getUint16(at), 0), number, isEdge ? EDGE : entry);
+      if (this.#columns.qualifiers === null) continue;
+      cursor.start(block, entry, null);
+      do this.#columns.add(cursor.cell);
+      while (cursor.next() === READY);
     }
+    cursor.rest();
   }
 
   #insert(hash: number, number: number, at: number): void {
@@ -161,11 +167,4 @@ export class RowIndex implements IndexMemory {
   #homeOf(hash: number): number {
     return (((hash >>> 0) * this.#slots * 2 ** -32) | 0) << 1;
   }
-}
-
-function hasRow({ bytes, words }: DataBlock, at: number, key: SeekKey): boolean {
-  const { row, rowAt, rowLength } = key;
-  if (words.getUint16(at + KEY_AT) !== rowLength) return false;
-  for (let i = 0; i < rowLength; i++) if (bytes[at + ROW_AT + i] !== row[rowAt + i]) return false;
-  return true;
 }

@@ -12,7 +12,6 @@ import {
   ftruncate,
   read,
   readSync,
-  readv,
   write,
   writeSync,
 } from 'node:fs';
@@ -50,18 +49,6 @@ export class RealFileHandle implements FileHandle {
       this.#readPace.rest(buf.length);
       this.#inFlight++;
       this.#readRest(buf, 0, at, resolve, reject);
-    });
-  }
-
-  readScattered(buffers: readonly Uint8Array[], at: number): Promise<number> {
-    return new Promise((resolve, reject) => {
-      if (this.#fd === CLOSED) return reject(this.#closed());
-      this.#inFlight++;
-      readv(this.#fd, buffers, at, (error, count) => {
-        this.#answered();
-        if (error === null) resolve(count);
-        else reject(toIoException(error, 'read', this.path));
-      });
     });
   }
 

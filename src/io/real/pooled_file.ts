@@ -51,17 +51,6 @@ export class PooledFile implements FileHandle {
     }
   }
 
-  async readScattered(buffers: readonly Uint8Array[], at: number): Promise<number> {
-    const pool = this.#pool;
-    if (pool.isSaturated) return 0;
-    pool.readsInFlight++;
-    try {
-      return await this.#use().readScattered(buffers, at);
-    } finally {
-      pool.readsInFlight--;
-    }
-  }
-
   readIfQuick(buf: Uint8Array, at: number): number | null {
     this.wasRead = true;
     return this.#handle === null ? null : this.#handle.readIfQuick(buf, at);

@@ -74,6 +74,8 @@ export class SimFs implements FileSystem, SimDisk {
   /** May be changed at any time. */
   failWhen: ((op: FsOp) => FsFault) | null;
   capacityBytes: number;
+  /** The share of `readIfQuick` calls that succeed, as reads from the page cache do. */
+  quickReadChance = 0;
   readonly random: SeededRandom;
   readonly personality: Personality;
   readonly #personalityName: PersonalityName;

@@ -10,6 +10,7 @@ import type { SeededRandom } from './random.ts';
 export interface SimDisk {
   readonly random: SeededRandom;
   readonly personality: Personality;
+  readonly quickReadChance: number;
   /** Counts a handle of the file as opened (1) or closed (-1). */
   countHandle(file: SimFile, change: 1 | -1): void;
   /** Counts an operation and decides its fault. */
@@ -39,6 +40,11 @@ export class SimFileHandle implements FileHandle {
 
   read(buf: Uint8Array, at: number): Promise<number> {
     return this.#later('read', (fault) => this.#readNow(fault, buf, at));
+  }
+
+  readIfQuick(buf: Uint8Array, at: number): number | null {
+    const { quickReadChance, random } = this.#disk;
+    return quickReadChance > 0 && random.chance(quickReadChance) ? this.readSync(buf, at) : null;
   }
 
   readSync(buf: Uint8Array, at: number): number {

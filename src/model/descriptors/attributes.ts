@@ -97,6 +97,8 @@ export const FAMILY_ATTRIBUTES: readonly Attribute[] = [
   },
   // Cellar's own: whether a flush syncs its files before they count; overrides the table's.
   { name: 'STORE_FILE_SYNC', kind: 'boolean', default: null },
+  // Cellar's own: HBASE gives store files exactly the encoding and the block size that are set.
+  { name: 'FILE_LAYOUT', kind: 'text', default: null, words: ['CELLAR', 'HBASE'] },
 ];
 
 export const TABLE_ATTRIBUTES: readonly Attribute[] = [

@@ -29,6 +29,7 @@ export function familySettings(schema: FamilySchema): FamilySettings {
     blockSizeBytes: blockSize(Number(text('BLOCKSIZE'))),
     compression: word('COMPRESSION'),
     dataBlockEncoding: word('DATA_BLOCK_ENCODING'),
+    hasHBaseLayout: word('FILE_LAYOUT') === 'HBASE',
     bloomFilter: word('BLOOMFILTER') as FamilySettings['bloomFilter'],
     bloomPrefixLength: prefixLength === undefined ? 0 : Number(prefixLength),
     inMemory: isTrue('IN_MEMORY'),

@@ -58,6 +58,8 @@ export interface FamilySettings {
   readonly blockSizeBytes: number;
   readonly compression: string;
   readonly dataBlockEncoding: string;
+  /** Files have exactly the encoding and block size that are set (FILE_LAYOUT). */
+  readonly hasHBaseLayout: boolean;
   readonly bloomFilter: 'NONE' | 'ROW' | 'ROWCOL' | 'ROWPREFIX_FIXED_LENGTH';
   readonly bloomPrefixLength: number;
   readonly inMemory: boolean;

@@ -6,19 +6,10 @@
  * The last row may be open: its cells are still being collected. `clear` forgets the finished results and keeps it.
  */
 import { sharedBytes } from '../../io/index.ts';
-import {
-  CellFields,
-  NO_BYTES,
-  NO_WORDS,
-  WORD_COPY_MAX,
-  copyBytes,
-  copyWords,
-  u16,
-  u32,
-  wordsOf,
-} from '../../cell/index.ts';
+import { CellFields, NO_BYTES, NO_WORDS, copyRange, u16, u32, wordsOf } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
 import type { RowCells } from '../../filter/index.ts';
+import type { BlockCursor } from '../../hfile/index.ts';
 import { PACKED_CELL_HEADER, Result, RowTooBigException } from '../../model/index.ts';
 
 const CHUNK_SIZE_MIN = 4 * 1024;
@@ -155,9 +146,31 @@ export class CellBatch {
 
   /** As `append`, but never cuts the row: see `wouldCut`. */
   appendUncut(cell: CellView, words: DataView | null | undefined): void {
-    const header = this.#header;
     const hidden = this.#dropsTags && cell.tagsLength > 0 ? 2 + cell.tagsLength : 0;
     const length = cell.length - hidden;
+    const at = this.#beginCell(cell, length);
+    copyRange(cell.block, words ?? null, cell.at, this.#chunk.bytes, this.#chunk.words, at, length);
+  }
+
+  /** As `appendUncut` of a cell without tags, whose value is still in its block. */
+  appendFromBlock({ cell, block, valueAt }: BlockCursor): void {
+    const at = this.#beginCell(cell, cell.length);
+    const { bytes, words } = this.#chunk;
+    copyRange(cell.block, cell.words, 0, bytes, words, at, cell.valueAt);
+    copyRange(
+      block!.bytes,
+      block!.words,
+      valueAt,
+      bytes,
+      words,
+      at + cell.valueAt,
+      cell.valueLength,
+    );
+  }
+
+  /** Adds a cell's header and room for its `length` bytes, and returns the offset of that. */
+  #beginCell(cell: CellView, length: number): number {
+    const header = this.#header;
     const need = header + length;
     if (this.#at + need > this.#chunkSize) this.#grow(need);
     const to = this.#chunk.words;
@@ -167,10 +180,9 @@ export class CellBatch {
       to.setUint32(at + 4, cell.writeHigh);
       to.setUint32(at + 8, cell.writeLow);
     }
-    if (words && length < WORD_COPY_MAX) copyWords(words, cell.at, to, at + header, length);
-    else copyBytes(cell.block, cell.at, this.#chunk.bytes, at + header, length);
     this.#at = at + need;
     this.openCells++;
+    return at + header;
   }
 
   /** Whether the open row has reached a limit at which rows are cut into parts. */
@@ -178,7 +190,7 @@ export class CellBatch {
     return this.openCells > 0 && this.#mustCut();
   }
 
-  /** Sets the open row's extent: an earlier one, or one that includes cells written to `openWords`. */
+  /** Takes the open row back to an earlier extent. */
   setOpenRow(bytes: number, cells: number): void {
     this.#at = this.#openFrom + bytes;
     this.openCells = cells;
@@ -250,21 +262,6 @@ export class CellBatch {
   /** The chunk that the open row lies in, until the next `append`. */
   get openChunk(): Uint8Array {
     return this.#chunk.bytes;
-  }
-
-  /** `openChunk` as words. */
-  get openWords(): DataView {
-    return this.#chunk.words;
-  }
-
-  /** Size of `openChunk`. */
-  get chunkBytes(): number {
-    return this.#chunkSize;
-  }
-
-  /** Bytes before each KeyValue, by the layout. */
-  get cellHeaderBytes(): number {
-    return this.#header;
   }
 
   /** Offset of the open row in `openChunk`. */

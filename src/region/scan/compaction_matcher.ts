@@ -62,6 +62,17 @@ export class CompactionMatcher {
       : null;
   }
 
+  /** Whether a row with one put without tags in each column is kept whole. `keeps` need not see it. */
+  get keepsPlainRows(): boolean {
+    const { earliestPutHigh, earliestPutLow } = this.#spec;
+    return this.#newVersions === null && !this.#isExpired(earliestPutHigh, earliestPutLow);
+  }
+
+  /** Returns whether `keeps` has not seen the cell's row. Only with `keepsPlainRows`. */
+  startsRow(cell: CellView): boolean {
+    return !this.#column.hasRowOf(cell);
+  }
+
   /** True: the cell is written to the file. False: it is dropped. Asked once for each cell, in key order. */
   keeps(cell: CellView): boolean {
     // Whether a put counts depends on markers and puts in other files too. HBase: IncludeAllCompactionQueryMatcher.

@@ -320,10 +320,6 @@ export class MergeSource implements CellSource {
     await this.#waiting?.load();
   }
 
-  loadNow(): boolean {
-    return this.#waiting?.loadNow?.() === true;
-  }
-
   loadSync(): boolean {
     return this.#waiting?.loadSync?.() === true;
   }

@@ -105,11 +105,6 @@ export class NewestReader {
     await this.#store.load();
   }
 
-  /** As `CellSource#loadNow`. */
-  loadNow(): boolean {
-    return this.#store.loadNow();
-  }
-
   /** Gives up a read that met WAIT. */
   abandon(): void {
     this.#isReading = false;

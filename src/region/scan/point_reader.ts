@@ -126,11 +126,6 @@ export class PointReader {
     await this.#stores[this.#storeAt]?.load();
   }
 
-  /** As `CellSource#loadNow`. */
-  loadNow(): boolean {
-    return this.#stores[this.#storeAt]?.loadNow() === true;
-  }
-
   /** As `CellSource#loadSync`. */
   loadSync(): boolean {
     return this.#stores[this.#storeAt]?.loadSync() === true;

@@ -168,11 +168,6 @@ export class PointStore implements WarmStore {
     return this.#all.load();
   }
 
-  /** As `CellSource#loadNow`. */
-  loadNow(): boolean {
-    return this.#all.loadNow?.() === true;
-  }
-
   /** As `CellSource#loadSync`. */
   loadSync(): boolean {
     return this.#all.loadSync?.() === true;

@@ -8,11 +8,10 @@
  */
 import { END, READY, TYPE_PUT, WAIT, compareRanges, u32 } from '../../cell/index.ts';
 import type { CellView, RowRun, SourceState } from '../../cell/index.ts';
-import { BlockRun } from '../../hfile/index.ts';
+import { BlockCursor } from '../../hfile/index.ts';
 import { STORE_LIMIT_NONE } from '../../model/index.ts';
 import type { CellBatch } from './cell_batch.ts';
 import { compareVersions } from './keys.ts';
-import { copyPlainColumns } from './run_copy.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 import { oldestUnexpired } from './time_checks.ts';
 
@@ -96,14 +95,14 @@ export class RunMerge {
   #merge(batch: CellBatch): boolean {
     const runs = this.#runs;
     while (this.#count > 1) {
-      let first = runs[0]!.cell;
+      let first = runs[0]!;
       let inColumn = 1;
       for (let i = 1; i < this.#count; i++) {
-        const { cell } = runs[i]!;
-        const order = compareQualifiers(cell, first);
+        const run = runs[i]!;
+        const order = compareQualifiers(run.cell, first.cell);
         if (order > 0) continue;
         inColumn = order < 0 ? 1 << i : inColumn | (1 << i);
-        if (order < 0 || compareVersions(cell, first) < 0) first = cell;
+        if (order < 0 || compareVersions(run.cell, first.cell) < 0) first = run;
       }
       if (!this.#take(first, batch)) return false;
       let kept = 0;
@@ -122,26 +121,44 @@ export class RunMerge {
 
   #copyRest(run: RowRun, batch: CellBatch): boolean {
     const takesAll = this.#qualifiers === null && this.#oldestHigh < 0;
-    for (let isFirst = true; ; isFirst = false) {
-      if (!this.#take(run.cell, batch)) return false;
-      // Not for the first cell, so that a row of one column does not pay for the attempt.
-      if (!isFirst && takesAll && run instanceof BlockRun) {
-        copyPlainColumns(run, batch, this.#readHigh, this.#readLow);
-        if (batch.wouldCut) return false;
-      }
+    if (takesAll && run instanceof BlockCursor && run.block!.isPlain(run.entry)) {
+      return this.#copyPlain(run, batch);
+    }
+    for (;;) {
+      if (!this.#take(run, batch)) return false;
       const state = this.#nextColumn(run);
       if (state !== READY) return state === END;
     }
   }
 
+  /** Most rows have one put in each column, and only its visibility is left to judge. */
+  #copyPlain(run: BlockCursor, batch: CellBatch): boolean {
+    for (;;) {
+      if (this.#isVisible(run.cell)) {
+        if (batch.wouldCut) return false;
+        batch.appendFromBlock(run);
+      }
+      if (run.nextAt === run.entryEnd) return true;
+      run.stepInEntry();
+    }
+  }
+
+  #isVisible({ writeHigh, writeLow }: CellView): boolean {
+    return (
+      writeHigh < this.#readHigh || (writeHigh === this.#readHigh && writeLow <= this.#readLow)
+    );
+  }
+
   /** Copies the newest put of a column, if the column is wanted. */
-  #take(cell: CellView, batch: CellBatch): boolean {
+  #take(run: RowRun, batch: CellBatch): boolean {
+    const { cell } = run;
     if (this.#qualifiers !== null && !this.#isWanted(this.#qualifiers, cell)) {
       return ++this.#skips <= SKIPS_MAX;
     }
     if (cell.tagsLength > 0 || (this.#oldestHigh >= 0 && this.#isExpired(cell))) return false;
     if (batch.wouldCut || batch.openCells >= CELLS_MAX) return false;
-    batch.appendUncut(cell, cell.words);
+    if (run instanceof BlockCursor && !run.hasValue) batch.appendFromBlock(run);
+    else batch.appendUncut(cell, cell.words);
     return true;
   }
 
@@ -153,13 +170,9 @@ export class RunMerge {
   /** Passes cells above the read point. Returns WAIT at a marker. */
   #toVisible(run: RowRun): SourceState {
     for (;;) {
-      const { writeHigh, writeLow, block, timestampAt } = run.cell;
-      if (
-        writeHigh < this.#readHigh ||
-        (writeHigh === this.#readHigh && writeLow <= this.#readLow)
-      ) {
-        return block[timestampAt + 8] === TYPE_PUT ? READY : WAIT;
-      }
+      const { cell } = run;
+      if (this.#isVisible(cell))
+        return cell.block[cell.timestampAt + 8] === TYPE_PUT ? READY : WAIT;
       const state = ++this.#skips > SKIPS_MAX ? WAIT : run.next();
       if (state !== READY) return state;
     }

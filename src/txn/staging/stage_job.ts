@@ -18,8 +18,7 @@ import {
   u32,
 } from '../../cell/index.ts';
 import type { CellSource } from '../../cell/index.ts';
-import { BlockCache, HFileReader, HFileWriter, encodingNamed } from '../../hfile/index.ts';
-import { compressionNamed } from '../../codec/index.ts';
+import { BlockCache, HFileReader, HFileWriter, familyFileOptions } from '../../hfile/index.ts';
 import type { HFileSummary } from '../../hfile/index.ts';
 import type { Env, Job } from '../../io/index.ts';
 import type { FamilySettings, TransactionTimestamps } from '../../model/index.ts';
@@ -252,11 +251,7 @@ class Seal {
     const name = Buffer.from(this.#env.random.bytes(16)).toString('hex');
     return HFileWriter.create(this.#env.fs, `${family.folders[this.#regionIndex]}/${name}.staged`, {
       createdMs: this.#input.nowMs,
-      blockSizeBytes: settings.blockSizeBytes,
-      encoding: encodingNamed(settings.dataBlockEncoding) ?? 'NONE',
-      compression: compressionNamed(settings.compression) ?? 'NONE',
-      bloomType: settings.bloomFilter,
-      bloomPrefixLength: settings.bloomPrefixLength,
+      ...familyFileOptions(settings),
       // A row may come with tags after others without.
       hasTags: true,
       hasWriteNumbers: false,

@@ -46,6 +46,7 @@ function* cells(count, hasTags, hasWriteNumbers) {
     );
     yield of('c', 1n << 61n, 4, 'same');
     yield of('c', 0n, 4, 'same');
+    for (let j = 100; i % 97 === 0 && j < 400; j++) yield of(`wide${j}`, 7n, 4, 'w'.repeat(j % 99));
   }
 }
 
@@ -107,6 +108,9 @@ for (const compression of ['GZ', 'SNAPPY', 'LZ4', 'ZSTD']) {
 }
 for (const bloomType of ['ROW', 'ROWCOL', 'ROWPREFIX_FIXED_LENGTH']) {
   variants.push({ bloomType, bloomPrefixLength: 8, bloomChunkBytes: 1024 });
+}
+for (const hasTags of [false, true]) {
+  variants.push({ rowBlocks: true, hasTags }, { rowBlocks: true, hasTags, compression: 'SNAPPY' });
 }
 // Four levels of index.
 variants.push({ blockSizeBytes: 500, indexChunkBytes: 300, indexEntriesMin: 4, bloomType: 'ROW' });

@@ -13,11 +13,11 @@ import {
 import {
   CorruptionException,
   memoryEnv,
+  SimFs,
   seeded,
   type SeededRandom,
 } from '../../../src/io/index.ts';
 import { keyOf, plainOf, readAll, settle, viewOf, type PlainCell } from '../../support/hfile.ts';
-import { sampled } from '../../support/rounds.ts';
 
 const LATEST = 0x7fffffffffffffffn;
 
@@ -55,7 +55,9 @@ async function openWritten(
   cacheBytes: number,
   readerOptions: HFileReaderOptions = {},
 ): Promise<HFileReader> {
-  const { fs } = memoryEnv();
+  const fs = new SimFs({ random: seeded(cacheBytes) });
+  // Blocks that are read without a wait are lent, and reused when the cursor moves on.
+  if (options.rowBlocks === true) fs.quickReadChance = 0.8;
   const writer = await HFileWriter.create(fs, '/f', { createdMs: 1, ...options });
   for (const cell of cells) if (writer.append(viewOf(cell))) await writer.drain();
   await writer.finish();
@@ -88,18 +90,20 @@ const SHAPES = [
 ];
 const ENCODINGS: readonly EncodingName[] = ['NONE', 'FAST_DIFF', 'ROW_INDEX_V1'];
 
-describe.each(sampled(SHAPES))('$name', ({ rows: rowCount, blockSizeBytes }) => {
-  test.each(ENCODINGS)('%s', async (encoding) => {
-    const random = seeded(rowCount * 31 + encoding.length);
+describe.each(SHAPES)('$name', ({ rows: rowCount, blockSizeBytes }) => {
+  test.each([...ENCODINGS, 'row blocks'] as const)('%s', async (name) => {
+    const layout = name === 'row blocks' ? { rowBlocks: true } : { encoding: name };
+    const random = seeded(rowCount * 31 + name.length);
     const rows = Array.from({ length: rowCount }, () => `common-${word(random, 1, 9)}`);
     const cells = randomCells(random, 400, rows);
     for (const cacheBytes of [0, 20_000, 1 << 20]) {
       const reader = await openWritten(
         cells,
-        { encoding, blockSizeBytes, indexChunkBytes: 250, indexEntriesMin: 2 },
+        { ...layout, blockSizeBytes, indexChunkBytes: 250, indexEntriesMin: 2 },
         cacheBytes,
       );
-      if (blockSizeBytes === 300) expect(reader.indexLevels).toBeGreaterThan(2);
+      if (blockSizeBytes === 300 && name !== 'row blocks')
+        expect(reader.indexLevels).toBeGreaterThan(2);
       expect(await readAll(reader.cursor())).toEqual(cells);
       await randomMoves(reader, cells, random);
       await reader.close();

@@ -16,7 +16,7 @@ const TRAILER_SIZE = 4096;
 const codecs = new Codecs();
 
 async function smallFile(
-  encoding: EncodingName,
+  encoding: EncodingName | 'row blocks',
   compression: CompressionName,
   count: number,
 ): Promise<{ bytes: Buffer; cells: PlainCell[] }> {
@@ -24,7 +24,7 @@ async function smallFile(
   const cells = goldenCells({ tags: true, mvcc: true }).slice(18, 18 + count);
   const writer = await HFileWriter.create(fs, '/f', {
     createdMs: 1,
-    encoding,
+    ...(encoding === 'row blocks' ? { rowBlocks: true } : { encoding }),
     compression,
     hasTags: true,
     bloomType: 'ROW',
@@ -128,6 +128,8 @@ describe('damage under right checksums', () => {
     ['DIFF', 'NONE'],
     ['FAST_DIFF', 'NONE'],
     ['ROW_INDEX_V1', 'NONE'],
+    ['row blocks', 'NONE'],
+    ['row blocks', 'SNAPPY'],
     ['NONE', 'GZ'],
     ['NONE', 'SNAPPY'],
     ['NONE', 'LZ4'],

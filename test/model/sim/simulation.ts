@@ -226,6 +226,8 @@ export class Simulation {
   async #live(): Promise<void> {
     const server = await this.#open();
     const watch = this.#watch(server);
+    // By the seed, and not drawn, so that it leaves the other choices of a seed as they are.
+    this.#env.fs.quickReadChance = [0, 0.7, 1][this.#options.seed % 3]!;
     await this.#env.drive(this.#recovered(server));
     watch.turn = this.#turn;
     const { clients, changes, maintenanceMs } = this.#profile;

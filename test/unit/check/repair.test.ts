@@ -63,7 +63,7 @@ test.each(['ROW', 'ROWCOL'])(
 );
 
 test.each([
-  { magic: 'DATABLK*', from: 'r003', to: 'r001', problem: 'out of order' },
+  { magic: 'DATABLKE', from: 'r003', to: 'r001', problem: 'out of order' },
   { magic: 'IDXROOT2', from: 'r000', to: 'r001', problem: 'starts before its index key' },
   { magic: 'BLMFBLK2', from: null, to: '\0'.repeat(64), problem: 'Bloom filter lacks a key' },
 ])('a wrong $magic under a right checksum is found', async ({ magic, from, to, problem }) => {

@@ -62,15 +62,15 @@ describe('eviction', () => {
     expect(read(file, 1000, 1050)).toBe(50);
   });
 
-  test('index blocks keep a third while data blocks pass, and give way above it', () => {
+  test('index blocks stay while data blocks pass, and leave those a part of the cache', () => {
     const cache = new BlockCache(90 * SIZE);
     const file = cache.file();
     add(file, 0, 30, 'index');
     read(file, 1000, 1500);
     expect(read(file, 0, 30, 'index')).toBe(30);
-    add(file, 30, 80, 'index');
-    expect(cache.metrics().indexSizeBytes).toBeLessThanOrEqual(30 * SIZE);
-    expect(cache.metrics().indexSizeBytes).toBeGreaterThanOrEqual(29 * SIZE);
+    add(file, 30, 100, 'index');
+    expect(cache.metrics().indexSizeBytes).toBeLessThanOrEqual(0.85 * 90 * SIZE);
+    expect(cache.metrics().indexSizeBytes).toBeGreaterThanOrEqual(75 * SIZE);
   });
 
   test('blocks of IN_MEMORY families outlive a scan', () => {

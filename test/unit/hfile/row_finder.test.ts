@@ -9,7 +9,7 @@ import {
   RowLookup,
 } from '../../../src/hfile/index.ts';
 import { RowIndexBudget } from '../../../src/hfile/rows/row_index_budget.ts';
-import { memoryEnv, seeded } from '../../../src/io/index.ts';
+import { memoryEnv, seeded, SimFs } from '../../../src/io/index.ts';
 import { keyOf, plainOf, settle, viewOf, type PlainCell } from '../../support/hfile.ts';
 
 const ROWS = 1200;
@@ -30,48 +30,61 @@ const cellsOf = (i: number): PlainCell[] =>
   }));
 
 test.each([
-  ['holds the file', 1 << 24],
-  ['evicts blocks', 60_000],
-])('a finder returns whole rows or WAIT, with a cache that %s', async (_, cacheBytes) => {
-  const { fs } = memoryEnv();
-  const layout = { blockSizeBytes: 2048, indexChunkBytes: 256, indexEntriesMin: 2 };
-  const writer = await HFileWriter.create(fs, '/f', { createdMs: 1, bloomType: 'ROW', ...layout });
-  for (let i = 0; i < ROWS; i++) {
-    for (const cell of cellsOf(i)) if (writer.append(viewOf(cell))) await writer.drain();
-  }
-  await writer.finish();
-  const cache = new BlockCache(cacheBytes);
-  const reader = await HFileReader.open(fs, '/f', cache);
-  expect(reader.indexLevels).toBeGreaterThan(1);
-  const cursor = reader.cursor({ singleRows: true });
-  const lookup = new RowLookup();
-  const hash = new KeyHash();
-  const find = async (i: number): Promise<number> => {
-    const key = keyOf(rowOf(i));
-    hash.set(key.row, key.rowAt, key.rowLength);
-    const state = reader.rows.find(key, hash, lookup, WHOLE_FILE);
-    const found: PlainCell[] = [];
-    for (let at = state; at === READY; at = lookup.run.next()) found.push(plainOf(lookup.run.cell));
-    if (state !== WAIT) expect(found).toEqual(cellsOf(i));
-    else {
-      await reader.probe.loadForRow(key.row, key.rowAt, key.rowLength);
-      await settle(cursor, () => cursor.seek(key));
+  ['holds the file', 1 << 24, false],
+  ['evicts blocks', 60_000, false],
+  ['holds a file of row blocks', 1 << 24, true],
+  ['evicts row blocks', 60_000, true],
+])(
+  'a finder returns whole rows or WAIT, with a cache that %s',
+  async (_, cacheBytes, rowBlocks) => {
+    const fs = new SimFs({ random: seeded(2) });
+    fs.quickReadChance = rowBlocks ? 0.9 : 0;
+    const layout = { rowBlocks, blockSizeBytes: 2048, indexChunkBytes: 256, indexEntriesMin: 2 };
+    const writer = await HFileWriter.create(fs, '/f', {
+      createdMs: 1,
+      bloomType: 'ROW',
+      ...layout,
+    });
+    for (let i = 0; i < ROWS; i++) {
+      for (const cell of cellsOf(i)) if (writer.append(viewOf(cell))) await writer.drain();
     }
-    await lookup.indexing;
-    return state;
-  };
-  // Only the first half is asked for, so the rest enters the index by the sweep.
-  const random = seeded(1);
-  for (let i = 0; i < 4000; i++) await find(random.int(ROWS / 2));
-  const before = cache.indexes.hits;
-  let absent = 0;
-  for (let i = 0; i < ROWS; i++) if ((await find(i)) === END) absent++;
-  expect(absent).toBeGreaterThan(0.49 * ROWS);
-  expect(cache.indexes.hits - before).toBeGreaterThan(absent);
-  expect(cache.sizeBytes + cache.indexes.sizeBytes).toBeLessThanOrEqual(cacheBytes);
-  await reader.close();
-  expect(cache.indexes.sizeBytes).toBe(0);
-});
+    await writer.finish();
+    const cache = new BlockCache(cacheBytes);
+    const reader = await HFileReader.open(fs, '/f', cache);
+    expect(reader.indexLevels).toBeGreaterThan(1);
+    const cursor = reader.cursor();
+    const lookup = new RowLookup();
+    const hash = new KeyHash();
+    const find = async (i: number): Promise<number> => {
+      const key = keyOf(rowOf(i));
+      hash.set(key.row, key.rowAt, key.rowLength);
+      const state = reader.rows.find(key, hash, lookup, WHOLE_FILE);
+      const found: PlainCell[] = [];
+      for (let at = state; at === READY; at = lookup.run.next()) {
+        lookup.run.fillValue();
+        found.push(plainOf(lookup.run.cell));
+      }
+      if (state !== WAIT) expect(found).toEqual(cellsOf(i));
+      else {
+        await reader.probe.loadForRow(key.row, key.rowAt, key.rowLength);
+        await settle(cursor, () => cursor.seek(key));
+      }
+      await lookup.indexing;
+      return state;
+    };
+    // Only the first half is asked for, so the rest enters the index by the sweep.
+    const random = seeded(1);
+    for (let i = 0; i < 4000; i++) await find(random.int(ROWS / 2));
+    const before = cache.indexes.hits;
+    let absent = 0;
+    for (let i = 0; i < ROWS; i++) if ((await find(i)) === END) absent++;
+    expect(absent).toBeGreaterThan(0.49 * ROWS);
+    expect(cache.indexes.hits - before).toBeGreaterThan(absent);
+    expect(cache.sizeBytes + cache.indexes.sizeBytes).toBeLessThanOrEqual(cacheBytes);
+    await reader.close();
+    expect(cache.indexes.sizeBytes).toBe(0);
+  },
+);
 
 test('a new row index displaces only one that is idle', () => {
   const budget = new RowIndexBudget(100, () => undefined);

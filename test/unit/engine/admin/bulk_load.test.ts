@@ -1,10 +1,9 @@
 /** Bulk load, seen from the API: files of HBase's tools and of our writer, whole or not at all. */
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { open as openStore } from '../../../../src/embedded/index.ts';
 import { open } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
 import { HFileWriter } from '../../../../src/hfile/index.ts';
-import { PieceReader } from '../../../../src/hfile/pieces/piece_reader.ts';
 import type { HFileWriterOptions } from '../../../../src/hfile/index.ts';
 import { memoryEnv, simEnv } from '../../../../src/io/index.ts';
 import type { Env, SimEnv } from '../../../../src/io/index.ts';
@@ -173,9 +172,9 @@ describe('files of our writer', () => {
   });
 
   test.each([
-    { name: 'times of their own: gets read pieces of blocks', ts: 5n, readsPieces: true },
-    { name: 'LATEST: gets read whole blocks', ts: LATEST, readsPieces: false },
-  ])('in a cache that is too small, $name', async ({ ts, readsPieces }) => {
+    { name: 'cells keep times of their own', ts: 5n },
+    { name: "LATEST becomes the load's time", ts: LATEST },
+  ])('in a cache that is too small, $name', async ({ ts }) => {
     const env = memoryEnv();
     const rowOf = (i: number): string => `r${String(i).padStart(4, '0')}`;
     const valueOf = (i: number): string => `${i}`.padEnd(400, '.');
@@ -187,8 +186,6 @@ describe('files of our writer', () => {
     // The file's cells have write number 0: only its stamp lets them win over this one.
     await table.put(rowOf(489), { 'f:q': 'before' }, { ts: 5n });
     const { tso } = await connection.admin.bulkLoad('t', 'in');
-    const pieces = vi.spyOn(PieceReader.prototype, 'loadPiece');
-    const piecesNow = vi.spyOn(PieceReader.prototype, 'loadPieceNow');
     const wantedTs = ts === LATEST ? tso! >> 18n : ts;
     for (let step = 100; step >= 0; step--) {
       const i = (step * 163) % cells.length;
@@ -197,8 +194,6 @@ describe('files of our writer', () => {
       const before = await table.get(rowOf(i), { asOf: tso! - 1n });
       expect(before?.text('f:q')).toBe(i === 489 ? 'before' : undefined);
     }
-    expect(pieces.mock.calls.length + piecesNow.mock.calls.length > 0).toBe(readsPieces);
-    vi.restoreAllMocks();
   });
 
   test('at equal keys the later of load and write wins', async () => {

@@ -442,7 +442,7 @@ describe('moves', () => {
   });
 
   test('seeks put off and never made: the newest file has the columns', async () => {
-    const run = await begin([{ name: 'f', BLOCKSIZE: 1024 }]);
+    const run = await begin([{ name: 'f', BLOCKSIZE: 1024, FILE_LAYOUT: 'HBASE' }]);
     const columns = Array.from({ length: 60 }, (_, i) => `f:q${String(i).padStart(2, '0')}`);
     for (const ts of [1000, 2000, 3000]) {
       const values = Object.fromEntries(columns.map((column) => [column, 'v'.repeat(100)]));

@@ -41,7 +41,8 @@ async function counted<T>(read: () => Promise<T>) {
   return { found: await read(), reads: fs.countOf('read') - before };
 }
 
-test('a get reads few blocks', async () => {
+test.each([0, 0.5, 1])('a get reads few blocks (%d of the reads need no wait)', async (chance) => {
+  fs.quickReadChance = chance;
   for (let i = 0; i < ROWS - 1; i += 37) {
     for (const options of [{}, { asOf }, { asOf, versions: 3 }, { timeRange: { min: 1 } }]) {
       const { found, reads } = await counted(() => db.table('t').get(key(i), options));
@@ -52,6 +53,7 @@ test('a get reads few blocks', async () => {
 });
 
 test.each([false, true])('a scan of the past ends (reversed: %s)', async (reversed) => {
+  fs.quickReadChance = 0;
   for (const options of [{}, { filter: prefixFilter('k') }]) {
     const scan = db.table('t').scan({ asOf, reversed, ...options });
     const { found } = await counted(() => scan.toArray());

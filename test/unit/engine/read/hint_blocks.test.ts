@@ -41,7 +41,12 @@ beforeAll(async () => {
   store = await env.drive(
     open('/data', { env, blockingSync: false, autoCompact: false, blockCacheBytes: 0 }),
   );
-  const family = (letter: string): object => ({ name: letter, BLOCKSIZE: 1024, VERSIONS: 5000 });
+  const family = (letter: string): object => ({
+    name: letter,
+    BLOCKSIZE: 1024,
+    FILE_LAYOUT: 'HBASE',
+    VERSIONS: 5000,
+  });
   const families = { wide: ['f'], tall: ['a', 'b'], deep: ['f'] };
   for (const [table, letters] of Object.entries(families)) {
     const spec = {

@@ -1,0 +1,29 @@
+/** How the store files of a family are laid out. */
+import { compressionNamed } from '../codec/index.ts';
+import type { FamilySettings } from '../model/index.ts';
+import { encodingNamed } from './block_decoding.ts';
+import { ROW_BLOCK_BYTES } from './rows/row_block.ts';
+import type { HFileWriterOptions } from './writer.ts';
+
+/**
+ * A get that misses the cache reads one index and one Bloom chunk of a file. HBase's have 128 KiB,
+ * of which a cache that is small for its store keeps too few.
+ */
+const CHUNK_BYTES = 8 * 1024;
+
+/** Returns the writer's options for a family. */
+export function familyFileOptions(settings: FamilySettings): Omit<HFileWriterOptions, 'createdMs'> {
+  const encoding = encodingNamed(settings.dataBlockEncoding) ?? 'NONE';
+  const asSet = {
+    blockSizeBytes: settings.blockSizeBytes,
+    encoding,
+    compression: compressionNamed(settings.compression) ?? 'NONE',
+    bloomType: settings.bloomFilter,
+    bloomPrefixLength: settings.bloomPrefixLength,
+  };
+  if (settings.hasHBaseLayout) return asSet;
+  const chunked = { ...asSet, indexChunkBytes: CHUNK_BYTES, bloomChunkBytes: CHUNK_BYTES };
+  if (encoding !== 'NONE' && encoding !== 'FAST_DIFF') return chunked;
+  const blockSizeBytes = Math.min(settings.blockSizeBytes, ROW_BLOCK_BYTES);
+  return { ...chunked, rowBlocks: true, blockSizeBytes };
+}

@@ -1,0 +1,84 @@
+/**
+ * The bytes that a cursor reads ahead of a scan. A short scan reads block by block. A longer one
+ * reads as much again as it has passed, and at the full size it has the next range read while it
+ * works on this one. A block is checked only when the scan gets to it.
+ */
+import { wholeBlocksSize } from './block.ts';
+import type { BlockRequest } from './block_cache.ts';
+import type { Memory } from './rows/row_block.ts';
+
+/** Bytes read at once when a scan runs through a file whose blocks are not in memory. */
+export const READ_AHEAD_DEFAULT: number = 256 * 1024;
+/** Bytes passed in a row before a scan reads ahead. */
+const PASSED_MIN = 32 * 1024;
+
+/** Bytes of a file from `offset` on. */
+export interface FileRange extends Memory {
+  readonly offset: number;
+}
+
+/** Reads up to `size` bytes. Resolves to null if that fails: the block's own read reports why. */
+export type ReadRange = (offset: number, size: number) => Promise<FileRange | null>;
+
+export class ReadAhead {
+  readonly #read: ReadRange;
+  readonly #bytesMax: number;
+  /** What `#passedBytes` is after a jump. */
+  readonly #passedFrom: number;
+  #passedBytes: number;
+  #range: FileRange | null = null;
+  #coming: { readonly offset: number; readonly range: Promise<FileRange | null> } | null = null;
+
+  /** With `isSequential` it reads the full size from the first block on. */
+  constructor(read: ReadRange, bytesMax: number, isSequential: boolean) {
+    this.#read = read;
+    this.#bytesMax = bytesMax;
+    this.#passedBytes = this.#passedFrom = isSequential ? Math.max(bytesMax, PASSED_MIN) : 0;
+  }
+
+  /** Whether a block that is missing now should be read with those after it. */
+  get isOn(): boolean {
+    return this.#passedBytes >= PASSED_MIN;
+  }
+
+  /** Notes a step to the next block. */
+  passed(bytes: number): void {
+    this.#passedBytes = Math.min(this.#passedBytes + bytes, 1 << 29);
+  }
+
+  jumped(): void {
+    this.#passedBytes = this.#passedFrom;
+    if (!this.isOn) this.rest();
+  }
+
+  /** Returns the range that holds the block; null if it was not read. */
+  rangeOf(request: BlockRequest): FileRange | null {
+    return this.#range !== null && holds(this.#range, request) ? this.#range : null;
+  }
+
+  /** Reads a range that holds the block. Returns false if the block must be read alone. */
+  async load(request: BlockRequest): Promise<boolean> {
+    const { offset, sizeOnDisk } = request;
+    const size = Math.min(this.#passedBytes, this.#bytesMax);
+    // A block that is wanted although it was read is damaged.
+    if (!this.isOn || size < 2 * sizeOnDisk || this.rangeOf(request) !== null) return false;
+    const coming = this.#coming;
+    this.#coming = null;
+    let range = coming !== null && coming.offset <= offset ? await coming.range : null;
+    if (range === null || !holds(range, request)) range = await this.#read(offset, size);
+    this.#range = range;
+    if (range === null) return false;
+    if (range.bytes.length === this.#bytesMax) {
+      const next = range.offset + wholeBlocksSize(range.bytes);
+      this.#coming = { offset: next, range: this.#read(next, size) };
+    }
+    return holds(range, request);
+  }
+
+  rest(): void {
+    this.#range = this.#coming = null;
+  }
+}
+
+const holds = (range: FileRange, { offset, sizeOnDisk }: BlockRequest): boolean =>
+  offset >= range.offset && offset + sizeOnDisk <= range.offset + range.bytes.length;

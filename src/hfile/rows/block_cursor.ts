@@ -1,0 +1,330 @@
+/**
+ * Reads the cells of one block in place. It rebuilds the current cell as a KeyValue in a buffer of
+ * its own, where a step within a row changes only the end of the key.
+ *
+ * A move decodes the key and the lengths. Value and tags may stay in the block until `fillValue`, so a
+ * cell that is passed over, or copied straight from the block, never has them moved.
+ */
+import {
+  CellFields,
+  END,
+  KEY_AT,
+  NO_BYTES,
+  NO_WORDS,
+  READY,
+  ROW_AT,
+  TYPE_PUT,
+  WAIT,
+  copyRange,
+  wordsOf,
+} from '../../cell/index.ts';
+import type { RowRun, SeekKey, SourceState } from '../../cell/index.ts';
+import { vlongHigh, vlongLow, vlongSize } from '../../codec/index.ts';
+import { FAST_SAME_KEY_LENGTH, FAST_SAME_TYPE, FAST_SAME_VALUE_LENGTH } from '../block_decoding.ts';
+import { VLONG_OF_EIGHT, compareShort, compareVersion } from '../data_block.ts';
+import { varintAt, varintSize } from './row_block.ts';
+import type { RowBlock } from './row_block.ts';
+
+/** A seek is cheaper than stepping over more versions than these. */
+const VERSIONS_MAX = 32;
+const VALUE_ALONG_MAX = 128;
+const BUFFER_BYTES_MIN = 256;
+/** A cursor at rest keeps no larger buffer. */
+const BUFFER_BYTES_KEPT = 4096;
+
+/** The write number of all cells of a stamped file. */
+type WriteStamp = Pick<CellFields, 'writeHigh' | 'writeLow'>;
+
+export class BlockCursor implements RowRun {
+  readonly cell: CellFields = new CellFields();
+  block: RowBlock | null = null;
+  entry = 0;
+  /** Offsets in the block: of the current cell's value, of the next cell, and of the next entry. */
+  valueAt = 0;
+  nextAt = 0;
+  entryEnd = 0;
+  /** The last `step` began another column or row. */
+  isNewColumn = true;
+  #stamp: WriteStamp | null = null;
+  #bytes: Uint8Array = NO_BYTES;
+  #words: DataView = NO_WORDS;
+  /** The value is in `cell` already. */
+  #hasValue = false;
+
+  /** Stands on the first cell of an entry. */
+  start(block: RowBlock, entry: number, stamp: WriteStamp | null): void {
+    const { cell } = this;
+    const { bytes, words, family } = block;
+    this.block = block;
+    this.entry = entry;
+    this.entryEnd = block.cellAt(entry + 1);
+    this.#stamp = stamp;
+    cell.writeHigh = stamp === null ? 0 : stamp.writeHigh;
+    cell.writeLow = stamp === null ? 0 : stamp.writeLow;
+    const cellAt = block.cellAt(entry);
+    const keyLength = varintAt(bytes, cellAt + 1);
+    const valueLength = varintAt(bytes, cellAt + 1 + varintSize(keyLength));
+    // A short value comes along with the end of the key for less than a copy of its own costs.
+    const alongBytes = valueLength <= VALUE_ALONG_MAX ? valueLength : 0;
+    const end = KEY_AT + keyLength + alongBytes;
+    if (end > this.#bytes.length) this.#grow(end, 0);
+    const to = this.#bytes;
+    let at = block.rowLengthAt(entry);
+    const rowLength = words.getUint16(at);
+    copyRange(bytes, words, at, to, this.#words, KEY_AT, 2 + rowLength);
+    for (let i = 0; i < family.length; i++) to[ROW_AT + rowLength + i] = family[i]!;
+    at += 2 + rowLength + (entry === 0 ? family.length : 0);
+    const qualifierAt = ROW_AT + rowLength + family.length;
+    copyRange(bytes, words, at, to, this.#words, qualifierAt, end - qualifierAt);
+    this.#hasValue = alongBytes === valueLength;
+    cell.rowAt = ROW_AT;
+    cell.rowLength = rowLength;
+    cell.qualifierAt = qualifierAt;
+    this.#finishCell(block, keyLength, valueLength, at + KEY_AT + keyLength - qualifierAt);
+  }
+
+  /** Whether `cell` has its value, without `fillValue`. */
+  get hasValue(): boolean {
+    return this.#hasValue;
+  }
+
+  /** Whether the cells have another write number than the block says. */
+  get isStamped(): boolean {
+    return this.#stamp !== null;
+  }
+
+  /** Whether the block has no further cell of the row. */
+  get endsRow(): boolean {
+    return this.nextAt === this.entryEnd && !this.block!.continuesRow(this.entry + 1);
+  }
+
+  get endsBlock(): boolean {
+    return this.nextAt === this.entryEnd && this.entry + 1 === this.block!.entryCount;
+  }
+
+  /** True only if the next cell is known to be of another column of the row. */
+  get endsColumn(): boolean {
+    if (this.nextAt === this.entryEnd) return false;
+    const { bytes } = this.block!;
+    const keyLength = this.cell.valueAt - KEY_AT;
+    let at = this.nextAt;
+    const flags = bytes[at++]!;
+    if ((flags & FAST_SAME_KEY_LENGTH) === 0) {
+      if (varintAt(bytes, at) !== keyLength) return true;
+      at += varintSize(keyLength);
+    }
+    if ((flags & FAST_SAME_VALUE_LENGTH) === 0) at += varintSize(varintAt(bytes, at));
+    return varintAt(bytes, at) !== keyLength - 9;
+  }
+
+  /** Moves to the next cell. Not if `endsBlock`. */
+  step(): void {
+    if (this.nextAt === this.entryEnd) this.#startNextEntry();
+    else this.stepInEntry();
+  }
+
+  /** As `step`, if `nextAt` is before `entryEnd`. */
+  stepInEntry(): void {
+    const block = this.block!;
+    const { bytes } = block;
+    const lastKeyLength = this.cell.valueAt - KEY_AT;
+    let keyLength = lastKeyLength;
+    let { valueLength } = this.cell;
+    let at = this.nextAt;
+    const flags = bytes[at++]!;
+    if ((flags & FAST_SAME_KEY_LENGTH) === 0) {
+      at += varintSize((keyLength = varintAt(bytes, at)));
+      if (KEY_AT + keyLength > this.#bytes.length)
+        this.#grow(KEY_AT + keyLength, KEY_AT + lastKeyLength);
+    }
+    if ((flags & FAST_SAME_VALUE_LENGTH) === 0) {
+      at += varintSize((valueLength = varintAt(bytes, at)));
+    }
+    let shared = bytes[at++]!;
+    if (shared > 0x7f) at += varintSize((shared = varintAt(bytes, at - 1))) - 1;
+    this.isNewColumn = shared < keyLength - 9 || keyLength !== lastKeyLength;
+    const to = this.#bytes;
+    const timestampAt = KEY_AT + keyLength - 9;
+    if (keyLength !== lastKeyLength) this.#moveVersion(KEY_AT + lastKeyLength - 9, timestampAt);
+    for (let i = KEY_AT + shared; i < timestampAt; i++) to[i] = bytes[at++]!;
+    const end = timestampAt + ((flags & FAST_SAME_TYPE) === 0 ? 9 : 8);
+    for (let i = timestampAt + (flags & 7); i < end; i++) to[i] = bytes[at++]!;
+    this.#hasValue = false;
+    this.#finishCell(block, keyLength, valueLength, at);
+  }
+
+  /** Moves timestamp and type, of which the next cell repeats the most. */
+  #moveVersion(from: number, to: number): void {
+    const words = this.#words;
+    const high = words.getInt32(from);
+    const low = words.getInt32(from + 4);
+    const type = words.getUint8(from + 8);
+    words.setInt32(to, high);
+    words.setInt32(to + 4, low);
+    words.setUint8(to + 8, type);
+  }
+
+  #startNextEntry(): void {
+    const block = this.block!;
+    const entry = this.entry + 1;
+    let isNewColumn = true;
+    if (block.continuesRow(entry)) {
+      const { qualifierAt, qualifierLength, rowLength, valueAt } = this.cell;
+      const at = block.rowLengthAt(entry) + 2 + rowLength;
+      isNewColumn =
+        varintAt(block.bytes, block.cellAt(entry) + 1) !== valueAt - KEY_AT ||
+        compareShort(
+          block.bytes,
+          at,
+          qualifierLength,
+          this.#bytes,
+          qualifierAt,
+          qualifierLength,
+        ) !== 0;
+    }
+    this.start(block, entry, this.#stamp);
+    this.isNewColumn = isNewColumn;
+  }
+
+  /** Sets the lengths, and reads what follows the value at `valueAt` of the block. */
+  #finishCell(block: RowBlock, keyLength: number, valueLength: number, valueAt: number): void {
+    const { cell } = this;
+    const words = this.#words;
+    const keyEnd = KEY_AT + keyLength;
+    words.setInt32(0, keyLength);
+    words.setInt32(4, valueLength);
+    cell.timestampAt = keyEnd - 9;
+    cell.qualifierLength = keyEnd - 9 - cell.qualifierAt;
+    cell.valueAt = keyEnd;
+    cell.valueLength = valueLength;
+    this.valueAt = valueAt;
+    let at = valueAt + valueLength;
+    let tagsLength = 0;
+    if (block.hasTags) at += varintSize((tagsLength = varintAt(block.bytes, at))) + tagsLength;
+    // The cells of the engine have a tags length only before tags.
+    cell.tagsAt = keyEnd + valueLength + (tagsLength > 0 ? 2 : 0);
+    cell.tagsLength = tagsLength;
+    cell.length = cell.tagsAt + tagsLength;
+    this.nextAt = block.hasWriteNumbers ? this.#readWriteNumber(block, at) : at;
+  }
+
+  #readWriteNumber({ bytes, words }: RowBlock, at: number): number {
+    const isFull = bytes[at] === VLONG_OF_EIGHT;
+    if (this.#stamp === null) {
+      this.cell.writeHigh = isFull ? words.getUint32(at + 1) : vlongHigh(bytes, at);
+      this.cell.writeLow = isFull ? words.getUint32(at + 5) : vlongLow(bytes, at);
+    }
+    return at + (isFull ? 9 : vlongSize(bytes[at]!));
+  }
+
+  /** Copies the value and the tags into `cell`. */
+  fillValue(): void {
+    const { length, valueAt, valueLength, tagsAt, tagsLength } = this.cell;
+    const { bytes, words } = this.block!;
+    if (length > this.#bytes.length)
+      this.#grow(length, this.#hasValue ? valueAt + valueLength : valueAt);
+    if (!this.#hasValue)
+      copyRange(bytes, words, this.valueAt, this.#bytes, this.#words, valueAt, valueLength);
+    this.#hasValue = true;
+    if (tagsLength === 0) return;
+    const from = this.valueAt + valueLength + varintSize(tagsLength);
+    this.#words.setUint16(tagsAt - 2, tagsLength);
+    copyRange(bytes, words, from, this.#bytes, this.#words, tagsAt, tagsLength);
+  }
+
+  #grow(size: number, keptBytes: number): void {
+    const bytes = Buffer.allocUnsafe(Math.max(BUFFER_BYTES_MIN, size + (size >> 1)));
+    if (keptBytes > 0) bytes.set(this.#bytes.subarray(0, keptBytes));
+    this.cell.block = this.#bytes = bytes;
+    this.cell.words = this.#words = wordsOf(bytes);
+  }
+
+  /** Stands where `other` stands. */
+  follow(other: BlockCursor): void {
+    const { cell } = this;
+    const { valueAt, valueLength } = other.cell;
+    if (valueAt > this.#bytes.length) this.#grow(valueAt, 0);
+    copyRange(other.#bytes, other.#words, 0, this.#bytes, this.#words, 0, valueAt);
+    this.block = other.block;
+    this.entry = other.entry;
+    this.entryEnd = other.entryEnd;
+    this.#stamp = other.#stamp;
+    this.#hasValue = false;
+    cell.rowAt = ROW_AT;
+    cell.rowLength = other.cell.rowLength;
+    cell.qualifierAt = other.cell.qualifierAt;
+    cell.writeHigh = other.cell.writeHigh;
+    cell.writeLow = other.cell.writeLow;
+    this.#finishCell(other.block!, valueAt - KEY_AT, valueLength, other.valueAt);
+  }
+
+  /** Moves to the block's first cell at or after `key`, from an entry on. Returns false if there is none. */
+  seek(block: RowBlock, key: SeekKey, from: number, stamp: WriteStamp | null): boolean {
+    let entry = block.search(key, from);
+    if (entry === block.entryCount) return false;
+    const isWithinRow = key.qualifier !== null && block.compareRow(entry, key) === 0;
+    if (isWithinRow && block.continuesRow(entry + 1)) {
+      // The last entry of the row that begins before the key, or else its first.
+      for (let high = block.entryCount; entry + 1 < high;) {
+        const middle = (entry + high) >>> 1;
+        this.start(block, middle, stamp);
+        if (block.compareRow(middle, key) === 0 && this.compareInRow(key) < 0) entry = middle;
+        else high = middle;
+      }
+    }
+    this.start(block, entry, stamp);
+    return !isWithinRow || this.advanceInRow(key);
+  }
+
+  /** As `seek`, forward from the current cell, which has the key's row. */
+  advanceInRow(key: SeekKey): boolean {
+    while (this.compareInRow(key) < 0) {
+      if (this.endsBlock) return false;
+      const { endsRow } = this;
+      this.step();
+      if (endsRow) break;
+    }
+    return true;
+  }
+
+  /** Orders the current cell against a key of its row. */
+  compareInRow(key: SeekKey): number {
+    if (key.qualifier === null) return 1;
+    const { qualifierAt, qualifierLength, timestampAt } = this.cell;
+    const bytes = this.#bytes;
+    return (
+      compareShort(
+        bytes,
+        qualifierAt,
+        qualifierLength,
+        key.qualifier,
+        key.qualifierAt,
+        key.qualifierLength,
+      ) || compareVersion(bytes, timestampAt, key)
+    );
+  }
+
+  next(): SourceState {
+    if (this.endsRow) return END;
+    this.step();
+    return READY;
+  }
+
+  nextColumn(): SourceState {
+    for (let passed = 0; passed < VERSIONS_MAX; passed++) {
+      if (this.endsRow) return END;
+      this.step();
+      if (this.isNewColumn) return READY;
+      if (this.#bytes[this.cell.valueAt - 1] !== TYPE_PUT) break;
+    }
+    return WAIT;
+  }
+
+  /** Lets the block, and the buffer of a large cell, be collected. */
+  rest(): void {
+    this.block = null;
+    if (this.#bytes.length <= BUFFER_BYTES_KEPT) return;
+    this.cell.block = this.#bytes = NO_BYTES;
+    this.cell.words = this.#words = NO_WORDS;
+  }
+}

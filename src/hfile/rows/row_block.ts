@@ -1,0 +1,306 @@
+/**
+ * A data block as it is read and cached: FAST_DIFF cells (block_decoding.ts) in which every row
+ * starts afresh. A row is then a run of bytes that can be found, read and copied on its own.
+ *
+ *     fresh cell   0 · key length · value length · 0 · u16 row length · row · [family, only in the
+ *                  block's first cell] · qualifier · timestamp · type · value
+ *     later cell   flags · [key length] · [value length] · shared bytes of the key, the whole row
+ *                  among them · rest of the qualifier · rest of the timestamp · [type] · value
+ *     after each   [tags length · tags] · [vlong write number]
+ *
+ * Lengths are varints. An *entry* is a fresh cell and the later cells that follow it. A row has one
+ * entry, or one for each ENTRY_CELLS_MAX cells. HBase reads such blocks as any FAST_DIFF ones.
+ * Blocks of other layouts are converted when they are read (convert_block.ts).
+ */
+import { KEY_OVERHEAD, NO_BYTES, NO_WORDS, TYPE_PUT, u16, wordsOf } from '../../cell/index.ts';
+import type { SeekKey } from '../../cell/index.ts';
+import { isVlongNegative, vlongSize } from '../../codec/index.ts';
+import {
+  FAST_SAME_KEY_LENGTH,
+  FAST_SAME_TYPE,
+  FAST_SAME_VALUE,
+  FAST_SAME_VALUE_LENGTH,
+} from '../block_decoding.ts';
+import type { CellsShape } from '../block_decoding.ts';
+import { VLONG_OF_EIGHT, areTagsWhole, compareShort } from '../data_block.ts';
+
+/** A block is closed after the row that takes it to this size. A get then reads little else. */
+export const ROW_BLOCK_BYTES = 4096;
+/** Bounds the cells that a seek steps over. */
+export const ENTRY_CELLS_MAX = 64;
+
+/** Flags of an entry: it has the row of the entry before it. */
+const CONTINUES = 1;
+/** It is all that the block has of its row, and has one put without tags in each column. */
+const PLAIN = 2;
+const FLAG_BITS = 2;
+const ENTRY_BYTES = 8;
+
+/** A cached block's objects and its place in the cache, roughly. */
+const OBJECT_BYTES = 480;
+/** Holds a block of the default size with any usual last row. */
+export const SPARE_BYTES: number = 20 * 1024;
+const SPARE_ENTRIES = 512;
+const SPARES_MAX = 32;
+
+/** Returns the varint at `at`; -1 if it is not in its shortest form or has more than 28 bits. */
+export function varintAt(bytes: Uint8Array, at: number): number {
+  const first = bytes[at]!;
+  return first <= 0x7f ? first : longVarintAt(bytes, at);
+}
+
+function longVarintAt(bytes: Uint8Array, at: number): number {
+  let value = 0;
+  for (let i = 0; i < 4; i++) {
+    const byte = bytes[at + i] ?? 0;
+    value |= (byte & 0x7f) << (7 * i);
+    if (byte <= 0x7f) return byte === 0 && i > 0 ? -1 : value;
+  }
+  return -1;
+}
+
+export const varintSize = (value: number): number =>
+  value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : 4;
+
+/** A buffer with its words. */
+export interface Memory {
+  readonly bytes: Uint8Array;
+  readonly words: DataView;
+}
+
+export const memoryOf = (bytes: Uint8Array): Memory => ({ bytes, words: wordsOf(bytes) });
+
+/**
+ * A block is either *lent* by `SpareBlocks` and filled again after its `release`, or has memory of
+ * its own and never changes.
+ */
+export class RowBlock {
+  readonly kind = 'data';
+  /** Offset in the file. */
+  offset = 0;
+  bytes: Uint8Array = NO_BYTES;
+  words: DataView = NO_WORDS;
+  hasTags = false;
+  hasWriteNumbers = false;
+  entryCount = 0;
+  /** The family's length and name. Blocks of a file share the array, so it stays in the processor's cache. */
+  family: Uint8Array = NO_BYTES;
+  /** For each entry, and for the end of the last: offset « FLAG_BITS | flags, and offset of the row's length. */
+  #entries: DataView;
+  /** Of a lent block: where it goes back to, and a buffer that it may be read into. */
+  readonly #lender: SpareBlocks | null;
+  readonly spare: Memory | null;
+
+  constructor(entries: DataView, lender: SpareBlocks | null) {
+    this.#entries = entries;
+    this.#lender = lender;
+    this.spare = lender === null ? null : memoryOf(Buffer.allocUnsafeSlow(SPARE_BYTES));
+  }
+
+  get sizeBytes(): number {
+    return (
+      OBJECT_BYTES + this.cellAt(this.entryCount) - this.cellAt(0) + ENTRY_BYTES * this.entryCount
+    );
+  }
+
+  /** Returns the offset of an entry's fresh cell; for `entryCount`, the end of the cells. */
+  cellAt(entry: number): number {
+    return this.#entries.getInt32(ENTRY_BYTES * entry, true) >> FLAG_BITS;
+  }
+
+  rowLengthAt(entry: number): number {
+    return this.#entries.getInt32(ENTRY_BYTES * entry + 4, true);
+  }
+
+  /** Returns whether an entry, which may be `entryCount`, has the row of the one before. */
+  continuesRow(entry: number): boolean {
+    return (this.#entries.getInt32(ENTRY_BYTES * entry, true) & CONTINUES) !== 0;
+  }
+
+  /** Returns whether an entry is its whole row here, with one put without tags in each column. */
+  isPlain(entry: number): boolean {
+    return (this.#entries.getInt32(ENTRY_BYTES * entry, true) & PLAIN) !== 0;
+  }
+
+  /** Orders an entry's row against the key's. */
+  compareRow(entry: number, { row, rowAt, rowLength }: SeekKey): number {
+    const at = this.rowLengthAt(entry);
+    return compareShort(this.bytes, at + 2, this.words.getUint16(at), row, rowAt, rowLength);
+  }
+
+  /** Returns the first entry whose row is not before the key's; `entryCount` if there is none. */
+  search(key: SeekKey, from: number = 0): number {
+    let low = from;
+    let high = this.entryCount;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.compareRow(middle, key) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /**
+   * Makes this lent block the cells in `memory[from, end)`, and checks them, so that cursors need
+   * not. `family` is kept if it is theirs. Returns false unless they are well formed and of this layout.
+   */
+  fill({ bytes, words }: Memory, from: number, end: number, shape: CellsShape): boolean {
+    this.bytes = bytes;
+    this.words = words;
+    this.hasTags = shape.hasTags;
+    this.hasWriteNumbers = shape.hasWriteNumbers;
+    this.entryCount = 0;
+    let at = from;
+    while (at >= 0 && at < end) at = this.#addEntry(at, end);
+    this.#entries.setInt32(ENTRY_BYTES * this.entryCount, end << FLAG_BITS, true);
+    return at === end && this.entryCount > 0;
+  }
+
+  /** Checks and notes the entry at `from`. Returns the offset after it, or -1. */
+  #addEntry(from: number, end: number): number {
+    const { bytes } = this;
+    let keyLength = varintAt(bytes, from + 1);
+    let at = from + 1 + varintSize(keyLength);
+    let valueLength = varintAt(bytes, at);
+    at += varintSize(valueLength) + 1;
+    if (at + 3 > end || bytes[from] !== 0 || bytes[at - 1] !== 0 || valueLength < 0) return -1;
+    const rowLength = this.words.getInt16(at);
+    if (rowLength <= 0 || at + 3 + rowLength > end) return -1;
+    if (this.entryCount === 0) this.#readFamily(at + 2 + rowLength);
+    const familyBytes = this.family.length;
+    const qualifierFrom = 2 + rowLength + familyBytes;
+    if (keyLength < KEY_OVERHEAD + rowLength + familyBytes - 1) return -1;
+    const rowLengthAt = at;
+    at += this.entryCount === 0 ? keyLength : keyLength - familyBytes;
+    let isPlain = bytes[at - 1] === TYPE_PUT;
+    for (let cells = 1; ; cells++) {
+      at += valueLength;
+      if (this.hasTags) {
+        const length = varintAt(bytes, at);
+        at += varintSize(length) + length;
+        if (length !== 0) isPlain = false;
+        if (length < 0 || length > 0xffff || !areTagsWhole(bytes, at - length, at, end)) return -1;
+      }
+      if (this.hasWriteNumbers) {
+        const first = at < end ? bytes[at]! : 0xff;
+        if (first !== VLONG_OF_EIGHT && isVlongNegative(first)) return -1;
+        at += first === VLONG_OF_EIGHT ? 9 : vlongSize(first);
+      }
+      if (at > end) return -1;
+      if (at === end || isFresh(bytes, at)) break;
+      const flags = bytes[at++]!;
+      const lastKeyLength = keyLength;
+      if ((flags & FAST_SAME_KEY_LENGTH) === 0) at += varintSize((keyLength = varintAt(bytes, at)));
+      if ((flags & FAST_SAME_VALUE_LENGTH) === 0) {
+        at += varintSize((valueLength = varintAt(bytes, at)));
+      }
+      const shared = varintAt(bytes, at);
+      if (flags >= FAST_SAME_VALUE || cells === ENTRY_CELLS_MAX || valueLength < 0) return -1;
+      if (shared < qualifierFrom || shared > Math.min(keyLength, lastKeyLength) - 9) return -1;
+      at += varintSize(shared) + keyLength - 1 - shared - (flags & 7);
+      if ((flags & FAST_SAME_TYPE) === 0 && bytes[at++] !== TYPE_PUT) isPlain = false;
+      if (keyLength === lastKeyLength && shared === keyLength - 9) isPlain = false;
+    }
+    this.#push(from, rowLengthAt, isPlain);
+    return at;
+  }
+
+  #readFamily(at: number): void {
+    const { bytes, family } = this;
+    const length = 1 + bytes[at]!;
+    if (compareShort(bytes, at, length, family, 0, family.length) === 0) return;
+    this.family = new Uint8Array(length);
+    this.family.set(bytes.subarray(at, at + length));
+  }
+
+  #push(cellAt: number, rowLengthAt: number, isPlain: boolean): void {
+    const at = ENTRY_BYTES * this.entryCount++;
+    if (at + 2 * ENTRY_BYTES > this.#entries.byteLength) {
+      const grown = new Uint8Array(2 * this.#entries.byteLength);
+      grown.set(new Uint8Array(this.#entries.buffer));
+      this.#entries = wordsOf(grown);
+    }
+    const entries = this.#entries;
+    let flags = isPlain ? PLAIN : 0;
+    if (at > 0 && isSameRow(this.bytes, entries.getInt32(at - 4, true), this.bytes, rowLengthAt)) {
+      entries.setInt32(at - ENTRY_BYTES, entries.getInt32(at - ENTRY_BYTES, true) & ~PLAIN, true);
+      flags = CONTINUES;
+    }
+    entries.setInt32(at, (cellAt << FLAG_BITS) | flags, true);
+    entries.setInt32(at + 4, rowLengthAt, true);
+  }
+
+  /** Returns whether this block begins with the last row of `before`. */
+  continues(before: RowBlock): boolean {
+    const lastAt = before.rowLengthAt(before.entryCount - 1);
+    return isSameRow(before.bytes, lastAt, this.bytes, this.rowLengthAt(0));
+  }
+
+  /** Returns a copy with memory of its own, and releases this lent block. */
+  keep(): RowBlock {
+    const from = this.cellAt(0);
+    const size = this.cellAt(this.entryCount) - from;
+    // The entries and the cells share one buffer, so that a read touches few objects.
+    const cellsAt = ENTRY_BYTES * (this.entryCount + 1);
+    const { bytes, words } = memoryOf(Buffer.allocUnsafeSlow(cellsAt + size));
+    bytes.set(this.bytes.subarray(from, from + size), cellsAt);
+    for (let at = 0; at < cellsAt; at += 4) {
+      const shift = (cellsAt - from) << (at % ENTRY_BYTES === 0 ? FLAG_BITS : 0);
+      words.setInt32(at, this.#entries.getInt32(at, true) + shift, true);
+    }
+    const copy = new RowBlock(words, null);
+    copy.offset = this.offset;
+    copy.bytes = bytes;
+    copy.words = words;
+    copy.hasTags = this.hasTags;
+    copy.hasWriteNumbers = this.hasWriteNumbers;
+    copy.entryCount = this.entryCount;
+    copy.family = this.family;
+    this.release();
+    return copy;
+  }
+
+  /** Gives a lent block back; it is not used afterwards. One that is never released is collected. */
+  release(): void {
+    if (this.#lender === null) return;
+    this.bytes = NO_BYTES;
+    this.words = NO_WORDS;
+    if (this.#entries.byteLength === ENTRY_BYTES * SPARE_ENTRIES) this.#lender.takeBack(this);
+  }
+}
+
+/** Lends blocks for reads that the cache does not keep, so that such a read allocates nothing. */
+export class SpareBlocks {
+  readonly #free: RowBlock[] = [];
+  #stored: Memory | null = null;
+
+  lend(): RowBlock {
+    return (
+      this.#free.pop() ?? new RowBlock(wordsOf(new Uint8Array(ENTRY_BYTES * SPARE_ENTRIES)), this)
+    );
+  }
+
+  takeBack(block: RowBlock): void {
+    if (this.#free.length < SPARES_MAX) this.#free.push(block);
+  }
+
+  /** SPARE_BYTES for a compressed block, within one synchronous call. */
+  get stored(): Memory {
+    return (this.#stored ??= memoryOf(Buffer.allocUnsafeSlow(SPARE_BYTES)));
+  }
+}
+
+/** A later cell of a row may have the flags 0 too, but it shares bytes. */
+function isFresh(bytes: Uint8Array, at: number): boolean {
+  if (bytes[at] !== 0) return false;
+  const valueLengthAt = at + 1 + varintSize(varintAt(bytes, at + 1));
+  return bytes[valueLengthAt + varintSize(varintAt(bytes, valueLengthAt))] === 0;
+}
+
+/** Compares two rows that their lengths precede. Neighbouring rows differ near their ends. */
+function isSameRow(a: Uint8Array, aAt: number, b: Uint8Array, bAt: number): boolean {
+  const length = u16(a, aAt);
+  if (length !== u16(b, bAt)) return false;
+  for (let i = length + 1; i >= 2; i--) if (a[aAt + i] !== b[bAt + i]) return false;
+  return true;
+}
