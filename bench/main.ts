@@ -18,7 +18,9 @@ async function main(options: Options): Promise<void> {
   if (options.command === 'help') return console.log(USAGE);
   if (options.command === 'readme') return writePages();
   if (options.command === 'list') {
-    for (const part of options.parts) console.log(`${part}\n  ${listWorkloads(part).join('\n  ')}`);
+    for (const part of options.parts) {
+      console.log([`${part}: ${options.storesOf(part).join(', ')}`, ...listWorkloads(part)].join('\n  '));
+    }
     return;
   }
   const dir = mkdtempSync(path.join(options.dir, 'cellar-bench-'));
@@ -28,7 +30,7 @@ async function main(options: Options): Promise<void> {
   process.once('SIGINT', abort).once('SIGTERM', abort).setMaxListeners(0);
   try {
     for (const part of options.parts) {
-      if (!listWorkloads(part).some(options.selects)) continue;
+      if (!listWorkloads(part).some(options.selects) || options.storesOf(part).length === 0) continue;
       await runPart(part, dir, options).catch(fail);
       if (options.save) await writePages().catch(fail);
     }

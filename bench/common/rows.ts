@@ -4,6 +4,7 @@ const KEY_LENGTH = 16;
 const HEX = Buffer.from('0123456789abcdef');
 const POOL_LENGTH = 1024 * 1024;
 const POOL_STEP = 10_007;
+const WORDS = 4000;
 const ZIPF_CONSTANT = 0.99;
 
 /** xorshift32. */
@@ -60,14 +61,15 @@ export const splitKeys = (regions: number): string[] =>
     Buffer.from(buildKey(Math.floor(((i + 1) / regions) * 2 ** 32), 0)).toString(),
   );
 
-/** Random bytes that do not compress, cut from one pool. */
+/** Values cut from one pool: of random bytes, which do not compress, or of words. */
 export class Values {
   readonly #pool: Buffer = Buffer.alloc(POOL_LENGTH);
   #at = 0;
 
-  constructor() {
+  constructor(isText = false) {
     const random = new Random(4711);
-    for (let i = 0; i < POOL_LENGTH; i++) this.#pool[i] = random.int(256);
+    if (isText) this.#pool.write(text(random, POOL_LENGTH));
+    else for (let i = 0; i < POOL_LENGTH; i++) this.#pool[i] = random.int(256);
   }
 
   /** Returns a view of `length` bytes, which the caller must not change. */
@@ -75,6 +77,13 @@ export class Values {
     this.#at = (this.#at + POOL_STEP) % (POOL_LENGTH - length);
     return this.#pool.subarray(this.#at, this.#at + length);
   }
+}
+
+/** Returns words of seven letters, of which some are frequent. */
+function text(random: Random, length: number): string {
+  const words = Array.from({ length: WORDS }, () => random.int(36 ** 7).toString(36).padEnd(7, 'x'));
+  const word = (): string => words[Math.floor(random.fraction() ** 3 * WORDS)]!;
+  return Array.from({ length: length / 8 }, word).join(' ');
 }
 
 /** YCSB's Zipf distribution, by the method of Gray et al. */

@@ -1,4 +1,5 @@
 /** Carries out turns on one embedded store, and checks that reads find what was loaded. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Random, Values, Zipf, ascendingKey, hashedKey } from '../common/rows.ts';
 import type { Layout, Mix, Sample, Turn } from '../run/plan.ts';
 import { settle } from '../run/settle.ts';
@@ -14,20 +15,25 @@ const MISSING_FROM = 2 ** 30;
 const STRIDE = 100_000_007;
 /** Rows that are overwritten before each close, so that the store has recent writes to deal with. */
 const DIRTY_ROWS = 5000;
+const OVERWRITE_ROWS = 100;
+const GET_EVERY_MS = 2;
 
 export class Driver {
   readonly #layout: Layout;
   readonly #reopen: () => Store | Promise<Store>;
   readonly #random = new Random(59);
-  readonly #values = new Values();
+  readonly #values: Values;
   readonly #sink = new Sink();
   #zipf: Zipf | null = null;
   #store: Store;
   #nextRow: number;
+  /** Of the gets beside the last overwrites, from when each was due. */
+  #waitsMs: number[] = [];
 
   constructor(store: Store, layout: Layout, reopen: () => Store | Promise<Store>) {
     this.#store = store;
     this.#layout = layout;
+    this.#values = new Values(layout.isText);
     this.#reopen = reopen;
     this.#nextRow = layout.rows;
   }
@@ -42,16 +48,26 @@ export class Driver {
       case 'mix':
         if (turn.mix.keys === 'zipf') this.#zipf ??= new Zipf(this.#layout.rows);
         return rate(() => this.#mix(turn.mix, turn.ms));
+      case 'overwrite':
+        return rate(() => this.#overwrite(turn.rows));
+      case 'get-wait': {
+        const waits = this.#waitsMs.toSorted((a, b) => a - b);
+        if (waits.length === 0) throw new Error('gets are timed beside overwrites: select both');
+        return { value: waits[Math.floor(0.99 * waits.length)]!, seconds: 0 };
+      }
+      case 'flush':
+        await this.#store.flush?.(() => this.#load(0, this.#layout.rows));
+        return { value: 0, seconds: 0 };
       case 'reopen':
       case 'close':
         return { value: (await this.#closeAndReopen())[turn.kind], seconds: 0 };
       case 'memory':
         return { value: process.resourceUsage().maxRSS / 1024, seconds: 0 };
       case 'settle':
+        await sleep(turn.ms ?? 0);
         await settle(() => (process.cpuUsage().user + process.cpuUsage().system) / 1e6);
         return { value: 0, seconds: 0 };
-      case 'restart':
-      case 'start':
+      default:
         throw new Error(`an embedded store cannot take a turn of kind ${turn.kind}`);
     }
   }
@@ -102,7 +118,7 @@ export class Driver {
           await store.put(newKey(this.#nextRow++), this.#record());
         } else if (choice < read + update + insert + scan) {
           const key = this.#pick(mix);
-          const limit = 1 + random.int(SCAN_ROWS_MAX);
+          const limit = mix.scanRows ?? 1 + random.int(SCAN_ROWS_MAX);
           if ((await store.scan(key, limit, sink)) === 0) throw wrongRead(key);
         } else {
           await store.increment(this.#pick(mix));
@@ -111,6 +127,31 @@ export class Driver {
       } while (performance.now() < end);
     });
     return count;
+  }
+
+  async #overwrite(rows: number): Promise<number> {
+    const anyKey = (): Uint8Array => hashedKey(this.#random.int(this.#layout.rows));
+    const waitsMs: number[] = (this.#waitsMs = []);
+    let isWriting = true;
+    const write = async (): Promise<void> => {
+      for (let at = 0; at < rows; at += OVERWRITE_ROWS) {
+        const keys = Array.from({ length: Math.min(OVERWRITE_ROWS, rows - at) }, anyKey);
+        await this.#store.putBatch(
+          keys,
+          keys.map(() => this.#record()),
+        );
+      }
+    };
+    const read = async (): Promise<void> => {
+      for (let due = performance.now(); isWriting; due += GET_EVERY_MS) {
+        if (due > performance.now()) await sleep(due - performance.now());
+        const key = anyKey();
+        if (!(await this.#store.read(key, this.#sink))) throw wrongRead(key);
+        waitsMs.push(performance.now() - due);
+      }
+    };
+    await Promise.all([write().finally(() => (isWriting = false)), read()]);
+    return rows;
   }
 
   /** Returns the milliseconds of a close, and of the open and first read after it. */

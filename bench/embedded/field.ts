@@ -10,6 +10,8 @@ import path from 'node:path';
 import { ROOT, peerVersion } from '../common/peers.ts';
 import type { Contestant, Field, Sample, Turn } from '../run/plan.ts';
 import type { Request, Response } from './child.ts';
+import { diskBytesOf, fillPageCache, writtenBytesOf } from './folder.ts';
+import { MEBIBYTE } from './store.ts';
 import type { StoreOptions } from './store.ts';
 import { PEER_PACKAGES } from './stores/index.ts';
 
@@ -20,7 +22,7 @@ const CAN_PAUSE = process.platform !== 'win32';
 
 /** Returns the named stores, with their data below `dir`. Throws if a peer is not installed. */
 export function embeddedField(names: readonly string[], dir: string, baseline?: string): Field {
-  const peers = names.every((name) => name.startsWith('cellar')) ? [] : PEER_PACKAGES;
+  const peers = PEER_PACKAGES.filter((peer) => names.some((name) => peer.includes(name.split(':')[0]!)));
   return {
     names: baseline === undefined ? names : [...names, BASELINE],
     versions: Object.fromEntries(peers.map((name) => [name, peerVersion(name)])),
@@ -60,15 +62,25 @@ class StoreProcess implements Contestant {
   }
 
   async take(turn: Turn): Promise<Sample> {
-    if (turn.kind !== 'restart') return (await this.#request({ turn })).sample!;
+    const { dir } = this.#options;
+    let bytes = 0;
+    if (turn.kind === 'disk') bytes = diskBytesOf(dir);
+    else if (turn.kind === 'written') bytes = writtenBytesOf(this.#child.pid!);
+    else if (turn.kind === 'fill-page-cache') await fillPageCache(dir);
+    else if (turn.kind === 'restart') await this.#restart();
+    else return (await this.#request({ turn })).sample!;
+    return { value: bytes / MEBIBYTE, seconds: 0 };
+  }
+
+  async #restart(): Promise<void> {
     await this.#request({ close: true });
     await this.#end();
     await this.start(false);
-    return { value: 0, seconds: 0 };
   }
 
   async profile(name: string | null): Promise<void> {
-    if (this.name === 'cellar') await this.#request({ profile: name });
+    if (!this.name.startsWith('cellar')) return;
+    await this.#request({ profile: name === null ? null : `${name}, ${this.name}` });
   }
 
   async close(): Promise<void> {

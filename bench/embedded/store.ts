@@ -29,6 +29,8 @@ export interface Store {
   scan(start: Uint8Array, limit: number, sink: Sink): number | Promise<number>;
   /** Adds 1 to a 64-bit counter, atomically. */
   increment(key: Uint8Array): unknown;
+  /** Moves all rows to files. A store may `loadAgain` first, to have older versions there. */
+  flush?(loadAgain: () => Promise<unknown>): Promise<void>;
   close(): unknown;
 }
 

@@ -1,5 +1,6 @@
 /** Reduces a workload's samples to figures and ratios, and formats them. */
 import { spreadOf } from '../common/stats.ts';
+import { PLAIN } from '../embedded/stores/cliffs.ts';
 import type { Row } from '../run/turns.ts';
 
 /** A peer, at the better of its settings for one workload. */
@@ -42,6 +43,12 @@ export function ratioOf(row: Row, name: string): number | null {
   const best = rankPeers(row)[0];
   if (value === null || best === undefined) return null;
   return isRate(row) ? value / best.value : best.value / value;
+}
+
+/** Returns a contestant's rate as a share of that of Cellar's plain table, or `null` if either is missing. */
+export function shareOf(row: Row, name: string): number | null {
+  const [value, plain] = [figureOf(row, name), figureOf(row, `cellar:${PLAIN}`)];
+  return value === null || plain === null ? null : value / plain;
 }
 
 /** Formats a figure with three significant digits. */

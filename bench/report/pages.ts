@@ -14,7 +14,7 @@ const PLOT = 'bench/plots/speed.png';
 export async function writePages(): Promise<void> {
   const [embedded, server] = [readResult('embedded'), readResult('server')];
   for (const part of PARTS) writeBlock('docs/bench.md', part, partTables(part, readResult(part)));
-  const png = await rasterize(ratioPlot(embedded, server));
+  const png = await rasterize(ratioPlot(readResult));
   writeFileSync(path.join(ROOT, PLOT), png);
   const image = `![Cellar's throughput as a multiple of the best peer's](${PLOT})`;
   const source = '[Benchmarks](docs/bench.md) has every figure, the machine and the method.';

@@ -1,91 +1,123 @@
-/** The README's plot: Cellar's ratio to the best peer for each workload, on a logarithmic axis. */
+/** The README's plot: a panel of ratios for each part of the run, on a logarithmic axis. */
+import { CLIFFS, PLAIN } from '../embedded/stores/cliffs.ts';
 import type { Row } from '../run/turns.ts';
+import type { Part } from '../run/workloads.ts';
 import { FAINT, GRID, INK, line, rect, svg, text } from './draw.ts';
-import { formatRatio, ratioOf } from './figures.ts';
+import { formatRatio, ratioOf, shareOf } from './figures.ts';
 import type { PartResult } from './results.ts';
 
-const WIDTH = 900;
-const LABELS_WIDTH = 175;
-const PANEL_WIDTH = 340;
-const PANEL_GAP = 25;
-const TOP = 88;
-const ROW_HEIGHT = 36;
+const PANEL_WIDTH = 560;
+const LABELS_WIDTH = 240;
+const AXIS_WIDTH = 310;
+const HEAD_HEIGHT = 56;
+const FOOT_HEIGHT = 52;
+const ROW_HEIGHT = 32;
 const BAR_HEIGHT = 13;
 /** The axis runs from 1/8 to 8. A longer bar is cut there and keeps its label. */
 const DOUBLINGS = 3;
 const LABEL_ROOM = 32;
+const COLOURS = ['#3b6ea5', '#e08a2e'];
 const WORKLOADS = ['uniform', 'ycsb-c', 'ycsb-b', 'ycsb-a', 'ycsb-e', 'load'];
-const SHAPES = [
-  { id: 'narrow', colour: '#3b6ea5' },
-  { id: 'wide', colour: '#e08a2e' },
-];
-const BOTTOM = TOP + WORKLOADS.length * ROW_HEIGHT;
 
-/** Returns the plot as SVG. A missing result leaves its bars out. */
-export function ratioPlot(embedded: PartResult | null, server: PartResult | null): string {
-  const rows = [...(embedded?.rows ?? []), ...(server?.rows ?? [])];
-  const find = (id: string): Row | undefined => rows.find((row) => row.id === id);
-  const title = "Cellar's throughput as a multiple of the best peer's";
-  return svg({ width: WIDTH, height: BOTTOM + 58 }, title, [
-    text({ x: 14, y: 26, size: 16, bold: true }, title),
-    ...WORKLOADS.map((id, i) =>
-      text({ x: 14, y: TOP + (i + 0.5) * ROW_HEIGHT + 4 }, find(`narrow/${id}`)?.title ?? id),
-    ),
-    ...panel(
-      LABELS_WIDTH,
-      'Embedded',
-      'against lmdb, classic-level, SQLite; writes synced',
-      embedded,
-    ),
-    ...panel(
-      LABELS_WIDTH + PANEL_WIDTH + PANEL_GAP,
-      'Server',
-      'against Apache HBase; Java client, both at SYNC_WAL',
-      server,
-    ),
-    ...SHAPES.flatMap(({ id, colour }, i) => {
-      const x = LABELS_WIDTH + LABEL_ROOM + i * 300;
-      return [
-        rect({ x, y: BOTTOM + 33, width: 12, height: 12 }, colour),
-        text(
-          { x: x + 18, y: BOTTOM + 43 },
-          id === 'wide' ? 'ten columns of 40 bytes' : 'one 100-byte value',
-        ),
-      ];
-    }),
-  ]);
+interface Panel {
+  readonly title: string;
+  readonly note: string;
+  readonly legend: readonly string[];
+  /** One ratio for each entry of the legend; null leaves its bar out. */
+  readonly groups: readonly { label: string; ratios: readonly (number | null)[] }[];
 }
 
-function panel(left: number, title: string, note: string, result: PartResult | null): string[] {
-  const middle = left + PANEL_WIDTH / 2;
-  const step = (PANEL_WIDTH / 2 - LABEL_ROOM) / DOUBLINGS;
+/** Returns the plot as SVG. A missing result leaves its bars out. */
+export function ratioPlot(resultOf: (part: Part) => PartResult | null): string {
+  const rowsOf = (part: Part): readonly Row[] => resultOf(part)?.rows ?? [];
+  const embedded = 'against the best of lmdb, classic-level, SQLite';
+  const lines = [
+    [
+      byShape('Embedded', embedded, rowsOf('embedded')),
+      byShape('Server', 'against Apache HBase, both at SYNC_WAL', rowsOf('server')),
+    ],
+    [outgrown(rowsOf('outgrown')), cliffs(rowsOf('cliffs'))],
+  ];
+  const title = "Cellar's speed as a multiple of its peer's; right of the line is better";
+  const parts = [text({ x: 14, y: 26, size: 16, bold: true }, title)];
+  let top = 32;
+  for (const panels of lines) {
+    parts.push(...panels.flatMap((panel, i) => draw(panel, i * PANEL_WIDTH, top + HEAD_HEIGHT)));
+    const groupsMax = Math.max(...panels.map(({ groups }) => groups.length));
+    top += HEAD_HEIGHT + groupsMax * ROW_HEIGHT + FOOT_HEIGHT;
+  }
+  return svg({ width: 2 * PANEL_WIDTH, height: top }, title, parts);
+}
+
+function byShape(title: string, note: string, rows: readonly Row[]): Panel {
+  const groups = WORKLOADS.map((workload) => {
+    const found = ['narrow', 'wide'].map((id) => rows.find((row) => row.id === `${id}/${workload}`));
+    const ratios = found.map((row) => (row === undefined ? null : ratioOf(row, 'cellar')));
+    return { label: found[0]?.title ?? workload, ratios };
+  });
+  return { title, note, legend: ['one value', 'ten columns'], groups };
+}
+
+const outgrown = (rows: readonly Row[]): Panel => ({
+  title: 'Data far beyond the cache',
+  note: 'against classic-level with the same memory',
+  legend: ['default family', 'Snappy'],
+  groups: rows.map((row) => ({
+    label: row.title,
+    ratios: ['cellar:64', 'cellar:snappy'].map((name) => ratioOf(row, name)),
+  })),
+});
+
+function cliffs(rows: readonly Row[]): Panel {
+  const reads = rows.filter(({ unit }) => unit === 'op/s');
+  return {
+    title: 'Other schemas and reads',
+    note: "against Cellar's own plain table",
+    legend: reads.map(({ title }) => title),
+    groups: Object.entries(CLIFFS)
+      .filter(([id]) => id !== PLAIN)
+      .map(([id, { title }]) => ({
+        label: title,
+        ratios: reads.map((row) => shareOf(row, `cellar:${id}`)),
+      })),
+  };
+}
+
+function draw({ title, note, legend, groups }: Panel, left: number, top: number): string[] {
+  const middle = left + LABELS_WIDTH + AXIS_WIDTH / 2;
+  const step = (AXIS_WIDTH / 2 - LABEL_ROOM) / DOUBLINGS;
+  const bottom = top + groups.length * ROW_HEIGHT;
   const parts = [
-    text({ x: middle, y: TOP - 28, anchor: 'middle', size: 13, bold: true }, title),
-    text({ x: middle, y: TOP - 11, anchor: 'middle', size: 11, fill: FAINT }, note),
+    text({ x: middle, y: top - 28, anchor: 'middle', size: 13, bold: true }, title),
+    text({ x: middle, y: top - 11, anchor: 'middle', size: 11, fill: FAINT }, note),
   ];
   for (let power = -DOUBLINGS; power <= DOUBLINGS; power++) {
     const x = middle + power * step;
     const label = power < 0 ? `1/${2 ** -power}` : power === 0 ? 'equal' : `${2 ** power} ×`;
     parts.push(
-      line({ x, y: TOP }, { x, y: BOTTOM }, power === 0 ? INK : GRID),
-      text({ x, y: BOTTOM + 15, anchor: 'middle', size: 11, fill: FAINT }, label),
+      line({ x, y: top }, { x, y: bottom }, power === 0 ? INK : GRID),
+      text({ x, y: bottom + 15, anchor: 'middle', size: 11, fill: FAINT }, label),
     );
   }
-  for (const [i, workload] of WORKLOADS.entries()) {
-    for (const [j, { id, colour }] of SHAPES.entries()) {
-      const row = result?.rows.find((one) => one.id === `${id}/${workload}`);
-      const ratio = row === undefined ? null : ratioOf(row, 'cellar');
+  for (const [i, name] of legend.entries()) {
+    const x = left + LABELS_WIDTH + LABEL_ROOM + i * 130;
+    parts.push(
+      rect({ x, y: bottom + 27, width: 12, height: 12 }, COLOURS[i]!),
+      text({ x: x + 18, y: bottom + 37 }, name),
+    );
+  }
+  for (const [i, { label, ratios }] of groups.entries()) {
+    const centre = top + (i + 0.5) * ROW_HEIGHT;
+    parts.push(text({ x: left + 14, y: centre + 4 }, label));
+    for (const [j, ratio] of ratios.entries()) {
       if (ratio === null) continue;
       const width = Math.min(DOUBLINGS, Math.abs(Math.log2(ratio))) * step;
-      const y = TOP + (i + 0.5) * ROW_HEIGHT + (j - 1) * (BAR_HEIGHT + 1);
+      const y = centre + (j - 1) * (BAR_HEIGHT + 1);
       const wins = ratio >= 1;
       const x = wins ? middle + width + 4 : middle - width - 4;
       parts.push(
-        rect({ x: wins ? middle : middle - width, y, width, height: BAR_HEIGHT }, colour),
-        text(
-          { x, y: y + 11, anchor: wins ? 'start' : 'end', size: 11, halo: true },
-          formatRatio(ratio),
-        ),
+        rect({ x: wins ? middle : middle - width, y, width, height: BAR_HEIGHT }, COLOURS[j]!),
+        text({ x, y: y + 11, anchor: wins ? 'start' : 'end', size: 11, halo: true }, formatRatio(ratio)),
       );
     }
   }

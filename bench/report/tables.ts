@@ -1,7 +1,8 @@
 /** Turns saved results into the Markdown of docs/bench.md and the README. */
+import { CLIFFS } from '../embedded/stores/cliffs.ts';
 import type { Row } from '../run/turns.ts';
 import type { Part } from '../run/workloads.ts';
-import { figureOf, formatFigure, formatRatio, rankPeers, ratioOf } from './figures.ts';
+import { figureOf, formatFigure, formatRatio, rankPeers, ratioOf, shareOf } from './figures.ts';
 import type { PartResult } from './results.ts';
 
 type Column = readonly [heading: string, cell: (row: Row) => string];
@@ -25,14 +26,20 @@ const peer = (heading: string, name: string): Column => [
   },
 ];
 
-const COLUMNS: Readonly<Record<Part, readonly Column[]>> = {
+const COLUMNS: Readonly<Record<Exclude<Part, 'cliffs'>, readonly Column[]>> = {
   embedded: [
     figure('Cellar', 'cellar'),
     peer('lmdb', 'lmdb'),
     peer('classic-level', 'classic-level'),
     peer('SQLite', 'sqlite'),
     ratio('ratio', 'cellar'),
-    ratio('ratio at 128 MiB', 'cellar:128'),
+  ],
+  outgrown: [
+    figure('Cellar', 'cellar:64'),
+    figure('with Snappy', 'cellar:snappy'),
+    peer('classic-level', 'classic-level'),
+    ratio('ratio', 'cellar:64'),
+    ratio('ratio with Snappy', 'cellar:snappy'),
   ],
   server: [
     figure('Cellar', 'cellar'),
@@ -43,11 +50,13 @@ const COLUMNS: Readonly<Record<Part, readonly Column[]>> = {
   memory: [figure('Cellar', 'cellar:128')],
 };
 
+const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
+
 /** Returns a part's machine and its tables, one for each dataset. */
 export function partTables(part: Part, result: PartResult | null): string {
   if (result === null) return 'No result is saved.';
+  if (part === 'cliffs') return [describeRun(result), cliffsTable(result)].join('\n\n');
   const columns = COLUMNS[part];
-  const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
   const tables = [...new Set(result.rows.map((row) => row.dataset))].map((dataset) =>
     [
       line([dataset, ...columns.map(([heading]) => heading)]),
@@ -60,6 +69,19 @@ export function partTables(part: Part, result: PartResult | null): string {
     ].join('\n'),
   );
   return [describeRun(result), ...tables].join('\n\n');
+}
+
+function cliffsTable({ rows }: PartResult): string {
+  const reads = rows.filter(({ unit }) => unit === 'op/s');
+  return [
+    line([rows[0]?.dataset ?? '', ...reads.flatMap(({ title }) => [`${title} (op/s)`, 'share'])]),
+    `|---|${'--:|--:|'.repeat(reads.length)}`,
+    ...Object.entries(CLIFFS).map(([id, { title }]) => {
+      const name = `cellar:${id}`;
+      const cells = (row: Row): string[] => [figure('', name)[1](row), formatRatio(shareOf(row, name))];
+      return line([title, ...reads.flatMap(cells)]);
+    }),
+  ].join('\n');
 }
 
 function describeRun({ date, machine, loadBefore, versions }: PartResult): string {
@@ -78,7 +100,7 @@ function describeRun({ date, machine, loadBefore, versions }: PartResult): strin
 
 /** Returns the lines of the README: a few absolute figures beside the ratios of its plot. */
 export function headlines(embedded: PartResult | null, server: PartResult | null): string {
-  const line = (result: PartResult | null, id: string, what: string): string[] => {
+  const item = (result: PartResult | null, id: string, what: string): string[] => {
     const row = result?.rows.find((one) => one.id === id);
     const best = row && rankPeers(row)[0];
     if (row === undefined || best === undefined || !('cellar' in row.samples)) return [];
@@ -87,12 +109,12 @@ export function headlines(embedded: PartResult | null, server: PartResult | null
     return [`- ${what}: ${ours} (${name}: ${formatFigure(best.value)}).`];
   };
   return [
-    ...line(embedded, 'narrow/uniform', 'Uniform point reads, one column'),
-    ...line(embedded, 'wide/uniform', 'Uniform point reads, ten columns'),
-    ...line(embedded, 'empty/puts', 'Durable puts by 64 writers'),
-    ...line(embedded, 'cached/reopen', 'Reopening after a clean close'),
-    ...line(server, 'wide/ycsb-a', 'Server, YCSB A on ten columns'),
-    ...line(server, 'small/start', 'Server, start to first response'),
+    ...item(embedded, 'narrow/uniform', 'Uniform point reads, one column'),
+    ...item(embedded, 'wide/uniform', 'Uniform point reads, ten columns'),
+    ...item(embedded, 'empty/puts', 'Durable puts by 64 writers'),
+    ...item(embedded, 'cached/reopen', 'Reopening after a clean close'),
+    ...item(server, 'wide/ycsb-a', 'Server, YCSB A on ten columns'),
+    ...item(server, 'small/start', 'Server, start to first response'),
   ].join('\n');
 }
 

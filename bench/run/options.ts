@@ -1,7 +1,7 @@
 /** The command line of `npm run bench`. */
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
-import { STORES } from '../embedded/stores/index.ts';
+import { STORES_OF_PART } from '../embedded/stores/index.ts';
 import type { Scale } from './plan.ts';
 import { PARTS, planPart } from './workloads.ts';
 import type { Part } from './workloads.ts';
@@ -9,12 +9,14 @@ import type { Part } from './workloads.ts';
 /** HBase loads first, so that no compaction of Cellar's runs beside its load. */
 const SERVERS: readonly string[] = ['hbase', 'cellar', 'cellar:fsync'];
 
+const storesOf = (part: Part): readonly string[] =>
+  part === 'server' ? SERVERS : Object.keys(STORES_OF_PART[part]);
+
 export const USAGE = `npm run bench -- [options]
 
-  --part a,b      embedded, server, memory; default embedded,server
+  --part a,b      ${PARTS.join(', ')}; default all but memory
   --only a,b      datasets (wide), workloads (ycsb-a) or both (wide/ycsb-a); see --list
-  --stores a,b    embedded: ${Object.keys(STORES).join(', ')}
-                  server: ${SERVERS.join(', ')}
+  --stores a,b    some of a part's stores; see --list
   --rows X        factor on the number of rows; default 1
   --time X        factor on the length of warm-ups and turns; default 1
   --baseline DIR  embedded: add another build of Cellar, given by its dist folder
@@ -22,7 +24,7 @@ export const USAGE = `npm run bench -- [options]
   --dir DIR       put the stores below DIR, which must be on a real disk; default the temp folder
   --save          save although --stores, --rows, --time, --baseline or --profile is given
   --readme        run nothing; write the plot, docs/bench.md and README.md from the saved results
-  --list          print the workloads
+  --list          print the stores and workloads of each part
 
 A full-size run saves each workload to bench/results as it ends, then writes the plot and pages.
 `;
@@ -39,7 +41,6 @@ export interface Options {
   readonly save: boolean;
 }
 
-const DEFAULT_STORES = { embedded: Object.keys(STORES), server: SERVERS, memory: ['cellar:128'] };
 const TEXT = { type: 'string' } as const;
 const FLAG = { type: 'boolean' } as const;
 
@@ -66,12 +67,10 @@ export function parseOptions(args: string[]): Options {
       ...{ profile: FLAG, save: FLAG, readme: FLAG, list: FLAG, help: FLAG },
     },
   });
-  const parts = (parseList('part', values.part, PARTS) ?? ['embedded', 'server']) as Part[];
+  const parts = (parseList('part', values.part, PARTS) ?? PARTS.filter((part) => part !== 'memory')) as Part[];
   const aliases = (id: string): string[] => [id, ...id.split('/')];
   const only = parseList('only', values.only, parts.flatMap(listWorkloads).flatMap(aliases));
-  const known = (part: Part): readonly string[] =>
-    DEFAULT_STORES[part === 'memory' ? 'embedded' : part];
-  const stores = parseList('stores', values.stores, parts.flatMap(known));
+  const stores = parseList('stores', values.stores, parts.flatMap(storesOf));
   const { rows, time, baseline, profile } = values;
   const isFull = [stores, rows, time, baseline, profile].every((value) => value === undefined);
   return {
@@ -79,7 +78,7 @@ export function parseOptions(args: string[]): Options {
     parts,
     selects: (id) => only?.some((name) => aliases(id).includes(name)) ?? true,
     storesOf: (part) =>
-      stores?.filter((name) => known(part).includes(name)) ?? DEFAULT_STORES[part],
+      storesOf(part).filter((name) => stores?.includes(name) ?? true),
     scale: { rows: parseFactor('rows', rows), time: parseFactor('time', time) },
     baseline,
     profile: profile ?? false,

@@ -6,6 +6,8 @@ export interface Layout {
   readonly columns: number;
   readonly valueLength: number;
   readonly regions: number;
+  /** Values are words, which compress, instead of random bytes. */
+  readonly isText?: true;
 }
 
 /** Operations that callers repeat. The shares add up to 1. */
@@ -17,13 +19,20 @@ export interface Mix {
   readonly insert?: number;
   readonly scan?: number;
   readonly increment?: number;
+  /** Default: 1 to 100, by chance. */
+  readonly scanRows?: number;
 }
 
 /** One store's uninterrupted piece of work. `from` and `to` are row numbers, `to` exclusive. */
 export type Turn =
   | { readonly kind: 'load' | 'read-once'; readonly from: number; readonly to: number }
   | { readonly kind: 'mix'; readonly mix: Mix; readonly ms: number }
-  | { readonly kind: 'reopen' | 'close' | 'settle' | 'restart' | 'memory' | 'start' };
+  /** Overwrites random rows beside timed gets. `get-wait` then gives their 99th percentile. */
+  | { readonly kind: 'overwrite'; readonly rows: number }
+  /** Waits for background work, which may begin as late as `ms` from now. */
+  | { readonly kind: 'settle'; readonly ms?: number }
+  | { readonly kind: 'reopen' | 'close' | 'restart' | 'start' | 'flush' | 'fill-page-cache' }
+  | { readonly kind: 'memory' | 'disk' | 'written' | 'get-wait' };
 
 /** A turn's result: a rate with the seconds it was held, or a time or size with 0 seconds. */
 export interface Sample {

@@ -1,7 +1,7 @@
 /** Every workload of `npm run bench`, in the order in which it runs. */
 import type { Dataset, Layout, Mix, Scale, Turn, Unit, Workload } from './plan.ts';
 
-export const PARTS = ['embedded', 'server', 'memory'] as const;
+export const PARTS = ['embedded', 'outgrown', 'cliffs', 'server', 'memory'] as const;
 export type Part = (typeof PARTS)[number];
 
 /** Operations under way at a time. */
@@ -15,11 +15,15 @@ interface Timing {
 
 const EMBEDDED: Timing = { warmMs: 1000, turnMs: 400, turns: 4 };
 const SERVER: Timing = { warmMs: 1500, turnMs: 600, turns: 3 };
+const CLIFFS: Timing = { warmMs: 1200, turnMs: 250, turns: 4 };
+const OUTGROWN: Timing = { warmMs: 2000, turnMs: 1000, turns: 4 };
 const LARGE: Timing = { warmMs: 2000, turnMs: 5000, turns: 4 };
 /** Long enough for the JVMs of client and server to compile their hot paths. */
 const JVM_WARM_MS = 8000;
 /** A load is not cut into short turns: a store would use the pauses to compact, or take them for its end. */
 const ROWS_PER_TURN_MAX = 1_000_000;
+/** Cellar puts larger compactions off until a load has been over for a while. */
+const QUIET_MS = 7000;
 const ROWS_MIN = 1000;
 
 const UNIFORM: Mix = { callers: CALLERS, keys: 'uniform', read: 1 };
@@ -27,11 +31,12 @@ const YCSB_C: Mix = { callers: CALLERS, keys: 'zipf', read: 1 };
 const YCSB_B: Mix = { callers: CALLERS, keys: 'zipf', read: 0.95, update: 0.05 };
 const YCSB_A: Mix = { callers: CALLERS, keys: 'zipf', read: 0.5, update: 0.5 };
 const YCSB_E: Mix = { callers: CALLERS, keys: 'zipf', scan: 0.95, insert: 0.05 };
+const SCANS: Mix = { callers: CALLERS, keys: 'uniform', scan: 1, scanRows: 50 };
 const COUNTER: Mix = { callers: 64, keys: 'one', increment: 1 };
 
 /** Returns the datasets of a part. A workload's full name is `dataset/workload`. */
 export function planPart(part: Part, scale: Scale): Dataset[] {
-  const base = { embedded: EMBEDDED, server: SERVER, memory: LARGE }[part];
+  const base = { embedded: EMBEDDED, outgrown: OUTGROWN, cliffs: CLIFFS, server: SERVER, memory: LARGE }[part];
   const timing = { ...base, warmMs: base.warmMs * scale.time, turnMs: base.turnMs * scale.time };
   const layout = (rows: number, columns = 1, valueLength = 100): Layout => ({
     rows: Math.max(ROWS_MIN, Math.round(rows * scale.rows)),
@@ -40,6 +45,10 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
     regions: 1,
   });
   if (part === 'memory') return [large({ ...layout(50_000_000), regions: 100 }, timing)];
+  if (part === 'cliffs') return [cliffs(layout(30_000, 10, 40), timing)];
+  if (part === 'outgrown') {
+    return [outgrown({ ...layout(1_000_000, 10, 40), isText: true }, timing, scale)];
+  }
   if (part === 'server') {
     // A fifth of the embedded tables: HBase alone would take minutes to load those.
     return [
@@ -86,6 +95,34 @@ function empty(layout: Layout, timing: Timing): Dataset {
   return dataset('empty', layout, [
     mixed('puts', 'durable puts, 64 writers, ascending keys', puts, timing),
     mixed('counter', 'hot counter, 64 writers', COUNTER, timing),
+  ]);
+}
+
+function outgrown(layout: Layout, timing: Timing, scale: Scale): Dataset {
+  const after = (turn: Turn, workload: Workload): Workload => ({
+    ...workload,
+    warmUp: [turn, ...workload.warmUp],
+  });
+  const fill: Turn = { kind: 'fill-page-cache' };
+  const quiet: Turn = { kind: 'settle', ms: QUIET_MS * scale.time };
+  const overwrite: Turn = { kind: 'overwrite', rows: layout.rows / 2 };
+  return dataset('outgrown', layout, [
+    load(layout),
+    after(quiet, repeated('disk', 'bytes on the disk', 'MiB', { kind: 'disk' }, 1)),
+    repeated('written', 'bytes written', 'MiB', { kind: 'written' }, 1),
+    after(fill, mixed('uniform', 'uniform point reads', UNIFORM, timing)),
+    after(fill, mixed('scans', 'scans of 50 rows', SCANS, timing)),
+    after(fill, repeated('overwrite', 'overwrites in batches of 100', 'rows/s', overwrite, 1)),
+    repeated('get-wait', '99th percentile of gets beside them', 'ms', { kind: 'get-wait' }, 1),
+  ]);
+}
+
+function cliffs(layout: Layout, timing: Timing): Dataset {
+  const loaded = load(layout);
+  return dataset('cliffs', layout, [
+    { ...loaded, turns: [...loaded.turns, { kind: 'flush' }] },
+    mixed('gets', 'gets', UNIFORM, timing),
+    mixed('scans', 'scans of 50 rows', SCANS, timing),
   ]);
 }
 

@@ -1,27 +1,53 @@
 /** The embedded stores by name. Each peer runs with its defaults and with its documented best settings. */
+import type { Part } from '../../run/workloads.ts';
 import { MEBIBYTE } from '../store.ts';
 import type { OpenStore } from '../store.ts';
 import { cellar } from './cellar.ts';
+import { CLIFFS } from './cliffs.ts';
 import { level } from './level.ts';
 import { lmdb } from './lmdb.ts';
 import { sqlite } from './sqlite.ts';
 
-/** Half of the memory that the equal-memory comparison allows: for the cache, and for writes. */
-const HALF = 64 * MEBIBYTE;
+/** The memory of a tuned peer for its cache, and again for its writes. */
+const TUNED = 64 * MEBIBYTE;
+/** The same for a store that has outgrown it. */
+const SMALL = 32 * MEBIBYTE;
+
+const limited = (bytes: number): object => ({ blockCacheBytes: bytes, memstoreBytes: bytes });
+const tunedLevel = (bytes: number): OpenStore =>
+  level({
+    open: { cacheSize: bytes, writeBufferSize: bytes },
+    iterator: { highWaterMarkBytes: MEBIBYTE },
+    getSync: true,
+  });
 
 export const PEER_PACKAGES: readonly string[] = ['lmdb', 'classic-level', 'better-sqlite3'];
 
-export const STORES: Readonly<Record<string, OpenStore>> = {
-  cellar: cellar({}),
-  'cellar:128': cellar({ blockCacheBytes: HALF, memstoreBytes: HALF }),
-  lmdb: lmdb({}),
-  'lmdb:tuned': lmdb({ overlappingSync: false, noMemInit: true }),
-  'classic-level': level({}),
-  'classic-level:tuned': level({
-    open: { cacheSize: HALF, writeBufferSize: HALF },
-    iterator: { highWaterMarkBytes: MEBIBYTE },
-    getSync: true,
-  }),
-  sqlite: sqlite([]),
-  'sqlite:tuned': sqlite(['journal_mode = WAL', `cache_size = -${(2 * HALF) / 1024}`]),
+export const STORES_OF_PART: Readonly<
+  Record<Exclude<Part, 'server'>, Readonly<Record<string, OpenStore>>>
+> = {
+  embedded: {
+    cellar: cellar({}),
+    lmdb: lmdb({}),
+    'lmdb:tuned': lmdb({ overlappingSync: false, noMemInit: true }),
+    'classic-level': level({}),
+    'classic-level:tuned': tunedLevel(TUNED),
+    sqlite: sqlite([]),
+    'sqlite:tuned': sqlite(['journal_mode = WAL', `cache_size = -${(2 * TUNED) / 1024}`]),
+  },
+  outgrown: {
+    'cellar:64': cellar(limited(SMALL)),
+    'cellar:snappy': cellar(limited(SMALL), {
+      attributes: { DATA_BLOCK_ENCODING: 'FAST_DIFF', COMPRESSION: 'SNAPPY' },
+    }),
+    'classic-level:64': tunedLevel(SMALL),
+  },
+  cliffs: Object.fromEntries(
+    Object.entries(CLIFFS).map(([name, usage]) => [`cellar:${name}`, cellar({}, usage)]),
+  ),
+  memory: { 'cellar:128': cellar(limited(TUNED)) },
 };
+
+export const STORES: Readonly<Record<string, OpenStore>> = Object.fromEntries(
+  Object.values(STORES_OF_PART).flatMap((stores) => Object.entries(stores)),
+);
