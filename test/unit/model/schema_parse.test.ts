@@ -307,6 +307,7 @@ test('settings fill in the defaults', () => {
     dataBlockEncoding: 'NONE',
     bloomFilter: 'ROW',
     bloomPrefixLength: 0,
+    hasHBaseLayout: false,
     inMemory: false,
     blockCache: true,
     durability: 'USE_DEFAULT',
