@@ -117,7 +117,7 @@ export class Journal {
    * Writes one record of edits and syncs it. DiskFullException: nothing was kept, and a later append may succeed,
    * unless `uncertain`. Any other error: unknown what was kept.
    */
-  async append(edits: readonly unknown[]): Promise<void> {
+  async append(edits: readonly unknown[], copying: { readonly mustSync: boolean }): Promise<void> {
     const payload = this.#packer.encode(edits);
     let record: Uint8Array;
     try {
@@ -128,7 +128,7 @@ export class Journal {
     }
     await this.#certainly(this.#file.sync());
     this.#isAhead = true;
-    await this.#copy.follow(this.#file, record);
+    await this.#copy.follow(this.#file, record, copying);
   }
 
   async #certainly(step: Promise<void>): Promise<void> {

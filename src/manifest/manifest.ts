@@ -10,7 +10,8 @@ import { KIND_CHECKPOINT, maintainsLogStart, RECORD_LENGTH_MAX } from './format.
 import { createRecordFile, editsOf, Journal, SHARED_BYTES_MAX } from './journal.ts';
 import { DataLayout, OWNER_FOLDER } from './layout.ts';
 import { LOG_START } from './log_bounds.ts';
-import { checkAgainstCopy, ManifestCopy, manifestCopyPath, readImage } from './manifest_copy.ts';
+import { changesCatalog, checkAgainstCopy, ManifestCopy } from './manifest_copy.ts';
+import { manifestCopyPath, readImage } from './manifest_copy.ts';
 import { encodedSizeMax, Packer } from './pack.ts';
 import {
   findCurrent,
@@ -151,6 +152,7 @@ export class Manifest {
     await prepareSwitch(env.fs, folder, file);
     await performSwitch(env.fs, folder);
     const copy = new ManifestCopy(env.fs, layout.dir, null);
+    await copy.follow(file, new Uint8Array(0));
     return new Manifest(new Journal(env, folder, packer, file, file.endAt, copy), state, options);
   }
 
@@ -314,7 +316,8 @@ export class Manifest {
       if (!this.#journal.isAppendable) await this.#startOver(this.#journal);
       const packed = batch.flatMap((waiting) => waiting.packed);
       if (store !== null) packed.unshift(packEdit(put('store', store)));
-      await this.#journal.append(packed);
+      const mustSync = batch.some(({ edits }) => edits.some(changesCatalog));
+      await this.#journal.append(packed, { mustSync });
       this.#checkpoint?.batches.push(packed);
     }
     this.#apply(batch, store);

@@ -3,18 +3,24 @@
  * `manifest/`, so that it survives the loss of that folder or its replacement by an older one.
  *
  * A record is copied after it is synced and before its commit is acknowledged. The copy is never
- * synced and may lag or have holes, but it is never ahead: a whole record in it proves that the
- * manifest once reached that far. Open uses this to tell a cut manifest from a torn tail, and
- * repair takes the lost records from here.
+ * ahead: a whole record in it proves that the manifest once reached that far. Open uses this to tell
+ * a cut manifest from a torn tail, and repair takes the lost records from here.
+ *
+ * The copy is synced only for changes of the catalog. After a power cut it may lack later records,
+ * such as those of flushes and compactions, whose loss a repair sees in the store files and the WAL.
  */
 import {
   CorruptionException,
   type FileSystem,
+  parentOf,
   readingAround,
+  replaceFile,
   StoreException,
 } from '../io/index.ts';
 import { decodeHeader, type FileIdentity, wholeRecords } from './format.ts';
 import type { FoundFile } from './record_file.ts';
+import type { FileRecord } from './records.ts';
+import type { AnyEdit } from './state.ts';
 
 /** Returns the path of the copy in a data folder. */
 export const manifestCopyPath = (dir: string): string => `${dir}/cellar-manifest.copy`;
@@ -60,6 +66,18 @@ export function checkAgainstCopy(found: FoundFile, copy: ManifestImage | null): 
   );
 }
 
+const CATALOG: ReadonlySet<string> = new Set(['namespace', 'table', 'snapshot', 'backup']);
+
+/**
+ * Returns whether the edit is one of the rare ones whose loss a repair could not notice. A bulk load
+ * counts: its file has no write number that would show it to be newer than the manifest.
+ */
+export function changesCatalog(edit: AnyEdit): boolean {
+  if (edit.collection !== 'file' || !('record' in edit)) return CATALOG.has(edit.collection);
+  const { flags, removedTso, path } = edit.record as FileRecord;
+  return flags.includes('bulk') && removedTso === null && !path.endsWith('.staged');
+}
+
 /** Keeps the copy up to date. Calls must not overlap. */
 export class ManifestCopy {
   readonly #fs: FileSystem;
@@ -81,23 +99,43 @@ export class ManifestCopy {
   async follow(
     file: { readonly path: string; readonly endAt: number },
     appended: Uint8Array,
+    { mustSync }: { readonly mustSync: boolean } = { mustSync: false },
   ): Promise<void> {
     const { path, endAt } = file;
     const at = endAt - appended.length;
     const continues = this.#equals?.path === path && this.#equals.endAt === at;
     this.#equals = null;
     try {
-      const bytes = continues ? appended : (await this.#fs.readFile(path)).subarray(0, endAt);
-      const handle = await this.#fs.open(this.#path, 'write');
-      try {
-        if (!continues) await handle.truncate(0);
-        await handle.write(bytes, continues ? at : 0);
-      } finally {
-        await handle.close();
-      }
+      if (continues) await this.#append(appended, at, mustSync);
+      // Atomically, because a prefix of the new copy would lack records that the old one had synced.
+      else
+        await replaceFile(this.#fs, this.#path, (await this.#fs.readFile(path)).subarray(0, endAt));
       this.#equals = { path, endAt };
     } catch (error) {
-      if (!(error instanceof StoreException)) throw error;
+      ignoreIoError(error);
+      await this.#discard(mustSync).catch(ignoreIoError);
     }
   }
+
+  async #append(record: Uint8Array, at: number, mustSync: boolean): Promise<void> {
+    const handle = await this.#fs.open(this.#path, 'write');
+    try {
+      await handle.write(record, at);
+      if (mustSync) await handle.sync();
+    } finally {
+      await handle.close();
+    }
+  }
+
+  /** A repair would trust a copy with an outdated catalog. Without a copy, it reports the loss. */
+  async #discard(isOutdated: boolean): Promise<void> {
+    await this.#fs.remove(`${this.#path}.new`);
+    if (!isOutdated) return;
+    await this.#fs.remove(this.#path);
+    await this.#fs.syncFolder(parentOf(this.#path));
+  }
+}
+
+function ignoreIoError(error: unknown): void {
+  if (!(error instanceof StoreException)) throw error;
 }
