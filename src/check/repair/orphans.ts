@@ -164,7 +164,7 @@ export class Orphans {
       if (plan.state.get('table', id) === undefined) {
         const name = this.#nameById.get(id);
         const isFree = name !== undefined && this.#idOf(name) === undefined;
-        addTable(plan, id, isFree ? name : `recovered_${id}`);
+        addTable(plan, id, isFree ? name : this.#unusedName(id));
         if (!isFree) unnamed++;
       }
       for (const [familyId, family] of families) {
@@ -173,6 +173,16 @@ export class Orphans {
       }
     }
     return unnamed;
+  }
+
+  /** A table of an earlier repair may have the plain name under another id, and must stay apart. */
+  #unusedName(id: number): string {
+    const traces = [...this.#files, ...this.#staged, ...this.#doubts];
+    const isTaken = (name: string): boolean =>
+      this.#idOf(name) !== undefined || traces.some(({ table }) => table === name);
+    let name = `recovered_${id}`;
+    for (let count = 2; isTaken(name); count++) name = `recovered_${id}_${count}`;
+    return name;
   }
 
   /** Sorts the staged files by the outcome of their transactions. Aborted ones are left out. */

@@ -1,5 +1,6 @@
 /** Handles the manifest records that follow a gap, and belong to a table or family lost in it. */
-import { droppedIdKey, flushedKey, remove, tableOfPath } from '../../manifest/index.ts';
+import { droppedIdKey, flushedKey, isWholeFile, namedFiles } from '../../manifest/index.ts';
+import { remove, tableOfPath } from '../../manifest/index.ts';
 import type { FileRecord, ManifestReader } from '../../manifest/index.ts';
 import { ownerOf } from './files.ts';
 import type { RepairPlan } from './plan.ts';
@@ -19,17 +20,33 @@ export function forgetOwnerless(plan: RepairPlan): void {
     if (state.get('region', regionId) !== undefined) continue;
     plan.apply(remove('flushed', flushedKey(regionId, familyId)));
   }
-  reportHiddenTables(plan);
+  reportSharedFiles(plan);
 }
 
-/** A file that a snapshot or a clone still names is no orphan: its lost table does not get it. */
-function reportHiddenTables(plan: RepairPlan): void {
-  const known = new Set(Array.from(plan.state.all('table'), ({ name }) => name));
-  for (const { path } of plan.state.all('file')) {
-    const table = tableOfPath(path);
-    if (!known.has(table)) plan.lose({ kind: 'rows', table, path: plan.layout.resolve(path) });
-    known.add(table);
+/**
+ * A file that any record still names is no orphan, so a table that has lost its own record of the
+ * file does not get it back. Reports each table for which that cannot be ruled out.
+ */
+function reportSharedFiles(plan: RepairPlan): void {
+  const { state, layout } = plan;
+  const doubts = new Map<string, string>();
+  for (const [path, records] of namedFiles(state)) {
+    const origin = tableOfPath(path);
+    // A record without a region only keeps the file for the WAL archive.
+    const users = records.map((record) => ({
+      record,
+      table: record.regionId === null ? undefined : state.get('table', record.tableId),
+    }));
+    const isLent = users.some(({ table }) => table?.name !== origin);
+    const isHeld = users.some(({ table }) => table?.name === origin && table.droppedTso === null);
+    if (isLent && !isHeld) doubts.set(origin, path);
+    // The record of another region's part may be the one that is lost.
+    for (const { record, table } of users) {
+      if (table?.droppedTso === null && !isWholeFile(record)) doubts.set(table.name, path);
+    }
   }
+  for (const [table, path] of doubts)
+    plan.lose({ kind: 'rows', table, path: layout.resolve(path) });
 }
 
 const isOwnerless = (state: ManifestReader, file: FileRecord): boolean =>

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { type SimEnv, simEnv } from '../../../src/io/index.ts';
+import { describeManifest } from '../../../src/manifest/index.ts';
 import { on, openOn, session } from '../../support/machine.ts';
 import { fill, findings, keysIn, killedStore, loseManifest } from '../../support/sim_check.ts';
 import { offsetOf, repair, unreported } from '../../support/sim_check.ts';
@@ -164,6 +165,46 @@ describe('after the loss of the manifest', () => {
     expect(await findings(env)).toEqual([]);
   });
 
+  test('logged cells stay apart from the table of an earlier repair', async () => {
+    const env = simEnv({ seed: 1 });
+    await session(env, async (db) => {
+      for (const name of ['t', 'recovered_1'])
+        await db.admin.createTable({ name, families: ['f'] });
+      await fill(db, 0, 2, 'recovered_1');
+      await db.admin.flush();
+      await fill(db, 5, 6);
+    });
+    await loseManifest(env);
+    await repair(env);
+    expect(await keysIn(env, 'recovered_1')).toEqual(['r000', 'r001']);
+    expect(await keysIn(env, 'recovered_1_2')).toEqual(['r005']);
+  });
+
+  test('or of any one record, a table that lacks a file is named', async () => {
+    const first = simEnv({ seed: 1 });
+    const work = async (db: StoreConnection) => {
+      await db.admin.createTable({ name: 't', families: ['f'] });
+      for (let i = 0; i < 3; i++) {
+        await fill(db, i, i + 1);
+        await db.admin.flush();
+      }
+      await db.admin.snapshot('s', 't');
+    };
+    await session(first, work, { autoCompact: false });
+    await first.drive(first.fs.remove(COPY));
+    let incomplete = 0;
+    for (const { offset } of (await first.drive(describeManifest(first, '/db')))!.records) {
+      const env = first.kill();
+      env.fs.flip(MANIFEST, offset);
+      const { losses } = await repair(env);
+      const keys = await keysIn(env).catch(() => []);
+      if (keys.length === 3) continue;
+      incomplete++;
+      expect(losses, `offset ${offset}`).toContainEqual(expect.objectContaining({ table: 't' }));
+    }
+    expect(incomplete).toBeGreaterThanOrEqual(3);
+  });
+
   test('a clone is named', async () => {
     const { env } = await killedStore();
     await session(env, async (db) => {
@@ -200,6 +241,55 @@ describe('after the loss of the manifest', () => {
     const before = env.fs.digest();
     await expect(repair(env, false, '/project')).rejects.toThrow('holds no store');
     expect(env.fs.digest()).toBe(before);
+  });
+});
+
+describe('after a power cut and the loss of manifest/', () => {
+  async function cutAfter(change: (db: StoreConnection, env: SimEnv) => Promise<unknown>) {
+    const first = simEnv({ seed: 1 });
+    await on(first, async () => {
+      const db = await openOn(first);
+      await db.admin.createTable({ name: 't', families: ['f', 'g'] });
+      await db.table('t').put('r', { 'f:q': '1', 'g:q': '1' });
+      await db.admin.flush();
+      await change(db, first);
+    });
+    const env = first.crash({ keepUnsynced: 0 });
+    await env.drive(env.fs.remove('/db/manifest'));
+    return { env, losses: (await repair(env)).losses };
+  }
+
+  test('the copy has the last change of the catalog', async () => {
+    const { env, losses } = await cutAfter(async ({ admin }) => {
+      await admin.dropFamily('t', 'g');
+      await admin.snapshot('s', 't');
+    });
+    expect(losses).toEqual([]);
+    await session(env, async (db) => {
+      expect((await db.table('t').get('r'))!.cells).toMatchObject([{ family: 'f' }]);
+      expect(await db.admin.listSnapshots()).toMatchObject([{ name: 's' }]);
+    });
+  });
+
+  test('a copy that has missed such a change is not trusted', async () => {
+    const { losses } = await cutAfter((db, env) => {
+      env.fs.failWhen = ({ kind, path }) =>
+        kind === 'write' && path.startsWith(COPY) ? 'io' : null;
+      return db.admin.dropFamily('t', 'g');
+    });
+    expect(losses).toContainEqual(expect.objectContaining({ kind: 'catalog' }));
+  });
+
+  test('the last flush, which does not sync the copy, loses no row', async () => {
+    const synced: string[] = [];
+    const { env } = await cutAfter(async (db, { fs }) => {
+      fs.failWhen = ({ kind, path }) => (kind === 'sync' && synced.push(path), null);
+      await fill(db, 0, 1);
+      await db.admin.flush();
+    });
+    expect(synced).toContain(MANIFEST);
+    expect(synced.filter((path) => path.startsWith(COPY))).toEqual([]);
+    expect(await keysIn(env)).toEqual(['r', 'r000']);
   });
 });
 
