@@ -67,7 +67,7 @@ export class Mirror {
   async verify(): Promise<void> {
     for (const table of this.tables) {
       if ((await this.#compare(table)) === null) continue;
-      if (!this.#gapped.has(nameOf(table))) await this.#targets.keepForeignCells(table);
+      if (!this.#gapped.has(nameOf(table))) await this.#keepForeignCells(table);
       await this.#copyAgain(table);
       const cell = await this.#compare(table);
       if (cell === null) continue;
@@ -121,6 +121,8 @@ export class Mirror {
   async #align({ name, source, pushed, target, action }: Step): Promise<void> {
     const { state } = this.#deps;
     if (pushed === undefined) return;
+    // While `pushed` still describes the old copy, against which the cluster's cells are checked.
+    if (action === 'empty' || action === 'drop') await this.#keepForeignCells(pushed);
     if (source === undefined) {
       if (action === 'drop') await this.#targets.drop(pushed);
       state.tables = state.tables.filter((table) => table !== pushed);
@@ -136,6 +138,10 @@ export class Mirror {
       Object.assign(pushed, this.#planCopy(source));
     }
     pushed.source = source;
+  }
+
+  #keepForeignCells(table: PushedTable): Promise<void> {
+    return this.#targets.keepForeignCells(table, () => this.save());
   }
 
   #planCopy(source: SourceTable): Pick<PushedTable, 'source' | 'tso' | 'isPrepared' | 'passes'> {

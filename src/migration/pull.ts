@@ -2,6 +2,7 @@
 import { Work } from '../backup/index.ts';
 import type { WorkOptions } from '../backup/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';
+import { isError } from '../io/index.ts';
 import { TableNotFoundException, canonicalTableName, normalizeScan } from '../model/index.ts';
 import { withCluster } from './cluster_link.ts';
 import type { ClusterOptions } from './cluster_link.ts';
@@ -72,7 +73,11 @@ export async function pullTables(
         const isRefusal =
           error instanceof MigrationException || error instanceof TableNotFoundException;
         // A repeat with `replace` begins again, and so does one whose peer was removed.
-        if (isRefusal || request.replace || request.isFollowing) await targets.undo();
+        const kept =
+          isRefusal || request.replace || request.isFollowing ? await targets.undo() : [];
+        if (kept.length > 0 && isError(error)) {
+          error.message += `. Local writes during the pull are kept in snapshot ${kept.join(', ')}`;
+        }
         throw error;
       }
     });

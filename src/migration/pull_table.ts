@@ -208,8 +208,10 @@ export class TablePull {
       const { row } = cells[from]!;
       if (to < cells.length && equalBytes(cells[to]!.row, row)) continue;
       if (server.catalog.find(this.name)?.id !== id) this.#checkOwn();
-      const mutation = mutationOfBlock(row, encodeCellBlock(cells.slice(from, to)), ASYNC_WAL);
+      const ofRow = cells.slice(from, to);
+      const mutation = mutationOfBlock(row, encodeCellBlock(ofRow), ASYNC_WAL);
       await service.mutations.mutateRow(this.name, [mutation], null);
+      this.#run.targets.noteWritten(this.name, ofRow);
       from = to;
     }
   }

@@ -164,14 +164,15 @@ export class PushTargets {
 
   /**
    * Takes a snapshot of the push's own table if it has a cell that the local one lacks, so that
-   * emptying it loses nobody's write. The caller saves the state.
+   * emptying or dropping it loses nobody's write. A disabled table cannot be read, and gets one too.
    */
-  async keepForeignCells(pushed: PushedTable): Promise<void> {
+  async keepForeignCells(pushed: PushedTable, save: () => Promise<void>): Promise<void> {
     const { cluster, state } = this.#run;
     const name = nameOf(pushed);
     if ((await this.inspect(name, pushed)).kind !== 'own') return;
-    if (await this.#holdsOnlyPushedCells(pushed)) return;
+    if ((await cluster.admin.isEnabled(name)) && (await this.#holdsOnlyPushedCells(pushed))) return;
     state.snapshots.push(await snapshotBeforeEmptying(cluster, name));
+    await save();
   }
 
   /** Gives the schema to a table that `inspect` has just found to be the push's own. */

@@ -162,6 +162,21 @@ describe('push', TIMEOUT, () => {
     expect(await s.cluster.table(`${s.name}clone`).exists('theirs')).toBe(true);
   });
 
+  test.each(['truncated', 'dropped'])("keeps others' cells of a table %s here", async (how) => {
+    await using s = await sides();
+    const [quiet, written] = [`${s.name}a`, `${s.name}b`];
+    for (const name of [quiet, written]) await create(s.store, name);
+    await pushStore(s.store, s.url, NO_CUTOVER);
+    await putTheirs(s.cluster, written);
+    for (const name of [quiet, written]) {
+      await (how === 'dropped' ? drop(s.store, name) : s.store.admin.truncateTable(name));
+    }
+    const { snapshots } = await pushStore(s.store, s.url);
+    expect(snapshots).toEqual([`${written}-replaced-1`]);
+    await s.cluster.admin.cloneSnapshot(snapshots[0]!, `${s.name}clone`);
+    expect(await s.cluster.table(`${s.name}clone`).exists('theirs')).toBe(true);
+  });
+
   test('from an older copy of the store spares a table that was cut over', async () => {
     await using s = await sides();
     await create(s.store, s.name, 0);
@@ -304,6 +319,23 @@ describe('pull', TIMEOUT, () => {
     });
     await pullTables(s.store, s.url, { tables: [s.name] });
     expect(await dump(s.store.table(s.name))).toEqual(THEIRS);
+  });
+
+  test.each(['begins again', 'fails'])('keeps local writes when it %s', async (how) => {
+    await using s = await sides();
+    await create(s.cluster, s.name);
+    let isWritten = false;
+    using _event = afterFirst(s.store.service.mutations, 'mutateRow', async () => {
+      await putTheirs(s.store, s.name);
+      isWritten = true;
+      if (how === 'begins again') await s.cluster.admin.truncateTable(s.name);
+    });
+    const isStopped = () => isWritten && how === 'fails';
+    const pulled = pullTables(s.store, s.url, { tables: [s.name], replace: true, isStopped });
+    await expect(pulled).rejects.toThrow(`kept in snapshot ${s.name}-replaced-1`);
+    expect(await s.store.admin.listTables()).toEqual([]);
+    await s.store.admin.cloneSnapshot(`${s.name}-replaced-1`, 'clone');
+    expect(await s.store.table('clone').exists('theirs')).toBe(true);
   });
 
   test('stops when the local table is replaced during the copy', async () => {
