@@ -12,10 +12,14 @@ import { HFileWriter, encodingNamed } from '../../hfile/index.ts';
 import { compressionNamed } from '../../codec/index.ts';
 import type { TableRecord } from '../../manifest/index.ts';
 import {
+  DoNotRetryIOException,
+  NoSuchColumnFamilyException,
+  TableNotEnabledException,
   TableNotFoundException,
   canonicalTableName,
   familySettings,
   isHiddenTable,
+  tableSettings,
 } from '../../model/index.ts';
 import type { Connection, FamilySettings } from '../../model/index.ts';
 import { Memstore } from '../../region/index.ts';
@@ -186,6 +190,8 @@ interface Target {
   /** By table name. */
   open(table: string, record: TableRecord): void;
   family(table: string, family: string): CellTarget;
+  /** Throws if the table would refuse cells of these families. Called before the first cell. */
+  check?(table: string, families: ReadonlySet<string>): Promise<void>;
   /** Called between batches of the log. */
   relieve(): Promise<void>;
   finish(): Promise<void>;
@@ -252,7 +258,7 @@ class Replay {
   readonly #to: bigint;
   /** New names by table id; families by `<table id>/<family id>`. */
   readonly #tables = new Map<number, string>();
-  readonly #families = new Map<string, CellTarget>();
+  readonly #families = new Map<string, { readonly name: string; readonly cells: CellTarget }>();
   readonly #seen = new Set<string>();
   readonly #hidden = new Set<number>();
   #commits = 0;
@@ -287,7 +293,10 @@ class Replay {
       this.#target.open(table, record);
       const current = record.schemas.at(-1)!;
       for (const [family, id] of Object.entries(current.familyIds)) {
-        this.#families.set(`${record.id}/${id}`, target.family(table, family));
+        this.#families.set(`${record.id}/${id}`, {
+          name: family,
+          cells: target.family(table, family),
+        });
       }
     }
   }
@@ -297,9 +306,12 @@ class Replay {
   }
 
   async run(): Promise<ReplayReport> {
-    // The range is read twice, so that damage refuses the replay before it has written anything.
-    await this.#walk(null);
-    await this.#walk((record) => {
+    // The range is read twice, so that damage, or a table that takes no writes, refuses the replay
+    // before it has written anything.
+    const written = new Map<string, Set<string>>();
+    await this.#walk({ isCounted: false }, (record) => this.#noteFamilies(record, written));
+    for (const [table, families] of written) await this.#target.check?.(table, families);
+    await this.#walk({ isCounted: true }, (record) => {
       if (record.hasSkipped) this.#skipped++;
       if (record.kind === KIND_COMMIT) this.#commit(record);
       else if (isUnlogged(record)) this.#inFiles++;
@@ -315,20 +327,31 @@ class Replay {
     };
   }
 
-  /** Passes the records of the range to `visit`; with null, only verifies them. */
-  async #walk(visit: Visitor | null): Promise<void> {
+  /** Adds the families that the record would write to, by table. */
+  #noteFamilies(record: LogRecord, written: Map<string, Set<string>>): void {
+    if (record.kind !== KIND_COMMIT) return;
+    while (record.nextGroup()) {
+      const family = this.#families.get(`${record.tableId}/${record.familyId}`);
+      if (family === undefined) continue;
+      const table = this.#tables.get(record.tableId)!;
+      written.set(table, (written.get(table) ?? new Set<string>()).add(family.name));
+    }
+  }
+
+  /** Passes the records of the range to `visit`. `isCounted` adds their bytes to the progress. */
+  async #walk({ isCounted }: { readonly isCounted: boolean }, visit: Visitor): Promise<void> {
     let from = this.#from;
     for (const log of this.#source.logs) {
       const to = log.toTso < this.#to ? log.toTso : this.#to;
-      if (from <= to) await this.#log(log, { from, to }, visit);
+      if (from <= to) await this.#log(log, { from, to, isCounted }, visit);
       if (log.toTso >= from) from = log.toTso + 1n;
     }
   }
 
   async #log(
     { dirs, bounds }: BoundedLog,
-    { from, to }: { readonly from: bigint; readonly to: bigint },
-    visit: Visitor | null,
+    { from, to, isCounted }: Readonly<{ from: bigint; to: bigint; isCounted: boolean }>,
+    visit: Visitor,
   ): Promise<void> {
     this.#work.begin(dirs.at(-1)!);
     await using reader = new LogReader(this.#source.env, dirs, {
@@ -343,12 +366,12 @@ class Replay {
         const { tso } = record;
         if (tso > to) return;
         bytes += record.size;
-        visit?.(record);
+        visit(record);
         // Damage after the last requested commit does not concern this replay.
         if (tso === this.#to) return;
       }
       await this.#target.relieve();
-      await this.#work.step(visit === null ? 0 : bytes);
+      await this.#work.step(isCounted ? bytes : 0);
     }
   }
 
@@ -368,7 +391,7 @@ class Replay {
           continue;
         }
         const { buf, cellAt, cellLength } = record;
-        target.add(buf.slice(cellAt, cellAt + cellLength));
+        target.cells.add(buf.slice(cellAt, cellAt + cellLength));
         this.#cells++;
         this.#seen.add(table);
         isOurs = true;
@@ -400,6 +423,20 @@ class TableTarget implements Target {
   family(table: string): CellTarget {
     const pending = this.#tables.get(table)!;
     return { add: (cell) => void pending.cells.push(cell) };
+  }
+
+  async check(table: string, families: ReadonlySet<string>): Promise<void> {
+    const found = await this.#store.admin.describeTable(table);
+    const refusal = (why: string): string =>
+      `cannot replay into table ${table}: ${why}, or leave the table out with --tables`;
+    if (!found.enabled) throw new TableNotEnabledException(refusal('it is disabled. Enable it'));
+    if (tableSettings(found).readOnly) {
+      throw new DoNotRetryIOException(refusal('it is read only. Make it writable'));
+    }
+    for (const family of families) {
+      if (found.families.some(({ name }) => name === family)) continue;
+      throw new NoSuchColumnFamilyException(refusal(`it has no family ${family}. Add it`));
+    }
   }
 
   async relieve(): Promise<void> {

@@ -81,6 +81,28 @@ test('a replay keeps the order of puts and markers, which NEW_VERSION_BEHAVIOR g
     expect(await contentOf(store, 'w')).toEqual(['r f:stays=2']);
   }));
 
+test('a replay creates no table, and writes to none if one would refuse it', () =>
+  onStore(1, async (store, env) => {
+    const { admin } = store;
+    for (const name of ['u', 't2']) await admin.createTable({ name, families: ['f'] });
+    for (const name of ['t', 'u']) await store.table(name).put('r', { 'f:q': '1' });
+    await admin.alterTable({ name: 'u', READONLY: true });
+    const options = { tables: ['t', 'u'], rename: { t: 't2', u: 'u2' } };
+    const replay = () =>
+      withLogSource(env, '/data', store.server, (log) => replayInto(log, store, options));
+    await expect(replay()).rejects.toThrow('create it first');
+    await admin.createTable({ name: 'u2', families: ['g'], READONLY: true });
+    await expect(replay()).rejects.toThrow('read only');
+    await admin.alterTable({ name: 'u2', READONLY: false });
+    await expect(replay()).rejects.toThrow('no family f');
+    await admin.addFamily('u2', 'f');
+    await admin.disableTable('u2');
+    await expect(replay()).rejects.toThrow('disabled');
+    expect(await contentOf(store, 't2')).toEqual([]);
+    await admin.enableTable('u2');
+    expect(await replay()).toMatchObject({ tables: ['t2', 'u2'], cells: 2 });
+  }));
+
 test('a replay refuses a misspelt renaming, and backups with a damaged or missing link', () =>
   onStore(1, async (store, env) => {
     const ids: string[] = [];
