@@ -1,5 +1,7 @@
 /** The shell's commands that write data: put, delete, deleteall, incr and append. */
 import { isUtf8 } from 'node:buffer';
+import { InterruptedIOException } from '../../backup/index.ts';
+import { isError } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { Column, DeleteSpec, MutationOptions } from '../../model/index.ts';
 import { parseScan, parseShellColumn, parseShellColumns } from './read_arguments.ts';
@@ -97,6 +99,7 @@ function deleteSpec(args: ShellArguments, command: 'delete' | 'deleteall'): Dele
   };
 }
 
+/** As in HBase, each row is a commit of its own. An error says how many rows were done before it. */
 async function deleteRows(
   session: ShellSession,
   table: string,
@@ -109,12 +112,19 @@ async function deleteRows(
   }
   const options = { ...parseScan(rows, 'deleteall').options, filter: 'FirstKeyOnlyFilter()' };
   let count = 0;
-  for await (const results of scanBatches(session, table, options)) {
-    const deletes = results.map(({ row }) => ({ delete: row, spec }));
-    for (const outcome of await session.store.table(table).batch(deletes)) {
-      if (!outcome.ok) throw outcome.error;
+  try {
+    for await (const results of scanBatches(session, table, options)) {
+      const deletes = results.map(({ row }) => ({ delete: row, spec }));
+      const outcomes = await session.store.table(table).batch(deletes);
+      count += outcomes.filter(({ ok }) => ok).length;
+      for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
     }
-    count += results.length;
+    if (session.isStopped) throw new InterruptedIOException('deleteall was interrupted');
+  } catch (error) {
+    if (count > 0 && isError(error)) {
+      error.message += `. deleteall has deleted from ${count} row(s); repeat it for the rest`;
+    }
+    throw error;
   }
   if (session.printer.json) session.printer.either({ rows: count }, '');
 }

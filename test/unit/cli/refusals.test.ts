@@ -45,3 +45,21 @@ test('load --create leaves no table if no line can be loaded', async () => {
   expect(ran).toMatchObject({ status: 1, stderr: expect.stringContaining('no line could be') });
   expect((await cli.run(words('list'))).stdout).toBe('t\n');
 });
+
+test('deleteall by prefix says how far it got before a locked row', async () => {
+  const transactions = { txn_intent_wait_ms: 0 };
+  const cli = new CliHarness((dir, options) => open(dir, { ...options, transactions }));
+  {
+    await using db = await open('store', { env: cli.env, logSegmentBytes: 65_536 });
+    await db.admin.createTable({ name: 't', families: ['f'] });
+    for (const row of ['r1', 'r2', 'r3']) await db.table('t').put(row, { 'f:q': 'v' });
+    const txn = db.transaction({ label: 'left', isolation: 'snapshot' });
+    await txn.begin();
+    await txn.load([{ table: 't', put: 'r2', values: { 'f:q': 'w' } }]);
+    await txn.prepare();
+  }
+  const ran = await cli.run(['shell'], { stdin: "deleteall 't', {ROWPREFIXFILTER => 'r'}" });
+  expect(ran.status).toBe(1);
+  expect(ran.stdout + ran.stderr).toMatch(/RowLockedByTransaction.*deleted from 2 row/);
+  expect((await cli.run(words('scan t'))).stdout.match(/r\d/g)).toEqual(['r2']);
+});
