@@ -15,13 +15,13 @@ const isWrite = ({ method }: { method: Uint8Array }) =>
   /^(?:Mutate|Multi|Invoke)$/.test(Buffer.from(method).toString());
 
 /** Lets the server run each write, and loses the response while `isLost` says so. */
-function loseResponses(isLost: () => boolean) {
+function loseResponses(isLost: () => boolean | Promise<boolean>) {
   return vi.spyOn(Operation.prototype, 'call').mockImplementation(async function (
     this: Operation,
     ...args
   ) {
     const response = await call.apply(this, args);
-    if (!isWrite(args[2]) || !isLost()) return response;
+    if (!isWrite(args[2]) || !(await isLost())) return response;
     throw new Unanswered(new ConnectionException('the response was lost'), true);
   });
 }
@@ -32,7 +32,13 @@ describe.each(HBASE_URL === undefined ? [true, false] : [true])('native: %s', TI
     await s.cluster.admin.createTable({ name: s.name, families: [{ name: 'f', VERSIONS: 9 }] });
     const db = await connect(s.url, { native, retryWrites: true });
     const close = () => db.close().then(() => s[Symbol.asyncDispose]());
-    return { db, name: s.name, there: s.cluster.table(s.name), [Symbol.asyncDispose]: close };
+    return {
+      db,
+      name: s.name,
+      admin: s.cluster.admin,
+      there: s.cluster.table(s.name),
+      [Symbol.asyncDispose]: close,
+    };
   }
 
   test('retryWrites repeats writes, and applies increments and appends once', async () => {
@@ -78,6 +84,39 @@ describe.each(HBASE_URL === undefined ? [true, false] : [true])('native: %s', TI
     );
     expect(deleted).toBe(native ? 'OutcomeUnknownException' : 'done');
     expect(await dump(s.there)).toEqual(['a/f/a/2/Put/v', 'a/f/a/1/Put/v', 'b/f/a/1/Put/v']);
+  });
+
+  // HBase forgets a region's nonces when it moves.
+  test.runIf(HBASE_URL === undefined)('retryWrites follows a row into a new region', async () => {
+    await using s = await retrying();
+    const table = s.db.table(s.name);
+    await table.batch([...'abcz'].map((put) => ({ put, values: { 'f:a': '1' } })));
+    const splits = [...'dhm'];
+    let calls = 0;
+    const losses = loseResponses(async () => {
+      if (calls++ > 0) return false;
+      await s.admin.split(s.name, splits.shift());
+      return true;
+    });
+    using _losses = losses;
+    for (const write of [
+      () => table.increment('z', { 'f:n': 1 }),
+      () => table.append('z', { 'f:a': '2' }),
+      // The split separates these two rows.
+      () =>
+        table.batch(
+          [...'iz'].map((increment) => ({ increment, amounts: { 'f:n': 1 } })),
+          { throwOnError: true },
+        ),
+    ]) {
+      calls = 0;
+      await write();
+      expect(calls).toBeGreaterThan(1);
+    }
+    losses.mockRestore();
+    expect((await s.admin.describeTable(s.name)).splits.length).toBeGreaterThanOrEqual(3);
+    const [i, z] = await s.there.getMany(['i', 'z']);
+    expect([i?.int64('f:n'), z?.int64('f:n'), z?.text('f:a')]).toEqual([1n, 2n, '12']);
   });
 
   test('a repeated write that never gets a verdict stays unknown', async () => {
