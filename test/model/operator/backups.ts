@@ -12,7 +12,7 @@ import { describe, differences, filtered, overlaid, readContent } from './conten
 import type { Content } from './content.ts';
 import { adoptNewStore } from './transfers.ts';
 import { BACKUP_FOLDERS, check, isPlain, STORES } from './world.ts';
-import type { BackupModel, Draw, Store, World } from './world.ts';
+import type { BackupModel, Command, Draw, Store, World } from './world.ts';
 
 const covers = (backup: BackupModel, tables: readonly string[] | null) =>
   backup.tables === null || tables?.every((name) => backup.tables!.includes(name)) === true;
@@ -95,6 +95,15 @@ export const backup: Draw = (world) => {
       : { standalone: random.chance(hasOwn ? 0.6 : 0.1), link: random.chance(0.2) }),
     ...selection,
   };
+  return backingUp(world, { dir, dest }, options);
+};
+
+function backingUp(
+  world: World,
+  { dir, dest }: { dir: string; dest: string },
+  options: { incremental: boolean; standalone?: boolean; link?: boolean; tables?: string[] },
+): Command {
+  const { incremental } = options;
   const run = async () => {
     const store = world.stores.get(dir);
     if (store === undefined || store.damage?.isTouched === true) return;
@@ -150,6 +159,22 @@ export const backup: Draw = (world) => {
     }
   };
   return { text: `backup ${dir} to ${dest} ${JSON.stringify(options)}`, targets: [dir, dest], run };
+}
+
+/** Backs up all tables and then one, and restores without naming a backup or a table. */
+export const restoreAfterPartial: Draw = (world) => {
+  const dir = world.pickStore((store) => store.damage === null && store.content.size > 1);
+  if (dir === undefined) return null;
+  const place = { dir, dest: world.pick(BACKUP_FOLDERS)! };
+  const table = world.pick(world.stores.get(dir)!.content.keys())!;
+  const run = async () => {
+    world.interruption = null;
+    await backingUp(world, place, { incremental: false }).run();
+    await backingUp(world, place, { incremental: false, tables: [table] }).run();
+    await restoring(world, place, { chosen: null, overwrite: true }).run();
+  };
+  const text = `back up ${dir}, then its table ${table}, and restore the newest of ${place.dest}`;
+  return { text, targets: [dir, place.dest], run };
 };
 
 /** Takes the removals into the model, asserts that one of the rest restores, and returns them. */
@@ -251,9 +276,31 @@ export const restore: Draw = (world) => {
   const isNamed = random.chance(0.5);
   const point = isNamed && random.chance(0.7) ? world.pick(named.points) : undefined;
   const table = random.chance(0.25) ? world.pick((point ?? named).content.keys()) : undefined;
+  const chosen = isNamed ? { toTso, named, point } : null;
+  return restoring(world, { dir, dest }, { chosen, table, overwrite: random.chance(0.8) });
+};
+
+interface RestoreRequest {
+  /** Null for the newest backup. */
+  readonly chosen: {
+    readonly toTso: bigint;
+    readonly named: BackupModel;
+    readonly point: BackupModel['points'][number] | undefined;
+  } | null;
+  readonly table?: string | undefined;
+  readonly overwrite: boolean;
+}
+
+function restoring(
+  world: World,
+  { dir, dest }: { dir: string; dest: string },
+  { chosen, table, overwrite }: RestoreRequest,
+): Command {
+  const { toTso, point } = chosen ?? {};
+  const isNamed = chosen !== null;
   const tables = table === undefined ? null : [table];
   const options: RestoreOptions = {
-    overwrite: random.chance(0.8),
+    overwrite,
     transactions: 'leave',
     ...(point === undefined ? {} : { asOf: point.tso }),
     ...(tables === null ? {} : { tables }),
@@ -263,7 +310,9 @@ export const restore: Draw = (world) => {
     const id = (await list(world, dest)).find((one) => one.toTso === toTso)?.id;
     if ((target !== undefined && target.damage !== null) || (isNamed && id === undefined)) return;
     const models = [...world.backups.get(dest)!.values()];
-    const sources = isNamed ? [{ ...named, ...point }] : defaultChoices(models, world, dir, tables);
+    const sources = isNamed
+      ? [{ ...chosen.named, ...point }]
+      : defaultChoices(models, world, dir, tables);
     const restored = sources.map(({ content }) =>
       filtered(content, (name) => tables?.includes(name) ?? true),
     );
@@ -278,12 +327,12 @@ export const restore: Draw = (world) => {
       await adoptNewStore(world, dir, outcome.kind, restored, sources[0]?.identity);
     else await expectRestoredInto(world, dir, outcome.kind, restored);
     if (outcome.kind !== 'done' || !isNamed) return;
-    expectEnabled(named, restored[0]!, world.stores.get(dir)!.content);
+    expectEnabled(chosen.named, restored[0]!, world.stores.get(dir)!.content);
   };
   const which = isNamed ? `backup ${toTso} as of ${point?.tso ?? 'its end'}` : 'the newest';
   const how = `tables ${table ?? 'all'}, overwrite ${options.overwrite}`;
   return { text: `restore ${which} of ${dest} into ${dir}, ${how}`, targets: [dir], run };
-};
+}
 
 async function expectRestoredInto(world: World, dir: string, kind: string, restored: Content[]) {
   const store = world.stores.get(dir)!;

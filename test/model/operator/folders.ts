@@ -1,7 +1,7 @@
 /** What an operator does with cp and rm, what a disk does, and check and repair. */
 import { describe, differences, type Content, type Difference } from './content.ts';
-import { BACKUP_FOLDERS, check, STORES } from './world.ts';
-import type { Draw, Loss, Store, World } from './world.ts';
+import { BACKUP_FOLDERS, check, isPlain, STORES } from './world.ts';
+import type { Command, Draw, Loss, Store, World } from './world.ts';
 
 const MANIFEST_COPY = 'cellar-manifest.copy';
 
@@ -61,11 +61,16 @@ const HARMS = [
   'remove the manifest and its copy',
 ] as const;
 
+/** Files of undecided transactions are not repaired. */
+const pickRepairable = (world: World) =>
+  world.pickStore((store) => store.damage === null && !store.mayHavePending);
+
 export const damage: Draw = (world) => {
-  // Files of undecided transactions are not repaired.
-  const dir = world.pickStore((store) => store.damage === null && !store.mayHavePending);
-  if (dir === undefined) return null;
-  const harm = world.pick(HARMS)!;
+  const dir = pickRepairable(world);
+  return dir === undefined ? null : harming(world, dir, world.pick(HARMS)!);
+};
+
+function harming(world: World, dir: string, harm: (typeof HARMS)[number]): Command {
   const run = async () => {
     const { machine, random } = world;
     const store = world.stores.get(dir)!;
@@ -100,7 +105,7 @@ export const damage: Draw = (world) => {
     await world.expectUnchanged(dir);
   };
   return { text: `damage ${dir}: ${harm}`, targets: [dir], run };
-};
+}
 
 const checkArguments = (dir: string, ...flags: string[]) => [
   'check',
@@ -205,6 +210,60 @@ export const repair: Draw = (world) => {
     await repairStore(world, dir);
   };
   return { text: `repair ${dir}`, targets: [dir], run };
+};
+
+/**
+ * Kills a repair when its new manifest is in place and its losses are not printed yet. Only its
+ * saved report still knows them then.
+ */
+export const cutRepairShort: Draw = (world) => {
+  const dir = pickRepairable(world);
+  if (dir === undefined) return null;
+  const harm = harming(world, dir, 'remove a store file');
+  const run = async () => {
+    const store = world.stores.get(dir);
+    if (store === undefined) return;
+    if (store.damage === null && !store.mayHavePending) await harm.run();
+    if (store.damage?.isTouched === false) {
+      world.interruption = 'kill';
+      world.aim = ({ kind, path }) =>
+        kind === 'write' && path.startsWith(`${dir}/${MANIFEST_COPY}`);
+      await repairStore(world, dir);
+    }
+    world.interruption = null;
+    if (store.damage !== null) await repairStore(world, dir);
+    world.wasInterrupted = false;
+  };
+  return { text: `${harm.text}, and repair it twice`, targets: [dir], run };
+};
+
+/** Kills a flush between its file and its record, and repairs the store, which is whole. */
+export const repairAfterKilledFlush: Draw = (world) => {
+  const isFit = (store: Store) => isPlain(store) && store.unfinished.size === 0;
+  const dir = world.pickStore((store) => isFit(store) && store.content.size > 0);
+  if (dir === undefined) return null;
+  const run = async () => {
+    const store = world.stores.get(dir)!;
+    const [before, after] = [store.content, structuredClone(store.content)];
+    const [table, { families, cells }] = world.pick(after)!;
+    const [value, sinceMs] = [`v${world.next()}`, world.machine.nowMs];
+    cells.set(`r0 ${families[0]}`, value);
+    world.interruption = 'kill';
+    world.aim = ({ kind, path }, { progress }) =>
+      progress > 0 && kind === 'write' && path.startsWith(`${dir}/manifest/`);
+    const { progress } = await world.attempt(async (process) => {
+      const db = await process.open(dir);
+      await db.table(table).put('r0', { [`${families[0]}:q`]: value });
+      process.progress++;
+      await db.admin.flush(table);
+    }, false);
+    world.wasInterrupted = false;
+    await world.expect(dir, [progress > 0 ? after : before]);
+    world.noteWrites(store, sinceMs, [before, after]);
+    await world.machine.remove(`${dir}/${MANIFEST_COPY}`);
+    await repairStore(world, dir);
+  };
+  return { text: `kill a flush of ${dir}, and repair it`, targets: [dir], run };
 };
 
 /** The files come back intact: before a repair, or right after one has given them up. */

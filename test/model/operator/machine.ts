@@ -21,6 +21,9 @@ export interface Process {
   progress: number;
 }
 
+/** Says whether an interruption may strike at this I/O. */
+export type Aim = (op: FsOp, process: Process) => boolean;
+
 export type Outcome<T> = { readonly progress: number } & (
   | { readonly kind: 'done'; readonly value: T }
   | { readonly kind: 'refused' | 'interrupted'; readonly error: Error | null }
@@ -49,15 +52,23 @@ export class Machine {
     return this.#env.clock.nowMs();
   }
 
-  /** Runs a command. An interruption strikes at any of its I/O, more often at a change. */
-  async run<T>(command: (process: Process) => Promise<T>, interruption: Interruption | null) {
+  /**
+   * Runs a command. An interruption strikes at any of its I/O, more often at a change; with `aim`,
+   * at one that `aim` accepts.
+   */
+  async run<T>(
+    command: (process: Process) => Promise<T>,
+    interruption: Interruption | null,
+    aim: Aim | null,
+  ) {
     let strikeAt = -1;
-    const counts = this.#random.chance(0.7) ? (op: FsOp) => CHANGES.has(op.kind) : () => true;
+    const counts: Aim =
+      aim ?? (this.#random.chance(0.7) ? (op) => CHANGES.has(op.kind) : () => true);
     if (interruption !== null) {
       let count = 0;
-      const rehearsal = this.#start((op) => void (counts(op) && count++));
+      const rehearsal: Process = this.#start((op) => void (counts(op, rehearsal) && count++));
       await rehearsal.env.drive(command(rehearsal).catch(rethrowBugs));
-      strikeAt = this.#random.int(count + 1);
+      strikeAt = this.#random.int(aim === null ? count + 1 : Math.max(count, 1));
     }
     const startMs = this.nowMs;
     const startVirtualMs = this.#env.timers.virtualMs;
@@ -67,7 +78,7 @@ export class Machine {
     const died = new Promise<Outcome<T>>((resolve) => (die = resolve));
     const ctrlC = new AbortController();
     const process: Process = this.#start((op) => {
-      if (!counts(op) || seen++ !== strikeAt) return;
+      if (!counts(op, process) || seen++ !== strikeAt) return;
       isStruck = true;
       if (interruption === 'I/O error') return op.path.startsWith(FAR_DIR) ? undefined : 'io';
       if (interruption === 'Ctrl-C') return void ctrlC.abort();

@@ -18,6 +18,18 @@ async function withFar<T>(process: Process, use: (options: object) => Promise<T>
 const observeFar = (world: World) =>
   world.machine.inspect(async (process) => readContent(await process.open(FAR_DIR, false)));
 
+/** Returns the far tables with a delete marker, which is in use even if it leaves no row. */
+const tablesWithMarkers = (world: World) =>
+  world.machine.inspect(async (process) => {
+    const db = await process.open(FAR_DIR, false);
+    const names: string[] = [];
+    for (const [name, { isEnabled }] of world.far.content) {
+      const rows = isEnabled ? await db.table(name).scan({ raw: true }).toArray() : [];
+      if (rows.some(({ cells }) => cells.some(({ type }) => type !== 'Put'))) names.push(name);
+    }
+    return names;
+  });
+
 /** Asserts that the far server's tables are as they were, but for `mayChange`; returns them all. */
 async function expectFar(world: World, mayChange: (name: string) => boolean) {
   const found = await observeFar(world);
@@ -73,11 +85,17 @@ export const push: Draw = (world) => {
     const { far } = world;
     const names = tables ?? [...store.content.keys()];
     const isOwn = (name: string) => far.owners.get(name) === store.identity;
+    // A pushed table is replaced before the push resumes, more often than chance would have it.
+    const begun = store.push === null ? undefined : world.pick(names.filter(isOwn));
+    if (begun !== undefined && random.chance(0.25)) await createForeign(world, begun);
     const isFree = (name: string) => (far.content.get(name)?.cells.size ?? 0) === 0;
     // A push goes on with the tables of the one before it.
     const mayTake = (name: string) =>
       (store.push !== null || names.includes(name)) && (isFree(name) || options.replace);
-    const fits = names.every((name) => store.content.has(name) && mayTake(name));
+    const marked = options.replace ? [] : await tablesWithMarkers(world);
+    const fits = names.every(
+      (name) => store.content.has(name) && mayTake(name) && !marked.includes(name),
+    );
     const outcome = await world.attemptOn(
       dir,
       (db, process) =>

@@ -15,7 +15,7 @@ import { loadChecksums } from '../../../src/hfile/checksums.ts';
 import { loadAdminCodec } from '../../../src/wire/admin/codec.ts';
 import { Journal } from '../sim/journal.ts';
 import { createStore, truncateInShell, work } from './application.ts';
-import { backup, prune, restore, tidy } from './backups.ts';
+import { backup, prune, restore, restoreAfterPartial, tidy } from './backups.ts';
 import * as folders from './folders.ts';
 import { INTERRUPTIONS } from './machine.ts';
 import { cancel, othersWrite, pull, push, replaceFar } from './migration.ts';
@@ -25,12 +25,36 @@ import { check, World, type Command, type Draw } from './world.ts';
 export const OPERATOR_STEPS_DEFAULT = 40;
 
 const { copyFolder, damage, leaveNote, lookAt, removeStore } = folders;
-const { repair, returnFiles } = folders;
+const { cutRepairShort, repair, repairAfterKilledFlush, returnFiles } = folders;
 
 /** A seed draws mostly from one theme: faults need several related commands in a row. */
 const THEMES: Record<string, Draw[]> = {
-  backups: [backup, backup, backup, backup, restore, restore, prune, tidy, copyFolder, createStore],
-  repair: [damage, damage, repair, repair, repair, returnFiles, lookAt, leaveNote],
+  backups: [
+    backup,
+    backup,
+    backup,
+    backup,
+    restore,
+    restore,
+    prune,
+    tidy,
+    copyFolder,
+    createStore,
+    restoreAfterPartial,
+  ],
+  repair: [
+    damage,
+    damage,
+    repair,
+    repair,
+    repair,
+    returnFiles,
+    lookAt,
+    leaveNote,
+    damage,
+    cutRepairShort,
+    repairAfterKilledFlush,
+  ],
   migration: [
     push,
     push,

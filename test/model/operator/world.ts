@@ -2,7 +2,7 @@
 import { seeded, type SeededRandom } from '../../../src/io/index.ts';
 import type { Journal } from '../sim/journal.ts';
 import { describe, differences, readContent, type Content } from './content.ts';
-import { Machine, type Interruption, type Outcome, type Process } from './machine.ts';
+import { Machine, type Aim, type Interruption, type Outcome, type Process } from './machine.ts';
 
 export const TABLES = ['a', 'b', 'c'];
 export const STORES = ['/s0', '/s1', '/s2'];
@@ -108,6 +108,8 @@ export class World {
   readonly foreignFiles = new Set<string>();
   /** What strikes the next process. */
   interruption: Interruption | null = null;
+  /** Where it strikes; null for anywhere. */
+  aim: Aim | null = null;
   wasInterrupted = false;
   routine: { dir: string; dest: string; tables?: string[] } | null = null;
   #lastNumber = 0;
@@ -155,9 +157,9 @@ export class World {
 
   /** Runs a process under the pending interruption. A refusal is a failure if `mustSucceed`. */
   async attempt<T>(command: (process: Process) => Promise<T>, mustSucceed: boolean) {
-    const { interruption } = this;
-    this.interruption = null;
-    const outcome = await this.machine.run(command, interruption);
+    const { interruption, aim } = this;
+    this.interruption = this.aim = null;
+    const outcome = await this.machine.run(command, interruption, aim);
     const why = outcome.kind === 'done' ? '' : (outcome.error?.message ?? '');
     const how = outcome.kind === 'interrupted' ? ` by ${interruption}` : '';
     this.journal.answer(() => `  ${outcome.kind}${how} ${why}`);
