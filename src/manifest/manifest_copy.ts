@@ -3,11 +3,11 @@
  * `manifest/`, so that it survives the loss of that folder or its replacement by an older one.
  *
  * A record is copied after it is synced and before its commit is acknowledged. The copy is never
- * ahead: a whole record in it proves that the manifest once reached that far. Open uses this to tell
- * a cut manifest from a torn tail, and repair takes the lost records from here.
+ * ahead: a whole record in it proves that the manifest once reached that far. Open uses this to
+ * tell a cut manifest from a torn tail, and repair takes the lost records from here.
  *
  * The copy is synced only for changes of the catalog. After a power cut it may lack later records,
- * such as those of flushes and compactions, whose loss a repair sees in the store files and the WAL.
+ * such as those of flushes, whose loss a repair sees in the store files and the WAL.
  */
 import {
   CorruptionException,
@@ -69,8 +69,8 @@ export function checkAgainstCopy(found: FoundFile, copy: ManifestImage | null): 
 const CATALOG: ReadonlySet<string> = new Set(['namespace', 'table', 'snapshot', 'backup']);
 
 /**
- * Returns whether the edit is one of the rare ones whose loss a repair could not notice. A bulk load
- * counts: its file has no write number that would show it to be newer than the manifest.
+ * Returns whether the edit is one of the rare ones whose loss a repair could not notice. A bulk
+ * load counts: its file has no write number that would show it to be newer than the manifest.
  */
 export function changesCatalog(edit: AnyEdit): boolean {
   if (edit.collection !== 'file' || !('record' in edit)) return CATALOG.has(edit.collection);
@@ -106,10 +106,7 @@ export class ManifestCopy {
     const continues = this.#equals?.path === path && this.#equals.endAt === at;
     this.#equals = null;
     try {
-      if (continues) await this.#append(appended, at, mustSync);
-      // Atomically, because a prefix of the new copy would lack records that the old one had synced.
-      else
-        await replaceFile(this.#fs, this.#path, (await this.#fs.readFile(path)).subarray(0, endAt));
+      await (continues ? this.#append(appended, at, mustSync) : this.#rewrite(path, endAt));
       this.#equals = { path, endAt };
     } catch (error) {
       ignoreIoError(error);
@@ -125,6 +122,12 @@ export class ManifestCopy {
     } finally {
       await handle.close();
     }
+  }
+
+  /** Is atomic: a prefix of the new copy would lack records that the old one had synced. */
+  async #rewrite(source: string, endAt: number): Promise<void> {
+    const bytes = await this.#fs.readFile(source);
+    await replaceFile(this.#fs, this.#path, bytes.subarray(0, endAt));
   }
 
   /** A repair would trust a copy with an outdated catalog. Without a copy, it reports the loss. */
