@@ -36,6 +36,7 @@ const TEXTS = {
   flushForMerge: 'flush {table} {left} {right}',
   flush: 'flush {table} {region}',
   compact: 'compact {table} {region} {family}',
+  vacuum: 'vacuum {table}',
 } as const;
 
 export type ControlKind = keyof typeof TEXTS;

@@ -137,11 +137,11 @@ export async function createSegment(
     } finally {
       await handle.close();
     }
+    await fs.rename(made, path);
   } catch (error) {
     await fs.remove(made);
     throw error;
   }
-  await fs.rename(made, path);
   await fs.syncFolder(dir);
   return openSegment(fs, newSegmentInfo(path, header, sizeBytes));
 }

@@ -15,6 +15,8 @@ interface HeldFrom extends LogHold {
 }
 
 interface Spare {
+  /** The segment that the file last held. */
+  readonly number: number;
   readonly path: string;
   readonly sizeBytes: number;
   readonly generation: number;
@@ -41,6 +43,8 @@ export class SegmentStore {
   readonly #holds: Set<HeldFrom> = new Set();
   readonly #spares: Spare[] = [];
   #nextNumber: number;
+  /** The files of segments below this number are not recycled. */
+  #recycledFrom = 0;
   #isParentSynced = false;
   #releasing: Promise<number> = Promise.resolve(0);
 
@@ -64,7 +68,9 @@ export class SegmentStore {
       await this.#env.fs.syncFolder(parentOf(dir));
       this.#isParentSynced = true;
     }
-    const at = this.#spares.findIndex((spare) => spare.sizeBytes >= sizeBytes);
+    const at = this.#spares.findIndex(
+      (spare) => spare.sizeBytes >= sizeBytes && spare.number >= this.#recycledFrom,
+    );
     const spare = at < 0 ? null : this.#spares.splice(at, 1)[0]!;
     const number = this.#nextNumber;
     const generation = spare === null ? 0 : spare.generation + 1;
@@ -90,6 +96,20 @@ export class SegmentStore {
   async discard(segment: OpenSegment): Promise<void> {
     await segment.handle.close();
     await this.#env.fs.remove(segment.path);
+    await this.#env.fs.syncFolder(this.#options.dir);
+  }
+
+  /**
+   * Ends the recycling of all segments made so far, and returns the number of the next one. No
+   * segment from that number on has their bytes. Not to be called while `create` runs.
+   */
+  endRecycling(): number {
+    return (this.#recycledFrom = this.#nextNumber);
+  }
+
+  /** Removes the files kept for reuse, durably. */
+  async removeSpares(): Promise<void> {
+    await this.#removeSpares();
     await this.#env.fs.syncFolder(this.#options.dir);
   }
 
@@ -151,12 +171,17 @@ export class SegmentStore {
       await linkOrCopy(fs, info.path, archived);
       await fs.syncFolder(archiveDir);
       await fs.remove(info.path);
-    } else if (info.sizeBytes === segmentBytes && this.#spares.length < SPARES_MAX) {
+    } else if (
+      info.sizeBytes === segmentBytes &&
+      info.number >= this.#recycledFrom &&
+      this.#spares.length < SPARES_MAX
+    ) {
       const path = info.path.replace(/wal$/, 'free');
       await fs.rename(info.path, path);
       // The old name must be gone before a new header goes into the file.
       await fs.syncFolder(dir);
-      this.#spares.push({ path, sizeBytes: info.sizeBytes, generation: info.generation });
+      const { number, sizeBytes, generation } = info;
+      this.#spares.push({ number, path, sizeBytes, generation });
       return;
     } else {
       await fs.remove(info.path);
@@ -165,9 +190,20 @@ export class SegmentStore {
   }
 
   /** Removes the files kept for reuse. */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    return this.#removeSpares();
+  }
+
+  async #removeSpares(): Promise<void> {
     await this.#releasing.catch(() => 0); // Its caller was told.
-    for (const spare of this.#spares.splice(0)) await this.#env.fs.remove(spare.path);
+    for (let spare; (spare = this.#spares.pop()) !== undefined;) {
+      try {
+        await this.#env.fs.remove(spare.path);
+      } catch (error) {
+        this.#spares.push(spare);
+        throw error;
+      }
+    }
   }
 }
 

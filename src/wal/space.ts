@@ -93,9 +93,28 @@ export class LogSpace {
    * under way. Rejects with DiskFullException or IoException without harm.
    */
   allocate(need: number): Promise<void> {
+    return this.#exclusively(() => this.#allocateOrLeast(need));
+  }
+
+  /** Returns whether the next segment is ready, with this number or a later one. */
+  hasNextFrom(number: number): boolean {
+    return this.#next !== null && this.#next.number >= number;
+  }
+
+  /** Replaces the next segment by a small new one. Joins and rejects as `allocate` does. */
+  renewNext(): Promise<void> {
+    return this.#exclusively(async () => {
+      if (this.current === null) return this.#allocateOrLeast(0);
+      await this.#discardNext();
+      const size = Math.min(GROWTH_START, this.#options.segmentBytes);
+      this.#next = await this.#store.create(size, this.current.number);
+    });
+  }
+
+  #exclusively(allocation: () => Promise<void>): Promise<void> {
     const run = async (): Promise<void> => {
       try {
-        await this.#allocateOrLeast(need);
+        await allocation();
         this.failure = null;
       } catch (error) {
         this.failure = toError(error);
@@ -132,7 +151,9 @@ export class LogSpace {
     const doubled = Math.min(usual, Math.max(GROWTH_START, current.sizeBytes * 2));
     const grown = Math.max(doubled, Math.min(usual, align8(position + need + RESERVE)));
     const isRoomy = position + need + RESERVE <= grown;
-    if (grown > current.sizeBytes && isRoomy) return this.#grow(current, grown);
+    // While there is a next segment, a roll could close this one in the middle of its growth.
+    const mayGrow = grown > current.sizeBytes && this.#next === null;
+    if (mayGrow && isRoomy) return this.#grow(current, grown);
     if (this.#next !== null && !this.fitsNext(need)) await this.#discardNext();
     if (this.#next !== null) return;
     const size = Math.max(usual, SEGMENT_HEADER_SIZE + need + RESERVE);

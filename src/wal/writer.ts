@@ -261,6 +261,26 @@ export class LogWriter {
     if (this.#gathering.length > 0 || flight !== null || hasUnsynced) await this.#waitForTurn(true);
   }
 
+  /**
+   * Continues in a new file, and returns a segment number. Earlier segments are never recycled, so
+   * their bytes leave the folder when they are released. Rejects as `makeRoom` does.
+   */
+  async rollToNewFile(): Promise<number> {
+    const space = this.#space;
+    while (space.isAllocating) await space.settle();
+    this.#checkAlive();
+    const first = this.#store.endRecycling();
+    await this.#store.removeSpares();
+    while ((space.current?.number ?? 0) < first) {
+      this.#checkAlive();
+      if (!space.hasNextFrom(first)) await space.renewNext();
+      else if (this.#gathering.splitAt >= 0) await this.#waitForTurn(false);
+      else this.#roll();
+    }
+    await this.sync();
+    return first;
+  }
+
   /** Segments in the order of the log, with the TSOs of their records. Copies. */
   get segments(): readonly SegmentInfo[] {
     return this.#store.live.map(copySegmentInfo);
