@@ -17,6 +17,13 @@ export const baseName = (path: string): string => path.slice(path.lastIndexOf('/
 export const storeFilePaths = (fs: FileSystem, layout: DataLayout): AsyncGenerator<string> =>
   pathsBelow(fs, layout.data, STORE_FILE_PATH);
 
+/** Yields the folders of a table's families, also those of its former regions. */
+export const familyFolders = (
+  fs: FileSystem,
+  layout: DataLayout,
+  table: string,
+): AsyncGenerator<string> => pathsBelow(fs, layout.table(table), STORE_FILE_PATH.slice(2, 4));
+
 async function* pathsBelow(
   fs: FileSystem,
   folder: string,

@@ -9,7 +9,7 @@ import {
   StoreException,
   isError,
 } from '../io/index.ts';
-import { FORMAT_VERSION, KIND_CHECKPOINT, KIND_EDITS } from './format.ts';
+import { FORMAT_VERSION, generationOf, KIND_CHECKPOINT, KIND_EDITS } from './format.ts';
 import type { ManifestCopy } from './manifest_copy.ts';
 import { encodedSizeMax, type Packer } from './pack.ts';
 import {
@@ -184,6 +184,15 @@ export class Journal {
   /** Replaces the record file by a new one with these edits. Errors as `switchTo`. */
   async startOver(edits: readonly AnyEdit[]): Promise<void> {
     await this.switchTo(await this.writeCheckpoint(edits), []);
+  }
+
+  /** Removes what is left of earlier generations, durably. */
+  async eraseBelow(generation: number): Promise<void> {
+    const { fs } = this.#env;
+    for (const found of (await fs.list(this.#folder)).map(generationOf)) {
+      if (found !== null && found < generation) await removeGeneration(fs, this.#folder, found);
+    }
+    await fs.syncFolder(this.#folder);
   }
 
   /** Removes a file from `writeCheckpoint` that will not be switched to. */

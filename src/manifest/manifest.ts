@@ -56,6 +56,8 @@ interface Waiting {
   /** Of `packed`, encoded, at most. */
   readonly sizeBytes: number;
   readonly applied: (() => void) | undefined;
+  /** Its batch goes into a new record file. */
+  readonly rewrites: boolean;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
 }
@@ -231,12 +233,26 @@ export class Manifest {
     await this.#enqueue([], {});
   }
 
-  #enqueue(edits: readonly Edit[], options: CommitOptions): Promise<void> {
+  /**
+   * Replaces the record file and its copy by a checkpoint, durably, so that neither has the bytes
+   * of a removed record. Commits wait meanwhile. Throws as `commit` does, and IoException.
+   */
+  async rewrite(): Promise<void> {
+    const journal = this.#journal;
+    if (journal === null) return;
+    this.#refuseIfStopped();
+    // Read in the writer's turn: later, a switch that is not durable yet may have raised it.
+    let generation = 0;
+    await this.#enqueue([], { applied: () => void (generation = journal.generation) }, true);
+    await journal.eraseBelow(generation);
+  }
+
+  #enqueue(edits: readonly Edit[], { applied }: CommitOptions, rewrites = false): Promise<void> {
     const packed = edits.map(packEdit);
     const sizeBytes = encodedSizeMax(packed);
     if (sizeBytes > COMMIT_BYTES_MAX) throw tooLarge(sizeBytes);
     return new Promise<void>((resolve, reject) => {
-      this.#waiting.push({ edits, packed, sizeBytes, applied: options.applied, resolve, reject });
+      this.#waiting.push({ edits, packed, sizeBytes, applied, rewrites, resolve, reject });
       this.#wake();
     });
   }
@@ -313,10 +329,11 @@ export class Manifest {
     if (this.#failure !== null) throw this.#failure;
     const store = this.#storeIfChanged();
     if (this.#journal !== null) {
-      if (!this.#journal.isAppendable) await this.#startOver(this.#journal);
+      const startsOver = !this.#journal.isAppendable || batch.some(({ rewrites }) => rewrites);
+      if (startsOver) await this.#startOver(this.#journal);
       const packed = batch.flatMap((waiting) => waiting.packed);
       if (store !== null) packed.unshift(packEdit(put('store', store)));
-      const mustSync = batch.some(({ edits }) => edits.some(changesCatalog));
+      const mustSync = batch.some(({ edits, rewrites }) => rewrites || edits.some(changesCatalog));
       await this.#journal.append(packed, { mustSync });
       this.#checkpoint?.batches.push(packed);
     }
