@@ -36,6 +36,7 @@ import { addTxnCommands } from './commands/txn.ts';
 import { addUnlockCommand } from './commands/unlock.ts';
 import { addVerifyCommand } from './commands/verify.ts';
 import { VERSION } from './version.ts';
+import { addVacuumCommand } from './commands/vacuum.ts';
 import { addWalCommands } from './commands/wal.ts';
 
 const PROGRAM_HELP = `
@@ -149,6 +150,7 @@ function addCommands(program: Command, context: CliContext): void {
   addForkCommands(program, context, runCli);
   addDiffCommand(program, context);
   addFilesCommands(program, context);
+  addVacuumCommand(program, context);
   addRegionCommands(program, context);
   addSnapshotCommands(program, context);
   addStatsCommand(program, context);

@@ -33,6 +33,7 @@ import { collectStatus } from './admin/store_status.ts';
 import { Splitter } from './admin/splitter.ts';
 import type { StoreFiles } from './state/store_files.ts';
 import { TableSnapshots } from './admin/table_snapshots.ts';
+import { Vacuum } from './admin/vacuum.ts';
 
 /** What recovery found and did, for the banner and the logger. */
 export interface RecoverySummary {
@@ -84,6 +85,7 @@ export class RegionServer implements TransactionHost, BackupHost {
   readonly splitter: Splitter;
   readonly snapshots: TableSnapshots;
   readonly bulkLoad: BulkLoad;
+  readonly vacuum: Vacuum;
   readonly archive: LogArchive;
   readonly lateSyncs: LateSyncs;
   readonly installer: Installer;
@@ -162,6 +164,7 @@ export class RegionServer implements TransactionHost, BackupHost {
     this.splitter = new Splitter(this);
     this.snapshots = new TableSnapshots(this);
     this.bulkLoad = new BulkLoad(this);
+    this.vacuum = new Vacuum(this);
   }
 
   #loadHistory(): PastTables {

@@ -26,6 +26,7 @@ import type {
 } from './requests.ts';
 import type { ExplainTarget, ReadExplanation } from './explain.ts';
 import type { Result } from './result.ts';
+import type { VacuumResult } from './vacuum.ts';
 import type { FamilySpec, TableDescription, TableSpec } from './descriptors/schema.ts';
 import type { TableSnapshotOptions } from './descriptors/snapshot_options.ts';
 
@@ -111,7 +112,7 @@ export interface PortableTransaction {
 /** The administration that works everywhere; `Admin` documents each method. */
 export interface PortableAdmin extends Omit<
   Admin,
-  'snapshot' | 'listSnapshots' | 'cloneSnapshot' | 'bulkLoad' | 'normalize'
+  'snapshot' | 'listSnapshots' | 'cloneSnapshot' | 'bulkLoad' | 'normalize' | 'vacuum'
 > {
   /** A snapshot of Apache HBase holds one table. */
   snapshot(name: string, table: string, options?: TableSnapshotOptions): Promise<void>;
@@ -376,6 +377,14 @@ export interface Admin {
    * family and removes deleted and expired cells.
    */
   compact(table: string, options?: { major?: boolean }): Promise<void>;
+  /**
+   * Removes the table's deleted data from the disk: flushes all tables, compacts this one, gives up
+   * its history, deletes the old WAL segments and rewrites the manifest. Reads of the table as of an
+   * earlier time then throw SnapshotTooOld. Keeps what pins, snapshots, backup chains and the feed
+   * need, and returns them. Also takes a dropped table whose history is still kept. Throws
+   * TableNotFoundException.
+   */
+  vacuum(table: string): Promise<VacuumResult>;
   /**
    * Takes a table snapshot: of one table, or of several at one TSO. Copies no data and blocks no
    * writers. Throws SnapshotExistsException or TableNotFoundException.

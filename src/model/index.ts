@@ -19,4 +19,5 @@ export * from './descriptors/snapshot_options.ts';
 export * from './descriptors/describe.ts';
 export * from './read_spec.ts';
 export * from './typed_table.ts';
+export * from './vacuum.ts';
 export * from './while_disabled.ts';

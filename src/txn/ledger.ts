@@ -254,6 +254,17 @@ export class Ledger {
     await this.#table.put(slotRow(slot), { 'p:h': new Uint8Array(0) });
   }
 
+  /** Empties the pieces that decided transactions have left in a free slot. */
+  async erasePieces(slot: number): Promise<void> {
+    const result = await this.#get(slotRow(slot), { families: ['p'] });
+    if (result === null || recordOf(result.value('p:h')) !== null) return;
+    // A delete marker could hide the slot's next pieces, if they came in the same millisecond.
+    const emptied = result.cells
+      .filter(({ value }) => value.length > 0)
+      .map(({ family, qualifier }) => ({ family, qualifier, value: new Uint8Array(0) }));
+    if (emptied.length > 0) await this.#table.put(result.row, emptied);
+  }
+
   /** Records by id, ascending, above `after`, in steps. */
   async *records(after: bigint): AsyncGenerator<LedgerRecord> {
     if (this.state === null) return;

@@ -55,6 +55,7 @@ import type { SnapshotRead } from './snapshot_reads.ts';
 import { SharedMemory } from './staging/staging.ts';
 import { Stager } from './staging/stager.ts';
 import { Txn, statusOfRecord } from './txn.ts';
+import { eraseDecided } from './vacuum.ts';
 
 export interface ManagerOptions {
   readonly knobs?: Partial<TransactionKnobs>;
@@ -114,6 +115,10 @@ export class TransactionManager implements Transactions {
     server.schema.dropGuard = (table, familyIds, force) => {
       if (!force) manager.#damage.check();
       return manager.decider.guardDrop(table, familyIds, force);
+    };
+    server.vacuum.eraseTransactions = () => {
+      manager.#damage.check();
+      return eraseDecided(manager.ledger, manager.registry);
     };
     if (manager.#damage.refusal === null) manager.expiry.start();
     return manager;

@@ -72,6 +72,16 @@ export class Registry {
     this.#preparedCount--;
   }
 
+  /** Runs `work` on the free slots, which no transaction gets meanwhile. */
+  async withFreeSlots(work: (slots: readonly number[]) => Promise<void>): Promise<void> {
+    const slots = this.#freeSlots.splice(0);
+    try {
+      await work(slots);
+    } finally {
+      for (const slot of slots) this.#freeSlots.push(slot);
+    }
+  }
+
   /** What was found at open. */
   recovered(prepared: readonly Txn[], slotCount: number): void {
     this.#slotCount = slotCount;

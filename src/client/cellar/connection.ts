@@ -85,6 +85,7 @@ const ADMIN_METHODS: Readonly<Record<keyof Admin, 'read' | 'write'>> = {
   describeTable: 'read',
   flush: 'read',
   compact: 'read',
+  vacuum: 'write',
   snapshot: 'write',
   listSnapshots: 'read',
   deleteSnapshot: 'write',

@@ -404,6 +404,11 @@ export class HBaseAdmin implements PortableAdmin {
   }
 
   /** @internal For callers without types. */
+  vacuum(): Promise<never> {
+    return Promise.reject(notOnHBase('vacuum', 'use compact with { major: true }'));
+  }
+
+  /** @internal For callers without types. */
   normalize(): Promise<never> {
     return Promise.reject(
       notOnHBase('normalize', "the master's normalizer runs in the background"),

@@ -23,6 +23,7 @@ import type {
   TableSnapshotOptions,
   TableSpec,
   TruncateOptions,
+  VacuumResult,
 } from '../../model/index.ts';
 import { checkedSwitch, patternOf } from '../../model/admin_arguments.ts';
 import { checkNamespaceExists } from '../admin/namespaces.ts';
@@ -153,6 +154,10 @@ export class EmbeddedAdmin implements Admin {
     const { catalog, background } = this.#server;
     checkOptionNames(options, COMPACT_OPTIONS, 'compact');
     return this.#run(() => background.compactTable(catalog.get(name), options.major === true));
+  }
+
+  vacuum(table: string): Promise<VacuumResult> {
+    return this.#change(table, () => this.#server.vacuum.run(table));
   }
 
   snapshot(

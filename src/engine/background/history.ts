@@ -103,9 +103,23 @@ export class History {
   }
 
   /** One pass, after the one that runs. */
-  async run(): Promise<void> {
+  run(): Promise<void> {
+    return this.#inTurn(() => this.#run());
+  }
+
+  /**
+   * Deletes the tables' history up to `tso`, whatever the retention, and refuses older reads of
+   * them. Stops at the oldest pin or running scan. Throws as `Installer#install` does.
+   */
+  giveUp(tables: readonly TableState[], tso: bigint): Promise<void> {
+    return this.#inTurn(async () => {
+      for (const table of tables) await this.#giveUp(table, tso);
+    });
+  }
+
+  async #inTurn(work: () => Promise<void>): Promise<void> {
     while (this.#pass !== null) await this.#pass.catch(() => undefined); // Its own caller hears of it.
-    const pass = this.#run().finally(() => (this.#pass = null));
+    const pass = work().finally(() => (this.#pass = null));
     this.#pass = pass;
     await pass;
   }
@@ -116,8 +130,7 @@ export class History {
     if (expired.length > 0) await manifest.commit(expired);
     // The same for the whole pass: what one step leaves is what the next one counts on.
     const disposable = past.floors.disposable();
-    const needed = this.#parts.neededAbove();
-    const forgotten = needed !== null && needed < disposable ? needed : disposable;
+    const forgotten = this.#forgettable(disposable);
     for (const dropped of past.dropped) {
       if (dropped.droppedTso <= forgotten) await this.#dropTable(dropped);
     }
@@ -128,6 +141,34 @@ export class History {
       await this.#dropDescriptors(table, forgotten);
       await this.#mergeTable(table);
     }
+  }
+
+  async #giveUp(table: TableState, tso: bigint): Promise<void> {
+    const { floors } = this.#parts.past;
+    let horizon = 0n;
+    await this.#install(
+      table,
+      () => (this.#isGone(table) ? [] : [table]),
+      () => {
+        const unpinned = floors.disposableForSpace();
+        horizon = unpinned < tso ? unpinned : tso;
+        const old = historyOf(table).filter((entry) => dropOf(entry) <= horizon);
+        const removals = old.map(({ file }) => remove('file', file.info.id));
+        return [...removals, floors.raise(table.id, horizon)];
+      },
+    );
+    await this.#dropFamilies(table, horizon);
+    const forgotten = this.#forgettable(horizon);
+    await this.#dropDescriptors(table, forgotten);
+    const { droppedTso } = table.current;
+    if (droppedTso !== null && droppedTso <= forgotten)
+      await this.#dropTable({ table, droppedTso });
+  }
+
+  /** Returns the TSO up to which tables and descriptors may go: readers of the WAL need them too. */
+  #forgettable(disposable: bigint): bigint {
+    const needed = this.#parts.neededAbove();
+    return needed !== null && needed < disposable ? needed : disposable;
   }
 
   /**

@@ -224,6 +224,12 @@ export class Background {
     await this.#releasing;
   }
 
+  /** As `releaseLog`, after a release under way: one that began before a flush ended keeps too much. */
+  async releaseLogAgain(): Promise<void> {
+    while (this.#releasing !== null) await this.#releasing.catch(() => undefined);
+    await this.releaseLog();
+  }
+
   async #release(log: LogWriter): Promise<void> {
     const { readPoint, nonces, manifest, settings, archive } = this.#parts;
     const oldest = this.#oldestUnflushed();
@@ -337,9 +343,7 @@ export class Background {
     this.#isClosing = true;
     try {
       if (places.length > 0) await this.flusher.flushTogether({ kind: 'flushAtClose' }, places);
-      // A release that began before the flush ended has kept segments that can go.
-      while (this.#releasing !== null) await this.#releasing.catch(() => undefined);
-      await this.releaseLog();
+      await this.releaseLogAgain();
       return true;
     } catch (error) {
       this.#parts.logger.warn(

@@ -26,6 +26,9 @@ const RELEASED_SETTING = 'log.archive.released';
 /** Of a record that names a file once more for the archive. */
 export const ARCHIVED_FLAG = 'archived';
 
+/** Names the change feed among the needs. */
+export const FEED_OWNER = 'change feed';
+
 /** Somebody who needs the log above a TSO. */
 export interface LogNeed {
   readonly tso: bigint;
@@ -92,7 +95,7 @@ export class LogArchive {
     const { enable_feature_binlog: isFed, binlog_ttl_seconds: seconds } = this.#oracle.knobs;
     if (isFed) {
       const byAge = tsoFrom(Math.max(0, nowMs - seconds * 1000));
-      needs.push({ tso: byAge > this.#feedFloor ? byAge : this.#feedFloor, owner: 'change feed' });
+      needs.push({ tso: byAge > this.#feedFloor ? byAge : this.#feedFloor, owner: FEED_OWNER });
     }
     if (setting !== undefined) needs.push({ tso: BigInt(setting.value), owner: 'wal archive' });
     return needs;
@@ -100,9 +103,12 @@ export class LogArchive {
 
   /** Records above this TSO are needed; null: nobody needs more than recovery does. */
   neededAbove(): bigint | null {
-    let least: bigint | null = null;
-    for (const { tso } of this.needs()) if (least === null || tso < least) least = tso;
-    return least;
+    return leastOf(this.needs());
+  }
+
+  /** As `neededAbove`, for the backup chains alone. */
+  chainsNeedAbove(): bigint | null {
+    return leastOf(backupNeeds([...this.#manifest.all('backup')]));
   }
 
   /** The TSO of the last commit whose files were kept and have been released; 0 if there is none. */
@@ -194,6 +200,12 @@ export class LogArchive {
   }
 }
 
+function leastOf(needs: readonly LogNeed[]): bigint | null {
+  let least: bigint | null = null;
+  for (const { tso } of needs) if (least === null || tso < least) least = tso;
+  return least;
+}
+
 /** What the manifest keeps of a registered backup beside its fields. */
 export interface BackupDetail {
   /** Tables made later belong to the chain, too. */
@@ -230,10 +242,15 @@ function backupNeeds(records: readonly BackupRecord[]): LogNeed[] {
   const chained = newest.filter((record) => backupDetail(record).standalone !== true);
   return chained
     .filter((record) => !chained.some((other) => supersedes(other, record)))
-    .map(({ id, toTso, location }) => ({
-      tso: toTso,
-      owner: `backup ${id} in ${location.slice(0, location.lastIndexOf('#'))}`,
+    .map((record) => ({
+      tso: record.toTso,
+      owner: `backup ${record.id} in ${backupFolder(record)}`,
     }));
+}
+
+/** Returns the folder that a backup was written to. */
+export function backupFolder({ location }: Pick<BackupRecord, 'location'>): string {
+  return location.slice(0, location.lastIndexOf('#'));
 }
 
 /** The part of a backup's location that stays when its folder is moved or named otherwise: what follows the last '#'. */

@@ -69,6 +69,14 @@ export interface OldestNeed {
   readonly owner: string;
 }
 
+/** A pin, hold, scan or transaction. */
+export interface HistoryNeed extends OldestNeed {
+  /** False for a scan or a transaction, which ends by itself. */
+  readonly isPromised: boolean;
+  /** Of a named pin. */
+  readonly name?: string;
+}
+
 export class Pins {
   readonly #manifest: Manifest;
   readonly #nowMs: () => number;
@@ -126,7 +134,12 @@ export class Pins {
     );
   }
 
-  *#needs(): Generator<OldestNeed & { readonly isPromised: boolean }> {
+  /** Returns everything that needs history below this TSO. */
+  olderThan(tso: bigint): HistoryNeed[] {
+    return [...this.#needs()].filter((need) => need.tso < tso);
+  }
+
+  *#needs(): Generator<HistoryNeed> {
     const nowMs = this.#nowMs();
     for (const hold of this.#holds) {
       const { tso, owner, isSnapshot } = hold;
@@ -135,7 +148,8 @@ export class Pins {
     }
     for (const record of this.#manifest.all('snapshot')) {
       if (!isLivePin(record, nowMs)) continue;
-      yield { tso: record.tso, owner: `snapshot ${record.name}`, isPromised: true };
+      const { tso, name } = record;
+      yield { tso, owner: `snapshot ${name}`, isPromised: true, name };
     }
     for (const { tso, owner, expiresMs } of this.#manifest.all('hold')) {
       if (expiresMs === null || nowMs <= expiresMs) yield { tso, owner, isPromised: true };

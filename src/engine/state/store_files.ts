@@ -182,6 +182,22 @@ export class StoreFiles {
     return false;
   }
 
+  /** Returns those of the absolute paths that no record of the manifest names. */
+  unnamed(paths: readonly string[]): string[] {
+    const named = new Set(Array.from(this.#manifest.all('file'), ({ path }) => path));
+    return paths.filter((path) => !named.has(this.#layout.relative(path)));
+  }
+
+  /** Returns whether a version, a reader or a hold keeps the file at this absolute path. */
+  isInUse(path: string): boolean {
+    return this.#users.has(path);
+  }
+
+  /** Waits for the removals of retired files that are under way. */
+  async removalsSettled(): Promise<void> {
+    await Promise.all(this.#removals);
+  }
+
   /**
    * Keeps these files on the disk, whoever lets go of them, until the release; then those that nothing names go. Paths as
    * in the manifest's records.

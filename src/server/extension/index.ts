@@ -1,7 +1,7 @@
 /**
  * CellarService: the embedded API for `connect()`. `wire/extension` describes the messages. Only the
  * listed methods can be called. Where the server has users or tokens, they guard the same things as
- * over HTTP: the oracle, settings, backups, the change feed and two-phase transactions.
+ * over HTTP: the oracle, settings, backups, vacuum, the change feed and two-phase transactions.
  */
 import { AuthenticationException } from '../../client/index.ts';
 import type { StoreConnection } from '../../embedded/index.ts';
@@ -24,12 +24,12 @@ const ADMIN = methodNames(`createNamespace dropNamespace listNamespaces createTa
   addFamily modifyFamily dropFamily enableTable disableTable isEnabled truncateTable dropTable
   tableExists describeTable flush compact snapshot listSnapshots deleteSnapshot cloneSnapshot
   restoreSnapshot bulkLoad split mergeRegions isSwitchOn setSwitch normalize listTables
-  describeNamespace alterNamespace`);
+  describeNamespace alterNamespace vacuum`);
 const TRANSACTIONS = methodNames('begin load prepare commit rollback status list fence');
 const XA = methodNames('start end load prepare commit rollback forget recover');
 const SESSION = methodNames(`scanOpen scanNext pin openPin feedOpen feedNext transactBegin
   transactCall transactEnd reporting taskOpen taskNext release`);
-const FOR_ADMINISTRATORS = methodNames('tso knobs setKnob taskOpen');
+const FOR_ADMINISTRATORS = methodNames('tso knobs setKnob taskOpen vacuum');
 
 const METHODS: ReadonlySet<unknown> = new Set([
   ...[CONNECTION, ADMIN, TRANSACTIONS, XA, SESSION, TABLE].flatMap((names) => [...names]),

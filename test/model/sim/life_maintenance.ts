@@ -22,6 +22,9 @@ const rowOf = (table: string, row: string): string =>
   table === 'bank' ? `${row.toUpperCase()}1` : row;
 
 export class MaintainedLife extends ReadingLife {
+  /** Vacuums under way. They may give up all history that no pin keeps. */
+  vacuums = 0;
+
   async maintain(): Promise<void> {
     const { random, env, journal, workload, maintenanceMs } = this.parts;
     while (this.isLive) {
@@ -66,6 +69,10 @@ export class MaintainedLife extends ReadingLife {
         return admin.compact(table, { major: work.major });
       case 'history':
         return this.server.background.history.run();
+      case 'vacuum':
+        this.vacuums++;
+        await admin.vacuum(table).finally(() => this.vacuums--);
+        return;
       case 'split':
         return admin.split(table, ...(work.row === null ? [] : [rowOf(table, work.row)]));
       case 'merge':

@@ -3,7 +3,7 @@ import type { SeededRandom } from '../../../src/io/index.ts';
 import type { RegionSwitch } from '../../../src/model/index.ts';
 
 export type Maintenance =
-  | { readonly kind: 'flush' | 'history' | 'normalize' }
+  | { readonly kind: 'flush' | 'history' | 'vacuum' | 'normalize' }
   | { readonly kind: 'compact'; readonly major: boolean }
   /** `row` null: every region that can be, in its middle. */
   | { readonly kind: 'split'; readonly row: string | null }
@@ -24,7 +24,8 @@ export function randomMaintenance(
   const pick = isRegional && random.chance(0.6) ? 70 + random.int(15) : random.int(100);
   if (pick < 40) return { kind: 'flush' };
   if (pick < 62) return { kind: 'compact', major: random.chance(0.5) };
-  if (pick < 70) return { kind: 'history' };
+  if (pick < 68) return { kind: 'history' };
+  if (pick < 70) return { kind: 'vacuum' };
   if (pick < 78) return { kind: 'split', row: random.chance(0.25) ? null : row() };
   if (pick < 85) return { kind: 'merge', index: random.int(6) };
   if (pick < 87) return { kind: 'normalize' };

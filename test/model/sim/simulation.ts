@@ -272,7 +272,8 @@ export class Simulation {
         if (this.#life?.isFaulty === true || this.#openedFaulty) return null;
         const nowMs = Math.max(server.oracle.physicalMs, env.clock.nowMs());
         const promised = BigInt(Math.max(0, nowMs - historyRetentionMs)) << 18n;
-        const kept = historyBytesMax === undefined ? promised : readTso(server);
+        const keepsAll = historyBytesMax === undefined && (this.#life?.vacuums ?? 0) === 0;
+        const kept = keepsAll ? promised : readTso(server);
         const pinned = this.#pins.oldest(this.#life?.clockMaxMs ?? this.#clockMaxMs) ?? kept;
         return pinned < kept ? pinned : kept;
       },

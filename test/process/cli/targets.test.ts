@@ -104,6 +104,8 @@ const ON_CELLAR: readonly Step[] = [
   ['bulkload @ /hfile/default/@', /^Loaded 5 cell\(s\) in 3 file\(s\) into table @\n$/],
   ['changes --table @', /"row":"a"/],
   ['count @ --as-of 2100-01-01T00:00:00Z', '', 1, /^SnapshotInFuture/],
+  ['vacuum @_copy', /^Vacuumed table @_copy: \d+ bytes[^]*^ region-boundary \('p'\)/m],
+  ['vacuum @_none', '', 1, /^TableNotFoundException/],
 ];
 
 /** On a server these also need its HTTP API. */
@@ -142,9 +144,9 @@ const refused =
   (why: string) =>
   ([command]: Step): Step => [command, '', 1, new RegExp(`UnsupportedOperationException.*${why}`)];
 
-/** These print figures of the process, such as its memory and request counts, or its paths. */
+/** These print figures of the process, such as its memory, requests, file sizes or paths. */
 const OF_THE_PROCESS =
-  /^(stats|shell .* status|explain|changes|tso$|check|backup|restore|fork|wal|snapshot export)/;
+  /^(stats|shell .* status|explain|changes|tso$|check|backup|restore|fork|wal|snapshot export|vacuum)/;
 /** On Apache HBase these show no TSO and no files, or show what the cluster adds. */
 const OF_THE_ENGINE = /^(export|compact|snapshot list|namespace list|describe)/;
 

@@ -29,6 +29,7 @@ const COMMANDS: readonly string[] = [
   'split t',
   'merge t a b',
   'normalize',
+  'vacuum t',
   'stats',
   'wal dump',
   'serve',

@@ -1,0 +1,247 @@
+/**
+ * Removes a table's deleted data from the data folder: from the WAL, the store files, the history
+ * and the manifest. Each step is an ordinary durable change, so an interrupted vacuum leaves a
+ * valid store and can be repeated. Whatever a pin, snapshot, backup chain or feed needs is kept,
+ * and reported by `vacuum_holders.ts`.
+ */
+import { highOf, lowOf } from '../../cell/index.ts';
+import { DiskFullException, parentOf } from '../../io/index.ts';
+import { LEDGER_TABLE, familyFolders, storeFilePaths } from '../../manifest/index.ts';
+import type { FileRecord } from '../../manifest/index.ts';
+import { canonicalTableName } from '../../model/index.ts';
+import type { VacuumHolder, VacuumResult } from '../../model/index.ts';
+import { LogReader } from '../../wal/index.ts';
+import type { Background } from '../background/scheduler.ts';
+import type { CommitQueue } from '../commit/commit_queue.ts';
+import type { Installer } from '../install/installer.ts';
+import { hiddenName } from '../state/catalog.ts';
+import type { Catalog } from '../state/catalog.ts';
+import type { PastTables } from '../state/past_tables.ts';
+import type { ReadPoint } from '../state/read_point.ts';
+import type { TableState } from '../state/table_state.ts';
+import { findHolders } from './vacuum_holders.ts';
+import type { HolderDependencies } from './vacuum_holders.ts';
+
+/** A busy store always has scans under way. They get a second to end before they are reported. */
+const READER_WAITS_MAX = 50;
+const READER_WAIT_MS = 20;
+
+export interface VacuumDependencies extends HolderDependencies {
+  readonly catalog: Catalog;
+  readonly past: PastTables;
+  readonly queue: CommitQueue;
+  readonly readPoint: ReadPoint;
+  readonly installer: Installer;
+  readonly background: Background;
+}
+
+export class Vacuum {
+  /**
+   * Set by `txn/`. Erases the cells of decided transactions from the status table, and returns the
+   * transactions that still hold cells.
+   */
+  eraseTransactions: () => Promise<VacuumHolder[]> = () => Promise.resolve([]);
+  readonly #deps: VacuumDependencies;
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(deps: VacuumDependencies) {
+    this.#deps = deps;
+  }
+
+  /**
+   * Vacuums the table, and the dropped tables of that name, after the vacuums under way. Throws
+   * TableNotFoundException, and what a flush, a compaction or a manifest commit throws.
+   */
+  run(name: string): Promise<VacuumResult> {
+    const done = this.#last.then(() => this.#run(name));
+    // A failure is reported to its own caller; the next vacuum runs anyway.
+    this.#last = done.catch(() => undefined);
+    return done;
+  }
+
+  /**
+   * Flushes the table, compacts all its files and gives up the history that no pin or backup chain
+   * needs. Leaves the WAL and the manifest's old records alone. Throws as `run` does.
+   */
+  async compactWithoutHistory(name: string): Promise<void> {
+    await this.#compactWithoutHistory(this.#tablesNamed(name));
+  }
+
+  async #run(name: string): Promise<VacuumResult> {
+    const { catalog, manifest, past } = this.#deps;
+    const tables = this.#tablesNamed(name);
+    const table = tables[0]!;
+    const transactions = await this.eraseTransactions();
+    const firstSegment = await this.#withSpace(tables, () => this.#renewLog(table));
+    const before = this.#filesOf(tables);
+    const ledger = catalog.find(hiddenName(LEDGER_TABLE));
+    const all = ledger === undefined ? tables : [...tables, ledger];
+    const paths = new Set<string>();
+    const horizon = await this.#withSpace(tables, async () => {
+      for (const path of await this.#listFiles(all)) paths.add(path);
+      return this.#compactWithoutHistory(all);
+    });
+    await manifest.rewrite();
+    const unremoved = await this.#settleRemovals(all, paths);
+    const facts = { table, tables, before, horizon, firstSegment, unremoved };
+    return {
+      table: table.name,
+      oldestReadableTso: past.floors.earliest(table.id),
+      bytesBefore: sumBytes(before),
+      bytesAfter: sumBytes(this.#filesOf(tables)),
+      holders: [...(await findHolders(this.#deps, facts)), ...transactions],
+    };
+  }
+
+  /** Returns the live table, if any, then the dropped ones: a truncate or restore leaves one too. */
+  #tablesNamed(name: string): TableState[] {
+    const { catalog, past, queue } = this.#deps;
+    queue.checkTakesWrites();
+    const canonical = canonicalTableName(name);
+    const dropped = past.dropped.flatMap(({ table }) => (table.name === canonical ? [table] : []));
+    const isDropped = dropped.length > 0 && catalog.find(name) === undefined;
+    return isDropped ? dropped.toReversed() : [catalog.get(name), ...dropped];
+  }
+
+  #filesOf(tables: readonly TableState[]): FileRecord[] {
+    const { manifest } = this.#deps;
+    return tables.flatMap(({ regions }) => regions.flatMap(({ id }) => [...manifest.filesOf(id)]));
+  }
+
+  /** Runs `step`. On a full disk, gives up the history that is there already and tries again. */
+  async #withSpace<T>(tables: readonly TableState[], step: () => Promise<T>): Promise<T> {
+    try {
+      return await step();
+    } catch (error) {
+      if (!(error instanceof DiskFullException)) throw error;
+      await this.#giveUpHistory(tables);
+      return step();
+    }
+  }
+
+  /** Moves the WAL to a new file and releases the older ones. Returns the first new segment. */
+  async #renewLog(table: TableState): Promise<number> {
+    const { log, catalog, background } = this.#deps;
+    if (log === null) {
+      await background.flushTable(table);
+      return 0;
+    }
+    // Recovery and the feed learn from the WAL's records how far it reaches, so the old segments
+    // stay until the new one has a record.
+    const hold = log.hold(0, 0);
+    let firstSegment: number;
+    try {
+      firstSegment = await log.rollToNewFile();
+      await this.#mark(table);
+    } finally {
+      hold.release();
+    }
+    // All tables share the WAL.
+    for (const other of [...catalog.tables()]) await background.flushTable(other);
+    await background.releaseLogAgain();
+    return firstSegment;
+  }
+
+  /** Commits a control record. Returns its TSO once that is durable and visible. */
+  async #mark({ name }: TableState): Promise<bigint> {
+    const { installer, log } = this.#deps;
+    const tso = await installer.commitControl({ kind: 'vacuum', table: name }, () => []);
+    await log?.sync();
+    return tso;
+  }
+
+  /** Returns the TSO up to which the history would be gone if nobody needed it. */
+  async #compactWithoutHistory(tables: readonly TableState[]): Promise<bigint> {
+    const { background } = this.#deps;
+    for (const table of tables) {
+      await background.flushTable(table);
+      await background.compactTable(table, true);
+    }
+    return this.#giveUpHistory(tables);
+  }
+
+  async #giveUpHistory(tables: readonly TableState[]): Promise<bigint> {
+    const { background, pins } = this.#deps;
+    const tso = await this.#mark(tables[0]!);
+    await this.#waitForReaders(() => pins.olderThan(tso).some(({ isPromised }) => !isPromised));
+    const skipped = await this.#firstSkippedOfChains();
+    await background.history.giveUp(tables, skipped !== null && skipped < tso ? skipped : tso);
+    return tso;
+  }
+
+  /**
+   * Returns the first SKIP_WAL commit that a backup chain has yet to take, or null. An incremental
+   * backup finds such commits in the files, and is refused once their history is gone.
+   */
+  async #firstSkippedOfChains(): Promise<bigint | null> {
+    const { env, layout, archive, log } = this.#deps;
+    const from = archive.chainsNeedAbove();
+    if (from === null || log === null) return null;
+    const options = { fromHigh: highOf(from), fromLow: lowOf(from), writer: log };
+    const hold = archive.hold(from, 'vacuum');
+    try {
+      await using reader = new LogReader(env, [layout.archivedWal, layout.wal], options);
+      const { record } = reader;
+      const end = this.#deps.readPoint.appliedTso;
+      while (await reader.nextBatch()) {
+        while (reader.next()) {
+          if (record.hasSkipped && record.skippedLast > from) return record.skippedFirst;
+          if (record.tso > end) return null;
+        }
+      }
+      return null;
+    } finally {
+      hold.release();
+    }
+  }
+
+  async #waitForReaders(isBusy: () => boolean): Promise<void> {
+    for (let waits = 0; waits < READER_WAITS_MAX && isBusy(); waits++) {
+      await this.#deps.env.timers.sleep(READER_WAIT_MS);
+    }
+  }
+
+  /** Returns the files in the tables' folders, and those that the tables have in other folders. */
+  async #listFiles(tables: readonly TableState[]): Promise<string[]> {
+    const { env, layout } = this.#deps;
+    const folders = tables.map(({ name }) => `${layout.table(name)}/`);
+    const paths = this.#filesOf(tables).map(({ path }) => layout.resolve(path));
+    for await (const path of storeFilePaths(env.fs, layout)) {
+      if (folders.some((folder) => path.startsWith(folder))) paths.push(path);
+    }
+    return paths;
+  }
+
+  /**
+   * Waits for the removal of the tables' retired files, and syncs their folders: a file that came
+   * back after a power failure would go to lost+found. Returns the files that are still on the disk
+   * although the manifest does not name them.
+   */
+  async #settleRemovals(
+    tables: readonly TableState[],
+    oldPaths: ReadonlySet<string>,
+  ): Promise<string[]> {
+    const { env, files, layout } = this.#deps;
+    // A newer file that is neither named nor in use is being written by a flush or compaction.
+    const used = (await this.#listFiles(tables)).filter((path) => files.isInUse(path));
+    const paths = [...new Set([...oldPaths, ...used])];
+    await this.#waitForReaders(() => files.unnamed(paths).some((path) => files.isInUse(path)));
+    await files.removalsSettled();
+    const unremoved: string[] = [];
+    for (const path of files.unnamed(paths)) {
+      if ((await env.fs.stat(path)) !== null) unremoved.push(path);
+    }
+    const folders = new Set(paths.map(parentOf));
+    for (const { name } of tables) {
+      for await (const folder of familyFolders(env.fs, layout, name)) folders.add(folder);
+    }
+    for (const folder of folders) await env.fs.syncFolder(folder);
+    return unremoved;
+  }
+}
+
+/** Regions share files after a split, so each path counts once. */
+function sumBytes(records: readonly FileRecord[]): number {
+  const sizes = new Map(records.map(({ path, sizeBytes }) => [path, sizeBytes]));
+  return [...sizes.values()].reduce((sum, size) => sum + size, 0);
+}
