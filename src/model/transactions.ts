@@ -61,6 +61,8 @@ export interface TransactionOptions {
   readonly epoch?: number;
   /** A `begin` that is repeated with this id returns the first result. */
   readonly requestId?: string;
+  /** The name of the program or job, which listings show; at most 300 characters. */
+  readonly job?: string;
 }
 
 /** Names a transaction: by label, id, or both, which must agree. */
@@ -92,7 +94,7 @@ export interface LoadOptions {
 
 export interface LoadResult {
   readonly seq: number;
-  /** The number of operations. */
+  /** The number of operations; in a binary load, of runs of cells with the same row key. */
   readonly rows: number;
   readonly cells: number;
   readonly bytes: number;
@@ -140,6 +142,9 @@ export interface TransactionStatus {
   readonly expiresMs: number | null;
   /** Set on a prepared XA branch that was decided without its coordinator. */
   readonly heuristic?: true;
+  readonly job?: string;
+  /** The tables that it writes. Absent if it is empty, or was decided by release 0.1. */
+  readonly tables?: readonly string[];
 }
 
 /**
@@ -302,9 +307,11 @@ export type TransactionErrorCode =
   | 'LABEL_ALREADY_EXISTS'
   | 'NOT_PREPARED'
   | 'OUTCOME_UNKNOWN'
+  | 'REPLAY'
   | 'REQUEST_TOO_LARGE'
   | 'SEQ_CONFLICT'
   | 'STAGING_FULL'
+  | 'SUPERSEDED'
   | 'TOO_MANY_PREPARED'
   | 'TOO_MANY_TRANSACTIONS'
   | 'TXN_ABORTED'

@@ -8,6 +8,7 @@ import { StoreException } from '../io/index.ts';
 import { TransactionException } from '../model/index.ts';
 import { commitTransaction } from './commit_step.ts';
 import type { Decider } from './decider.ts';
+import type { KeyedQueue } from './keyed_queue.ts';
 import { preparedPuts } from './ledger.ts';
 import type { Ledger, LedgerPut, LedgerRecord } from './ledger.ts';
 import { keyOf } from './registry.ts';
@@ -40,8 +41,7 @@ export interface AdopterParts {
   readonly ledger: Ledger;
   readonly registry: Registry;
   readonly decider: Decider;
-  /** Runs after the verbs on the label that came before. */
-  readonly exclusively: <T>(key: string, work: () => Promise<T>) => Promise<T>;
+  readonly queue: KeyedQueue;
 }
 
 /** Rows of one commit. */
@@ -71,14 +71,8 @@ export class Adopter {
 
   /** Throws LABEL_ALREADY_EXISTS, and what `place` throws; then nothing has changed. */
   adopt(adoption: Adoption): Promise<void> {
-    const keys = adoption.names.map(({ namespace, label }) => keyOf(namespace, label)).sort();
-    return this.#lock(keys, 0, () => this.#adopt(adoption));
-  }
-
-  #lock(keys: readonly string[], from: number, work: () => Promise<void>): Promise<void> {
-    const key = keys[from];
-    if (key === undefined) return work();
-    return this.#parts.exclusively(key, () => this.#lock(keys, from + 1, work));
+    const keys = adoption.names.map(({ namespace, label }) => keyOf(namespace, label));
+    return this.#parts.queue.runAll(keys, () => this.#adopt(adoption));
   }
 
   async #adopt({ names, transactions, rows, place }: Adoption): Promise<void> {

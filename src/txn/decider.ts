@@ -338,6 +338,11 @@ export class Decider {
 
   #watch(txn: Txn): void {
     noteTouched(txn);
+    // Not from the record: a restore may have renamed them, and release 0.1 stored none.
+    for (const tableId of txn.touched.keys()) {
+      const table = this.#parts.server.catalog.byId(tableId);
+      if (table !== undefined) txn.tables.add(table.name);
+    }
     if (txn.corrupt !== null) {
       this.#parts.server.logger.error({ label: txn.facts.label }, txn.corrupt);
     } else if (txn.facts.isolation === 'snapshot') this.#takeIntents(txn);

@@ -19,7 +19,8 @@ export class Fences {
     this.#ledger = ledger;
   }
 
-  async #current(producer: string): Promise<number> {
+  /** Returns the producer's epoch; 0 if it was never fenced. */
+  async current(producer: string): Promise<number> {
     const known = this.#known.get(producer);
     if (known !== undefined) return known;
     const epoch = await this.#ledger.epoch(producer);
@@ -30,10 +31,10 @@ export class Fences {
     return now;
   }
 
-  /** A new epoch, on the disk when this settles. One at a time for each producer. */
-  async raise(producer: string): Promise<number> {
+  /** Returns a new, durable epoch. Calls for one producer must not overlap. */
+  async raise(producer: string, epochMin: number = 0): Promise<number> {
     checkProducer(producer);
-    const epoch = (await this.#current(producer)) + 1;
+    const epoch = Math.max(epochMin, (await this.current(producer)) + 1);
     await commitTransaction(this.#server, this.#ledger, {
       puts: [{ row: fenceRow(producer), columns: { 'r:e': u64Bytes(BigInt(epoch)) } }],
       groups: [],
@@ -50,7 +51,7 @@ export class Fences {
   /** Throws FENCED if the producer has a newer epoch. Without an epoch nothing is checked. */
   async check(producer: string | null, epoch: number | null): Promise<void> {
     if (producer === null || epoch === null) return;
-    const current = await this.#current(producer);
+    const current = await this.current(producer);
     if (epoch >= current) return;
     throw new TransactionException(
       'FENCED',

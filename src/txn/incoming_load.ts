@@ -2,7 +2,7 @@
  * One load request while its pieces arrive. Its cells stay apart from the transaction's, in memory
  * or in runs of their own, until the last piece is in: a load that fails keeps nothing.
  */
-import { crc32c, putU32 } from '../cell/index.ts';
+import { NO_BYTES, ROW_AT, compareRanges, crc32c, putU32, rowLengthAt } from '../cell/index.ts';
 import type { TransactionHost } from '../engine/index.ts';
 import { TransactionException } from '../model/index.ts';
 import type { LoadOptions, LoadResult } from '../model/index.ts';
@@ -49,6 +49,7 @@ export class IncomingLoad {
   /** Holds the cells and counts, so that the stager spills them as it does a transaction's. */
   readonly #own: Txn;
   readonly #checksum = new LoadChecksum();
+  #lastRow: Uint8Array = NO_BYTES;
 
   /** A `seq` of null is the one after the greatest so far. */
   constructor(dependencies: LoadDependencies, txn: Txn, seq: number | null, options: LoadOptions) {
@@ -91,7 +92,9 @@ export class IncomingLoad {
     txn.requests.set(seq, { loadedMs, crc, rows, cells, bytes });
     txn.readable = null;
     txn.nextSeq = Math.max(txn.nextSeq, seq + 1);
+    for (const table of this.#own.tables) txn.tables.add(table);
     txn.rows += rows;
+    txn.operations += this.#own.operations;
     txn.cells += cells;
     txn.bytes += bytes;
     txn.lastUsedMs = this.#dependencies.server.oracle.nowMs();
@@ -116,7 +119,12 @@ export class IncomingLoad {
     const builder = encodePiece(server, piece, this.#options, limits, buffers);
     const batch = builder.build(this.#seq, server.oracle.nowMs(), memory, own.cells);
     this.#checksum.add(batch);
-    own.rows += builder.operations;
+    for (const { tableId } of batch.stores) {
+      const table = server.catalog.byId(tableId);
+      if (table !== undefined) own.tables.add(table.name);
+    }
+    own.rows += builder.isBinary ? this.#countRows(batch) : builder.operations;
+    own.operations += builder.operations;
     own.cells += builder.cellCount;
     own.bytes += batch.buf.length;
     buffers.release(builder.mutation);
@@ -125,6 +133,25 @@ export class IncomingLoad {
     own.batches.push(batch);
     own.batchBytes += batch.buf.length;
     this.#checkSpace();
+  }
+
+  /** Counts consecutive cells with the same key as one row, also across pieces. */
+  #countRows({ buf, at }: LoadBatch): number {
+    let rows = 0;
+    let last = this.#lastRow;
+    let lastAt = 0;
+    let lastLength = last.length;
+    for (const cellAt of at) {
+      const rowAt = cellAt + ROW_AT;
+      const length = rowLengthAt(buf, cellAt);
+      if (compareRanges(buf, rowAt, length, last, lastAt, lastLength) !== 0) rows++;
+      last = buf;
+      lastAt = rowAt;
+      lastLength = length;
+    }
+    // A copy, because the batch's memory is recycled.
+    this.#lastRow = Uint8Array.from(last.subarray(lastAt, lastAt + lastLength));
+    return rows;
   }
 
   async #handOver(loadedMs: number): Promise<void> {

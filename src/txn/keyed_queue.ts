@@ -11,6 +11,14 @@ export class KeyedQueue {
     while (this.#tails.size > 0) await Promise.all(this.#tails.values());
   }
 
+  /** Runs `work` while it holds all the keys. They are taken in order, so calls cannot deadlock. */
+  runAll<T>(keys: readonly string[], work: () => Promise<T>): Promise<T> {
+    const sorted = [...new Set(keys)].sort();
+    const from = (index: number): Promise<T> =>
+      index === sorted.length ? work() : this.run(sorted[index]!, () => from(index + 1));
+    return from(0);
+  }
+
   run<T>(key: string, work: () => Promise<T>): Promise<T> {
     const before = this.#tails.get(key) ?? Promise.resolve();
     const done = before.then(work);

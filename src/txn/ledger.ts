@@ -8,6 +8,8 @@
  *     l · namespace · 0 · label    r:i      id of the label's newest transaction (8)
  *     h · txn id (8)               r:h      empty; index of the heuristically completed XA branches
  *     f · producer                 r:e      its epoch (8)
+ *     r · run                      r:s      a run of a stream job, JSON (runs/run.ts)
+ *     o · table · 0 · name         r:j      the job that owns a label prefix or a stream
  *     s                            r:f      greatest id whose record was forgotten (8)
  *     p · slot (4)                 p:h      of a prepared transaction its record, JSON; empty when it is decided
  *                                  p:N (4)  its id (8) · piece N of its cells (cells.ts)
@@ -67,6 +69,9 @@ export interface LedgerRecord {
   readonly isStaged: boolean;
   /** Of a heuristically completed XA branch. Such a record stays until XA's `forget`. */
   readonly heuristic?: true;
+  readonly job?: string;
+  /** Absent if it is empty, and in the records of release 0.1. */
+  readonly tables?: readonly string[];
   /** Of one that came with a backup: every family that it writes. */
   readonly origins?: readonly FamilyOrigin[];
 }
@@ -178,6 +183,22 @@ export class Ledger {
     const result = await this.#get(fenceRow(producer), { columns: ['r:e'] });
     const value = result?.value('r:e') ?? null;
     return value === null ? 0 : Number(u64(value, 0));
+  }
+
+  /** Returns the record that `runPut` stored, or null. */
+  async run<T>(id: string): Promise<T | null> {
+    const json = await this.#text(`r${id}`, 'r:s');
+    return json === null ? null : (JSON.parse(json) as T);
+  }
+
+  /** Returns the job that `ownerPut` stored, or null. */
+  owner(name: string): Promise<string | null> {
+    return this.#text(`o${name}`, 'r:j');
+  }
+
+  async #text(row: string, column: string): Promise<string | null> {
+    if (this.state === null) return null;
+    return (await this.#get(toBytes(row), { columns: [column] }))?.text(column) ?? null;
   }
 
   /** Greatest id whose record was forgotten; 0: none was. */
@@ -345,6 +366,14 @@ export function recordPuts(record: LedgerRecord): LedgerPut[] {
     { row: labelRow(record.namespace, record.label), columns: { 'r:i': u64Bytes(id) } },
     ...(record.heuristic === true ? [index] : []),
   ];
+}
+
+export function runPut(id: string, record: object): LedgerPut {
+  return { row: toBytes(`r${id}`), columns: { 'r:s': toBytes(JSON.stringify(record)) } };
+}
+
+export function ownerPut(name: string, job: string): LedgerPut {
+  return { row: toBytes(`o${name}`), columns: { 'r:j': toBytes(job) } };
 }
 
 /** The pieces of a block, each behind the id. */

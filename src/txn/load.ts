@@ -11,11 +11,12 @@ import {
   keyValueFault,
   rowLengthAt,
   timestampAt,
+  toStringBinary,
   u32,
 } from '../cell/index.ts';
 import { CellEncoder, RowScratch } from '../engine/index.ts';
 import type { TransactionHost, TableState } from '../engine/index.ts';
-import { TransactionException } from '../model/index.ts';
+import { DoNotRetryIOException, TransactionException } from '../model/index.ts';
 import type { LoadOperation, LoadOptions } from '../model/index.ts';
 import { MutationBuffer } from '../region/index.ts';
 import { limitedSizeAt, needsNewest, ownTagsFault } from '../mutation/index.ts';
@@ -162,7 +163,15 @@ function encodeOne(
 ): void {
   if ('put' in operation) {
     const { values, options } = operation;
-    encoder.put(mutation, table, rows.of(operation.put), values, options);
+    const row = rows.of(operation.put);
+    try {
+      encoder.put(mutation, table, row, values, options);
+    } catch (error) {
+      // A load has many rows, and the encoder's refusal names only the column.
+      if (error instanceof DoNotRetryIOException)
+        error.message += `, in row ${toStringBinary(row)}`;
+      throw error;
+    }
   } else if ('delete' in operation) {
     if (needsNewest(operation.spec)) {
       throw unsupported('a transaction deletes single versions only with ts');
@@ -216,6 +225,7 @@ function encodeCells(
   checkTimestamps(mutation);
   if (limits.bytesBefore + mutation.size > limits.bytesMax) throw tooLarge(limits);
   builder.operations = mutation.count;
+  builder.isBinary = true;
   return builder;
 }
 
@@ -241,7 +251,13 @@ function contentFault(
   const { maxCellSizeBytes } = table.settings;
   const size = limitedSizeAt(buf, at);
   if (size > maxCellSizeBytes) {
-    return `cell with size ${size} exceeds limit of ${maxCellSizeBytes} bytes`;
+    const row = buf.subarray(at + ROW_AT, at + ROW_AT + rowLengthAt(buf, at));
+    const columnAt = at + ROW_AT + row.length + 1;
+    const qualifierAt = columnAt + buf[columnAt - 1]!;
+    const family = toStringBinary(buf.subarray(columnAt, qualifierAt));
+    const qualifier = toStringBinary(buf.subarray(qualifierAt, timestampAt(buf, at)));
+    const cell = `${family}:${qualifier} of row ${toStringBinary(row)} in ${table.name}`;
+    return `cell ${cell} with size ${size} exceeds limit of ${maxCellSizeBytes} bytes`;
   }
   const type = buf[timestampAt(buf, at) + 8]!;
   if (!isStoredType(type)) return `cell has type ${type}`;

@@ -50,6 +50,8 @@ import { TransactionMetrics } from './metrics.ts';
 import { Registry, keyOf } from './registry.ts';
 import { asBadRequest, badRequest, checkBegin, checkLabel, checkSeq } from './requests.ts';
 import type { CheckedBegin } from './requests.ts';
+import { runOf } from './runs/run.ts';
+import { Runs } from './runs/runs.ts';
 import { readSnapshot } from './snapshot_reads.ts';
 import type { SnapshotRead } from './snapshot_reads.ts';
 import { SharedMemory } from './staging/staging.ts';
@@ -72,6 +74,7 @@ export class TransactionManager implements Transactions {
   readonly #damage: LedgerDamage;
   readonly #adopter: Adopter;
   readonly #fences: Fences;
+  readonly #runs: Runs;
   readonly #stager: Stager;
   readonly #queue: KeyedQueue = new KeyedQueue();
   readonly #memory: SharedMemory = new SharedMemory();
@@ -99,9 +102,14 @@ export class TransactionManager implements Transactions {
     this.#damage = new LedgerDamage(parts);
     this.decider = new Decider(parts);
     this.#fences = new Fences(server, this.ledger);
-    const exclusively = <T>(key: string, work: () => Promise<T>): Promise<T> =>
-      this.#queue.run(key, work);
-    this.#adopter = new Adopter({ ...parts, decider: this.decider, exclusively });
+    const deciding = { ...parts, decider: this.decider, queue: this.#queue };
+    this.#adopter = new Adopter(deciding);
+    this.#runs = new Runs({
+      ...deciding,
+      fences: this.#fences,
+      fence: (producer, epochMin) =>
+        this.#queue.run(`@${producer}`, () => this.#fence(producer, epochMin)),
+    });
     this.expiry = new Expiry({ ...parts, decider: this.decider, exclusively: this.#exclusively });
   }
 
@@ -164,8 +172,12 @@ export class TransactionManager implements Transactions {
 
   /** Runs a verb of one label after those before it, to its end. */
   #verb<T>(key: string, work: () => Promise<T>): Promise<T> {
+    return this.#tracked(() => this.#queue.run(key, work));
+  }
+
+  #tracked<T>(work: () => Promise<T>): Promise<T> {
     this.#damage.check();
-    return this.server.track(() => this.#queue.run(key, work));
+    return this.server.track(work);
   }
 
   /** Turns failures into the transactions' own, and counts them. */
@@ -196,7 +208,11 @@ export class TransactionManager implements Transactions {
   // ---- begin --------------------------------------------------------------------------------------------------------
 
   begin(options: TransactionOptions): Promise<TransactionAnswer> {
-    return this.#counted(async () => this.#begin(checkBegin(options, this.#knobs)));
+    return this.#counted(async () => {
+      const asked = checkBegin(options, this.#knobs);
+      if (runOf(asked.producer) === null) return this.#begin(asked);
+      return this.#tracked(() => this.#runs.guardBegin(asked.producer, () => this.#begin(asked)));
+    });
   }
 
   #begin(asked: CheckedBegin): Promise<TransactionAnswer> {
@@ -350,6 +366,8 @@ export class TransactionManager implements Transactions {
     for (const what of ['rows', 'cells'] as const) {
       const wanted = expect?.[what];
       if (wanted === undefined || wanted === txn[what]) continue;
+      // Clients of release 0.1 count each cell of a binary load as a row.
+      if (what === 'rows' && wanted === txn.operations) continue;
       throw new TransactionException(
         'COUNT_MISMATCH',
         `transaction ${txn.facts.label} holds ${txn[what]} ${what}, not ${wanted} as expected`,
@@ -519,8 +537,13 @@ export class TransactionManager implements Transactions {
     return this.#counted(async () => this.#verb(`@${producer}`, () => this.#fence(producer)));
   }
 
-  async #fence(producer: string): Promise<FenceAnswer> {
-    const epoch = await this.#fences.raise(producer);
+  /** Runs an operation of runs/runs.ts, which decides the starts of stream jobs. */
+  withRuns<T>(work: (runs: Runs) => Promise<T>): Promise<T> {
+    return this.#counted(async () => this.#tracked(() => work(this.#runs)));
+  }
+
+  async #fence(producer: string, epochMin?: number): Promise<FenceAnswer> {
+    const epoch = await this.#fences.raise(producer, epochMin);
     const aborted: string[] = [];
     for (const txn of this.registry.openOf(producer)) {
       const done = await this.#exclusively(txn, () => this.#abortFenced(txn, epoch));

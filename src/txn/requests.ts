@@ -9,6 +9,7 @@ import type { TransactionOptions } from '../model/index.ts';
 import type { TransactionKnobs } from './knobs.ts';
 
 const LABEL = /^[A-Za-z0-9_.:-]{1,300}$/;
+const JOB_LENGTH_MAX = 300;
 const ISOLATIONS: ReadonlySet<string> = new Set(['blind', 'serializable', 'snapshot']);
 const BEGIN_NAMES: ReadonlySet<keyof TransactionOptions> = new Set([
   'label',
@@ -21,6 +22,7 @@ const BEGIN_NAMES: ReadonlySet<keyof TransactionOptions> = new Set([
   'producer',
   'epoch',
   'requestId',
+  'job',
 ]);
 
 export function badRequest(message: string): TransactionException {
@@ -35,6 +37,11 @@ export function checkLabel(label: unknown): string {
 export function checkProducer(producer: unknown): string {
   if (typeof producer === 'string' && LABEL.test(producer)) return producer;
   throw badRequest(`a producer is 1 to 300 of [A-Za-z0-9_.:-], not ${shown(producer)}`);
+}
+
+function checkJob(job: unknown): string {
+  if (typeof job === 'string' && job.length <= JOB_LENGTH_MAX) return job;
+  throw badRequest(`job is a name of at most ${JOB_LENGTH_MAX} characters, not ${shown(job)}`);
 }
 
 export function checkSeq(seq: unknown): number {
@@ -59,6 +66,7 @@ export interface CheckedBegin {
   readonly producer: string | null;
   readonly epoch: number | null;
   readonly requestId: string | null;
+  readonly job: string | null;
 }
 
 export function checkBegin(options: TransactionOptions, knobs: TransactionKnobs): CheckedBegin {
@@ -103,6 +111,7 @@ export function checkBegin(options: TransactionOptions, knobs: TransactionKnobs)
     producer,
     epoch,
     requestId: options.requestId ?? null,
+    job: options.job === undefined ? null : checkJob(options.job),
   };
 }
 

@@ -25,6 +25,7 @@ export interface TxnFacts {
   readonly epoch: number | null;
   readonly startTso: bigint | null;
   readonly requestId: string | null;
+  readonly job: string | null;
   readonly createdMs: number;
   readonly timeoutMs: number;
   readonly idleTimeoutMs: number;
@@ -43,7 +44,11 @@ export class Txn {
   reason: AbortReason | null = null;
   tso: bigint | null = null;
   digest: string | null = null;
+  /** The names of the tables that it has cells of. */
+  readonly tables: Set<string> = new Set();
   rows = 0;
+  /** OPEN: puts and deletes, and the cells of binary loads. */
+  operations = 0;
   cells = 0;
   bytes = 0;
   preparedMs: number | null = null;
@@ -120,6 +125,7 @@ export class Txn {
       finishedMs: this.finishedMs,
       expiresMs: this.isDecided ? null : this.expiresMs,
       ...heuristicMark(this.isHeuristic),
+      ...description(facts.job, [...this.tables].sort()),
     };
   }
 }
@@ -127,6 +133,14 @@ export class Txn {
 /** Returns the `heuristic` member of a status or record, which is absent unless it is true. */
 export function heuristicMark(isHeuristic: boolean): { readonly heuristic?: true } {
   return isHeuristic ? { heuristic: true } : {};
+}
+
+/** Returns the `job` and `tables` of a status or record, each absent unless it is known. */
+function description(
+  job: string | null = null,
+  tables: readonly string[] = [],
+): Pick<TransactionStatus, 'job' | 'tables'> {
+  return { ...(job === null ? {} : { job }), ...(tables.length === 0 ? {} : { tables }) };
 }
 
 /** The record that the ledger keeps of it, with changes that are being made. */
@@ -155,6 +169,7 @@ export function recordOfTxn(txn: Txn, change: Partial<LedgerRecord> = {}): Ledge
     expiresMs: status.expiresMs,
     isFresh: txn.isFresh,
     isStaged: txn.staged !== null,
+    ...description(status.job, status.tables),
     ...(txn.origins === undefined ? {} : { origins: txn.origins }),
     ...change,
   };
@@ -183,6 +198,7 @@ export function statusOfRecord(record: LedgerRecord): TransactionStatus {
     finishedMs: record.finishedMs,
     expiresMs: record.expiresMs,
     ...heuristicMark(record.heuristic === true),
+    ...description(record.job, record.tables),
   };
 }
 
@@ -199,6 +215,7 @@ export function txnOfRecord(record: LedgerRecord): Txn {
     epoch: record.epoch,
     startTso: status.startTso,
     requestId: null,
+    job: record.job ?? null,
     createdMs: record.createdMs,
     timeoutMs: 0,
     idleTimeoutMs: 0,

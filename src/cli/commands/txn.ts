@@ -148,7 +148,7 @@ async function decide(
 }
 
 function lineOf(status: TransactionStatus): string {
-  const { txnId, label, state, reason, tso, rows, bytes, expiresMs } = status;
+  const { txnId, label, state, reason, tso, rows, bytes, expiresMs, tables, job } = status;
   const end =
     tso !== null
       ? ` tso=${tso}`
@@ -157,5 +157,9 @@ function lineOf(status: TransactionStatus): string {
         : expiresMs === null
           ? ''
           : ` until ${new Date(expiresMs).toISOString()}`;
-  return `${txnId} ${state.padEnd(9)} ${label} rows=${rows} bytes=${bytes}${end}`;
+  const source = [
+    tables === undefined ? '' : ` tables=${tables.join(',')}`,
+    job === undefined ? '' : ` job=${JSON.stringify(job)}`,
+  ].join('');
+  return `${txnId} ${state.padEnd(9)} ${label} rows=${rows} bytes=${bytes}${end}${source}`;
 }

@@ -216,9 +216,11 @@ const CODES: ReadonlySet<string> = new Set([
   'LABEL_ALREADY_EXISTS',
   'NOT_PREPARED',
   'OUTCOME_UNKNOWN',
+  'REPLAY',
   'REQUEST_TOO_LARGE',
   'SEQ_CONFLICT',
   'STAGING_FULL',
+  'SUPERSEDED',
   'TOO_MANY_PREPARED',
   'TOO_MANY_TRANSACTIONS',
   'TXN_ABORTED',
@@ -291,5 +293,7 @@ export function statusOfJson(json: ApiJson): TransactionStatus {
     preparedMs: timeOf(json['prepared_at']),
     finishedMs: timeOf(json['finished_at']),
     expiresMs: timeOf(json['expires_at']),
+    ...(typeof json['job'] === 'string' ? { job: json['job'] } : {}),
+    ...(Array.isArray(json['tables']) ? { tables: json['tables'] as string[] } : {}),
   };
 }

@@ -66,6 +66,7 @@ export class RemoteTransactions implements Transactions {
       producer: options.producer,
       epoch: options.epoch,
       request_id: options.requestId,
+      job: options.job,
     });
     return answerOf(answer);
   }

@@ -11,8 +11,10 @@ const XID = ['format', 'gtrid', 'bqual'];
 const LOAD = ['table', 'seq', 'encoding', 'epoch', 'abort_on_error'];
 const BEGIN = [
   ...['timeout', 'idle_transaction_timeout', 'prepared_timeout'],
-  ...['isolation', 'timestamps', 'producer', 'epoch', 'request_id'],
+  ...['isolation', 'timestamps', 'producer', 'epoch', 'request_id', 'job'],
 ];
+const START = ['job_id', 'table', 'prefix', 'from', 'allow_replay', 'server_id'];
+const SUBTASK = ['subtask', 'parallelism', 'checkpoint'];
 const READ = ['column', 'filter', 'versions', 'as_of', 'encoding'];
 const PAGE = ['prefix', 'start', 'stop', 'after', 'limit'];
 const CUT = ['max_cells', 'max_value_bytes'];
@@ -55,9 +57,11 @@ export const ROUTE_PARAMETERS: Readonly<Record<string, RouteParameters>> = {
   '/api/tables/:table/row': { query: ['row', ...READ, ...CUT] },
   '/api/tables/:table/rows': { query: [...PAGE, ...READ, ...CUT] },
   '/api/transaction/begin': anywhere('label', 'namespace', 'db', 'server_id', ...BEGIN),
+  '/api/transaction/check': { body: START },
   '/api/transaction/commit': decision('one_phase'),
   '/api/transaction/fence': anywhere('producer', 'server_id'),
   '/api/transaction/get': { query: [...NAME, 'table', 'row', 'encoding'] },
+  '/api/transaction/join': { body: [...START, 'sink', ...SUBTASK] },
   '/api/transaction/list': {
     query: ['namespace', 'state', 'prefix', 'limit', 'after', 'server_id'],
   },
@@ -65,6 +69,9 @@ export const ROUTE_PARAMETERS: Readonly<Record<string, RouteParameters>> = {
   '/api/transaction/prepare': anywhere(...NAME, 'expect', 'prepared_timeout', 'epoch'),
   '/api/transaction/rollback': decision('tombstone'),
   '/api/transaction/status': { query: NAME },
+  '/api/transaction/takeover': {
+    body: ['run', 'epoch', 'since', 'settled', 'server_id', ...SUBTASK],
+  },
   '/api/tso': { query: ['local'], body: ['count'] },
   '/api/xa/commit': xa('onephase'),
   '/api/xa/end': xa('resume'),

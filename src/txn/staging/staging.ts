@@ -40,6 +40,8 @@ export class BatchBuilder {
   readonly mutation: MutationBuffer;
   readonly #stretches: Stretch[] = [];
   operations = 0;
+  /** The request is KeyValues, each of which counts as an operation. */
+  isBinary = false;
 
   /** Over a buffer that is nobody else's until `build`: a request after the other uses the same one. */
   constructor(mutation: MutationBuffer) {

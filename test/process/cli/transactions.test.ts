@@ -61,7 +61,7 @@ async function cellar(
 async function fill(connection: StoreConnection): Promise<void> {
   await connection.admin.createTable({ name: 't', families: ['f'] });
   for (const label of ['job-1', 'job-2']) {
-    const txn = connection.transaction({ label });
+    const txn = connection.transaction({ label, job: 'an import' });
     await txn.begin();
     await txn.load([{ put: label, values: { 'f:q': 'x' } }], { table: 't' });
     await txn.prepare();
@@ -97,6 +97,8 @@ describe.each(['folder', 'server'])('on a %s', (where) => {
       .split('\n')
       .map((line) => JSON.parse(line) as { label: string; txnId: string });
     expect(rows.map(({ label }) => label)).toEqual(['job-1', 'job-2']);
+    const { out } = await cellar(['txn', 'list', ...target]);
+    expect(out).toMatch(/PREPARED +job-1 rows=1 .* tables=t job="an import"\n/);
     const committed = await cellar(['txn', 'commit', 'job-1', ...target]);
     expect(committed.status).toBe(0);
     expect(JSON.parse(committed.err)).toMatchObject({

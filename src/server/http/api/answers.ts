@@ -33,7 +33,9 @@ const STATUS_OF: Readonly<Record<TransactionErrorCode, number>> = {
   FENCED: 409,
   LABEL_ALREADY_EXISTS: 409,
   NOT_PREPARED: 409,
+  REPLAY: 409,
   SEQ_CONFLICT: 409,
+  SUPERSEDED: 409,
   TXN_ABORTED: 409,
   TXN_COMMITTED: 409,
   TXN_CONFLICT: 409,
@@ -84,6 +86,8 @@ export function shownStatus(status: TransactionStatus): Readonly<Record<string, 
     prepared_at: status.preparedMs,
     finished_at: status.finishedMs,
     expires_at: status.expiresMs,
+    job: status.job,
+    tables: status.tables,
   });
 }
 

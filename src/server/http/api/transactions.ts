@@ -26,6 +26,7 @@ import {
   textOf,
 } from './request.ts';
 import type { Parameters } from './request.ts';
+import { addRunRoutes } from './runs.ts';
 import { starrocksAnswer } from './starrocks.ts';
 
 const BODY_BYTES_MAX: number = 4 * 1024 * 1024;
@@ -82,6 +83,7 @@ export function addTransactionRoutes(app: FastifyInstance, parts: ApiParts): voi
   };
   verb('rollback', rollback, true);
   parts.add(app, ['POST', 'PUT'], '/api/transaction/load', (request) => load(parts, request));
+  addRunRoutes(app, parts);
   addQuestions(app, parts);
 }
 
@@ -218,6 +220,7 @@ export function beginOf(parameters: Parameters): TransactionOptions {
       producer: textOf(parameters, 'producer'),
       epoch,
       requestId: textOf(parameters, 'request_id'),
+      job: textOf(parameters, 'job'),
     }),
   };
 }

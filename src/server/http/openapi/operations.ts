@@ -88,6 +88,9 @@ function transactionOperations(): Operations {
     'POST /api/transaction/commit': user('Commit', 'Transaction'),
     'POST /api/transaction/rollback': user('Roll back', 'Transaction'),
     'POST /api/transaction/fence': user("Raise a producer's epoch", 'Fence'),
+    'POST /api/transaction/check': user('Ask whether a stream job may start', 'Run'),
+    'POST /api/transaction/join': user("Start a subtask of a stream job's sink", 'Run'),
+    'POST /api/transaction/takeover': user('Roll back and fence what came before it', 'Run'),
     'GET /api/transaction/status': user('The state of a transaction', 'Transaction'),
     'GET /api/transaction/list': user('List transactions by id', 'Transactions'),
     'GET /api/transaction/get': user('Read a row in a snapshot transaction', 'Cells', {

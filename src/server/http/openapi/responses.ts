@@ -115,7 +115,8 @@ function tableSchemas(): Members {
 function transactionSchemas(): Members {
   const transaction = {
     ...all(decimal, 'txn_id tso start_tso'),
-    ...all(text, 'namespace label reason digest isolation timestamps producer'),
+    ...all(text, 'namespace label reason digest isolation timestamps producer job'),
+    tables: list(text),
     state: { enum: ['OPEN', 'PREPARED', 'COMMITTED', 'ABORTED'] },
     ...all(number, 'rows cells bytes epoch created_at prepared_at finished_at expires_at'),
   };
@@ -128,6 +129,10 @@ function transactionSchemas(): Members {
     Transactions: ok({ transactions: list(object({}, transaction)) }, { next_after: decimal }),
     Cells: ok({ cells: list(object({ ...all(text, 'family qualifier value'), ts: decimal })) }),
     Fence: ok({ epoch: number, aborted: list(text) }),
+    Run: ok(
+      {},
+      { ...all(text, 'run producer'), epoch: number, since: decimal, aborted: list(text) },
+    ),
     Load: ok({ ...all(number, 'seq rows cells bytes'), duplicate: flag }),
     Xa: ok({ xa: text }, { xids: list(xid), next_after: decimal, heuristic: flag }),
   };

@@ -414,3 +414,61 @@ test('a server is closed in order after its store', async () => {
   await connection.close();
   await expect(server.close()).resolves.toBeUndefined();
 });
+
+test('a binary load counts rows across pieces, and a listing names tables and job', async () => {
+  const { post, connection } = await serve();
+  await post('begin', { label: 'a', job: 'nightly orders' });
+  const large = 'x'.repeat(700_000);
+  const cells = [...'aaaabb'].map((row, i) => cell(row, TYPE_PUT, BigInt(i + 1), large));
+  const loaded = await post(
+    'load?label=a&table=t',
+    Buffer.concat(cells),
+    'application/octet-stream',
+  );
+  expect(loaded).toMatchObject({ rows: 2, cells: 6 });
+  expect(await post('prepare', { label: 'a', expect: { rows: 3 } })).toMatchObject({ code: 400 });
+  // Release 0.1 counted the cells.
+  expect(await post('prepare', { label: 'a', expect: { rows: 6 } })).toMatchObject({ code: 200 });
+  const described = { rows: 2, tables: ['t'], job: 'nightly orders' };
+  expect(await post('commit', { label: 'a' })).toMatchObject(described);
+  expect(await connection.transactions.list()).toMatchObject([described]);
+});
+
+test('the refusal of an oversized cell names its row', async () => {
+  const { post } = await serve();
+  await post('begin', { label: 'a' });
+  const value = 'x'.repeat(10 * 1024 * 1024);
+  const load = 'load?label=a&table=t&encoding=utf8';
+  const binary = Buffer.concat([cell('big\n', TYPE_PUT, LATEST, value)]);
+  expect((await post(load, binary, 'application/octet-stream'))['message']).toMatch(
+    /f:q of row big\\x0A in t with size \d+ exceeds limit/,
+  );
+  expect((await post(load, { row: 'big', put: { 'f:q': value } }))['message']).toMatch(
+    /f:q.* exceeds limit .* row big$/,
+  );
+});
+
+test('a stream job joins and takes over, and bad requests are refused', async () => {
+  const { post } = await serve();
+  const subtask = { subtask: 0, parallelism: 1, checkpoint: 0 };
+  const from = [{ table: 't', prefix: 'p', checkpoint: 0 }];
+  const start = { job_id: 'a', sink: 's', table: 't', prefix: 'p', from, ...subtask };
+  const bad = [{ job_id: 'a:b' }, { from: [7] }, { from: null }, { subtask: 1 }, { sink: null }];
+  for (const change of bad) {
+    expect(await post('join', { ...start, ...change })).toMatchObject({ error: 'BAD_REQUEST' });
+  }
+  expect(await post('join', { ...start, table: 'none' })).toMatchObject({ code: 404 });
+  expect(await post('join', { ...start, server_id: 'other' })).toMatchObject({ code: 421 });
+  const { run, producer, epoch, since } = await post('join', start);
+  const takeover = { run, epoch, since, ...subtask };
+  expect(await post('takeover', { ...takeover, run: 'x:y' })).toMatchObject({ code: 400 });
+  expect(await post('takeover', takeover)).toMatchObject({ code: 200, aborted: [] });
+  await post('begin', { label: 'p-0-1-1', producer, epoch });
+  await post('load?label=p-0-1-1&table=t&encoding=utf8', { row: 'r', put: { 'f:q': '' } });
+  await post('commit', { label: 'p-0-1-1', one_phase: true });
+  const replay = { code: 409, error: 'REPLAY', label: 'p-0-1-1', retryable: false };
+  expect(await post('check', { ...start, job_id: 'b' })).toMatchObject(replay);
+  const next = await post('join', { ...start, job_id: 'b', allow_replay: true });
+  expect(await post('takeover', { ...next, ...subtask })).toMatchObject({ code: 200 });
+  expect(await post('join', start)).toMatchObject({ code: 409, error: 'SUPERSEDED' });
+});

@@ -1,0 +1,93 @@
+/** The routes that start the sink of a stream job: `/api/transaction/{check,join,takeover}`. */
+import type { FastifyInstance } from 'fastify';
+import { RUN_NAMES } from '../../../txn/index.ts';
+import type { Origin, StartRequest, Subtask } from '../../../txn/index.ts';
+import type { ApiParts } from './parts.ts';
+import {
+  badRequest,
+  bigintOf,
+  checkServer,
+  flagOf,
+  jsonBody,
+  numberOf,
+  textOf,
+} from './request.ts';
+import type { Parameters } from './request.ts';
+
+const BODY_BYTES_MAX: number = 4 * 1024 * 1024;
+
+export function addRunRoutes(app: FastifyInstance, parts: ApiParts): void {
+  const { transactions } = parts.connection;
+  const route = (name: string, run: (body: Parameters) => Promise<object | void>): void => {
+    parts.add(app, ['POST'], `/api/transaction/${name}`, async (request) => {
+      const body = await jsonBody(request, BODY_BYTES_MAX);
+      checkServer(body, transactions.serverId);
+      return { status: 200, body: { status: 'OK', ...(await run(body)) } };
+    });
+  };
+  route('check', (body) => transactions.withRuns((runs) => runs.check(parseStart(body))));
+  route('join', async (body) => {
+    const sink = parseName(body, 'sink', RUN_NAMES.id);
+    const request = { ...parseStart(body), ...parseSubtask(body), sink };
+    const answer = await transactions.withRuns((runs) => runs.join(request));
+    return { ...answer, since: String(answer.since) };
+  });
+  route('takeover', async (body) => {
+    const request = {
+      ...parseSubtask(body),
+      run: parseName(body, 'run', RUN_NAMES.run),
+      epoch: required(body, 'epoch', numberOf),
+      since: required(body, 'since', bigintOf),
+      settled: flagOf(body, 'settled'),
+    };
+    const answer = await transactions.withRuns((runs) => runs.takeOver(request));
+    return { ...answer, since: String(answer.since) };
+  });
+}
+
+function parseStart(body: Parameters): StartRequest {
+  const from: unknown = body['from'];
+  if (!Array.isArray(from)) throw badRequest('from must be a list of restored states');
+  return {
+    job: parseName(body, 'job_id', RUN_NAMES.id),
+    table: required(body, 'table', textOf),
+    prefix: parseName(body, 'prefix', RUN_NAMES.prefix),
+    from: from.map(parseOrigin),
+    allowReplay: flagOf(body, 'allow_replay'),
+  };
+}
+
+function parseOrigin(item: unknown): Origin {
+  if (typeof item !== 'object' || item === null) throw badRequest('a state must be an object');
+  const state = item as Parameters;
+  return {
+    run: textOf(state, 'run') === undefined ? null : parseName(state, 'run', RUN_NAMES.run),
+    table: required(state, 'table', textOf),
+    prefix: parseName(state, 'prefix', RUN_NAMES.prefix),
+    checkpoint: required(state, 'checkpoint', numberOf),
+    after: bigintOf(state, 'after') ?? 0n,
+  };
+}
+
+function parseSubtask(body: Parameters): Subtask {
+  const subtask = required(body, 'subtask', numberOf);
+  const parallelism = required(body, 'parallelism', numberOf);
+  if (subtask >= parallelism) throw badRequest('subtask must be below parallelism');
+  return { subtask, parallelism, checkpoint: required(body, 'checkpoint', numberOf) };
+}
+
+function parseName(body: Parameters, name: string, pattern: RegExp): string {
+  const value = required(body, name, textOf);
+  if (!pattern.test(value)) throw badRequest(`${name} must match ${pattern.source}`);
+  return value;
+}
+
+function required<T>(
+  body: Parameters,
+  name: string,
+  parse: (body: Parameters, name: string) => T | undefined,
+): T {
+  const value = parse(body, name);
+  if (value === undefined) throw badRequest(`${name} is missing`);
+  return value;
+}

@@ -1,0 +1,73 @@
+/**
+ * The names and records of runs. A run is one sink of one submitted stream job, with all its
+ * subtasks and restarts. A stream is a run together with the runs that resume from its checkpoints.
+ *
+ *     run       JOB:SINK
+ *     producer  run:JOB:SINK:SUBTASK
+ *     label     PREFIX-SUBTASK-CHECKPOINT-EPOCH
+ *
+ * A checkpoint holds the labels up to its own id. Version 0.1 of the Flink connector writes the
+ * same labels without a run.
+ */
+import type { LedgerRecord } from '../ledger.ts';
+
+/** The forms of a job's or sink's id, of a run, and of a label prefix. */
+export const RUN_NAMES: Readonly<Record<'id' | 'run' | 'prefix', RegExp>> = {
+  id: /^[\w.-]{1,100}$/,
+  run: /^[\w.-]{1,100}:[\w.-]{1,100}$/,
+  prefix: /^[\w.:-]{1,200}$/,
+};
+const PRODUCER = /^run:([^:]+:[^:]+):\d+$/;
+const LABEL = /^(.+)-(\d{1,9})-(\d{1,15})-\d{1,18}$/;
+
+/** The state that a subtask starts from. */
+export interface Origin {
+  /** The run that took the checkpoint; null without state, and for a writer without a run. */
+  readonly run: string | null;
+  readonly table: string;
+  readonly prefix: string;
+  /** 0 for a start without state. */
+  readonly checkpoint: number;
+  /** Every transaction that the subtask began after the checkpoint has a greater id. */
+  readonly after: bigint;
+}
+
+/** Stored in the transaction status table as JSON, so 64-bit numbers are decimal text. */
+export interface RunRecord {
+  readonly id: string;
+  readonly table: string;
+  readonly prefix: string;
+  readonly stream: string;
+  /** Below the ids of all its transactions. */
+  readonly since: string;
+  readonly allowReplay: boolean;
+  /** Null until a subtask with state joins. `after` is how far the replay check has come. */
+  readonly origin: (Omit<Origin, 'after'> & { readonly after: string }) | null;
+  /** It has taken over its prefix and its stream. */
+  readonly isActive: boolean;
+}
+
+/** The members of a transaction that say which sink wrote it. */
+export type Written = Pick<LedgerRecord, 'namespace' | 'label' | 'producer' | 'tables'>;
+
+export interface Writer {
+  readonly run: string | null;
+  readonly prefix: string;
+  readonly subtask: number;
+  readonly checkpoint: number;
+}
+
+export const producerOf = (run: string, subtask: number): string => `run:${run}:${subtask}`;
+
+export const runOf = (producer: string | null | undefined): string | null =>
+  PRODUCER.exec(producer ?? '')?.[1] ?? null;
+
+export const jobOf = (run: string | null): string | null => run?.split(':')[0] ?? null;
+
+/** Returns null for a transaction that no exactly-once sink wrote. */
+export function parseWriter({ namespace, label, producer }: Written): Writer | null {
+  const match = namespace === 'default' ? LABEL.exec(label) : null;
+  if (match === null) return null;
+  const [subtask, checkpoint] = [Number(match[2]), Number(match[3])];
+  return { run: runOf(producer), prefix: match[1]!, subtask, checkpoint };
+}
