@@ -5,13 +5,13 @@
     mvn package              target/flink-1.20/flink-connector-cellar-1.20.jar
     mvn package -Pflink-2    target/flink-2/flink-connector-cellar-2.jar
 
-  -Dflink.version=2.3.0 picks another release of the line.
+  Their Maven versions end in -1.20 and -2. -Dflink.version=2.3.0 picks another release of the line.
 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.cellardb</groupId>
   <artifactId>flink-connector-cellar</artifactId>
-  <version>0.2.0</version>
+  <version>0.2.0-${revision}</version>
   <name>Cellar connector for Apache Flink</name>
 
   <licenses>
@@ -23,7 +23,9 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <flink.line>1.20</flink.line>
+    <!-- The line of Flink. Maven allows only a property of this name in a version. -->
+    <revision>1.20</revision>
+    <flink.line>${revision}</flink.line>
     <flink.version>1.20.3</flink.version>
   </properties>
 
@@ -139,6 +141,23 @@
               <sources>
                 <source>src/test/flink-${flink.line}</source>
               </sources>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <!-- The installed POM must name its version, not the property. -->
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>flatten-maven-plugin</artifactId>
+        <version>1.6.0</version>
+        <executions>
+          <execution>
+            <phase>package</phase>
+            <goals>
+              <goal>flatten</goal>
+            </goals>
+            <configuration>
+              <outputDirectory>${project.build.directory}</outputDirectory>
             </configuration>
           </execution>
         </executions>
@@ -291,7 +310,7 @@
     <profile>
       <id>flink-2</id>
       <properties>
-        <flink.line>2</flink.line>
+        <revision>2</revision>
         <!-- Compiled against the oldest release of the line, so that the jar runs on all of them. -->
         <flink.version>2.0.0</flink.version>
       </properties>

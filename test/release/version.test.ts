@@ -6,7 +6,7 @@ const { version } = JSON.parse(textOf('package.json'));
 
 test.each([
   ['package-lock.json', /"version": "(.*)"/],
-  ['connectors/flink/pom.xml', /<version>(.*)</],
+  ['connectors/flink/pom.xml', /<version>(.*)-\$\{revision\}</],
   ['kits/java/pom.xml', /<version>(.*)</],
   ['kits/java/testing/pom.xml', /<version>(.*)</],
   ['kits/java/hbase-testing-util/pom.xml', /<version>(.*)</],

@@ -3,7 +3,10 @@
 import { createInterface } from 'node:readline';
 import { open, startServer } from 'cellardb';
 
-const connection = await open(process.argv[2]);
+const connection = await open(process.argv[2], {
+  // The labels of the released connector's fixture must not expire.
+  transactions: { label_keep_max_second: 2_000_000_000 },
+});
 const auth = {
   users: [{ name: 'flink', password: 'secret' }],
   tokens: [{ name: 'flink', token: 'letmein' }],

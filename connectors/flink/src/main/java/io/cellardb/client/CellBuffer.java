@@ -1,6 +1,7 @@
 package io.cellardb.client;
 
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 
 /**
  * The body of a binary load: HBase KeyValues, each after its length. Integers are big-endian.
@@ -24,10 +25,12 @@ public final class CellBuffer {
   private static final byte TTL_TAG = 8;
   private static final int TTL_TAGS_SIZE = 13;
   private static final int KEY_OVERHEAD = 12;
+  private static final int NOTABLE_CELL_BYTES = 32 << 20;
   private static final byte[] EMPTY = {};
 
   private ByteBuffer bytes;
   private int count;
+  private String largeCell;
 
   public CellBuffer(int capacityBytes) {
     bytes = ByteBuffer.allocate(capacityBytes);
@@ -74,6 +77,11 @@ public final class CellBuffer {
     return count;
   }
 
+  /** Describes a cell for which a server may refuse the whole request unread; null if none. */
+  String largeCell() {
+    return largeCell;
+  }
+
   byte[] array() {
     return bytes.array();
   }
@@ -86,6 +94,10 @@ public final class CellBuffer {
     }
     int keySize = KEY_OVERHEAD + checkRow(row).length + family.length + qualifier.length;
     int cellSize = 8 + keySize + valueSize + tagsSize;
+    if (cellSize > NOTABLE_CELL_BYTES) {
+      largeCell =
+          "a cell of " + cellSize + " bytes in row " + new String(row, StandardCharsets.UTF_8);
+    }
     if (bytes.remaining() < 4 + cellSize) {
       int capacity = Math.max(2 * bytes.capacity(), size() + 4 + cellSize);
       bytes = ByteBuffer.allocate(capacity).put(bytes.flip());

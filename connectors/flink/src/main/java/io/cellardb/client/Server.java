@@ -7,19 +7,21 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
-import java.security.cert.CertificateException;
+import java.net.http.HttpTimeoutException;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.zip.GZIPOutputStream;
+import javax.net.ssl.SSLException;
 
 /**
  * The HTTP API of one server. Each method makes one attempt and throws {@link CellarException} if
@@ -67,6 +69,10 @@ public final class Server {
     return send(request(path, query).GET().build());
   }
 
+  public JsonObject get(String path, Map<String, ?> query, Duration timeout) throws IOException {
+    return send(request(path, query).timeout(timeout).GET().build());
+  }
+
   public JsonObject post(String path, Map<String, ?> body) throws IOException {
     return post(path, body, settings.requestTimeout());
   }
@@ -82,6 +88,19 @@ public final class Server {
 
   /** Posts cells as a binary load. */
   public JsonObject load(String path, Map<String, ?> query, CellBuffer cells) throws IOException {
+    try {
+      return sendCells(path, query, cells);
+    } catch (CellarException e) {
+      if (cells.largeCell() == null) {
+        throw e;
+      }
+      String message = e.getMessage() + " (the request holds " + cells.largeCell() + ")";
+      throw new CellarException(e.code(), e.isRetryable(), message, e.getCause());
+    }
+  }
+
+  private JsonObject sendCells(String path, Map<String, ?> query, CellBuffer cells)
+      throws IOException {
     HttpRequest.Builder request =
         request(path, query).header("Content-Type", "application/octet-stream");
     if (!"gzip".equals(settings.get("compression"))) {
@@ -124,7 +143,7 @@ public final class Server {
     } catch (InterruptedException e) {
       throw Backoff.interrupted();
     } catch (IOException e) {
-      throw new CellarException(CellarException.NO_ANSWER, !isUntrusted(e), what + e, e);
+      throw unanswered(what, e);
     }
     int status = response.statusCode();
     JsonObject body = parse(response.body());
@@ -142,9 +161,21 @@ public final class Server {
     throw new CellarException(code, retryable, what + code + ": " + message, null);
   }
 
-  private static boolean isUntrusted(Throwable error) {
-    return error != null
-        && (error instanceof CertificateException || isUntrusted(error.getCause()));
+  /** Names a wrong {@code ssl} parameter, with which every retry would fail too. */
+  private CellarException unanswered(String what, IOException error) {
+    boolean isPlain = address.startsWith("http:");
+    boolean wasDropped =
+        !(error instanceof ConnectException || error instanceof HttpTimeoutException);
+    if (isPlain && wasDropped && TlsProbe.speaksTls(URI.create(address))) {
+      return new CellarException(
+          "TLS_REQUIRED", false, what + "the server speaks TLS. Add ssl=true to the URL.", error);
+    }
+    String hint =
+        !isPlain && error instanceof SSLException && !TlsProbe.isUntrusted(error)
+            ? " (if the server has no TLS, remove ssl=true from the URL)"
+            : "";
+    return new CellarException(
+        CellarException.NO_ANSWER, !TlsProbe.isUntrusted(error), what + error + hint, error);
   }
 
   private static JsonObject parse(String text) {

@@ -1,8 +1,10 @@
 package io.cellardb.flink;
 
+import com.google.gson.JsonObject;
 import io.cellardb.client.Backoff;
 import io.cellardb.client.CellarException;
 import io.cellardb.client.Server;
+import io.cellardb.client.TableInfo;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -11,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.flink.api.connector.sink2.Committer;
+import org.apache.flink.api.connector.sink2.CommitterInitContext;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -18,16 +21,21 @@ import org.slf4j.LoggerFactory;
  * Commits the prepared transactions of a completed checkpoint.
  *
  * <p>It retries by itself and returns only when all are committed: cells get the time of their
- * commit, so a later checkpoint must not overtake, and Flink's own retries do not pause. It never
- * calls {@code signalFailedWithKnownReason} unasked, because Flink then drops the data and goes on.
+ * commit, so a later checkpoint must not overtake, and Flink's own retries do not pause. After
+ * {@code signalFailedWithKnownReason} Flink drops the data and goes on, so that is only for labels
+ * that are skipped or belong to another table.
  */
 final class CellarCommitter implements Committer<Committable> {
   private static final Logger LOG = LoggerFactory.getLogger(CellarCommitter.class);
 
   private final SinkSettings settings;
   private final List<Server> servers;
+  private final String jobId;
+  private final long restoredCheckpoint;
 
-  CellarCommitter(SinkSettings settings) throws IOException {
+  CellarCommitter(SinkSettings settings, CommitterInitContext context) throws IOException {
+    jobId = Starts.jobId(context.getJobInfo(), settings);
+    restoredCheckpoint = context.getRestoredCheckpointId().orElse(0);
     this.settings = settings;
     servers = Server.all(settings.connection());
   }
@@ -57,13 +65,23 @@ final class CellarCommitter implements Committer<Committable> {
       Collection<CommitRequest<Committable>> requests) throws IOException {
     Map<CommitRequest<Committable>, CellarException> failures = new LinkedHashMap<>();
     for (CommitRequest<Committable> request : requests) {
-      String label = request.getCommittable().label();
+      Committable committable = request.getCommittable();
+      String label = committable.label();
+      Label parsed = Label.parse(label);
       try {
-        if (commitOnItsServer(request.getCommittable())) {
+        if (parsed.checkpoint() <= restoredCheckpoint && !claim(committable, parsed)) {
+          LOG.warn(
+              "Leaving {} alone: it writes another table than {}. If its job has ended for good, run `cellar txn commit {} --server {}`.",
+              label,
+              settings.table(),
+              label,
+              committable.address());
+          request.signalFailedWithKnownReason(new IOException(label + " is of another table"));
+        } else if (commitOnItsServer(committable)) {
           request.signalAlreadyCommitted();
         }
       } catch (CellarException e) {
-        if (isGone(e) && isSkipped(label)) {
+        if (isGone(e) && settings.isSkipped(label)) {
           LOG.error("Skipping {} as sink.skip-labels asks: {}", label, e.getMessage());
           request.signalFailedWithKnownReason(e);
         } else {
@@ -75,23 +93,78 @@ final class CellarCommitter implements Committer<Committable> {
     return failures;
   }
 
-  /** Finds the server by its id, wherever it is now. Returns whether it was committed before. */
+  /** Returns whether it was committed before. */
   private boolean commitOnItsServer(Committable committable) throws IOException {
-    Map<String, String> body =
-        Map.of(
-            "label",
-            committable.label(),
-            "txn_id",
-            committable.txnId(),
-            "server_id",
-            committable.serverId());
+    return onItsServer(
+            committable, server -> server.post("/api/transaction/commit", nameOf(committable)))
+        .get("already")
+        .getAsBoolean();
+  }
+
+  /**
+   * Returns whether a restored transaction is this job's to commit: a copy that writes another
+   * table leaves it to the original. Flink restores the committer before the writer, so this also
+   * throws if the start will be refused.
+   */
+  private boolean claim(Committable committable, Label label) throws IOException {
+    if (committable.table() != null && !settings.writesTo(committable.table())) {
+      return false;
+    }
+    JsonObject status =
+        onItsServer(
+            committable, server -> server.get("/api/transaction/status", nameOf(committable)));
+    if (status.has("tables")
+        && !settings.writesTo(status.getAsJsonArray("tables").get(0).getAsString())) {
+      return false;
+    }
+    if (status.get("state").getAsString().equals("COMMITTED")) {
+      return true;
+    }
+    long txnId = Long.parseLong(committable.txnId());
+    Map<String, Object> origin =
+        Starts.origin(
+            committable.run(), settings.table(), label.prefix(), restoredCheckpoint, txnId);
+    Map<String, Object> request =
+        Starts.request(settings, jobId, settings.labelPrefix(), List.of(origin));
+    request.put("server_id", committable.serverId());
+    onItsServer(committable, server -> Starts.post(server, "check", request));
+    for (Server server : servers) {
+      checkTable(server);
+    }
+    return true;
+  }
+
+  private void checkTable(Server server) throws IOException {
+    try {
+      TableInfo.ofWritable(server, settings.table(), settings.families());
+    } catch (CellarException e) {
+      // A server that is down does not hold up the commits of the others.
+      if (!e.isRetryable()) {
+        throw e;
+      }
+    }
+  }
+
+  private static Map<String, String> nameOf(Committable committable) {
+    return Map.of(
+        "label",
+        committable.label(),
+        "txn_id",
+        committable.txnId(),
+        "server_id",
+        committable.serverId());
+  }
+
+  /** Finds the server by its id, wherever it is now. The request must name that id. */
+  private JsonObject onItsServer(
+      Committable committable, Backoff.AttemptOn<Server, JsonObject> request) throws IOException {
     List<Server> candidates = new ArrayList<>(servers);
     candidates.sort(
         Comparator.comparing(server -> !server.address().equals(committable.address())));
     CellarException unreachable = null;
     for (Server server : candidates) {
       try {
-        return server.post("/api/transaction/commit", body).get("already").getAsBoolean();
+        return request.run(server);
       } catch (CellarException e) {
         if (e.isRetryable()) {
           unreachable = unreachable == null ? e : unreachable;
@@ -112,15 +185,6 @@ final class CellarCommitter implements Committer<Committable> {
         .contains(error.code());
   }
 
-  private boolean isSkipped(String label) {
-    return settings.skippedLabels().stream()
-        .anyMatch(
-            skipped ->
-                skipped.endsWith("*")
-                    ? label.startsWith(skipped.substring(0, skipped.length() - 1))
-                    : label.equals(skipped));
-  }
-
   private static String explain(Committable committable, CellarException cause) {
     String label = committable.label();
     String target = label + " --server " + committable.address();
@@ -132,7 +196,7 @@ final class CellarCommitter implements Committer<Committable> {
           + target
           + "` and "
           + skip
-          + ".";
+          + ". A copy of a running job that writes to other servers only needs that option.";
     }
     if (!isGone(cause)) {
       return start

@@ -6,17 +6,21 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import org.apache.flink.api.common.RuntimeExecutionMode;
 import org.apache.flink.api.connector.sink2.Committer;
 import org.apache.flink.api.connector.sink2.CommitterInitContext;
 import org.apache.flink.api.connector.sink2.StatefulSinkWriter;
 import org.apache.flink.api.connector.sink2.SupportsCommitter;
 import org.apache.flink.api.connector.sink2.SupportsWriterState;
 import org.apache.flink.api.connector.sink2.WriterInitContext;
+import org.apache.flink.configuration.CheckpointingOptions;
+import org.apache.flink.configuration.ExecutionOptions;
 import org.apache.flink.core.execution.CheckpointingMode;
 import org.apache.flink.core.io.SimpleVersionedSerializer;
 import org.apache.flink.streaming.api.connector.sink2.SupportsPreWriteTopology;
 import org.apache.flink.streaming.api.datastream.DataStream;
 import org.apache.flink.streaming.api.environment.CheckpointConfig;
+import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -43,12 +47,16 @@ public final class CellarSink<T> extends VersionedSink<T>
   private final SinkSettings settings;
   private final CellarSerializer<T> serializer;
 
+  /** Whether the job is sure to take checkpoints. Set before Flink ships the sink. */
+  private boolean checkpointed;
+
   CellarSink(SinkSettings settings, CellarSerializer<T> serializer) {
     this.settings = settings;
     this.serializer = serializer;
   }
 
   public static <T> CellarSinkBuilder<T> builder() {
+    FlinkLine.check();
     return new CellarSinkBuilder<>();
   }
 
@@ -56,20 +64,27 @@ public final class CellarSink<T> extends VersionedSink<T>
   @Override
   public DataStream<T> addPreWriteTopology(DataStream<T> input) {
     if (settings.exactlyOnce()) {
-      checkCheckpointing(input.getExecutionEnvironment().getCheckpointConfig());
+      checkCheckpointing(input.getExecutionEnvironment());
     }
     return input;
   }
 
-  private void checkCheckpointing(CheckpointConfig config) {
-    if (!config.isCheckpointingEnabled()) {
-      LoggerFactory.getLogger(CellarSink.class)
-          .warn(
-              "Checkpointing is off: rows of table {} become visible only when the job ends."
-                  + " Set execution.checkpointing.interval.",
-              settings.table());
+  private void checkCheckpointing(StreamExecutionEnvironment env) {
+    CheckpointConfig config = env.getCheckpointConfig();
+    RuntimeExecutionMode mode = env.getConfiguration().get(ExecutionOptions.RUNTIME_MODE);
+    checkpointed = config.isCheckpointingEnabled() && mode == RuntimeExecutionMode.STREAMING;
+    if (mode == RuntimeExecutionMode.BATCH) {
       return;
     }
+    if (!config.isCheckpointingEnabled()) {
+      LoggerFactory.getLogger(CellarSink.class).warn(CellarWriter.NO_CHECKPOINTS, settings.table());
+      return;
+    }
+    checkArgument(
+        env.getConfiguration().get(CheckpointingOptions.ENABLE_CHECKPOINTS_AFTER_TASKS_FINISH),
+        "An exactly-once Cellar sink needs %s = true: without a final checkpoint, the last rows"
+            + " would never be committed",
+        CheckpointingOptions.ENABLE_CHECKPOINTS_AFTER_TASKS_FINISH.key());
     checkArgument(
         config.getCheckpointingConsistencyMode() == CheckpointingMode.EXACTLY_ONCE,
         "An exactly-once Cellar sink needs execution.checkpointing.mode = EXACTLY_ONCE");
@@ -98,12 +113,12 @@ public final class CellarSink<T> extends VersionedSink<T>
   @Override
   public StatefulSinkWriter<T, WriterState> restoreWriter(
       WriterInitContext context, Collection<WriterState> states) throws IOException {
-    return new CellarWriter<>(settings, serializer, context, states);
+    return new CellarWriter<>(settings, serializer, context, states, checkpointed);
   }
 
   @Override
   public Committer<Committable> createCommitter(CommitterInitContext context) throws IOException {
-    return new CellarCommitter(settings);
+    return new CellarCommitter(settings, context);
   }
 
   @Override

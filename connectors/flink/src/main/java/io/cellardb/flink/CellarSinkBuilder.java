@@ -12,6 +12,9 @@ import org.apache.flink.connector.base.DeliveryGuarantee;
 public final class CellarSinkBuilder<T> {
   private static final int FLUSH_BYTES_MAX = 32 << 20;
 
+  /** The same for all sinks of a job, and new for each program that submits one. */
+  private static final String SUBMITTER = UUID.randomUUID().toString().substring(0, 8);
+
   private ConnectionSettings connection;
   private String table;
   private List<String> families;
@@ -69,7 +72,7 @@ public final class CellarSinkBuilder<T> {
     return this;
   }
 
-  /** Sets the start of the labels, which no other sink may share. The default is a random one. */
+  /** Sets the start of the labels, which no other job may use for the table. Default: random. */
   public CellarSinkBuilder<T> setLabelPrefix(String value) {
     checkArgument(
         value.matches("[A-Za-z0-9_.:-]{1,200}"),
@@ -153,7 +156,8 @@ public final class CellarSinkBuilder<T> {
             preparedTimeout,
             commitTimeout,
             flushBytes,
-            flushInterval);
+            flushInterval,
+            SUBMITTER);
     return new CellarSink<>(settings, serializer);
   }
 

@@ -5,6 +5,7 @@ import io.cellardb.client.CellarException;
 import io.cellardb.client.WriteMode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -13,6 +14,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Executors;
 import org.apache.flink.api.common.operators.ProcessingTimeService;
+import org.apache.flink.api.common.operators.ProcessingTimeService.ProcessingTimeCallback;
 import org.apache.flink.api.connector.sink2.CommittingSinkWriter;
 import org.apache.flink.api.connector.sink2.StatefulSinkWriter;
 import org.apache.flink.api.connector.sink2.WriterInitContext;
@@ -28,75 +30,104 @@ import org.slf4j.LoggerFactory;
  */
 final class CellarWriter<T>
     implements StatefulSinkWriter<T, WriterState>, CommittingSinkWriter<T, Committable> {
+  static final String NO_CHECKPOINTS =
+      "Checkpointing is off: rows of table {} become visible only when the job ends, which must be"
+          + " within sink.transaction-timeout. For a stream, set execution.checkpointing.interval.";
+
   private static final Logger LOG = LoggerFactory.getLogger(CellarWriter.class);
+  private static final int JOB_NAME_LENGTH_MAX = 300;
 
   private final SinkSettings settings;
   private final CellarSerializer<T> serializer;
-  private final int subtask;
-  private final int parallelism;
+  private final Recovery.Subtask subtask;
+  private final String jobName;
+  private final boolean checkpointed;
   private final Recovery recovery;
   private final Shards shards;
+  private final Watchdog watchdog;
   private final Transaction.Dependencies dependencies;
   private final RowEncoder encoder;
   private final Mutations mutations = this::startRow;
-  private final Map<String, Long> lastTxnIds = new HashMap<>();
 
   /** By route; null until the route gets a row. */
   private final Transaction[] open;
 
-  private long lastCheckpoint;
+  private boolean inputEnded;
   private boolean closed;
 
   CellarWriter(
       SinkSettings settings,
       CellarSerializer<T> serializer,
       WriterInitContext context,
-      Collection<WriterState> states)
+      Collection<WriterState> states,
+      boolean checkpointed)
       throws IOException {
     this.settings = settings;
     this.serializer = serializer;
-    subtask = context.getTaskInfo().getIndexOfThisSubtask();
-    parallelism = context.getTaskInfo().getNumberOfParallelSubtasks();
-    lastCheckpoint = context.getRestoredCheckpointId().orElse(0);
-    recovery = new Recovery(settings, subtask, parallelism, lastCheckpoint, states);
+    this.checkpointed = checkpointed;
+    subtask =
+        new Recovery.Subtask(
+            Starts.jobId(context.getJobInfo(), settings),
+            context.metricGroup().getAllVariables().getOrDefault("<operator_id>", "sink"),
+            context.getTaskInfo().getIndexOfThisSubtask(),
+            context.getTaskInfo().getNumberOfParallelSubtasks());
+    String name = context.getJobInfo().getJobName();
+    jobName = name.substring(0, Math.min(name.length(), JOB_NAME_LENGTH_MAX));
+    recovery = new Recovery(settings, subtask, context.getRestoredCheckpointId().orElse(0), states);
     shards = openShards(states);
-    states.forEach(
-        state -> state.lastTxnIds().forEach((id, txn) -> lastTxnIds.merge(id, txn, Math::max)));
+    watchdog = new Watchdog(settings);
     open = new Transaction[shards.routeCount()];
     encoder = new RowEncoder(settings.connection());
     dependencies =
         new Transaction.Dependencies(
             settings,
-            Executors.newCachedThreadPool(new ExecutorThreadFactory("cellar-load-" + subtask)),
+            subtask.run(),
+            Executors.newCachedThreadPool(
+                new ExecutorThreadFactory("cellar-load-" + subtask.index())),
             new WriterMetrics(context.metricGroup()));
-    if (!settings.exactlyOnce()) {
-      scheduleFlush(context.getProcessingTimeService());
+    ProcessingTimeService timers = context.getProcessingTimeService();
+    if (settings.exactlyOnce()) {
+      repeat(timers, watchdog.period(), time -> checkTransactions());
+    } else {
+      repeat(timers, settings.flushInterval(), time -> flush(false));
+    }
+    if (settings.exactlyOnce() && !checkpointed) {
+      LOG.warn(NO_CHECKPOINTS, settings.table());
     }
   }
 
   private Shards openShards(Collection<WriterState> states) throws IOException {
     try {
-      Shards opened = new Shards(settings.connection(), recovery, subtask);
+      Shards opened = new Shards(settings.connection(), recovery, subtask.index());
       opened.checkUnchanged(states);
       return opened;
     } catch (CellarException e) {
       // A job that fails for good discards its checkpoints, so only one without any is made to.
-      if (e.code().equals(Recovery.REPLAY) || (!e.isRetryable() && lastCheckpoint == 0)) {
+      if (!e.isRetryable() && recovery.lastCheckpoint() == 0) {
         throw new SuppressRestartsException(e);
       }
       throw e;
     }
   }
 
-  private void scheduleFlush(ProcessingTimeService timers) {
+  private void repeat(ProcessingTimeService timers, Duration period, ProcessingTimeCallback work) {
     timers.registerTimer(
-        timers.getCurrentProcessingTime() + settings.flushInterval().toMillis(),
+        timers.getCurrentProcessingTime() + period.toMillis(),
         time -> {
           if (!closed) {
-            flush(false);
-            scheduleFlush(timers);
+            work.onProcessingTime(time);
+            repeat(timers, period, work);
           }
         });
+  }
+
+  private void checkTransactions() throws IOException {
+    for (Transaction transaction : open) {
+      if (transaction != null) {
+        watchdog.checkOpen(transaction);
+      }
+    }
+    watchdog.checkPrepared();
   }
 
   @Override
@@ -129,7 +160,7 @@ final class CellarWriter<T>
       Transaction transaction =
           shards.begin(
               route, shard -> new Transaction(shard, beginRequest(shard, requestId), dependencies));
-      lastTxnIds.put(transaction.name().serverId(), Long.parseLong(transaction.name().txnId()));
+      recovery.markBegun(transaction);
       return transaction;
     } catch (IOException e) {
       throw new UncheckedIOException(e.getMessage(), e);
@@ -140,14 +171,16 @@ final class CellarWriter<T>
     Map<String, Object> request = new HashMap<>();
     request.put("server_id", shard.serverId());
     request.put("request_id", requestId);
+    request.put("job", jobName);
     request.put("timeout", settings.transactionTimeout().toSeconds());
     // A quiet stream sends nothing until its checkpoint.
     request.put("idle_transaction_timeout", 0);
     String prefix = settings.labelPrefix();
     if (settings.exactlyOnce()) {
+      long checkpoint = recovery.lastCheckpoint() + 1;
       request.put(
-          "label", new Label(prefix, subtask, lastCheckpoint + 1, shard.epoch()).toString());
-      request.put("producer", Label.producer(prefix, subtask));
+          "label", new Label(prefix, subtask.index(), checkpoint, shard.epoch()).toString());
+      request.put("producer", shard.producer());
       request.put("epoch", shard.epoch());
       request.put("prepared_timeout", settings.preparedTimeout().toSeconds());
     } else {
@@ -160,6 +193,7 @@ final class CellarWriter<T>
 
   @Override
   public void flush(boolean endOfInput) throws IOException {
+    inputEnded |= endOfInput;
     for (Transaction transaction : open) {
       if (transaction != null) {
         transaction.sendRest();
@@ -172,6 +206,10 @@ final class CellarWriter<T>
 
   @Override
   public Collection<Committable> prepareCommit() throws IOException {
+    // Without checkpoints the commit follows at once, so the takeover cannot wait for one.
+    if (!inputEnded || (!checkpointed && recovery.knowsOrigin())) {
+      recovery.takeOver(!inputEnded);
+    }
     return settings.exactlyOnce() ? finishAll() : List.of();
   }
 
@@ -183,6 +221,7 @@ final class CellarWriter<T>
       }
       if (settings.exactlyOnce()) {
         transaction.prepare();
+        watchdog.watchPrepared(transaction);
       } else {
         transaction.commitInOnePhase();
       }
@@ -202,16 +241,12 @@ final class CellarWriter<T>
   }
 
   @Override
-  public List<WriterState> snapshotState(long checkpointId) {
-    lastCheckpoint = checkpointId;
-    return List.of(
-        new WriterState(
-            settings.table(),
-            settings.exactlyOnce() ? settings.labelPrefix() : null,
-            parallelism,
-            Map.copyOf(lastTxnIds),
-            shards.hashShards(),
-            recovery.pendingSweeps(checkpointId)));
+  public List<WriterState> snapshotState(long checkpointId) throws IOException {
+    // For the final checkpoint Flink does not call prepareCommit again.
+    if (inputEnded) {
+      recovery.takeOver(true);
+    }
+    return List.of(recovery.snapshot(checkpointId, shards.hashShards()));
   }
 
   /** Rolls back what was not handed over. Prepared transactions may be in a checkpoint. */

@@ -6,9 +6,12 @@ import com.google.gson.Gson;
 import java.io.IOException;
 import org.apache.flink.core.io.SimpleVersionedSerializer;
 
-/** Stores a record in checkpoints as JSON. The names of its components are the stored format. */
+/**
+ * Stores a record in checkpoints as JSON. The names of its components are the stored format; those
+ * that an older version lacks are read as null.
+ */
 final class JsonSerializer<T> implements SimpleVersionedSerializer<T> {
-  private static final int VERSION = 1;
+  private static final int VERSION = 2;
   private static final Gson GSON = new Gson();
 
   private final Class<T> type;
@@ -29,7 +32,7 @@ final class JsonSerializer<T> implements SimpleVersionedSerializer<T> {
 
   @Override
   public T deserialize(int version, byte[] bytes) throws IOException {
-    if (version != VERSION) {
+    if (version < 1 || version > VERSION) {
       throw new IOException(
           "Cannot restore version "
               + version

@@ -1,5 +1,7 @@
 package io.cellardb.flink;
 
+import static org.apache.flink.util.Preconditions.checkArgument;
+
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -10,26 +12,19 @@ import java.util.regex.Pattern;
 record Label(String prefix, int subtask, long checkpoint, long epoch) {
   private static final Pattern FORMAT = Pattern.compile("(.+)-(\\d{1,9})-(\\d{1,18})-(\\d{1,18})");
 
-  /** Returns null if the text is not a label with exactly this prefix. */
-  static Label parse(String prefix, String text) {
+  /** Throws IllegalArgumentException if the text is no such label. */
+  static Label parse(String text) {
     Matcher match = FORMAT.matcher(text);
-    if (!match.matches() || !match.group(1).equals(prefix)) {
-      return null;
-    }
+    checkArgument(match.matches(), "Cannot parse the label %s", text);
     return new Label(
-        prefix,
+        match.group(1),
         Integer.parseInt(match.group(2)),
         Long.parseLong(match.group(3)),
         Long.parseLong(match.group(4)));
   }
 
-  /** Returns the name under which a subtask is fenced. */
-  static String producer(String prefix, int subtask) {
-    return prefix + "-" + subtask;
-  }
-
   @Override
   public String toString() {
-    return producer(prefix, subtask) + "-" + checkpoint + "-" + epoch;
+    return prefix + "-" + subtask + "-" + checkpoint + "-" + epoch;
   }
 }

@@ -1,134 +1,123 @@
 package io.cellardb.flink;
 
-import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import io.cellardb.client.CellarException;
 import io.cellardb.client.Server;
 import io.cellardb.client.TableInfo;
-import io.cellardb.flink.WriterState.Sweep;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.LinkedHashSet;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeSet;
-import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes a server over from the earlier attempts of a job.
+ * Takes the servers over from earlier jobs and attempts, in two steps that the servers decide.
  *
- * <p>Labels up to the restored checkpoint belong to the committer. Of those after it, subtask i of
- * p fences and rolls back the ones of old subtasks j with j mod p = i. That covers any rescaling,
- * and spares the subtasks that keep running through a regional failover.
+ * <p>A starting writer joins its run, which may be refused and touches no other job. It takes over
+ * at its first checkpoint: Flink triggers that only when all tasks run, so by then no subtask, sink
+ * or server has refused the start, and the restored transactions are committed.
  */
 final class Recovery {
-  /** The error code when the job has committed more than the restored state knows of. */
-  static final String REPLAY = "REPLAY";
-
   private static final Logger LOG = LoggerFactory.getLogger(Recovery.class);
-  private static final int PAGE = 1000;
 
   private final SinkSettings settings;
-  private final int subtask;
-  private final int parallelism;
+  private final Subtask subtask;
   private final long restoredCheckpoint;
   private final List<WriterState> states;
-  private final Set<Sweep> sweeps = new LinkedHashSet<>();
+  private final Map<String, Long> lastTxnIds = new HashMap<>();
+  private final Map<Shard, Map<String, Object>> takeovers = new HashMap<>();
+  private final Set<Shard> written = new HashSet<>();
+  private long lastCheckpoint;
   private boolean running;
 
-  private record Listed(Label label, String txnId) {}
+  /** {@code sinkId} tells the sinks of one job apart. */
+  record Subtask(String jobId, String sinkId, int index, int parallelism) {
+    String run() {
+      return jobId + ":" + sinkId;
+    }
+  }
 
   /** {@code restoredCheckpoint} is 0 for a job that starts without state. */
   Recovery(
       SinkSettings settings,
-      int subtask,
-      int parallelism,
+      Subtask subtask,
       long restoredCheckpoint,
       Collection<WriterState> restored) {
     this.settings = settings;
     this.subtask = subtask;
-    this.parallelism = parallelism;
     this.restoredCheckpoint = restoredCheckpoint;
-    // A copy of a job that writes to another table must leave the original alone.
-    states =
-        restored.stream()
-            .filter(state -> state.labelPrefix() != null && state.table().equals(settings.table()))
-            .toList();
-    restored.forEach(state -> sweeps.addAll(state.pendingSweeps()));
-    List<String> addresses = settings.connection().addresses();
-    sweeps.removeIf(sweep -> !addresses.contains(sweep.address()));
-    for (String address : addresses) {
-      if (settings.exactlyOnce()) {
-        addSweep(address, settings.labelPrefix(), subtask, parallelism);
-      }
-      for (WriterState state : states) {
-        // No running writer has a former prefix, so any subtask may sweep all of it.
-        if (!settings.exactlyOnce() || !state.labelPrefix().equals(settings.labelPrefix())) {
-          addSweep(address, state.labelPrefix(), 0, 1);
-        }
-      }
-    }
+    lastCheckpoint = restoredCheckpoint;
+    states = restored.stream().filter(state -> state.labelPrefix() != null).toList();
+    restored.forEach(
+        state -> state.lastTxnIds().forEach((id, txn) -> lastTxnIds.merge(id, txn, Math::max)));
   }
 
-  private void addSweep(String address, String prefix, int residue, int modulus) {
-    sweeps.add(new Sweep(address, prefix, residue, modulus, restoredCheckpoint, Long.MAX_VALUE));
-  }
-
-  /** Makes one attempt, which may be repeated. Nothing is changed if a check fails. */
+  /** Joins the run on a server, in one attempt, which may be repeated. */
   Shard open(Server server) throws IOException {
     TableInfo table = TableInfo.ofWritable(server, settings.table(), settings.families());
-    if (settings.exactlyOnce() && !settings.allowReplay()) {
-      refuseReplay(server, table.serverId());
+    if (!settings.exactlyOnce() && states.isEmpty()) {
+      return new Shard(server, table, null, 0);
     }
-    long epoch = settings.exactlyOnce() ? fence(server, settings.labelPrefix(), subtask) : 0;
-    for (Sweep sweep : List.copyOf(sweeps)) {
-      if (sweep.address().equals(server.address())) {
-        sweep(server, sweep);
-        sweeps.remove(sweep);
-      }
-    }
-    return new Shard(server, table, epoch);
+    // At-least-once joins only to clean up after the exactly-once job that it resumes.
+    String prefix = settings.exactlyOnce() ? settings.labelPrefix() : states.get(0).labelPrefix();
+    Map<String, Object> request =
+        Starts.request(settings, subtask.jobId(), prefix, origins(table.serverId()));
+    request.put("sink", subtask.sinkId());
+    JsonObject joined = Starts.post(server, "join", withSubtask(request, table));
+    Shard shard =
+        new Shard(
+            server, table, joined.get("producer").getAsString(), joined.get("epoch").getAsLong());
+    String since = joined.get("since").getAsString();
+    takeovers.put(shard, Map.of("run", subtask.run(), "epoch", shard.epoch(), "since", since));
+    lastTxnIds.put(shard.serverId(), Long.valueOf(since));
+    return shard;
   }
 
-  /** Returns the sweeps that a checkpoint must keep. */
-  List<Sweep> pendingSweeps(long checkpoint) {
-    return sweeps.stream().map(sweep -> sweep.endingAt(checkpoint)).toList();
-  }
-
-  private void refuseReplay(Server server, String serverId) throws IOException {
-    List<Listed> committed = new ArrayList<>();
+  private List<Map<String, Object>> origins(String serverId) {
     if (restoredCheckpoint == 0) {
-      committed.addAll(list(server, "COMMITTED", settings.labelPrefix(), 0));
-      // In a batch job the other subtasks may have finished already.
-      committed.removeIf(found -> found.label().subtask() % parallelism != subtask);
+      return List.of(Starts.origin(null, settings.table(), settings.labelPrefix(), 0, 0));
     }
+    List<Map<String, Object>> origins = new ArrayList<>();
     for (WriterState state : states) {
-      long after = state.lastTxnIds().getOrDefault(serverId, 0L);
-      committed.addAll(list(server, "COMMITTED", state.labelPrefix(), after));
-    }
-    for (Listed found : committed) {
-      if (found.label().checkpoint() > restoredCheckpoint && !isOfThisAttempt(found.label())) {
-        String start =
-            restoredCheckpoint == 0 ? "without state" : "from checkpoint " + restoredCheckpoint;
-        throw new CellarException(
-            REPLAY,
-            false,
-            "Cannot start "
-                + start
-                + ": transaction "
-                + found.label()
-                + " is already committed on "
-                + server.address()
-                + ", so its records would be written twice. Start from the"
-                + " latest checkpoint, give a new job its own sink.label-prefix, or set"
-                + " sink.allow-replay.",
-            null);
+      // Once the job runs, other subtasks commit on a server that this one could not reach.
+      if (!running || !subtask.run().equals(state.run())) {
+        long after = state.lastTxnIds().getOrDefault(serverId, 0L);
+        origins.add(
+            Starts.origin(
+                state.run(), state.table(), state.labelPrefix(), restoredCheckpoint, after));
       }
     }
+    return origins;
+  }
+
+  /**
+   * Takes over the servers that were joined. {@code settled} says that a checkpoint is being taken.
+   * A server that got no row and is unreachable is left for the next call.
+   */
+  void takeOver(boolean settled) throws IOException {
+    for (Shard shard : List.copyOf(takeovers.keySet())) {
+      Map<String, Object> request = withSubtask(takeovers.get(shard), shard.table());
+      request.put("settled", settled);
+      Server server = shard.server();
+      JsonObject answer =
+          written.contains(shard)
+              ? server.retrying(() -> Starts.post(server, "takeover", request))
+              : Starts.postIfReachable(server, "takeover", request);
+      if (answer != null) {
+        LOG.info("Took over on {}, and rolled back {}", server.address(), answer.get("aborted"));
+        lastTxnIds.put(shard.serverId(), answer.get("since").getAsLong());
+        takeovers.remove(shard);
+      }
+    }
+  }
+
+  /** Returns false for a subtask that got no state from the restored checkpoint. */
+  boolean knowsOrigin() {
+    return restoredCheckpoint == 0 || !states.isEmpty();
   }
 
   /** Called when the writer starts to take records. */
@@ -136,76 +125,32 @@ final class Recovery {
     running = true;
   }
 
-  /** Once the job runs, other subtasks commit on a server that this one could not reach. */
-  private boolean isOfThisAttempt(Label label) {
-    return running && label.prefix().equals(settings.labelPrefix()) && label.subtask() != subtask;
+  void markBegun(Transaction transaction) {
+    written.add(transaction.shard());
+    lastTxnIds.put(transaction.name().serverId(), Long.valueOf(transaction.name().txnId()));
   }
 
-  private void sweep(Server server, Sweep sweep) throws IOException {
-    if (sweep.isOpenEnded()) {
-      fenceFormerWriters(server, sweep);
-    }
-    // Listed after the fences, which no prepare can follow.
-    for (Listed found : list(server, "PREPARED", sweep.prefix(), 0)) {
-      if (sweep.covers(found.label())) {
-        LOG.info("Rolling back {} on {}", found.label(), server.address());
-        server.post(
-            "/api/transaction/rollback",
-            Map.of("label", found.label().toString(), "txn_id", found.txnId()));
-      }
-    }
+  long lastCheckpoint() {
+    return lastCheckpoint;
   }
 
-  private void fenceFormerWriters(Server server, Sweep sweep) throws IOException {
-    Set<Integer> former = new TreeSet<>();
-    states.forEach(state -> IntStream.range(0, state.parallelism()).forEach(former::add));
-    // An attempt that completed no checkpoint is known only by its transactions.
-    for (String state : List.of("OPEN", "PREPARED")) {
-      list(server, state, sweep.prefix(), 0).forEach(found -> former.add(found.label().subtask()));
-    }
-    if (settings.exactlyOnce() && sweep.prefix().equals(settings.labelPrefix())) {
-      former.remove(subtask);
-    }
-    for (int other : former) {
-      if (other % sweep.modulus() == sweep.residue()) {
-        fence(server, sweep.prefix(), other);
-      }
-    }
+  /** Returns the state for a checkpoint, which becomes the last one. */
+  WriterState snapshot(long checkpoint, List<String> hashShards) {
+    lastCheckpoint = checkpoint;
+    return new WriterState(
+        settings.table(),
+        settings.exactlyOnce() ? settings.labelPrefix() : null,
+        subtask.run(),
+        Map.copyOf(lastTxnIds),
+        hashShards);
   }
 
-  private static long fence(Server server, String prefix, int subtask) throws IOException {
-    Map<String, String> body = Map.of("producer", Label.producer(prefix, subtask));
-    return server.post("/api/transaction/fence", body).get("epoch").getAsLong();
-  }
-
-  private static List<Listed> list(Server server, String state, String prefix, long afterTxnId)
-      throws IOException {
-    List<Listed> found = new ArrayList<>();
-    String after = Long.toString(afterTxnId);
-    while (after != null) {
-      JsonObject page =
-          server.get(
-              "/api/transaction/list",
-              Map.of(
-                  "namespace",
-                  "default",
-                  "state",
-                  state,
-                  "prefix",
-                  prefix + "-",
-                  "limit",
-                  PAGE,
-                  "after",
-                  after));
-      for (JsonElement element : page.getAsJsonArray("transactions")) {
-        JsonObject transaction = element.getAsJsonObject();
-        Label label = Label.parse(prefix, transaction.get("label").getAsString());
-        if (label != null) {
-          found.add(new Listed(label, transaction.get("txn_id").getAsString()));
-        }
-      }
-      after = page.has("next_after") ? page.get("next_after").getAsString() : null;
-    }
-    return found;
+  private Map<String, Object> withSubtask(Map<String, Object> request, TableInfo table) {
+    Map<String, Object> all = new HashMap<>(request);
+    all.put("server_id", table.serverId());
+    all.put("subtask", subtask.index());
+    all.put("parallelism", subtask.parallelism());
+    all.put("checkpoint", lastCheckpoint);
+    return all;
   }
 }

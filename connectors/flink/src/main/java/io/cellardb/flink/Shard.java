@@ -3,8 +3,8 @@ package io.cellardb.flink;
 import io.cellardb.client.Server;
 import io.cellardb.client.TableInfo;
 
-/** A server on which a writer has checked the table, fenced its predecessors and cleaned up. */
-record Shard(Server server, TableInfo table, long epoch) {
+/** A server that has admitted a writer. Only exactly-once uses the producer and its epoch. */
+record Shard(Server server, TableInfo table, String producer, long epoch) {
   String serverId() {
     return table.serverId();
   }

@@ -18,5 +18,22 @@ record SinkSettings(
     Duration preparedTimeout,
     Duration commitTimeout,
     int flushBytes,
-    Duration flushInterval)
-    implements Serializable {}
+    Duration flushInterval,
+    String submitter)
+    implements Serializable {
+
+  /** Returns whether sink.skip-labels covers the label. */
+  boolean isSkipped(String label) {
+    return skippedLabels.stream()
+        .anyMatch(
+            skipped ->
+                skipped.endsWith("*")
+                    ? label.startsWith(skipped.substring(0, skipped.length() - 1))
+                    : label.equals(skipped));
+  }
+
+  /** Returns whether the name is that of the sink's table, with or without its namespace. */
+  boolean writesTo(String name) {
+    return name.replaceFirst("^default:", "").equals(table.replaceFirst("^default:", ""));
+  }
+}

@@ -18,6 +18,9 @@ import java.util.concurrent.Future;
  * fills. They may arrive in any order and twice: the server orders them, and drops repeats, by seq.
  */
 final class Transaction {
+  static final String REMEDY =
+      "Its records are written again when the job restarts from its last checkpoint or, without one, from the start.";
+
   private static final int LOADS_IN_FLIGHT_MAX = 2;
   private static final int FIRST_BUFFER_BYTES = 16 * 1024;
   private static final Duration ROLLBACK_TIMEOUT = Duration.ofSeconds(5);
@@ -27,12 +30,14 @@ final class Transaction {
   private final Committable name;
   private final Dependencies dependencies;
   private final Queue<Future<?>> inFlight = new ArrayDeque<>();
+  private final long begunNanos = System.nanoTime();
   private CellBuffer buffer = new CellBuffer(FIRST_BUFFER_BYTES);
   private int nextSeq;
   private long cellCount;
 
   /** What the transactions of a writer share. */
-  record Dependencies(SinkSettings settings, ExecutorService senders, WriterMetrics metrics) {}
+  record Dependencies(
+      SinkSettings settings, String run, ExecutorService senders, WriterMetrics metrics) {}
 
   /** Begins a transaction, in one attempt; repeating it with the same request is safe. */
   Transaction(Shard shard, Map<String, Object> request, Dependencies dependencies)
@@ -42,7 +47,13 @@ final class Transaction {
     server = shard.server();
     String txnId = server.post("/api/transaction/begin", request).get("txn_id").getAsString();
     name =
-        new Committable(shard.serverId(), server.address(), (String) request.get("label"), txnId);
+        new Committable(
+            shard.serverId(),
+            server.address(),
+            (String) request.get("label"),
+            txnId,
+            dependencies.settings().table(),
+            dependencies.run());
   }
 
   Shard shard() {
@@ -51,6 +62,17 @@ final class Transaction {
 
   Committable name() {
     return name;
+  }
+
+  Duration age() {
+    return Duration.ofNanos(System.nanoTime() - begunNanos);
+  }
+
+  /** Throws if a load in the background has failed. Does not wait. */
+  void checkLoads() throws IOException {
+    while (!inFlight.isEmpty() && inFlight.element().isDone()) {
+      awaitLoads(inFlight.size() - 1);
+    }
   }
 
   /** Returns whether it has no cell, as after a row that was started but not changed. */
@@ -142,13 +164,8 @@ final class Transaction {
 
   private IOException failure(String operation, Throwable cause) {
     return new IOException(
-        "Cannot "
-            + operation
-            + " transaction "
-            + name.label()
-            + "; its records are written again"
-            + " when the job restarts from its last checkpoint. "
-            + cause.getMessage(),
+        "Cannot %s transaction %s: %s. %s"
+            .formatted(operation, name.label(), cause.getMessage(), REMEDY),
         cause);
   }
 }

@@ -78,6 +78,10 @@ class ConnectionTest {
       assertThat(families(url + "&truststore=" + pem, table)).containsExactly("d", "e");
       assertThat(families(url + "&truststore_password=changeit&truststore=" + keys, table))
           .hasSize(2);
+      assertThatThrownBy(() -> families("cellar://" + proxy.host() + "?request_timeout=5", table))
+          .hasMessageContaining("Add ssl=true");
+      assertThatThrownBy(() -> families(FIRST.url() + "&ssl=true", table))
+          .hasMessageContaining("remove ssl=true");
       assertThatThrownBy(() -> families(url, table))
           .isInstanceOfSatisfying(
               CellarException.class, e -> assertThat(e.isRetryable()).isFalse());

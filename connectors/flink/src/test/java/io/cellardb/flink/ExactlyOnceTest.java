@@ -66,7 +66,7 @@ class ExactlyOnceTest {
   @Test
   void lostAnswersNeedNoRestart() throws Exception {
     try (FaultProxy proxy = new FaultProxy(FIRST)) {
-      List.of("fence", "begin", "load", "prepare", "commit")
+      List.of("join", "takeover", "begin", "load", "prepare", "commit")
           .forEach(operation -> proxy.inject(operation, 2, Fault.LOSE_ANSWER));
       run(
           Jobs.checkpointing(0),

@@ -22,58 +22,66 @@ class RecoveryTest {
   private final String table = TestServer.newTable();
 
   @Test
-  void sweepsAndFencesOnlyItsShareAfterTheCheckpoint() throws Exception {
-    for (String rest : List.of("-0-5-1", "-0-6-1", "-1-6-1", "-2-6-1", "-0-0-6-1")) {
-      prepare(FIRST, table + rest);
-    }
-    Server api = FIRST.api();
-    Map<String, Object> zombie =
-        Map.of("label", table + "-4-6-0", "producer", table + "-4", "epoch", 0);
-    api.post("/api/transaction/begin", zombie);
-    new Recovery(settings(FIRST.url(), table), 0, 2, 5, List.of()).open(api);
-    assertThat(FIRST.labels("PREPARED", table))
-        .containsExactly(table + "-0-5-1", table + "-1-6-1", table + "-0-0-6-1");
-    assertThat(FIRST.labels("OPEN", table)).isEmpty();
-    assertThatThrownBy(() -> api.post("/api/transaction/begin", zombie))
-        .hasMessageContaining("FENCED");
-  }
-
-  @Test
-  void sweepsTheFormerPrefixOfItsState() throws Exception {
+  void takesOverFromAStateOfVersion1() throws Exception {
     prepare(FIRST, table + "-1-5-1");
     prepare(FIRST, table + "-1-6-1");
-    WriterState state = new WriterState(table, table, 2, Map.of(), List.of(), List.of());
-    new Recovery(settings(FIRST.url(), "new" + table), 0, 2, 5, List.of(state)).open(FIRST.api());
+    String stored =
+        "{'table':'%s','labelPrefix':'%1$s','parallelism':2,'lastTxnIds':{},'hashShards':[],'pendingSweeps':[]}";
+    WriterState state =
+        new JsonSerializer<>(WriterState.class)
+            .deserialize(1, Values.of(stored.formatted(table).replace('\'', '"')));
+    Recovery recovery = recovery(settings(FIRST.url(), "new" + table), 5, List.of(state));
+    recovery.open(FIRST.api());
+    assertThat(FIRST.labels("PREPARED", table)).hasSize(2);
+    recovery.takeOver(false);
     assertThat(FIRST.labels("PREPARED", table)).containsExactly(table + "-1-5-1");
   }
 
   @Test
   void anUnreachableServerIsSweptByALaterAttempt() throws Exception {
-    prepare(SECOND, table + "-0-6-1");
     try (FaultProxy proxy = new FaultProxy(SECOND)) {
       SinkSettings settings = settings(TestServer.url("", FIRST.host(), proxy.host()), table);
+      Recovery first = recovery(settings, 0, List.of());
+      Shard shard = first.open(SECOND.api());
+      first.takeOver(true);
+      prepare(
+          SECOND,
+          Map.of("label", table + "-0-6-1", "producer", shard.producer(), "epoch", shard.epoch()));
       proxy.setDown(true);
-      Recovery first = new Recovery(settings, 0, 1, 5, List.of());
-      new Shards(settings.connection(), first, 0);
-      JsonSerializer<WriterState> serializer = new JsonSerializer<>(WriterState.class);
-      byte[] state =
-          serializer.serialize(
-              new WriterState(table, table, 1, Map.of(), List.of(), first.pendingSweeps(9)));
-      Recovery second = new Recovery(settings, 0, 1, 9, List.of(serializer.deserialize(1, state)));
+      Recovery second = recovery(settings, 9, List.of(first.snapshot(9, List.of())));
       Shards shards = new Shards(settings.connection(), second, 0);
+      second.takeOver(true);
       assertThat(SECOND.labels("PREPARED", table)).hasSize(1);
       proxy.setDown(false);
       shards.rejoin();
+      second.takeOver(true);
       assertThat(SECOND.labels("PREPARED", table)).isEmpty();
-      assertThat(second.pendingSweeps(10)).isEmpty();
+    }
+  }
+
+  @Test
+  void aServerThatRefusesLeavesTheOthersUnchanged() throws Exception {
+    prepare(FIRST, table + "-0-2-1");
+    prepare(SECOND, table + "-0-1-1");
+    SECOND.api().post("/api/transaction/commit", Map.of("label", table + "-0-1-1"));
+    assertThatThrownBy(() -> hashedOver(FIRST, SECOND)).hasStackTraceContaining("written twice");
+    assertThat(FIRST.labels("PREPARED", table)).hasSize(1);
+  }
+
+  @Test
+  void anOldServerIsNamed() throws Exception {
+    try (FaultProxy proxy = new FaultProxy(FIRST).inject("join", 1, FaultProxy.Fault.NO_ROUTE)) {
+      SinkSettings settings = settings(TestServer.url("", proxy.host()), table);
+      assertThatThrownBy(
+              () -> new Shards(settings.connection(), recovery(settings, 0, List.of()), 0))
+          .hasMessageContaining("Upgrade it to Cellar 0.2.0");
     }
   }
 
   @Test
   void hashedServersMustKeepTheirOrder() throws Exception {
     List<String> before = hashedOver(FIRST, SECOND).hashShards();
-    List<WriterState> states =
-        List.of(new WriterState(table, table, 1, Map.of(), before, List.of()));
+    List<WriterState> states = List.of(new WriterState(table, table, null, Map.of(), before));
     hashedOver(FIRST, SECOND).checkUnchanged(states);
     assertThatThrownBy(() -> hashedOver(SECOND, FIRST).checkUnchanged(states))
         .hasMessageContaining("same order");
@@ -90,7 +98,11 @@ class RecoveryTest {
   private Shards hashedOver(TestServer one, TestServer other) throws IOException {
     SinkSettings settings =
         settings(TestServer.url("&write_mode=hash", one.host(), other.host()), table);
-    return new Shards(settings.connection(), new Recovery(settings, 0, 1, 0, List.of()), 0);
+    return new Shards(settings.connection(), recovery(settings, 0, List.of()), 0);
+  }
+
+  private Recovery recovery(SinkSettings settings, long checkpoint, List<WriterState> states) {
+    return new Recovery(settings, new Recovery.Subtask(table, "sink", 0, 1), checkpoint, states);
   }
 
   private SinkSettings settings(String url, String prefix) {
@@ -107,14 +119,20 @@ class RecoveryTest {
         hour,
         hour,
         1,
-        hour);
+        hour,
+        "submitter");
   }
 
   private void prepare(TestServer server, String label) throws IOException {
+    prepare(server, Map.of("label", label));
+  }
+
+  private void prepare(TestServer server, Map<String, Object> begin) throws IOException {
+    Object label = begin.get("label");
     Server api = server.api();
     CellBuffer cells = new CellBuffer(0);
     cells.deleteFamily(Values.of("r"), Values.of("d"), 1);
-    api.post("/api/transaction/begin", Map.of("label", label));
+    api.post("/api/transaction/begin", begin);
     api.load("/api/transaction/load", Map.of("label", label, "table", table), cells);
     api.post("/api/transaction/prepare", Map.of("label", label));
   }

@@ -35,6 +35,17 @@ public final class Jobs {
             "restart-strategy.fixed-delay.delay", "10 ms"));
   }
 
+  /** Configures a job that takes checkpoints only on request, from a savepoint unless null. */
+  public static Configuration onRequest(int restarts, String savepoint) {
+    Configuration config = checkpointing(restarts);
+    config.setString("execution.checkpointing.interval", "30 min");
+    config.setString("execution.checkpointing.min-pause", "30 min");
+    if (savepoint != null) {
+      config.setString("execution.state-recovery.path", savepoint);
+    }
+    return config;
+  }
+
   /**
    * Returns a new row key for each record and attempt, so that a duplicate is a row of its own. The
    * records take ten checkpoints, however fast the machine is.

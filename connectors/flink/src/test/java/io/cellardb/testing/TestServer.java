@@ -38,6 +38,13 @@ public final class TestServer {
 
   private TestServer() {}
 
+  /** Returns a server over an existing store. Call {@link #kill} when done. */
+  public static TestServer over(Path store) {
+    TestServer server = new TestServer();
+    server.folder = store;
+    return server;
+  }
+
   /** Creates a table with the families d and e on both servers, and returns its name. */
   public static String newTable() {
     String name = "t" + UUID.randomUUID().toString().substring(0, 8);

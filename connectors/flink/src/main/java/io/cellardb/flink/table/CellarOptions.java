@@ -23,6 +23,8 @@ final class CellarOptions {
       key("null-string-literal").stringType().defaultValue("null");
   static final ConfigOption<Boolean> IGNORE_NULL_VALUE =
       key("sink.ignore-null-value").booleanType().defaultValue(false);
+  static final ConfigOption<Boolean> REQUIRE_PRIMARY_KEY =
+      key("sink.require-primary-key").booleanType().defaultValue(true);
   static final ConfigOption<DeliveryGuarantee> DELIVERY_GUARANTEE =
       key("sink.delivery-guarantee").enumType(DeliveryGuarantee.class).noDefaultValue();
   static final ConfigOption<String> LABEL_PREFIX = text("sink.label-prefix");
@@ -47,6 +49,7 @@ final class CellarOptions {
           TRUSTSTORE_PASSWORD,
           NULL_STRING_LITERAL,
           IGNORE_NULL_VALUE,
+          REQUIRE_PRIMARY_KEY,
           DELIVERY_GUARANTEE,
           LABEL_PREFIX,
           ALLOW_REPLAY,

@@ -1,5 +1,6 @@
 package io.cellardb.flink.table;
 
+import io.cellardb.flink.FlinkLine;
 import java.util.Set;
 import org.apache.flink.configuration.ConfigOption;
 import org.apache.flink.table.connector.sink.DynamicTableSink;
@@ -25,10 +26,12 @@ public final class CellarTableFactory implements DynamicTableSinkFactory {
 
   @Override
   public DynamicTableSink createDynamicTableSink(Context context) {
+    FlinkLine.check();
     FactoryUtil.TableFactoryHelper helper = FactoryUtil.createTableFactoryHelper(this, context);
     helper.validate();
     TableLayout layout =
         TableLayout.of(context.getPhysicalRowDataType(), context.getPrimaryKeyIndexes());
-    return new CellarTableSink(helper.getOptions(), layout);
+    return new CellarTableSink(
+        helper.getOptions(), layout, context.getCatalogTable().getResolvedSchema());
   }
 }

@@ -9,6 +9,7 @@ import java.util.Map;
 import org.apache.flink.configuration.ReadableConfig;
 import org.apache.flink.table.api.DataTypes;
 import org.apache.flink.table.api.ValidationException;
+import org.apache.flink.table.catalog.ResolvedSchema;
 import org.apache.flink.table.connector.ChangelogMode;
 import org.apache.flink.table.connector.sink.DynamicTableSink;
 import org.apache.flink.table.connector.sink.SinkV2Provider;
@@ -22,10 +23,12 @@ import org.apache.flink.types.RowKind;
 final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata {
   private final ReadableConfig options;
   private final TableLayout layout;
+  private final ResolvedSchema schema;
   private final ConnectionSettings connection;
   private List<String> metadataKeys = List.of();
 
-  CellarTableSink(ReadableConfig options, TableLayout layout) {
+  CellarTableSink(ReadableConfig options, TableLayout layout, ResolvedSchema schema) {
+    this.schema = schema;
     this.options = options;
     this.layout = layout;
     connection =
@@ -42,6 +45,16 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
     if (connection.scattersRows() && !requested.containsOnly(RowKind.INSERT)) {
       throw new ValidationException(connection.scatterRefusal("an updating query"));
     }
+    if (!requested.containsOnly(RowKind.INSERT)
+        && schema.getPrimaryKey().isEmpty()
+        && options.get(CellarOptions.REQUIRE_PRIMARY_KEY)) {
+      throw new ValidationException(
+          ("Cannot write an updating query to table %s without a primary key: Flink would lose or reorder the changes of a row. Declare PRIMARY KEY (%s) NOT ENFORCED. That changes the plan; to restore a savepoint of a job without the key, set '%s' = 'false'.")
+              .formatted(
+                  options.get(CellarOptions.TABLE_NAME),
+                  keyName(),
+                  CellarOptions.REQUIRE_PRIMARY_KEY.key()));
+    }
     // A put replaces the row, so the old one is not needed.
     ChangelogMode.Builder mode = ChangelogMode.newBuilder();
     requested.getContainedKinds().stream()
@@ -52,10 +65,12 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
 
   @Override
   public SinkRuntimeProvider getSinkRuntimeProvider(Context context) {
+    TargetColumns targets = TargetColumns.of(schema, context);
     RowDataSerializer serializer =
         new RowDataSerializer(
             layout,
             metadataKeys,
+            targets,
             options.get(CellarOptions.NULL_STRING_LITERAL),
             options.get(CellarOptions.IGNORE_NULL_VALUE));
     CellarSinkBuilder<RowData> builder =
@@ -81,6 +96,10 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
     return SinkV2Provider.of(builder.build(), options.get(FactoryUtil.SINK_PARALLELISM));
   }
 
+  private String keyName() {
+    return DataType.getFieldNames(schema.toPhysicalRowDataType()).get(layout.keyPosition());
+  }
+
   @Override
   public Map<String, DataType> listWritableMetadata() {
     Map<String, DataType> metadata = new LinkedHashMap<>();
@@ -96,7 +115,7 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
 
   @Override
   public DynamicTableSink copy() {
-    CellarTableSink copy = new CellarTableSink(options, layout);
+    CellarTableSink copy = new CellarTableSink(options, layout, schema);
     copy.metadataKeys = metadataKeys;
     return copy;
   }

@@ -11,7 +11,8 @@ import org.apache.flink.types.RowKind;
 
 /**
  * Writes a changelog row. As in Apache's HBase connector, a null is an empty value, or the null
- * literal for a string, and a retraction deletes only the declared columns.
+ * literal for a string, and a retraction deletes only the declared columns. Families that an
+ * INSERT's column list leaves out are not touched.
  */
 final class RowDataSerializer implements CellarSerializer<RowData> {
   static final String TIMESTAMP = "timestamp";
@@ -21,18 +22,28 @@ final class RowDataSerializer implements CellarSerializer<RowData> {
   private static final byte[] EMPTY = {};
 
   private final TableLayout layout;
+  private final Family[] families;
   private final int timestampPosition;
   private final int ttlPosition;
   private final byte[] nullString;
   private final boolean ignoreNulls;
 
   RowDataSerializer(
-      TableLayout layout, List<String> metadataKeys, String nullLiteral, boolean ignoreNulls) {
+      TableLayout layout,
+      List<String> metadataKeys,
+      TargetColumns targets,
+      String nullLiteral,
+      boolean ignoreNulls) {
     this.layout = layout;
     this.ignoreNulls = ignoreNulls;
     nullString = Values.of(nullLiteral);
-    timestampPosition = metadataPosition(layout, metadataKeys.indexOf(TIMESTAMP));
-    ttlPosition = metadataPosition(layout, metadataKeys.indexOf(TTL));
+    families = targets.families(layout);
+    timestampPosition =
+        targets.hasMetadata(TIMESTAMP)
+            ? metadataPosition(layout, metadataKeys.indexOf(TIMESTAMP))
+            : -1;
+    ttlPosition =
+        targets.hasMetadata(TTL) ? metadataPosition(layout, metadataKeys.indexOf(TTL)) : -1;
   }
 
   /** Metadata follows the row key and the families. Returns -1 for a key that is not declared. */
@@ -51,7 +62,7 @@ final class RowDataSerializer implements CellarSerializer<RowData> {
     }
     RowKind kind = record.getRowKind();
     if (kind == RowKind.DELETE || kind == RowKind.UPDATE_BEFORE) {
-      for (Family family : layout.families()) {
+      for (Family family : families) {
         family.columns().forEach(column -> row.deleteColumn(family.bytes(), column.qualifier()));
       }
       return;
@@ -60,7 +71,7 @@ final class RowDataSerializer implements CellarSerializer<RowData> {
       requireMetadata(record, ttlPosition, TTL);
       row.ttl(record.getLong(ttlPosition));
     }
-    for (Family family : layout.families()) {
+    for (Family family : families) {
       put(record, family, row);
     }
   }

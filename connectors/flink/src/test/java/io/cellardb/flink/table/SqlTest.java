@@ -111,6 +111,47 @@ class SqlTest {
   }
 
   @Test
+  void anUpdatingQueryNeedsThePrimaryKey() throws Exception {
+    String query =
+        "INSERT INTO sink %s SELECT w || CAST(COUNT(*) AS STRING), ROW(1) FROM (VALUES ('a'), ('a')) AS v(w) GROUP BY w";
+    declare("k STRING, d ROW<n INT>", FIRST.url(), "");
+    assertThatThrownBy(() -> sql.executeSql(query.formatted("")))
+        .hasStackTraceContaining("PRIMARY KEY (k) NOT ENFORCED");
+    assertThat(
+            sql.explainSql(query.formatted("/*+ OPTIONS('sink.require-primary-key' = 'false') */")))
+        .doesNotContain("upsertMaterialize");
+    sql.executeSql("ALTER TABLE sink ADD PRIMARY KEY (k) NOT ENFORCED");
+    sql.executeSql(query.formatted("")).await();
+    assertThat(FIRST.scan(table)).containsOnlyKeys("a2");
+  }
+
+  @Test
+  void aColumnListLeavesOtherFamiliesAlone() throws Exception {
+    declare(
+        "c AS 1, ts TIMESTAMP_LTZ(3) METADATA FROM 'timestamp', k STRING, d ROW<n INT>, e ROW<n INT>",
+        FIRST.url(),
+        "");
+    sql.executeSql("INSERT INTO sink VALUES (TO_TIMESTAMP_LTZ(5, 3), 'r', ROW(1), ROW(2))").await();
+    sql.createStatementSet()
+        .addInsertSql("INSERT INTO sink (e, k) SELECT ROW(3), 'r'")
+        .addInsertSql("INSERT INTO sink (k, d) VALUES ('s', ROW(4))")
+        .execute()
+        .await();
+    var rows = FIRST.scan(table);
+    assertThat(rows.get("r").get("d:n")).isEqualTo(new Cell("00000001", 5));
+    assertThat(rows.get("r").get("e:n").hex()).isEqualTo("00000003");
+    assertThat(rows.get("s")).containsOnlyKeys("d:n");
+    assertThatThrownBy(() -> sql.executeSql("INSERT INTO sink (k) VALUES ('r')"))
+        .hasStackTraceContaining("list a family too");
+  }
+
+  @Test
+  void aJobWithoutAFinalCheckpointIsRefused() {
+    sql.getConfig().set("execution.checkpointing.checkpoints-after-tasks-finish", "false");
+    assertRefused("k STRING, d ROW<n INT>", "", "checkpoints-after-tasks-finish = true");
+  }
+
+  @Test
   void badDeclarationsAreRefused() {
     assertRefused("k STRING, j STRING, d ROW<n INT>", "", "one row key column");
     assertRefused("k STRING, d ROW<n ARRAY<INT>>", "", "column d.n");
