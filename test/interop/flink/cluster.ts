@@ -126,6 +126,11 @@ export class Cluster {
     return (await run(program, words, { env: this.#variables(), cwd: this.folder })).stdout;
   }
 
+  /** Returns the jars of the distribution, without the connector, as a class path. */
+  classPath(): string {
+    return path.join(this.#home, 'lib', '*');
+  }
+
   async cancelAll(): Promise<void> {
     for (const { id } of (await request(`${this.#rest}/jobs`)).jobs) {
       await new Job(`${this.#rest}/jobs/${id}`).cancel();
