@@ -164,6 +164,15 @@ function accountsFor(store: Store, loss: Loss, { table, row, family, expected }:
   return loss.kind === 'rows' && (loss.family ?? family) === family && isInRange;
 }
 
+/** A repair has moved logged cells to `table`, so a later loss of their commits shows there. */
+function followRows(store: Store, table: string, cells: readonly string[]) {
+  for (const row of cells.map((key) => key.split(' ')[0]!)) {
+    for (const { rows } of store.writes) {
+      if ([...rows].some((written) => written.endsWith(` ${row}`))) rows.add(`${table} ${row}`);
+    }
+  }
+}
+
 /** Runs a repair and, once one is done, holds the store against the losses that were reported. */
 async function repairStore(world: World, dir: string) {
   const store = world.stores.get(dir)!;
@@ -191,6 +200,7 @@ async function repairStore(world: World, dir: string) {
       !(saved.has(one.expected!) || damage.losses.some((loss) => accountsFor(store, loss, one))),
   );
   check(unreported.length === 0, `after the repair of ${dir}, ${describe(unreported)}`);
+  for (const [name, { cells }] of recovered) followRows(store, name, [...cells.keys()]);
   const reset = { points: [], pins: [], damage: null };
   Object.assign(store, { ...reset, content: found, mayHavePending: true });
   if (damage.losses.length > 0)
