@@ -31,11 +31,13 @@ const REST_MS = 20;
 /**
  * The changes, one commit after the other. Leaving the loop closes it. Throws SnapshotTooOld when the log does not reach
  * back to `from`; unless it follows, SnapshotInFuture for `to` and TableNotFoundException;
- * IllegalArgumentException, CorruptionException, IoException.
+ * IllegalArgumentException, CorruptionException, IoException. `passed` is called with the TSO of
+ * each record of the WAL once all its changes have been returned.
  */
 export async function* changesOf(
   server: RegionServer,
   options: ChangesOptions = {},
+  passed: (tso: bigint) => void = () => undefined,
 ): AsyncGenerator<Change, void, void> {
   server.checkOpen();
   if (server.log === null) {
@@ -48,7 +50,10 @@ export async function* changesOf(
   const hold = server.archive.hold(options.from ?? 0n, 'change feed');
   try {
     await feed.start();
-    yield* feed.run((tso) => hold.advance(tso));
+    yield* feed.run((tso) => {
+      hold.advance(tso);
+      passed(tso);
+    });
   } finally {
     await feed.close();
     hold.release();
@@ -170,9 +175,14 @@ class Feed {
       yield* this.#gapBefore(record);
       if (record.tso < this.#next) continue;
       const { tso } = record;
-      yield* this.#changesOf(record);
+      for await (const change of this.#changesOf(record)) {
+        this.#saidAtMs = this.#server.env.clock.monotonicMs();
+        yield change;
+      }
       this.#next = tso + 1n;
       advanced(tso);
+      // The commits of other tables must not silence a follower's heartbeat.
+      if (this.#isFollowing) yield* this.#heartbeat(tso);
     }
     if (!this.#isStopped) yield { kind: 'watermark', tso: this.#ended() };
   }
@@ -225,7 +235,6 @@ class Feed {
   }
 
   async *#changesOf(record: LogRecord): AsyncGenerator<Change> {
-    this.#saidAtMs = this.#server.env.clock.monotonicMs();
     yield* this.#ifWanted(gapOfControl(this.#server.manifest, record));
     if (record.kind !== KIND_COMMIT) return;
     const { tso, label, transaction } = record;

@@ -1,5 +1,6 @@
 /** Tables and families by the ids that the log has, of dropped ones too. */
-import type { Manifest } from '../manifest/index.ts';
+import type { Manifest, SchemaVersion } from '../manifest/index.ts';
+import { tableSettings } from '../model/index.ts';
 import { LEDGER_TABLE } from '../txn/index.ts';
 
 export interface NamedTable {
@@ -19,9 +20,18 @@ export class FeedNames {
 
   /** The families that a table had at a commit; none if it is forgotten. */
   familiesAt(id: number, tso: bigint): string[] {
+    return Object.keys(this.#schemaAt(id, tso)?.familyIds ?? {});
+  }
+
+  /** Returns whether a table had CHANGE_BEFORE at a commit. */
+  logsOldRowsAt(id: number, tso: bigint): boolean {
+    const version = this.#schemaAt(id, tso);
+    return version !== undefined && tableSettings(version.schema).changeBefore;
+  }
+
+  #schemaAt(id: number, tso: bigint): SchemaVersion | undefined {
     const schemas = this.#manifest.get('table', id)?.schemas ?? [];
-    const schema = schemas.findLast((version) => version.tso <= tso) ?? schemas[0];
-    return Object.keys(schema?.familyIds ?? {});
+    return schemas.findLast((version) => version.tso <= tso) ?? schemas[0];
   }
 
   table(id: number, familyId: number): NamedTable {

@@ -23,7 +23,8 @@ export interface RowEvent {
   readonly after: Columns | null;
 }
 
-interface RowParts {
+/** The cells that a commit has for one row, and the row's old cells. */
+export interface RowParts {
   readonly table: string;
   readonly row: Uint8Array;
   readonly seq: number;
@@ -36,6 +37,11 @@ export const columnOf = (cell: ChangeCell): ColumnName =>
 
 /** The rows of a commit, or of a piece of it, in the order of their first cells. */
 export function rowEventsOf(commit: CommitChange): RowEvent[] {
+  return groupByRow(commit).map((parts) => eventOf(commit, parts));
+}
+
+/** Returns the rows that a commit, or a piece of it, writes, in the order of their first cells. */
+export function groupByRow(commit: CommitChange): RowParts[] {
   const rows = new Map<string, RowParts>();
   const partsOf = (cell: ChangeCell, seq: number): RowParts => {
     const key = `${cell.table}\0${Buffer.from(cell.row).toString('latin1')}`;
@@ -48,12 +54,7 @@ export function rowEventsOf(commit: CommitChange): RowEvent[] {
   };
   commit.cells.forEach((cell, i) => partsOf(cell, commit.seq + i).cells.push(cell));
   for (const cell of commit.before ?? []) partsOf(cell, commit.seq).before.push(cell);
-  const events: RowEvent[] = [];
-  for (const parts of rows.values()) {
-    if (parts.cells.length === 0) continue;
-    events.push(eventOf(commit, parts));
-  }
-  return events;
+  return [...rows.values()].filter(({ cells }) => cells.length > 0);
 }
 
 type RowChange = Pick<RowEvent, 'op' | 'before' | 'after'>;
@@ -61,35 +62,40 @@ type RowChange = Pick<RowEvent, 'op' | 'before' | 'after'>;
 function eventOf(commit: CommitChange, { table, row, seq, cells, before }: RowParts): RowEvent {
   const { tso, label } = commit;
   const { families, hasBefore } = commit.tables.get(table)!;
-  const puts = cells.filter(({ type }) => type === 'Put');
-  const markers = cells.filter(({ type }) => type !== 'Put');
-  const change = hasBefore
-    ? wholeChange(puts, markers, before)
-    : partialChange(puts, markers, families);
+  const change = hasBefore ? wholeChange(cells, before) : partialChange(cells, families);
   return { tso, seq, label, table, row, ...change };
 }
 
-/** Markers count against the old cells alone: in a transaction they are older than the puts that survive. */
-function wholeChange(
-  puts: readonly ChangeCell[],
-  markers: readonly ChangeCell[],
+export const isPut = ({ type }: ChangeCell): boolean => type === 'Put';
+
+/** Returns whether the cell deletes a single version, which may uncover an older one. */
+export const isVersionMarker = ({ type }: ChangeCell): boolean =>
+  type === 'Delete' || type === 'DeleteFamilyVersion';
+
+/**
+ * Returns the old cells that a commit's markers leave. The markers do not count against its own
+ * puts: in a transaction they are older than the puts that survive.
+ */
+export function survivorsOf(
   old: readonly ChangeCell[],
-): RowChange {
-  const left = old.filter((cell) => !markers.some((marker) => hides(marker, cell)));
+  cells: readonly ChangeCell[],
+): ChangeCell[] {
+  const markers = cells.filter((cell) => !isPut(cell));
+  return old.filter((cell) => !markers.some((marker) => hides(marker, cell)));
+}
+
+function wholeChange(cells: readonly ChangeCell[], old: readonly ChangeCell[]): RowChange {
   const before = old.length === 0 ? null : newestOf(old);
-  const after = newestOf([...left, ...puts]);
+  const after = newestOf([...survivorsOf(old, cells), ...cells.filter(isPut)]);
   if (after.size === 0) return { op: 'd', before, after: null };
   return { op: before === null ? 'c' : 'u', before, after };
 }
 
 /** Without old values only markers for all its families say that a row went. */
-function partialChange(
-  puts: readonly ChangeCell[],
-  markers: readonly ChangeCell[],
-  families: readonly string[],
-): RowChange {
+function partialChange(cells: readonly ChangeCell[], families: readonly string[]): RowChange {
+  const puts = cells.filter(isPut);
   const gone = new Map<ColumnName, null>();
-  for (const marker of markers) {
+  for (const marker of cells) {
     if (marker.type === 'DeleteFamily') gone.set(marker.family, null);
     if (marker.type === 'DeleteColumn') gone.set(columnOf(marker), null);
   }
@@ -101,18 +107,22 @@ function partialChange(
 
 function hides(marker: ChangeCell, cell: ChangeCell): boolean {
   const { type, family, qualifier, ts } = marker;
-  const isOfVersion = type === 'Delete' || type === 'DeleteFamilyVersion';
+  const isOfVersion = isVersionMarker(marker);
   if (family !== cell.family || (isOfVersion ? ts !== cell.ts : ts < cell.ts)) return false;
   const isOfFamily = type === 'DeleteFamily' || type === 'DeleteFamilyVersion';
   return isOfFamily || Buffer.compare(qualifier, cell.qualifier) === 0;
 }
 
-/** Of equal timestamps the later wins. */
-function newestOf(cells: readonly ChangeCell[]): Columns {
+/** Returns the newest cell of each column. Of equal timestamps the later cell wins. */
+export function newestCells(cells: readonly ChangeCell[]): Map<ColumnName, ChangeCell> {
   const newest = new Map<ColumnName, ChangeCell>();
   for (const cell of cells) {
     const column = columnOf(cell);
     if (cell.ts >= (newest.get(column)?.ts ?? cell.ts)) newest.set(column, cell);
   }
-  return new Map([...newest].map(([column, { value }]) => [column, value]));
+  return newest;
+}
+
+function newestOf(cells: readonly ChangeCell[]): Columns {
+  return new Map([...newestCells(cells)].map(([column, { value }]) => [column, value]));
 }

@@ -1,13 +1,19 @@
-/** The cells of a transaction that was committed as files: read from those, a piece at a time. */
+/**
+ * The changes of a transaction that was committed as files, a piece at a time. Its cells come from
+ * those files, and its old rows from the tables' history, which is kept as long as the files are
+ * (`LogArchive#historyNeededFrom`).
+ */
 import { WAIT, READY } from '../cell/index.ts';
 import { readerStampOf } from '../engine/index.ts';
 import type { RegionServer } from '../engine/index.ts';
 import { BlockCache, HFileReader } from '../hfile/index.ts';
 import type { FileRecord } from '../manifest/index.ts';
-import type { Change, ChangeCell, ChangedTable } from '../model/change.ts';
+import type { Change, ChangeCell, ChangedTable, CommitChange } from '../model/change.ts';
 import { changeCell } from './change_cell.ts';
 import { gapFor, tablesOfFiles } from './gaps.ts';
 import type { FeedNames } from './names.ts';
+import { PastRows } from './past_rows.ts';
+import { isVersionMarker } from './row_events.ts';
 
 const PIECE_CELLS = 5_000;
 const PIECE_BYTES: number = 4 * 1024 * 1024;
@@ -21,7 +27,7 @@ interface CommitHead {
   readonly txnId: bigint | null;
 }
 
-/** A gap if a file has gone: a compaction has taken its cells over, and nobody kept it for the feed. */
+/** Returns the commit's pieces, or a gap if one of its files was compacted and not archived. */
 export async function* stagedChanges(
   server: RegionServer,
   commit: CommitHead,
@@ -40,37 +46,99 @@ export async function* stagedChanges(
     return;
   }
   const release = server.files.hold(files.map(({ path }) => path));
-  const tables = new Map<string, ChangedTable>();
-  let seq = 0;
-  let piece: ChangeCell[] = [];
-  let bytes = 0;
+  const hold = server.pins.hold(tso - 1n, 'change feed');
+  const pieces = new Pieces(commit);
   try {
     for (const id of new Set(files.map(({ tableId }) => tableId))) {
       const own = files.filter(({ tableId }) => tableId === id);
       const { name } = names.table(id, own[0]!.familyId);
       if (wanted !== null && !wanted.has(name)) continue;
-      tables.set(name, { families: names.familiesAt(id, tso), hasBefore: false });
-      for await (const cell of byRow(own, (file) => cellsOf(server, file, names))) {
-        if (endsBefore(cell, piece, bytes)) {
-          yield { ...commit, seq, cells: piece, tables, before: null, isLast: false };
-          seq += piece.length;
-          piece = [];
-          bytes = 0;
-        }
-        piece.push(cell);
-        bytes += cell.row.length + cell.qualifier.length + cell.value.length;
+      const past = names.logsOldRowsAt(id, tso) ? PastRows.open(server, id, tso - 1n) : null;
+      pieces.tables.set(name, { families: names.familiesAt(id, tso), hasBefore: past !== null });
+      const cells = byRow(own, (file) => cellsOf(server, file, names));
+      // A part of a row would not give the row after the commit.
+      for await (const row of wholeRows(cells, past === null ? ROW_PIECES_MAX : Infinity)) {
+        if (pieces.isFull) yield pieces.take(false);
+        const versions = 1 + row.filter(isVersionMarker).length;
+        pieces.add(row, past === null ? null : await past.read(row[0]!.row, versions));
       }
     }
   } finally {
+    hold.release();
     await release();
   }
-  if (piece.length > 0) yield { ...commit, seq, cells: piece, tables, before: null, isLast: true };
+  if (!pieces.isEmpty) yield pieces.take(true);
 }
 
-/** Events of rows are made of a piece, so it ends with a row, unless that is huge. */
-function endsBefore(cell: ChangeCell, piece: readonly ChangeCell[], bytes: number): boolean {
-  const fill = Math.max(piece.length / PIECE_CELLS, bytes / PIECE_BYTES);
-  return fill >= ROW_PIECES_MAX || (fill >= 1 && Buffer.compare(cell.row, piece.at(-1)!.row) !== 0);
+const sizeOf = ({ row, qualifier, value }: ChangeCell): number =>
+  row.length + qualifier.length + value.length;
+
+/** Returns how many pieces so many cells and bytes fill. */
+const piecesFilled = (cells: number, bytes: number): number =>
+  Math.max(cells / PIECE_CELLS, bytes / PIECE_BYTES);
+
+/** Collects the rows of a commit into pieces. */
+class Pieces {
+  readonly tables: Map<string, ChangedTable> = new Map();
+  readonly #commit: CommitHead;
+  #seq = 0;
+  #cells: ChangeCell[] = [];
+  #before: ChangeCell[] | null = null;
+  #bytes = 0;
+
+  constructor(commit: CommitHead) {
+    this.#commit = commit;
+  }
+
+  get isEmpty(): boolean {
+    return this.#cells.length === 0;
+  }
+
+  get isFull(): boolean {
+    const count = Math.max(this.#cells.length, this.#before?.length ?? 0);
+    return piecesFilled(count, this.#bytes) >= 1;
+  }
+
+  add(cells: readonly ChangeCell[], before: readonly ChangeCell[] | null): void {
+    this.#append(this.#cells, cells);
+    if (before !== null) this.#append((this.#before ??= []), before);
+  }
+
+  #append(list: ChangeCell[], cells: readonly ChangeCell[]): void {
+    for (const cell of cells) {
+      list.push(cell);
+      this.#bytes += sizeOf(cell);
+    }
+  }
+
+  take(isLast: boolean): CommitChange {
+    const [seq, cells, before] = [this.#seq, this.#cells, this.#before];
+    this.#seq += cells.length;
+    this.#cells = [];
+    this.#before = null;
+    this.#bytes = 0;
+    return { ...this.#commit, seq, cells, tables: this.tables, before, isLast };
+  }
+}
+
+/** Groups cells by row. A row that fills `piecesMax` pieces is cut. */
+async function* wholeRows(
+  cells: AsyncGenerator<ChangeCell>,
+  piecesMax: number,
+): AsyncGenerator<ChangeCell[]> {
+  let row: ChangeCell[] = [];
+  let bytes = 0;
+  for await (const cell of cells) {
+    const isNext = row.length > 0 && Buffer.compare(cell.row, row[0]!.row) !== 0;
+    if (isNext || piecesFilled(row.length, bytes) >= piecesMax) {
+      yield row;
+      row = [];
+      bytes = 0;
+    }
+    row.push(cell);
+    bytes += sizeOf(cell);
+  }
+  if (row.length > 0) yield row;
 }
 
 /** The cells of a table's files in the order of their rows. A file is open only while the rows are its own. */

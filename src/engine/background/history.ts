@@ -62,6 +62,8 @@ export interface HistoryParts {
   readonly filesMax: number;
   /** A backup will want the tables and descriptors that were there after this; null: none. */
   readonly neededAbove: () => bigint | null;
+  /** Returns the oldest TSO as of which the change feed may read a table; null: none. */
+  readonly feedNeedsFrom: (tableId: number) => bigint | null;
 }
 
 const dropOf = ({ dropHigh, dropLow }: HistoryFile): bigint => joinHalves(dropHigh, dropLow);
@@ -137,8 +139,8 @@ export class History {
     const tables = [...catalog.tables(), ...past.dropped.map(({ table }) => table)];
     for (const table of tables) {
       await this.#deleteOld(table);
-      await this.#dropFamilies(table, disposable);
-      await this.#dropDescriptors(table, forgotten);
+      await this.#dropFamilies(table, this.#spareFeed(table, disposable));
+      await this.#dropDescriptors(table, this.#spareFeed(table, forgotten));
       await this.#mergeTable(table);
     }
   }
@@ -150,7 +152,7 @@ export class History {
       table,
       () => (this.#isGone(table) ? [] : [table]),
       () => {
-        const unpinned = floors.disposableForSpace();
+        const unpinned = this.#spareFeed(table, floors.disposableForSpace());
         horizon = unpinned < tso ? unpinned : tso;
         const old = historyOf(table).filter((entry) => dropOf(entry) <= horizon);
         const removals = old.map(({ file }) => remove('file', file.info.id));
@@ -168,6 +170,12 @@ export class History {
   /** Returns the TSO up to which tables and descriptors may go: readers of the WAL need them too. */
   #forgettable(disposable: bigint): bigint {
     const needed = this.#parts.neededAbove();
+    return needed !== null && needed < disposable ? needed : disposable;
+  }
+
+  /** Lowers the TSO up to which history may go, so that the feed keeps its old rows. */
+  #spareFeed(table: TableState, disposable: bigint): bigint {
+    const needed = this.#parts.feedNeedsFrom(table.id);
     return needed !== null && needed < disposable ? needed : disposable;
   }
 
@@ -224,8 +232,8 @@ export class History {
     if (this.#isGone(table)) return [];
     const { floors } = this.#parts.past;
     const placed = historyOf(table);
-    const disposable = floors.disposable();
-    const disposableForSpace = floors.disposableForSpace();
+    const disposable = this.#spareFeed(table, floors.disposable());
+    const disposableForSpace = this.#spareFeed(table, floors.disposableForSpace());
     let excess = placed.reduce((sum, { file }) => sum + file.info.sizeBytes, 0);
     excess -= this.#bytesMaxOf(table);
     placed.sort((a, b) => compare(dropOf(a), dropOf(b)));
@@ -327,7 +335,7 @@ export class History {
     const { env, files, past, nowMs, installer } = this.#parts;
     const { path } = await files.place(place);
     const outputPath = `${path}.history`;
-    const oldest = past.floors.disposable();
+    const oldest = this.#spareFeed(place.table, past.floors.disposable());
     const output = await env.executor.run(
       historyMergeJob({
         settings: place.family.settings,

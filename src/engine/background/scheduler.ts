@@ -127,6 +127,7 @@ export class Background {
       bytesMax: settings.historyBytesMax,
       filesMax: settings.historyFilesMax,
       neededAbove: () => archive.neededAbove(),
+      feedNeedsFrom: (tableId) => archive.historyNeededFrom(tableId),
     });
     installer.onLoaded = (table, region) => this.consider(table, region);
     queue.onPressure = () => this.#relieve();

@@ -11,6 +11,7 @@
 import type { Env } from '../../io/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { BackupRecord, DataLayout, FileRecord, Manifest } from '../../manifest/index.ts';
+import { tableSettings } from '../../model/index.ts';
 import { tsoFrom } from '../../tso/index.ts';
 import type { Oracle } from '../../tso/index.ts';
 import { listSegments, pruneArchive } from '../../wal/index.ts';
@@ -86,19 +87,43 @@ export class LogArchive {
   /** Everybody who needs it. */
   needs(): LogNeed[] {
     const nowMs = this.#oracle.nowMs();
-    const needs: LogNeed[] = [...this.#holds].map(({ tso, owner }) => ({ tso, owner }));
+    const needs = this.#feedNeeds();
     for (const { log, tso, owner, expiresMs } of this.#manifest.all('hold')) {
       if (log && (expiresMs === null || nowMs <= expiresMs)) needs.push({ tso, owner });
     }
     needs.push(...backupNeeds([...this.#manifest.all('backup')]));
     const setting = this.#manifest.get('setting', ARCHIVE_SETTING);
-    const { enable_feature_binlog: isFed, binlog_ttl_seconds: seconds } = this.#oracle.knobs;
-    if (isFed) {
-      const byAge = tsoFrom(Math.max(0, nowMs - seconds * 1000));
-      needs.push({ tso: byAge > this.#feedFloor ? byAge : this.#feedFloor, owner: FEED_OWNER });
-    }
     if (setting !== undefined) needs.push({ tso: BigInt(setting.value), owner: 'wal archive' });
     return needs;
+  }
+
+  /** Returns the needs of this process's readers and of the feed's retention. */
+  #feedNeeds(): LogNeed[] {
+    const needs: LogNeed[] = [...this.#holds].map(({ tso, owner }) => ({ tso, owner }));
+    const { enable_feature_binlog: isFed, binlog_ttl_seconds: seconds } = this.#oracle.knobs;
+    if (isFed) {
+      const byAge = tsoFrom(Math.max(0, this.#oracle.nowMs() - seconds * 1000));
+      needs.push({ tso: byAge > this.#feedFloor ? byAge : this.#feedFloor, owner: FEED_OWNER });
+    }
+    return needs;
+  }
+
+  /**
+   * Returns the oldest TSO as of which the feed may read a table, or null. A commit of files logs
+   * no old rows, so the feed reads those of a table with CHANGE_BEFORE from its history.
+   */
+  historyNeededFrom(tableId: number): bigint | null {
+    const schemas = this.#manifest.get('table', tableId)?.schemas ?? [];
+    if (!schemas.some(({ schema }) => tableSettings(schema).changeBefore)) return null;
+    const needs = this.#feedNeeds();
+    let oldest: bigint | null = null;
+    for (const { tableId: id, flags, stamp } of this.#manifest.all('file')) {
+      if (id !== tableId || stamp === null || !flags.includes(ARCHIVED_FLAG)) continue;
+      const before = stamp.writeNumber - 1n;
+      if (oldest !== null && oldest <= before) continue;
+      if (needs.some(({ tso }) => tso <= stamp.writeNumber)) oldest = before;
+    }
+    return oldest;
   }
 
   /** Records above this TSO are needed; null: nobody needs more than recovery does. */
