@@ -1,6 +1,6 @@
 /** The public `open`: the engine, transactions, the change feed and backups on one connection. */
-import { changesOf } from '../feed/index.ts';
-import type { Change, ChangesOptions } from '../feed/index.ts';
+import { LeasedPins, changesOf, followRows } from '../feed/index.ts';
+import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
 import { EmbeddedConnection, openServer, transactOverAll } from '../engine/index.ts';
 import type { OpenOptions, RegionServer } from '../engine/index.ts';
 import { put } from '../manifest/index.ts';
@@ -36,6 +36,8 @@ export interface StoreOptions extends OpenOptions {
 export class StoreConnection extends EmbeddedConnection implements TransactionalConnection {
   readonly transactions: TransactionManager;
   readonly backups: Backups = new Backups(this);
+  /** @internal The pins of the HTTP API. */
+  readonly leasedPins: LeasedPins = new LeasedPins(this.server);
 
   constructor(server: RegionServer, transactions: TransactionManager) {
     super(server);
@@ -80,6 +82,11 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
    */
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
     return changesOf(this.server, options);
+  }
+
+  /** @internal Follows the rows of one table, for the HTTP API. */
+  followRows(options: RowFeedOptions): AsyncGenerator<RowChanges, void, void> {
+    return followRows(this.server, options);
   }
 
   /** Returns the settings of the oracle and of transactions, with their current values. */

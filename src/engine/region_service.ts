@@ -22,7 +22,7 @@ interface DataService {
   >;
   readonly reads: Part<
     'reads',
-    'getIn' | 'openRegion' | 'openScan' | 'scans' | 'moment' | 'hold' | 'goOn' | 'clock'
+    'table' | 'getIn' | 'openRegion' | 'openScan' | 'scans' | 'moment' | 'hold' | 'goOn' | 'clock'
   >;
   readonly readPoint: Part<'readPoint', 'high' | 'low' | 'hasPassed'>;
   /** Returns the millisecond that the puts and deletes of a batch share. */

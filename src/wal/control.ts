@@ -31,6 +31,8 @@ const TEXTS = {
   /** The checkpoint of a full backup or a fork. */
   checkpoint: 'capture',
   push: 'push',
+  /** Only gives a reader a position that is a record: a leased pin, or an idle feed. */
+  mark: 'mark',
   flushAtClose: 'flush at close',
   flushRegions: 'flush {count} regions',
   flushForMerge: 'flush {table} {left} {right}',

@@ -188,6 +188,17 @@ export class Pins {
     options: { readonly owner: string; readonly leaseMs: number | null },
   ): Promise<PinDescription> {
     this.checkFree(name);
+    const { edit, pin } = this.plan(name, tso, options);
+    await this.#manifest.commit([edit]);
+    return pin;
+  }
+
+  /** Returns the edit that makes or renews a named pin, and the pin. The lease starts now. */
+  plan(
+    name: string,
+    tso: bigint,
+    options: { readonly owner: string; readonly leaseMs: number | null },
+  ): { readonly edit: Edit; readonly pin: PinDescription } {
     const createdMs = this.#nowMs();
     const record: SnapshotRecord = {
       name,
@@ -201,8 +212,7 @@ export class Pins {
       schemas: [],
       tables: [],
     };
-    await this.#manifest.commit([put('snapshot', record)]);
-    return describePin(record);
+    return { edit: put('snapshot', record), pin: describePin(record) };
   }
 
   /** Throws SnapshotDoesNotExistException. */

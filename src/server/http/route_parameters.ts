@@ -17,6 +17,7 @@ const START = ['job_id', 'table', 'prefix', 'from', 'allow_replay', 'server_id']
 const SUBTASK = ['subtask', 'parallelism', 'checkpoint'];
 const READ = ['column', 'filter', 'versions', 'as_of', 'encoding'];
 const PAGE = ['prefix', 'start', 'stop', 'after', 'limit'];
+const BLOCK = ['column', 'values', 'encoding', 'server_id'];
 const CUT = ['max_cells', 'max_value_bytes'];
 
 const anywhere = (...names: string[]): RouteParameters => ({ query: names, body: names });
@@ -47,8 +48,13 @@ export const ROUTE_PARAMETERS: Readonly<Record<string, RouteParameters>> = {
     ],
   },
   '/api/config': { body: ['name', 'value', 'keep'] },
+  '/api/pins': anywhere('lease', 'owner', 'server_id'),
+  '/api/pins/release': anywhere('pin', 'server_id'),
+  '/api/pins/renew': anywhere('pin', 'lease', 'owner', 'server_id'),
   '/api/tables': { query: ['namespace', 'pattern', 'server_id'] },
   '/api/tables/:table': { query: ['server_id'] },
+  '/api/tables/:table/cells': { body: ['start', 'stop', 'limit', 'pin', ...BLOCK] },
+  '/api/tables/:table/changes': { body: ['after_tso', 'after', 'ignore_ttl', ...BLOCK] },
   '/api/tables/:table/delete': { body: ['row', 'columns', 'ts', 'encoding'] },
   '/api/tables/:table/explain': { query: ['row', ...PAGE, ...READ] },
   '/api/tables/:table/files': { query: ['encoding'] },

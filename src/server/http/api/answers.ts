@@ -1,4 +1,6 @@
 /** What the HTTP API answers: shapes and statuses. */
+import { ReaderException } from '../../../feed/index.ts';
+import type { ReaderErrorCode } from '../../../feed/index.ts';
 import { DiskFullException, StoreException, toError } from '../../../io/index.ts';
 import {
   NamespaceNotFoundException,
@@ -50,6 +52,16 @@ const STATUS_OF: Readonly<Record<TransactionErrorCode, number>> = {
   TXN_DATA_CORRUPT: 500,
   OUTCOME_UNKNOWN: 503,
   TXN_LEDGER_CORRUPT: 503,
+};
+
+const READER_STATUS_OF: Readonly<Record<ReaderErrorCode, number>> = {
+  FEED_DISABLED: 409,
+  FEED_GAP: 410,
+  FEED_HAS_TTL: 409,
+  NO_OLD_ROWS: 409,
+  PIN_NOT_FOUND: 410,
+  POSITION_LOST: 410,
+  TOO_MANY_PINS: 429,
 };
 
 /** Leaves out what is not known. */
@@ -153,6 +165,9 @@ export function shownError(error: unknown): Answer {
         offset,
       }),
     });
+  }
+  if (error instanceof ReaderException) {
+    return failed(READER_STATUS_OF[error.code], error.code, error.retryable);
   }
   if (error instanceof TsoNotCalibrated) return failed(503, 'TSO_NOT_CALIBRATED', true);
   if (error instanceof TsoExhausted) return failed(503, 'TSO_EXHAUSTED', true);

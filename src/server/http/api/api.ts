@@ -8,12 +8,15 @@ import { Callers } from '../callers.ts';
 import { shownError } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { Authenticator } from './auth.ts';
+import { addCellPageRoute } from './bulk/cell_pages.ts';
 import { addChangesRoute } from './changes.ts';
 import { addConfigRoutes } from './config.ts';
 import { LoadBodies } from './load_bodies.ts';
-import { sendAnswer } from './parts.ts';
+import { sendAnswer, sendBytes } from './parts.ts';
 import type { ApiOptions, ApiParts, RouteParts } from './parts.ts';
+import { addPinRoutes } from './bulk/pins.ts';
 import { addResetRoutes } from './reset.ts';
+import { addRowChangesRoute } from './bulk/row_changes.ts';
 import { addRowReadRoutes } from './row_reads.ts';
 import { addRowWriteRoutes } from './row_writes.ts';
 import { addStatusRoute } from './status.ts';
@@ -44,6 +47,9 @@ export function addApi(
     addTableRoutes(scope, parts);
     addRowReadRoutes(scope, parts);
     addRowWriteRoutes(scope, parts);
+    addPinRoutes(scope, parts);
+    addCellPageRoute(scope, parts);
+    addRowChangesRoute(scope, parts);
     addTaskRoute(scope, parts);
     if (fixtures !== undefined) addResetRoutes(scope, parts, fixtures);
   });
@@ -81,7 +87,9 @@ export function routeParts(env: Env, options: ApiOptions, tls: ServerTls | null)
         handler: async (request, reply) => {
           let answer: Answer;
           try {
-            answer = await handler(request, parts.callerOf(request, false));
+            const result = await handler(request, parts.callerOf(request, false), reply);
+            if ('bytes' in result) return await sendBytes(reply, result);
+            answer = result;
           } catch (error) {
             answer = shownError(error);
             if (answer.status >= 500) request.log.error(error, 'request failed');

@@ -1,4 +1,5 @@
 /** What the routes of the HTTP API share. */
+import type { Readable } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { StoreConnection } from '../../../embedded/index.ts';
@@ -39,12 +40,16 @@ export interface RouteParts {
   identify(request: FastifyRequest): Promise<void>;
   /** Returns the caller. Throws HttpRefusal 401, or 403 if an administrator is needed. */
   callerOf(request: FastifyRequest, needsAdmin: boolean): Caller;
-  /** Adds a route that takes POST and PUT, or GET, and answers JSON. */
+  /** Adds a route for any user. Its errors are answered in JSON. */
   add(
     app: FastifyInstance,
     methods: readonly ('GET' | 'POST' | 'PUT')[],
     path: string,
-    handler: (request: FastifyRequest, caller: Caller) => Promise<Answer>,
+    handler: (
+      request: FastifyRequest,
+      caller: Caller,
+      reply: FastifyReply,
+    ) => Promise<Answer | BinaryAnswer>,
   ): void;
 }
 
@@ -54,4 +59,17 @@ export function sendAnswer(reply: FastifyReply, { status, body }: Answer): Fasti
     .header('content-type', 'application/json; charset=utf-8')
     .header('cache-control', 'no-store')
     .send(JSON.stringify(body));
+}
+
+/** A successful response that is not JSON. */
+export interface BinaryAnswer {
+  readonly bytes: Buffer | Readable;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+export function sendBytes(reply: FastifyReply, { bytes, headers }: BinaryAnswer): FastifyReply {
+  return reply
+    .headers({ ...headers, 'content-type': 'application/octet-stream' })
+    .header('cache-control', 'no-store')
+    .send(bytes);
 }

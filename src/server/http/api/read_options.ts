@@ -3,6 +3,7 @@ import { NO_BYTES, afterPrefix, compareBytes, lesserEnd } from '../../../cell/in
 import { hasImpossibleDay } from '../../../model/index.ts';
 import type { AsOf, ReadOptions, ScanOptions } from '../../../model/index.ts';
 import { byteTextOf, bytesOf, selectionOf } from './byte_text.ts';
+import type { Selection } from './byte_text.ts';
 import { badRequest, bigintOf, numberOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
 
@@ -10,12 +11,17 @@ const PAGE_ROWS = 100;
 const PAGE_ROWS_MAX = 1000;
 const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?(?:Z|[+-]\d\d:\d\d)$/;
 
-export function readOptionsOf(query: Parameters): ReadOptions {
+/** Returns the families and columns of the parameter `column`. */
+export function columnsOf(query: Parameters): Selection {
   // Commas separate columns, as on the command line. A comma within a name is written \x2C.
   const names = [query['column'] ?? []]
     .flat()
     .flatMap((list: unknown) => (typeof list === 'string' ? list.split(',') : [list]));
-  const { families, columns } = selectionOf(names, byteTextOf(query));
+  return selectionOf(names, byteTextOf(query));
+}
+
+export function readOptionsOf(query: Parameters): ReadOptions {
+  const { families, columns } = columnsOf(query);
   const filter = textOf(query, 'filter')?.trim() ?? '';
   const versions = numberOf(query, 'versions');
   const asOf = asOfOf(query);

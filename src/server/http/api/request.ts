@@ -109,7 +109,7 @@ export function checkServer(parameters: Parameters, serverId: string): void {
   if (wanted === undefined || wanted === serverId) return;
   throw new TransactionException(
     'WRONG_SERVER',
-    `this is server ${serverId}, the transaction is of server ${wanted}`,
+    `this is server ${serverId}, the request is for server ${wanted}`,
     { serverId },
   );
 }

@@ -8,7 +8,7 @@ import type { ApiParts } from './parts.ts';
 import type { StatusJson } from './shapes.ts';
 
 /** Routes that monitors poll, and streams, which last as long as their client wants. */
-const UNCOUNTED = ['/api/status', '/api/changes', '/api/admin/tasks'];
+const UNCOUNTED = ['/api/status', '/api/changes', '/api/tables/:table/changes', '/api/admin/tasks'];
 const SLOW_SHOWN_MAX = 50;
 
 /** Adds the route, and counts the requests of all API routes in `requests`. */

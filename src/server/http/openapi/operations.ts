@@ -15,7 +15,8 @@ export interface Operation {
 type Operations = Readonly<Record<string, Operation>>;
 
 const LINES = 'application/x-ndjson';
-const LOAD = { takes: [LINES, 'application/octet-stream'] };
+const BYTES = 'application/octet-stream';
+const LOAD = { takes: [LINES, BYTES] };
 
 const by =
   (access: Operation['access']) =>
@@ -53,6 +54,10 @@ function serverOperations(): Operations {
     'GET /api/tso': admin("The oracle's state", 'Oracle'),
     'POST /api/tso': admin('Allocate TSOs', 'Oracle'),
     'GET /api/changes': user('The change feed', LINES),
+    'GET /api/pins': user('List the leased pins', 'Pins'),
+    'POST /api/pins': user('Pin the present for a lease', 'Pin'),
+    'POST /api/pins/renew': user("Start a pin's lease again", 'Pin', { required: ['pin'] }),
+    'POST /api/pins/release': user('Release a pin', 'Ok', { required: ['pin'] }),
     'POST /api/admin/tasks': admin('Run a backup, restore, export, import, fork or read', LINES, {
       required: ['task'],
     }),
@@ -73,6 +78,10 @@ function tableOperations(): Operations {
       required: ['row'],
     }),
     'GET /api/tables/:table/explain': user('Explain a scan, or with row a get', 'Explanation'),
+    'POST /api/tables/:table/cells': user('Scan one page of rows as a cell block', BYTES),
+    'POST /api/tables/:table/changes': user('Follow the rows as cell blocks', BYTES, {
+      required: ['after_tso'],
+    }),
     'POST /api/tables/:table/put': admin('Put cells', 'Commit', { required: ['row', 'cells'] }),
     'POST /api/tables/:table/delete': admin('Delete a row, families or columns', 'Commit', {
       required: ['row'],

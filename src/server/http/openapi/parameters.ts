@@ -30,10 +30,13 @@ function commonSchemas(): Record<string, Schema> {
     encoding: oneOf('Of keys, qualifiers and values. Default base64.', 'base64', 'utf8'),
     fixture: text('Name of a fixture.'),
     keep: flag('Also applies after a restart.'),
+    lease: integer('Seconds until the pin expires, at most 7 days. Default 3600.'),
     legacy: flag('False leaves out the metrics whose names end in _ms.'),
     local: flag("Shows this server's oracle, not its master's."),
     name: text('Name of a setting.'),
     namespace: text('A namespace.'),
+    owner: text('Names the holder of a pin in lists and errors.'),
+    pin: decimal('The TSO of a leased pin.'),
     pattern: text('Regular expression over the whole table name.'),
     row: text('Row key.'),
     server_id: text('The request is refused with 421 by any other server.'),
@@ -45,6 +48,7 @@ function rowSchemas(): Record<string, Schema> {
   const names = { items: { type: 'string' } };
   return {
     after: text('Only rows above this key: the next_after of the previous page.'),
+    after_tso: decimal('The TSO of a pin or of a frame. With after, that commit is resumed.'),
     as_of: text('Reads as of this TSO or ISO 8601 time.'),
     cells: object('Values by family:qualifier.', { additionalProperties: { type: 'string' } }),
     column: list(
@@ -54,13 +58,15 @@ function rowSchemas(): Record<string, Schema> {
     columns: list('Families and family:qualifier columns to delete. Absent: the row.', names),
     encoding: oneOf('Default text: UTF-8, with \\xNN for other bytes.', 'text', 'base64'),
     filter: text("A filter in HBase's filter language."),
-    limit: integer('Rows of a page, 1 to 1000. Default 100.'),
+    ignore_ttl: flag('Follows cells with a time to live, whose expiry is not reported.'),
+    limit: integer('Rows of a page. In JSON 1 to 1000, default 100.'),
     max_cells: integer('Cells of a row at most; more_cells counts the others.'),
     max_value_bytes: integer('Longer values are cut, and their cell has a size.'),
     prefix: text('Only rows whose key starts with this.'),
     start: text('First row key, inclusive.'),
     stop: text('Last row key, exclusive.'),
     ts: decimal('Cell timestamp in milliseconds. Default: the time of the commit.'),
+    values: list('The family:qualifier columns whose cells are sent. Default: all.', names),
     versions: integer('Versions of each column at most. Default 1.'),
   };
 }

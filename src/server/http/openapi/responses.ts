@@ -35,8 +35,11 @@ function serverSchemas(): Members {
     table: textOrNull,
     ...all(number, 'duration_ms finished_at'),
   });
+  const pin = { pin: decimal, owner: text, expires_at: number };
   return {
     Ok: ok({}),
+    Pin: ok({ ...pin, server_id: text }),
+    Pins: ok({ pins: list(object(pin)) }),
     Object: anyObject,
     Error: object(all(text, 'error message'), { status: { const: 'FAILED' }, retryable: flag }),
     Health: object(

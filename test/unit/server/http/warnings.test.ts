@@ -8,7 +8,8 @@ const unknown = (name: string, where: string) =>
 
 test('every route names an unknown parameter of the query', async () => {
   const { send } = await served();
-  const routes = Object.keys(ROUTE_PARAMETERS).filter((route) => route !== '/metrics');
+  const notJson = ['/metrics', '/api/tables/:table/cells'];
+  const routes = Object.keys(ROUTE_PARAMETERS).filter((route) => !notJson.includes(route));
   for (const route of ['/health', ...routes]) {
     const path = `${route.replace(':table', 't')}?nonsense=1&from_tso=x`;
     let answer = await send('GET', path);
@@ -36,6 +37,8 @@ test('members of a body, of its objects and of its items are named, and the requ
 
 test('answers that are not one JSON object', async () => {
   const { url } = await served();
+  const cells = await fetch(`${url}/api/tables/t/cells`, { method: 'POST', body: '{"x":1}' });
+  expect(JSON.parse(cells.headers.get('x-warnings')!)).toEqual([unknown('x', 'the body')]);
   const metrics = await fetch(`${url}/metrics?%C3%A9%0A=1`);
   expect(JSON.parse(metrics.headers.get('x-warnings')!)).toEqual([unknown('?\n', 'the query')]);
   expect(await metrics.text()).not.toContain('unknown parameter');

@@ -1,0 +1,22 @@
+import { StoreException } from '../io/index.ts';
+
+export type ReaderErrorCode =
+  | 'FEED_DISABLED'
+  | 'FEED_GAP'
+  | 'FEED_HAS_TTL'
+  | 'NO_OLD_ROWS'
+  | 'PIN_NOT_FOUND'
+  | 'POSITION_LOST'
+  | 'TOO_MANY_PINS';
+
+/** A remote reader cannot have the pin or the rows' changes that it asks for. */
+export class ReaderException extends StoreException {
+  readonly code: ReaderErrorCode;
+  readonly retryable: boolean;
+
+  constructor(code: ReaderErrorCode, message: string) {
+    super(message);
+    this.code = code;
+    this.retryable = code === 'TOO_MANY_PINS';
+  }
+}

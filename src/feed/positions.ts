@@ -1,0 +1,45 @@
+/**
+ * The position of a remote reader is the TSO of a record in the WAL. The server's id cannot prove
+ * that a store has all commits up to a position, because an older copy of the data folder has the
+ * same id, and its clock moves on. That record does.
+ */
+import { highOf, lowOf } from '../cell/index.ts';
+import type { RegionServer } from '../engine/index.ts';
+import { LogReader } from '../wal/index.ts';
+
+/** `expired`: the WAL no longer reaches back to the position. `foreign`: it never had it. */
+export type PositionState = 'present' | 'expired' | 'foreign';
+
+/** Looks for the record of a position. Throws CorruptionException and IoException. */
+export async function findPosition(server: RegionServer, tso: bigint): Promise<PositionState> {
+  if (server.log === null) return 'expired';
+  const hold = server.archive.hold(tso - 1n, 'a remote reader');
+  try {
+    await server.archive.settled();
+    await server.sync();
+    if ((await firstRecordFrom(server, tso))?.tso === tso) return 'present';
+    const oldest = await firstRecordFrom(server, 0n);
+    return oldest === null || (oldest.segment > 1 && oldest.tso > tso) ? 'expired' : 'foreign';
+  } finally {
+    hold.release();
+  }
+}
+
+async function firstRecordFrom(
+  { env, layout, log }: RegionServer,
+  tso: bigint,
+): Promise<{ readonly tso: bigint; readonly segment: number } | null> {
+  await using reader = new LogReader(env, [layout.archivedWal, layout.wal], {
+    fromHigh: highOf(tso),
+    fromLow: lowOf(tso),
+    writer: log,
+  });
+  while (await reader.nextBatch()) {
+    if (reader.next()) return { tso: reader.record.tso, segment: reader.record.segment };
+  }
+  return null;
+}
+
+/** Explains a position that is `foreign`. */
+export const FOREIGN_POSITION =
+  'this store never had that position: its data folder was replaced by an older copy, or repaired';

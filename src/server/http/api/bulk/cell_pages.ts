@@ -1,0 +1,108 @@
+/**
+ * `POST /api/tables/NAME/cells`: one page of a scan as a cell block (cell_blocks.ts), which the
+ * region's scanner writes itself. The server keeps no cursor. The header `x-tso` has the read
+ * point, and `x-next-start` the `start` of the next page in base64, unless the range has ended.
+ */
+import type { FastifyInstance } from 'fastify';
+import { END, NO_BYTES, WAIT, compareBytes, joinHalves } from '../../../../cell/index.ts';
+import type { RegionService } from '../../../../engine/index.ts';
+import { nextTurn } from '../../../../io/index.ts';
+import { canonicalTableName, normalizeScan } from '../../../../model/index.ts';
+import type { ScanSpec } from '../../../../model/index.ts';
+import { CellBatch } from '../../../../region/index.ts';
+import type { RegionScanner } from '../../../../region/index.ts';
+import { bytesOf } from '../byte_text.ts';
+import { project, projectionOf } from './cell_blocks.ts';
+import type { ApiParts } from '../parts.ts';
+import { readOptionsOf } from '../read_options.ts';
+import { badRequest, bigintOf, checkServer, jsonBody, numberOf, refuse } from '../request.ts';
+import type { Parameters } from '../request.ts';
+import { tableNameOf } from '../tables.ts';
+
+const BODY_BYTES_MAX: number = 1024 * 1024;
+/** A page ends with the row that reaches this size, or with its region. */
+const PAGE_BYTES: number = 2 * 1024 * 1024;
+const CHUNK_BYTES: number = 256 * 1024;
+/** Other requests get their turn after so many cells. */
+const EXAMINED_MAX = 20_000;
+
+interface Page {
+  readonly block: Buffer;
+  readonly tso: bigint;
+  readonly nextStart: Uint8Array | null;
+}
+
+export function addCellPageRoute(app: FastifyInstance, parts: ApiParts): void {
+  const { service, leasedPins, transactions } = parts.connection;
+  parts.add(app, ['POST'], '/api/tables/:table/cells', async (request) => {
+    const body = await jsonBody(request, BODY_BYTES_MAX);
+    checkServer(body, transactions.serverId);
+    const spec = specOf(body);
+    const projection = projectionOf(body);
+    if (spec.asOf !== null) leasedPins.check(spec.asOf);
+    const name = canonicalTableName(tableNameOf(request));
+    const { block, tso, nextStart } = await service.track(() =>
+      readPage(service, name, spec, () => request.socket.destroyed),
+    );
+    const next = nextStart && { 'x-next-start': Buffer.from(nextStart).toString('base64') };
+    return { bytes: project(block, projection), headers: { 'x-tso': String(tso), ...next } };
+  });
+}
+
+function specOf(body: Parameters): ScanSpec {
+  const limit = numberOf(body, 'limit');
+  if (limit === 0) throw badRequest('limit is at least 1');
+  const pin = bigintOf(body, 'pin');
+  return normalizeScan({
+    ...readOptionsOf({ column: body['column'], encoding: body['encoding'] }),
+    start: bytesOf(body, 'start') ?? NO_BYTES,
+    stop: bytesOf(body, 'stop') ?? NO_BYTES,
+    ...(limit === undefined ? {} : { limit }),
+    ...(pin === undefined ? {} : { asOf: pin }),
+  });
+}
+
+async function readPage(
+  service: RegionService,
+  name: string,
+  spec: ScanSpec,
+  isAbandoned: () => boolean,
+): Promise<Page> {
+  const { reads } = service;
+  const moment = await reads.moment(spec, undefined);
+  const tso = joinHalves(moment.high, moment.low);
+  const table = reads.table(name, spec);
+  const region = table.regionOf(spec.from);
+  const batch = new CellBatch(CHUNK_BYTES, 'block');
+  batch.rowBytesMax = table.settings.maxRowSizeBytes;
+  const scanner = reads.openRegion(table, region, spec, moment);
+  if (scanner === null) return { block: Buffer.alloc(0), tso, nextStart: null };
+  try {
+    const isRegionDone = await fill(service, scanner, batch, spec.limit, isAbandoned);
+    const next = isRegionDone
+      ? region.endKey
+      : Buffer.concat([batch.rowAt(batch.size - 1), Uint8Array.of(0)]);
+    const hasMore = next.length > 0 && (spec.to.length === 0 || compareBytes(next, spec.to) < 0);
+    return { block: Buffer.concat(batch.pieces()), tso, nextStart: hasMore ? next : null };
+  } finally {
+    scanner.close();
+  }
+}
+
+/** Reads until the page is full. Returns whether the region has no more rows in the range. */
+async function fill(
+  { env }: RegionService,
+  scanner: RegionScanner,
+  batch: CellBatch,
+  rowsMax: number,
+  isAbandoned: () => boolean,
+): Promise<boolean> {
+  const limits = { resultsMax: rowsMax, bytesMax: PAGE_BYTES, examinedMax: EXAMINED_MAX };
+  for (;;) {
+    const state = scanner.next(batch, limits);
+    if (batch.size >= rowsMax || batch.bytes >= PAGE_BYTES) return false;
+    if (state === END) return true;
+    await (state === WAIT ? scanner.load() : nextTurn(env.timers));
+    if (isAbandoned()) throw refuse(400, 'ABANDONED', 'the client has left');
+  }
+}

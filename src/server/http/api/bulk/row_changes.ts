@@ -1,0 +1,114 @@
+/**
+ * `POST /api/tables/NAME/changes`: a table's changed rows, as an endless stream of frames.
+ * Integers are big-endian.
+ *
+ *     frame    u32 length of the rest, u8 kind
+ *     kind 1   u64 TSO, u32 length and the last row if the commit goes on (else length 0), then for
+ *              each changed row: u32 length, its old cells, u32 length, its new cells (cell_blocks.ts)
+ *     kind 2   an error in the API's JSON; the stream ends
+ *
+ * A frame's TSO and row are the `after_tso` and `after` that resume the stream after it. The first
+ * frame, and one each second without changes, has no rows.
+ */
+import { Readable } from 'node:stream';
+import type { FastifyInstance } from 'fastify';
+import { NO_BYTES } from '../../../../cell/index.ts';
+import type { ChangeCell, RowChanges, RowFeedOptions } from '../../../../feed/index.ts';
+import { shownError } from '../answers.ts';
+import { bytesOf } from '../byte_text.ts';
+import { encodeRow, project, projectionOf } from './cell_blocks.ts';
+import type { Projection } from './cell_blocks.ts';
+import type { ApiParts } from '../parts.ts';
+import { columnsOf } from '../read_options.ts';
+import { badRequest, bigintOf, checkServer, flagOf, jsonBody } from '../request.ts';
+import type { Parameters } from '../request.ts';
+import { tableNameOf } from '../tables.ts';
+
+// On the wire.
+const KIND_ROWS = 1;
+const KIND_ERROR = 2;
+
+const BODY_BYTES_MAX: number = 1024 * 1024;
+
+export function addRowChangesRoute(app: FastifyInstance, parts: ApiParts): void {
+  const { connection } = parts;
+  // These responses never end, so a server that closes does not wait for them.
+  const closers = new Set<() => void>();
+  app.addHook('preClose', (done) => {
+    for (const close of closers) close();
+    done();
+  });
+  parts.add(app, ['POST'], '/api/tables/:table/changes', async (request, _caller, reply) => {
+    const stop = new AbortController();
+    const close = (): void => void reply.raw.destroy();
+    closers.add(close);
+    reply.raw.once('close', () => {
+      closers.delete(close);
+      stop.abort();
+    });
+    const body = await jsonBody(request, BODY_BYTES_MAX);
+    checkServer(body, connection.transactions.serverId);
+    const projection = projectionOf(body);
+    const feed = connection.followRows(optionsOf(body, tableNameOf(request), stop.signal));
+    // A refusal shows at the first step, while a status can still be sent.
+    const first = await feed.next();
+    // An open feed holds the WAL, also if the response is never read.
+    const release = (): void => void feed.return().catch((error) => request.log.warn(error));
+    if (stop.signal.aborted) release();
+    else stop.signal.addEventListener('abort', release);
+    const frames = framesOf(first.value!, feed, projection);
+    return { bytes: Readable.from(frames, { objectMode: false }), headers: {} };
+  });
+}
+
+function optionsOf(body: Parameters, table: string, signal: AbortSignal): RowFeedOptions {
+  const afterTso = bigintOf(body, 'after_tso');
+  if (afterTso === undefined) throw badRequest('after_tso is missing: give the TSO of a pin');
+  const after = bytesOf(body, 'after') ?? NO_BYTES;
+  const { families, columns } = columnsOf(body);
+  const isAll = families.length + columns.length === 0;
+  const selects = (cell: ChangeCell): boolean =>
+    isAll ||
+    families.includes(cell.family) ||
+    columns.some(
+      ([family, name]) => family === cell.family && Buffer.compare(name, cell.qualifier) === 0,
+    );
+  return {
+    table,
+    afterTso,
+    afterRow: after.length === 0 ? null : after,
+    families: isAll ? null : [...families, ...columns.map(([family]) => family)],
+    selects,
+    ignoresTtl: flagOf(body, 'ignore_ttl'),
+    signal,
+  };
+}
+
+async function* framesOf(
+  first: RowChanges,
+  rest: AsyncGenerator<RowChanges, void, void>,
+  projection: Projection | null,
+): AsyncGenerator<Buffer> {
+  try {
+    yield rowsFrame(first, projection);
+    for await (const changes of rest) yield rowsFrame(changes, projection);
+  } catch (error) {
+    const json = Buffer.from(JSON.stringify(shownError(error).body));
+    yield Buffer.concat(withLength([Uint8Array.of(KIND_ERROR), json]));
+  }
+}
+
+function rowsFrame({ tso, lastRow, rows }: RowChanges, projection: Projection | null): Buffer {
+  const head = Buffer.allocUnsafe(9);
+  head.writeBigUInt64BE(tso, head.writeUInt8(KIND_ROWS));
+  const blocks = rows.flatMap(({ before, after }) =>
+    [before, after].flatMap((cells) => withLength([project(encodeRow(cells), projection)])),
+  );
+  return Buffer.concat(withLength([head, ...withLength([lastRow ?? NO_BYTES]), ...blocks]));
+}
+
+function withLength(pieces: readonly Uint8Array[]): Uint8Array[] {
+  const length = Buffer.allocUnsafe(4);
+  length.writeUInt32BE(pieces.reduce((sum, piece) => sum + piece.length, 0));
+  return [length, ...pieces];
+}
