@@ -114,6 +114,28 @@ public final class Server {
     return send(request.POST(BodyPublishers.ofByteArray(packed.toByteArray())).build());
   }
 
+  /** Posts JSON to a route of a table that answers in binary. The caller closes the result. */
+  public BinaryResponse read(String table, String route, Map<String, ?> body) throws IOException {
+    HttpRequest request =
+        request("/api/tables/" + encode(table) + route, Map.of())
+            .header("Content-Type", "application/json")
+            .POST(BodyPublishers.ofString(GSON.toJson(body)))
+            .build();
+    BinaryResponse response = new BinaryResponse(failureOf(request), settings.requestTimeout());
+    try {
+      response.begin(exchange(request, info -> response.subscriber()));
+      return response;
+    } catch (IOException e) {
+      response.close();
+      throw e;
+    }
+  }
+
+  /** Returns the description of a table. */
+  public JsonObject describe(String table) throws IOException {
+    return get("/api/tables/" + encode(table), Map.of());
+  }
+
   static String encode(Object value) {
     return URLEncoder.encode(value.toString(), UTF_8).replace("+", "%20");
   }
@@ -136,20 +158,31 @@ public final class Server {
   }
 
   private JsonObject send(HttpRequest request) throws IOException {
-    String what = request.method() + " " + address + request.uri().getPath() + " failed: ";
-    HttpResponse<String> response;
+    HttpResponse<String> response = exchange(request, HttpResponse.BodyHandlers.ofString());
+    JsonObject body = parse(response.body());
+    if (response.statusCode() == 200 && body.has("status")) {
+      return body;
+    }
+    throw refusal(failureOf(request), response.statusCode(), body);
+  }
+
+  private String failureOf(HttpRequest request) {
+    return request.method() + " " + address + request.uri().getPath() + " failed: ";
+  }
+
+  private <T> HttpResponse<T> exchange(HttpRequest request, HttpResponse.BodyHandler<T> handler)
+      throws IOException {
+    String what = failureOf(request);
     try {
-      response = http.send(request, HttpResponse.BodyHandlers.ofString());
+      return http.send(request, handler);
     } catch (InterruptedException e) {
       throw Backoff.interrupted();
     } catch (IOException e) {
       throw unanswered(what, e);
     }
-    int status = response.statusCode();
-    JsonObject body = parse(response.body());
-    if (status == 200 && body.has("status")) {
-      return body;
-    }
+  }
+
+  static CellarException refusal(String what, int status, JsonObject body) {
     // A proxy in front of the server answers in its own words.
     String code = body.has("error") ? body.get("error").getAsString() : "HTTP_" + status;
     String message =
@@ -158,7 +191,7 @@ public final class Server {
         body.has("retryable")
             ? body.get("retryable").getAsBoolean()
             : status >= 500 || status == 408 || status == 429;
-    throw new CellarException(code, retryable, what + code + ": " + message, null);
+    return new CellarException(code, retryable, what + code + ": " + message, null);
   }
 
   /** Names a wrong {@code ssl} parameter, with which every retry would fail too. */
@@ -178,7 +211,7 @@ public final class Server {
         CellarException.NO_ANSWER, !TlsProbe.isUntrusted(error), what + error + hint, error);
   }
 
-  private static JsonObject parse(String text) {
+  static JsonObject parse(String text) {
     try {
       JsonObject body = GSON.fromJson(text, JsonObject.class);
       return body == null ? new JsonObject() : body;

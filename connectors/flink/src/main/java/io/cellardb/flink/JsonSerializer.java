@@ -4,19 +4,21 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
 import java.io.IOException;
+import org.apache.flink.annotation.Internal;
 import org.apache.flink.core.io.SimpleVersionedSerializer;
 
 /**
  * Stores a record in checkpoints as JSON. The names of its components are the stored format; those
  * that an older version lacks are read as null.
  */
-final class JsonSerializer<T> implements SimpleVersionedSerializer<T> {
+@Internal
+public final class JsonSerializer<T> implements SimpleVersionedSerializer<T> {
   private static final int VERSION = 2;
   private static final Gson GSON = new Gson();
 
   private final Class<T> type;
 
-  JsonSerializer(Class<T> type) {
+  public JsonSerializer(Class<T> type) {
     this.type = type;
   }
 

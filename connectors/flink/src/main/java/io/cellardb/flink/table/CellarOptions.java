@@ -2,11 +2,13 @@ package io.cellardb.flink.table;
 
 import static org.apache.flink.configuration.ConfigOptions.key;
 
+import io.cellardb.client.ConnectionSettings;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import org.apache.flink.configuration.ConfigOption;
 import org.apache.flink.configuration.MemorySize;
+import org.apache.flink.configuration.ReadableConfig;
 import org.apache.flink.connector.base.DeliveryGuarantee;
 import org.apache.flink.table.factories.FactoryUtil;
 
@@ -62,6 +64,15 @@ final class CellarOptions {
           FactoryUtil.SINK_PARALLELISM);
 
   private CellarOptions() {}
+
+  static ConnectionSettings connectionOf(ReadableConfig options) {
+    return ConnectionSettings.parse(options.get(URL))
+        .with("user", options.get(USERNAME))
+        .with("password", options.get(PASSWORD))
+        .with("token", options.get(TOKEN))
+        .with("truststore", options.get(TRUSTSTORE))
+        .with("truststore_password", options.get(TRUSTSTORE_PASSWORD));
+  }
 
   private static ConfigOption<String> text(String name) {
     return key(name).stringType().noDefaultValue();

@@ -1,14 +1,18 @@
 package io.cellardb.flink.table;
 
 import io.cellardb.flink.FlinkLine;
+import java.util.HashSet;
 import java.util.Set;
 import org.apache.flink.configuration.ConfigOption;
 import org.apache.flink.table.connector.sink.DynamicTableSink;
+import org.apache.flink.table.connector.source.DynamicTableSource;
 import org.apache.flink.table.factories.DynamicTableSinkFactory;
+import org.apache.flink.table.factories.DynamicTableSourceFactory;
 import org.apache.flink.table.factories.FactoryUtil;
 
 /** Makes {@code 'connector' = 'cellar'} known to Flink SQL. */
-public final class CellarTableFactory implements DynamicTableSinkFactory {
+public final class CellarTableFactory
+    implements DynamicTableSinkFactory, DynamicTableSourceFactory {
   @Override
   public String factoryIdentifier() {
     return "cellar";
@@ -21,7 +25,18 @@ public final class CellarTableFactory implements DynamicTableSinkFactory {
 
   @Override
   public Set<ConfigOption<?>> optionalOptions() {
-    return CellarOptions.OPTIONAL;
+    Set<ConfigOption<?>> options = new HashSet<>(CellarOptions.OPTIONAL);
+    options.addAll(SourceOptions.ALL);
+    return options;
+  }
+
+  @Override
+  public DynamicTableSource createDynamicTableSource(Context context) {
+    FlinkLine.check();
+    FactoryUtil.TableFactoryHelper helper = FactoryUtil.createTableFactoryHelper(this, context);
+    helper.validate();
+    return new CellarTableSource(
+        helper.getOptions(), context.getPhysicalRowDataType(), context.getPrimaryKeyIndexes());
   }
 
   @Override

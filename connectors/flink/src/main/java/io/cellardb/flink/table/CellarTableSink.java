@@ -31,13 +31,7 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
     this.schema = schema;
     this.options = options;
     this.layout = layout;
-    connection =
-        ConnectionSettings.parse(options.get(CellarOptions.URL))
-            .with("user", options.get(CellarOptions.USERNAME))
-            .with("password", options.get(CellarOptions.PASSWORD))
-            .with("token", options.get(CellarOptions.TOKEN))
-            .with("truststore", options.get(CellarOptions.TRUSTSTORE))
-            .with("truststore_password", options.get(CellarOptions.TRUSTSTORE_PASSWORD));
+    connection = CellarOptions.connectionOf(options);
   }
 
   @Override

@@ -39,7 +39,7 @@ interface FieldEncoder extends Serializable {
       }
       default ->
           throw new ValidationException(
-              "Cannot write column "
+              "Cannot use column "
                   + column
                   + ": type "
                   + type
@@ -52,7 +52,7 @@ interface FieldEncoder extends Serializable {
     int precision = LogicalTypeChecks.getPrecision(type);
     if (precision > 3) {
       throw new ValidationException(
-          "Cannot write column "
+          "Cannot use column "
               + column
               + " of type "
               + type
