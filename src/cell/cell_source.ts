@@ -85,15 +85,18 @@ export class CellFields implements CellView {
   writeLow = 0;
 }
 
-/**
- * The cells that one source has of one row. A move returns END after the row's last cell, and WAIT
- * if the run cannot tell cheaply what comes next: the caller then reads the row through the source.
- */
+/** The cells that one source has of one row, all in memory. A move returns END after the last. */
 export interface RowRun {
   readonly cell: CellView;
+  /** False if `nextColumn` may pass a delete marker. */
+  readonly rowIsPlain?: boolean;
   next(): SourceState;
-  /** Moves to the first cell of the next column. It never passes a delete marker: it returns WAIT. */
+  /** Moves to the first cell of the next column. WAIT: it stopped short, at a marker or after many versions. */
   nextColumn(): SourceState;
+  /** As `CellSource#reseek`, for a key of this row. */
+  reseek(key: SeekKey): SourceState;
+  /** Completes `cell`, of which a move may give only the key and the lengths. */
+  fillValue?(): void;
 }
 
 /** Collects the runs of one row, the newest source first. */
@@ -121,19 +124,12 @@ export interface CellSource {
   reseek(key: SeekKey): SourceState;
   /** True only if it is known, without loading, that the next cell is of another row or that there is none. Only after READY. */
   endsRow?(): boolean;
-  /** The same of another column or row. */
-  endsColumn?(): boolean;
-  /**
-   * Moves to the first cell behind the current one's column, if that is near and in memory. False: the current cell is the same as
-   * before, but other cells of its column may have been passed. Only after READY.
-   */
-  passColumn?(): boolean;
   /**
    * Gives `sink` the runs of the current row, without moving. Returns false if that is not
    * possible, or if the sink gives up. Only on the first cell of a row.
    */
   openRow?(sink: RunSink): boolean;
-  /** Moves to the next row, without WAIT. Only after `openRow`; a memstore's run must have been read to its END. */
+  /** Moves to the next row, without WAIT. Only after `openRow` has returned true. */
   passRow?(): SourceState;
   /** True only if it is known to have no marker that reaches below its own timestamp: versions may be passed unseen. */
   hidesNothingOlder?(): boolean;

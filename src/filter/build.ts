@@ -48,6 +48,8 @@ import {
   DependentColumnFilter,
   SingleColumnValueFilter,
 } from './column_value_filters.ts';
+import type { ColumnTest } from './column_value_filters.ts';
+import type { Comparison } from './comparators.ts';
 import { BaseFilter } from './filter.ts';
 import { MustPassAllFilter, MustPassOneFilter } from './filter_list.ts';
 import { FuzzyRowFilter } from './fuzzy_row_filter.ts';
@@ -122,6 +124,15 @@ export function filterMaker(input: FilterInput): FilterMaker {
   const ranges: SortedRanges = new Map();
   buildFilter(input, { reversed: false, random: () => 0 }, true, ranges);
   return (context) => buildFilter(input, context, false, ranges);
+}
+
+/** Returns what `filterMaker(input)` would make, without building a spec twice. */
+export function makeFilter(input: FilterInput, context: FilterContext): CellFilter {
+  const spec = typeof input === 'string' || isBytes(input) ? parseFilter(input) : input;
+  if (typeof spec !== 'object' || spec === null || 'filterCell' in spec) {
+    return filterMaker(spec)(context);
+  }
+  return buildFilter(spec, context, false, new Map());
 }
 
 /** The ranges of each MultiRowRangeFilter of a read, sorted once for all its regions. */
@@ -213,7 +224,7 @@ class Builder {
         return this.#singleColumnValue(spec);
       case 'ColumnValueFilter': {
         const comparison = comparisonOf(spec.operator, spec.comparator, this.#meter);
-        return new ColumnValueFilter({ ...columnOf(spec), comparison });
+        return new ColumnValueFilter(columnTestOf(spec, comparison));
       }
       case 'ColumnPrefixFilter':
         return new ColumnPrefixFilter(ownBytes(spec.prefix, 'prefix'));
@@ -326,14 +337,11 @@ class Builder {
       throw new IllegalArgumentException(`Unknown Compare op NO_OP in a ${spec.type}`);
     }
     const comparison = comparisonOf(spec.operator, spec.comparator, this.#meter);
-    return new SingleColumnValueFilter(
-      { ...columnOf(spec), comparison },
-      {
-        filterIfMissing: spec.filterIfMissing ?? false,
-        latestVersionOnly: spec.latestVersionOnly ?? true,
-        excludes: spec.type === 'SingleColumnValueExcludeFilter',
-      },
-    );
+    return new SingleColumnValueFilter(columnTestOf(spec, comparison), {
+      filterIfMissing: spec.filterIfMissing ?? false,
+      latestVersionOnly: spec.latestVersionOnly ?? true,
+      excludes: spec.type === 'SingleColumnValueExcludeFilter',
+    });
   }
 }
 
@@ -357,6 +365,15 @@ function columnOf(spec: { family: Bytes; qualifier: Bytes }): {
     family: ownBytes(spec.family, 'family'),
     qualifier: ownBytes(spec.qualifier, 'qualifier'),
   };
+}
+
+/** Not by a spread, which would cost a get more than its row does. */
+function columnTestOf(
+  spec: { family: Bytes; qualifier: Bytes },
+  comparison: Comparison,
+): ColumnTest {
+  const { family, qualifier } = columnOf(spec);
+  return { family, qualifier, comparison };
 }
 
 function bytesOrNull(value: Bytes | null | undefined, what: string): Uint8Array | null {

@@ -1,7 +1,7 @@
 export * from './filter.ts';
 export * from './builders.ts';
 export { filtersPage } from './catalog.ts';
-export { FILTER_TYPES, filterMaker, fuzzyPatterns } from './build.ts';
+export { FILTER_TYPES, filterMaker, fuzzyPatterns, makeFilter } from './build.ts';
 export {
   REGEX_FLAGS_DEFAULT,
   comparatorOf,

@@ -143,6 +143,8 @@ export class CacheFile {
   readonly spares: SpareBlocks;
   /** A row index of the whole file, which all users share. It is dropped with the blocks. */
   rowIndex: IndexMemory | null = null;
+  /** Of its blocks in the cache. */
+  sizeBytes = 0;
   readonly #cache: BlockCache;
   readonly #entries: Map<number, Entry> = new Map();
   readonly #onClosed: () => void;
@@ -200,6 +202,11 @@ export class CacheFile {
     if (this.#users <= 0 || this.#entries.has(block.offset)) return;
     const entry = this.#cache.insert(this, block, priority);
     if (entry !== null) this.#entries.set(block.offset, entry);
+  }
+
+  /** As `BlockCache#freeBytes`. */
+  get freeBytes(): number {
+    return this.#cache.freeBytes;
   }
 
   get blockCount(): number {
@@ -324,6 +331,7 @@ export class BlockCache {
     const entry = new Entry(file, block, list, this.#tick);
     if (entry.sizeBytes + this.indexes.sizeBytes > this.#budgetBytes) return null;
     list.addFirst(entry);
+    file.sizeBytes += entry.sizeBytes;
     this.#blockCount++;
     this.#makeRoom();
     // A block may be the one that has to go, when only better ones are there.
@@ -334,6 +342,7 @@ export class BlockCache {
     entry.list.remove(entry);
     // Handles keep no block in memory.
     entry.block = null;
+    entry.file.sizeBytes -= entry.sizeBytes;
     this.#blockCount--;
     this.#garbage.add(entry.sizeBytes);
   }

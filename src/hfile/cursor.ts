@@ -17,11 +17,9 @@ import type { FileStamp } from './data_block.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import { READ_AHEAD_DEFAULT, ReadAhead } from './read_ahead.ts';
 import type { FileRange, ReadRange } from './read_ahead.ts';
+import type { ReadAround } from './read_around.ts';
 import { BlockCursor } from './rows/block_cursor.ts';
 import type { RowBlock } from './rows/row_block.ts';
-
-/** So many versions are stepped over for the price of a search. */
-const VERSIONS_NEAR = 8;
 
 /** What a cursor needs of its reader; see `HFileReader`. */
 export interface BlockSource {
@@ -31,6 +29,7 @@ export interface BlockSource {
   readonly stamp: FileStamp | null;
   readonly cached: BlockLookup;
   readonly readRange?: ReadRange;
+  readonly around?: ReadAround;
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
   loadSync?(request: BlockRequest, isKept: boolean): CachedBlock;
   readNow?(request: BlockRequest, isKept: boolean, range: FileRange | null): CachedBlock | null;
@@ -154,22 +153,6 @@ export class HFileCursor implements CellSource {
   endsRow(): boolean {
     // The next block may go on with the row.
     return this.#block !== null && this.#at.endsRow && !this.#at.endsBlock;
-  }
-
-  endsColumn(): boolean {
-    return this.#block !== null && (this.#at.endsColumn || this.endsRow());
-  }
-
-  passColumn(): boolean {
-    if (this.#block === null) return false;
-    if (this.endsColumn()) return this.next() === READY;
-    const scout = this.#scout;
-    scout.follow(this.#at);
-    for (let i = 0; i < VERSIONS_NEAR && !scout.endsBlock; i++) {
-      scout.step();
-      if (scout.isNewColumn) return this.#followScout() === READY;
-    }
-    return false;
   }
 
   openRow(sink: RunSink): boolean {
@@ -397,6 +380,9 @@ export class HFileCursor implements CellSource {
       const request = { kind, offset, sizeOnDisk: chunk.entries.sizes[index]! };
       block = this.#readNow(request);
       if (block === null) this.#wanted = request;
+      if (block === null && kind === 'data' && this.#cacheBlocks && this.#ahead?.isOn !== true) {
+        this.#reader.around?.missed(chunk.entries, index);
+      }
     }
     return block as Extract<CachedBlock, { kind: Kind }> | null;
   }

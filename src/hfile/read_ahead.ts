@@ -80,5 +80,6 @@ export class ReadAhead {
   }
 }
 
-const holds = (range: FileRange, { offset, sizeOnDisk }: BlockRequest): boolean =>
+/** Returns whether the whole block lies in the range. */
+export const holds = (range: FileRange, { offset, sizeOnDisk }: BlockRequest): boolean =>
   offset >= range.offset && offset + sizeOnDisk <= range.offset + range.bytes.length;

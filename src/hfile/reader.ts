@@ -37,6 +37,7 @@ import type { IndexEntries } from './index_chunk.ts';
 import { readProperties } from './properties.ts';
 import type { HFileProperties } from './properties.ts';
 import type { FileRange, ReadRange } from './read_ahead.ts';
+import { ReadAround } from './read_around.ts';
 import { convertBlock } from './rows/convert_block.ts';
 import { SPARE_BYTES, memoryOf } from './rows/row_block.ts';
 import type { Memory, RowBlock } from './rows/row_block.ts';
@@ -75,6 +76,7 @@ export class HFileReader implements BlockSource {
   readonly probe: BloomProbe;
   readonly cached: CacheFile;
   readonly rows: RowFinder;
+  readonly around: ReadAround = new ReadAround(this);
   readonly #handle: FileHandle;
   readonly context: BlockContext;
   readonly shape: CellsShape;
@@ -196,6 +198,12 @@ export class HFileReader implements BlockSource {
    * share one read.
    */
   async load(request: BlockRequest, isKept: boolean = true): Promise<CachedBlock> {
+    const run = request.kind === 'data' ? this.around.runOf(request.offset) : null;
+    if (run !== null) {
+      await run;
+      const block = this.cached.handle(request.offset)?.block;
+      if (block?.kind === 'data') return block;
+    }
     const under = this.#loading.get(request.offset);
     const loading = under ?? this.#read(request);
     if (under === undefined) this.#loading.set(request.offset, loading);

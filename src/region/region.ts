@@ -55,11 +55,6 @@ export class Region {
     return this.#current.formerStores;
   }
 
-  /** Returns the current version, or null if a reader at this TSO also needs history files. */
-  versionWithoutHistory(high: number, low: number): RegionVersion | null {
-    return this.#current.needsHistory(high, low) ? null : this.#current;
-  }
-
   /** Cells came with this TSO otherwise than through memory, where later ones may be already. */
   loadedAt(high: number, low: number): void {
     if (high < this.newestHigh || (high === this.newestHigh && low < this.newestLow)) return;

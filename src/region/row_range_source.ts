@@ -59,10 +59,6 @@ class RowRangeSource implements CellSource {
     return this.#source.endsRow?.() === true;
   }
 
-  endsColumn(): boolean {
-    return this.#source.endsColumn?.() === true;
-  }
-
   openRow(sink: RunSink): boolean {
     return this.#source.openRow?.(sink) === true;
   }

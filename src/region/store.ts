@@ -3,13 +3,14 @@
  * a flush and in store files; a read merges them, newest first. Cells that a flush or compaction
  * dropped are in history files, which only reads as of an earlier TSO use. A store is immutable.
  */
+import { NO_BYTES } from '../cell/index.ts';
 import type { CellSource } from '../cell/index.ts';
 import type { KeyHash } from '../hfile/index.ts';
 import type { FamilySettings } from '../model/index.ts';
 import { DroppedAfter } from './drop_tag.ts';
 import { Memstore } from './memstore/index.ts';
 import type { SourceTally, StoreTally } from './explain_sources.ts';
-import type { FileWindow } from './file_window.ts';
+import { FileWindow } from './file_window.ts';
 import type { StoreFile } from './store_file.ts';
 
 /** Cells that left the live files at `drop`. */
@@ -91,6 +92,19 @@ export class Store {
     return [...this.files, ...this.history.map(({ file }) => file)];
   }
 
+  /**
+   * Returns the files that can have cells for a reader at this TSO, in the order of `sources`. Null
+   * if a merged history file is among them, whose cells only its cursor can judge.
+   */
+  filesAt(high: number, low: number): StoreFile[] | null {
+    const history = this.history.filter((file) => isDroppedAfter(file, high, low));
+    if (history.some(({ dropsByCell }) => dropsByCell)) return null;
+    const window = new FileWindow();
+    window.setRows(NO_BYTES, NO_BYTES, high, low);
+    const files = [...this.files, ...history.map(({ file }) => file)];
+    return files.filter(({ info }) => window.refuses(info) === null);
+  }
+
   /** Fresh cursors, the newest first. The caller closes them. */
   sources(wishes: SourceWishes): CellSource[] {
     const { points, cacheBlocks, window, hash = null, tally = null } = wishes;
@@ -116,8 +130,9 @@ export class Store {
       if (source !== null) sources.push(source);
     }
     const { high, low } = wishes;
-    for (const { file, dropHigh, dropLow, dropsByCell } of this.history) {
-      if (dropHigh < high || (dropHigh === high && dropLow <= low)) {
+    for (const history of this.history) {
+      const { file, dropsByCell } = history;
+      if (!isDroppedAfter(history, high, low)) {
         if (tally !== null) tally.file(file.info, 'history').ruledOut = 'drop TSO';
         continue;
       }
@@ -147,6 +162,9 @@ export class Store {
     return bytes;
   }
 }
+
+const isDroppedAfter = ({ dropHigh, dropLow }: HistoryFile, high: number, low: number): boolean =>
+  dropHigh > high || (dropHigh === high && dropLow > low);
 
 const counted = (source: CellSource, tally: SourceTally | null): CellSource =>
   tally === null ? source : tally.counted(source);

@@ -293,14 +293,6 @@ class LazySource implements CellSource {
     return this.cursor !== null && this.cursor.endsRow();
   }
 
-  endsColumn(): boolean {
-    return this.cursor !== null && this.cursor.endsColumn();
-  }
-
-  passColumn(): boolean {
-    return this.cursor !== null && this.cursor.passColumn();
-  }
-
   openRow(sink: RunSink): boolean {
     return this.cursor!.openRow(sink);
   }

@@ -29,7 +29,7 @@ import type {
 import { CellBatch, StoreTally } from '../../region/index.ts';
 import type { ReadMoment } from '../../region/index.ts';
 import type { ReadableRegion, ReadableTable } from '../state/past_tables.ts';
-import { oneRowOf, prepareFilter, prepareScan } from '../read/read_filter.ts';
+import { prepareFilter, prepareScan } from '../read/read_filter.ts';
 import { COUNT_STEP } from '../read/reads.ts';
 import type { ScanTally } from '../read/reads.ts';
 import type { RegionServer } from '../region_server.ts';
@@ -134,8 +134,7 @@ class Explainer {
       const region = table.regionOf(row);
       const tally = new RegionTally(region);
       this.#read.push(tally);
-      if (spec.filter === null) await this.#readPoint(table, tally, row, spec, moment);
-      else await this.#readRegion(table, region, oneRowOf(spec, row), moment, tally);
+      await this.#readPoint(table, tally, row, spec, moment);
     } finally {
       hold.release();
     }
@@ -177,8 +176,9 @@ class Explainer {
     tally: RegionTally,
     row: Uint8Array,
     spec: ReadSpec,
-    { high, low, nowMs }: ReadMoment,
+    moment: ReadMoment,
   ): Promise<void> {
+    const { high, low } = moment;
     const { region } = tally;
     const names = spec.families?.map(({ family }) => family) ?? null;
     const stores = region.stores
@@ -191,7 +191,8 @@ class Explainer {
     const reader = openPointReader(stores, table.settings.maxRowSizeBytes);
     region.readRequests++;
     try {
-      while (reader.read(row, spec, high, low, nowMs) === WAIT) {
+      reader.begin(row, spec, this.#server.reads.filterOf(spec));
+      while (reader.read(moment) === WAIT) {
         await this.#wait(() => reader.load());
       }
       tally.rowsLookedAt = 1;

@@ -41,7 +41,8 @@ export async function readOld(
     // Not the table's limit: a row that is too large to get must still be deletable.
     const reader = openPointReader(stores, Infinity);
     try {
-      while (reader.read(row, spec, NEWEST, NEWEST, nowMs) === WAIT) await reader.load();
+      reader.begin(row, spec);
+      while (reader.read({ high: NEWEST, low: NEWEST, nowMs }) === WAIT) await reader.load();
       for (const { family, qualifier, ts, value } of reader.result?.cells ?? []) {
         const cell = keyValueOf(row, toBytes(family), qualifier, ts, value);
         found.push({ family: families.indexOf(family), cell });

@@ -5,7 +5,7 @@
  */
 export interface KeptReader<Reader> {
   readonly reader: Reader;
-  /** In the middle of a read. Set by whoever waits for it. */
+  /** In the middle of a read. Set by its user, if other reads may come before `done`. */
   isBusy: boolean;
   /** False: it serves one read only, or has been replaced. */
   isKept: boolean;
@@ -44,8 +44,9 @@ export class KeptReaders<Key extends object, Reader extends { close(): void }> {
     return made;
   }
 
-  /** Closes a reader that served one read only, or was replaced meanwhile. */
+  /** Makes a reader idle. Closes one that served one read only, or was replaced meanwhile. */
   done(used: KeptReader<Reader>): void {
+    used.isBusy = false;
     if (!used.isKept) used.reader.close();
   }
 

@@ -17,6 +17,7 @@ import {
   u32,
 } from '../../cell/index.ts';
 import type { CellView, SourceState } from '../../cell/index.ts';
+import type { CellFilter } from '../../filter/index.ts';
 import { invariant, isDate } from '../../io/index.ts';
 import {
   NotInMemoryException,
@@ -49,14 +50,7 @@ import type { Oracle } from '../../tso/index.ts';
 import type { Catalog } from '../state/catalog.ts';
 import type { PastTables, ReadableRegion, ReadableTable } from '../state/past_tables.ts';
 import type { PastHold, Pins } from '../state/pins.ts';
-import {
-  newFilter,
-  oneRowOf,
-  prepareFilter,
-  readOneRow,
-  readOneRowSync,
-  rowInSteps,
-} from './read_filter.ts';
+import { newFilter, prepareFilter } from './read_filter.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import { OpenScans } from './open_scans.ts';
 import { ResumableScan } from './resumable_scan.ts';
@@ -64,6 +58,7 @@ import { KeptReaders } from './reader_pool.ts';
 import { RowReaders } from './row_readers.ts';
 import type { RowReader } from './row_readers.ts';
 import { RegionWalk, cutToRegion } from './region_walk.ts';
+import { drive } from './steps.ts';
 import type { Steps } from './steps.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 
@@ -160,17 +155,7 @@ export class Reads {
     checkFamilies(table, spec);
     region.readRequests++;
     const moment = this.#momentSync(spec, options?.asOf);
-    const { high, low } = moment;
-    if (spec.filter !== null) {
-      const scanner = this.#openRow(table, region, spec, row, moment);
-      const result =
-        scanner === null
-          ? null
-          : readOneRowSync(scanner, table.settings.maxRowSizeBytes, this.#mayBlock);
-      if (result === 'absent') throw notInMemory(table.name);
-      return result;
-    }
-    const cached = this.#readers.of(region, spec, high, low, table.settings.maxRowSizeBytes);
+    const cached = this.#readers.of(region, spec, moment, table.settings.maxRowSizeBytes);
     const { reader } = cached;
     const state = this.#readFirst(cached, row, spec, moment, true);
     if (state === WAIT) reader.abandon();
@@ -212,14 +197,7 @@ export class Reads {
     checkFamilies(table, spec);
     region.readRequests++;
     const moment = this.#momentReached(spec);
-    const { high, low } = moment;
-    if (spec.filter !== null) {
-      const scanner = this.#openRow(table, region, spec, row, moment);
-      return scanner === null
-        ? null
-        : readOneRow(scanner, this.#sleep, table.settings.maxRowSizeBytes);
-    }
-    const cached = this.#readers.of(region, spec, high, low, table.settings.maxRowSizeBytes);
+    const cached = this.#readers.of(region, spec, moment, table.settings.maxRowSizeBytes);
     const { reader } = cached;
     if (this.#readFirst(cached, row, spec, moment, false) !== WAIT) {
       this.#readers.done(cached);
@@ -227,23 +205,24 @@ export class Reads {
       // Without this wait, gets that never yield to the event loop would starve the indexing.
       return reader.takeIndexing()?.then(() => result) ?? result;
     }
-    // From here on the reader is in the middle of this row: others make their own.
-    cached.isBusy = true;
-    return this.#getSlowly(cached, row, spec, moment);
+    return drive(this.#readRest(cached, moment));
   }
 
-  /** A reader that throws is in the middle of its row, where the next get must not go on. */
+  /** Reads as far as that needs no wait. After WAIT: `#readRest`, or `abandon` and `done`. */
   #readFirst(
     cached: RowReader,
     row: Uint8Array,
     spec: ReadSpec,
-    at: ReadMoment,
+    moment: ReadMoment,
     isSync: boolean,
   ): SourceState {
     const { reader } = cached;
+    // A filter may be the user's code, which may get rows itself.
+    cached.isBusy = true;
     try {
+      reader.begin(row, spec, this.filterOf(spec));
       for (;;) {
-        const state = reader.read(row, spec, at.high, at.low, at.nowMs, !isSync);
+        const state = reader.read(moment, !isSync);
         if (state !== WAIT || !isSync || !this.#mayBlock || !reader.loadSync()) return state;
       }
     } catch (error) {
@@ -253,35 +232,21 @@ export class Reads {
     }
   }
 
-  async #getSlowly(
-    cached: RowReader,
-    row: Uint8Array,
-    spec: ReadSpec,
-    { high, low, nowMs }: ReadMoment,
-  ): Promise<Result | null> {
+  *#readRest(cached: RowReader, moment: ReadMoment): Steps<Result | null> {
     const { reader } = cached;
     try {
-      do {
-        if (reader.isPaused) await this.#sleep(0);
-        else await reader.load();
-      } while (reader.read(row, spec, high, low, nowMs, true) === WAIT);
+      do yield reader.isPaused ? this.#sleep(0) : reader.load();
+      while (reader.read(moment, true) === WAIT);
       return reader.takeResult();
     } finally {
       reader.abandon();
-      cached.isBusy = false;
       this.#readers.done(cached);
     }
   }
 
-  /** A get with a filter is a scan of its row. */
-  #openRow(
-    table: ReadableTable,
-    region: ReadableRegion,
-    spec: ReadSpec,
-    row: Uint8Array,
-    moment: ReadMoment,
-  ): RegionScanner | null {
-    return this.openRegion(table, region, oneRowOf(spec, row), moment);
+  /** Returns a fresh filter for one region's part of a read; null for none. Throws IllegalArgumentException. */
+  filterOf(spec: ReadSpec): CellFilter | null {
+    return newFilter(spec, this.#random);
   }
 
   /** The newest applied and visible cell of a column, for read-modify-write: synced or not. */
@@ -305,7 +270,6 @@ export class Reads {
       }
     } finally {
       if (cached.isBusy) reader.abandon();
-      cached.isBusy = false;
       this.#newestReaders.done(cached);
     }
   }
@@ -348,8 +312,14 @@ export class Reads {
   ): Steps<Result | null> {
     const moment = { high: NEWEST, low: NEWEST, nowMs: this.clock.followedMs() };
     const whole = { ...spec, loadColumnFamiliesOnDemand: false };
-    const scanner = this.#openRow(table, region, whole, row, moment);
-    return scanner === null ? null : yield* rowInSteps(scanner, this.#sleep);
+    checkFamilies(table, spec);
+    region.readRequests++;
+    const cached = this.#readers.of(region, whole, moment, Infinity);
+    if (this.#readFirst(cached, row, whole, moment, false) === WAIT) {
+      return yield* this.#readRest(cached, moment);
+    }
+    this.#readers.done(cached);
+    return cached.reader.takeResult();
   }
 
   /** What a read sees: the read point now, everything applied, or a moment asked for. Waits until that is visible. */
@@ -444,7 +414,7 @@ export class Reads {
     region.readRequests++;
     const seen = this.#past.seenAt(table, region, joinHalves(moment.high, moment.low));
     checkFamilies(seen.table, cut);
-    const filter = newFilter(cut, this.#random);
+    const filter = this.filterOf(cut);
     const stores = openStores(readableStores(seen.region, spec, moment, tally), cut, moment);
     const { high: readHigh, low: readLow, nowMs } = moment;
     try {
@@ -465,7 +435,7 @@ export class Reads {
   ): ResumableScan | null {
     const cut = cutToRegion(spec, region);
     if (cut === null) return null;
-    const filter = newFilter(cut, this.#random);
+    const filter = this.filterOf(cut);
     const opener = {
       table,
       open: (part: ReadableRegion, rows: ScanSpec) => this.openRegion(table, part, rows, moment),

@@ -2,8 +2,14 @@
 import { KeyHash } from '../../hfile/index.ts';
 import type { RowLookup } from '../../hfile/index.ts';
 import type { ReadSpec } from '../../model/index.ts';
-import { WarmStores } from '../../region/index.ts';
-import type { PointReader, PointStoreParts, RegionVersion, Store } from '../../region/index.ts';
+import type {
+  PointReader,
+  PointStoreParts,
+  ReadMoment,
+  RegionVersion,
+  Store,
+  StoreFile,
+} from '../../region/index.ts';
 import { POINTS_NOW, openPointReader, pointStoreOf } from './point_readers.ts';
 import { KeptReaders } from './reader_pool.ts';
 import type { KeptReader } from './reader_pool.ts';
@@ -11,33 +17,42 @@ import type { ReadableRegion } from '../state/past_tables.ts';
 
 export type RowReader = KeptReader<PointReader>;
 
+/** A version as reads at one TSO see it, with its history files. */
+interface PastVersion {
+  readonly version: RegionVersion;
+  readonly high: number;
+  readonly low: number;
+}
+
 export class RowReaders {
-  readonly #kept = new KeptReaders<RegionVersion, PointReader>((version) => {
+  readonly #kept = new KeptReaders<RegionVersion | PastVersion, PointReader>((key) => {
+    const { version, high, low } = 'version' in key ? key : { ...POINTS_NOW, version: key };
     const hash = new KeyHash();
     const stores = version.stores.map((store) => ({
-      ...pointStoreOf(store, { ...POINTS_NOW, hash }),
-      pooled: this.#pooledOf(store, hash),
+      ...pointStoreOf(store, { ...POINTS_NOW, high, low, hash }),
+      pooled: this.#pooledOf(store.filesAt(high, low), hash),
     }));
     return openPointReader(stores, Infinity);
   });
-  readonly #warm: WarmStores = new WarmStores();
+  /** The last TSO that each version was read at. Gets of the past mostly come in series with one. */
+  readonly #past = new WeakMap<RegionVersion, PastVersion>();
   readonly #lookups: RowLookup[] = [];
 
   /**
-   * The region's reader, or one for this read alone: for reads of the past,
+   * The region's reader, or one for this read alone: for a table that has another descriptor now,
    * and for reads that shall leave the cache alone. Behind each read: `done`.
    */
   of(
     region: ReadableRegion,
     spec: ReadSpec,
-    high: number,
-    low: number,
+    { high, low }: ReadMoment,
     rowBytesMax: number,
   ): RowReader {
     const { cacheBlocks } = spec;
-    const version = cacheBlocks ? region.versionWithoutHistory(high, low) : null;
-    if (version !== null) {
-      const pooled = this.#kept.of(version);
+    const { current } = region;
+    if (cacheBlocks && region.stores === current.stores) {
+      const key = current.needsHistory(high, low) ? this.#pastOf(current, high, low) : current;
+      const pooled = this.#kept.of(key);
       pooled.reader.limitRows(rowBytesMax);
       return pooled;
     }
@@ -49,6 +64,15 @@ export class RowReaders {
     return { reader, isBusy: false, isKept: false };
   }
 
+  #pastOf(version: RegionVersion, high: number, low: number): PastVersion {
+    const last = this.#past.get(version);
+    if (last?.high === high && last.low === low) return last;
+    if (last !== undefined) this.#kept.forget(last);
+    const past = { version, high, low };
+    this.#past.set(version, past);
+    return past;
+  }
+
   /** See KeptReaders. */
   done(used: RowReader): void {
     this.#kept.done(used);
@@ -57,16 +81,21 @@ export class RowReaders {
   /** Drops the pooled readers of a version that is no longer current. */
   forget(old: RegionVersion): void {
     this.#kept.forget(old);
+    const past = this.#past.get(old);
+    if (past !== undefined) this.#kept.forget(past);
   }
 
   /** Opens a family for read-modify-write. It has no window, because that must meet every marker. */
   wholeStoreOf(store: Store): PointStoreParts {
-    const pooled = this.#pooledOf(store, new KeyHash());
-    const sources = store.sources({ ...POINTS_NOW, hash: pooled.hash });
-    return { settings: store.settings, sources, pooled };
+    const hash = new KeyHash();
+    const sources = store.sources({ ...POINTS_NOW, hash });
+    return { settings: store.settings, sources, pooled: this.#pooledOf(store.files, hash) };
   }
 
-  #pooledOf({ files }: Store, hash: KeyHash): NonNullable<PointStoreParts['pooled']> {
-    return { files, hash, warm: this.#warm, lookups: this.#lookups };
+  #pooledOf(
+    files: readonly StoreFile[] | null,
+    hash: KeyHash,
+  ): NonNullable<PointStoreParts['pooled']> {
+    return { files, hash, lookups: this.#lookups };
   }
 }

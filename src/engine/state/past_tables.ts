@@ -38,8 +38,6 @@ export interface ReadableRegion {
   readRequests: number;
   readonly stores: readonly ReadableFamily[];
   readonly current: RegionVersion;
-  /** Returns the version whose pooled readers serve a read at this TSO; null if there is none. */
-  versionWithoutHistory(high: number, low: number): RegionVersion | null;
 }
 
 /** A table as a reader sees it: a TableState, or one as it was. */
@@ -251,11 +249,6 @@ class PastRegion implements ReadableRegion {
 
   set readRequests(count: number) {
     this.#region.readRequests = count;
-  }
-
-  /** Pooled readers have the current descriptor's settings, so they cannot serve this view. */
-  versionWithoutHistory(): null {
-    return null;
   }
 }
 

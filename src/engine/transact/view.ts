@@ -45,7 +45,7 @@ import type { SeenTable } from '../write/locked_commit.ts';
 import type { RegionServer } from '../region_server.ts';
 import { openPointReader } from '../read/point_readers.ts';
 import { RegionWalk, cutToRegion } from '../read/region_walk.ts';
-import { newFilter, oneRowOf, prepareFilter, prepareScan } from '../read/read_filter.ts';
+import { prepareFilter, prepareScan } from '../read/read_filter.ts';
 import type { TableState } from '../state/table_state.ts';
 import { isOvertaken, rangeOfRow } from '../read/written_since.ts';
 import type { RowRange } from '../read/written_since.ts';
@@ -146,18 +146,18 @@ export class TransactView implements GroupTransaction, TransactTable {
     const region = this.#region(bytes);
     checkReadable(spec);
     for (const { family } of spec.families ?? []) this.table.familyIndex(family);
-    if (spec.filter !== null) {
-      return (await this.#scanRegion(region, oneRowOf(spec, bytes)))[0] ?? null;
-    }
     this.#noteRead(region, rangeOfRow(bytes));
     const stores = region.stores.map((store, i) => ({
       settings: store.settings,
       sources: this.#sources(store, i, true),
     }));
-    const { high, low, nowMs } = this.#moment;
     const reader = openPointReader(stores, this.table.settings.maxRowSizeBytes);
     try {
-      while (reader.read(bytes, spec, high, low, nowMs) === WAIT) await reader.load();
+      const moment = this.#moment;
+      reader.begin(bytes, spec, moment.server.reads.filterOf(spec));
+      while (reader.read(moment, true) === WAIT) {
+        await (reader.isPaused ? moment.server.env.timers.sleep(0) : reader.load());
+      }
       if (reader.result !== null) this.#writes.noteRead(reader.result);
       return reader.result;
     } finally {
@@ -215,7 +215,7 @@ export class TransactView implements GroupTransaction, TransactTable {
       readHigh: high,
       readLow: low,
       nowMs,
-      filter: newFilter(cut, (below) => this.#moment.server.env.random.int(below)),
+      filter: this.#moment.server.reads.filterOf(cut),
     });
     try {
       return await this.#collect(scanner, cut.limit);

@@ -65,7 +65,7 @@ async function readRaw(
   const table = reads.table(tableName, spec);
   const scanner = reads.openRegion(table, table.regionOf(row), spec, moment);
   if (scanner === null) return [];
-  return (await readOneRow(scanner, (ms) => env.timers.sleep(ms), Infinity))?.cells ?? [];
+  return (await readOneRow(scanner, (ms) => env.timers.sleep(ms)))?.cells ?? [];
 }
 
 /** Returns the puts for which `isOwn` holds and that a marker among `cells` hides. */

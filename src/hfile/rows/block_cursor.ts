@@ -102,21 +102,6 @@ export class BlockCursor implements RowRun {
     return this.nextAt === this.entryEnd && this.entry + 1 === this.block!.entryCount;
   }
 
-  /** True only if the next cell is known to be of another column of the row. */
-  get endsColumn(): boolean {
-    if (this.nextAt === this.entryEnd) return false;
-    const { bytes } = this.block!;
-    const keyLength = this.cell.valueAt - KEY_AT;
-    let at = this.nextAt;
-    const flags = bytes[at++]!;
-    if ((flags & FAST_SAME_KEY_LENGTH) === 0) {
-      if (varintAt(bytes, at) !== keyLength) return true;
-      at += varintSize(keyLength);
-    }
-    if ((flags & FAST_SAME_VALUE_LENGTH) === 0) at += varintSize(varintAt(bytes, at));
-    return varintAt(bytes, at) !== keyLength - 9;
-  }
-
   /** Moves to the next cell. Not if `endsBlock`. */
   step(): void {
     if (this.nextAt === this.entryEnd) this.#startNextEntry();
@@ -307,6 +292,11 @@ export class BlockCursor implements RowRun {
   next(): SourceState {
     if (this.endsRow) return END;
     this.step();
+    return READY;
+  }
+
+  reseek(key: SeekKey): SourceState {
+    while (this.compareInRow(key) < 0) if (this.next() === END) return END;
     return READY;
   }
 

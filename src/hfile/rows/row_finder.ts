@@ -15,9 +15,10 @@ import { PROBE_ABSENT, PROBE_WAIT } from '../bloom_probe.ts';
 import type { BloomProbe } from '../bloom_probe.ts';
 import { compareShort } from '../data_block.ts';
 import type { FileStamp } from '../data_block.ts';
-import type { IndexChunk } from '../index_chunk.ts';
+import type { IndexChunk, IndexEntries } from '../index_chunk.ts';
 import type { Trailer } from '../metadata.ts';
 import type { HFileProperties } from '../properties.ts';
+import type { ReadAround } from '../read_around.ts';
 import { ROW_BLOCK_BYTES } from './row_block.ts';
 import type { RowBlock } from './row_block.ts';
 import { RowIndex } from './row_index.ts';
@@ -40,6 +41,7 @@ export interface SearchedFile {
   readonly bloom: BloomMeta | null;
   readonly probe: BloomProbe;
   readonly cached: CacheFile;
+  readonly around: ReadAround;
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
   readNow(request: BlockRequest, isKept: boolean, range: null): CachedBlock | null;
 }
@@ -96,12 +98,6 @@ export class RowFinder {
     return this.#index?.qualifiers ?? null;
   }
 
-  /** As `RowIndex#prefetch`. */
-  prefetch(hash: number): number {
-    const index = this.#index;
-    return index === null || index.isDropped ? 0 : index.prefetch(hash);
-  }
-
   /**
    * Returns READY if `lookup.run` stands on the row's first cell, END if the file lacks the row,
    * and WAIT if a cursor must read it: it needs a block from the disk, or it spans blocks.
@@ -120,6 +116,11 @@ export class RowFinder {
     if (!range.mayHoldRow(key.row, key.rowAt, key.rowLength)) return END;
     this.#countSearch(lookup, range);
     return this.#search(key, hash, lookup, state === WAIT);
+  }
+
+  /** Adds the block of this entry to the row index, if there is one. */
+  addToIndex(block: RowBlock, entries: IndexEntries, entry: number): void {
+    this.#index?.add(block, this.#reader.cached.handle(block.offset), edgesOf(entries, entry));
   }
 
   /** Releases the row index, unless it is shared. */
@@ -145,8 +146,7 @@ export class RowFinder {
       const block = this.#blockOf(kind, chunk, entry, lookup);
       if (block?.kind !== kind) return WAIT;
       if (block.kind === 'data') {
-        const handle = this.#index === null ? null : reader.cached.handle(block.offset);
-        this.#index?.add(block, handle, edgesOf(chunk, entry));
+        this.addToIndex(block, chunk.entries, entry);
         const found = block.search(key);
         if (found === block.entryCount || block.compareRow(found, key) !== 0) return END;
         lookup.run.start(block, found, this.#stamp);
@@ -230,7 +230,7 @@ export class RowFinder {
       const block = await this.#fetch({ kind, offset, sizeOnDisk });
       if (block.kind === 'index') sweep.push({ chunk: block, next: 0 });
       if (block.kind !== 'data') continue;
-      index.add(block, reader.cached.handle(offset), edgesOf(level.chunk, entry));
+      index.add(block, reader.cached.handle(offset), edgesOf(level.chunk.entries, entry));
       bytesLeft -= block.sizeBytes;
       block.release();
       if (bytesLeft <= 0) return;
@@ -240,14 +240,15 @@ export class RowFinder {
     if (isWhole && index.isComplete) reader.cached.rowIndex ??= index;
   }
 
-  /** Returns a block without adding it to the cache: no get has asked for it. */
+  /** Returns a block that no get has asked for, so it is cached only if the whole file has room. */
   async #fetch(request: BlockRequest): Promise<CachedBlock> {
     const reader = this.#reader;
     const cached = reader.cached.handle(request.offset)?.block;
+    const isKept = reader.around.hasRoom;
     const block =
       cached?.kind === request.kind
         ? cached
-        : (reader.readNow(request, false, null) ?? (await reader.load(request, false)));
+        : (reader.readNow(request, isKept, null) ?? (await reader.load(request, isKept)));
     if (block.kind !== request.kind) throw new RangeError('an index names a block of another kind');
     return block;
   }
@@ -282,7 +283,7 @@ function compareEntry(
 }
 
 /** An index key has no family only if it separates two rows. */
-function edgesOf({ entries }: IndexChunk, entry: number): BlockEdges {
+function edgesOf(entries: IndexEntries, entry: number): BlockEdges {
   const separates = (index: number): boolean => {
     const at = entries.keysAt[index];
     return at !== undefined && entries.keys[at + 2 + u16(entries.keys, at)] === 0;

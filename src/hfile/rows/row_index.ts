@@ -95,11 +95,6 @@ export class RowIndex implements IndexMemory {
     return END;
   }
 
-  /** Reads the hash's own slot, so that the cache misses of several files overlap. Returns any number. */
-  prefetch(hash: number): number {
-    return this.#table[this.#homeOf(hash)]!;
-  }
-
   /** The qualifiers of all puts of the file, in byte order; null if they are many or not known yet. */
   get qualifiers(): readonly Uint8Array[] | null {
     return this.#qualifiers;

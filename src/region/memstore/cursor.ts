@@ -122,8 +122,9 @@ export class MemstoreCursor implements CellSource {
   /** Moves to the first cell after the current one's column. Only after READY. */
   nextColumn(): SourceState {
     if (this.#isInLinks()) return this.#standOnHead(nextColumnOf(this.#words, this.#head));
-    if (this.endsColumn()) return this.next();
     const wide = this.#wide!;
+    const next = wide.peek();
+    if (next === NO_REF || !this.cell.hasColumnOf(next)) return this.next();
     const probe = this.#probeOfCell(wide.probe);
     probe.timestampHigh = probe.timestampLow = 0;
     probe.type = TYPE_MINIMUM;
@@ -149,22 +150,7 @@ export class MemstoreCursor implements CellSource {
     return olderOf(words, this.#ref) === NO_REF && nextColumnOf(words, this.#head) === NO_REF;
   }
 
-  endsColumn(): boolean {
-    if (this.#isInLinks()) return olderOf(this.#words, this.#ref) === NO_REF;
-    const ref = this.#wide!.peek();
-    return ref === NO_REF || !this.cell.hasColumnOf(ref);
-  }
-
-  passColumn(): boolean {
-    // This move must not end the source, so the last column of the last row is left to the caller.
-    const hasColumn = this.#isInLinks() && nextColumnOf(this.#words, this.#head) !== NO_REF;
-    if (!hasColumn && (this.#isConfined || this.#order.peek() === NO_REF)) return false;
-    this.nextColumn();
-    return true;
-  }
-
   openRow(sink: RunSink): boolean {
-    if (!this.rowIsPlain) return false;
     const run = (this.#run ??= new MemstoreCursor(this.#parts));
     run.#isConfined = true;
     run.#enter(this.#row);

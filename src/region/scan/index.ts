@@ -11,4 +11,3 @@ export type { PointStoreParts } from './point_store.ts';
 export { NewestReader } from './newest_reader.ts';
 export { CompactionMatcher } from './compaction_matcher.ts';
 export type { CompactionKind, CompactionSpec } from './compaction_matcher.ts';
-export { WarmStores } from './warm_stores.ts';

@@ -15,15 +15,17 @@ import type { CellView, SeekKey } from '../../cell/index.ts';
  * Negative: `a` comes first.
  */
 export function compareInRow(a: CellView, b: CellView): number {
-  const order = compareRanges(
-    a.block,
-    a.qualifierAt,
-    a.qualifierLength,
-    b.block,
-    b.qualifierAt,
-    b.qualifierLength,
-  );
-  return order !== 0 ? order : compareVersions(a, b);
+  return compareQualifiers(a, b) || compareVersions(a, b);
+}
+
+export function compareQualifiers(a: CellView, b: CellView): number {
+  const { block, qualifierAt, qualifierLength } = a;
+  const common = Math.min(qualifierLength, b.qualifierLength);
+  for (let i = 0; i < common; i++) {
+    const order = block[qualifierAt + i]! - b.block[b.qualifierAt + i]!;
+    if (order !== 0) return order;
+  }
+  return qualifierLength - b.qualifierLength;
 }
 
 /** As `compareInRow`, for two cells of one column. */

@@ -32,14 +32,7 @@ import type {
 } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import type { CellTally } from './explain_cells.ts';
-import {
-  KeptBytes,
-  SeekTarget,
-  compareCellToKey,
-  compareInRow,
-  sameBytes,
-  sameRowAs,
-} from './keys.ts';
+import { KeptBytes, SeekTarget, compareCellToKey, compareInRow, sameRowAs } from './keys.ts';
 import { NO_PREFIX, RowPrefixes } from './row_prefixes.ts';
 
 /** A front that moves mostly stays among so many; of more sources (the runs of a large transaction) the rest is searched. */
@@ -208,34 +201,7 @@ export class MergeSource implements CellSource {
     return front.source.endsRow?.() === true;
   }
 
-  endsColumn(): boolean {
-    if (this.#inRow) return false;
-    const front = this.#order[0]!;
-    if (this.#live > 1 && this.#sameColumn(front, this.#order[1]!)) return false;
-    return front.source.endsColumn?.() === true;
-  }
-
-  passColumn(): boolean {
-    // A seek that was put off might have to be made for the next cell, and wait.
-    if (this.#inRow || this.#hasPutOff) return false;
-    const order = this.#order;
-    const front = order[0]!;
-    let at = 0;
-    while (at + 1 < this.#live && this.#sameColumn(front, order[at + 1]!)) at++;
-    // From the last to the front: each finds its place among those that are behind the column already, and the current cell
-    // stays if one of them cannot move.
-    for (; at >= 0; at--) {
-      const slot = order[at]!;
-      if (slot.source.passColumn?.() !== true) return false;
-      slot.cell = slot.source.cell;
-      if (this.#live > 1) this.#settle(slot, at);
-    }
-    this.cell = order[0]!.cell;
-    return true;
-  }
-
   openRow(sink: RunSink): boolean {
-    if (this.#inRow) return false;
     const order = this.#order;
     const front = order[0]!;
     let count = 1;
@@ -273,15 +239,6 @@ export class MergeSource implements CellSource {
   #sameRow(a: Slot, b: Slot): boolean {
     if (a.prefix === NO_PREFIX || b.prefix === NO_PREFIX) return compareRows(a.cell, b.cell) === 0;
     return a.prefix === b.prefix && this.#prefixes.sameRest(a.cell, b.cell);
-  }
-
-  #sameColumn(a: Slot, b: Slot): boolean {
-    if (!this.#sameRow(a, b)) return false;
-    const { block, qualifierAt, qualifierLength } = a.cell;
-    return (
-      b.cell.qualifierLength === qualifierLength &&
-      sameBytes(block, qualifierAt, b.cell.block, b.cell.qualifierAt, qualifierLength)
-    );
   }
 
   hidesNothingOlder(): boolean {

@@ -24,7 +24,6 @@ export class NewestReader {
   readonly #batch: CellBatch = new CellBatch();
   readonly #row: KeptBytes = new KeptBytes();
   readonly #target: SeekTarget = new SeekTarget();
-  readonly #column: SeekTarget = new SeekTarget();
   #isReading = false;
   #isInRow = false;
   /** The last read took a fast path, which meets no marker. */
@@ -54,8 +53,6 @@ export class NewestReader {
     const store = this.#store;
     const isFresh = !this.#isReading;
     if (isFresh) this.#begin(row);
-    this.#isFast = isFresh && timeRange.isAllTime && this.#takeOfMemory(qualifier, readHigh);
-    if (this.#isFast) return READY;
     if (!this.#isInRow) {
       const spec = this.#specOf(qualifier, timeRange);
       this.#isFast = isFresh && store.takeNewest(this.#batch, spec, readHigh, readLow, nowMs);
@@ -63,8 +60,7 @@ export class NewestReader {
       const state = isFresh ? store.find(spec, nowMs) : store.seek();
       if (state === WAIT) return WAIT;
       if (state === READY) {
-        store.scanner.begin(spec, readHigh, readLow, nowMs);
-        store.scanner.startRow();
+        store.startRow(spec, readHigh, readLow, nowMs);
         this.#isInRow = true;
       }
     }
@@ -79,20 +75,6 @@ export class NewestReader {
     if (batch.openCells === 0) return END;
     batch.viewOpen(this.#view);
     return READY;
-  }
-
-  /** What was written lately, as counters are, needs no file. False: nothing was done. */
-  #takeOfMemory(qualifier: Uint8Array, readHigh: number): boolean {
-    const column = this.#column;
-    column.toRow(this.#row.buf, 0, this.#row.length);
-    column.toColumn(qualifier, qualifier.length);
-    const cell = this.#store.newestInMemory(column);
-    // The upper half tells for a reader of everything applied; others go the long way.
-    if (cell === null || cell.writeHigh >= readHigh) return false;
-    this.#batch.append(cell);
-    this.#batch.viewOpen(this.#view);
-    this.#isReading = false;
-    return true;
   }
 
   /** After READY: the read met no delete marker, so none stands at or above the cell's timestamp. */

@@ -1,14 +1,15 @@
-/**
- * Reads single rows: gets and existence. One reader serves many reads of a region, so that a read costs little beyond the seek. (A get with a filter is a scan of one row.)
- */
+/** Reads single rows. One reader serves many reads of a region, so that a read costs little beyond the lookup. */
 import { END, READY, WAIT } from '../../cell/index.ts';
-import type { SourceState } from '../../cell/index.ts';
+import type { CellView, SourceState } from '../../cell/index.ts';
+import type { CellFilter } from '../../filter/index.ts';
 import type { ReadSpec, Result } from '../../model/index.ts';
 import { CellBatch } from './cell_batch.ts';
 import { KeptBytes, SeekTarget } from './keys.ts';
 import { PointStore } from './point_store.ts';
 import type { PointStoreParts } from './point_store.ts';
+import { isOnDemand, keepsRow } from './row_filter.ts';
 import { selectFamily } from './selection.ts';
+import type { ReadMoment } from './selection.ts';
 import { ROW_PAUSE, ROW_WAIT } from './store_scanner.ts';
 
 /** Small, since a result that is kept keeps its chunk. */
@@ -31,7 +32,12 @@ export class PointReader {
   readonly #row: KeptBytes = new KeptBytes();
   readonly #target: SeekTarget = new SeekTarget();
   #spec: ReadSpec | null = null;
-  #isReading = false;
+  #filter: CellFilter | null = null;
+  /** The stores in the order of the read: those that the filter needs, then from `#onDemandFrom` the others. */
+  #order: readonly PointStore[] = [];
+  #onDemandFrom = 0;
+  /** The filter has seen the row's key. */
+  #isKeyPassed = false;
   #storeAt = 0;
   #stage: Stage = FRESH;
   #indexing: Promise<void> | null = null;
@@ -46,60 +52,90 @@ export class PointReader {
   }
 
   /**
-   * Reads a row: READY with a result, END if nothing of it is visible, WAIT when bytes must be loaded: then `load` and
-   * call again with the same arguments, or `abandon`. Cells with a write number above (readHigh, readLow) are not seen;
-   * `nowMs` judges TTL. A spec that was read last time is not looked at again. With `mayPause`, a long row
-   * also returns WAIT now and then: see `isPaused`.
+   * Begins a read. `filter` is a fresh one
+   * of the spec. Without a filter, a spec that was read last time is not looked at again.
    */
-  read(
-    row: Uint8Array,
-    spec: ReadSpec,
-    readHigh: number,
-    readLow: number,
-    nowMs: number,
-    mayPause: boolean = false,
-  ): SourceState {
-    if (!this.#isReading) {
-      if (spec !== this.#spec) this.#select(spec);
-      this.#begin(row);
+  begin(row: Uint8Array, spec: ReadSpec, filter: CellFilter | null = null): void {
+    if (spec !== this.#spec || filter !== this.#filter) this.#select(spec, filter);
+    this.result = null;
+    this.#isKeyPassed = false;
+    this.#stage = FRESH;
+    this.#storeAt = 0;
+    this.#row.set(row, 0, row.length);
+    this.#target.toRow(this.#row.buf, 0, row.length);
+    this.#stores[0]?.hashRow();
+    this.#batch.dropRow();
+    this.#batch.examined = 0;
+  }
+
+  /**
+   * Reads the row: READY with a result, END if nothing of it is visible, WAIT when bytes must be loaded: then `load` and
+   * call again with the same arguments, or `abandon`. With `mayPause`, a long row also returns WAIT now
+   * and then: see `isPaused`.
+   */
+  read(moment: ReadMoment, mayPause: boolean = false): SourceState {
+    const batch = this.#batch;
+    const order = this.#order;
+    while (this.#storeAt < order.length) {
+      const state = this.#readStore(order[this.#storeAt]!, moment, mayPause);
+      if (state !== READY) return state;
+      if (++this.#storeAt === this.#onDemandFrom && this.#filter !== null) {
+        const hasMore = this.#storeAt < order.length;
+        if (!this.#isKeyPassed || !keepsRow(this.#filter, batch, hasMore)) return END;
+      }
     }
-    const stores = this.#stores;
-    for (; this.#storeAt < stores.length; this.#storeAt++) {
-      const store = stores[this.#storeAt]!;
-      if (store.spec === null) continue;
-      if (this.#stage === FRESH) {
-        const isTaken = store.takeNewest(this.#batch, store.spec, readHigh, readLow, nowMs);
-        if (store.runs?.indexing) {
-          this.#indexing = store.runs.indexing;
-          store.runs.indexing = null;
-        }
-        if (isTaken) continue;
-      }
-      const { scanner } = store;
-      if (this.#stage !== IN_ROW) {
-        const state = this.#stage === FRESH ? store.find(store.spec, nowMs) : store.seek();
-        this.#stage = SEEKING;
-        if (state === WAIT) return WAIT;
-        if (state === READY) {
-          scanner.begin(store.spec, readHigh, readLow, nowMs);
-          if (!scanner.takeAlone(this.#batch)) {
-            scanner.startRow();
-            this.#stage = IN_ROW;
-          }
-        }
-      }
-      while (this.#stage === IN_ROW) {
-        const state = scanner.readRow(this.#batch);
-        this.isPaused = mayPause && state === ROW_PAUSE;
-        if (state === ROW_WAIT) return WAIT;
-        if (state !== ROW_PAUSE) break;
-        this.#batch.examined = 0;
-        if (mayPause) return WAIT;
-      }
-      store.finish();
-      this.#stage = FRESH;
+    if (batch.openCells === 0) return END;
+    if (this.#onDemandFrom < order.length) batch.sortOpenRow();
+    this.result = batch.takeRow();
+    return READY;
+  }
+
+  /** Returns READY when the store has given its cells, and END if the filter refuses the row's key. */
+  #readStore(store: PointStore, { high, low, nowMs }: ReadMoment, mayPause: boolean): SourceState {
+    const spec = store.spec!;
+    const batch = this.#batch;
+    if (this.#stage === FRESH && store.takeNewest(batch, spec, high, low, nowMs)) {
+      this.#takeIndexingOf(store);
+      return READY;
     }
-    return this.#finish();
+    let state: SourceState = READY;
+    if (this.#stage !== IN_ROW) {
+      const found = this.#stage === FRESH ? store.find(spec, nowMs) : store.seek();
+      this.#stage = SEEKING;
+      this.#takeIndexingOf(store);
+      if (found === WAIT) return WAIT;
+      if (found === READY && !this.#passesKey(store.firstCell)) state = END;
+      else if (found === READY) {
+        store.startRow(spec, high, low, nowMs);
+        this.#stage = IN_ROW;
+      }
+    }
+    while (this.#stage === IN_ROW) {
+      const read = store.scanner.readRow(batch);
+      this.isPaused = mayPause && read === ROW_PAUSE;
+      if (read === ROW_WAIT) return WAIT;
+      if (read !== ROW_PAUSE) break;
+      batch.examined = 0;
+      if (mayPause) return WAIT;
+    }
+    store.finish();
+    this.#stage = FRESH;
+    return state;
+  }
+
+  /** Asks the filter about the row once, as a scan does before it reads one. */
+  #passesKey(first: CellView): boolean {
+    const filter = this.#filter;
+    if (filter === null || this.#isKeyPassed) return true;
+    this.#isKeyPassed = true;
+    filter.reset();
+    return !filter.filterAllRemaining() && !filter.filterRowKey(first);
+  }
+
+  #takeIndexingOf({ runs }: PointStore): void {
+    if (runs === null || runs.indexing === null) return;
+    this.#indexing = runs.indexing;
+    runs.indexing = null;
   }
 
   /** Rows of more bytes are refused from now on, with RowTooBigException. */
@@ -123,17 +159,17 @@ export class PointReader {
 
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
   async load(): Promise<void> {
-    await this.#stores[this.#storeAt]?.load();
+    await this.#order[this.#storeAt]?.load();
   }
 
   /** As `CellSource#loadSync`. */
   loadSync(): boolean {
-    return this.#stores[this.#storeAt]?.loadSync() === true;
+    return this.#order[this.#storeAt]?.loadSync() === true;
   }
 
   /** Gives up a read that met WAIT. */
   abandon(): void {
-    this.#isReading = this.isPaused = false;
+    this.isPaused = false;
     for (const store of this.#stores) store.abandon();
   }
 
@@ -141,46 +177,34 @@ export class PointReader {
     for (const store of this.#stores) store.close();
   }
 
-  #select(spec: ReadSpec): void {
+  #select(spec: ReadSpec, filter: CellFilter | null): void {
     const { versions, storeLimit, storeOffset } = spec;
+    const first: PointStore[] = [];
+    const onDemand: PointStore[] = [];
+    this.#spec = null;
     for (const store of this.#stores) {
-      const { settings } = store;
+      const { settings, tally } = store;
       const selected = selectFamily(spec, settings.name);
-      store.spec =
-        selected === null
-          ? null
-          : {
-              settings,
-              qualifiers: selected.qualifiers,
-              timeRange: selected.timeRange,
-              versions,
-              raw: false,
-              filter: null,
-              storeLimit,
-              storeOffset,
-              tally: store.tally,
-            };
+      if (selected === null) continue;
+      const { qualifiers, timeRange } = selected;
+      const raw = false;
+      store.spec = {
+        settings,
+        qualifiers,
+        timeRange,
+        versions,
+        raw,
+        filter,
+        storeLimit,
+        storeOffset,
+        tally,
+      };
+      (isOnDemand(spec, filter, store) ? onDemand : first).push(store);
     }
+    this.#onDemandFrom = first.length;
+    // A filter that needs no family sees no row.
+    this.#order = first.length === 0 || onDemand.length === 0 ? first : first.concat(onDemand);
     this.#spec = spec;
-  }
-
-  #begin(row: Uint8Array): void {
-    this.result = null;
-    this.#isReading = true;
-    this.#stage = FRESH;
-    this.#storeAt = 0;
-    this.#row.set(row, 0, row.length);
-    this.#target.toRow(this.#row.buf, 0, row.length);
-    this.#stores[0]?.hashRow();
-    this.#batch.dropRow();
-    this.#batch.examined = 0;
-  }
-
-  #finish(): SourceState {
-    this.#isReading = false;
-    const batch = this.#batch;
-    if (batch.openCells === 0) return END;
-    this.result = batch.takeRow();
-    return READY;
+    this.#filter = filter;
   }
 }

@@ -1,22 +1,17 @@
 /**
- * One family of a point reader. `takeNewest` is the fast path: it looks the row up in each source
- * by its hash. `find` is the slow path: it seeks the row with cursors, for the store scanner.
+ * One family of a point reader. A row is looked up by its hash in each source: `takeNewest` copies it
+ * if it is plain, and else `find` hands it to the store scanner. Only a row that needs the disk, or
+ * spans blocks, is sought with cursors.
  */
-import { END, READY, u32 } from '../../cell/index.ts';
-import type {
-  CellSource,
-  CellView,
-  NewestTimestamp,
-  SeekKey,
-  SourceState,
-} from '../../cell/index.ts';
+import { END, READY } from '../../cell/index.ts';
+import type { CellSource, CellView, SeekKey, SourceState } from '../../cell/index.ts';
 import { TTL_FOREVER } from '../../model/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
 import type { FileWindow } from '../file_window.ts';
 import { MemstoreCursor } from '../memstore/index.ts';
 import type { CellBatch } from './cell_batch.ts';
 import type { CellTally } from './explain_cells.ts';
-import { sameBytes, sameRowAs } from './keys.ts';
+import { sameRowAs } from './keys.ts';
 import type { KeptBytes } from './keys.ts';
 import { MergeSource, mergeOf } from './merge_source.ts';
 import { RowRuns } from './row_runs.ts';
@@ -24,7 +19,6 @@ import type { RowRunSources } from './row_runs.ts';
 import { readsNewest } from './run_merge.ts';
 import { StoreScanner } from './store_scanner.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
-import type { WarmStore, WarmStores } from './warm_stores.ts';
 
 /** What a point reader reads of a family. */
 export interface PointStoreParts {
@@ -34,33 +28,32 @@ export interface PointStoreParts {
   /** What the sources were made with: set for each read. */
   readonly window?: FileWindow;
   readonly tally?: CellTally | null;
-  /** Set for a pooled reader, whose sources are the memstores and then just these files. */
+  /** Set for a pooled reader. */
   readonly pooled?: PooledStore | null;
 }
 
 /** The file cursors were made with its `hash`. */
-interface PooledStore extends RowRunSources {
-  readonly warm: WarmStores;
+interface PooledStore extends Omit<RowRunSources, 'files'> {
+  /** Null if the sources are not just memstores and files. */
+  readonly files: RowRunSources['files'] | null;
 }
 
-export class PointStore implements WarmStore {
+export class PointStore {
   readonly settings: FamilySettings;
   readonly scanner: StoreScanner;
   readonly tally: CellTally | null;
-  /** What the current spec reads of it; null for nothing. */
+  /** What the reader's spec reads of it. */
   spec: StoreScanSpec | null = null;
-  /** Null unless the reader is pooled. */
+  /** Null unless rows can be looked up by their hash. */
   readonly runs: RowRuns | null;
   readonly #row: KeptBytes;
   readonly #start: SeekKey;
   readonly #window: FileWindow | null;
   readonly #pooled: PooledStore | null;
   readonly #all: CellSource;
-  readonly #memory: readonly MemstoreCursor[];
   readonly #fileSources: readonly CellSource[];
-  /** The read under way searches the files; and whether the store is among the warm ones. */
+  /** The read under way uses the cursors. */
   #isInFiles = false;
-  #isWarm = false;
 
   /** `row` and its `start` are the reader's, set for each read. */
   constructor(parts: PointStoreParts, row: KeptBytes, start: SeekKey) {
@@ -71,15 +64,12 @@ export class PointStore implements WarmStore {
     this.#start = start;
     this.#window = window;
     this.#pooled = pooled;
-    this.#memory = sources.filter((source) => source instanceof MemstoreCursor);
-    this.#fileSources = sources.slice(this.#memory.length);
-    this.runs = pooled === null ? null : new RowRuns(this.#memory, pooled, start);
+    const memory = sources.filter((source) => source instanceof MemstoreCursor);
+    this.#fileSources = sources.slice(memory.length);
+    const files = pooled?.files ?? null;
+    this.runs = files === null ? null : new RowRuns(memory, { ...pooled!, files }, start);
     this.#all = mergeOf(sources, false, tally);
     this.scanner = new StoreScanner(this.#all, row, 'point');
-  }
-
-  get fileCount(): number {
-    return this.#fileSources.length;
   }
 
   /** Hashes the reader's row, for all its stores: they share one hash. Call it first in each read. */
@@ -106,36 +96,29 @@ export class PointStore implements WarmStore {
     return runs.copyTo(batch, spec, window);
   }
 
-  /** Brings the scanner's source to the row's first cell; END if it has none. After WAIT: `load`, then `seek`. */
+  /** Finds the row's first cell; END if it has none. After WAIT: `load`, then `seek`. After READY: `startRow`. */
   find(spec: StoreScanSpec, nowMs: number): SourceState {
     if (this.#window !== null) {
       this.#window.setTimes(this.settings, spec.timeRange, false, nowMs);
       this.#window.qualifiers = spec.qualifiers;
     }
+    const { runs } = this.scanner;
+    runs.clear();
+    if (this.runs?.lend(runs, this.#window) === true) return runs.start() ? READY : END;
     this.#isInFiles = true;
     return this.seek();
   }
 
-  /**
-   * The newest applied cell of a column of the row, if memory alone tells: a put that never expires, with no marker in memory,
-   * above every timestamp in the files. Null says nothing. `column` is the place before its versions.
-   */
-  newestInMemory(column: SeekKey): CellView | null {
-    const cursor = this.#memory[0];
-    const { newVersionBehavior, ttlSeconds } = this.settings;
-    if (cursor === undefined || this.#memory.length > 1 || cursor.hasMarkers) return null;
-    if (newVersionBehavior || ttlSeconds !== TTL_FOREVER || this.#pooled === null) return null;
-    const row = this.#row;
-    if (cursor.seekRow(row.buf, 0, row.length, this.#pooled.hash.first) !== READY) return null;
-    if (cursor.reseek(column) !== READY) return null;
-    const { cell } = cursor;
-    const { block, qualifierAt, qualifierLength } = cell;
-    const isOfColumn =
-      qualifierLength === column.qualifierLength &&
-      sameBytes(block, qualifierAt, column.qualifier!, column.qualifierAt, qualifierLength);
-    if (!isOfColumn || cell.tagsLength > 0) return null;
-    for (const { newest } of this.#fileSources) if (!newest || !isAbove(cell, newest)) return null;
-    return cell;
+  /** The cell that was found. */
+  get firstCell(): CellView {
+    return this.#isInFiles ? this.scanner.source.cell : this.scanner.runs.cell;
+  }
+
+  /** Makes the scanner ready to read the row that was found. */
+  startRow(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
+    this.scanner.begin(spec, readHigh, readLow, nowMs);
+    if (this.#isInFiles) this.scanner.startRow();
+    else this.scanner.startRuns();
   }
 
   /** Goes on with `find`. */
@@ -148,19 +131,10 @@ export class PointStore implements WarmStore {
 
   /** Ends the read of a row that `find` began. */
   finish(): void {
-    if (this.#isInFiles) this.#leaveFiles();
-  }
-
-  #leaveFiles(): void {
+    this.runs?.takeBack();
+    // A cursor would keep its blocks alive beside the cache's budget.
+    if (this.#isInFiles) for (const source of this.#fileSources) source.rest?.();
     this.#isInFiles = false;
-    if (this.#isWarm) return;
-    this.#isWarm = true;
-    if (this.fileCount > 0) this.#pooled?.warm.add(this);
-  }
-
-  rest(): void {
-    this.#isWarm = false;
-    if (!this.#isInFiles) for (const source of this.#fileSources) source.rest?.();
   }
 
   /** Fetches what the last WAIT wanted. */
@@ -176,17 +150,11 @@ export class PointStore implements WarmStore {
   /** Gives up a move that met WAIT. */
   abandon(): void {
     if (this.#all instanceof MergeSource) this.#all.reset();
-    if (this.#isInFiles) this.#leaveFiles();
+    this.finish();
   }
 
   close(): void {
     this.#isInFiles = false;
-    this.#pooled?.warm.delete(this);
     this.#all.close();
   }
-}
-
-function isAbove({ block, timestampAt }: CellView, { high, low }: NewestTimestamp): boolean {
-  const own = u32(block, timestampAt);
-  return own > high || (own === high && u32(block, timestampAt + 4) > low);
 }

@@ -12,6 +12,7 @@ import type { BatchLimits, CellBatch } from './cell_batch.ts';
 import type { CellTally } from './explain_cells.ts';
 import { KeptBytes, SeekTarget, sameRowAs } from './keys.ts';
 import { LazyStores } from './lazy_stores.ts';
+import { isOnDemand, keepsRow } from './row_filter.ts';
 import { ROW_DONE, ROW_END_OF_SCAN, ROW_PAUSE, ROW_WAIT, StoreScanner } from './store_scanner.ts';
 import type { RowState } from './store_scanner.ts';
 
@@ -82,10 +83,7 @@ export class RegionScanner {
     this.#cellsMax = spec.batch === STORE_LIMIT_NONE ? Infinity : spec.batch;
     this.#rowsLeft = spec.limit;
     const order = spec.reversed ? 'reversed' : 'forward';
-    const isLazy = (store: ScanStore): boolean =>
-      !spec.reversed &&
-      spec.loadColumnFamiliesOnDemand &&
-      filter?.isFamilyEssential?.(Buffer.from(store.settings.name)) === false;
+    const isLazy = (store: ScanStore): boolean => !spec.reversed && isOnDemand(spec, filter, store);
     const open = (store: ScanStore): StoreScanner => {
       const scanner = new StoreScanner(store.source, this.#row, order);
       const { storeLimit, storeOffset, versions, raw } = spec;
@@ -99,9 +97,6 @@ export class RegionScanner {
       return scanner;
     };
     this.#stores = options.stores.filter((store) => !isLazy(store)).map(open);
-    for (const store of options.stores) {
-      if (store.tally && isLazy(store)) store.tally.onDemand = true;
-    }
     this.#lazy = new LazyStores(options.stores.filter(isLazy).map(open), this.#row);
     const isPlain = this.#stores.length === 1 && this.#lazy.isEmpty && !spec.reversed;
     this.#plain = isPlain && filter === null ? this.#stores[0]! : null;
@@ -337,20 +332,13 @@ export class RegionScanner {
     this.#stage = SEEK_ROW;
     this.rowsScanned++;
     const filter = this.#filter;
-    const readsLazy = !this.#lazy.isEmpty && (batch.openCells > 0 || batch.hasParts);
-    if (filter !== null && this.#filtersRows) filter.filterRowCells(batch.openRow());
-    // A row that the filter has emptied may still have cells in the families not looked at.
-    if (batch.openCells === 0 && !readsLazy) {
+    const hasLazy = !this.#lazy.isEmpty;
+    if (filter === null ? batch.openCells === 0 : !keepsRow(filter, batch, hasLazy)) {
       if (batch.hasParts) this.#endRow(batch);
       else this.rowsFiltered++;
       return;
     }
-    if (filter !== null && batch.openCells > 0 && filter.filterRow()) {
-      this.rowsFiltered++;
-      batch.dropRow();
-      return;
-    }
-    if (readsLazy) {
+    if (hasLazy) {
       this.#stage = IN_LAZY;
       return;
     }

@@ -7,7 +7,7 @@
  * would lose, and their delete markers cannot reach that high.
  */
 import { END, WAIT, compareBytes, u16, u32 } from '../../cell/index.ts';
-import type { SeekKey } from '../../cell/index.ts';
+import type { RunSink, SeekKey } from '../../cell/index.ts';
 import { RowLookup } from '../../hfile/index.ts';
 import type { KeyHash } from '../../hfile/index.ts';
 import { PACKED_CELL_HEADER } from '../../model/index.ts';
@@ -22,13 +22,14 @@ import type { StoreScanSpec } from './store_matcher.ts';
 /** After this many rows in a row that older files had to complete, few are tested. */
 const FAILURES_MAX = 8;
 const RETRY_ROWS = 16;
+const LOOKUPS_MAX = 32;
 
 export interface RowRunSources {
   /** Newest first. */
   readonly files: readonly StoreFile[];
   /** Of the row that is read. */
   readonly hash: KeyHash;
-  /** Shared by all stores of an engine, so that only the last get keeps blocks alive. */
+  /** Free ones, shared by all stores of an engine, so that only the last get keeps blocks alive. */
   readonly lookups: RowLookup[];
 }
 
@@ -47,9 +48,9 @@ export class RowRuns {
   /** The next file to ask, and the lookups that hold a run. */
   #fileAt = 0;
   #used = 0;
+  /** Taken from the free ones by `lend`. */
+  readonly #lent: RowLookup[] = [];
   #failures = 0;
-  /** Only written, so that the compiler keeps the reads of `prefetch`. */
-  prefetched = 0;
 
   /** `start` is the reader's: the start of the row that is read. */
   constructor(memory: readonly MemstoreCursor[], sources: RowRunSources, start: SeekKey) {
@@ -72,10 +73,8 @@ export class RowRuns {
   copyTo(batch: CellBatch, spec: StoreScanSpec, window: FileWindow | null): boolean {
     const files = this.#files;
     const { merge } = this;
-    for (let i = 0; i < files.length; i++) {
-      this.prefetched ^= files[i]!.reader?.rows.prefetch(this.#hash.first) ?? 0;
-    }
-    if (!this.#addMemory() || !this.#addFiles(window, 1)) return false;
+    merge.clear();
+    if (!this.#addMemory(merge) || !this.#addFiles(merge, window, true)) return false;
     if (this.#fileAt === files.length) return merge.copyTo(batch);
     const wanted = spec.qualifiers ?? this.#qualifiersOf(this.#fileAt);
     const isTested = this.#failures < FAILURES_MAX || this.#failures % RETRY_ROWS === 0;
@@ -88,30 +87,47 @@ export class RowRuns {
         return true;
       }
       batch.setOpenRow(openBytes, openCells);
-      if (!this.#addMemory()) return false;
+      merge.clear();
+      if (!this.#addMemory(merge)) return false;
     }
-    return this.#addFiles(window, Infinity) && merge.copyTo(batch);
+    return this.#addFiles(merge, window, false) && merge.copyTo(batch);
+  }
+
+  /**
+   * Gives `sink` all runs of the row. They last until `takeBack`, whatever other gets run meanwhile:
+   * the reader may pause, and a filter is the user's code. Returns false if the row needs cursors.
+   */
+  lend(sink: RunSink, window: FileWindow | null): boolean {
+    if (!this.#addMemory(sink) || !this.#addFiles(sink, window, false)) return false;
+    for (let i = 0; i < this.#used; i++) this.#lent.push(this.#lookups.shift()!);
+    return true;
+  }
+
+  takeBack(): void {
+    while (this.#lent.length > 0) {
+      const lookup = this.#lent.pop()!;
+      if (this.#lookups.length < LOOKUPS_MAX) this.#lookups.push(lookup);
+    }
   }
 
   /** Begins the row with the runs of the memstores. Returns false to give up. */
-  #addMemory(): boolean {
+  #addMemory(sink: RunSink): boolean {
     const memory = this.#memory;
     const { row, rowAt, rowLength } = this.#start;
-    this.merge.clear();
     this.#fileAt = this.#used = 0;
     for (let i = 0; i < memory.length; i++) {
       const cursor = memory[i]!;
       if (cursor.isEmpty || cursor.seekRow(row, rowAt, rowLength, this.#hash.first) === END)
         continue;
-      if (!cursor.rowIsPlain || !this.merge.add(cursor)) return false;
+      if (!sink.add(cursor)) return false;
     }
     return true;
   }
 
-  /** Asks further files until the merge has `runsMax` runs. Returns false to give up. */
-  #addFiles(window: FileWindow | null, runsMax: number): boolean {
+  /** Asks further files; with `wantsOne`, only until the merge has a run. Returns false to give up. */
+  #addFiles(sink: RunSink, window: FileWindow | null, wantsOne: boolean): boolean {
     const files = this.#files;
-    while (this.#fileAt < files.length && this.merge.count < runsMax) {
+    while (this.#fileAt < files.length && !(wantsOne && this.merge.count > 0)) {
       const file = files[this.#fileAt++]!;
       if (window !== null && window.refusesTimes(file.info) !== null) continue;
       const lookup = (this.#lookups[this.#used] ??= new RowLookup());
@@ -121,7 +137,7 @@ export class RowRuns {
         lookup.indexing = null;
       }
       if (state === END) continue;
-      if (state === WAIT || !this.merge.add(lookup.run)) return false;
+      if (state === WAIT || !sink.add(lookup.run)) return false;
       this.#used++;
     }
     return true;

@@ -11,7 +11,7 @@ import type { CellView, RowRun, SourceState } from '../../cell/index.ts';
 import { BlockCursor } from '../../hfile/index.ts';
 import { STORE_LIMIT_NONE } from '../../model/index.ts';
 import type { CellBatch } from './cell_batch.ts';
-import { compareVersions } from './keys.ts';
+import { compareQualifiers, compareVersions } from './keys.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 import { oldestUnexpired } from './time_checks.ts';
 
@@ -73,7 +73,7 @@ export class RunMerge {
 
   /** Adds a run that stands on its first cell. Of equal cells, that of the run added first is taken. False: give up. */
   add(run: RowRun): boolean {
-    const state = this.#toVisible(run);
+    const state = run.rowIsPlain === false ? WAIT : this.#toVisible(run);
     if (state === READY) this.#runs[this.#count++] = run;
     return state !== WAIT && this.#count <= RUNS_MAX;
   }
@@ -120,26 +120,10 @@ export class RunMerge {
   }
 
   #copyRest(run: RowRun, batch: CellBatch): boolean {
-    const takesAll = this.#qualifiers === null && this.#oldestHigh < 0;
-    if (takesAll && run instanceof BlockCursor && run.block!.isPlain(run.entry)) {
-      return this.#copyPlain(run, batch);
-    }
     for (;;) {
       if (!this.#take(run, batch)) return false;
       const state = this.#nextColumn(run);
       if (state !== READY) return state === END;
-    }
-  }
-
-  /** Most rows have one put in each column, and only its visibility is left to judge. */
-  #copyPlain(run: BlockCursor, batch: CellBatch): boolean {
-    for (;;) {
-      if (this.#isVisible(run.cell)) {
-        if (batch.wouldCut) return false;
-        batch.appendFromBlock(run);
-      }
-      if (run.nextAt === run.entryEnd) return true;
-      run.stepInEntry();
     }
   }
 
@@ -193,14 +177,4 @@ export class RunMerge {
     if (high !== this.#oldestHigh) return high < this.#oldestHigh;
     return u32(block, timestampAt + 4) < this.#oldestLow;
   }
-}
-
-function compareQualifiers(a: CellView, b: CellView): number {
-  const { block, qualifierAt, qualifierLength } = a;
-  const common = Math.min(qualifierLength, b.qualifierLength);
-  for (let i = 0; i < common; i++) {
-    const order = block[qualifierAt + i]! - b.block[b.qualifierAt + i]!;
-    if (order !== 0) return order;
-  }
-  return qualifierLength - b.qualifierLength;
 }

@@ -186,11 +186,6 @@ export class StoreMatcher {
     return this.#qualifiers === null ? null : this.#qualifiers[this.#wanted]!;
   }
 
-  /** Nothing of a column counts behind its first put that is included. */
-  get wantsOneVersion(): boolean {
-    return this.#versionsMax === 1;
-  }
-
   /** The times that are read. */
   get timeRange(): TimeRangeSpec {
     return this.#range;

@@ -1,6 +1,9 @@
 /**
  * Reads one store row by row: moves the source as the matcher says and copies what it includes.
  *
+ * A row that lies whole in memory is read from its runs (`RunSource`), or copied from them without the
+ * matcher if the read is plain (`RunMerge`). The source then leaves the row in one move.
+ *
  * A move that meets WAIT is remembered and made again by the next call; its target is kept in bytes of our own, since the
  * cell that named it may be gone by then. HBase: StoreScanner.
  */
@@ -13,6 +16,7 @@ import type { CellTally } from './explain_cells.ts';
 import { KeptBytes, SeekTarget, compareCellToKey, sameRowAs } from './keys.ts';
 import { MergeSource } from './merge_source.ts';
 import { RunMerge, readsNewest } from './run_merge.ts';
+import { RunSource } from './run_source.ts';
 import {
   MATCH_DONE,
   MATCH_HINT,
@@ -52,7 +56,18 @@ const TO_TARGET = 2;
 const TO_NEXT_ROW = 3;
 /** The cell is the last of its row: one step leaves the row. */
 const OFF_ROW = 4;
-type Move = typeof STAY | typeof NEXT | typeof TO_TARGET | typeof TO_NEXT_ROW | typeof OFF_ROW;
+/** Only in runs: as TO_TARGET behind the column, without a target. */
+const OFF_COLUMN = 5;
+/** The row has just begun, and its runs have not been asked for. */
+const OPEN = 6;
+type Move =
+  | typeof STAY
+  | typeof NEXT
+  | typeof TO_TARGET
+  | typeof TO_NEXT_ROW
+  | typeof OFF_ROW
+  | typeof OFF_COLUMN
+  | typeof OPEN;
 
 /** One row at a time: the next row is asked for by a seek, so the row just read need not be left cell by cell. */
 export type RowOrder = 'forward' | 'reversed' | 'point';
@@ -61,6 +76,8 @@ export class StoreScanner {
   /** READY: the source stands on a cell of the row being read or of one still to come. */
   state: SourceState = END;
   readonly source: CellSource;
+  /** A point reader fills it itself before `startRuns`. */
+  readonly runs: RunSource = new RunSource();
   readonly #merge: MergeSource | null;
   readonly #matcher: StoreMatcher = new StoreMatcher();
   readonly #order: RowOrder;
@@ -75,24 +92,23 @@ export class StoreScanner {
   /** The row being read: bytes shared with the region's scanner. */
   readonly #row: KeptBytes;
   #inRow = false;
+  /** The row is read from `runs`; the source has not moved since it began. */
+  #inRuns = false;
+  /** A hint has led the source into the middle of a row. */
+  #isMidRow = false;
   #move: Move = STAY;
   #steps = 0;
-  /** No cell of the current one's column was looked at before it. */
-  #isColumnStart = false;
   #countInRow = 0;
   readonly #target: SeekTarget = new SeekTarget();
   readonly #targetQualifier: KeptBytes = new KeptBytes();
   readonly #targetRow: KeptBytes = new KeptBytes();
   /** Reversed: the filter's hint names an earlier row, which `#targetRow` holds. */
   #hasEarlierRow = false;
-  /** Rows of one cell may be taken by `takeAlone`; with all columns wanted, columns of one cell by `readRow`. */
+  /** Rows of one cell may be taken by `takeAlone`. */
   #isPlain = false;
-  #wantsAll = false;
-  /** A scan for one version: behind the newest put the rest of its column is passed unseen, in all sources at once. */
-  #passesColumns = false;
-  /** Set if rows may be taken by `takeRuns`. */
-  #runs: RunMerge | null = null;
-  /** Attempts of `takeRuns` since it last took a row. */
+  /** Set if the read is plain enough for `#copyRuns`. */
+  #copier: RunMerge | null = null;
+  /** Attempts of `#copyRuns` since it last took a row. */
   #runAttempts = 0;
 
   constructor(source: CellSource, row: KeptBytes, order: RowOrder) {
@@ -113,14 +129,12 @@ export class StoreScanner {
     this.#storeLimitEnd = Math.max(1, spec.storeLimit) + spec.storeOffset;
     this.#readHigh = readHigh;
     this.#readLow = readLow;
-    this.#inRow = false;
+    this.#inRow = this.#inRuns = false;
     this.#move = STAY;
     this.#hasEarlierRow = false;
     this.#isPlain = this.#matcher.isPlain && spec.storeOffset === 0;
-    this.#wantsAll = spec.qualifiers === null;
-    this.#passesColumns = this.#order === 'forward' && this.#matcher.wantsOneVersion;
-    this.#runs = this.#order === 'forward' && readsNewest(spec) ? new RunMerge() : null;
-    this.#runs?.begin(spec, readHigh, readLow, nowMs);
+    this.#copier = this.#order !== 'point' && readsNewest(spec) ? new RunMerge() : null;
+    this.#copier?.begin(spec, readHigh, readLow, nowMs);
   }
 
   /**
@@ -156,20 +170,27 @@ export class StoreScanner {
    * matcher, gives no cell or would be cut into parts. The source stands on the row's first cell.
    */
   takeRuns(batch: CellBatch): boolean {
-    const runs = this.#runs;
-    if (runs === null) return false;
+    if (!this.#copyRuns(batch) || batch.openCells === 0) return false;
+    this.state = this.source.passRow!();
+    return true;
+  }
+
+  /** Appends the row without moving the source. Returns false, with the batch as it was, if it needs the matcher. */
+  #copyRuns(batch: CellBatch): boolean {
+    const copier = this.#copier;
+    if (copier === null) return false;
     // Where row after row needs the matcher, few are tried.
     const attempt = this.#runAttempts++;
     if (attempt >= RUN_FAILURES_MAX && attempt % RUN_RETRY_ROWS !== 0) return false;
-    runs.clear();
-    if (this.source.openRow?.(runs) !== true || !runs.copyTo(batch)) return false;
-    if (batch.openCells === 0 || batch.wouldCut) {
-      batch.dropRow();
+    const { openBytes, openCells } = batch;
+    copier.clear();
+    if (this.source.openRow?.(copier) !== true || !copier.copyTo(batch)) return false;
+    if (batch.wouldCut) {
+      batch.setOpenRow(openBytes, openCells);
       return false;
     }
     this.#runAttempts = 0;
-    batch.examined += batch.openCells;
-    this.state = this.source.passRow!();
+    batch.examined += batch.openCells - openCells;
     return true;
   }
 
@@ -188,14 +209,23 @@ export class StoreScanner {
   startRow(): void {
     this.#matcher.startRow();
     this.#inRow = true;
-    this.#move = STAY;
+    // An explanation counts the moves of the sources.
+    const hasRuns = this.#order !== 'point' && this.#tally === null && !this.#isMidRow;
+    this.#move = hasRuns ? OPEN : STAY;
+    this.#inRuns = this.#isMidRow = false;
     this.#countInRow = 0;
-    this.#isColumnStart = true;
+  }
+
+  /** As `startRow`, for a point reader that has filled and started `runs`. The source is not used. */
+  startRuns(): void {
+    this.startRow();
+    this.#inRuns = true;
   }
 
   /** Gives the row up without reading on. */
   skipRow(): void {
     this.#inRow = true;
+    this.#inRuns = false;
     if (this.#tally !== null) {
       this.#tally.stand(this.source.cell);
       this.#tally.hide(HIDDEN_FILTER);
@@ -206,7 +236,7 @@ export class StoreScanner {
   /** Reads no further rows. */
   end(): void {
     this.state = END;
-    this.#inRow = false;
+    this.#inRow = this.#inRuns = false;
     this.#move = STAY;
   }
 
@@ -240,35 +270,30 @@ export class StoreScanner {
   /** Copies what the matcher includes of the row into `batch`. */
   readRow(batch: CellBatch): RowState {
     const tally = this.#tally;
+    if (this.#move === OPEN) {
+      if (this.#copyRuns(batch)) return this.#leaveRuns();
+      this.runs.clear();
+      this.#inRuns = this.source.openRow?.(this.runs) === true && this.runs.start();
+      this.#move = STAY;
+    }
     for (;;) {
+      if (this.#inRuns && !this.#moveInRuns()) return this.#leaveRuns();
       if (this.#move !== STAY) {
         if (this.#move === TO_NEXT_ROW && this.#order !== 'forward') return this.#rowOver();
         const state = this.#makeMove();
         if (state === WAIT) return ROW_WAIT;
         if (state === END || !this.#isInRow(this.source.cell)) return this.#rowDone(state);
-        if (this.#move === TO_TARGET) this.#isColumnStart = true;
         this.#move = STAY;
       }
       if (batch.isTired) return ROW_PAUSE;
       batch.examined++;
-      const cell = this.source.cell;
+      const cell = this.#inRuns ? this.runs.cell : this.source.cell;
       if (!this.#isSeen(cell)) {
         this.#move = NEXT;
         tally?.hide(HIDDEN_READ_POINT);
         continue;
       }
       if (batch.cutsEarly && batch.cut()) return ROW_PAUSE;
-      if (this.#isPlain && this.#wantsAll && this.#isAllOfColumn(cell)) {
-        this.#countInRow++;
-        const isFull = batch.append(cell);
-        if (!isFull && this.#passesColumns && this.source.passColumn?.() === true) {
-          if (!this.#isInRow(this.source.cell)) return this.#rowDone(READY);
-        } else if (!this.#passesColumns || this.source.endsColumn?.() === true) this.#move = NEXT;
-        else this.#leaveColumn(cell);
-        if (isFull) return ROW_PAUSE;
-        continue;
-      }
-      this.#isColumnStart = false;
       if (tally !== null) tally.stand(cell);
       const match = this.#matcher.match(cell);
       if (this.#costly !== null) batch.examined += this.#costly.takeWork!();
@@ -286,14 +311,24 @@ export class StoreScanner {
     }
   }
 
-  /** With `#isPlain`: this put is all that `match` would include of its column, and nothing there bears on others. */
-  #isAllOfColumn(cell: CellView): boolean {
-    const matcher = this.#matcher;
-    if (!this.#isColumnStart || matcher.metMarker) return false;
-    if (this.#countInRow + 1 >= this.#storeLimitEnd) return false;
-    if (!matcher.takesAlone(cell)) return false;
-    // Markers of the family may stand below cells of the empty column.
-    return (this.#passesColumns && cell.qualifierLength > 0) || this.source.endsColumn?.() === true;
+  /** Makes the move that is due, unless it leads out of the runs. Returns false if that ends the row. */
+  #moveInRuns(): boolean {
+    const { runs } = this;
+    const move = this.#move;
+    if (move === TO_TARGET && !this.#isHere(this.#target)) {
+      this.#inRuns = false;
+      return true;
+    }
+    if (move === TO_NEXT_ROW) return false;
+    this.#move = STAY;
+    if (move === OFF_COLUMN) return runs.nextColumn();
+    if (move === NEXT) return runs.next();
+    return move === STAY || runs.reseek(this.#target);
+  }
+
+  #leaveRuns(): RowState {
+    this.#inRuns = false;
+    return this.#rowDone(this.#order === 'forward' ? this.source.passRow!() : END);
   }
 
   #countKept(tally: CellTally, isWanted: boolean): void {
@@ -373,9 +408,13 @@ export class StoreScanner {
       this.#move = NEXT;
       return;
     }
+    const wanted = this.#matcher.nextColumn;
+    if (wanted === null && this.#inRuns) {
+      this.#move = OFF_COLUMN;
+      return;
+    }
     const target = this.#target;
     target.toRow(this.#row.buf, 0, this.#row.length);
-    const wanted = this.#matcher.nextColumn;
     if (wanted !== null) target.toColumn(wanted, wanted.length);
     else {
       const kept = this.#targetQualifier;
@@ -389,7 +428,7 @@ export class StoreScanner {
   #leaveRow(): void {
     this.#move = TO_NEXT_ROW;
     this.#steps = 0;
-    if (this.#order !== 'forward') return;
+    if (this.#order !== 'forward' || this.#inRuns) return;
     // The least row after this one has one more byte, 0.
     const kept = this.#targetRow;
     kept.setWithZero(this.#row.buf, this.#row.length);
@@ -440,6 +479,7 @@ export class StoreScanner {
       target.timestampHigh = hint.timestampHigh;
       target.timestampLow = hint.timestampLow;
       target.type = hint.type;
+      this.#isMidRow = !this.#isHere(hint);
     }
     this.#move = TO_TARGET;
     this.#steps = STEPS_MAX;

@@ -161,16 +161,8 @@ async function randomMoves(
       default:
         for (let n = random.int(40); n >= 0 && isPlaced; n--) {
           expectAt(await settle(cursor, () => cursor.next()), position + 1);
-          if (isPlaced && n % 5 === 0) {
-            const { row, qualifier } = cells[position]!;
-            const behind =
-              cells.findLastIndex((c) => c.row === row && c.qualifier === qualifier) + 1;
-            expectAt(READY, cursor.passColumn() ? behind : position);
-          }
-          if (!isPlaced || !cursor.endsColumn()) continue;
-          const [here, next] = [cells[position]!, cells[position + 1]];
-          if (next?.row === here.row) expect(next.qualifier).not.toBe(here.qualifier);
-          if (cursor.endsRow()) expect(next?.row).not.toBe(here.row);
+          if (isPlaced && cursor.endsRow())
+            expect(cells[position + 1]?.row).not.toBe(cells[position]!.row);
         }
     }
   }

@@ -164,7 +164,6 @@ function expectEnd(source: CellSource, here: ModelCell | undefined, next?: Model
   if (here === undefined || source.endsRow === undefined) return;
   const endsRow = next === undefined || !next.row.equals(here.row);
   expect(source.endsRow()).toBe(endsRow);
-  expect(source.endsColumn?.()).toBe(endsRow || !next.qualifier.equals(here.qualifier));
 }
 
 /** Seeks of every kind, forwards and backwards, against the model. */
@@ -179,13 +178,6 @@ function checkMoves(source: CellSource, model: ModelStore, space: KeySpace, chan
       expectEnd(source, model.cells[at], model.cells[at + 1]);
     }
     const here = model.cells[at];
-    if (here !== undefined && source.passColumn?.() === true) {
-      while (
-        model.cells[at]!.row.equals(here.row) &&
-        model.cells[at]!.qualifier.equals(here.qualifier)
-      )
-        at++;
-    }
     if (here !== undefined) expectAt(source, READY, model.cells[at]);
     const near = model.cells[at + chance(30)] ?? randomKey(space, chance);
     const further = chance(2) === 0 ? near : randomKey(space, chance);

@@ -83,14 +83,9 @@ describe('point reads', () => {
       for (const row of ['a', 'aa', 'b', 'c', 'r', 'zz']) {
         const scan = normalizeScan({ ...kept, start: row, stop: row, stopInclusive: true });
         const want = modelScan(stores, scan, { nowMs: NOW, readPoint });
-        const read = (): number =>
-          reader.read(
-            Buffer.from(row),
-            spec,
-            Math.floor(readPoint / 2 ** 32),
-            readPoint % 2 ** 32,
-            NOW,
-          );
+        reader.begin(Buffer.from(row), spec);
+        const high = Math.floor(readPoint / 2 ** 32);
+        const read = (): number => reader.read({ high, low: readPoint % 2 ** 32, nowMs: NOW });
         let state = read();
         while (state === WAIT) {
           await reader.load();
@@ -162,7 +157,8 @@ describe('point reads', () => {
       for (let i = 0; i < 6; i++) {
         const row = pick(random, ['a', 'aa', 'b', 'c', 'r']);
         for (const source of sources.flat()) source.waitOnce(random() < 0.2);
-        const read = (): number => reader.read(Buffer.from(row), spec, READ_ALL, 0, NOW);
+        reader.begin(Buffer.from(row), spec);
+        const read = (): number => reader.read({ high: READ_ALL, low: 0, nowMs: NOW });
         if (read() === WAIT) {
           reader.abandon();
           continue;

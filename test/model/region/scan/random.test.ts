@@ -14,8 +14,9 @@ describe('random histories', () => {
       const { random, stores, options, readPoint } = randomCase(seed);
       const spec = normalizeScan(options);
       const want = modelScan(stores, spec, { nowMs: NOW, readPoint });
-      for (const chance of [0, 0.3]) {
-        for (const store of stores) Object.assign(store, { waits: random, chance });
+      for (const chance of [0, 0.3, 0.1]) {
+        const hasRuns = chance === 0.1;
+        for (const store of stores) Object.assign(store, { waits: random, chance, hasRuns });
         const limits = {
           resultsMax: 1 + Math.floor(random() * 4),
           bytesMax: pick(random, [1, 100, 10_000]),

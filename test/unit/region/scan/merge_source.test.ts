@@ -21,8 +21,7 @@ function randomCell(random: () => number, rows: number, source: number): TestCel
   };
 }
 
-/** With `passes`, of each column the first cell only. */
-async function valuesOf(source: CellSource, passes = false): Promise<string[]> {
+async function valuesOf(source: CellSource): Promise<string[]> {
   const values: string[] = [];
   const made = async (move: () => SourceState): Promise<SourceState> => {
     let state = move();
@@ -30,17 +29,14 @@ async function valuesOf(source: CellSource, passes = false): Promise<string[]> {
     return state;
   };
   let state = await made(() => source.seekToFirst());
-  let last = '';
   while (state !== END) {
     const { block, valueAt, valueLength, rowAt, rowLength, qualifierAt, qualifierLength } =
       source.cell;
     const text = (at: number, length: number): string =>
       Buffer.from(block.subarray(at, at + length)).toString('latin1');
     const column = `${text(rowAt, rowLength)}/${text(qualifierAt, qualifierLength)}`;
-    if (!passes || column !== last) values.push(`${column}=${text(valueAt, valueLength)}`);
-    last = column;
-    if (passes && source.passColumn?.() === true) last = '';
-    else state = await made(() => source.next());
+    values.push(`${column}=${text(valueAt, valueLength)}`);
+    state = await made(() => source.next());
   }
   return values;
 }
@@ -64,9 +60,6 @@ describe('a merge gives the cells of all sources in order, of equal ones that of
           false,
         );
       expect(await valuesOf(merge())).toEqual(expected);
-      const columns = expected.map((text) => text.split('=')[0]);
-      const firsts = expected.filter((_, i) => columns[i] !== columns[i - 1]);
-      expect(await valuesOf(merge(), true)).toEqual(firsts);
     });
   }
 });

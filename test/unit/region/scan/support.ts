@@ -12,6 +12,7 @@ import {
 import type {
   CellSource,
   NewestTimestamp,
+  RunSink,
   SeekKey,
   SourceState,
 } from '../../../../src/cell/index.ts';
@@ -105,6 +106,8 @@ export class ArraySource implements CellSource {
   readonly newest: NewestTimestamp | null;
   closed = false;
   moves = 0;
+  hasRuns = false;
+  readonly #family: string;
   readonly #cells: readonly TestCell[];
   readonly #encoded: readonly Buffer[];
   readonly #waits: Random | null;
@@ -116,6 +119,7 @@ export class ArraySource implements CellSource {
   constructor(cells: readonly TestCell[], family: string, waits: Random | null = null, chance = 0) {
     this.#cells = [...cells].sort(compareTestCells);
     this.#encoded = this.#cells.map((cell) => encode(cell, family));
+    this.#family = family;
     this.#waits = waits;
     this.#chance = chance;
     const newest = Math.max(0, ...cells.map(({ ts }) => ts));
@@ -155,19 +159,32 @@ export class ArraySource implements CellSource {
     return this.#at % 3 !== 2 && next?.row !== this.#cells[this.#at]!.row;
   }
 
-  endsColumn(): boolean {
-    const here = this.#cells[this.#at]!;
-    const next = this.#cells[this.#at + 1];
-    if (this.#at % 3 === 1) return false;
-    return next?.row !== here.row || next.qualifier !== here.qualifier;
+  /** With `hasRuns`, of all rows but every fifth. As in a memstore, a run begins at the start of its row. */
+  openRow(sink: RunSink): boolean {
+    const { row } = this.#cells[this.#at]!;
+    if (!this.hasRuns || this.#at % 5 === 4) return false;
+    const run = new ArraySource(
+      this.#cells.filter((cell) => cell.row === row),
+      this.#family,
+    );
+    run.seekToFirst();
+    return sink.add(run);
   }
 
-  /** Every fourth cell it does not know, nor the end. */
-  passColumn(): boolean {
-    const { row, qualifier } = this.#cells[this.#at]!;
-    const behind = 1 + this.#cells.findLastIndex((c) => c.row === row && c.qualifier === qualifier);
-    if (this.#at % 4 === 3 || behind === this.#cells.length) return false;
-    return this.#stand(behind) === READY;
+  /** For a run. As in a block, it stops at a marker. */
+  nextColumn(): SourceState {
+    const { qualifier } = this.#cells[this.#at]!;
+    while (this.next() === READY) {
+      const cell = this.#cells[this.#at]!;
+      if (cell.qualifier !== qualifier) return READY;
+      if (cell.type !== TYPES.Put) return WAIT;
+    }
+    return END;
+  }
+
+  passRow(): SourceState {
+    const { row } = this.#cells[this.#at]!;
+    return this.#stand(this.#cells.findIndex((cell) => cell.row > row));
   }
 
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
@@ -237,6 +254,7 @@ export class TestStore {
   layers: TestCell[][];
   waits: Random | null = null;
   chance = 0;
+  hasRuns = false;
 
   constructor(spec: FamilySpec, layers: TestCell[][] = [[]]) {
     this.settings = familySettings(parseFamily(spec));
@@ -245,7 +263,11 @@ export class TestStore {
 
   sources(): ArraySource[] {
     const { name } = this.settings;
-    return this.layers.map((cells) => new ArraySource(cells, name, this.waits, this.chance));
+    return this.layers.map((cells) =>
+      Object.assign(new ArraySource(cells, name, this.waits, this.chance), {
+        hasRuns: this.hasRuns,
+      }),
+    );
   }
 
   all(): TestCell[] {

@@ -1,0 +1,92 @@
+/**
+ * Fills the cache from a disk, many blocks to a read, which small blocks that are read one by one
+ * take long to do. A miss that must wait also reads its neighbours, as an operating system does
+ * around a page fault. The file must have room in the cache, and reads must have missed in a fair
+ * share of it, so that a few hot rows take little memory.
+ */
+import type { BlockRequest, CacheFile, CachedBlock } from './block_cache.ts';
+import type { IndexEntries } from './index_chunk.ts';
+import { holds } from './read_ahead.ts';
+import type { FileRange, ReadRange } from './read_ahead.ts';
+import type { RowFinder } from './rows/row_finder.ts';
+
+const RUN_BYTES = 256 * 1024;
+const RUNS_MAX = 16;
+const MISSES_MIN = 16;
+const MISSED_SHARE_MIN = 1 / 128;
+
+/** The part of `HFileReader` that is used. */
+interface ReadFile {
+  readonly sizeBytes: number;
+  readonly trailer: { readonly plainSize: number };
+  readonly cached: CacheFile;
+  readonly rows: Pick<RowFinder, 'addToIndex'>;
+  readonly readRange: ReadRange;
+  readNow(request: BlockRequest, isKept: boolean, range: FileRange): CachedBlock | null;
+}
+
+interface Run {
+  readonly from: number;
+  readonly to: number;
+  readonly done: Promise<void>;
+}
+
+/** One for each open file. */
+export class ReadAround {
+  readonly #file: ReadFile;
+  readonly #runs = new Set<Run>();
+  #misses = 0;
+  #missedBytes = 0;
+
+  constructor(file: ReadFile) {
+    this.#file = file;
+  }
+
+  /** Returns the read under way that will cache the block at this offset, or null. It never rejects. */
+  runOf(offset: number): Promise<void> | null {
+    for (const run of this.#runs) if (run.from <= offset && offset < run.to) return run.done;
+    return null;
+  }
+
+  /** Counts a data block that must be waited for, and begins to read around it if that pays. */
+  missed(entries: IndexEntries, index: number): void {
+    const { offsets, sizes, count } = entries;
+    this.#missedBytes += sizes[index]!;
+    if (++this.#misses < MISSES_MIN || !this.hasRoom) return;
+    if (this.#missedBytes < MISSED_SHARE_MIN * this.#file.sizeBytes) return;
+    if (this.#runs.size === RUNS_MAX || this.runOf(offsets[index]!) !== null) return;
+    // Runs are aligned in the file, so that those of two misses do not overlap.
+    const part = (entry: number): number => Math.floor(offsets[entry]! / RUN_BYTES);
+    let [first, last] = [index, index];
+    while (first > 0 && part(first - 1) === part(index)) first--;
+    while (last + 1 < count && part(last + 1) === part(index)) last++;
+    if (first === last) return;
+    const [from, to] = [offsets[first]!, offsets[last]! + sizes[last]!];
+    const done = this.#read(entries, first, last, to - from).finally(() => this.#runs.delete(run));
+    const run: Run = { from, to, done };
+    this.#runs.add(run);
+  }
+
+  /** Whether the cache has room for what it lacks of the file, and for the runs under way. */
+  get hasRoom(): boolean {
+    const { trailer, cached } = this.#file;
+    const lackingBytes = Math.max(trailer.plainSize - cached.sizeBytes, 0);
+    return cached.freeBytes >= lackingBytes + RUNS_MAX * RUN_BYTES;
+  }
+
+  /** A block that cannot be read is left out: the get that needs it reports the error. */
+  async #read(entries: IndexEntries, first: number, last: number, size: number): Promise<void> {
+    const file = this.#file;
+    const range = await file.readRange(entries.offsets[first]!, size);
+    if (range === null) return;
+    for (let entry = first; entry <= last; entry++) {
+      const offset = entries.offsets[entry]!;
+      const request: BlockRequest = { kind: 'data', offset, sizeOnDisk: entries.sizes[entry]! };
+      if (file.cached.has(offset) || !holds(range, request)) continue;
+      const block = file.readNow(request, true, range);
+      if (block?.kind !== 'data') continue;
+      file.rows.addToIndex(block, entries, entry);
+      block.release();
+    }
+  }
+}
