@@ -1,22 +1,24 @@
 /**
- * Whether a small read of a file is made in the calling thread. What the system has in its page cache it hands over in some 10
- * microseconds, a tenth of the way through Node's pool of threads and back; what it has to fetch would hold up everybody. Nobody
- * can ask which it will be, so the reads before tell: after a slow one the pool takes over, for longer each time that it happens again.
+ * Decides whether a small read of a file is made in the calling thread. From the page cache it takes a
+ * tenth of the way through Node's thread pool and back; from the disk it holds up everybody. Nobody can
+ * ask which it will be, so the reads before tell. After a slow run of reads the pool takes over, for
+ * longer each time. A single slow read proves little: the thread may just have lost its processor.
  */
 
 /** A block of a store file, not a run of them. */
 const BYTES_MAX = 160 * 1024;
+/** Of the mean of a run. */
 const SLOW_MS = 0.25;
 /** After so many reads in a row, or so long, the next goes through the event loop, so that others have their turn. */
 const RUN_MAX = 256;
 const RUN_MS = 2;
-/** Reads that go to the pool at the start and after a slow one. */
+/** Reads that go to the pool after a slow run. */
 const REST_MIN = 8;
 const REST_MAX = 8192;
 
-/** One a file. */
+/** One for each file. */
 export class ReadPace {
-  #restLeft = REST_MIN;
+  #restLeft = 0;
   #nextRest = REST_MIN;
   #run = 0;
   #runMs = 0;
@@ -33,14 +35,12 @@ export class ReadPace {
 
   note(elapsedMs: number): void {
     this.#runMs += elapsedMs;
-    if (elapsedMs > SLOW_MS) {
-      this.#restLeft = this.#nextRest;
-      this.#nextRest = Math.min(4 * this.#nextRest, REST_MAX);
-      this.#run = this.#runMs = 0;
-    } else if (++this.#run === RUN_MAX || this.#runMs >= RUN_MS) {
-      this.#restLeft = 1;
-      this.#nextRest = Math.max(this.#nextRest / 2, REST_MIN);
-      this.#run = this.#runMs = 0;
-    }
+    if (++this.#run < RUN_MAX && this.#runMs < RUN_MS) return;
+    const isSlow = this.#runMs > SLOW_MS * this.#run;
+    this.#restLeft = isSlow ? this.#nextRest : 1;
+    this.#nextRest = isSlow
+      ? Math.min(4 * this.#nextRest, REST_MAX)
+      : Math.max(this.#nextRest / 2, REST_MIN);
+    this.#run = this.#runMs = 0;
   }
 }

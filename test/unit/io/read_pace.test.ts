@@ -12,14 +12,21 @@ function reads(pace: ReadPace, count: number, elapsedMs: number, bytes = 65_536)
 }
 
 test('fast reads are made in the thread, but others have their turn after 256 or 2 ms', () => {
-  expect(reads(new ReadPace(), 8 + 33 * 10, 1 / 16)).toMatch(/^p{8}(t{32}p){10}$/);
-  expect(reads(new ReadPace(), 8 + 257 * 10, 0.001)).toMatch(/^p{8}(t{256}p){10}$/);
+  expect(reads(new ReadPace(), 33 * 10, 1 / 16)).toMatch(/^(t{32}p){10}$/);
+  expect(reads(new ReadPace(), 257 * 10, 0.001)).toMatch(/^(t{256}p){10}$/);
 });
 
 test('a slow disk holds up the thread ever more seldom, and is trusted again when it is fast', () => {
   const pace = new ReadPace();
-  expect(reads(pace, 20_000, 5)).toMatch(/^p{8}tp{8}tp{32}tp{128}tp{512}tp{2048}(tp{8192})+tp*$/);
+  expect(reads(pace, 20_000, 5)).toMatch(/^tp{8}tp{32}tp{128}tp{512}tp{2048}(tp{8192})+tp*$/);
   expect(reads(pace, 9000, 1 / 16)).toMatch(/^p+(t{32}p)+t*$/);
+});
+
+test('one slow read among many fast ones does not hand the reads to the pool', () => {
+  const pace = new ReadPace();
+  expect(reads(pace, 100, 0.001) + reads(pace, 1, 5) + reads(pace, 9, 0.001)).toMatch(
+    /^t{101}pt{8}$/,
+  );
 });
 
 test('large reads always go through the pool', () => {
