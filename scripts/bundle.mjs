@@ -20,7 +20,6 @@ const LATER = [
   /^@node-rs\//,
   /^@bokuweb\//,
   'lz4-wasm-nodejs',
-  'snappyjs',
   'fastify',
   'protobufjs',
   'prom-client',

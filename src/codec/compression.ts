@@ -16,6 +16,7 @@ import zlib from 'node:zlib';
 import { putU32, u32 } from '../cell/index.ts';
 import { FormatFault, check } from './format_error.ts';
 import { decodeLz4, decodeSnappy } from './chunk_decoders.ts';
+import { encodeSnappy } from './snappy_encoder.ts';
 import { ZSTD_MAGIC, zstdFrameAt } from './zstd_frame.ts';
 import { loadZstdWasm } from './zstd_wasm.ts';
 
@@ -211,17 +212,8 @@ function decompressFramed(chunks: ChunkCodec, data: Uint8Array, plain: Uint8Arra
   return plain;
 }
 
-async function snappyChunks(): Promise<ChunkCodec> {
-  const snappy = await import('snappyjs');
-  return {
-    compress: (data) => snappy.default.compress(asPlainArray(data)),
-    decompress: decodeSnappy,
-  };
-}
-
-/** snappyjs answers a Uint8Array only for one that is not a Buffer. */
-function asPlainArray(data: Uint8Array): Uint8Array {
-  return new Uint8Array(data.buffer, data.byteOffset, data.length);
+function snappyChunks(): Promise<ChunkCodec> {
+  return Promise.resolve({ compress: encodeSnappy, decompress: decodeSnappy });
 }
 
 /** The library puts the uncompressed length in front of its block: 4 bytes, little-endian. */

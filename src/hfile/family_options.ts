@@ -10,6 +10,8 @@ import type { HFileWriterOptions } from './writer.ts';
  * of which a cache that is small for its store keeps too few.
  */
 const CHUNK_BYTES = 8 * 1024;
+/** With Snappy, each doubling saves a twentieth of the disk and doubles the decoding of a get that misses. */
+const COMPRESSED_BLOCK_BYTES = 8 * 1024;
 
 /** Returns the writer's options for a family. */
 export function familyFileOptions(settings: FamilySettings): Omit<HFileWriterOptions, 'createdMs'> {
@@ -24,6 +26,7 @@ export function familyFileOptions(settings: FamilySettings): Omit<HFileWriterOpt
   if (settings.hasHBaseLayout) return asSet;
   const chunked = { ...asSet, indexChunkBytes: CHUNK_BYTES, bloomChunkBytes: CHUNK_BYTES };
   if (encoding !== 'NONE' && encoding !== 'FAST_DIFF') return chunked;
-  const blockSizeBytes = Math.min(settings.blockSizeBytes, ROW_BLOCK_BYTES);
+  const ownBytes = asSet.compression === 'NONE' ? ROW_BLOCK_BYTES : COMPRESSED_BLOCK_BYTES;
+  const blockSizeBytes = Math.min(settings.blockSizeBytes, ownBytes);
   return { ...chunked, rowBlocks: true, blockSizeBytes };
 }
