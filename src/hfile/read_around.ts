@@ -8,7 +8,7 @@ import type { BlockRequest, CacheFile, CachedBlock } from './block_cache.ts';
 import type { IndexEntries } from './index_chunk.ts';
 import { holds } from './read_ahead.ts';
 import type { FileRange, ReadRange } from './read_ahead.ts';
-import type { RowFinder } from './rows/row_finder.ts';
+import type { RowBlock } from './rows/row_block.ts';
 
 const RUN_BYTES = 256 * 1024;
 const RUNS_MAX = 16;
@@ -20,7 +20,7 @@ interface ReadFile {
   readonly sizeBytes: number;
   readonly trailer: { readonly plainSize: number };
   readonly cached: CacheFile;
-  readonly rows: Pick<RowFinder, 'addToIndex'>;
+  readonly rows: { addToIndex(block: RowBlock, entries: IndexEntries, entry: number): void };
   readonly readRange: ReadRange;
   readNow(request: BlockRequest, isKept: boolean, range: FileRange): CachedBlock | null;
 }

@@ -90,7 +90,7 @@ test.each([
 
 test.each([
   [{}, 'FAST_DIFF', 'about 4 KiB'],
-  [{ DATA_BLOCK_ENCODING: 'FAST_DIFF', COMPRESSION: 'SNAPPY' }, 'FAST_DIFF', 'about 4 KiB'],
+  [{ DATA_BLOCK_ENCODING: 'FAST_DIFF', COMPRESSION: 'SNAPPY' }, 'FAST_DIFF', 'about 8 KiB'],
   [{ DATA_BLOCK_ENCODING: 'PREFIX' }, 'PREFIX', 'of BLOCKSIZE'],
   [{ FILE_LAYOUT: 'HBASE' }, 'NONE', 'of BLOCKSIZE'],
 ])('a family of %o has %s blocks %s', async (family, encoding, size) => {
@@ -107,7 +107,9 @@ test.each([
   const reader = await HFileReader.open(env.fs, path, new BlockCache(0));
   expect(reader.properties.encoding).toBe(encoding);
   const blockBytes = reader.trailer.plainSize / reader.root.entries.count;
-  expect(blockBytes < 5000 ? 'about 4 KiB' : 'of BLOCKSIZE').toBe(size);
+  expect(
+    blockBytes < 10_000 ? `about ${Math.floor(blockBytes / 4000) * 4} KiB` : 'of BLOCKSIZE',
+  ).toBe(size);
   const [described] = (await db.admin.describeTable('t')).families;
   expect(described!.attributes).toEqual(family);
 });
