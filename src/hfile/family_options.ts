@@ -13,16 +13,23 @@ const CHUNK_BYTES = 8 * 1024;
 /** With Snappy, each doubling saves a twentieth of the disk and doubles the decoding of a get that misses. */
 const COMPRESSED_BLOCK_BYTES = 8 * 1024;
 
-/** Returns the writer's options for a family. */
-export function familyFileOptions(settings: FamilySettings): Omit<HFileWriterOptions, 'createdMs'> {
-  const encoding = encodingNamed(settings.dataBlockEncoding) ?? 'NONE';
-  const asSet = {
+type FileOptions = Omit<HFileWriterOptions, 'createdMs'>;
+
+/** Returns the writer's options exactly as a family sets them: for files that leave the store. */
+export function hbaseFileOptions(settings: FamilySettings): FileOptions {
+  return {
     blockSizeBytes: settings.blockSizeBytes,
-    encoding,
+    encoding: encodingNamed(settings.dataBlockEncoding) ?? 'NONE',
     compression: compressionNamed(settings.compression) ?? 'NONE',
     bloomType: settings.bloomFilter,
     bloomPrefixLength: settings.bloomPrefixLength,
   };
+}
+
+/** Returns the writer's options for a family's own store files. */
+export function familyFileOptions(settings: FamilySettings): FileOptions {
+  const asSet = hbaseFileOptions(settings);
+  const { encoding } = asSet;
   if (settings.hasHBaseLayout) return asSet;
   const chunked = { ...asSet, indexChunkBytes: CHUNK_BYTES, bloomChunkBytes: CHUNK_BYTES };
   if (encoding !== 'NONE' && encoding !== 'FAST_DIFF') return chunked;

@@ -17,7 +17,7 @@ export type { ProbeAnswer } from './bloom_probe.ts';
 export { javascriptChecksums, loadChecksums } from './checksums.ts';
 export type { Checksums } from './checksums.ts';
 export { HFileCursor } from './cursor.ts';
-export { familyFileOptions } from './family_options.ts';
+export { familyFileOptions, hbaseFileOptions } from './family_options.ts';
 export { READ_AHEAD_DEFAULT } from './read_ahead.ts';
 export type { CursorOptions } from './cursor.ts';
 export { prefixNumber, sharedLength } from './data_block.ts';

@@ -1,7 +1,7 @@
 /** Where the rows of a part of a table go: one class a format. Rows come in order. */
 import zlib from 'node:zlib';
 import { TYPE_PUT, compareRanges, putU64, u32 } from '../../cell/index.ts';
-import { HFileWriter, encodingNamed } from '../../hfile/index.ts';
+import { HFileWriter, hbaseFileOptions } from '../../hfile/index.ts';
 import { compressionNamed } from '../../codec/index.ts';
 import type { CompressionName } from '../../codec/index.ts';
 import { PACKED_CELL_HEADER, familySettings } from '../../model/index.ts';
@@ -249,11 +249,8 @@ class FamilyFile {
       compress === '' ? compressionNamed(settings.compression) : compressionNamed(compress);
     const writer = await HFileWriter.create(work.env.fs, `${out}/${path}`, {
       createdMs: momentMs,
-      blockSizeBytes: settings.blockSizeBytes,
-      encoding: encodingNamed(settings.dataBlockEncoding) ?? 'NONE',
+      ...hbaseFileOptions(settings),
       compression: compression ?? 'NONE',
-      bloomType: settings.bloomFilter,
-      bloomPrefixLength: settings.bloomPrefixLength,
       hasTags: true,
       hasWriteNumbers: false,
       isMajorCompaction: true,

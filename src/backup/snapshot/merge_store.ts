@@ -7,14 +7,13 @@
  */
 import { READY, WAIT } from '../../cell/index.ts';
 import type { CellSource } from '../../cell/index.ts';
-import { compressionNamed } from '../../codec/index.ts';
 import { readerStampOf, rowsOf } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import {
   BlockCache,
   HFileReader,
   HFileWriter,
-  encodingNamed,
+  hbaseFileOptions,
   javascriptChecksums,
   loadChecksums,
 } from '../../hfile/index.ts';
@@ -51,11 +50,7 @@ export async function mergeStore(
   const readers: HFileReader[] = [];
   const writer = await HFileWriter.create(work.env.fs, path, {
     createdMs,
-    blockSizeBytes: settings.blockSizeBytes,
-    encoding: encodingNamed(settings.dataBlockEncoding) ?? 'NONE',
-    compression: compressionNamed(settings.compression) ?? 'NONE',
-    bloomType: settings.bloomFilter,
-    bloomPrefixLength: settings.bloomPrefixLength,
+    ...hbaseFileOptions(settings),
     hasTags: files.some(({ flags }) => flags.includes('tags')),
     // A clone's sequence ids begin above this, so its own writes come after the snapshot's.
     maxSequenceId: tso,

@@ -8,8 +8,7 @@ import type { BackupHost } from '../../engine/index.ts';
 import { highOf, joinHalves, lowOf, END, READY, WAIT, compareBytes } from '../../cell/index.ts';
 import { IoException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { HFileWriter, encodingNamed } from '../../hfile/index.ts';
-import { compressionNamed } from '../../codec/index.ts';
+import { HFileWriter, hbaseFileOptions } from '../../hfile/index.ts';
 import type { TableRecord } from '../../manifest/index.ts';
 import {
   DoNotRetryIOException,
@@ -522,11 +521,7 @@ class HFileTarget implements Target {
     const name = Buffer.from(env.random.bytes(16)).toString('hex');
     const writer = await HFileWriter.create(env.fs, `${folder}/${name}`, {
       createdMs: env.clock.nowMs(),
-      blockSizeBytes: settings.blockSizeBytes,
-      encoding: encodingNamed(settings.dataBlockEncoding) ?? 'NONE',
-      compression: compressionNamed(settings.compression) ?? 'NONE',
-      bloomType: settings.bloomFilter,
-      bloomPrefixLength: settings.bloomPrefixLength,
+      ...hbaseFileOptions(settings),
       hasTags: true,
       hasWriteNumbers: false,
       isMajorCompaction: true,
