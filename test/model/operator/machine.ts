@@ -1,7 +1,7 @@
 /** The operator's machine: runs each command as a process of its own, and can interrupt it. */
 import { runCli } from '../../../src/cli/run.ts';
 import { open, type StoreConnection } from '../../../src/embedded/index.ts';
-import { InvariantError, simEnv } from '../../../src/io/index.ts';
+import { InvariantError, isUnreadable, simEnv } from '../../../src/io/index.ts';
 import type { FsOp, SeededRandom, SimEnv } from '../../../src/io/index.ts';
 
 export const INTERRUPTIONS = ['kill', 'power cut', 'Ctrl-C', 'I/O error'] as const;
@@ -160,7 +160,19 @@ export class Machine {
     const { fs } = this.#env;
     await this.#env.drive(fs.ensureFolder(to));
     for (const name of await this.#env.drive(fs.list(from))) {
-      if (name !== 'lost+found') await this.#env.drive(fs.copy(`${from}/${name}`, `${to}/${name}`));
+      if (name !== 'lost+found') await this.#copyReadable(`${from}/${name}`, `${to}/${name}`);
+    }
+  }
+
+  /** Like cp, goes on after an unreadable file. A store that is whole does not use that file. */
+  async #copyReadable(from: string, to: string) {
+    const { fs } = this.#env;
+    try {
+      await this.#env.drive(fs.copy(from, to));
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+      await this.remove(to);
+      if ((await this.#env.drive(fs.stat(from)))!.isDirectory) await this.copy(from, to);
     }
   }
 }
