@@ -1,6 +1,6 @@
 // npm run suite -- hbase-tools: exports, imports and HFiles there and back through Apache HBase's own Export, Import, bulk load and
 // HFilePrettyPrinter, compared cell by cell. Needs a JDK of 17 or newer and Maven; starts one JVM and ends it.
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -201,6 +201,20 @@ try {
       console.log(`FAIL verify ${compress}: ${JSON.stringify(faults)}`);
     }
   }
+
+  await store.admin.modifyFamily('t', { name: 'g', VERSIONS: 10, COMPRESSION: 'SNAPPY' });
+  await store.admin.compact('t', { major: true });
+  for (const { kind, family, path: file } of await store.files('t')) {
+    const copy = path.join(work, 'own', family, path.basename(file));
+    if (kind === 'store') cpSync(path.resolve(store.server.layout.dir, file), copy);
+  }
+  await hbase.run('create', 'own', 'f', 'g');
+  await hbase.run('bulkload', 'own', url('own'));
+  same(
+    `Cellar's store files → bulk load`,
+    await hbase.run('scan', 'own'),
+    await cellsOf(store, 't'),
+  );
 } finally {
   hbase.stop();
   await store.close();
