@@ -11,7 +11,6 @@ import { nextTurn } from '../../../io/index.ts';
 import type { Env } from '../../../io/index.ts';
 import { SnapshotTooOld } from '../../../model/index.ts';
 import type { ScanSpec } from '../../../model/index.ts';
-import { CellBatch } from '../../../region/index.ts';
 import { readScan, ProtoReader } from '../../../wire/index.ts';
 import type { ScanMessage } from '../../../wire/index.ts';
 import { SMALL_BUFFER_BYTES } from '../budget.ts';
@@ -26,10 +25,10 @@ import type { AheadRoom } from './scan_ahead.ts';
 import { readScanRequest, writeScanResponse, writeScannerId } from './scan_message.ts';
 import type { ScanFigures, ScanRequest } from './scan_message.ts';
 import type { ClientScanner, Scanners } from './scanners.ts';
+import { SpareBatches } from './spare_batches.ts';
 
 /** Cells looked at in one step: a search that finds nothing does not hold up others for longer. */
 const EXAMINED_MAX = 20_000;
-const CHUNK_SIZE: number = 64 * 1024;
 const HEARTBEAT_MS_MIN = 10;
 /** HBase counts a cell's heap size towards `maxResultSize`: ByteBufferKeyValue#heapSize. */
 const CELL_OVERHEAD_BYTES = 40;
@@ -60,6 +59,7 @@ export class Scans {
   readonly #scanners: Scanners;
   readonly #limits: RpcLimits;
   readonly #aheadRoom: AheadRoom;
+  readonly #spares: SpareBatches = new SpareBatches();
 
   constructor(parts: {
     readonly engine: RegionService;
@@ -132,7 +132,7 @@ export class Scans {
       found,
       scanner,
       ahead,
-      batch: new CellBatch(CHUNK_SIZE, layout),
+      batch: this.#spares.take(layout),
       hold,
       maxResultSizeBytes: Math.min(spec.maxResultSizeBytes, this.#limits.scanBytesMax),
       messageBytes,
@@ -344,11 +344,14 @@ export class Scans {
       client.ahead?.answered(batch);
       batch.clear();
     }
-    if (!moreResults || !moreResultsInRegion || request.closeScanner) this.#scanners.close(client);
+    const isLast = !moreResults || !moreResultsInRegion || request.closeScanner;
+    if (isLast) this.#scanners.close(client);
     if (cells.length > 0) client.unsent++;
+    else if (isLast && client.unsent === 0) this.#spares.recycle(batch);
     // Fresh memory for each page would keep the collector as busy as the scan itself.
     const sent = (): void => {
       if (--client.unsent > 0) return;
+      if (isLast) return this.#spares.recycle(batch);
       batch.rewind();
       client.ahead?.read(client);
     };

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { CellBatch } from '../../../../src/region/index.ts';
 import { WARM_SCANNERS_MAX } from '../../../../src/server/rpc/client_service/scanners.ts';
-import { nextScan, openScan, scanAnswer } from './messages.ts';
+import { cellTexts, nextScan, openScan, scanAnswer } from './messages.ts';
 import { served } from './served.ts';
 import type { Served } from './served.ts';
 
@@ -43,4 +43,27 @@ test('a page that fills the buffers while it is read from files ends early, betw
   expect(Math.max(...sizes)).toBeLessThan(40);
   // The budget gets the bytes back, or later pages would have one or two rows.
   expect(sizes[1]).toBeGreaterThan(9);
+});
+
+test('short scans reuse the buffers of ended ones, but none that a response still needs', async () => {
+  await using server = await served();
+  const rows = Array.from({ length: 100 }, (_, i) => `r${1000 + i}`);
+  const puts = rows.map((row) => ({
+    put: row,
+    values: { 'f:a': row.repeat(200) },
+    options: { ts: 1 },
+  }));
+  await server.store.table('t').batch(puts);
+  const scanFrom = async (first: number): Promise<void> => {
+    const request = openScan(server.name, { start: rows[first]! }, { rows: 20, limit: 20 });
+    const { cells } = await server.client.call('Scan', request);
+    const expected = rows.slice(first, first + 20).map((row) => `${row}/f:a@1=${row.repeat(200)}`);
+    expect(cellTexts(cells)).toEqual(expected);
+  };
+  for (let round = 0; round < 3; round++) await Promise.all([0, 20, 40, 60, 80].map(scanFrom));
+  const pieces = vi.spyOn(CellBatch.prototype, 'pieces');
+  onTestFinished(() => pieces.mockRestore());
+  for (let first = 0; first < 30; first++) await scanFrom(first);
+  const buffers = pieces.mock.results.flatMap(({ value }) => value as Uint8Array[]);
+  expect(new Set(buffers.map(({ buffer }) => buffer)).size).toBeLessThan(10);
 });
