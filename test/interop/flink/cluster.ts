@@ -161,6 +161,8 @@ export class Cluster {
       'jobmanager.memory.process.size': '1g',
       'taskmanager.memory.process.size': '1600m',
       'taskmanager.numberOfTaskSlots': 8,
+      // Flink 2.3 would ask for ON CONFLICT clauses, which earlier releases cannot parse.
+      'table.exec.sink.require-on-conflict': false,
       'heartbeat.interval': '1 s',
       'web.refresh-interval': 100,
       'io.tmp.dirs': `${this.folder}/tmp`,

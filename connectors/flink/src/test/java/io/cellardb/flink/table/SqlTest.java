@@ -120,6 +120,8 @@ class SqlTest {
     assertThat(
             sql.explainSql(query.formatted("/*+ OPTIONS('sink.require-primary-key' = 'false') */")))
         .doesNotContain("upsertMaterialize");
+    // Flink 2.3 would ask for an ON CONFLICT clause, which earlier releases cannot parse.
+    sql.getConfig().set("table.exec.sink.require-on-conflict", "false");
     sql.executeSql("ALTER TABLE sink ADD PRIMARY KEY (k) NOT ENFORCED");
     sql.executeSql(query.formatted("")).await();
     assertThat(FIRST.scan(table)).containsOnlyKeys("a2");
