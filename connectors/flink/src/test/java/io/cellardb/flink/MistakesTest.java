@@ -142,7 +142,12 @@ class MistakesTest {
     assertEachRecordOnce();
     assertThat(FIRST.scan(table)).hasSize(200);
     var listed = FIRST.api().get("/api/transaction/list", Map.of("prefix", table));
-    assertThat(listed.toString()).contains("\"job\":\"two sinks\"", "\"rows\":50", "\"cells\":100");
+    int rows = 0;
+    for (var transaction : listed.getAsJsonArray("transactions")) {
+      assertThat(transaction.getAsJsonObject().get("job").getAsString()).isEqualTo("two sinks");
+      rows += transaction.getAsJsonObject().get("rows").getAsInt();
+    }
+    assertThat(rows).isEqualTo(200);
   }
 
   @Test

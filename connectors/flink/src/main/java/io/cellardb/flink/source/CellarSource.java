@@ -1,5 +1,6 @@
 package io.cellardb.flink.source;
 
+import io.cellardb.flink.FlinkLine;
 import io.cellardb.flink.JsonSerializer;
 import java.io.IOException;
 import org.apache.flink.api.common.typeinfo.TypeInformation;
@@ -32,6 +33,7 @@ public final class CellarSource<T>
   }
 
   public static <T> CellarSourceBuilder<T> builder() {
+    FlinkLine.check();
     return new CellarSourceBuilder<>();
   }
 
