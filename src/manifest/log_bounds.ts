@@ -44,12 +44,25 @@ export const putLogFlushed = ({ segment, offset, firstTso, lastTso }: FlushedRec
  */
 export function acceptLogLoss(manifest: ManifestReader): Edit[] {
   const bounds = [LOG_START, LOG_END, LOG_FLUSHED].map((name) => remove('setting', name));
-  return [...bounds, ...endBackupChains(manifest)];
+  return [...bounds, ...acceptChangedRows(manifest)];
 }
 
-/** Returns the edits after which no incremental backup is taken before a full one. */
-export const endBackupChains = (manifest: ManifestReader): Edit[] =>
-  [...manifest.all('backup')].map(({ id }) => remove('backup', id));
+/** On disk: the start of the settings that say how far a pull has copied a table. */
+export const PULL_POSITION_PREFIX = 'pull.position.';
+
+/**
+ * Returns the edits for rows that changed without a commit. Work that counts on the old rows must
+ * begin again: the next backup is a full one, and no pull resumes.
+ */
+export function acceptChangedRows(manifest: ManifestReader): Edit[] {
+  const pulls = [...manifest.all('setting')].filter(({ name }) =>
+    name.startsWith(PULL_POSITION_PREFIX),
+  );
+  return [
+    ...Array.from(manifest.all('backup'), ({ id }) => remove('backup', id)),
+    ...pulls.map(({ name }) => remove('setting', name)),
+  ];
+}
 
 /** Returns the recorded bounds. Throws CorruptionException for a malformed setting. */
 export function logBoundsOf(manifest: ManifestReader): LogBounds {

@@ -4,13 +4,12 @@
  */
 import { plainOf, richOf } from '../backup/index.ts';
 import type { RegionServer } from '../engine/index.ts';
-import { put, remove } from '../manifest/index.ts';
+import { PULL_POSITION_PREFIX as PREFIX, put, remove } from '../manifest/index.ts';
 import type { TableSchema } from '../model/index.ts';
 import type { CopyPass } from './copy.ts';
 import type { RegionSample } from './identity.ts';
 import { retentionOf } from './schemas.ts';
 
-const PREFIX = 'pull.position.';
 /** Version 1 has no number, and no `origin`. */
 const VERSION = 2;
 

@@ -23,8 +23,9 @@ export async function sides() {
     /** The name of a table, and the prefix of any others. */
     name: uniqueName(),
     store: await openStore(),
-    async reopen() {
+    async reopen(whileClosed?: () => Promise<void>) {
       await both.store.close();
+      await whileClosed?.();
       both.store = await openStore();
     },
     async [Symbol.asyncDispose]() {

@@ -10,7 +10,7 @@
  */
 import { CorruptionException, FileNotFoundException, type Hole } from '../../io/index.ts';
 import { type Env, isUnreadable, listIfFolder, readingAround } from '../../io/index.ts';
-import { acceptLogLoss, copySynced, DataLayout, endBackupChains } from '../../manifest/index.ts';
+import { acceptChangedRows, acceptLogLoss, copySynced, DataLayout } from '../../manifest/index.ts';
 import { floorSetting, FolderClaim, namedFiles, ONLY, put, remove } from '../../manifest/index.ts';
 import { replaceManifest, salvageManifest, setAside } from '../../manifest/index.ts';
 import { type Edit, LOG_FLUSHED, type SalvagedManifest } from '../../manifest/index.ts';
@@ -120,7 +120,7 @@ async function planRepair(plan: RepairPlan, found: FoundManifest): Promise<Findi
   // No backup can carry such a change: a restore of its chain would have other rows than the store.
   if (plan.endsBackupChains || plan.losesLog || plan.losses.some(changesRows)) {
     if (state.size('backup') > 0) plan.actions.push('end the backup chains: take a full backup');
-    plan.apply(...endBackupChains(state));
+    plan.apply(...acceptChangedRows(state));
   }
   return damaged
     .filter(({ isRepairable }) => !isRepairable)

@@ -203,8 +203,10 @@ async function repairStore(world: World, dir: string) {
   for (const [name, { cells }] of recovered) followRows(store, name, [...cells.keys()]);
   const reset = { points: [], pins: [], damage: null };
   Object.assign(store, { ...reset, content: found, mayHavePending: true });
-  if (damage.losses.length > 0)
-    store.unfinished = new Map([...found.keys()].map((name) => [name, 'repair']));
+  if (damage.losses.length === 0) return;
+  // A pull may still be resumed, and must then end with all the rows.
+  const originOf = (name: string) => (store.unfinished.get(name) === 'pull' ? 'pull' : 'repair');
+  store.unfinished = new Map([...found.keys()].map((name) => [name, originOf(name)]));
 }
 
 export const repair: Draw = (world) => {

@@ -1,4 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
+import { Work } from '../../../src/backup/index.ts';
+import { repairFolder } from '../../../src/check/index.ts';
 import { connect, encodeCellBlock } from '../../../src/client/index.ts';
 import type { RawCell } from '../../../src/client/index.ts';
 import { readFollowing } from '../../../src/migration/following.ts';
@@ -72,6 +74,18 @@ describe('pull', TIMEOUT, () => {
     expect(resumed.tables).toEqual([{ table: name, cells: 91, isResumed: true }]);
     const wanted = await dump(s.cluster.table(name));
     expect(await dump(s.store.table(name))).toEqual(wanted);
+    await expect(pullTables(s.store, s.url, { tables, range })).rejects.toThrow('--replace');
+
+    await s.store.admin.truncateTable(name);
+    await interrupt();
+    // A repair gives up a file with a part of the copy, which a resumed pull would not fetch again.
+    await s.store.admin.flush(name);
+    const [{ path }] = await s.store.files(name);
+    await s.reopen(async () => {
+      await s.env.fs.remove(s.store.server.layout.resolve(path));
+      await repairFolder({ work: new Work(s.env, {}), nativeChecksums: false }, 'store', {});
+    });
+    await s.store.table(name).put('r0', { 'f:a': 'a row that was left' });
     await expect(pullTables(s.store, s.url, { tables, range })).rejects.toThrow('--replace');
 
     await s.store.admin.truncateTable(name);
