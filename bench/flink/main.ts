@@ -1,43 +1,47 @@
 /**
- * The same Flink SQL job into Cellar, exactly once and at least once, and through Apache's HBase
- * connector into Apache HBase. Writes bench/results/flink.{json,md} and bench/plots/flink.svg.
+ * Flink SQL jobs on Cellar, beside Apache's HBase connector on Apache HBase. Each part writes
+ * bench/results/flink-PART.json and its block of docs/bench.md, and the sink also its plot.
  */
-import { execFileSync, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
-import { machine } from '../common/machine.ts';
+import { load, machine } from '../common/machine.ts';
+import { ROOT } from '../common/peers.ts';
+import { replaceBlock } from '../report/tables.ts';
 import { startServer } from '../server/processes.ts';
-import type { RunningServer } from '../server/processes.ts';
-import { plotOf, tableOf } from './report.ts';
-import type { Run, Sink } from './report.ts';
+import { startJobs } from './jobs.ts';
+import type { Hosts, Jobs } from './jobs.ts';
+import { sinkPlot, sinkTable, sourceTable } from './report.ts';
+import { measureSinks } from './sink.ts';
+import { measureSources } from './source.ts';
 
-const ROOT = path.resolve(import.meta.dirname, '../../../../..');
+const PLOT = 'bench/plots/flink.svg';
 const USAGE = `npm run bench -- flink [options]
 
-Needs Linux, a JDK of 17 and Maven. Without --suite or --zookeeper, Cellar is measured alone.
+Needs Linux, a JDK of 17 and Maven.
 
-  --suite DIR            start Apache HBase with DIR/serve-reference
+  --part NAME            only sink or source
+  --intervals a,b        the sinks' checkpoint intervals in seconds; default 1,5,15
+  --seconds N            the least time of a sink's job, besides three intervals; default 12
+  --rows N               rows that the sources read; default 2000000
+  --rounds N             how often they do, after a warm-up; default 5
+  --suite DIR            start Apache HBase with DIR/serve-reference; default test/interop/hbase-suite
   --zookeeper HOST:PORT  or use one that runs; tables flink_bench_* are created and dropped
-  --intervals a,b        checkpoint intervals in seconds; default 5,15,30,60
-  --peer-intervals a,b   those of the peer; default: the longest
-  --seconds N            choose the number of records so that the runs take about this long; default 270
-  --records N            or write this many in each run
-  --warm N               records of each sink's two warm-up runs; default 300000
+  --no-peer              or measure Cellar alone
   --no-save              print only
 `;
 
 const { values } = parseArgs({
   options: {
-    suite: { type: 'string' },
+    part: { type: 'string' },
+    intervals: { type: 'string', default: '1,5,15' },
+    seconds: { type: 'string', default: '12' },
+    rows: { type: 'string', default: '2000000' },
+    rounds: { type: 'string', default: '5' },
+    suite: { type: 'string', default: path.join(ROOT, 'test/interop/hbase-suite') },
     zookeeper: { type: 'string' },
-    intervals: { type: 'string', default: '5,15,30,60' },
-    'peer-intervals': { type: 'string' },
-    seconds: { type: 'string', default: '270' },
-    records: { type: 'string' },
-    warm: { type: 'string', default: '300000' },
+    'no-peer': { type: 'boolean', default: false },
     'no-save': { type: 'boolean', default: false },
     help: { type: 'boolean', short: 'h', default: false },
   },
@@ -52,101 +56,65 @@ function positive(text: string): number {
   throw new Error(`expected a positive whole number, not '${text}'`);
 }
 
-const intervals = values.intervals.split(',').map(positive);
-const peerIntervals = values['peer-intervals']?.split(',').map(positive) ?? [
-  Math.max(...intervals),
-];
-const warmRecords = positive(values.warm);
-const budgetSeconds = positive(values.seconds);
-const fixedRecords = values.records === undefined ? null : positive(values.records);
+if (![undefined, 'sink', 'source'].includes(values.part)) {
+  throw new Error(`--part is sink or source, not '${values.part}'`);
+}
+const sinkOptions = {
+  intervals: values.intervals.split(',').map(positive),
+  seconds: positive(values.seconds),
+};
+const sourceOptions = { rows: positive(values.rows), rounds: positive(values.rounds) };
+const setting = { date: new Date().toISOString().slice(0, 10), machine: machine(), load: load() };
 
-type Planned = Omit<Run, 'seconds'>;
-type Measure = (run: Planned, records: number) => Promise<number>;
-
-/** Exactly-once and at-least-once take turns at going first. */
-function planRuns(hasPeer: boolean): Planned[] {
-  const ours = intervals.flatMap((interval, i) => {
-    const sinks: Sink[] = ['exactly-once', 'at-least-once'];
-    return (i % 2 === 0 ? sinks : sinks.reverse()).map((sink) => ({ sink, interval }));
-  });
-  const peer = peerIntervals.map((interval): Planned => ({ sink: 'hbase', interval }));
-  return hasPeer ? [...ours, ...peer] : ours;
+function save(file: string, text: string): void {
+  if (!values['no-save']) writeFileSync(path.join(ROOT, file), text);
 }
 
-/** Warms each sink up, and returns the number of records that fits the time. */
-async function warmUp(plan: readonly Planned[], measure: Measure): Promise<number> {
-  let secondsPerRecord = 0;
-  for (const sink of new Set(plan.map((run) => run.sink))) {
-    await measure({ sink, interval: 5 }, warmRecords);
-    const seconds = await measure({ sink, interval: 5 }, warmRecords);
-    secondsPerRecord += (plan.filter((run) => run.sink === sink).length * seconds) / warmRecords;
+function report(part: string, results: object, block: string): void {
+  console.log(`${block}\n`);
+  save(`bench/results/flink-${part}.json`, `${JSON.stringify(results, null, 2)}\n`);
+  const page = readFileSync(path.join(ROOT, 'docs/bench.md'), 'utf8');
+  const open = `<!-- flink-${part}: written by npm run bench -- flink -->`;
+  save('docs/bench.md', replaceBlock(page, open, `<!-- /flink-${part} -->`, block));
+}
+
+async function measure(jobs: Jobs, hosts: Hosts): Promise<void> {
+  // First, so that the compactions of the sinks' tables do not run beside it.
+  if (values.part !== 'sink') {
+    const runs = await measureSources(jobs, hosts, sourceOptions);
+    const results = { ...setting, rows: sourceOptions.rows, runs };
+    report('source', results, sourceTable(results, results.rows));
   }
-  return fixedRecords ?? Number((budgetSeconds / secondsPerRecord).toPrecision(2));
-}
-
-async function measureAll(hosts: { cellar: string; hbase: string | undefined }): Promise<void> {
-  const script = path.join(ROOT, 'connectors/flink/classpath.sh');
-  const classPath = execFileSync('sh', [script, '1.20', 'bench/FlinkBench.java'], {
-    encoding: 'utf8',
-    stdio: ['ignore', 'pipe', 'inherit'],
-  }).trim();
-  const flags = ['-Xmx2g', '-XX:+UseParallelGC', '-Dlog4j2.level=error'];
-  const java = spawn('java', [...flags, '-cp', classPath, 'FlinkBench'], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
-  const lines = createInterface({ input: java.stdout })[Symbol.asyncIterator]();
-  const measure: Measure = async ({ sink, interval }, records) => {
-    const job = `${sink} ${sink === 'hbase' ? hosts.hbase : hosts.cellar} ${interval} ${records}`;
-    java.stdin.write(`${job}\n`);
-    for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
-      console.error(`${job}: ${line.value}`);
-      if (line.value.startsWith('seconds ')) return Number(line.value.slice('seconds '.length));
-    }
-    throw new Error(`the job '${job}' failed`);
-  };
-  try {
-    const plan = planRuns(hosts.hbase !== undefined);
-    const records = await warmUp(plan, measure);
-    const runs: Run[] = [];
-    for (const run of plan) runs.push({ ...run, seconds: await measure(run, records) });
-    report(records, runs);
-  } finally {
-    java.kill();
+  if (values.part !== 'source') {
+    const results = { ...setting, runs: await measureSinks(jobs, hosts, sinkOptions) };
+    save(PLOT, sinkPlot(results));
+    report('sink', results, `${sinkTable(results)}\n\n![Rates by checkpoint interval](../${PLOT})`);
   }
 }
 
-function report(records: number, runs: readonly Run[]): void {
-  const results = { machine: machine(), records, runs };
-  console.log(tableOf(results));
-  const plot = plotOf(results);
-  if (values['no-save']) return;
-  writeFileSync(
-    path.join(ROOT, 'bench/results/flink.json'),
-    `${JSON.stringify(results, null, 2)}\n`,
-  );
-  writeFileSync(path.join(ROOT, 'bench/results/flink.md'), tableOf(results));
-  writeFileSync(path.join(ROOT, 'bench/plots/flink.svg'), plot);
-}
-
+const jobs = startJobs();
 const dir = mkdtempSync(path.join(tmpdir(), 'cellar-bench-flink-'));
-const servers: RunningServer[] = [];
+const running: { stop(): Promise<void> }[] = [jobs];
 try {
   const serve = [path.join(ROOT, 'dist/cli/main.cjs'), 'serve', dir, '--json', '--port', '0'];
-  servers.push(
-    await startServer(process.execPath, serve, {
-      cwd: dir,
-      program: 'node',
-      ready: /"rpc":"([^"]+)"/,
-    }),
-  );
-  if (values.suite !== undefined) {
+  const cellar = await startServer(process.execPath, serve, {
+    cwd: dir,
+    program: 'node',
+    ready: /"rpc":"([^"]+)"/,
+  });
+  running.push(cellar);
+  if (values['no-peer']) await measure(jobs, { cellar, hbase: null });
+  else if (values.zookeeper !== undefined) {
+    await measure(jobs, { cellar, hbase: { address: values.zookeeper, pid: null } });
+  } else {
     const reference = path.resolve(values.suite, 'serve-reference');
-    servers.push(
-      await startServer(reference, [], { cwd: dir, program: 'java', ready: /^zookeeper (\S+)/ }),
-    );
+    const env = { REFERENCE_LOG: 'error' };
+    const options = { cwd: dir, program: 'java', ready: /^zookeeper (\S+)/, env };
+    const hbase = await startServer(reference, [], options);
+    running.push(hbase);
+    await measure(jobs, { cellar, hbase });
   }
-  await measureAll({ cellar: servers[0]!.address, hbase: servers[1]?.address ?? values.zookeeper });
 } finally {
-  for (const server of servers) await server.stop();
+  for (const one of running) await one.stop();
   rmSync(dir, { recursive: true, force: true });
 }

@@ -1,92 +1,116 @@
-/** The table and the plot of the Flink benchmark. */
-import { curvesPlot } from './curves.ts';
+/** The tables and the plot of the Flink benchmark. Pure. */
 import type { Machine } from '../common/machine.ts';
+import { spreadOf } from '../common/stats.ts';
+import { curvesPlot } from './curves.ts';
+import type { Sink, SinkRun } from './sink.ts';
+import type { SourceRun } from './source.ts';
 
-export type Sink = 'exactly-once' | 'at-least-once' | 'hbase';
-
-export interface Run {
-  readonly sink: Sink;
-  /** Seconds between checkpoints. */
-  readonly interval: number;
-  readonly seconds: number;
-}
-
-export interface Results {
+export interface Results<Run> {
+  readonly date: string;
   readonly machine: Machine;
-  readonly records: number;
+  /** The load average before the benchmark. */
+  readonly load: number;
   readonly runs: readonly Run[];
 }
 
 const SINKS: readonly Sink[] = ['exactly-once', 'at-least-once', 'hbase'];
 const GOAL_OF_AT_LEAST_ONCE = 0.85;
 const GOAL_OF_PEER = 2;
-const NOTE =
-  "hbase: Apache's HBase connector writing to Apache HBase. A job shorter than its interval has only its final checkpoint.";
 
-const methodOf = ({ records, machine }: Results): string =>
-  `${records.toLocaleString('en-US')} records of two cells, Flink 1.20 SQL at parallelism 2, one run each; ${machine.cores} cores, ${machine.cpu}`;
+const measuredOn = ({ date, machine, load }: Results<unknown>): string =>
+  `Measured on ${date}: ${machine.cpu}, ${machine.cores} cores, load average ${load.toFixed(1)} before the run.`;
 
-/** Returns a row for each interval. Where the peer did not run, its best time stands in. */
-function rowsOf({ runs }: Results): { interval: number; on: number; off: number; peer: number }[] {
-  const best = (sink: Sink, interval: number): number => {
-    const own = runs.filter((run) => run.sink === sink);
-    return (
-      own.find((run) => run.interval === interval)?.seconds ??
-      Math.min(...own.map((run) => run.seconds))
-    );
+const rate = (value: number): string =>
+  Number.isFinite(value) ? Number(value.toPrecision(3)).toLocaleString('en-US') : '–';
+const fixed = (value: number): string => (Number.isFinite(value) ? value.toFixed(2) : '–');
+
+function markdown(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
+  return [line(head), `|---|${'--:|'.repeat(head.length - 1)}`, ...rows.map(line)].join('\n');
+}
+
+/** Returns the records a second of each sink at an interval; NaN for one that did not run. */
+function ratesAt(runs: readonly SinkRun[], interval: number): [number, number, number] {
+  const rateOf = (sink: Sink): number => {
+    const run = runs.find((one) => one.sink === sink && one.interval === interval);
+    return run === undefined ? NaN : run.records / run.seconds;
   };
-  return runs
-    .filter(({ sink }) => sink === 'exactly-once')
-    .map(({ interval, seconds }) => ({
-      interval,
-      on: seconds,
-      off: best('at-least-once', interval),
-      peer: best('hbase', interval),
-    }));
+  return [rateOf('exactly-once'), rateOf('at-least-once'), rateOf('hbase')];
 }
 
-export function tableOf(results: Results): string {
-  const shown = (value: number): string => (Number.isFinite(value) ? value.toFixed(2) : '-');
-  const peerIntervals = results.runs
-    .filter(({ sink }) => sink === 'hbase')
-    .map((run) => `${run.interval} s`);
-  return [
-    '# Flink\n',
-    `${methodOf(results)}. ${NOTE} The peer ran at: ${peerIntervals.join(', ') || 'no interval'}.\n`,
-    `| interval, s | exactly-once, s | at-least-once, s | hbase, s | rate of at-least-once (goal ${GOAL_OF_AT_LEAST_ONCE}) | rate of hbase (goal ${GOAL_OF_PEER}) |`,
-    '|---|---|---|---|---|---|',
-    ...rowsOf(results).map(
-      ({ interval, on, off, peer }) =>
-        `| ${interval} | ${[on, off, peer, off / on, peer / on].map(shown).join(' | ')} |`,
-    ),
-    '',
-  ].join('\n');
-}
+const intervalsOf = (runs: readonly SinkRun[]): number[] =>
+  [...new Set(runs.map(({ interval }) => interval))].sort((a, b) => a - b);
 
-export function plotOf(results: Results): string {
+export function sinkTable(results: Results<SinkRun>): string {
   const { runs } = results;
-  const times = SINKS.filter((name) => runs.some(({ sink }) => sink === name)).map((name) => ({
-    name,
-    points: runs
-      .filter(({ sink }) => sink === name)
-      .map((run) => ({ x: run.interval, y: run.seconds })),
-  }));
-  const ratios = rowsOf(results).map(({ interval, on, off }) => ({ x: interval, y: off / on }));
+  const rows = intervalsOf(runs).map((interval) => {
+    const [on, off, peer] = ratesAt(runs, interval);
+    const counts = runs.filter((run) => run.interval === interval).map((run) => run.checkpoints);
+    const ratios = [on / off, on / peer].map(fixed);
+    return [`${interval} s`, `${Math.min(...counts)}`, ...[on, off, peer].map(rate), ...ratios];
+  });
+  const head = [
+    ...['checkpoint interval', 'checkpoints, at least', 'exactly-once (records/s)'],
+    ...['at-least-once', 'HBase', `ratio to at-least-once (goal ${GOAL_OF_AT_LEAST_ONCE})`],
+    `ratio to HBase (goal ${GOAL_OF_PEER})`,
+  ];
+  return `${measuredOn(results)}\n\n${markdown(head, rows)}`;
+}
+
+export function sinkPlot(results: Results<SinkRun>): string {
+  const points = (y: (rates: [number, number, number]) => number): { x: number; y: number }[] =>
+    intervalsOf(results.runs)
+      .map((x) => ({ x, y: y(ratesAt(results.runs, x)) }))
+      .filter((point) => Number.isFinite(point.y));
+  const curves = SINKS.map((name, i) => ({ name, points: points((rates) => rates[i]!) }));
   return curvesPlot(
     [
-      { title: 'Time for the same records', unit: 'seconds', curves: times, goal: null },
+      {
+        title: 'Rate',
+        unit: 'records a second',
+        curves: curves.filter((curve) => curve.points.length > 0),
+        goal: null,
+      },
       {
         title: 'Exactly-once rate',
         unit: 'at-least-once = 1',
-        curves: [{ name: 'exactly-once', points: ratios }],
+        curves: [{ name: 'exactly-once', points: points(([on, off]) => on / off) }],
         goal: { value: GOAL_OF_AT_LEAST_ONCE, what: 'goal' },
       },
     ],
     {
       title: 'Writing from Flink',
-      subtitle: methodOf(results),
+      subtitle: measuredOn(results),
       axis: 'checkpoint interval, seconds',
-      note: NOTE,
+      note: "hbase: Apache's HBase connector writing to Apache HBase. Every job has at least three checkpoints before its final one.",
     },
   );
+}
+
+export function sourceTable(results: Results<SourceRun>, rowCount: number): string {
+  const medians = (figure: (run: SourceRun) => number | null): number[] =>
+    (['cellar', 'hbase'] as const).map((source) => {
+      const values = results.runs.flatMap((run) =>
+        run.source === source ? (figure(run) ?? []) : [],
+      );
+      return values.length === 0 ? NaN : spreadOf(values).median;
+    });
+  const [ours, peer] = medians(({ seconds }) => rowCount / seconds) as [number, number];
+  const cpu = (name: string, [own, other]: number[]): string[] => [
+    `CPU time of ${name} (s)`,
+    ...[own!, other!, other! / own!].map(fixed),
+  ];
+  const rows = [
+    [`rate (rows/s; goal ${GOAL_OF_PEER})`, rate(ours), rate(peer), fixed(ours / peer)],
+    cpu(
+      'Flink',
+      medians((run) => run.flinkCpuSeconds),
+    ),
+    cpu(
+      'the server',
+      medians((run) => run.serverCpuSeconds),
+    ),
+  ];
+  const head = [`reading ${rowCount.toLocaleString('en-US')} rows`, 'Cellar', 'HBase', 'ratio'];
+  return `${measuredOn(results)}\n\n${markdown(head, rows)}`;
 }
