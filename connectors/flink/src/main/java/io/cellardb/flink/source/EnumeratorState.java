@@ -18,10 +18,7 @@ public final class EnumeratorState {
   final boolean isSnapshotRead;
 
   EnumeratorState(
-      String query,
-      Position pin,
-      List<CellarSplit> unassigned,
-      boolean isSnapshotRead) {
+      String query, Position pin, List<CellarSplit> unassigned, boolean isSnapshotRead) {
     this.query = query;
     this.pin = pin;
     this.unassigned = unassigned;
