@@ -10,8 +10,12 @@ const FED = { oracle: { enable_feature_binlog: true, binlog_ttl_seconds: 600 } }
 const NO_HISTORY = { historyRetentionMs: 0, historyBytesMax: 1 };
 const STAGED = { transactions: { txn_spill_bytes: 0 } };
 
+const text = (bytes: Uint8Array | null) => Buffer.from(bytes ?? []).toString();
 const shown = (columns: Columns | null) =>
-  [...(columns ?? [])].map(([name, value]) => `${name}=${Buffer.from(value ?? [])}`).sort();
+  [...(columns ?? [])]
+    .map(([name, value]) => `${name}=${text(value)}`)
+    .sort()
+    .join();
 
 async function eventsOf(store: StoreConnection, from: bigint) {
   const events = [];
@@ -19,7 +23,7 @@ async function eventsOf(store: StoreConnection, from: bigint) {
     if (change.kind === 'gap') events.push('gap');
     if (change.kind !== 'commit') continue;
     for (const { op, row, before, after } of rowEventsOf(change)) {
-      events.push(`${op} ${Buffer.from(row)} [${shown(before)}] [${shown(after)}]`);
+      events.push(`${op} ${text(row)} [${shown(before)}] [${shown(after)}]`);
     }
   }
   return events;

@@ -1,6 +1,6 @@
 /** Pins, scans and row changes over HTTP, with their binary bodies. */
 import { expect, test } from 'vitest';
-import { served } from './served.ts';
+import { served } from '../../../unit/server/http/served.ts';
 
 /** Decodes a cell block by HBase's KeyValue layout, as `row family:qualifier=value`. */
 function cellsOf(block: Buffer): string[] {
