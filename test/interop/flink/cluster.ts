@@ -164,6 +164,7 @@ export class Cluster {
       // Flink 2.3 would ask for ON CONFLICT clauses, which earlier releases cannot parse.
       'table.exec.sink.require-on-conflict': false,
       'heartbeat.interval': '1 s',
+      'pekko.ask.timeout': '2 min', // A process on a busy machine misses the default when it starts.
       'web.refresh-interval': 100,
       'io.tmp.dirs': `${this.folder}/tmp`,
       'web.tmpdir': `${this.folder}/tmp`,
