@@ -104,7 +104,7 @@ async function planRepair(plan: RepairPlan, found: FoundManifest): Promise<Findi
   }
   if (found.isDamaged)
     plan.actions.push('rebuild the manifest from its whole records and its copy');
-  planRegionRepairs(plan);
+  planRegionRepairs(plan, found);
   if (!found.isUnbroken) forgetOwnerless(plan);
   await takeBackReturned(plan);
   const orphans = new Orphans(plan);
@@ -132,11 +132,12 @@ const changesRows = ({ kind }: Loss): boolean => kind !== 'history' && kind !== 
 const hasLog = async ({ fs, layout }: RepairPlan): Promise<boolean> =>
   (await listIfFolder(fs, layout.wal)).some((name) => segmentNumber(name) > 0);
 
-function planRegionRepairs(plan: RepairPlan): void {
+function planRegionRepairs(plan: RepairPlan, found: FoundManifest): void {
   for (const kind of ['table', 'region', 'file'] as const) {
     for (const { id } of plan.state.all(kind)) plan.reserveId(kind, id);
   }
-  for (const table of liveTables(plan.state)) {
+  // A dropped table is opened too, and a gap may have taken the records of its regions.
+  for (const table of found.isUnbroken ? liveTables(plan.state) : [...plan.state.all('table')]) {
     const fault = regionFault(plan.state, table);
     if (fault === null) continue;
     resetRegions(plan, table);
@@ -173,7 +174,7 @@ function acceptManifestLoss(plan: RepairPlan, orphans: Orphans): void {
   orphans.adopt();
   plan.apply(remove('oracle', ONLY));
   const nowTso = BigInt(plan.context.work.env.clock.nowMs()) << TSO_LOGICAL_BITS;
-  for (const { id } of liveTables(plan.state)) {
+  for (const { id } of [...plan.state.all('table')]) {
     plan.apply(put('setting', { name: floorSetting(id), value: nowTso.toString() }));
   }
 }

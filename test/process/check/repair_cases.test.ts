@@ -54,6 +54,26 @@ describe('an unreadable sector', () => {
     expect(await keysIn(env)).toHaveLength(100);
   });
 
+  test('that takes the regions of a dropped table, but not its drop, leaves a store that opens', async () => {
+    const { env } = await killedStore();
+    await session(env, async (db) => {
+      await db.admin.createTable({ name: 'gone', families: ['f'], SPLITS: ['split-of-gone'] });
+      await db.table('gone').put('r', { 'f:q': 'v' });
+      for (let i = 0; i < 30; i++) await db.admin.createNamespace(`filler_${i}_${'x'.repeat(200)}`);
+      await db.admin.disableTable('gone');
+      await db.admin.dropTable('gone');
+    });
+    await env.drive(env.fs.remove(COPY));
+    const [name] = (await env.drive(env.fs.list('/db/manifest'))).filter(
+      (one) => one !== 'CURRENT',
+    );
+    const path = `/db/manifest/${name}`;
+    env.fs.breakSector(path, offsetOf(env, path, 'split-of-gone'));
+    await repair(env);
+    expect(await findings(env)).toEqual([]);
+    expect(await keysIn(env)).toHaveLength(100);
+  });
+
   test.each(['start', 'end'])('at the %s of a manifest without a copy', async (place) => {
     const { env, tsos } = await killedStore();
     await session(env, async (db) => {
