@@ -27,7 +27,7 @@ import {
   removeKey,
   writeKey,
 } from './destination.ts';
-import { recordOf, rivalIn, surveyBackups } from './own_backups.ts';
+import { locationOf, recordOf, rivalIn, surveyBackups } from './own_backups.ts';
 import type { Survey } from './own_backups.ts';
 import { chooseParent, requireChain } from './parent.ts';
 import { tableNames } from './store_state.ts';
@@ -113,7 +113,10 @@ async function planBackup(
     partial: `${dest}/${await partialPrefix(server)}${id}`,
     options,
     closingEdit: (body) =>
-      put('backup', { ...recordAt(`${dest}#${key}`, body, options), state: 'running' }),
+      put('backup', {
+        ...recordAt(locationOf(server, dest, key), body, options),
+        state: 'running',
+      }),
     dest,
     key,
     parent,
@@ -147,7 +150,10 @@ async function publish(
     await writeBackup(env, partial, whole);
     await env.fs.rename(partial, `${dest}/${id}`);
     await env.fs.syncFolder(dest);
-    const complete = put('backup', recordAt(`${dest}#${knownKey ?? key}`, whole, options));
+    const complete = put(
+      'backup',
+      recordAt(locationOf(server, dest, knownKey ?? key), whole, options),
+    );
     return { backup: sealedOf(whole), record: () => manifest.commit([...survey.edits, complete]) };
   } catch (error) {
     const unname = async (): Promise<void> => {

@@ -40,7 +40,7 @@ export async function surveyBackups(server: BackupHost, dest: string): Promise<S
   const underWay = new Set(archive.underWay);
   const ids = (await env.fs.stat(dest)) === null ? [] : await backupIdsIn(env, dest);
   const key = await readKey(env, dest);
-  const location = `${dest}#${key}`;
+  const location = locationOf(server, dest, key);
   const own = new Map<string, BackupRecord>();
   const present = new Set(ids);
   for (const record of records) {
@@ -80,7 +80,10 @@ export async function surveyBackups(server: BackupHost, dest: string): Promise<S
     if (own.has(record.id) || underWay.has(record.id)) return false;
     // A folder that was removed and recreated has another key. One without a key may be the mount
     // point of a disk that will be back.
-    const isAtPath = record.location.startsWith(`${dest}#`);
+    // Earlier releases recorded a relative path as it was typed.
+    const isAtPath = [locationOf(server, dest, ''), `${dest}#`].some((start) =>
+      record.location.startsWith(start),
+    );
     if (key === null) return isAtPath && record.state === 'running';
     return isAtPath || locationKey(record) === key;
   };
@@ -98,6 +101,11 @@ export async function surveyBackups(server: BackupHost, dest: string): Promise<S
       ...newestFirst.filter((one) => !unchanged.has(one)).map((one) => put('backup', one)),
     ],
   };
+}
+
+/** Returns a record's location. Its path is absolute: a relative one names another folder elsewhere. */
+export function locationOf({ env }: BackupHost, dest: string, key: string | null): string {
+  return `${env.fs.absolute?.(dest) ?? dest}#${key}`;
 }
 
 /** Returns the manifest record of a complete backup. */

@@ -8,7 +8,7 @@ import { highOf, lowOf } from '../../cell/index.ts';
 import { DiskFullException, parentOf } from '../../io/index.ts';
 import { LEDGER_TABLE, familyFolders, storeFilePaths } from '../../manifest/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
-import { canonicalTableName } from '../../model/index.ts';
+import { TableNotFoundException, canonicalTableName } from '../../model/index.ts';
 import type { VacuumHolder, VacuumResult } from '../../model/index.ts';
 import { LogReader } from '../../wal/index.ts';
 import type { Background } from '../background/scheduler.ts';
@@ -99,8 +99,11 @@ export class Vacuum {
     queue.checkTakesWrites();
     const canonical = canonicalTableName(name);
     const dropped = past.dropped.flatMap(({ table }) => (table.name === canonical ? [table] : []));
-    const isDropped = dropped.length > 0 && catalog.find(name) === undefined;
-    return isDropped ? dropped.toReversed() : [catalog.get(name), ...dropped];
+    if (catalog.find(name) !== undefined) return [catalog.get(name), ...dropped];
+    if (dropped.length > 0) return dropped.toReversed();
+    throw new TableNotFoundException(
+      `Table '${canonical}' was not found. If it was dropped, its files are gone; vacuum any other table to clear it from the WAL and the manifest`,
+    );
   }
 
   #filesOf(tables: readonly TableState[]): FileRecord[] {

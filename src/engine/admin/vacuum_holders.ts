@@ -106,7 +106,8 @@ function findSharedFiles(manifest: Manifest, facts: VacuumFacts): VacuumHolder[]
 }
 
 function findBackups(manifest: Manifest, table: TableState): VacuumHolder[] {
-  const detail = 'holds the table as it was: take a full backup and delete the older ones';
+  const detail =
+    'may hold the table as it was: take a full backup now, prune the older ones, and vacuum again';
   return [...manifest.all('backup')]
     .filter((record) => {
       const { all, tables } = backupDetail(record);

@@ -52,8 +52,8 @@ const API_FILES = [
   'src/testing/test_machine.ts',
 ];
 
-/** Parts of `Env` and of the folder lock, which only Cellar calls. */
-const INTERNAL = ['constructor', 'nowMs', 'monotonicMs', 'setAddress'];
+/** Parts of `Env`, of the folder lock and of the HTTP API, which only Cellar calls. */
+const INTERNAL = ['constructor', 'nowMs', 'monotonicMs', 'setAddress', 'followRows'];
 
 test.each(API_FILES)('every method of %s is on some page', (file) => {
   const manual = PAGES.map(textOf).join('\n');
