@@ -9,7 +9,7 @@ import org.apache.flink.util.FlinkRuntimeException;
 final class Failures {
   static final String START_ANEW =
       "Start the job without its state, so that it reads the table again, and empty what it has"
-          + " derived from the old rows.";
+          + " derived from the old rows. A sink with a sink.label-prefix needs a new one.";
   private static final String IGNORE_TTL =
       "Remove the time to live, or set 'scan.cdc.ignore-ttl' = 'true' to keep expired rows.";
 

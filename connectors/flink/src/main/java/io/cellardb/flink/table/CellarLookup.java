@@ -14,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import org.apache.flink.runtime.execution.SuppressRestartsException;
 import org.apache.flink.table.data.RowData;
 import org.apache.flink.table.functions.AsyncLookupFunction;
 import org.apache.flink.table.functions.FunctionContext;
@@ -56,7 +57,14 @@ public final class CellarLookup extends LookupFunction {
   @Override
   public void open(FunctionContext context) throws IOException {
     client = new TableClient(selection);
-    retrying(client::regions);
+    try {
+      retrying(client::regions);
+    } catch (CellarException e) {
+      if (e.code().equals("FAMILY_NOT_FOUND") || e.code().equals("TABLE_NOT_FOUND")) {
+        throw new SuppressRestartsException(e);
+      }
+      throw e;
+    }
   }
 
   @Override

@@ -4,6 +4,7 @@ import io.cellardb.flink.source.CellarSource;
 import io.cellardb.flink.source.KeyRange;
 import io.cellardb.flink.source.ScanMode;
 import io.cellardb.flink.source.Selection;
+import io.cellardb.flink.table.RowDataDeserializer.OnBadCell;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -50,6 +51,7 @@ final class CellarTableSource
   private final ReadableConfig options;
   private final RowType physical;
   private final TableLayout layout;
+  private final boolean hasPrimaryKey;
 
   /** The declared columns, whatever the projection: they decide which rows exist. */
   private final Selection declared;
@@ -64,6 +66,7 @@ final class CellarTableSource
     this.options = options;
     physical = (RowType) physicalType.getLogicalType();
     layout = TableLayout.of(physicalType, primaryKey);
+    hasPrimaryKey = primaryKey.length > 0;
     producedType = physicalType;
     paths =
         IntStream.range(0, physical.getFieldCount())
@@ -88,12 +91,21 @@ final class CellarTableSource
 
   @Override
   public ScanRuntimeProvider getScanRuntimeProvider(ScanContext context) {
+    boolean readsTso =
+        metadata.contains(RowDataDeserializer.TSO)
+            || metadata.contains(RowDataDeserializer.COMMIT_TIME);
+    if (isCdc() && readsTso && !hasPrimaryKey) {
+      throw new ValidationException(
+          "Cannot read the TSO of the changes of %s without a primary key: a retraction has the TSO of its own commit, so Flink would not find the row that it retracts. Declare PRIMARY KEY (%s) NOT ENFORCED."
+              .formatted(declared.table(), physical.getFieldNames().get(layout.keyPosition())));
+    }
+    OnBadCell onBadCell = isCdc() ? OnBadCell.FAIL_TASK : OnBadCell.END_JOB;
     CellarSource<RowData> source =
         CellarSource.<RowData>builder()
             .setConnection(declared.connection())
             .setTable(declared.table(), declared.columns().toArray(String[]::new))
             .setProjection(selection().values())
-            .setDeserializer(context.createTypeInformation(producedType), deserializer())
+            .setDeserializer(context.createTypeInformation(producedType), deserializer(onBadCell))
             .setScanMode(options.get(SourceOptions.SCAN_MODE))
             .setKeyRanges(ranges)
             .setLimit(limit)
@@ -111,9 +123,11 @@ final class CellarTableSource
         : new Selection(declared.connection(), declared.table(), declared.columns(), values);
   }
 
-  private RowDataDeserializer deserializer() {
+  private RowDataDeserializer deserializer(OnBadCell unlessIgnored) {
+    OnBadCell onBadCell =
+        options.get(SourceOptions.IGNORE_PARSE_ERRORS) ? OnBadCell.READ_NULL : unlessIgnored;
     String nullLiteral = options.get(CellarOptions.NULL_STRING_LITERAL);
-    return new RowDataDeserializer(physical, paths, metadata, nullLiteral);
+    return new RowDataDeserializer(physical, paths, metadata, nullLiteral, onBadCell);
   }
 
   @Override
@@ -124,7 +138,8 @@ final class CellarTableSource
     }
     Integer retriesMax = options.getOptional(LookupOptions.MAX_RETRIES).orElse(null);
     CellarLookup lookup =
-        new CellarLookup(selection(), deserializer(), keysOf(context.getKeys()), retriesMax);
+        new CellarLookup(
+            selection(), deserializer(OnBadCell.FAIL_TASK), keysOf(context.getKeys()), retriesMax);
     CellarLookup.Async async =
         options.get(SourceOptions.LOOKUP_ASYNC) ? new CellarLookup.Async(lookup) : null;
     if (cache == LookupCacheType.NONE) {
@@ -140,7 +155,10 @@ final class CellarTableSource
   private LookupRuntimeProvider fullCache() {
     FullCacheInput input =
         new FullCacheInput(
-            selection(), deserializer(), ranges, options.get(SourceOptions.PIN_LEASE));
+            selection(),
+            deserializer(OnBadCell.FAIL_TASK),
+            ranges,
+            options.get(SourceOptions.PIN_LEASE));
     return FullCachingLookupProvider.of(
         InputFormatProvider.of(input),
         options.get(LookupOptions.FULL_CACHE_RELOAD_STRATEGY) == ReloadStrategy.TIMED

@@ -10,6 +10,7 @@ import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.apache.flink.runtime.execution.SuppressRestartsException;
 import org.apache.flink.table.api.DataTypes;
 import org.apache.flink.table.data.GenericRowData;
 import org.apache.flink.table.data.RowData;
@@ -24,10 +25,19 @@ import org.apache.flink.table.types.logical.RowType.RowField;
  */
 final class RowDataDeserializer implements CellarDeserializer<RowData> {
   private static final long serialVersionUID = 1L;
-  private static final String TSO = "tso";
-  private static final String COMMIT_TIME = "commit-time";
+  static final String TSO = "tso";
+  static final String COMMIT_TIME = "commit-time";
 
   private final Field[] fields;
+
+  /** What becomes of a cell that is no value of its declared type. */
+  enum OnBadCell {
+    /** A restart would read the same snapshot. */
+    END_JOB,
+    /** The job keeps its checkpoints, from which it can go on with other options. */
+    FAIL_TASK,
+    READ_NULL
+  }
 
   private interface Field extends Serializable {
     Object read(CellarRow row);
@@ -36,18 +46,24 @@ final class RowDataDeserializer implements CellarDeserializer<RowData> {
   /**
    * Each path is a position in the physical type, and for one column its position in the family.
    */
-  RowDataDeserializer(RowType physical, int[][] paths, List<String> metadata, String nullLiteral) {
+  RowDataDeserializer(
+      RowType physical,
+      int[][] paths,
+      List<String> metadata,
+      String nullLiteral,
+      OnBadCell onBadCell) {
     List<Field> all = new ArrayList<>();
     for (int[] path : paths) {
       RowField top = physical.getFields().get(path[0]);
       if (!(top.getType() instanceof RowType family)) {
         FieldDecoder decoder = FieldDecoder.of(top.getType());
-        all.add(row -> decode(decoder, row.key(), top, row));
+        OnBadCell onBadKey = onBadCell == OnBadCell.READ_NULL ? OnBadCell.FAIL_TASK : onBadCell;
+        all.add(row -> decode(decoder, row.key(), top, row, onBadKey));
         continue;
       }
       Field[] columns =
           family.getFields().stream()
-              .map(column -> column(top.getName(), column, Values.of(nullLiteral)))
+              .map(column -> column(top.getName(), column, Values.of(nullLiteral), onBadCell))
               .toArray(Field[]::new);
       all.add(path.length == 1 ? row -> readAll(columns, row) : columns[path[1]]);
     }
@@ -85,7 +101,8 @@ final class RowDataDeserializer implements CellarDeserializer<RowData> {
     };
   }
 
-  private static Field column(String familyName, RowField column, byte[] nullLiteral) {
+  private static Field column(
+      String familyName, RowField column, byte[] nullLiteral, OnBadCell onBadCell) {
     byte[] family = Values.of(familyName);
     byte[] qualifier = Values.of(column.getName());
     byte[] none =
@@ -96,21 +113,27 @@ final class RowDataDeserializer implements CellarDeserializer<RowData> {
       byte[] value = row.value(family, qualifier);
       return value == null || Arrays.equals(value, none)
           ? null
-          : decode(decoder, value, named, row);
+          : decode(decoder, value, named, row, onBadCell);
     };
   }
 
-  private static Object decode(FieldDecoder decoder, byte[] bytes, RowField field, CellarRow row) {
+  private static Object decode(
+      FieldDecoder decoder, byte[] bytes, RowField field, CellarRow row, OnBadCell onBadCell) {
     try {
       return decoder.decode(bytes);
     } catch (IllegalArgumentException e) {
-      throw new IllegalArgumentException(
-          "Cannot read %s of row 0x%s as %s: %s. Declare the type that it was written as, or BYTES."
-              .formatted(
-                  field.getName(),
-                  HexFormat.of().formatHex(row.key()),
-                  field.getType(),
-                  e.getMessage()));
+      if (onBadCell == OnBadCell.READ_NULL) {
+        return null;
+      }
+      RuntimeException error =
+          new IllegalArgumentException(
+              "Cannot read %s of row 0x%s as %s: %s. Declare the type that it was written as, or BYTES; 'scan.ignore-parse-errors' reads such cells as null."
+                  .formatted(
+                      field.getName(),
+                      HexFormat.of().formatHex(row.key()),
+                      field.getType(),
+                      e.getMessage()));
+      throw onBadCell == OnBadCell.END_JOB ? new SuppressRestartsException(error) : error;
     }
   }
 

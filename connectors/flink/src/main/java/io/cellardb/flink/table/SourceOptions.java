@@ -18,6 +18,8 @@ final class SourceOptions {
       key("scan.pin-lease").durationType().defaultValue(CellarSourceBuilder.DEFAULT_PIN_LEASE);
   static final ConfigOption<Boolean> IGNORE_TTL =
       key("scan.cdc.ignore-ttl").booleanType().defaultValue(false);
+  static final ConfigOption<Boolean> IGNORE_PARSE_ERRORS =
+      key("scan.ignore-parse-errors").booleanType().defaultValue(false);
   static final ConfigOption<Boolean> LOOKUP_ASYNC =
       key("lookup.async").booleanType().defaultValue(false);
 
@@ -26,6 +28,7 @@ final class SourceOptions {
           SCAN_MODE,
           PIN_LEASE,
           IGNORE_TTL,
+          IGNORE_PARSE_ERRORS,
           FactoryUtil.SOURCE_PARALLELISM,
           LOOKUP_ASYNC,
           LookupOptions.CACHE_TYPE,

@@ -67,6 +67,18 @@ class SourceSqlTest {
         """;
     sql.executeSql("INSERT INTO t " + rows).await();
     assertThat(query("SELECT * FROM t")).containsExactlyInAnyOrderElementsOf(query(rows));
+    declare("lenient", "k INT, d ROW<i BIGINT, l BIGINT>", ", 'scan.ignore-parse-errors' = 'true'");
+    assertThat(query("SELECT d FROM lenient WHERE k < 0"))
+        .containsExactly("+I[+I[null, -4000000000]]");
+    // Neither mistake may be retried for ever.
+    sql.getConfig().set("restart-strategy.type", "exponential-delay");
+    declare("absent", "k INT, nope ROW<i INT>", "");
+    sql.executeSql("CREATE VIEW s AS SELECT k, PROCTIME() AS now FROM (VALUES (1)) AS v(k)");
+    assertThatThrownBy(
+            () ->
+                query(
+                    "SELECT absent.nope FROM s JOIN absent FOR SYSTEM_TIME AS OF s.now ON absent.k = s.k"))
+        .hasStackTraceContaining("no column family 'nope'");
     declare("wrong", "k INT, d ROW<i BIGINT>", "");
     assertThatThrownBy(() -> query("SELECT * FROM wrong"))
         .hasStackTraceContaining("Cannot read d.i of row 0xffffffff as BIGINT: it has 4 bytes");
@@ -172,6 +184,9 @@ class SourceSqlTest {
   @Test
   void changesAreAChangelogWithTheirTso() throws Exception {
     fill();
+    declare("keyless", COLUMNS + ", tso BIGINT METADATA VIRTUAL", CDC);
+    assertThatThrownBy(() -> sql.explainSql("SELECT k, tso FROM keyless"))
+        .hasStackTraceContaining("Declare PRIMARY KEY (k) NOT ENFORCED");
     declare("t", COLUMNS + ", tso BIGINT METADATA VIRTUAL, PRIMARY KEY (k) NOT ENFORCED", CDC);
     try (CloseableIterator<Row> rows = sql.executeSql("SELECT k, d.a, tso FROM t").collect()) {
       List<Row> snapshot = List.of(rows.next(), rows.next(), rows.next());
