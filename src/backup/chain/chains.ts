@@ -169,7 +169,14 @@ export function chooseChain(set: BackupSet, asOf: AsOfMoment, options: ChainOpti
     asOf === null
       ? { chain: chainOf(set, newest), tso: endOf(newest, id ?? newest.id) }
       : chainCovering(set, fitting, typeof asOf === 'bigint' ? asOf : tsoAsOf(asOf.getTime()));
-  if (id === null && tables === null) refuseFewerTables(among, chosen);
+  if (id !== null || tables !== null) return chosen;
+  refuseFewerTables(among, chosen);
+  // A copy of a store that has lost its records cannot tell which earlier backups were its own.
+  const { storeId } = chosen.chain[0]!;
+  refuseFewerTables(
+    set.backups.filter((backup) => backup.storeId === storeId),
+    chosen,
+  );
   return chosen;
 }
 

@@ -262,9 +262,13 @@ function defaultChoices(all: BackupModel[], world: World, dir: string, tables: s
   );
   if (new Set(offered.map(({ identity }) => identity)).size > 1) return [];
   const replaces = (name: string) => target?.content.has(name) && (tables?.includes(name) ?? true);
-  return newestOf(of(offered[0]?.identity), tables).filter(
-    ({ content }) => ![...content.keys()].some(replaces),
-  );
+  // Of several copies of a store, the only one whose backups have the tables needs no asking.
+  const ofStore = of(offered[0]?.identity);
+  const isOneCopy = new Set(offered.map((one) => one.dir)).size === 1;
+  const ofCopy = isOneCopy ? ofStore.filter((one) => one.dir === offered[0]!.dir) : [];
+  return [ofStore, ofCopy]
+    .flatMap((some) => newestOf(some, tables))
+    .filter(({ content }) => ![...content.keys()].some(replaces));
 }
 
 export const restore: Draw = (world) => {

@@ -233,6 +233,19 @@ describe('a restore', () => {
       expect(tables).toEqual(['t', 'u']);
     }),
   );
+
+  test(
+    'nor into a copy that has lost the records of the backups before it',
+    onSite(async (site) => {
+      await site.with('/db', (store) => store.admin.createTable({ name: 'u', families: ['f'] }));
+      const { id } = await site.backUp('/db', 'a');
+      await copyTree(site.env, '/db', '/copy');
+      await site.backUp('/db', 'b', INCREMENTAL);
+      await site.backUp('/copy', 'x', { tables: ['t'] });
+      await site.with('/copy', ({ server }) => server.manifest.commit([remove('backup', id)]));
+      await expect(site.restored(OVERWRITE, '/copy')).rejects.toThrow('would leave out u');
+    }),
+  );
 });
 
 test(
