@@ -10,8 +10,8 @@ import { holds } from './read_ahead.ts';
 import type { FileRange, ReadRange } from './read_ahead.ts';
 import type { RowBlock } from './rows/row_block.ts';
 
-const RUN_BYTES = 256 * 1024;
-const RUNS_MAX = 16;
+const RUN_BYTES = 1024 * 1024;
+const RUNS_MAX = 8;
 const MISSES_MIN = 16;
 const MISSED_SHARE_MIN = 1 / 128;
 

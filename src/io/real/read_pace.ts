@@ -7,8 +7,8 @@
 
 /** A block of a store file, not a run of them. */
 const BYTES_MAX = 160 * 1024;
-/** Of the mean of a run. */
-const SLOW_MS = 0.25;
+/** Of the mean of a run: more than the page cache needs, and less than an SSD does. */
+const SLOW_MS = 0.07;
 /** After so many reads in a row, or so long, the next goes through the event loop, so that others have their turn. */
 const RUN_MAX = 256;
 const RUN_MS = 2;

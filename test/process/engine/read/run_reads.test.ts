@@ -210,6 +210,8 @@ test('the daughters of a split use the blocks and the row index of their parent'
   await store.admin.flush('t');
   const read = async () => (await table.getMany(rows)).map((result) => result?.text('f:a'));
   for (let round = 0; round < 10; round++) expect(await read()).toEqual(rows);
+  // Searches for absent rows complete the index, and only a complete one is shared.
+  for (const row of rows) expect(await table.get(`${row}-`)).toBeNull();
   const indexBytes = store.status().counters.row_cache_bytes;
   const misses = store.status().counters.block_cache_misses;
   expect(misses).toBeGreaterThan(0);
