@@ -89,7 +89,14 @@ test('every method of an embedded store but getSync is there', async () => {
     methodsOf(local).filter((name) => !(name in remote));
   const { store } = proxy;
   // These expose the engine, which only its own process has.
-  expect(missing(store, db)).toEqual(['server', 'service', 'recovery', 'setAddress']);
+  expect(missing(store, db)).toEqual([
+    'server',
+    'service',
+    'leasedPins',
+    'followRows',
+    'recovery',
+    'setAddress',
+  ]);
   expect(missing(store.admin, db.admin)).toEqual([]);
   expect(missing(store.backups, db.backups)).toEqual([]);
   // This one serves the HTTP route, and is no part of XaResource.
