@@ -5,7 +5,7 @@ import type { Logger } from '../engine/index.ts';
 import { FORMAT_HEAD_SIZE, detectFormat } from '../gateway/thrift/index.ts';
 import { connectionsAllowed } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
-import type { Door } from './door.ts';
+import type { ProtocolServer } from './protocol_server.ts';
 import { bindException } from './errors.ts';
 import { hostPortText, isLoopback } from './place.ts';
 import type { ServerTls } from './tls.ts';
@@ -108,11 +108,11 @@ function createSecureServer(
   });
 }
 
-export interface SharedDoors {
-  readonly rpc: Door | null;
-  readonly zookeeper: Door | null;
-  readonly http: Door | null;
-  readonly thrift?: Door | null;
+export interface SharedProtocols {
+  readonly rpc: ProtocolServer | null;
+  readonly zookeeper: ProtocolServer | null;
+  readonly http: ProtocolServer | null;
+  readonly thrift?: ProtocolServer | null;
 }
 
 /** One byte is not enough: an HTTP method and HBase's preamble may begin alike ("HE", "HB"). */
@@ -127,13 +127,13 @@ const VERBS: ReadonlySet<string> = new Set(['GE', 'HE', 'PO', 'PU', 'DE', 'OP', 
  * a length, whose high byte is 0, or a four-letter command. Unknown bytes go to RPC, which reports them.
  */
 export class PortSharing {
-  readonly #doors: SharedDoors;
+  readonly #protocols: SharedProtocols;
   readonly #env: Pick<Env, 'timers'>;
   readonly #silentMax: number = connectionsAllowed(SILENT_MAX, 'undecided');
   readonly #silent = new Set<Socket>();
 
-  constructor(doors: SharedDoors, env: Pick<Env, 'timers'>) {
-    this.#doors = doors;
+  constructor(protocols: SharedProtocols, env: Pick<Env, 'timers'>) {
+    this.#protocols = protocols;
     this.#env = env;
   }
 
@@ -164,20 +164,20 @@ export class PortSharing {
       forget();
       socket.unshift(head);
       socket.pause();
-      const door = this.#doorOf(head);
-      if (door === null) socket.destroy();
-      else door.accept(socket);
+      const protocol = this.#protocolOf(head);
+      if (protocol === null) socket.destroy();
+      else protocol.accept(socket);
     };
     socket.on('readable', read).once('close', forget).on('error', ignore);
   }
 
   /** Thrift starts with the length of a frame, as ZooKeeper does, or with its protocol's id. */
   #mayBeThrift([first]: Buffer): boolean {
-    return Boolean(this.#doors.thrift) && (first! < 0x10 || first === 0x80 || first === 0x82);
+    return Boolean(this.#protocols.thrift) && (first! < 0x10 || first === 0x80 || first === 0x82);
   }
 
-  #doorOf(head: Buffer): Door | null {
-    const { rpc, zookeeper, http, thrift = null } = this.#doors;
+  #protocolOf(head: Buffer): ProtocolServer | null {
+    const { rpc, zookeeper, http, thrift = null } = this.#protocols;
     if (thrift !== null && head.length > HEAD_SIZE && detectFormat(head) !== null) return thrift;
     if (http !== null && VERBS.has(head.toString('latin1'))) return http;
     const isWord = head.every((byte) => byte >= 0x61 && byte <= 0x7a);

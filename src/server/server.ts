@@ -9,21 +9,21 @@ import { IllegalArgumentException } from '../model/index.ts';
 import type { Connection } from '../model/index.ts';
 import { AllowedPaths } from './allowed_paths.ts';
 import { announce } from './announce.ts';
-import type { Door } from './door.ts';
+import type { ProtocolServer } from './protocol_server.ts';
 import { Fixtures } from './fixtures.ts';
 import { GATEWAYS } from './gateway/gateways.ts';
 import type { GatewayName } from './gateway/gateways.ts';
 import { HTTP_HOST, HTTP_LIMITS, HTTP_PORT } from './http/limits.ts';
 import { Authenticator } from './http/api/index.ts';
 import type { ApiAuth } from './http/api/index.ts';
-import { LazyHttpDoor } from './http/lazy.ts';
+import { LazyHttpServer } from './http/lazy.ts';
 import { Listener, PortSharing } from './listener.ts';
 import type { ListenerOptions } from './listener.ts';
 import { checkOptionNames } from './option_names.ts';
 import { ServerPlace, uuidOf } from './place.ts';
 import type { HostPort } from './place.ts';
 import { RequestLog } from './request_log.ts';
-import { RpcDoor } from './rpc/door.ts';
+import { RpcServer } from './rpc/rpc_server.ts';
 import { RPC_LIMITS } from './rpc/limits.ts';
 import type { RpcLimits } from './rpc/limits.ts';
 import type { DoorOptions, RunningServer, ServerAddresses, ServerOptions } from './server_api.ts';
@@ -59,7 +59,7 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
   return server;
 }
 
-type NativeDoors = Readonly<Record<'rpc' | 'zookeeper', Door>>;
+type NativeProtocols = Readonly<Record<'rpc' | 'zookeeper', ProtocolServer>>;
 
 /** Returns a protocol's options, or undefined if it is off or not named. */
 const named = <T>(options: T | false | undefined): T | undefined =>
@@ -75,7 +75,7 @@ class Server implements RunningServer {
   readonly #fixtures: Fixtures;
   readonly #requests: RequestLog;
   readonly #listeners: Listener[] = [];
-  readonly #doors: Door[] = [];
+  readonly #protocols: ProtocolServer[] = [];
   readonly #logger: Logger | undefined;
   readonly #auth: ApiAuth;
   /** Holds the paths that requests name. */
@@ -86,7 +86,7 @@ class Server implements RunningServer {
   #sharing: PortSharing | null = null;
   #served: Served | null = null;
   /** Started with the RPC or ZooKeeper listener, or else by the first tunnel through HTTP. */
-  #native: Promise<NativeDoors> | null = null;
+  #native: Promise<NativeProtocols> | null = null;
   #isAnnounced = false;
   #closing: Promise<void> | null = null;
 
@@ -131,12 +131,12 @@ class Server implements RunningServer {
     this.#isAnnounced = true;
   }
 
-  async #startShared(port: number, thrift: Door | null): Promise<void> {
+  async #startShared(port: number, thrift: ProtocolServer | null): Promise<void> {
     const host = this.#options.host ?? HTTP_HOST;
     const isOn = (name: keyof ServerAddresses): boolean => this.#options[name] !== false;
-    const rpc = isOn('rpc') ? (await this.#nativeDoors()).rpc : null;
-    const zookeeper = isOn('zookeeper') ? (await this.#nativeDoors()).zookeeper : null;
-    const http = isOn('http') ? this.#httpDoor(rpc !== null) : null;
+    const rpc = isOn('rpc') ? (await this.#nativeProtocols()).rpc : null;
+    const zookeeper = isOn('zookeeper') ? (await this.#nativeProtocols()).zookeeper : null;
+    const http = isOn('http') ? this.#httpServer(rpc !== null) : null;
     const isOnlyHttp = (rpc ?? zookeeper ?? thrift) === null;
     if (isOnlyHttp && http === null) {
       throw new IllegalArgumentException('every protocol of the shared port is off');
@@ -160,14 +160,14 @@ class Server implements RunningServer {
     const rpc = named(this.#options.rpc);
     const zookeeper = named(this.#options.zookeeper);
     const http = named(this.#options.http);
-    const addresses: { -readonly [door in keyof ServerAddresses]: ServerAddresses[door] } = {
+    const addresses: { -readonly [name in keyof ServerAddresses]: ServerAddresses[name] } = {
       rpc: null,
       zookeeper: null,
       http: null,
     };
     if (http !== undefined) {
       const listener = await this.#listenFor(
-        this.#httpDoor(rpc !== undefined),
+        this.#httpServer(rpc !== undefined),
         http,
         HTTP_PORT,
         true,
@@ -176,7 +176,7 @@ class Server implements RunningServer {
       this.#place.httpPort = listener.port;
     }
     if (rpc !== undefined || zookeeper !== undefined) {
-      const native = await this.#nativeDoors();
+      const native = await this.#nativeProtocols();
       if (rpc !== undefined) {
         const listener = await this.#listenFor(native.rpc, rpc, RPC_PORT);
         this.#place.rpcPort = listener.port;
@@ -191,8 +191,8 @@ class Server implements RunningServer {
   }
 
   /** Returns the handler of each gateway that is on. Throws IllegalArgumentException. */
-  #openGateways(): Map<GatewayName, Door> {
-    const gateways = new Map<GatewayName, Door>();
+  #openGateways(): Map<GatewayName, ProtocolServer> {
+    const gateways = new Map<GatewayName, ProtocolServer>();
     const { port, rpc } = this.#options;
     for (const kind of GATEWAYS) {
       // Thrift has no passwords either, so it would undo the closing of RPC.
@@ -200,7 +200,7 @@ class Server implements RunningServer {
       const options = this.#options[kind.name] ?? (isShared && {});
       if (options === false) continue;
       checkGatewayLimits(options.limits ?? {});
-      const door = kind.open({
+      const protocol = kind.open({
         connection: this.connection,
         env: this.#env,
         limits: resolveGatewayLimits(options.limits),
@@ -209,35 +209,35 @@ class Server implements RunningServer {
         auth: this.#auth,
         place: this.#place,
       });
-      this.#doors.push(door);
-      gateways.set(kind.name, door);
+      this.#protocols.push(protocol);
+      gateways.set(kind.name, protocol);
     }
     return gateways;
   }
 
-  async #startGateways(gateways: ReadonlyMap<GatewayName, Door>): Promise<void> {
+  async #startGateways(gateways: ReadonlyMap<GatewayName, ProtocolServer>): Promise<void> {
     const { port: shared } = this.#options;
     for (const { name, defaultPort, isHttp } of GATEWAYS) {
-      const door = gateways.get(name);
-      if (door === undefined) continue;
+      const protocol = gateways.get(name);
+      if (protocol === undefined) continue;
       const options = { ...this.#options[name] };
       const hasOwnPort = options.port !== undefined && (options.port !== shared || shared === 0);
       const { address, url } =
         name === 'thrift' && shared !== undefined && !hasOwnPort
           ? this.#listeners[0]!
-          : await this.#listenFor(door, options, defaultPort, isHttp);
+          : await this.#listenFor(protocol, options, defaultPort, isHttp);
       this.addresses = { ...this.addresses, [name]: isHttp ? url : address };
     }
   }
 
   #listenFor(
-    door: Door,
+    protocol: ProtocolServer,
     options: DoorOptions,
     defaultPort: number,
     isHttp = false,
   ): Promise<Listener> {
     const { host = this.#options.host ?? HTTP_HOST, port = defaultPort } = options;
-    return this.#listen({ host, port, accept: (socket) => door.accept(socket) }, isHttp);
+    return this.#listen({ host, port, accept: (socket) => protocol.accept(socket) }, isHttp);
   }
 
   /** Users guard a listener only if it speaks nothing but HTTP. */
@@ -249,9 +249,9 @@ class Server implements RunningServer {
     return listener;
   }
 
-  #nativeDoors(): Promise<NativeDoors> {
+  #nativeProtocols(): Promise<NativeProtocols> {
     this.#native ??= this.#serve().then((served) => ({
-      rpc: this.#rpcDoor(served),
+      rpc: this.#rpcServer(served),
       zookeeper: served.zookeeper,
     }));
     return this.#native;
@@ -259,7 +259,7 @@ class Server implements RunningServer {
 
   #acceptTunnel(socket: Socket): void {
     if (this.#closing !== null) return void socket.destroy();
-    this.#nativeDoors().then(
+    this.#nativeProtocols().then(
       ({ rpc }) => (socket.destroyed ? undefined : rpc.accept(socket)),
       (error: unknown) => {
         this.#options.logger?.error({ err: error }, 'failed to start the RPC services');
@@ -289,7 +289,7 @@ class Server implements RunningServer {
       this.#auth,
     );
     this.#served = served;
-    this.#doors.push(served.zookeeper);
+    this.#protocols.push(served.zookeeper);
     return served;
   }
 
@@ -297,9 +297,9 @@ class Server implements RunningServer {
     return { ...RPC_LIMITS, ...named(this.#options.rpc)?.limits };
   }
 
-  #rpcDoor({ services }: Served): RpcDoor {
+  #rpcServer({ services }: Served): RpcServer {
     const { connection } = this;
-    const door = new RpcDoor({
+    const protocol = new RpcServer({
       services,
       env: this.#env,
       limits: this.#rpcLimits(),
@@ -307,15 +307,15 @@ class Server implements RunningServer {
       requests: this.#requests,
       logger: this.#options.logger ?? (connection as StoreConnection).service.logger,
     });
-    this.#doors.push(door);
-    return door;
+    this.#protocols.push(protocol);
+    return protocol;
   }
 
-  #httpDoor(isRpcOn: boolean): Door {
+  #httpServer(isRpcOn: boolean): ProtocolServer {
     const { logger } = this.#options;
     const http = named(this.#options.http);
     const acceptRpc = (socket: Socket): void => this.#acceptTunnel(socket);
-    const door = new LazyHttpDoor({
+    const protocol = new LazyHttpServer({
       connection: this.connection,
       env: this.#env,
       limits: { ...HTTP_LIMITS, ...http?.limits },
@@ -328,8 +328,8 @@ class Server implements RunningServer {
       requests: this.#requests,
       ...(logger === undefined ? {} : { logger }),
     });
-    this.#doors.push(door);
-    return door;
+    this.#protocols.push(protocol);
+    return protocol;
   }
 
   advertise(address: HostPort | null): void {
@@ -361,7 +361,7 @@ class Server implements RunningServer {
       this.#sharing?.close();
       // A tunnel may be starting them.
       await this.#native?.catch(() => undefined);
-      await Promise.all(this.#doors.map((door) => door.close()));
+      await Promise.all(this.#protocols.map((protocol) => protocol.close()));
       await this.#served?.close();
       if (this.#options.connection === undefined) await this.connection.close();
     }

@@ -1,6 +1,6 @@
 /** Creates a server's RPC services and its ZooKeeper handler, which share one view of the cluster. */
 import { adminService } from './admin/index.ts';
-import type { Door } from './door.ts';
+import type { ProtocolServer } from './protocol_server.ts';
 import { extensionService } from './extension/index.ts';
 import type { ApiAuth } from './http/api/auth.ts';
 import { masterServices } from './master/index.ts';
@@ -8,14 +8,14 @@ import { Cluster } from './meta/index.ts';
 import { bootstrapNodeService, registryService } from './registry/index.ts';
 import { clientService } from './rpc/client_service/index.ts';
 import type { RpcService, RpcServiceFactory, ServerParts } from './rpc/service.ts';
-import { ZooKeeperDoor } from './zookeeper/index.ts';
+import { ZooKeeperServer } from './zookeeper/index.ts';
 
 /** Services made of the parts alone, in no particular order. */
 const SERVICES: readonly RpcServiceFactory[] = [clientService];
 
 export interface Served {
   readonly services: readonly RpcService[];
-  readonly zookeeper: Door;
+  readonly zookeeper: ProtocolServer;
   /** Call it after the connections are closed. */
   close(): Promise<void>;
 }
@@ -37,7 +37,7 @@ export async function serve(
   ];
   return {
     services,
-    zookeeper: new ZooKeeperDoor(cluster, bare.env, bare.logger),
+    zookeeper: new ZooKeeperServer(cluster, bare.env, bare.logger),
     close: async () => {
       for (const service of services) service.close?.();
       await cluster.close();

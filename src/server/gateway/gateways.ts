@@ -1,8 +1,8 @@
 /** The gateways that a server or `cellar gateway` can open. Flags and the banner come from this list. */
-import type { Door } from '../door.ts';
+import type { ProtocolServer } from '../protocol_server.ts';
 import type { GatewayContext } from './context.ts';
-import { RestDoor } from './rest/door.ts';
-import { ThriftDoor } from './thrift/door.ts';
+import { RestServer } from './rest/rest_server.ts';
+import { ThriftServer } from './thrift/thrift_server.ts';
 
 export type GatewayName = 'thrift' | 'thrift2' | 'rest';
 
@@ -15,7 +15,7 @@ export interface GatewayKind {
   /** Whether its address is a URL rather than `host:port`. */
   readonly isHttp: boolean;
   /** Returns the handler of its connections. Must not load a library before the first of them. */
-  open(context: GatewayContext): Door;
+  open(context: GatewayContext): ProtocolServer;
 }
 
 export const GATEWAYS: readonly GatewayKind[] = [
@@ -24,20 +24,20 @@ export const GATEWAYS: readonly GatewayKind[] = [
     title: 'Thrift 1',
     defaultPort: 9090,
     isHttp: false,
-    open: (context) => new ThriftDoor('thrift', context),
+    open: (context) => new ThriftServer('thrift', context),
   },
   {
     name: 'thrift2',
     title: 'Thrift 2',
     defaultPort: 9091,
     isHttp: false,
-    open: (context) => new ThriftDoor('thrift2', context),
+    open: (context) => new ThriftServer('thrift2', context),
   },
   {
     name: 'rest',
     title: 'REST',
     defaultPort: 8080,
     isHttp: true,
-    open: (context) => new RestDoor(context),
+    open: (context) => new RestServer(context),
   },
 ];

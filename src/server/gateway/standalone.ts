@@ -1,7 +1,7 @@
 /** Gateways without a store of their own, in front of a Cellar server or Apache HBase. */
 import type { RemoteConnection } from '../../client/index.ts';
 import { resolveGatewayLimits } from '../../gateway/index.ts';
-import type { Door } from '../door.ts';
+import type { ProtocolServer } from '../protocol_server.ts';
 import { Authenticator } from '../http/api/index.ts';
 import { Listener } from '../listener.ts';
 import { RequestLog } from '../request_log.ts';
@@ -35,7 +35,7 @@ export async function startGateways(options: StandaloneOptions): Promise<Running
   const requests = new RequestLog(env.clock, { logger, slowMs: options.slowRequestMs });
   const hasUsers = !new Authenticator(auth ?? {}).isOpen;
   const listeners: Listener[] = [];
-  const doors: Door[] = [];
+  const protocols: ProtocolServer[] = [];
   const stopWatching = watchCluster(() => connection.admin.listNamespaces(), options);
   const running = {
     addresses: {} as Partial<Record<GatewayName, string>>,
@@ -43,7 +43,7 @@ export async function startGateways(options: StandaloneOptions): Promise<Running
     [Symbol.asyncDispose]: async () => {
       stopWatching();
       await Promise.all(listeners.map((listener) => listener.close()));
-      await Promise.all(doors.map((door) => door.close()));
+      await Promise.all(protocols.map((protocol) => protocol.close()));
     },
   };
   try {
@@ -51,10 +51,10 @@ export async function startGateways(options: StandaloneOptions): Promise<Running
       const own = options.gateways[kind.name];
       if (own === undefined) continue;
       const limits = resolveGatewayLimits(own.limits);
-      const door = kind.open({ connection, env, limits, requests, logger, auth, place: null });
-      doors.push(door);
+      const protocol = kind.open({ connection, env, limits, requests, logger, auth, place: null });
+      protocols.push(protocol);
       const port = own.port ?? kind.defaultPort;
-      const accept: Door['accept'] = (socket) => door.accept(socket);
+      const accept: ProtocolServer['accept'] = (socket) => protocol.accept(socket);
       const listener = await Listener.start({ host, port, accept, tls, logger });
       listeners.push(listener);
       running.addresses[kind.name] = kind.isHttp ? listener.url : listener.address;

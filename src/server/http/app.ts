@@ -12,7 +12,7 @@ import type { Connection } from '../../model/index.ts';
 import { addAdvertiseRoutes } from './advertise.ts';
 import type { Advertiser } from './advertise.ts';
 import { AllowedPaths } from '../allowed_paths.ts';
-import type { Door } from '../door.ts';
+import type { ProtocolServer } from '../protocol_server.ts';
 import type { Fixtures } from '../fixtures.ts';
 import { ProcessWatch } from '../metrics/process_metrics.ts';
 import { RequestLog } from '../request_log.ts';
@@ -52,7 +52,7 @@ export interface HttpServerOptions {
 }
 
 /** A running HTTP server. It does not listen: connections are handed to it. */
-export class HttpServer implements Door {
+export class HttpServer implements ProtocolServer {
   /** Every registered route, as `METHOD /path`. */
   readonly routes: readonly string[];
   readonly #app: FastifyInstance;
@@ -178,7 +178,8 @@ export async function makeApp({
   limits,
   logger,
 }: Pick<HttpServerOptions, 'limits' | 'logger'>): Promise<FastifyInstance> {
-  // At the first connection, see LazyHttpDoor: imported above it would be loaded at the start where all is one file.
+  // Imported at the first connection (see LazyHttpServer). A static import would load it at
+  // startup in the bundle, where everything is one file.
   const { LogController, fastify } = await import('fastify');
   const app = fastify({
     bodyLimit: limits.bodyBytesMax,

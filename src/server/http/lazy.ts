@@ -4,11 +4,11 @@
  */
 import type { Socket } from 'node:net';
 import { connectionsAllowed } from '../../io/index.ts';
-import type { Door } from '../door.ts';
+import type { ProtocolServer } from '../protocol_server.ts';
 import { HttpServer } from './app.ts';
 import type { HttpServerOptions } from './app.ts';
 
-export class LazyHttpDoor implements Door {
+export class LazyHttpServer implements ProtocolServer {
   readonly #options: HttpServerOptions;
   readonly #sockets = new Set<Socket>();
   readonly #connectionsMax: number;

@@ -1,1 +1,1 @@
-export { ZooKeeperDoor } from './zookeeper_door.ts';
+export { ZooKeeperServer } from './zookeeper_server.ts';

@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { SILENT } from '../../../src/engine/logger.ts';
 import { ServerPlace } from '../../../src/server/place.ts';
-import { RpcDoor } from '../../../src/server/rpc/door.ts';
+import { RpcServer } from '../../../src/server/rpc/rpc_server.ts';
 import { RPC_LIMITS } from '../../../src/server/rpc/limits.ts';
 import { serve } from '../../../src/server/services.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
@@ -59,7 +59,7 @@ async function startOnSimulatedDisk() {
   });
   // Cellar's own extension stays out: its calls may open connections.
   const services = served.services.filter(({ name }) => name !== EXTENSION_SERVICE);
-  const rpc = new RpcDoor({ services, env, limits, clusterId: 'id', logger });
+  const rpc = new RpcServer({ services, env, limits, clusterId: 'id', logger });
   const close = async (): Promise<void> => {
     await Promise.all([rpc.close(), served.zookeeper.close()]);
     await served.close();

@@ -6,7 +6,7 @@ import type { SimEnv } from '../../../src/io/index.ts';
 import { AllowedPaths } from '../../../src/server/allowed_paths.ts';
 import { ServerPlace, uuidOf } from '../../../src/server/place.ts';
 import { RequestLog } from '../../../src/server/request_log.ts';
-import { RpcDoor } from '../../../src/server/rpc/door.ts';
+import { RpcServer } from '../../../src/server/rpc/rpc_server.ts';
 import { RPC_LIMITS } from '../../../src/server/rpc/limits.ts';
 import { serve } from '../../../src/server/services.ts';
 
@@ -90,7 +90,7 @@ export async function serveFar(env: SimEnv, connection: StoreConnection) {
   const common = { env, limits: RPC_LIMITS, logger: engine.logger, requests };
   const paths = AllowedPaths.unconfined(env.fs);
   const served = await serve({ ...common, connection, engine, place, paths }, {});
-  const listener = new RpcDoor({ ...common, services: served.services, clusterId });
+  const listener = new RpcServer({ ...common, services: served.services, clusterId });
   const dial = () => {
     const [near, far] = [new SimSocket(env), new SimSocket(env)];
     [near.peer, far.peer] = [far, near];

@@ -17,10 +17,10 @@ import type { TransactionOptions, Transactions } from '../../../src/model/index.
 import { startServer } from '../../../src/server/index.ts';
 import { shownError } from '../../../src/server/http/api/answers.ts';
 
-type DoorName = 'API' | 'REST';
+type Route = 'API' | 'REST';
 
 interface World {
-  readonly door: DoorName;
+  readonly via: Route;
   readonly verbs: Transactions;
   readonly connection: StoreConnection;
   readonly env: Env & { readonly fs: SimFs };
@@ -34,7 +34,7 @@ interface Case {
   readonly retryable?: boolean;
   /** What the engine's own exceptions are called, where that is not the code. */
   readonly thrown?: string;
-  readonly only?: DoorName;
+  readonly only?: Route;
   readonly options?: StoreOptions;
   /** Its last act is refused. */
   readonly act: (world: World) => Promise<unknown>;
@@ -76,9 +76,9 @@ const CASES: readonly Case[] = [
   {
     code: 'BAD_LINE',
     status: 400,
-    act: async ({ door, verbs, connection, url }) => {
+    act: async ({ via, verbs, connection, url }) => {
       await begun(verbs);
-      if (door === 'REST') return raw(url, '{"row":"cg==","put":}', 'application/x-ndjson');
+      if (via === 'REST') return raw(url, '{"row":"cg==","put":}', 'application/x-ndjson');
       return connection.transactions.loadCells(NAME, 1, new Uint8Array(9), { table: 't' });
     },
   },
@@ -93,9 +93,9 @@ const CASES: readonly Case[] = [
   {
     code: 'UNSUPPORTED_IN_TRANSACTION',
     status: 400,
-    act: async ({ door, verbs, url }) => {
+    act: async ({ via, verbs, url }) => {
       await begun(verbs);
-      if (door === 'REST') return raw(url, '{"row":"cg==","increment":{"f:n":1}}', 'text/plain');
+      if (via === 'REST') return raw(url, '{"row":"cg==","increment":{"f:n":1}}', 'text/plain');
       return verbs.load(NAME, 1, [{ increment: 'r', amounts: { 'f:n': 1 } }] as never, {
         table: 't',
       });
@@ -332,7 +332,7 @@ interface Heard {
   body: Readonly<Record<string, unknown>>;
 }
 
-async function world(door: DoorName, options: StoreOptions, heard: Heard): Promise<World> {
+async function world(via: Route, options: StoreOptions, heard: Heard): Promise<World> {
   const real = memoryEnv();
   const fs = real.fs as SimFs;
   const env = { ...real, fs, clock: { ...bound(real) } };
@@ -354,8 +354,8 @@ async function world(door: DoorName, options: StoreOptions, heard: Heard): Promi
   };
   closers.push(async () => void (globalThis.fetch = usual));
   const client = new ApiClient({ url, env: realEnv() });
-  const verbs = door === 'API' ? connection.transactions : await RemoteTransactions.connect(client);
-  return { door, verbs, connection, env, url };
+  const verbs = via === 'API' ? connection.transactions : await RemoteTransactions.connect(client);
+  return { via, verbs, connection, env, url };
 }
 
 const bound = ({ clock }: Env): Env['clock'] => ({
@@ -363,17 +363,17 @@ const bound = ({ clock }: Env): Env['clock'] => ({
   monotonicMs: () => clock.monotonicMs(),
 });
 
-describe.each(['API', 'REST'] as const)('through %s', (door) => {
-  const cases = CASES.filter(({ only }) => only === undefined || only === door);
+describe.each(['API', 'REST'] as const)('through %s', (via) => {
+  const cases = CASES.filter(({ only }) => only === undefined || only === via);
   test.each(cases.map((one) => [one.code, one] as const))('%s', async (code, one) => {
     const { act, status, retryable = false, thrown = code, options = {} } = one;
     const heard: Heard = { status: 0, body: {} };
-    const made = await world(door, options, heard);
+    const made = await world(via, options, heard);
     const error: unknown = await act(made).then(
       () => null,
       (caught: unknown) => caught,
     );
-    if (door === 'API') {
+    if (via === 'API') {
       expect(error).toBeInstanceOf(StoreException);
       expect(error).toMatchObject({ code: thrown, retryable });
       return;

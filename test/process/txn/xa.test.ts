@@ -107,8 +107,8 @@ const TEXT = '{"row":"r","put":{"f:q":"1"}}';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** The verbs of the table, whatever door they go through. Refused ones reject with XaException. */
-interface Door {
+/** The verbs of the table, through the API or HTTP. Refused ones reject with XaException. */
+interface Resource {
   start(xid: Xid, timeoutMs?: number): Promise<unknown>;
   end(xid: Xid, resume: boolean): Promise<unknown>;
   load(xid: Xid, seq: number): Promise<unknown>;
@@ -119,7 +119,7 @@ interface Door {
   recover(prefix: string): Promise<readonly Xid[]>;
 }
 
-const apiDoor = (xa: XaResource): Door => ({
+const apiResource = (xa: XaResource): Resource => ({
   start: (xid, timeoutMs) => xa.start(xid, timeoutMs === undefined ? {} : { timeoutMs }),
   end: (xid, resume) => xa.end(xid, { resume }),
   load: (xid, seq) => xa.load(xid, seq, PUT, { table: 't' }),
@@ -147,7 +147,7 @@ async function call(url: string, method: 'GET' | 'POST', body?: string): Promise
   throw new XaException(code, String(json['message']));
 }
 
-function httpDoor(url: string): Door {
+function httpResource(url: string): Resource {
   const verb = (name: string, xid: Xid, more: Json = {}): Promise<Json> =>
     call(`${url}/api/xa/${name}`, 'POST', JSON.stringify({ xid, ...more }));
   return {
@@ -176,7 +176,7 @@ afterEach(async () => {
 
 interface Started {
   readonly connection: StoreConnection;
-  readonly door: Door;
+  readonly resource: Resource;
   readonly url: string;
 }
 
@@ -190,48 +190,52 @@ async function start(which: string, options: StoreOptions = {}, dir?: string): P
   const server = await startServer({ connection, http: { port: 0 } });
   closers.push(() => server.close());
   const url = server.addresses.http!;
-  return { connection, url, door: which === 'API' ? apiDoor(connection.xa) : httpDoor(url) };
+  return {
+    connection,
+    url,
+    resource: which === 'API' ? apiResource(connection.xa) : httpResource(url),
+  };
 }
 
-async function bring({ connection, door }: Started, xid: Xid, state: State): Promise<void> {
+async function bring({ connection, resource }: Started, xid: Xid, state: State): Promise<void> {
   if (state === 'none') return;
-  await door.start(xid, state === 'TIMED OUT' ? 0 : undefined);
+  await resource.start(xid, state === 'TIMED OUT' ? 0 : undefined);
   if (state === 'TIMED OUT') {
     await connection.transactions.expiry.tick();
     return;
   }
-  if (state !== 'RDONLY') await door.load(xid, 0);
+  if (state !== 'RDONLY') await resource.load(xid, 0);
   if (state === 'ACTIVE') return;
-  if (state === 'ABORTED') return void (await door.rollback(xid));
-  await door.end(xid, false);
+  if (state === 'ABORTED') return void (await resource.rollback(xid));
+  await resource.end(xid, false);
   if (state === 'IDLE') return;
-  await door.prepare(xid);
-  if (state === 'COMMITTED') await door.commit(xid, false);
+  await resource.prepare(xid);
+  if (state === 'COMMITTED') await resource.commit(xid, false);
 }
 
-async function outcome(door: Door, verb: string, xid: Xid): Promise<string> {
+async function outcome(resource: Resource, verb: string, xid: Xid): Promise<string> {
   try {
     switch (verb) {
       case 'start':
-        return (await door.start(xid), 'OK');
+        return (await resource.start(xid), 'OK');
       case 'load':
-        return (await door.load(xid, 1), 'OK');
+        return (await resource.load(xid, 1), 'OK');
       case 'end':
       case 'resume':
-        return (await door.end(xid, verb === 'resume'), 'OK');
+        return (await resource.end(xid, verb === 'resume'), 'OK');
       case 'prepare':
-        return `OK ${await door.prepare(xid)}`;
+        return `OK ${await resource.prepare(xid)}`;
       case 'commit':
       case 'onePhase': {
-        const { already } = await door.commit(xid, verb === 'onePhase');
+        const { already } = await resource.commit(xid, verb === 'onePhase');
         return already ? 'OK already' : 'OK';
       }
       case 'rollback':
-        return (await door.rollback(xid), 'OK');
+        return (await resource.rollback(xid), 'OK');
       case 'forget':
-        return (await door.forget(xid), 'OK');
+        return (await resource.forget(xid), 'OK');
       default: {
-        const found = await door.recover(xid.gtrid);
+        const found = await resource.recover(xid.gtrid);
         return found.some(({ bqual }) => bqual === xid.bqual) ? 'listed' : 'no';
       }
     }
@@ -248,52 +252,52 @@ describe.each(['API', 'HTTP'])('through %s', (which) => {
     for (const [i, state] of STATES.entries()) {
       const xid: Xid = { format: 1, gtrid, bqual: `0${i}` };
       await bring(started, xid, state);
-      expect([state, await outcome(started.door, verb, xid)]).toEqual([state, TABLE[verb]![i]]);
+      expect([state, await outcome(started.resource, verb, xid)]).toEqual([state, TABLE[verb]![i]]);
     }
   });
 
   test('what is taken up again takes loads again; what is forgotten is unknown', async () => {
-    const { door, connection } = await start(which);
+    const { resource, connection } = await start(which);
     const xid: Xid = { format: 2, gtrid: 'aa', bqual: '' };
-    await door.start(xid);
-    await door.load(xid, 0);
-    await door.end(xid, false);
-    expect(await outcome(door, 'load', xid)).toBe('XAER_PROTO');
-    await door.end(xid, true);
-    await door.load(xid, 1);
-    await door.end(xid, false);
+    await resource.start(xid);
+    await resource.load(xid, 0);
+    await resource.end(xid, false);
+    expect(await outcome(resource, 'load', xid)).toBe('XAER_PROTO');
+    await resource.end(xid, true);
+    await resource.load(xid, 1);
+    await resource.end(xid, false);
     expect(await connection.table('t').exists('r')).toBe(false);
-    expect(await outcome(door, 'onePhase', xid)).toBe('OK');
+    expect(await outcome(resource, 'onePhase', xid)).toBe('OK');
     expect(await connection.table('t').exists('r')).toBe(true);
-    await door.forget(xid);
+    await resource.forget(xid);
     for (const verb of ['commit', 'forget', 'rollback', 'prepare']) {
-      expect(await outcome(door, verb, xid)).toBe('XAER_NOTA');
+      expect(await outcome(resource, verb, xid)).toBe('XAER_NOTA');
     }
-    expect(await outcome(door, 'start', xid)).toBe('OK');
+    expect(await outcome(resource, 'start', xid)).toBe('OK');
   });
 
   test.each([-2, -(2 ** 31), 0, 2 ** 31 - 1])('format %d is no null xid', async (format) => {
     const started = await start(which);
     const xid: Xid = { format, gtrid: 'aa', bqual: '' };
     await bring(started, xid, 'PREPARED');
-    expect(await started.door.recover('')).toEqual([xid]);
-    expect(await outcome(started.door, 'commit', xid)).toBe('OK');
+    expect(await started.resource.recover('')).toEqual([xid]);
+    expect(await outcome(started.resource, 'commit', xid)).toBe('OK');
   });
 
   test('every code', async () => {
     const started = await start(which, { transactions: { max_running_txn_num_per_db: 4 } });
-    const { door, connection } = started;
+    const { resource, connection } = started;
     const xidOf = (bqual: string): Xid => ({ format: 3, gtrid: 'c0de', bqual });
     const seen = new Set<string>();
     const expectCode = async (verb: string, xid: Xid, code: XaCode): Promise<void> => {
-      expect(await outcome(door, verb, xid)).toBe(code);
+      expect(await outcome(resource, verb, xid)).toBe(code);
       seen.add(code);
     };
     await expectCode('commit', xidOf('00'), 'XAER_NOTA');
     await expectCode('start', { format: 3, gtrid: 'xyz', bqual: '' }, 'XAER_INVAL');
     await expectCode('start', { format: 3, gtrid: '00'.repeat(65), bqual: '' }, 'XAER_INVAL');
     await expectCode('start', { format: -1, gtrid: '00', bqual: '' }, 'XAER_INVAL');
-    await door.start(xidOf('01'));
+    await resource.start(xidOf('01'));
     await expectCode('start', xidOf('01'), 'XAER_DUPID');
     await expectCode('prepare', xidOf('01'), 'XAER_PROTO');
     await bring(started, xidOf('02'), 'ABORTED');
@@ -332,11 +336,11 @@ describe.each(['API', 'HTTP'])('through %s', (which) => {
     // Of no xid, and of another namespace: they are none of XA's.
     await first.connection.transactions.begin({ label: 'other' });
     for (const close of closers.splice(1).reverse()) await close();
-    const { door, url, connection } = await start(which, {}, dir);
-    expect(await door.recover('')).toEqual(xids);
-    expect(await door.recover('0A0b')).toEqual(xids.slice(0, 5));
-    expect(await door.recover('0c')).toEqual(xids.slice(5));
-    expect(await door.recover('ff')).toEqual([]);
+    const { resource, url, connection } = await start(which, {}, dir);
+    expect(await resource.recover('')).toEqual(xids);
+    expect(await resource.recover('0A0b')).toEqual(xids.slice(0, 5));
+    expect(await resource.recover('0c')).toEqual(xids.slice(5));
+    expect(await resource.recover('ff')).toEqual([]);
     const paged: Xid[] = [];
     if (which === 'API') {
       for (let after = 0n; ;) {
@@ -354,8 +358,8 @@ describe.each(['API', 'HTTP'])('through %s', (which) => {
       }
     }
     expect(paged).toEqual(xids.slice(0, 5));
-    for (const xid of xids) expect(await outcome(door, 'commit', xid)).toBe('OK');
-    expect(await door.recover('')).toEqual([]);
+    for (const xid of xids) expect(await outcome(resource, 'commit', xid)).toBe('OK');
+    expect(await resource.recover('')).toEqual([]);
   });
 });
 

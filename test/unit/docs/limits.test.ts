@@ -55,7 +55,7 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Buffers of all loads': 'server/http/api/load_bodies.ts#HELD_BYTES_MAX',
   'Operation labels of the metrics, for each protocol': 'server/request_log.ts#OPERATIONS_MAX',
   'Slow requests that are kept': 'server/request_log.ts#SLOW_REQUESTS_MAX',
-  'ZooKeeper connections': 'server/zookeeper/zookeeper_door.ts#CONNECTIONS_MAX',
+  'ZooKeeper connections': 'server/zookeeper/zookeeper_server.ts#CONNECTIONS_MAX',
   'One packet': 'server/zookeeper/zookeeper_session.ts#PACKET_BYTES_MAX',
   'Partial packets of all connections': 'server/zookeeper/zookeeper_session.ts#INPUT_BYTES_MAX',
   'Connections that have sent nothing': 'server/listener.ts#SILENT_MAX',

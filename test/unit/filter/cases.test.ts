@@ -1,4 +1,4 @@
-/** Cases 31 to 43 of the shared cases that are about filters, filters through every door, and filters of the user's own. */
+/** Cases 31 to 43 of the shared cases that are about filters, filters through every entry point, and filters of the user's own. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { open } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
@@ -200,7 +200,7 @@ describe('comparators', () => {
   });
 });
 
-describe('doors', () => {
+describe('entry points', () => {
   beforeEach(async () => {
     await store.close();
     store = await openCases();

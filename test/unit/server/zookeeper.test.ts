@@ -1,4 +1,4 @@
-/** The ZooKeeper door, byte by byte. */
+/** The ZooKeeper server, byte by byte. */
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
@@ -8,7 +8,7 @@ import { realEnv } from '../../../src/io/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import type { RunningServer } from '../../../src/server/index.ts';
 import type { Cluster } from '../../../src/server/meta/index.ts';
-import { ZooKeeperDoor } from '../../../src/server/zookeeper/index.ts';
+import { ZooKeeperServer } from '../../../src/server/zookeeper/index.ts';
 import {
   INPUT_BYTES_MAX,
   PACKET_BYTES_MAX,
@@ -91,8 +91,8 @@ describe('sessions', () => {
       },
     });
     socket.cork();
-    const door = new ZooKeeperDoor({} as Cluster, realEnv(), SILENT);
-    door.accept(Object.assign(socket, { setNoDelay: () => socket }) as unknown as Socket);
+    const protocol = new ZooKeeperServer({} as Cluster, realEnv(), SILENT);
+    protocol.accept(Object.assign(socket, { setNoDelay: () => socket }) as unknown as Socket);
     socket.push(connectPacket(true));
     const ping = new JuteWriter().int(-2).int(11).packet();
     for (let i = 0; i < 10_000; i++) socket.push(ping);
@@ -100,16 +100,16 @@ describe('sessions', () => {
     expect(socket.writableLength).toBeLessThan(socket.writableHighWaterMark + 100);
     socket.uncork();
     await expect.poll(() => answers, { timeout: 30_000 }).toBe(10_001);
-    await door.close();
+    await protocol.close();
   });
 
   test('a client inside a large packet is dropped while partial packets fill the budget', async () => {
-    const door = new ZooKeeperDoor({} as Cluster, realEnv(), SILENT);
+    const protocol = new ZooKeeperServer({} as Cluster, realEnv(), SILENT);
     const large = Buffer.alloc(PACKET_BYTES_MAX);
     large.writeInt32BE(PACKET_BYTES_MAX);
     const send = async (bytes: Uint8Array): Promise<Duplex> => {
       const socket = new Duplex({ read: () => undefined });
-      door.accept(Object.assign(socket, { setNoDelay: () => socket }) as unknown as Socket);
+      protocol.accept(Object.assign(socket, { setNoDelay: () => socket }) as unknown as Socket);
       socket.push(bytes);
       await setImmediate();
       return socket;
@@ -122,7 +122,7 @@ describe('sessions', () => {
     holders[0]!.destroy();
     await setImmediate();
     expect((await send(large.subarray(0, -20))).destroyed).toBe(false);
-    await door.close();
+    await protocol.close();
   });
 
   test('four letters', async () => {

@@ -1,6 +1,6 @@
 /**
  * The transition table, state by state and action by action, through the API and REST. XA's table is in
- * xa.test.ts, every error code through each door in error_codes.test.ts.
+ * xa.test.ts, every error code through the API and REST in error_codes.test.ts.
  */
 import { afterEach, describe, expect, test } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
@@ -129,10 +129,10 @@ async function outcome(verbs: Transactions, action: Action, label: string): Prom
   }
 }
 
-describe.each(['API', 'REST'])('the transition table through %s', (door) => {
+describe.each(['API', 'REST'])('the transition table through %s', (via) => {
   test.each(Object.keys(TABLE) as Action[])('%s', async (action) => {
     const connection = await start();
-    const verbs = door === 'API' ? connection.transactions : await remote(connection);
+    const verbs = via === 'API' ? connection.transactions : await remote(connection);
     for (const state of STATES) {
       const label = `${action}-${state}`;
       await bring(verbs, label, state);

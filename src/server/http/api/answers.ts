@@ -186,7 +186,7 @@ export function shownError(error: unknown): Answer {
   return failed(500, 'INTERNAL', true);
 }
 
-/** A request that the door refuses before it is a verb. */
+/** A request that is refused before it reaches an operation. */
 export class HttpRefusal extends Error {
   readonly statusCode: number;
   readonly error: string;

@@ -116,7 +116,7 @@ async function answerOf(run: () => Promise<Readonly<Record<string, unknown>>>): 
   try {
     return { status: 200, body: { status: 'OK', ...(await run()) } };
   } catch (error) {
-    // Pinning is the door's affair, not XA's.
+    // Pinning belongs to the HTTP layer, not to XA.
     if (error instanceof TransactionException && error.code === 'WRONG_SERVER') {
       return shownError(error);
     }

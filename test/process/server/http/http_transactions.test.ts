@@ -359,7 +359,7 @@ test('loads without seq follow each other', async () => {
   expect((await connection.table('t').get('r'))?.text('f:q')).toBe('1');
 });
 
-test('XA names its server, loads as the other door does, and recovers only what it can decide', async () => {
+test('XA names its server, loads as the transaction API does, and recovers only what it can decide', async () => {
   const { post, connection } = await serve();
   const { serverId } = connection.transactions;
   expect(await post('../xa/start', { format: null, gtrid: 'aa' })).toMatchObject({

@@ -1,4 +1,4 @@
-/** Exports, backups, restores and forks of a store that a server has open: the same commands, through its HTTP door. */
+/** Exports, backups, restores and forks of a store that a server has open: the same commands, through its HTTP API. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { open } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';

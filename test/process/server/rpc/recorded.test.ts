@@ -15,7 +15,7 @@ import { AllowedPaths } from '../../../../src/server/allowed_paths.ts';
 import { RequestLog } from '../../../../src/server/request_log.ts';
 import { ServerPlace } from '../../../../src/server/place.ts';
 import { clientService } from '../../../../src/server/rpc/client_service/index.ts';
-import { RpcDoor } from '../../../../src/server/rpc/door.ts';
+import { RpcServer } from '../../../../src/server/rpc/rpc_server.ts';
 import { RPC_LIMITS } from '../../../../src/server/rpc/limits.ts';
 import { RequestHeader } from '../../../../src/wire/index.ts';
 import { readFrame, RemoteError } from '../../../unit/server/rpc/frame_client.ts';
@@ -29,7 +29,7 @@ const RECORDED = [
 ];
 
 let connection: StoreConnection;
-let door: RpcDoor;
+let protocol: RpcServer;
 /** Ours, of the same length. */
 let regions: string[];
 
@@ -49,11 +49,11 @@ beforeAll(async () => {
   const parts = { connection, engine: connection.service, env, place, logger, limits: RPC_LIMITS };
   const [paths, requests] = [AllowedPaths.unconfined(env.fs), new RequestLog(env.clock)];
   const services = [clientService({ ...parts, paths, requests, systemRegions: [] })];
-  door = new RpcDoor({ services, env, limits: RPC_LIMITS, clusterId: 'id', logger });
+  protocol = new RpcServer({ services, env, limits: RPC_LIMITS, clusterId: 'id', logger });
 });
 
 afterAll(async () => {
-  await door.close();
+  await protocol.close();
   await connection.close();
 });
 
@@ -73,7 +73,7 @@ class Pipe extends Duplex {
     super({ allowHalfOpen: false });
     this.closed2 = new Promise((resolve) => this.once('close', () => resolve()));
     this.pause();
-    door.accept(this as Duplex as Socket);
+    protocol.accept(this as Duplex as Socket);
   }
 
   setNoDelay(): this {
@@ -306,8 +306,8 @@ describe('in pieces', () => {
       pipe.push(null);
       await pipe.closed2;
     }
-    expect(door.connectionCount).toBe(0);
-    expect(door.heldBytes).toBe(0);
+    expect(protocol.connectionCount).toBe(0);
+    expect(protocol.heldBytes).toBe(0);
   });
 
   test('random bytes in place of a frame, a header or a message end or refuse, and nothing else', async () => {

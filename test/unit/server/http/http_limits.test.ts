@@ -8,7 +8,7 @@ import { open } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { HTTP_LIMITS, startServer } from '../../../../src/server/index.ts';
 import type { HttpLimits, RunningServer, ServerOptions } from '../../../../src/server/index.ts';
-import { LazyHttpDoor } from '../../../../src/server/http/lazy.ts';
+import { LazyHttpServer } from '../../../../src/server/http/lazy.ts';
 import { FakeConnection } from '../fake_connection.ts';
 import { RpcTestClient } from '../rpc_client.ts';
 
@@ -79,13 +79,13 @@ test('closing does not wait for a followed feed', async () => {
 });
 
 test('a connection that breaks while the framework loads harms nobody', async () => {
-  const door = new LazyHttpDoor({
+  const protocol = new LazyHttpServer({
     connection: new FakeConnection(),
     env: realEnv(),
     limits: HTTP_LIMITS,
   });
   const socket = new Socket();
-  door.accept(socket);
+  protocol.accept(socket);
   expect(() => socket.emit('error', new Error('read ECONNRESET'))).not.toThrow();
-  await door.close();
+  await protocol.close();
 });

@@ -4,7 +4,7 @@ import type { AddressInfo, Server } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SILENT } from '../../../../src/engine/logger.ts';
 import { realEnv } from '../../../../src/io/index.ts';
-import { RpcDoor } from '../../../../src/server/rpc/door.ts';
+import { RpcServer } from '../../../../src/server/rpc/rpc_server.ts';
 import { RPC_LIMITS } from '../../../../src/server/rpc/limits.ts';
 import type { RpcCall, RpcMethod } from '../../../../src/server/rpc/service.ts';
 import { FrameClient, requestFrame, setUp } from './frame_client.ts';
@@ -12,7 +12,7 @@ import { FrameClient, requestFrame, setUp } from './frame_client.ts';
 const EMPTY = new Uint8Array(0);
 
 let nowMs = 0;
-let door: RpcDoor;
+let protocol: RpcServer;
 let listener: Server;
 /** Methods that were run, and the deadline of each. */
 const ran: [string, number][] = [];
@@ -38,19 +38,19 @@ beforeAll(async () => {
   const methods = new Map<string, RpcMethod>([['hold', hold]]);
   for (const name of ['patient', 'hasty', 'instant', 'endless']) methods.set(name, note(name));
   const { timers, clock } = realEnv();
-  door = new RpcDoor({
+  protocol = new RpcServer({
     services: [{ name: 'TestService', methods }],
     env: { timers, clock: { ...clock, monotonicMs: () => nowMs } },
     limits: { ...RPC_LIMITS, callsMax: 1 },
     clusterId: '',
     logger: SILENT,
   });
-  listener = createServer((socket) => door.accept(socket));
+  listener = createServer((socket) => protocol.accept(socket));
   await new Promise<void>((resolve) => listener.listen(0, '127.0.0.1', resolve));
 });
 
 afterAll(async () => {
-  await door.close();
+  await protocol.close();
   listener.close();
 });
 

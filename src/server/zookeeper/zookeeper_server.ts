@@ -6,13 +6,13 @@ import type { Socket } from 'node:net';
 import type { Logger } from '../../engine/index.ts';
 import { connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { Door } from '../door.ts';
+import type { ProtocolServer } from '../protocol_server.ts';
 import type { Cluster } from '../meta/index.ts';
 import { ZooKeeperSession } from './zookeeper_session.ts';
 
 export const CONNECTIONS_MAX = 4096;
 
-export class ZooKeeperDoor implements Door {
+export class ZooKeeperServer implements ProtocolServer {
   readonly #cluster: Cluster;
   readonly #env: Pick<Env, 'timers' | 'random'>;
   readonly #logger: Logger;

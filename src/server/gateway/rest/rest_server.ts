@@ -13,7 +13,7 @@ import { RestError, RestGateway, errorResponse } from '../../../gateway/rest/ind
 import type { RestOutcome, RestRequest } from '../../../gateway/rest/index.ts';
 import { toError } from '../../../io/index.ts';
 import type { Timer } from '../../../io/index.ts';
-import type { Door } from '../../door.ts';
+import type { ProtocolServer } from '../../protocol_server.ts';
 import { Authenticator } from '../../http/api/index.ts';
 import { crossOriginRefusal } from '../../http/origin_check.ts';
 import { HBASE_VERSION } from '../../meta/index.ts';
@@ -30,7 +30,7 @@ const TCP_KEEP_ALIVE_MS = 60_000;
 /** A time limit is noticed at most one such part of it late. */
 const CHECKS_PER_TIMEOUT = 4;
 
-export class RestDoor implements Door {
+export class RestServer implements ProtocolServer {
   readonly #context: GatewayContext;
   readonly #gateway: RestGateway;
   readonly #authenticator: Authenticator;

@@ -4,7 +4,7 @@ import { ScannerLeases } from '../../../gateway/index.ts';
 import { loadProtocols } from '../../../gateway/thrift/index.ts';
 import type { OpenScan, Protocols, ServiceName } from '../../../gateway/thrift/index.ts';
 import type { Timer } from '../../../io/index.ts';
-import type { Door } from '../../door.ts';
+import type { ProtocolServer } from '../../protocol_server.ts';
 import type { GatewayContext } from '../context.ts';
 import { RunQueue } from '../run_queue.ts';
 import { Budget } from './budget.ts';
@@ -13,7 +13,7 @@ import { ThriftConnection } from './connection.ts';
 const KEEP_ALIVE_MS = 60_000;
 const SWEEP_MS_MAX = 1000;
 
-export class ThriftDoor implements Door {
+export class ThriftServer implements ProtocolServer {
   readonly #service: ServiceName;
   readonly #context: GatewayContext;
   readonly #scanners: ScannerLeases<OpenScan>;

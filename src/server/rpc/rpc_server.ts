@@ -1,9 +1,9 @@
-/** The door of HBase's native RPC. */
+/** The server of HBase's native RPC. */
 import type { Socket } from 'node:net';
 import { connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Logger } from '../../engine/index.ts';
-import type { Door } from '../door.ts';
+import type { ProtocolServer } from '../protocol_server.ts';
 import type { RequestLog } from '../request_log.ts';
 import { TrafficBudget } from './budget.ts';
 import { RpcConnection } from './connection.ts';
@@ -12,7 +12,7 @@ import { READ_SIZE } from './direct_socket.ts';
 import type { RpcLimits } from './limits.ts';
 import type { RpcService } from './service.ts';
 
-export class RpcDoor implements Door {
+export class RpcServer implements ProtocolServer {
   readonly #context: ConnectionContext;
   readonly #connections = new Set<RpcConnection>();
   readonly #connectionsMax: number;
