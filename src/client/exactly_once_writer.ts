@@ -11,7 +11,7 @@
  *     await writer.commit(committables);
  */
 import type { Env } from '../io/index.ts';
-import { StoreException } from '../io/index.ts';
+import { Mutex, StoreException } from '../io/index.ts';
 import { IllegalArgumentException, TransactionException } from '../model/index.ts';
 import type { LoadOperation, TransactionName, Transactions } from '../model/index.ts';
 import { retrying } from './txn/retry.ts';
@@ -112,7 +112,7 @@ export class ExactlyOnceWriter {
   #buffer: LoadOperation[] = [];
   #unsent: (readonly LoadOperation[])[] = [];
   #begun = 0;
-  #working: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   private constructor(options: ExactlyOnceOptions) {
     this.#options = options;
@@ -261,7 +261,7 @@ export class ExactlyOnceWriter {
   /** Sends the buffered writes. If it rejects, restart from the last checkpoint. */
   flush(): Promise<void> {
     const operations = this.#buffer.splice(0);
-    return this.#inOrder(() => this.#send(operations));
+    return this.#mutex.run(() => this.#send(operations));
   }
 
   /** A batch whose load failed may have arrived: it is sent again just as it was, before the next. */
@@ -334,7 +334,7 @@ export class ExactlyOnceWriter {
   prepareCommit(checkpointId: number): Promise<Committable[]> {
     // What is written from this call on is of the next checkpoint.
     const operations = this.#buffer.splice(0);
-    return this.#inOrder(async () => {
+    return this.#mutex.run(async () => {
       await this.#send(operations);
       if (!Number.isSafeInteger(checkpointId) || checkpointId <= this.#checkpointId) {
         throw new IllegalArgumentException(
@@ -431,7 +431,7 @@ export class ExactlyOnceWriter {
 
   /** Rolls back the open transaction. Prepared ones stay, because a checkpoint may name them. */
   async close(): Promise<void> {
-    await this.#working.catch(() => undefined); // Its caller was told.
+    await this.#mutex.settled();
     const current = this.#current;
     this.#current = null;
     this.#buffer = [];
@@ -447,13 +447,6 @@ export class ExactlyOnceWriter {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
-  }
-
-  /** One verb at a time, in the order of the calls. */
-  #inOrder<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#working.then(work, work);
-    this.#working = done.catch(() => undefined);
-    return done;
   }
 
   /** Repeats the same verb while no answer comes: silence decides nothing. */

@@ -17,6 +17,7 @@ export { isBytes, isDate, isError, isPlainObject, toError } from './realms.ts';
 export { isLockFileName } from './lock/record.ts';
 export { ViewFs, viewEnv } from './view_fs.ts';
 export { inMicrotask } from './microtask.ts';
+export { Mutex } from './mutex.ts';
 export { offerBytes } from './descriptor.ts';
 export { connectionsAllowed } from './real/descriptor_limit.ts';
 export { nextTick } from './real/timers.ts';

@@ -2,6 +2,7 @@
  * Bringing a store back between tests: to nothing, or to what it held when a fixture was named. A fixture is a snapshot of all
  * tables, so nothing is copied, and naming it or returning to it takes milliseconds.
  */
+import { Mutex } from '../io/index.ts';
 import { StoreConnection } from '../embedded/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
 import type { Connection } from '../model/index.ts';
@@ -22,7 +23,7 @@ interface Fixture {
 export class Fixtures {
   readonly #connection: Connection;
   readonly #byName = new Map<string, Fixture>();
-  #last: Promise<void> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(connection: Connection) {
     this.#connection = connection;
@@ -30,18 +31,12 @@ export class Fixtures {
 
   /** Names what the store holds now; the name may be used again. */
   keep(name: string): Promise<void> {
-    return this.#inTurn(() => this.#keep(name));
+    return this.#mutex.run(() => this.#keep(name));
   }
 
   /** Returns to the fixture or, without a name, to an empty store: then fixtures and snapshots go, too. */
   reset(name?: string): Promise<void> {
-    return this.#inTurn(() => (name === undefined ? this.#empty() : this.#returnTo(name)));
-  }
-
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    // Of the failure of the one before, its own caller hears.
-    this.#last = this.#last.then(work, work);
-    return this.#last;
+    return this.#mutex.run(() => (name === undefined ? this.#empty() : this.#returnTo(name)));
   }
 
   async #keep(name: string): Promise<void> {

@@ -2,6 +2,7 @@
  * One master's time in office: its writes to the lease cell, which are the oracle's persistence and
  * the proof that it is still master.
  */
+import { Mutex } from '../io/index.ts';
 import type { OracleRecord } from '../manifest/index.ts';
 import { TsoNotCalibrated } from '../model/index.ts';
 import type { LeaseHolder, LeaseRow, StoredLease } from './lease_row.ts';
@@ -18,7 +19,7 @@ export class Term implements OraclePersistence {
   #record: OracleRecord;
   /** The write that has not started yet, which callers can still join. */
   #next: Promise<void> | null = null;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   /** `claimed` is the state that the takeover wrote. */
   constructor(row: LeaseRow, claimed: StoredLease) {
@@ -45,13 +46,10 @@ export class Term implements OraclePersistence {
    * what the table throws.
    */
   confirm(): Promise<void> {
-    if (this.#next === null) {
-      this.#next = this.#last.then(() => {
-        this.#next = null;
-        return this.#write();
-      });
-      this.#last = this.#next.catch(() => undefined);
-    }
+    this.#next ??= this.#mutex.run(() => {
+      this.#next = null;
+      return this.#write();
+    });
     return this.#next;
   }
 

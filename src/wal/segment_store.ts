@@ -1,6 +1,6 @@
 /** The segments of a log beside its records: which there are, new ones, and what becomes of those nobody needs. */
 import type { Env } from '../io/index.ts';
-import { invariant, linkOrCopy, parentOf, StoreException } from '../io/index.ts';
+import { Mutex, StoreException, invariant, linkOrCopy, parentOf } from '../io/index.ts';
 import { compareHalves } from './format.ts';
 import { copySegmentInfo, createSegment, type OpenSegment, type SegmentInfo } from './segment.ts';
 
@@ -46,7 +46,7 @@ export class SegmentStore {
   /** The files of segments below this number are not recycled. */
   #recycledFrom = 0;
   #isParentSynced = false;
-  #releasing: Promise<number> = Promise.resolve(0);
+  readonly #releasing = new Mutex();
 
   constructor(
     env: Env,
@@ -144,9 +144,7 @@ export class SegmentStore {
       }
       return count;
     };
-    // Whether an earlier call failed does not matter here: its caller was told, and this one starts over.
-    this.#releasing = this.#releasing.then(run, run);
-    return this.#releasing;
+    return this.#releasing.run(run);
   }
 
   #isReleasable(info: SegmentInfo, high: number, low: number, busyFrom: number): boolean {
@@ -195,7 +193,7 @@ export class SegmentStore {
   }
 
   async #removeSpares(): Promise<void> {
-    await this.#releasing.catch(() => 0); // Its caller was told.
+    await this.#releasing.settled();
     for (let spare; (spare = this.#spares.pop()) !== undefined;) {
       try {
         await this.#env.fs.remove(spare.path);

@@ -4,6 +4,7 @@
  * a named column is absent, or that a row has no further columns, but not that a row is absent.
  */
 import { LATEST, NO_BYTES, equalBytes, joinHalves, toStringBinary } from '../../cell/index.ts';
+import { Mutex } from '../../io/index.ts';
 import type { Clock } from '../../io/index.ts';
 import {
   ALL_TIME,
@@ -72,7 +73,7 @@ export class TransactAttempt implements PortableTransaction {
   readonly #rows = new Map<string, RowState>();
   #isOver = false;
   /** Increments and appends run in turn, so that each sees the previous one. */
-  #modifying: Promise<unknown> = Promise.resolve();
+  readonly #modifying = new Mutex();
   readCount = 0;
 
   constructor(table: Pick<PortableTable, 'get'>, region: PortableRegion, clock: Clock) {
@@ -276,9 +277,7 @@ export class TransactAttempt implements PortableTransaction {
       });
       return cells;
     };
-    const modified = this.#modifying.then(modify);
-    this.#modifying = modified.catch(() => undefined);
-    return modified;
+    return this.#modifying.run(modify);
   }
 
   /** Returns the mutations to commit. `durability`, unless 0, replaces their own. */

@@ -6,6 +6,7 @@
  * The manifest decides whether a change happened. Its control record in the log only orders it
  * among the commits: a change without a manifest record after a crash was never acknowledged.
  */
+import { Mutex } from '../../io/index.ts';
 import { put } from '../../manifest/index.ts';
 import type { Edit } from '../../manifest/index.ts';
 import {
@@ -78,7 +79,7 @@ interface Replacement {
 
 export class SchemaChanges {
   readonly #deps: SchemaDependencies;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
   /** Runs behind the table's write barrier. */
   dropGuard: DropGuard = () => Promise.resolve();
 
@@ -88,15 +89,12 @@ export class SchemaChanges {
 
   /** Waits for the changes under way. */
   async settled(): Promise<void> {
-    await this.#last;
+    await this.#mutex.settled();
   }
 
   /** Runs `change` after the earlier ones. No table is created, altered, split or dropped meanwhile. */
   inOrder<T>(change: () => Promise<T>): Promise<T> {
-    const done = this.#last.then(change);
-    // A failure is reported to its own caller; the next change runs anyway.
-    this.#last = done.catch(() => undefined);
-    return done;
+    return this.#mutex.run(change);
   }
 
   namespaces(): string[] {

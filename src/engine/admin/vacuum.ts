@@ -5,7 +5,7 @@
  * and reported by `vacuum_holders.ts`.
  */
 import { highOf, lowOf } from '../../cell/index.ts';
-import { DiskFullException, parentOf } from '../../io/index.ts';
+import { DiskFullException, Mutex, parentOf } from '../../io/index.ts';
 import { LEDGER_TABLE, familyFolders, storeFilePaths } from '../../manifest/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
 import { TableNotFoundException, canonicalTableName } from '../../model/index.ts';
@@ -42,7 +42,7 @@ export class Vacuum {
    */
   eraseTransactions: () => Promise<VacuumHolder[]> = () => Promise.resolve([]);
   readonly #deps: VacuumDependencies;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(deps: VacuumDependencies) {
     this.#deps = deps;
@@ -53,10 +53,7 @@ export class Vacuum {
    * TableNotFoundException, and what a flush, a compaction or a manifest commit throws.
    */
   run(name: string): Promise<VacuumResult> {
-    const done = this.#last.then(() => this.#run(name));
-    // A failure is reported to its own caller; the next vacuum runs anyway.
-    this.#last = done.catch(() => undefined);
-    return done;
+    return this.#mutex.run(() => this.#run(name));
   }
 
   /**

@@ -3,6 +3,7 @@
  * batches: an async generator would cost several times more a row.
  */
 import { END, WAIT } from '../../cell/index.ts';
+import { Mutex } from '../../io/index.ts';
 import { IllegalArgumentException, normalizeScan } from '../../model/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { collectResults } from '../../model/conveniences.ts';
@@ -43,7 +44,7 @@ export class EmbeddedScanner implements Scanner {
   /** Results fetched and not yet handed out by the iterator. */
   #ready: readonly Result[] = [];
   #readyAt = 0;
-  #fetching: Promise<unknown> = Promise.resolve();
+  readonly #fetching = new Mutex();
 
   /** `check` is asked step by step; what it throws ends the scan. */
   constructor(
@@ -81,13 +82,11 @@ export class EmbeddedScanner implements Scanner {
 
   async #nextAfterFetch(): Promise<IteratorResult<Result>> {
     // Calls of next() that overlap are served one after the other.
-    const fetch = this.#fetching.then(async () => {
+    await this.#fetching.run(async () => {
       if (this.#readyAt < this.#ready.length) return;
       this.#ready = await this.nextBatch(BATCH_ROWS);
       this.#readyAt = 0;
     });
-    this.#fetching = fetch.catch(() => undefined);
-    await fetch;
     if (this.#readyAt < this.#ready.length) {
       return { done: false, value: this.#ready[this.#readyAt++]! };
     }

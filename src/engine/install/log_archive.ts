@@ -8,6 +8,7 @@
  *     log.archive.from       TSO in decimal digits: the log above it is kept until the setting goes
  *     log.archive.released   TSO in decimal digits: the last load whose files are no longer kept
  */
+import { Mutex } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { BackupRecord, DataLayout, FileRecord, Manifest } from '../../manifest/index.ts';
@@ -54,7 +55,7 @@ export class LogArchive {
   readonly underWay: Set<string> = new Set();
   readonly #holds = new Set<{ tso: bigint; owner: string }>();
   /** Releases and passes take turns: each goes by who needed the log, and by what was archived, when it began. */
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
   /** Below this TSO the archive did not fit into `binlog_max_bytes` at the last pass. */
   #feedFloor = 0n;
 
@@ -162,24 +163,19 @@ export class LogArchive {
 
   /** Removes what nobody needs any more: segments, then records of files. Gives the count of segments. */
   prune(): Promise<number> {
-    return this.#inTurn(() => this.#prune());
+    return this.#mutex.run(() => this.#prune());
   }
 
   /** Gives up the log's segments below this TSO: into the archive, if somebody needs them. */
   async release(high: number, low: number): Promise<void> {
-    await this.#inTurn(async () => this.#log?.releaseBelow(high, low, { archive: this.isWanted }));
+    await this.#mutex.run(async () =>
+      this.#log?.releaseBelow(high, low, { archive: this.isWanted }),
+    );
   }
 
   /** Waits for what began without knowing of the holds that there are now: behind it, they hold what is still there. */
   async settled(): Promise<void> {
-    await this.#last;
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#last.then(work);
-    // Its caller hears of a failure; the next one must run all the same.
-    this.#last = done.catch(() => undefined);
-    return done;
+    await this.#mutex.settled();
   }
 
   async #prune(): Promise<number> {

@@ -4,6 +4,7 @@
  */
 import { END, WAIT, toStringBinary, u32, u64 } from '../../cell/index.ts';
 import type { CellSource } from '../../cell/index.ts';
+import { Mutex } from '../../io/index.ts';
 import {
   IllegalArgumentException,
   READ_DEFAULT,
@@ -80,7 +81,7 @@ export class TransactView implements GroupTransaction, TransactTable {
   /** Puts with `onHidden`, which is called after the commit. */
   readonly watched: WatchedPut[] = [];
   /** Increments and appends run one after the other, so that each reads what the last wrote. */
-  #lastDelta: Promise<unknown> = Promise.resolve();
+  readonly #deltas = new Mutex();
 
   /** `own`: what was written before, by index of the family. */
   constructor(
@@ -333,9 +334,7 @@ export class TransactView implements GroupTransaction, TransactTable {
       this.#region(row);
       return this.#writes.addDelta(mutation, old);
     };
-    const values = this.#lastDelta.then(apply, apply);
-    this.#lastDelta = values;
-    return values;
+    return this.#deltas.run(apply);
   }
 
   /**

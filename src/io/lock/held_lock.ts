@@ -8,6 +8,7 @@
 import { promises, readFileSync, statSync, utimes, writeFileSync } from 'node:fs';
 import * as path from 'node:path';
 import { performance } from 'node:perf_hooks';
+import { Mutex } from '../mutex.ts';
 import type { FolderLock } from '../env.ts';
 import { IoException, LockLostException } from '../errors.ts';
 import { inMicrotask } from '../microtask.ts';
@@ -43,7 +44,7 @@ export class HeldLock implements FolderLock, Fence {
   #checkedAtMs = -Infinity;
   #loss: LockLostException | null = null;
   /** Rewriting and releasing take turns. */
-  #last: Promise<void> = Promise.resolve();
+  readonly #mutex = new Mutex();
   #isHeld = true;
 
   constructor(folder: string, record: LockRecord, kernel: KernelLock, isBlank: boolean) {
@@ -85,7 +86,7 @@ export class HeldLock implements FolderLock, Fence {
   }
 
   setAddress(address: string | null): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       if (!this.#isHeld) throw new IoException('the lock was released', this.#folder);
       this.#record = { ...this.#record, address };
       const temp = tempPathOf(this.#folder, this.#record.token);
@@ -101,7 +102,7 @@ export class HeldLock implements FolderLock, Fence {
   }
 
   release(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       if (!this.#isHeld) return;
       const isLost = this.isLost();
       this.#isHeld = false;
@@ -144,11 +145,5 @@ export class HeldLock implements FolderLock, Fence {
     } catch {
       // The disk is still full; the next beat tries again.
     }
-  }
-
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const turn = this.#last.then(work);
-    this.#last = turn.catch(() => undefined);
-    return turn;
   }
 }

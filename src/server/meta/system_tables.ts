@@ -4,6 +4,7 @@
  * a get or scan works on them. The server address in hbase:meta depends on the client, so there is
  * one copy of that table for each advertised address.
  */
+import { Mutex } from '../../io/index.ts';
 import { open } from '../../engine/index.ts';
 import type { EmbeddedConnection, RegionService, TableState } from '../../engine/index.ts';
 import { encodedRegionName, regionName } from '../../manifest/index.ts';
@@ -106,7 +107,7 @@ export class SystemTables {
   #fileRows: readonly MetaRow[] = [];
   readonly #fileStamps = new Stamps();
   #viewsMade = 0;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   private constructor(served: RegionService, place: ServerPlace, store: EmbeddedConnection) {
     this.#served = served;
@@ -136,7 +137,7 @@ export class SystemTables {
   }
 
   async close(): Promise<void> {
-    await this.#last;
+    await this.#mutex.settled();
     await this.#store.close();
   }
 
@@ -170,7 +171,7 @@ export class SystemTables {
     checkFamilies(this.#metaSchema, spec);
     const server = { ...this.#place.addressFor(peer), startCode: this.#place.startCode };
     return new LateScanner(async () => {
-      const view = await this.#inOrder(() => this.#freshView(server));
+      const view = await this.#mutex.run(() => this.#freshView(server));
       return this.#scan(view.tableName, runsOf(view.ordered, spec), spec);
     });
   }
@@ -184,7 +185,7 @@ export class SystemTables {
       open: (spec) => {
         checkFamilies(this.#table(table).schema, spec);
         return new LateScanner(async () => {
-          await this.#inOrder(refresh);
+          await this.#mutex.run(refresh);
           return this.#scan(table, [spec], spec);
         });
       },
@@ -205,13 +206,6 @@ export class SystemTables {
       return reads.openRegion(table, table.regions[0]!, { ...own, from, to, limit }, moment);
     });
     return new RunScanner(openers, spec.limit);
-  }
-
-  #inOrder<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#last.then(work);
-    // Who asked hears of the failure; the next one must run all the same.
-    this.#last = done.catch(() => undefined);
-    return done;
   }
 
   async #freshView(server: ServerName): Promise<MetaView> {

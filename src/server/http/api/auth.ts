@@ -3,6 +3,7 @@
  * A server without users and tokens treats every caller as an administrator.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
+import { Mutex } from '../../../io/index.ts';
 import {
   IllegalArgumentException,
   RegionTooBusyException,
@@ -55,7 +56,7 @@ export class Authenticator {
   readonly #tokens: readonly Account[];
   /** Hash checks by header, so that requests with the same credentials share one. */
   readonly #checks = new Map<string, Promise<Caller | null>>();
-  #lastCheck: Promise<unknown> = Promise.resolve();
+  readonly #hashing = new Mutex();
 
   /** Throws IllegalArgumentException for an unknown option or a user without a usable password. */
   constructor(auth: ApiAuth = {}) {
@@ -111,15 +112,14 @@ export class Authenticator {
         'cannot check the password: too many logins wait; try again',
       );
     }
-    const check = this.#lastCheck
-      .then(async () => {
+    const check = this.#hashing
+      .run(async () => {
         if (!(await matchesHash(password, hash)) || account?.hash !== hash) return null;
         account.digest = digestOf(password);
         return account.caller;
       })
       .finally(() => this.#checks.delete(secret));
     this.#checks.set(secret, check);
-    this.#lastCheck = check.catch(() => undefined);
     return check;
   }
 }
