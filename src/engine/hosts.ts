@@ -7,7 +7,7 @@ import type { Env, StoreException } from '../io/index.ts';
 import type { DataLayout, Manifest } from '../manifest/index.ts';
 import type { Oracle } from '../tso/index.ts';
 import type { LogWriter } from '../wal/index.ts';
-import type { CaptureParts } from './admin/checkpoint.ts';
+import type { CaptureDependencies } from './admin/checkpoint.ts';
 import type { SchemaChanges } from './admin/schema_changes.ts';
 import type { Background } from './background/scheduler.ts';
 import type { CommitQueue } from './commit/commit_queue.ts';
@@ -64,7 +64,8 @@ export interface BackupHost extends Host {
     SchemaChanges,
     'inOrder' | 'namespaces' | 'createNamespace' | 'dropNamespace' | 'placeTables'
   >;
-  readonly background: CaptureParts['background'] & Pick<Background, 'flushTable' | 'releaseLog'>;
+  readonly background: CaptureDependencies['background'] &
+    Pick<Background, 'flushTable' | 'releaseLog'>;
   /** Returns a new TSO. */
   tso(): Promise<bigint>;
   /** Waits until every commit so far is on disk. */

@@ -44,7 +44,7 @@ export interface RecoverySummary {
   readonly notes: readonly string[];
 }
 
-interface Parts {
+interface ServerDependencies {
   readonly env: Env;
   readonly layout: DataLayout;
   readonly settings: Settings;
@@ -101,22 +101,22 @@ export class RegionServer implements TransactionHost, BackupHost {
   #whenIdle: (() => void) | null = null;
   #closing: Promise<void> | null = null;
 
-  constructor(parts: Parts) {
-    this.env = parts.env;
-    this.layout = parts.layout;
-    this.settings = parts.settings;
-    this.logger = parts.logger;
-    this.manifest = parts.manifest;
-    this.readPoint = parts.readPoint;
-    this.oracle = parts.oracle;
-    this.log = parts.log;
-    this.catalog = parts.catalog;
-    this.nonces = parts.nonces;
-    this.files = parts.files;
-    this.recovery = parts.recovery;
-    this.#lock = parts.lock;
-    this.#claim = parts.claim;
-    this.queue = commitQueueOf(parts);
+  constructor(deps: ServerDependencies) {
+    this.env = deps.env;
+    this.layout = deps.layout;
+    this.settings = deps.settings;
+    this.logger = deps.logger;
+    this.manifest = deps.manifest;
+    this.readPoint = deps.readPoint;
+    this.oracle = deps.oracle;
+    this.log = deps.log;
+    this.catalog = deps.catalog;
+    this.nonces = deps.nonces;
+    this.files = deps.files;
+    this.recovery = deps.recovery;
+    this.#lock = deps.lock;
+    this.#claim = deps.claim;
+    this.queue = commitQueueOf(deps);
     for (const table of this.catalog.tables()) this.queue.grew(table.memstoreHeapBytes);
     this.#listen();
     this.rows = new RowWriter({
@@ -339,7 +339,7 @@ export class RegionServer implements TransactionHost, BackupHost {
   }
 }
 
-function commitQueueOf({ log, oracle, readPoint, env, settings }: Parts): CommitQueue {
+function commitQueueOf({ log, oracle, readPoint, env, settings }: ServerDependencies): CommitQueue {
   return new CommitQueue({
     log: log ?? new MemoryLog(readPoint),
     clock: oracle,

@@ -16,7 +16,7 @@ export const PROBE_MAYBE = 1;
 export const PROBE_WAIT = 2;
 export type ProbeAnswer = typeof PROBE_ABSENT | typeof PROBE_MAYBE | typeof PROBE_WAIT;
 
-interface ProbeParts {
+interface ProbeDependencies {
   readonly properties: HFileProperties;
   readonly bloom: BloomMeta | null;
   readonly deleteFamilyBloom: BloomMeta | null;
@@ -32,17 +32,17 @@ export class BloomProbe {
   readonly knowsColumns: boolean;
   /** The file has markers of whole families, or may have. */
   readonly hasFamilyMarkers: boolean;
-  readonly #parts: ProbeParts;
+  readonly #deps: ProbeDependencies;
   /** The chunk that was loaded last, so that asking again after a load always gets an answer. */
   #loaded: CachedBlock | null = null;
   /** The column key that is being asked for. */
   #columnKey: Uint8Array = new Uint8Array(256);
   readonly #hash: KeyHash = new KeyHash();
 
-  constructor(parts: ProbeParts) {
-    this.#parts = parts;
-    this.knowsColumns = parts.bloom !== null && parts.properties.bloomType === 'ROWCOL';
-    this.hasFamilyMarkers = parts.properties.deleteFamilyCount !== 0n;
+  constructor(deps: ProbeDependencies) {
+    this.#deps = deps;
+    this.knowsColumns = deps.bloom !== null && deps.properties.bloomType === 'ROWCOL';
+    this.hasFamilyMarkers = deps.properties.deleteFamilyCount !== 0n;
   }
 
   /** Whether the file may hold a cell of the row. `hash`: the row's, if the caller has it. */
@@ -52,7 +52,7 @@ export class BloomProbe {
     rowLength: number,
     hash: KeyHash | null = null,
   ): ProbeAnswer {
-    const { bloom } = this.#parts;
+    const { bloom } = this.#deps;
     if (bloom === null) return PROBE_MAYBE;
     const length = this.#rowKeyLength(rowLength);
     if (length < 0) return PROBE_MAYBE;
@@ -61,7 +61,7 @@ export class BloomProbe {
   }
 
   async loadForRow(row: Uint8Array, rowAt: number, rowLength: number): Promise<void> {
-    const { bloom } = this.#parts;
+    const { bloom } = this.#deps;
     const length = this.#rowKeyLength(rowLength);
     if (bloom === null || length < 0) return;
     await this.#load(bloom, findRowChunk(bloom.chunks, row, rowAt, length));
@@ -69,7 +69,7 @@ export class BloomProbe {
 
   /** As `loadForRow` after PROBE_WAIT, blocking the thread. Returns false if the file cannot do that. */
   loadForRowSync(row: Uint8Array, rowAt: number, rowLength: number): boolean {
-    const { bloom, loadSync } = this.#parts;
+    const { bloom, loadSync } = this.#deps;
     if (bloom === null || loadSync === undefined) return false;
     const chunk = findRowChunk(bloom.chunks, row, rowAt, this.#rowKeyLength(rowLength));
     this.#loaded = loadSync(requestFor(bloom, chunk));
@@ -85,7 +85,7 @@ export class BloomProbe {
     qualifierAt: number,
     qualifierLength: number,
   ): ProbeAnswer {
-    const { bloom, properties } = this.#parts;
+    const { bloom, properties } = this.#deps;
     if (properties.bloomType !== 'ROWCOL') return this.mightContainRow(row, rowAt, rowLength);
     if (bloom === null) return PROBE_MAYBE;
     const length = this.#putKey(row, rowAt, rowLength, qualifier, qualifierAt, qualifierLength);
@@ -101,7 +101,7 @@ export class BloomProbe {
     qualifierAt: number,
     qualifierLength: number,
   ): Promise<void> {
-    const { bloom, properties } = this.#parts;
+    const { bloom, properties } = this.#deps;
     if (properties.bloomType !== 'ROWCOL') return this.loadForRow(row, rowAt, rowLength);
     if (bloom === null) return;
     const length = this.#putKey(row, rowAt, rowLength, qualifier, qualifierAt, qualifierLength);
@@ -110,7 +110,7 @@ export class BloomProbe {
 
   /** Whether the file may hold a DeleteFamily or DeleteFamilyVersion marker of the row. */
   mightDeleteFamily(row: Uint8Array, rowAt: number, rowLength: number): ProbeAnswer {
-    const { deleteFamilyBloom: bloom, properties } = this.#parts;
+    const { deleteFamilyBloom: bloom, properties } = this.#deps;
     if (properties.deleteFamilyCount === 0n) return PROBE_ABSENT;
     if (bloom === null) return PROBE_MAYBE;
     const chunk = findRowChunk(bloom.chunks, row, rowAt, rowLength);
@@ -118,13 +118,13 @@ export class BloomProbe {
   }
 
   async loadForDeleteFamily(row: Uint8Array, rowAt: number, rowLength: number): Promise<void> {
-    const { deleteFamilyBloom: bloom } = this.#parts;
+    const { deleteFamilyBloom: bloom } = this.#deps;
     if (bloom !== null) await this.#load(bloom, findRowChunk(bloom.chunks, row, rowAt, rowLength));
   }
 
   /** Length of the filter's key for a row; -1 if its keys are not rows. */
   #rowKeyLength(rowLength: number): number {
-    const { bloomType, bloomPrefixLength } = this.#parts.properties;
+    const { bloomType, bloomPrefixLength } = this.#deps.properties;
     if (bloomType === 'ROW') return rowLength;
     if (bloomType !== 'ROWPREFIX_FIXED_LENGTH' || bloomPrefixLength <= 0) return -1;
     return Math.min(rowLength, bloomPrefixLength);
@@ -165,7 +165,7 @@ export class BloomProbe {
     const isLoaded = loaded !== null && loaded.offset === offset;
     // Used once: from then on it is the cache that decides what stays in memory.
     if (isLoaded) this.#loaded = null;
-    const { cached, readNow } = this.#parts;
+    const { cached, readNow } = this.#deps;
     const block = isLoaded ? loaded : (cached.get(offset) ?? readNow?.(requestFor(bloom, chunk)));
     if (block?.kind !== 'bloom') return PROBE_WAIT;
     const { hashType, hashCount } = bloom;
@@ -178,7 +178,7 @@ export class BloomProbe {
   }
 
   async #load(bloom: BloomMeta, chunk: number): Promise<void> {
-    if (chunk >= 0) this.#loaded = await this.#parts.load(requestFor(bloom, chunk));
+    if (chunk >= 0) this.#loaded = await this.#deps.load(requestFor(bloom, chunk));
   }
 }
 

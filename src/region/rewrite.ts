@@ -212,7 +212,7 @@ class SoleRun implements RunSink {
   }
 }
 
-interface OutputParts {
+interface OutputDependencies {
   readonly env: Env;
   readonly input: RewriteInput;
   readonly checksums: Checksums;
@@ -220,7 +220,7 @@ interface OutputParts {
 
 /** A file that is created when the first cell comes. */
 class Output {
-  readonly #parts: OutputParts;
+  readonly #deps: OutputDependencies;
   readonly #path: string;
   readonly #isMajor: boolean;
   #writer: HFileWriter | null = null;
@@ -228,8 +228,8 @@ class Output {
   drainedBytes = 0;
   #sizeBefore = 0;
 
-  constructor(parts: OutputParts, path: string, isMajor: boolean) {
-    this.#parts = parts;
+  constructor(deps: OutputDependencies, path: string, isMajor: boolean) {
+    this.#deps = deps;
     this.#path = path;
     this.#isMajor = isMajor;
   }
@@ -239,7 +239,7 @@ class Output {
   }
 
   async open(): Promise<void> {
-    const { env, input, checksums } = this.#parts;
+    const { env, input, checksums } = this.#deps;
     const { settings, hasTags, isSynced, nowMs } = input;
     this.#writer = await HFileWriter.create(env.fs, this.#path, {
       createdMs: nowMs,

@@ -96,7 +96,7 @@ export interface RestoreTarget {
   readonly isNew: boolean;
 }
 
-export interface RestoreParts {
+export interface RestoreDependencies {
   readonly target: RestoreTarget;
   readonly work: Work;
   /** The folder in which a backup's files are. */
@@ -125,7 +125,7 @@ export class Restore {
   #files = 0;
   #commits = 0;
 
-  constructor({ target, work, dirOf, choice, options }: RestoreParts) {
+  constructor({ target, work, dirOf, choice, options }: RestoreDependencies) {
     const { server } = target;
     this.#into = target;
     this.#server = server;

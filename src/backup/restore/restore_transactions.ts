@@ -47,7 +47,7 @@ export interface StagedSource {
   readonly record: FileRecord;
 }
 
-export interface RestoredTransactionsParts {
+export interface RestoredTransactionsDependencies {
   readonly server: BackupHost;
   readonly work: Work;
   readonly manager: TransactionManager;
@@ -78,7 +78,7 @@ interface Coming {
 const SHOWN = 10;
 
 export class RestoredTransactions {
-  readonly #parts: RestoredTransactionsParts;
+  readonly #deps: RestoredTransactionsDependencies;
   readonly #builder: TableBuilder;
   /** Takes the ledger's cells as of the moment. */
   readonly table: BuiltTable;
@@ -87,9 +87,9 @@ export class RestoredTransactions {
   /** Ids of all that were prepared at the moment. */
   readonly #prepared = new Set<bigint>();
 
-  constructor(parts: RestoredTransactionsParts) {
-    this.#parts = parts;
-    const { server, work, ledger, gatherBytes } = parts;
+  constructor(deps: RestoredTransactionsDependencies) {
+    this.#deps = deps;
+    const { server, work, ledger, gatherBytes } = deps;
     this.#builder = new TableBuilder(server, work, gatherBytes);
     const { schema } = ledger.record.schemas[0]!;
     const startKeys = ledger.regions.map(({ startKey }) => startKey);
@@ -98,7 +98,7 @@ export class RestoredTransactions {
 
   /** The families of the ledger, by `<table id>/<family id>`. */
   *families(): Generator<[string, FamilyTarget]> {
-    const { id, schemas } = this.#parts.ledger.record;
+    const { id, schemas } = this.#deps.ledger.record;
     for (const [family, familyId] of Object.entries(schemas[0]!.familyIds)) {
       yield [`${id}/${familyId}`, { table: this.table, family }];
     }
@@ -120,9 +120,9 @@ export class RestoredTransactions {
 
   /** Throws BackupException where one of these, which were prepared, is known here. */
   async checkKnown(prepared: readonly PreparedName[]): Promise<void> {
-    if (this.#parts.isNew) return;
+    if (this.#deps.isNew) return;
     const names = prepared.map((one) => ({ ...one, id: String(one.txnId) }));
-    const known = await this.#parts.manager.known(names);
+    const known = await this.#deps.manager.known(names);
     this.#refuse(known.map(({ label }) => `${label}: this store knows its label or id`));
   }
 
@@ -138,8 +138,8 @@ export class RestoredTransactions {
       if (typeof found === 'string') problems.push(`${record.label}: ${found}`);
       else if (found !== null) this.#coming.push(found);
     }
-    if (!this.#parts.isNew) {
-      const known = await this.#parts.manager.known(this.#coming.map(({ record }) => record));
+    if (!this.#deps.isNew) {
+      const known = await this.#deps.manager.known(this.#coming.map(({ record }) => record));
       problems.push(...known.map(({ label }) => `${label}: this store knows its label or id`));
     }
     this.#refuse(problems);
@@ -164,7 +164,7 @@ export class RestoredTransactions {
     if (record.isStaged) {
       staged = this.#staged.get(BigInt(record.id)) ?? [];
       if (staged.length === 0) {
-        return this.#parts.isOfAll ? 'the backups do not have its staged files' : null;
+        return this.#deps.isOfAll ? 'the backups do not have its staged files' : null;
       }
       cells = staged.map(({ record: file }) => originOf(file, record.origins));
     } else {
@@ -179,7 +179,7 @@ export class RestoredTransactions {
       fromFamily: from.familyId,
       ...placeOf(from, record.origins),
     }));
-    const here = families.filter((family) => this.#parts.familyOf(family) !== undefined);
+    const here = families.filter((family) => this.#deps.familyOf(family) !== undefined);
     if (here.length === 0) return null;
     if (here.length < families.length) return 'it writes tables that are not restored, too';
     return { record, row, families, staged };
@@ -187,7 +187,7 @@ export class RestoredTransactions {
 
   /** Places the tables of `builder` and the transactions, all or nothing. Answers the commit's TSO. */
   async place(builder: TableBuilder, options: PlaceOptions): Promise<bigint> {
-    const { manager, isNew, server } = this.#parts;
+    const { manager, isNew, server } = this.#deps;
     if (this.#coming.length === 0 && !isNew) return placeTables(builder, options);
     const ids = new Map(
       builder.tables.map((table) => [table, takeTableIds(server.manifest, table.schema)]),
@@ -221,14 +221,14 @@ export class RestoredTransactions {
     for (const { record } of this.#coming) {
       if (BigInt(record.id) > newest) newest = BigInt(record.id);
     }
-    if (this.#parts.isNew) {
+    if (this.#deps.isNew) {
       for await (const { row, columns } of ledgerRows(this.table, 'r')) {
         if (row[0] === ID_ROW && row.length === 9 && u64(row, 1) > newest) newest = u64(row, 1);
         const tso = columns.get('t');
         if (tso !== undefined && u64(tso, 0) > newest) newest = u64(tso, 0);
       }
     }
-    raiseOracle(this.#parts.server, newest, 'the newest transaction began');
+    raiseOracle(this.#deps.server, newest, 'the newest transaction began');
   }
 
   /** Copies its files; answers the records that make them its own. */
@@ -237,7 +237,7 @@ export class RestoredTransactions {
     ids: ReadonlyMap<BuiltTable, TableIds>,
   ): Promise<Edit[]> {
     if (staged.length === 0) return [];
-    const { server, familyOf, copy } = this.#parts;
+    const { server, familyOf, copy } = this.#deps;
     const files: FileRecord[] = [];
     for (const source of staged) {
       const { table, family } = familyOf(source.record)!;
@@ -270,7 +270,7 @@ export class RestoredTransactions {
     families: readonly FamilyOrigin[],
     ids: ReadonlyMap<BuiltTable, TableIds>,
   ): LedgerRecord {
-    const { server, tso, familyOf } = this.#parts;
+    const { server, tso, familyOf } = this.#deps;
     const pastMs = Math.max(0, server.oracle.nowMs() - physicalMsOf(tso));
     const origins = families.map((one) => {
       const { table, family } = familyOf(one)!;
@@ -283,7 +283,7 @@ export class RestoredTransactions {
 
   /** Of a new store: everything but what the prepared ones bring themselves. */
   async *#rows(): AsyncGenerator<LedgerPut> {
-    if (!this.#parts.isNew) return;
+    if (!this.#deps.isNew) return;
     for await (const { row, columns } of ledgerRows(this.table, 'r')) {
       const id = row[0] === ID_ROW && row.length === 9 ? row.subarray(1) : columns.get('i');
       if (id?.length === 8 && this.#prepared.has(u64(id, 0))) continue;

@@ -257,7 +257,7 @@ class TableImport {
   #row: Uint8Array = new Uint8Array(0);
   #isRowFiltered = false;
 
-  constructor(parts: {
+  constructor(deps: {
     readonly store: Connection | RemoteConnection;
     readonly work: Work;
     readonly source: ImportSource;
@@ -265,7 +265,7 @@ class TableImport {
     readonly target: string;
     readonly options: ImportOptions;
   }) {
-    const { store, work, source, table, target, options } = parts;
+    const { store, work, source, table, target, options } = deps;
     this.#store = store;
     this.#work = work;
     this.#source = source;

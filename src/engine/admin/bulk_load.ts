@@ -37,7 +37,7 @@ import type { TableVersion } from '../state/table_version.ts';
 
 const COPY_BYTES: number = 1 << 20;
 
-export interface BulkLoadParts {
+export interface BulkLoadDependencies {
   readonly env: Env;
   readonly layout: DataLayout;
   readonly catalog: Catalog;
@@ -72,15 +72,15 @@ interface Brought extends ForeignFile {
 }
 
 export class BulkLoad {
-  readonly #parts: BulkLoadParts;
+  readonly #deps: BulkLoadDependencies;
 
-  constructor(parts: BulkLoadParts) {
-    this.#parts = parts;
+  constructor(deps: BulkLoadDependencies) {
+    this.#deps = deps;
   }
 
   async load(tableName: string, dir: string, move: boolean): Promise<BulkLoadResult> {
-    const table = this.#parts.catalog.writable(tableName);
-    const { env } = this.#parts;
+    const table = this.#deps.catalog.writable(tableName);
+    const { env } = this.#deps;
     const options = { move, from: machineOf(env).fs, within: null };
     const hbase = await readHBaseTable(options.from, dir);
     if (hbase === null)
@@ -100,7 +100,7 @@ export class BulkLoad {
     files: readonly { readonly family: string; readonly path: string }[],
     options: LoadOptions,
   ): Promise<BulkLoadResult> {
-    const table = this.#parts.catalog.writable(tableName);
+    const table = this.#deps.catalog.writable(tableName);
     for (const { family } of files) table.familyIndex(family);
     return this.#load(tableName, await inSequenceOrder(options.from, files), options);
   }
@@ -111,7 +111,7 @@ export class BulkLoad {
     sources: readonly ForeignFile[],
     options: LoadOptions,
   ): Promise<BulkLoadResult> {
-    if (options.move && options.from === this.#parts.env.fs) await this.#refuseOwn(sources);
+    if (options.move && options.from === this.#deps.env.fs) await this.#refuseOwn(sources);
     for (let attempt = 1; ; attempt++) {
       try {
         return await this.#attempt(tableName, sources, options);
@@ -123,7 +123,7 @@ export class BulkLoad {
 
   /** Moved away, they would be missed by the records that name them. Clients stage theirs below `tmp`. */
   async #refuseOwn(sources: readonly ForeignFile[]): Promise<void> {
-    const { env, layout } = this.#parts;
+    const { env, layout } = this.#deps;
     if ((await env.fs.stat(layout.dir)) === null) return;
     const real = async (path: string): Promise<string> =>
       (await env.fs.realPath(path)).replaceAll('\\', '/');
@@ -142,7 +142,7 @@ export class BulkLoad {
     options: LoadOptions,
   ): Promise<BulkLoadResult> {
     const { move, from, within } = options;
-    const { catalog, readPoint, files } = this.#parts;
+    const { catalog, readPoint, files } = this.#deps;
     const table = catalog.writable(tableName);
     const seen = table.current;
     const targets: string[] = [];
@@ -160,9 +160,9 @@ export class BulkLoad {
         brought.push({ ...source, target, inspection });
       }
       if (brought.length === 0) return resultOf(null, brought);
-      const { layout } = this.#parts;
+      const { layout } = this.#deps;
       for (const folder of new Set(targets.map(folderOf)))
-        await this.#parts.env.fs.syncFolder(folder);
+        await this.#deps.env.fs.syncFolder(folder);
       release = files.hold(targets.map((path) => layout.relative(path)));
       targets.length = 0;
       const tso = await this.#commit(tableName, table, seen, brought);
@@ -171,7 +171,7 @@ export class BulkLoad {
       return resultOf(tso, brought);
     } finally {
       await release();
-      for (const target of targets) await this.#parts.env.fs.remove(target);
+      for (const target of targets) await this.#deps.env.fs.remove(target);
     }
   }
 
@@ -210,7 +210,7 @@ export class BulkLoad {
     { move, from }: LoadOptions,
     targets: string[],
   ): Promise<string | null> {
-    const { files, env } = this.#parts;
+    const { files, env } = this.#deps;
     const row = await this.#firstRow(from, source.path);
     if (row === null) return null;
     const region = table.regions[regionAt(startKeysOf(table), row)]!;
@@ -246,7 +246,7 @@ export class BulkLoad {
 
   /** A second name for the file; false where the file system cannot give it, or not surely. */
   async #link(from: string, to: string): Promise<boolean> {
-    const { fs } = this.#parts.env;
+    const { fs } = this.#deps.env;
     try {
       await fs.link(from, to);
       await syncFile(fs, to);
@@ -259,7 +259,7 @@ export class BulkLoad {
   }
 
   async #copy(from: FileSystem, path: string, to: string): Promise<void> {
-    const { fs } = this.#parts.env;
+    const { fs } = this.#deps.env;
     const input = await from.open(path, 'read');
     try {
       const output = await fs.open(to, 'create');
@@ -274,7 +274,7 @@ export class BulkLoad {
   }
 
   async #inspect(table: TableState, source: ForeignFile, target: string): Promise<Inspection> {
-    const { env, reads } = this.#parts;
+    const { env, reads } = this.#deps;
     const nowMs = reads.clock.followedMs();
     const { settings } = table.families[table.familyIndex(source.family)]!;
     const inspection = await env.executor.run(
@@ -301,7 +301,7 @@ export class BulkLoad {
     seen: TableVersion,
     brought: readonly Brought[],
   ): Promise<bigint> {
-    const { schema, catalog, installer, archive } = this.#parts;
+    const { schema, catalog, installer, archive } = this.#deps;
     let tso = 0n;
     const plan: Install['plan'] = (takeTso) => {
       if (intendedRows(table, brought).length > 0) return STALE;
@@ -329,7 +329,7 @@ export class BulkLoad {
 
   /** One record for each region that has rows of the file. */
   #recordsOf(table: TableState, file: Brought, tso: bigint): FileRecord[] {
-    const { manifest, layout } = this.#parts;
+    const { manifest, layout } = this.#deps;
     const { inspection } = file;
     const { parts, sizeBytes, cellCount } = inspection;
     const flags = ['bulk'];
@@ -367,7 +367,7 @@ export class BulkLoad {
 
   /** They are in the data folder, durably: what stays of the sources does no harm. */
   async #removeSources(from: FileSystem, brought: readonly Brought[]): Promise<void> {
-    const { logger } = this.#parts;
+    const { logger } = this.#deps;
     try {
       for (const { path } of brought) await from.remove(path);
       for (const folder of new Set(brought.map(({ path }) => folderOf(path)))) {

@@ -19,7 +19,7 @@ import type { StoreFiles } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
 import type { SchemaChanges } from './schema_changes.ts';
 
-export interface CaptureParts {
+export interface CaptureDependencies {
   readonly catalog: Pick<Catalog, 'get'>;
   readonly manifest: Manifest;
   readonly schema: Pick<SchemaChanges, 'inOrder'>;
@@ -55,19 +55,19 @@ export interface Capture {
  * TableNotFoundException, and what a flush throws.
  */
 export function captureTables(
-  parts: CaptureParts,
+  deps: CaptureDependencies,
   names: () => readonly string[],
   further: (tso: bigint) => readonly Edit[] = () => [],
 ): Promise<Capture> {
-  return parts.schema.inOrder(() => {
-    const tables = names().map((name) => parts.catalog.get(name));
-    return takeCheckpoint(parts, { kind: 'checkpoint' }, tables, ({ tso }) => further(tso));
+  return deps.schema.inOrder(() => {
+    const tables = names().map((name) => deps.catalog.get(name));
+    return takeCheckpoint(deps, { kind: 'checkpoint' }, tables, ({ tso }) => further(tso));
   });
 }
 
 /** As `captureTables`, for a caller that is already inside `SchemaChanges#inOrder`. */
 export async function takeCheckpoint(
-  { manifest, files, background }: CaptureParts,
+  { manifest, files, background }: CaptureDependencies,
   control: Control,
   tables: readonly TableState[],
   further: (capture: Capture) => readonly Edit[],

@@ -31,7 +31,7 @@ import type { TableState } from '../state/table_state.ts';
 const REST_BYTES_MAX: number = 2 * 1024 * 1024;
 const FLUSHES_MAX = 5;
 
-export interface RegionChangeParts {
+export interface RegionChangeDependencies {
   readonly manifest: Manifest;
   readonly readPoint: ReadPoint;
   readonly env: Env;
@@ -48,12 +48,12 @@ interface Borders {
 }
 
 export class RegionChanges {
-  readonly #parts: RegionChangeParts;
+  readonly #deps: RegionChangeDependencies;
   splits = 0;
   merges = 0;
 
-  constructor(parts: RegionChangeParts) {
-    this.#parts = parts;
+  constructor(deps: RegionChangeDependencies) {
+    this.#deps = deps;
   }
 
   /**
@@ -74,7 +74,7 @@ export class RegionChanges {
     );
     if (daughters === null) throw changedMeanwhile(table, region);
     this.splits++;
-    for (const daughter of daughters) this.#parts.background.consider(table, daughter);
+    for (const daughter of daughters) this.#deps.background.consider(table, daughter);
     return daughters;
   }
 
@@ -91,7 +91,7 @@ export class RegionChanges {
     await this.#flushAhead(table, right);
     const merged = await this.#mergeFlushed(table, left, right);
     this.merges++;
-    this.#parts.background.consider(table, merged);
+    this.#deps.background.consider(table, merged);
     return merged;
   }
 
@@ -100,7 +100,7 @@ export class RegionChanges {
    * and no flush of one alone may come in between. In the last try the table's writers wait.
    */
   async #mergeFlushed(table: TableState, left: Region, right: Region): Promise<Region> {
-    const { background } = this.#parts;
+    const { background } = this.#deps;
     const places = [left, right].map((region) => ({ table, region }));
     for (let attempt = 1; attempt <= FLUSHES_MAX; attempt++) {
       if (!table.holdsRegion(left)) throw changedMeanwhile(table, left);
@@ -133,7 +133,7 @@ export class RegionChanges {
    * snapshot pins a moment of the table.
    */
   async truncate(table: TableState, region: Region): Promise<void> {
-    const { background, past, installer } = this.#parts;
+    const { background, past, installer } = this.#deps;
     const prepare = async (): Promise<void> => {
       if (!isServed(table, [region])) return;
       // Replay skips what has been flushed, so the log cannot bring the rows back.
@@ -147,7 +147,7 @@ export class RegionChanges {
   }
 
   async #flushAhead(table: TableState, region: Region): Promise<void> {
-    const { flusher } = this.#parts.background;
+    const { flusher } = this.#deps.background;
     for (let i = 0; i < FLUSHES_MAX; i++) {
       let bytes = 0;
       for (const store of region.stores) bytes += store.memstoreCellBytes;
@@ -164,7 +164,7 @@ export class RegionChanges {
     borders: readonly Borders[],
     { isEmptied = false, ...steps }: Pick<Install, 'prepare'> & { isEmptied?: boolean } = {},
   ): Promise<readonly Region[] | null> {
-    const { schema, installer } = this.#parts;
+    const { schema, installer } = this.#deps;
     const plan: Install['plan'] = () => {
       if (!isServed(table, old)) return STALE;
       if (old.length > 1 && !areEvenlyFlushed(old[0]!, old[1]!)) return STALE;
@@ -185,7 +185,7 @@ export class RegionChanges {
     old: readonly Region[],
     { startKey, endKey }: Borders,
   ): RegionRecord {
-    const { manifest, env, readPoint } = this.#parts;
+    const { manifest, env, readPoint } = this.#deps;
     const newest = Math.max(...old.map(({ id }) => manifest.get('region', id)?.regionIdMs ?? 0));
     // A region's name is its start key and this: it must not be its parent's again.
     const regionIdMs = Math.max(env.clock.nowMs(), newest + 1);
@@ -204,7 +204,7 @@ export class RegionChanges {
   }
 
   #editsOf(table: TableState, old: readonly Region[], made: readonly RegionRecord[]): Edit[] {
-    const { manifest } = this.#parts;
+    const { manifest } = this.#deps;
     const edits: Edit[] = [];
     for (const region of old) {
       for (const file of manifest.filesOf(region.id)) {
@@ -238,7 +238,7 @@ export class RegionChanges {
 
   /** As `#editsOf`, but nothing of the files is kept. */
   #emptyingEdits(table: TableState, old: readonly Region[], made: readonly RegionRecord[]): Edit[] {
-    const { past, readPoint } = this.#parts;
+    const { past, readPoint } = this.#deps;
     past.floors.checkNotPinned(table);
     const nowTso = joinHalves(readPoint.appliedHigh, readPoint.appliedLow);
     const edits = this.#editsOf(table, old, made).filter(

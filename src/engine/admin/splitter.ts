@@ -20,7 +20,7 @@ import { splitPolicyOf } from './split_policy.ts';
 import type { SplitPolicy } from './split_policy.ts';
 import type { TableState } from '../state/table_state.ts';
 
-export interface SplitterParts {
+export interface SplitterDependencies {
   readonly catalog: Catalog;
   readonly manifest: Manifest;
   readonly logger: Logger;
@@ -38,7 +38,7 @@ const SWITCH_DEFAULTS: Readonly<Record<RegionSwitch, boolean>> = {
 const GROWTH_BEFORE_RETRY = 2;
 
 export class Splitter {
-  readonly #parts: SplitterParts;
+  readonly #deps: SplitterDependencies;
   /** Regions that could not be split, and their size then. */
   readonly #refused = new WeakMap<Region, number>();
   #running: Promise<void> | null = null;
@@ -47,13 +47,13 @@ export class Splitter {
   /** Regions too large that a prefix policy does not let be split. */
   unsplittable = 0;
 
-  constructor(parts: SplitterParts) {
-    this.#parts = parts;
-    parts.background.onNewFiles = (table, region) => this.consider(table, region);
+  constructor(deps: SplitterDependencies) {
+    this.#deps = deps;
+    deps.background.onNewFiles = (table, region) => this.consider(table, region);
   }
 
   isOn(name: RegionSwitch): boolean {
-    const value = this.#parts.manifest.get('setting', settingName(name))?.value;
+    const value = this.#deps.manifest.get('setting', settingName(name))?.value;
     return value === undefined ? SWITCH_DEFAULTS[name] : value === 'true';
   }
 
@@ -61,7 +61,7 @@ export class Splitter {
   async turn(name: RegionSwitch, on: boolean): Promise<boolean> {
     const was = this.isOn(name);
     const record = { name: settingName(name), value: String(on) };
-    await this.#parts.manifest.commit([put('setting', record)]);
+    await this.#deps.manifest.commit([put('setting', record)]);
     return was;
   }
 
@@ -75,13 +75,13 @@ export class Splitter {
       );
     }
     await this.#rewriteReferences(table, region);
-    if (row === null) await this.#parts.background.flusher.flush(table, region);
+    if (row === null) await this.#deps.background.flusher.flush(table, region);
     if (!table.holdsRegion(region)) throw changedMeanwhile(table, region);
     const middle = row ?? (await middleRow(region));
     if (middle === null) throw noSplitPoint(region);
     const at = policy.splitRow(middle);
     checkSplitRow(region, at);
-    await this.#parts.regionChanges.split(table, region, at);
+    await this.#deps.regionChanges.split(table, region, at);
   }
 
   /** As `split` for the region that holds the row, or, without one, for every region that can be split. */
@@ -105,7 +105,7 @@ export class Splitter {
   /** Throws DoNotRetryIOException, RegionTooBusyException. */
   async merge(table: TableState, one: Region, other: Region): Promise<void> {
     this.#checkAllowed('merge', table);
-    await this.#parts.regionChanges.merge(table, one, other);
+    await this.#deps.regionChanges.merge(table, one, other);
   }
 
   /** The region of this encoded or full name. Throws UnknownRegionException. */
@@ -122,14 +122,14 @@ export class Splitter {
   tableOfRegion(name: string): TableState | null {
     const encoded = /(?:^|\.)([0-9a-f]{32})\.?$/.exec(name)?.[1];
     if (encoded === undefined) return null;
-    for (const table of this.#parts.catalog.tables()) {
+    for (const table of this.#deps.catalog.tables()) {
       if (table.regions.some(({ encodedName }) => encodedName === encoded)) return table;
     }
     return null;
   }
 
   #checkAllowed(what: 'split' | 'merge', table: TableState): void {
-    this.#parts.catalog.enabled(table.name);
+    this.#deps.catalog.enabled(table.name);
     if (!this.isOn(what)) {
       throw new DoNotRetryIOException(`${what} switch is off for the whole store`);
     }
@@ -140,7 +140,7 @@ export class Splitter {
   }
 
   async #rewriteReferences(table: TableState, region: Region): Promise<void> {
-    await this.#parts.background.compactor.compactReferences(table, region);
+    await this.#deps.background.compactor.compactReferences(table, region);
   }
 
   /** A region has new files: splits it in the background if it is too large. */
@@ -151,7 +151,7 @@ export class Splitter {
         this.failures++;
         this.#refused.set(region, sizeOf(region));
         const fields = { err: error, table: table.name, region: region.encodedName };
-        this.#parts.logger.warn(fields, 'a region could not be split');
+        this.#deps.logger.warn(fields, 'a region could not be split');
       })
       .finally(() => {
         this.#running = null;
@@ -161,7 +161,7 @@ export class Splitter {
 
   /** What came while a split was running. */
   #considerAll(): void {
-    for (const table of this.#parts.catalog.tables()) {
+    for (const table of this.#deps.catalog.tables()) {
       for (const region of table.regions) {
         this.consider(table, region);
         if (this.#running !== null) return;
@@ -189,10 +189,10 @@ export class Splitter {
       this.unsplittable++;
       const group = row === null ? 'one row' : `the group ${toStringBinary(row)}`;
       const fields = { table: table.name, region: region.encodedName, sizeBytes: sizeOf(region) };
-      this.#parts.logger.warn(fields, `a region is too large, but ${group} cannot be split`);
+      this.#deps.logger.warn(fields, `a region is too large, but ${group} cannot be split`);
       return;
     }
-    await this.#parts.regionChanges.split(table, region, row);
+    await this.#deps.regionChanges.split(table, region, row);
   }
 
   /** One pass over these tables, or over those that ask for it (NORMALIZATION_ENABLED). */
@@ -214,7 +214,7 @@ export class Splitter {
       for (const [first, last] of plan.merges) {
         let merged = regions[first]!;
         for (let i = first + 1; i <= last; i++) {
-          merged = await this.#parts.regionChanges.merge(table, merged, regions[i]!);
+          merged = await this.#deps.regionChanges.merge(table, merged, regions[i]!);
           result.merges++;
         }
       }
@@ -230,7 +230,7 @@ export class Splitter {
       return true;
     } catch (error) {
       if (!(error instanceof DoNotRetryIOException)) throw error;
-      this.#parts.logger.info(
+      this.#deps.logger.info(
         { err: error, table: table.name, region: region.encodedName },
         'the normalizer left a region as it is',
       );
@@ -241,7 +241,7 @@ export class Splitter {
   /** Starts no more; waits for the one under way. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#parts.background.onNewFiles = null;
+    this.#deps.background.onNewFiles = null;
     await this.#running;
   }
 }

@@ -29,14 +29,14 @@ import {
 } from '../../model/index.ts';
 import type { SnapshotDescription, TableSchema, TableSnapshotOptions } from '../../model/index.ts';
 import { takeCheckpoint } from './checkpoint.ts';
-import type { Capture, CaptureParts } from './checkpoint.ts';
+import type { Capture, CaptureDependencies } from './checkpoint.ts';
 import type { LogArchive } from '../install/log_archive.ts';
 import type { Catalog } from '../state/catalog.ts';
 import type { SchemaChanges, TableToPlace } from './schema_changes.ts';
 import { withReserve } from '../state/reserve.ts';
 import type { TableState } from '../state/table_state.ts';
 
-export interface TableSnapshotsParts extends CaptureParts {
+export interface TableSnapshotsDependencies extends CaptureDependencies {
   readonly catalog: Catalog;
   readonly schema: SchemaChanges;
   readonly env: Env;
@@ -47,10 +47,10 @@ export interface TableSnapshotsParts extends CaptureParts {
 type Attributes = TableSchema['attributes'];
 
 export class TableSnapshots {
-  readonly #parts: TableSnapshotsParts;
+  readonly #deps: TableSnapshotsDependencies;
 
-  constructor(parts: TableSnapshotsParts) {
-    this.#parts = parts;
+  constructor(deps: TableSnapshotsDependencies) {
+    this.#deps = deps;
   }
 
   async create(
@@ -62,11 +62,11 @@ export class TableSnapshots {
     const attributes = snapshotAttributes(name, options);
     const names = [...new Set([tables].flat().map(canonicalTableName))];
     if (names.length === 0) throw new IllegalArgumentException(`snapshot ${name} names no table`);
-    await this.#parts.schema.inOrder(() => this.#create(name, names, attributes));
+    await this.#deps.schema.inOrder(() => this.#create(name, names, attributes));
   }
 
   async #create(name: string, names: readonly string[], attributes: Attributes): Promise<void> {
-    const { manifest, catalog } = this.#parts;
+    const { manifest, catalog } = this.#deps;
     const checkFree = (): void => {
       if (manifest.get('snapshot', name) === undefined) return;
       throw new SnapshotExistsException(`Snapshot '${name}' already exists`);
@@ -74,7 +74,7 @@ export class TableSnapshots {
     checkFree();
     const tables = names.map((table) => catalog.get(table));
     const control = { kind: 'snapshot', snapshot: name } as const;
-    const capture = await takeCheckpoint(this.#parts, control, tables, (taken) => {
+    const capture = await takeCheckpoint(this.#deps, control, tables, (taken) => {
       checkFree(); // A pin may have taken the name meanwhile.
       return this.#buildEdits(name, taken, attributes);
     });
@@ -83,7 +83,7 @@ export class TableSnapshots {
 
   /** Returns the edits that record a checkpoint's store files as a snapshot. */
   #buildEdits(name: string, { tso, tables }: Capture, attributes: Attributes): Edit[] {
-    const { manifest, env } = this.#parts;
+    const { manifest, env } = this.#deps;
     const named: FileRecord[] = [];
     const kept = tables.map((table): SnapshotTable => {
       const id = manifest.takeId('table');
@@ -116,7 +116,7 @@ export class TableSnapshots {
   }
 
   list(matches: (name: string) => boolean): SnapshotDescription[] {
-    return [...this.#parts.manifest.all('snapshot')]
+    return [...this.#deps.manifest.all('snapshot')]
       .filter(({ kind, name }) => kind === 'table' && matches(name))
       .map((record) => {
         const files = this.#filesOf(record);
@@ -134,13 +134,13 @@ export class TableSnapshots {
   }
 
   delete(name: string): Promise<void> {
-    const { manifest, files, schema } = this.#parts;
+    const { manifest, files, schema } = this.#deps;
     return schema.inOrder(async () => {
       const record = this.#get(name);
       const release = files.hold(this.#filesOf(record).map(({ path }) => path));
       try {
         const edits: Edit[] = record.fileIds.map((id) => remove('file', id));
-        const { env, layout } = this.#parts;
+        const { env, layout } = this.#deps;
         await withReserve(env.fs, layout, () =>
           manifest.commit([remove('snapshot', name), ...edits]),
         );
@@ -152,7 +152,7 @@ export class TableSnapshots {
 
   /** Throws SnapshotDoesNotExistException. */
   #get(name: string): SnapshotRecord {
-    const record = this.#parts.manifest.get('snapshot', name);
+    const record = this.#deps.manifest.get('snapshot', name);
     if (record?.kind !== 'table') {
       throw new SnapshotDoesNotExistException(`Snapshot '${name}' does not exist`);
     }
@@ -161,13 +161,13 @@ export class TableSnapshots {
 
   #filesOf(record: SnapshotRecord): FileRecord[] {
     return record.fileIds.flatMap((id) => {
-      const file = this.#parts.manifest.get('file', id);
+      const file = this.#deps.manifest.get('file', id);
       return file === undefined ? [] : [file];
     });
   }
 
   clone(name: string, target: string | Readonly<Record<string, string>>): Promise<void> {
-    const { schema } = this.#parts;
+    const { schema } = this.#deps;
     return schema.inOrder(async () => {
       const record = this.#get(name);
       const names = cloneNames(record, target);
@@ -180,7 +180,7 @@ export class TableSnapshots {
   }
 
   restore(name: string): Promise<void> {
-    const { schema, catalog } = this.#parts;
+    const { schema, catalog } = this.#deps;
     return schema.inOrder(async () => {
       const record = this.#get(name);
       const places = record.schemas.map((described, i) => {
@@ -198,7 +198,7 @@ export class TableSnapshots {
   }
 
   #markClones(): Promise<void> {
-    const { env, layout, manifest } = this.#parts;
+    const { env, layout, manifest } = this.#deps;
     return markClones(env.fs, layout, manifest);
   }
 
@@ -217,7 +217,7 @@ export class TableSnapshots {
       replaces,
       files: (table, regions, tso) => {
         const records = this.#recordsFor(kept, table, regions, tso);
-        return [...records, ...this.#parts.archive.copiesOf(records)];
+        return [...records, ...this.#deps.archive.copiesOf(records)];
       },
     };
   }
@@ -229,7 +229,7 @@ export class TableSnapshots {
     regions: readonly RegionRecord[],
     tso: bigint,
   ): FileRecord[] {
-    const { manifest } = this.#parts;
+    const { manifest } = this.#deps;
     const newIds = table.schemas[0]!.familyIds;
     const familyIds = new Map(
       Object.entries(kept.familyIds).map(([family, id]) => [id, newIds[family]!]),

@@ -40,7 +40,7 @@ const FILES_FORCED_IN_LOAD = 24;
  */
 const LOAD_MS = 5000;
 
-export interface CompactorParts extends FileSwitchDependencies {
+export interface CompactorDependencies extends FileSwitchDependencies {
   readonly env: Env;
   readonly logger: Logger;
   readonly nowMs: () => number;
@@ -68,7 +68,7 @@ const placesOf = (table: TableState, region: Region): FilePlace[] =>
   table.families.map((family) => ({ table, region, family }));
 
 export class Compactor {
-  readonly #parts: CompactorParts;
+  readonly #deps: CompactorDependencies;
   readonly #rules: CompactionRules;
   /** Stores that wait for their turn. */
   readonly #waiting = new Map<string, FilePlace>();
@@ -83,9 +83,9 @@ export class Compactor {
   compactions = 0;
   failures = 0;
 
-  constructor(parts: CompactorParts) {
-    this.#parts = parts;
-    this.#rules = parts.rules ?? COMPACTION_RULES;
+  constructor(deps: CompactorDependencies) {
+    this.#deps = deps;
+    this.#rules = deps.rules ?? COMPACTION_RULES;
   }
 
   get runningCount(): number {
@@ -99,7 +99,7 @@ export class Compactor {
   /** A flush begins because memory is full. */
   memoryFilled(): void {
     this.#loadTimer?.cancel();
-    this.#loadTimer = this.#parts.env.timers.after(LOAD_MS, () => {
+    this.#loadTimer = this.#deps.env.timers.after(LOAD_MS, () => {
       this.#loadTimer = null;
       for (const [region, table] of this.#putOff) this.consider(table, region);
       this.#putOff.clear();
@@ -159,7 +159,7 @@ export class Compactor {
   }
 
   #rulesNow({ regions }: TableState): CompactionRules {
-    const { offPeakHours, nowMs } = this.#parts;
+    const { offPeakHours, nowMs } = this.#deps;
     // Regions share the memory, so the more there are, the smaller is what counts as a fresh flush.
     const rules = { ...this.#rules, sizeMin: this.#rules.sizeMin / regions.length };
     if (offPeakHours === null) return rules;
@@ -170,7 +170,7 @@ export class Compactor {
   #startWaiting(): void {
     while (
       !this.#isStopped &&
-      this.#running.size < this.#parts.concurrencyMax &&
+      this.#running.size < this.#deps.concurrencyMax &&
       this.#waiting.size > 0
     ) {
       const place = this.#next();
@@ -181,7 +181,7 @@ export class Compactor {
       void this.#start(place, files, false).catch((error: unknown) => {
         this.failures++;
         const fields = { err: error, table: place.table.name, region: place.region.encodedName };
-        this.#parts.logger.error(fields, 'a compaction failed');
+        this.#deps.logger.error(fields, 'a compaction failed');
       });
     }
   }
@@ -235,7 +235,7 @@ export class Compactor {
 
   #start(place: FilePlace, files: readonly StoreFile[], isMajor: boolean): Promise<void> {
     const work = (): Promise<void> => this.#compact(place, files, isMajor);
-    const compaction = this.#parts.files.withPinned(place.region.current, work).finally(() => {
+    const compaction = this.#deps.files.withPinned(place.region.current, work).finally(() => {
       this.#running.delete(keyOf(place));
       this.#startWaiting();
     });
@@ -249,7 +249,7 @@ export class Compactor {
     chosen: readonly StoreFile[],
     { path, historyPath }: { readonly path: string; readonly historyPath: string },
   ): RewriteInput | null {
-    const { files, nowMs, bytesPerSecondMax } = this.#parts;
+    const { files, nowMs, bytesPerSecondMax } = this.#deps;
     const store = storeAt(place);
     if (store === null) return null;
     const isAll = chosen.length === store.files.length;
@@ -280,7 +280,7 @@ export class Compactor {
   }
 
   async #compact(place: FilePlace, chosen: readonly StoreFile[], isMajor: boolean): Promise<void> {
-    const { env, files } = this.#parts;
+    const { env, files } = this.#deps;
     const { table, region, family } = place;
     const input = this.#inputOf(place, chosen, await files.place(place));
     if (input === null) return;
@@ -293,12 +293,12 @@ export class Compactor {
     const names = { table: table.name, region: region.encodedName, family: family.settings.name };
     const level = 1 + Math.max(0, ...chosen.map((file) => file.info.level));
     const change = { place, output, flush: null, inputs: chosen, isSynced: true, flags, level };
-    if ((await switchFiles(this.#parts, { kind: 'compact', ...names }, [change])) === 0) return;
+    if ((await switchFiles(this.#deps, { kind: 'compact', ...names }, [change])) === 0) return;
     this.compactions++;
     // One compaction may not take all that a load has left.
-    if (!isMajor && this.#parts.isAutomatic && chosen.length >= this.#rules.filesMax)
+    if (!isMajor && this.#deps.isAutomatic && chosen.length >= this.#rules.filesMax)
       this.consider(table, region);
-    this.#parts.compacted?.(table, region);
+    this.#deps.compacted?.(table, region);
   }
 
   #noteDamage(place: FilePlace, chosen: readonly StoreFile[], error: unknown): void {
@@ -307,7 +307,7 @@ export class Compactor {
     if (file === undefined || this.#damaged.has(file)) return;
     this.#damaged.add(file);
     file.noteFailure(error);
-    if (this.#parts.isAutomatic) this.consider(place.table, place.region);
+    if (this.#deps.isAutomatic) this.consider(place.table, place.region);
   }
 
   /** Starts no more; waits for those under way. */

@@ -22,7 +22,7 @@ import type { TableState } from '../state/table_state.ts';
 const RETRY_MS = 1000;
 const NOTHING_WRITTEN: RewriteOutput = { file: null, history: null, cellsRead: 0 };
 
-export interface FlusherParts extends FileSwitchDependencies {
+export interface FlusherDependencies extends FileSwitchDependencies {
   readonly env: Env;
   readonly queue: CommitQueue;
   readonly readPoint: ReadPoint;
@@ -79,7 +79,7 @@ async function allOf<T>(works: readonly Promise<T>[]): Promise<T[]> {
 const regionsOf = (places: readonly RegionPlace[]): Region[] => places.map(({ region }) => region);
 
 export class Flusher {
-  readonly #parts: FlusherParts;
+  readonly #deps: FlusherDependencies;
   readonly #running = new Map<Region, Promise<void>>();
   /** Regions whose flush has failed, until it is tried again: a full disk is not asked at each write. */
   readonly #resting = new Set<Region>();
@@ -87,8 +87,8 @@ export class Flusher {
   flushes = 0;
   failures = 0;
 
-  constructor(parts: FlusherParts) {
-    this.#parts = parts;
+  constructor(deps: FlusherDependencies) {
+    this.#deps = deps;
   }
 
   get runningCount(): number {
@@ -131,7 +131,7 @@ export class Flusher {
 
   #retryLater(table: TableState, region: Region, error: unknown): void {
     this.failures++;
-    const { logger, env, queue } = this.#parts;
+    const { logger, env, queue } = this.#deps;
     queue.flushFailure = toError(error);
     if (this.#isStopped) return;
     const level = error instanceof DiskFullException ? 'warn' : 'error';
@@ -154,7 +154,7 @@ export class Flusher {
         if (this.#running.get(region) === flush) this.#running.delete(region);
       }
       // Writers that filled the memory again while this ran have asked in vain: now the region can be flushed anew.
-      this.#parts.queue.released(0);
+      this.#deps.queue.released(0);
     });
     for (const region of regions) this.#running.set(region, flush);
     return flush;
@@ -181,16 +181,16 @@ export class Flusher {
     places: readonly RegionPlace[],
     checkpoint: CheckpointSteps | null,
   ): Promise<void> {
-    const { syncLog, queue } = this.#parts;
+    const { syncLog, queue } = this.#deps;
     const { stores, flushedTso } =
       checkpoint === null ? this.#freeze(places) : await this.#freezeInTurn(places, checkpoint);
     await syncLog();
     const switches = await this.#writeAll(stores.filter(({ memstores }) => memstores.length > 0));
     const further = checkpoint?.plan.bind(null, flushedTso) ?? null;
-    if ((await switchFiles(this.#parts, control, switches, further)) > 0) this.flushes++;
+    if ((await switchFiles(this.#deps, control, switches, further)) > 0) this.flushes++;
     queue.flushFailure = null;
     for (const { table, region } of places) {
-      if (table.holdsRegion(region)) this.#parts.flushed(table, region);
+      if (table.holdsRegion(region)) this.#deps.flushed(table, region);
     }
   }
 
@@ -200,7 +200,7 @@ export class Flusher {
     checkpoint: CheckpointSteps,
   ): Promise<FrozenRegions> {
     let frozen: FrozenRegions = { stores: [], flushedTso: 0n };
-    await this.#parts.installer.install({
+    await this.#deps.installer.install({
       tables: [...new Set(places.map(({ table }) => table))],
       changes: 'files',
       plan: () => {
@@ -221,7 +221,7 @@ export class Flusher {
   }
 
   async #flush(table: TableState, region: Region): Promise<void> {
-    const { queue, syncLog } = this.#parts;
+    const { queue, syncLog } = this.#deps;
     const { stores } = this.#freeze([{ table, region }]);
     if (stores.every(({ memstores }) => memstores.length === 0)) return;
     await syncLog();
@@ -233,16 +233,16 @@ export class Flusher {
       switches.push(switchOf(part, output, isSynced));
     }
     const control = { kind: 'flush', table: table.name, region: region.encodedName } as const;
-    const installed = await switchFiles(this.#parts, control, switches);
+    const installed = await switchFiles(this.#deps, control, switches);
     queue.flushFailure = null;
     if (installed === 0) return;
     this.flushes++;
-    this.#parts.flushed(table, region);
+    this.#deps.flushed(table, region);
   }
 
   /** Rotates the memstores of the regions that still exist, in one step. */
   #freeze(places: readonly RegionPlace[]): FrozenRegions {
-    const { installer, readPoint } = this.#parts;
+    const { installer, readPoint } = this.#deps;
     const flushedTso = readPoint.appliedTso;
     const stores = places.flatMap(({ table, region }) => {
       if (!table.holdsRegion(region)) return [];
@@ -257,7 +257,7 @@ export class Flusher {
   }
 
   async #write(parts: readonly Frozen[], isSynced: boolean): Promise<RewriteOutput[]> {
-    const { env, files } = this.#parts;
+    const { env, files } = this.#deps;
     const places = await allOf(parts.map(({ place }) => files.place(place)));
     const inputs = parts.map((part, i) => this.#inputOf(part, places[i]!, isSynced));
     const outputs = await env.executor.run(rewriteEachJob(inputs));
@@ -270,7 +270,7 @@ export class Flusher {
     { path, historyPath }: { readonly path: string; readonly historyPath: string },
     isSynced: boolean,
   ): RewriteInput {
-    const { files, nowMs } = this.#parts;
+    const { files, nowMs } = this.#deps;
     return {
       kind: 'flush',
       settings: place.family.settings,

@@ -46,7 +46,7 @@ const MERGE_RULES: CompactionRules = {
 const HISTORY_BYTES_LEAST: number = 256 * MEBIBYTE;
 const HISTORY_SHARE = 0.1;
 
-export interface HistoryParts {
+export interface HistoryDependencies {
   readonly env: Env;
   readonly manifest: Manifest;
   readonly catalog: Catalog;
@@ -69,21 +69,21 @@ export interface HistoryParts {
 const dropOf = ({ dropHigh, dropLow }: HistoryFile): bigint => joinHalves(dropHigh, dropLow);
 
 export class History {
-  readonly #parts: HistoryParts;
+  readonly #deps: HistoryDependencies;
   #timer: Timer | null = null;
   #pass: Promise<void> | null = null;
   #isStopped = false;
   merges = 0;
   failures = 0;
 
-  constructor(parts: HistoryParts) {
-    this.#parts = parts;
+  constructor(deps: HistoryDependencies) {
+    this.#deps = deps;
     this.#schedule();
   }
 
   #schedule(): void {
     if (this.#isStopped) return;
-    this.#timer = this.#parts.env.timers.after(PASS_EVERY_MS, () => {
+    this.#timer = this.#deps.env.timers.after(PASS_EVERY_MS, () => {
       this.request();
       this.#schedule();
     });
@@ -91,7 +91,7 @@ export class History {
 
   /** A store has new history: a pass now, if it has collected many files. */
   consider(region: Region): void {
-    const { filesMax } = this.#parts;
+    const { filesMax } = this.#deps;
     if (region.stores.some(({ history }) => history.length > filesMax)) this.request();
   }
 
@@ -100,7 +100,7 @@ export class History {
     if (this.#isStopped || this.#pass !== null) return;
     void this.run().catch((error: unknown) => {
       this.failures++;
-      this.#parts.logger.error({ err: error }, 'history cleanup failed');
+      this.#deps.logger.error({ err: error }, 'history cleanup failed');
     });
   }
 
@@ -127,7 +127,7 @@ export class History {
   }
 
   async #run(): Promise<void> {
-    const { catalog, past, manifest, pins } = this.#parts;
+    const { catalog, past, manifest, pins } = this.#deps;
     const expired = pins.expired();
     if (expired.length > 0) await manifest.commit(expired);
     // The same for the whole pass: what one step leaves is what the next one counts on.
@@ -146,7 +146,7 @@ export class History {
   }
 
   async #giveUp(table: TableState, tso: bigint): Promise<void> {
-    const { floors } = this.#parts.past;
+    const { floors } = this.#deps.past;
     let horizon = 0n;
     await this.#install(
       table,
@@ -169,13 +169,13 @@ export class History {
 
   /** Returns the TSO up to which tables and descriptors may go: readers of the WAL need them too. */
   #forgettable(disposable: bigint): bigint {
-    const needed = this.#parts.neededAbove();
+    const needed = this.#deps.neededAbove();
     return needed !== null && needed < disposable ? needed : disposable;
   }
 
   /** Lowers the TSO up to which history may go, so that the feed keeps its old rows. */
   #spareFeed(table: TableState, disposable: bigint): bigint {
-    const needed = this.#parts.feedNeedsFrom(table.id);
+    const needed = this.#deps.feedNeedsFrom(table.id);
     return needed !== null && needed < disposable ? needed : disposable;
   }
 
@@ -189,7 +189,7 @@ export class History {
     buildEdits: (chosen: readonly T[]) => Edit[],
   ): Promise<void> {
     if (choose().length === 0) return;
-    await this.#parts.installer.install({
+    await this.#deps.installer.install({
       tables: [table],
       changes: 'files',
       freesSpace: true,
@@ -202,7 +202,7 @@ export class History {
 
   /** Removes a dropped table whose retention has passed. */
   async #dropTable({ table, droppedTso }: DroppedTable): Promise<void> {
-    const { past, manifest, installer } = this.#parts;
+    const { past, manifest, installer } = this.#deps;
     await installer.install({
       tables: [table],
       changes: 'table',
@@ -215,7 +215,7 @@ export class History {
 
   /** Deletes history files below the oldest readable TSO, and the oldest beyond the size limit. */
   #deleteOld(table: TableState): Promise<void> {
-    const { past } = this.#parts;
+    const { past } = this.#deps;
     return this.#install(
       table,
       () => this.#chooseOld(table),
@@ -230,7 +230,7 @@ export class History {
 
   #chooseOld(table: TableState): HistoryFile[] {
     if (this.#isGone(table)) return [];
-    const { floors } = this.#parts.past;
+    const { floors } = this.#deps.past;
     const placed = historyOf(table);
     const disposable = this.#spareFeed(table, floors.disposable());
     const disposableForSpace = this.#spareFeed(table, floors.disposableForSpace());
@@ -246,7 +246,7 @@ export class History {
   }
 
   #bytesMaxOf(table: TableState): number {
-    if (this.#parts.bytesMax !== null) return this.#parts.bytesMax;
+    if (this.#deps.bytesMax !== null) return this.#deps.bytesMax;
     let bytes = 0;
     for (const region of table.regions) {
       for (const store of region.stores) {
@@ -258,12 +258,12 @@ export class History {
 
   /** Returns whether the table was dropped without its history since the pass began. */
   #isGone(table: TableState): boolean {
-    return this.#parts.manifest.get('table', table.id) === undefined;
+    return this.#deps.manifest.get('table', table.id) === undefined;
   }
 
   /** Removes the files of dropped families whose retention has passed. */
   #dropFamilies(table: TableState, disposable: bigint): Promise<void> {
-    const { past, manifest } = this.#parts;
+    const { past, manifest } = this.#deps;
     const choose = (): { regionId: number; store: Store; droppedTso: bigint }[] =>
       (this.#isGone(table) ? [] : table.regions).flatMap((region) =>
         region.formerStores.flatMap((store) => {
@@ -283,7 +283,7 @@ export class History {
 
   /** Removes the descriptors that no reader may ask for. The families they name are gone by now. */
   #dropDescriptors(table: TableState, disposable: bigint): Promise<void> {
-    const { manifest, past } = this.#parts;
+    const { manifest, past } = this.#deps;
     const choose = (): TableRecord[] => {
       const record = manifest.get('table', table.id);
       const from = record?.schemas.findLastIndex(({ tso }) => tso <= disposable) ?? 0;
@@ -299,7 +299,7 @@ export class History {
   }
 
   async #mergeTable(table: TableState): Promise<void> {
-    const { files, filesMax } = this.#parts;
+    const { files, filesMax } = this.#deps;
     const places = table.regions.flatMap((region) =>
       region.current.allStores.map(({ familyId: id, settings }) => ({
         table,
@@ -318,7 +318,7 @@ export class History {
           if (!isDamage(error)) throw error;
           // The other stores go on. The damaged file leaves with its retention.
           this.failures++;
-          this.#parts.logger.error({ err: error }, 'failed to merge history files');
+          this.#deps.logger.error({ err: error }, 'failed to merge history files');
           break;
         }
       }
@@ -332,7 +332,7 @@ export class History {
   }
 
   async #merge(place: FilePlace, chosen: readonly HistoryFile[]): Promise<void> {
-    const { env, files, past, nowMs, installer } = this.#parts;
+    const { env, files, past, nowMs, installer } = this.#deps;
     const { path } = await files.place(place);
     const outputPath = `${path}.history`;
     const oldest = this.#spareFeed(place.table, past.floors.disposable());
@@ -374,7 +374,7 @@ export class History {
     chosen: readonly HistoryFile[],
     output: HistoryMergeOutput,
   ): Edit[] {
-    const { manifest, files, past } = this.#parts;
+    const { manifest, files, past } = this.#deps;
     const drop = greatest(chosen.map(dropOf));
     const added = chosen.map(({ file }) => manifest.get('file', file.info.id)?.addedTso ?? 0n);
     const record =
@@ -397,7 +397,7 @@ export class History {
 
   /** Figures for status and metrics. */
   status(): HistoryStatus {
-    const { catalog, past, pins } = this.#parts;
+    const { catalog, past, pins } = this.#deps;
     const tables: TableHistory[] = [];
     let bytes = 0;
     let files = 0;

@@ -45,7 +45,7 @@ const TOGETHER_SHARE = 1 / 3;
 /** Regions that one drop may flush out of the disk reserve, which later drops need too. */
 const RESERVE_FLUSHES_MAX = 16;
 
-export interface BackgroundParts {
+export interface BackgroundDependencies {
   readonly env: Env;
   readonly layout: DataLayout;
   readonly settings: Settings;
@@ -69,7 +69,7 @@ export class Background {
   readonly flusher: Flusher;
   readonly compactor: Compactor;
   readonly history: History;
-  readonly #parts: BackgroundParts;
+  readonly #deps: BackgroundDependencies;
   #releasing: Promise<void> | null = null;
   #isClosing = false;
   #isStopped = false;
@@ -78,10 +78,10 @@ export class Background {
   /** A flush or compaction has given a region files: it may be large enough for a split. */
   onNewFiles: ((table: TableState, region: Region) => void) | null = null;
 
-  constructor(parts: BackgroundParts) {
-    this.#parts = parts;
-    const { env, queue, readPoint, files, logger, manifest, reads, settings, log } = parts;
-    const { installer, lateSyncs } = parts;
+  constructor(deps: BackgroundDependencies) {
+    this.#deps = deps;
+    const { env, queue, readPoint, files, logger, manifest, reads, settings, log } = deps;
+    const { installer, lateSyncs } = deps;
     const nowMs = (): number => reads.clock.followedMs();
     this.compactor = new Compactor({
       env,
@@ -113,7 +113,7 @@ export class Background {
       syncLog: async () => log?.sync(),
       flushed: (table, region) => this.#flushed(table, region),
     });
-    const { catalog, past, pins, archive } = parts;
+    const { catalog, past, pins, archive } = deps;
     this.history = new History({
       env,
       manifest,
@@ -144,7 +144,7 @@ export class Background {
     if (this.flusher.runningCount >= FLUSHES_MAX) return;
     const largest = this.#largest();
     if (largest === null) return;
-    const { queue, settings } = this.#parts;
+    const { queue, settings } = this.#deps;
     const share = activeHeapBytes(largest.region) / settings.memstoreBytes;
     if (this.flusher.runningCount > 0) {
       const isUrgent = queue.memstoreHeapBytes > URGENT_SHARE * settings.memstoreBytes;
@@ -161,7 +161,7 @@ export class Background {
       .map((place) => ({ place, bytes: activeHeapBytes(place.region) }))
       .sort((a, b) => b.bytes - a.bytes)
       .slice(0, TOGETHER_MAX);
-    const wanted = TOGETHER_SHARE * this.#parts.settings.memstoreBytes;
+    const wanted = TOGETHER_SHARE * this.#deps.settings.memstoreBytes;
     const places: RegionPlace[] = [];
     let sum = 0;
     for (const { place, bytes } of fullest) {
@@ -188,7 +188,7 @@ export class Background {
 
   /** Regions that hold cells and are not being flushed. */
   *#unflushed(): Generator<RegionPlace> {
-    for (const table of this.#parts.catalog.tables()) {
+    for (const table of this.#deps.catalog.tables()) {
       for (const region of table.regions) {
         if (!this.flusher.isFlushing(region) && region.memstoreCells > 0) yield { table, region };
       }
@@ -197,12 +197,12 @@ export class Background {
 
   /** The region has new files: they may want compacting. */
   consider(table: TableState, region: Region): void {
-    if (this.#parts.settings.autoCompact) this.compactor.consider(table, region);
+    if (this.#deps.settings.autoCompact) this.compactor.consider(table, region);
   }
 
   #considerAll(): void {
     if (this.#isClosing) return;
-    for (const table of this.#parts.catalog.userTables()) {
+    for (const table of this.#deps.catalog.userTables()) {
       for (const region of table.regions) this.consider(table, region);
     }
   }
@@ -213,13 +213,13 @@ export class Background {
     this.history.consider(region);
     this.onNewFiles?.(table, region);
     void this.releaseLog().catch((error: unknown) =>
-      this.#parts.logger.warn({ err: error }, 'failed to recycle WAL segments'),
+      this.#deps.logger.warn({ err: error }, 'failed to recycle WAL segments'),
     );
   }
 
   /** Gives log segments free whose cells are all in files; flushes the region that holds a log that is too long. */
   async releaseLog(): Promise<void> {
-    const { log } = this.#parts;
+    const { log } = this.#deps;
     if (log === null || this.#releasing !== null) return;
     this.#releasing = this.#release(log).finally(() => (this.#releasing = null));
     await this.#releasing;
@@ -232,9 +232,9 @@ export class Background {
   }
 
   async #release(log: LogWriter): Promise<void> {
-    const { readPoint, nonces, manifest, settings, archive } = this.#parts;
+    const { readPoint, nonces, manifest, settings, archive } = this.#deps;
     const oldest = this.#oldestUnflushed();
-    const unsynced = this.#parts.lateSyncs.oldest();
+    const unsynced = this.#deps.lateSyncs.oldest();
     const { high, low } = earlier(
       oldest ?? { high: readPoint.durableHigh, low: readPoint.durableLow },
       unsynced,
@@ -255,7 +255,7 @@ export class Background {
    * tables keep alive. Flushes those out of the reserve. Failures are logged, not thrown.
    */
   async freeLogIfFull(): Promise<void> {
-    const { env, layout, log, settings, logger } = this.#parts;
+    const { env, layout, log, settings, logger } = this.#deps;
     try {
       for (let flushes = 0; flushes < RESERVE_FLUSHES_MAX; flushes++) {
         if (log === null || log.sizeBytes <= settings.logSegmentBytes) return;
@@ -275,7 +275,7 @@ export class Background {
 
   #oldestUnflushed(): { place: RegionPlace; high: number; low: number } | null {
     let oldest: { place: RegionPlace; high: number; low: number } | null = null;
-    for (const table of this.#parts.catalog.tables()) {
+    for (const table of this.#deps.catalog.tables()) {
       for (const region of table.regions) {
         for (const store of region.stores) {
           for (const { minWriteHigh: high, minWriteLow: low } of unflushed(store)) {
@@ -291,7 +291,7 @@ export class Background {
 
   flushTable(table: TableState): Promise<void> {
     return this.#eachRegion(table, (region) => this.flusher.flush(table, region)).then(() =>
-      this.#parts.lateSyncs.settled(table),
+      this.#deps.lateSyncs.settled(table),
     );
   }
 
@@ -310,7 +310,7 @@ export class Background {
   }
 
   #considerLater(table: TableState, region: Region): void {
-    this.#parts.env.timers.after(COMPACTION_CHECK_MS, () => {
+    this.#deps.env.timers.after(COMPACTION_CHECK_MS, () => {
       if (!this.#isStopped && table.holdsRegion(region)) this.consider(table, region);
     });
   }
@@ -331,7 +331,7 @@ export class Background {
       }
     }
     // Who asked sees what the switches left: a raw scan below them would still see what they dropped.
-    await this.#parts.readPoint.whenAllApplied();
+    await this.#deps.readPoint.whenAllApplied();
   }
 
   /**
@@ -339,7 +339,7 @@ export class Background {
    * it did. A failure is logged and not thrown, because the WAL still holds every commit then.
    */
   async flushForClose(): Promise<boolean> {
-    const places = planCloseFlush(this.#parts);
+    const places = planCloseFlush(this.#deps);
     if (places === null) return false;
     this.#isClosing = true;
     try {
@@ -347,7 +347,7 @@ export class Background {
       await this.releaseLogAgain();
       return true;
     } catch (error) {
-      this.#parts.logger.warn(
+      this.#deps.logger.warn(
         { err: error },
         'failed to flush at close: the next open replays the WAL',
       );
@@ -358,11 +358,11 @@ export class Background {
   /** Starts nothing more, waits for what runs. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#parts.queue.onPressure = null;
+    this.#deps.queue.onPressure = null;
     await this.flusher.stop();
     await this.compactor.stop();
     await this.history.stop();
-    await this.#parts.lateSyncs.stop();
+    await this.#deps.lateSyncs.stop();
   }
 }
 

@@ -73,17 +73,17 @@ export class LateSyncs {
   readonly #running = new Map<TableState, Promise<void>>();
   #failure: StoreException | null = null;
 
-  constructor(parts: {
+  constructor(deps: {
     readonly env: Env;
     readonly manifest: Manifest;
     readonly layout: DataLayout;
     /** A store file could not be synced: no more writes. */
     readonly failed: (error: StoreException) => void;
   }) {
-    this.#env = parts.env;
-    this.#manifest = parts.manifest;
-    this.#layout = parts.layout;
-    this.#failed = parts.failed;
+    this.#env = deps.env;
+    this.#manifest = deps.manifest;
+    this.#layout = deps.layout;
+    this.#failed = deps.failed;
   }
 
   /** Syncs files, which the manifest names and has marked, in the background. In the step in which they become live. */

@@ -295,7 +295,7 @@ function logOptionsOf(
   };
 }
 
-function openOracle(parts: {
+function openOracle(deps: {
   readonly env: Env;
   readonly manifest: Manifest;
   readonly readPoint: ReadPoint;
@@ -303,7 +303,7 @@ function openOracle(parts: {
   readonly logger: Logger;
   readonly lastTso: bigint;
 }): Promise<Oracle> {
-  const { env, manifest, readPoint, settings, logger, lastTso } = parts;
+  const { env, manifest, readPoint, settings, logger, lastTso } = deps;
   return Oracle.open({
     env,
     persistence: inManifest(manifest),

@@ -1,7 +1,7 @@
 /** The one factory of point readers, so that every read of a single row has the row size limit. */
 import { NEWEST } from '../../cell/index.ts';
 import { FileWindow, PointReader } from '../../region/index.ts';
-import type { PointStoreParts, SourceWishes } from '../../region/index.ts';
+import type { PointStoreDependencies, SourceWishes } from '../../region/index.ts';
 import type { ReadableFamily } from '../state/past_tables.ts';
 
 /** Sources for seeks to single rows of the newest state. */
@@ -17,7 +17,7 @@ export const POINTS_NOW: SourceWishes = {
  * more than `rowBytesMax` bytes: the table's `maxRowSizeBytes` for any row that a user asked for.
  */
 export function openPointReader(
-  stores: readonly PointStoreParts[],
+  stores: readonly PointStoreDependencies[],
   rowBytesMax: number,
 ): PointReader {
   const reader = new PointReader(stores);
@@ -26,7 +26,7 @@ export function openPointReader(
 }
 
 /** Opens the sources of one family for a point reader, which sets their window before each seek. */
-export function pointStoreOf(store: ReadableFamily, wishes: SourceWishes): PointStoreParts {
+export function pointStoreOf(store: ReadableFamily, wishes: SourceWishes): PointStoreDependencies {
   const window = new FileWindow();
   const { high, low, points, cacheBlocks, hash = null, tally = null } = wishes;
   return {

@@ -120,7 +120,7 @@ export class Reads {
     (store) => new NewestReader(this.#readers.wholeStoreOf(store)),
   );
 
-  constructor(parts: {
+  constructor(deps: {
     readonly catalog: Catalog;
     readonly past: PastTables;
     readonly pins: Pins;
@@ -134,17 +134,17 @@ export class Reads {
     /** `getSync` reads the disk. */
     readonly mayBlock: boolean;
   }) {
-    this.scans = new OpenScans(parts.memstoreBytes);
-    this.#catalog = parts.catalog;
-    this.#past = parts.past;
-    this.#pins = parts.pins;
-    this.#readPoint = parts.readPoint;
-    this.#oracle = parts.oracle;
-    this.clock = new ReadClock(parts.oracle);
-    this.#visibleTimeoutMs = parts.visibleTimeoutMs;
-    this.#sleep = parts.sleep;
-    this.#random = parts.random;
-    this.#mayBlock = parts.mayBlock;
+    this.scans = new OpenScans(deps.memstoreBytes);
+    this.#catalog = deps.catalog;
+    this.#past = deps.past;
+    this.#pins = deps.pins;
+    this.#readPoint = deps.readPoint;
+    this.#oracle = deps.oracle;
+    this.clock = new ReadClock(deps.oracle);
+    this.#visibleTimeoutMs = deps.visibleTimeoutMs;
+    this.#sleep = deps.sleep;
+    this.#random = deps.random;
+    this.#mayBlock = deps.mayBlock;
   }
 
   /** Throws NotInMemoryException; as-of reads that would have to wait throw SnapshotNotVisible. */

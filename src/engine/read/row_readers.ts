@@ -4,7 +4,7 @@ import type { RowLookup } from '../../hfile/index.ts';
 import type { ReadSpec } from '../../model/index.ts';
 import type {
   PointReader,
-  PointStoreParts,
+  PointStoreDependencies,
   ReadMoment,
   RegionVersion,
   Store,
@@ -86,7 +86,7 @@ export class RowReaders {
   }
 
   /** Opens a family for read-modify-write. It has no window, because that must meet every marker. */
-  wholeStoreOf(store: Store): PointStoreParts {
+  wholeStoreOf(store: Store): PointStoreDependencies {
     const hash = new KeyHash();
     const sources = store.sources({ ...POINTS_NOW, hash });
     return { settings: store.settings, sources, pooled: this.#pooledOf(store.files, hash) };
@@ -95,7 +95,7 @@ export class RowReaders {
   #pooledOf(
     files: readonly StoreFile[] | null,
     hash: KeyHash,
-  ): NonNullable<PointStoreParts['pooled']> {
+  ): NonNullable<PointStoreDependencies['pooled']> {
     return { files, hash, lookups: this.#lookups };
   }
 }

@@ -28,7 +28,7 @@ export class HistoryFloor {
   /** By setting. Never below what the manifest says; raised before its commit. */
   readonly #floors = new Map<string, bigint>();
 
-  constructor(parts: {
+  constructor(deps: {
     readonly manifest: Manifest;
     readonly readPoint: ReadPoint;
     readonly pins: Pins;
@@ -36,11 +36,11 @@ export class HistoryFloor {
     readonly nowMs: () => number;
     readonly retentionMs: number;
   }) {
-    this.#manifest = parts.manifest;
-    this.#readPoint = parts.readPoint;
-    this.#pins = parts.pins;
-    this.#nowMs = parts.nowMs;
-    this.#retentionMs = parts.retentionMs;
+    this.#manifest = deps.manifest;
+    this.#readPoint = deps.readPoint;
+    this.#pins = deps.pins;
+    this.#nowMs = deps.nowMs;
+    this.#retentionMs = deps.retentionMs;
     for (const { name, value } of this.#manifest.all('setting')) {
       if (name === FLOOR || name.startsWith(`${FLOOR}/`)) this.#floors.set(name, BigInt(value));
     }

@@ -66,14 +66,14 @@ export class PastTables {
   /** Views made before, by the TSO of their descriptor. */
   readonly #views = new WeakMap<TableState, Map<bigint, PastTable>>();
 
-  constructor(parts: {
+  constructor(deps: {
     readonly catalog: Catalog;
     readonly manifest: Manifest;
     readonly floors: HistoryFloor;
   }) {
-    this.#catalog = parts.catalog;
-    this.#manifest = parts.manifest;
-    this.floors = parts.floors;
+    this.#catalog = deps.catalog;
+    this.#manifest = deps.manifest;
+    this.floors = deps.floors;
   }
 
   /** Finds the dropped tables that are still kept, at open. */

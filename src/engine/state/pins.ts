@@ -26,7 +26,7 @@ export class PastHold {
   readonly #holds: Set<PastHold>;
   #untilMs: number;
 
-  constructor(parts: {
+  constructor(deps: {
     readonly tso: bigint;
     readonly owner: string;
     /** A user's, not that of a scan or a transaction. */
@@ -35,12 +35,12 @@ export class PastHold {
     readonly nowMs: number;
     readonly holds: Set<PastHold>;
   }) {
-    this.tso = parts.tso;
-    this.owner = parts.owner;
-    this.isSnapshot = parts.isSnapshot;
-    this.#leaseMs = parts.leaseMs;
-    this.#untilMs = parts.nowMs + parts.leaseMs;
-    this.#holds = parts.holds;
+    this.tso = deps.tso;
+    this.owner = deps.owner;
+    this.isSnapshot = deps.isSnapshot;
+    this.#leaseMs = deps.leaseMs;
+    this.#untilMs = deps.nowMs + deps.leaseMs;
+    this.#holds = deps.holds;
     this.#holds.add(this);
   }
 
@@ -82,9 +82,9 @@ export class Pins {
   readonly #nowMs: () => number;
   readonly #holds = new Set<PastHold>();
 
-  constructor(parts: { readonly manifest: Manifest; readonly nowMs: () => number }) {
-    this.#manifest = parts.manifest;
-    this.#nowMs = parts.nowMs;
+  constructor(deps: { readonly manifest: Manifest; readonly nowMs: () => number }) {
+    this.#manifest = deps.manifest;
+    this.#nowMs = deps.nowMs;
   }
 
   /** Keeps what readers at `tso` see, until the release or the end of the lease. */

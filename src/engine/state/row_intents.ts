@@ -24,9 +24,9 @@ export class RowIntents {
   readonly #timers: Timers;
   readonly #waitMs: () => number;
 
-  constructor(parts: { readonly timers: Timers; readonly waitMs: () => number }) {
-    this.#timers = parts.timers;
-    this.#waitMs = parts.waitMs;
+  constructor(deps: { readonly timers: Timers; readonly waitMs: () => number }) {
+    this.#timers = deps.timers;
+    this.#waitMs = deps.waitMs;
   }
 
   get size(): number {

@@ -49,22 +49,22 @@ export class StoreFiles {
   /** How many store files and holds need a physical file, by its path. */
   readonly #users = new Map<string, number>();
 
-  private constructor(parts: {
+  private constructor(deps: {
     readonly env: Env;
     readonly layout: DataLayout;
     readonly manifest: Manifest;
     readonly logger: Logger;
     readonly context: FileContext;
   }) {
-    this.#env = parts.env;
-    this.#layout = parts.layout;
-    this.#manifest = parts.manifest;
-    this.#logger = parts.logger;
-    this.#context = parts.context;
-    this.cache = parts.context.cache;
+    this.#env = deps.env;
+    this.#layout = deps.layout;
+    this.#manifest = deps.manifest;
+    this.#logger = deps.logger;
+    this.#context = deps.context;
+    this.cache = deps.context.cache;
   }
 
-  static async create(parts: {
+  static async create(deps: {
     readonly env: Env;
     readonly layout: DataLayout;
     readonly manifest: Manifest;
@@ -75,16 +75,16 @@ export class StoreFiles {
   }): Promise<StoreFiles> {
     const codecs = new Codecs();
     // A blocking read cannot wait for a package to be imported.
-    if (parts.settings.blockingReads) await codecs.loadAll();
+    if (deps.settings.blockingReads) await codecs.loadAll();
     const context: FileContext = {
-      fs: parts.env.fs,
-      cache: new BlockCache(parts.settings.blockCacheBytes),
+      fs: deps.env.fs,
+      cache: new BlockCache(deps.settings.blockCacheBytes),
       readerOptions: {
-        checksums: parts.nativeChecksums ? await loadChecksums() : javascriptChecksums,
+        checksums: deps.nativeChecksums ? await loadChecksums() : javascriptChecksums,
         codecs,
       },
     };
-    return new StoreFiles({ ...parts, context });
+    return new StoreFiles({ ...deps, context });
   }
 
   /** Sets who is called when reads show that a file `wantsRewrite`. It is called within a read. */

@@ -36,18 +36,18 @@ export class IncrementNow {
   readonly #answers: CellBatch = new CellBatch(ANSWERS_CHUNK_SIZE);
   readonly #written: CellFields = new CellFields();
 
-  constructor(parts: {
+  constructor(deps: {
     readonly catalog: Catalog;
     readonly queue: CommitQueue;
     readonly reads: Reads;
     readonly readPoint: ReadPoint;
     readonly rows: RowWriter;
   }) {
-    this.#catalog = parts.catalog;
-    this.#queue = parts.queue;
-    this.#reads = parts.reads;
-    this.#readPoint = parts.readPoint;
-    this.#rows = parts.rows;
+    this.#catalog = deps.catalog;
+    this.#queue = deps.queue;
+    this.#reads = deps.reads;
+    this.#readPoint = deps.readPoint;
+    this.#rows = deps.rows;
   }
 
   /**

@@ -31,19 +31,19 @@ export class PutGroup {
   #durability = 0;
   #isDistinct = true;
 
-  constructor(parts: {
+  constructor(deps: {
     readonly server: WriteDependencies;
     readonly table: TableState;
     readonly region: Region;
     readonly batchMs: number;
     readonly optionsOf: (buffer: MutationBuffer, durability: number) => CommitOptions;
   }) {
-    this.#server = parts.server;
-    this.#table = parts.table;
-    this.#region = parts.region;
-    this.#batchMs = parts.batchMs;
-    this.#optionsOf = parts.optionsOf;
-    this.#buffer = parts.server.rows.take();
+    this.#server = deps.server;
+    this.#table = deps.table;
+    this.#region = deps.region;
+    this.#batchMs = deps.batchMs;
+    this.#optionsOf = deps.optionsOf;
+    this.#buffer = deps.server.rows.take();
   }
 
   /** Whether the put, of a row of the region, can be committed with others at all; if not it goes on its own. */

@@ -74,18 +74,18 @@ export class RowWriter {
   /**
    * `publish` waits until a stamp may leave the process (Oracle#publish); null where no crash can make the oracle forget.
    */
-  constructor(parts: {
+  constructor(deps: {
     readonly env: Env;
     readonly catalog: Catalog;
     readonly queue: CommitQueue;
     readonly readPoint: ReadPoint;
     readonly publish: ((tso: bigint) => Promise<void>) | null;
   }) {
-    this.#env = parts.env;
-    this.#catalog = parts.catalog;
-    this.#queue = parts.queue;
-    this.#readPoint = parts.readPoint;
-    this.#publish = parts.publish;
+    this.#env = deps.env;
+    this.#catalog = deps.catalog;
+    this.#queue = deps.queue;
+    this.#readPoint = deps.readPoint;
+    this.#publish = deps.publish;
   }
 
   /** An empty buffer; give it back with `release`. */

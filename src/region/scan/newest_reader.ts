@@ -9,7 +9,7 @@ import type { TimeRangeSpec } from '../../model/index.ts';
 import { CellBatch, PackedCell } from './cell_batch.ts';
 import { KeptBytes, SeekTarget } from './keys.ts';
 import { PointStore } from './point_store.ts';
-import type { PointStoreParts } from './point_store.ts';
+import type { PointStoreDependencies } from './point_store.ts';
 import { ROW_WAIT } from './store_scanner.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 
@@ -31,9 +31,9 @@ export class NewestReader {
   #spec: StoreScanSpec | null = null;
 
   /** The sources are closed by this reader. A new one is needed when the store gets other settings or sources. */
-  constructor(parts: PointStoreParts) {
+  constructor(deps: PointStoreDependencies) {
     this.cell = this.#view;
-    this.#store = new PointStore(parts, this.#row, this.#target);
+    this.#store = new PointStore(deps, this.#row, this.#target);
     this.#batch.begin(NO_LIMITS, Infinity);
   }
 

@@ -6,7 +6,7 @@ import type { ReadSpec, Result } from '../../model/index.ts';
 import { CellBatch } from './cell_batch.ts';
 import { KeptBytes, SeekTarget } from './keys.ts';
 import { PointStore } from './point_store.ts';
-import type { PointStoreParts } from './point_store.ts';
+import type { PointStoreDependencies } from './point_store.ts';
 import { isOnDemand, keepsRow } from './row_filter.ts';
 import { selectFamily } from './selection.ts';
 import type { ReadMoment } from './selection.ts';
@@ -46,7 +46,7 @@ export class PointReader {
    * `stores` in byte order of the families; `sources` newest first, closed by this reader. A new reader is needed when a store gets
    * other settings, memstores or files.
    */
-  constructor(stores: readonly PointStoreParts[]) {
+  constructor(stores: readonly PointStoreDependencies[]) {
     this.#stores = stores.map((parts) => new PointStore(parts, this.#row, this.#target));
     this.#batch.begin(LIMITS, Infinity);
   }

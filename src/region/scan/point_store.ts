@@ -21,7 +21,7 @@ import { StoreScanner } from './store_scanner.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 
 /** What a point reader reads of a family. */
-export interface PointStoreParts {
+export interface PointStoreDependencies {
   readonly settings: FamilySettings;
   /** Newest first. */
   readonly sources: readonly CellSource[];
@@ -56,8 +56,8 @@ export class PointStore {
   #isInFiles = false;
 
   /** `row` and its `start` are the reader's, set for each read. */
-  constructor(parts: PointStoreParts, row: KeptBytes, start: SeekKey) {
-    const { settings, sources, window = null, pooled = null, tally = null } = parts;
+  constructor(deps: PointStoreDependencies, row: KeptBytes, start: SeekKey) {
+    const { settings, sources, window = null, pooled = null, tally = null } = deps;
     this.settings = settings;
     this.tally = tally;
     this.#row = row;
