@@ -1,7 +1,5 @@
 /** Exports, imports, backups and restores, the log's archive, forks and differences. */
 export * from './common/errors.ts';
-export { Work, countFor, scanFor } from './common/work.ts';
-export type { WorkFigures, WorkOptions } from './common/work.ts';
 export { exportTables } from './transfer/export.ts';
 export type { ExportOptions } from './transfer/export.ts';
 export { EXPORT_FORMATS, readExportManifest } from './formats/export_manifest.ts';
@@ -36,7 +34,7 @@ export { exportSnapshot } from './snapshot/export_snapshot.ts';
 export type { ExportedSnapshot } from './snapshot/export_snapshot.ts';
 export { forkStore } from './views/fork.ts';
 export type { ForkOptions, ForkReport } from './views/fork.ts';
-export { diffMoments, diffStores, scanBytes } from './views/diff.ts';
+export { diffMoments, diffStores } from './views/diff.ts';
 export type { DiffOptions, Difference, TableDifference } from './views/diff.ts';
 export { keepLog } from './create/log_keeping.ts';
 export type { LogKeeping, SegmentSum } from './create/log_keeping.ts';
@@ -48,4 +46,3 @@ export {
   withLogSource,
 } from './transfer/wal_replay.ts';
 export type { LogSource, ReplayOptions, ReplayReport } from './transfer/wal_replay.ts';
-export { plainOf, richOf } from './chain/format.ts';

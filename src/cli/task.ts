@@ -1,7 +1,8 @@
 /** Runs a task on any target: in this process, or on the server through its task route. */
 import path from 'node:path';
-import { InterruptedIOException, plainOf, richOf } from '../backup/index.ts';
-import type { WorkFigures } from '../backup/index.ts';
+import { plainOf, richOf } from '../codec/index.ts';
+import { InterruptedIOException } from '../work/index.ts';
+import type { WorkFigures } from '../work/index.ts';
 import type { RemoteConnection } from '../client/index.ts';
 import { ApiException, NoAnswerException } from '../client/txn/index.ts';
 import type { ApiClient } from '../client/txn/index.ts';

@@ -1,7 +1,7 @@
 /** Progress of long work on standard error: a bar with rate and time left on a terminal, a plain line now and then elsewhere. */
 import { SingleBar } from 'cli-progress';
-import { InterruptedIOException } from '../backup/index.ts';
-import type { WorkFigures, WorkOptions } from '../backup/index.ts';
+import { InterruptedIOException } from '../work/index.ts';
+import type { WorkFigures, WorkOptions } from '../work/index.ts';
 import { EXIT_INTERRUPTED } from './context.ts';
 import type { CliContext } from './context.ts';
 

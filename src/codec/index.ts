@@ -5,3 +5,4 @@ export * from './format_error.ts';
 export * from './hadoop_codecs.ts';
 export * from './varlen.ts';
 export type { StreamCodec } from './codec_stream.ts';
+export * from './tagged_json.ts';

@@ -1,6 +1,6 @@
 /** The connection that a push or a pull has to its cluster. */
-import { InterruptedIOException } from '../backup/index.ts';
-import type { Work } from '../backup/index.ts';
+import { InterruptedIOException } from '../work/index.ts';
+import type { Work } from '../work/index.ts';
 import { connect } from '../client/index.ts';
 import type { ClusterConnection, ConnectOptions } from '../client/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';

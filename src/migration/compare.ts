@@ -1,5 +1,5 @@
 /** Compares the visible cells of a table and its copy: every version, with timestamp and value. */
-import type { Work } from '../backup/index.ts';
+import type { Work } from '../work/index.ts';
 import { TAG_TTL, compareBytes, equalBytes, u16, u64 } from '../cell/index.ts';
 import { TTL_FOREVER, familySettings } from '../model/index.ts';
 import type { Cell, Result, Scanner, TableSchema } from '../model/index.ts';

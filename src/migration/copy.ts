@@ -1,5 +1,5 @@
 /** Copies the cells of a table with their timestamps, versions and delete markers. */
-import type { Work } from '../backup/index.ts';
+import type { Work } from '../work/index.ts';
 import { equalBytes } from '../cell/index.ts';
 import type { RawCell } from '../client/index.ts';
 import { familySettings } from '../model/index.ts';

@@ -7,7 +7,7 @@
  * deny it. The clock alone would lose a write that was stamped before the copy and visible after it.
  * Read points alone do not cover the regions that were gone by then.
  */
-import type { Work } from '../backup/index.ts';
+import type { Work } from '../work/index.ts';
 import type { ClusterConnection } from '../client/index.ts';
 import { Fields, MessageWriter, decodeServerName } from '../wire/index.ts';
 

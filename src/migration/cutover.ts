@@ -1,5 +1,5 @@
 /** Stops and restarts local writes, through the tables' READONLY attribute. */
-import type { Work } from '../backup/index.ts';
+import type { Work } from '../work/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';
 import type { TransactionStatus, Transactions } from '../model/index.ts';
 import { MigrationException } from './errors.ts';

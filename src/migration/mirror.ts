@@ -1,5 +1,5 @@
 /** Brings the cluster's tables to the state of the local ones at a TSO, and verifies them. */
-import { scanBytes } from '../backup/index.ts';
+import { scanBytes } from '../work/index.ts';
 import { toStringBinary } from '../cell/index.ts';
 import { changesOf } from '../feed/index.ts';
 import type { CommitChange } from '../feed/index.ts';

@@ -1,6 +1,6 @@
 /** The replication peer that `pull --follow` keeps on a cluster. */
-import { Work } from '../backup/index.ts';
-import type { WorkOptions } from '../backup/index.ts';
+import { Work } from '../work/index.ts';
+import type { WorkOptions } from '../work/index.ts';
 import { parseClusterUrl } from '../client/index.ts';
 import type { ClusterConnection } from '../client/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';

@@ -1,6 +1,6 @@
 /** Copies tables of a cluster into a store, and makes the store a replication peer for them. */
-import { Work } from '../backup/index.ts';
-import type { WorkOptions } from '../backup/index.ts';
+import { Work } from '../work/index.ts';
+import type { WorkOptions } from '../work/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';
 import { isError } from '../io/index.ts';
 import { TableNotFoundException, canonicalTableName, normalizeScan } from '../model/index.ts';

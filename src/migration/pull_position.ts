@@ -2,7 +2,7 @@
  * How far an unfinished pull has copied a table: the manifest setting `pull.position.TABLE`, in
  * JSON. The positions of a pull are removed when all its tables are complete.
  */
-import { plainOf, richOf } from '../backup/index.ts';
+import { plainOf, richOf } from '../codec/index.ts';
 import type { RegionServer } from '../engine/index.ts';
 import { PULL_POSITION_PREFIX as PREFIX, put, remove } from '../manifest/index.ts';
 import type { TableSchema } from '../model/index.ts';

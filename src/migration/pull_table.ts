@@ -1,5 +1,5 @@
 /** The checks and the copy of one table of a pull. */
-import type { Work } from '../backup/index.ts';
+import type { Work } from '../work/index.ts';
 import { equalBytes } from '../cell/index.ts';
 import { encodeCellBlock } from '../client/index.ts';
 import type { ClusterConnection } from '../client/index.ts';

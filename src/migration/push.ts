@@ -1,6 +1,6 @@
 /** Moves a live store to a cluster: copy, catch up, compare, cut over. */
-import { Work } from '../backup/index.ts';
-import type { WorkOptions } from '../backup/index.ts';
+import { Work } from '../work/index.ts';
+import type { WorkOptions } from '../work/index.ts';
 import { parseClusterUrl } from '../client/index.ts';
 import { TableNotEnabledException, TableNotFoundException } from '../model/index.ts';
 import { canonicalTableName } from '../model/index.ts';

@@ -2,7 +2,7 @@
  * The durable state of a push. It is a setting of the store's manifest, `push`, in JSON. A hold of
  * the same name, written in the same commit, keeps the history and the log that a resume needs.
  */
-import { plainOf, richOf } from '../backup/index.ts';
+import { plainOf, richOf } from '../codec/index.ts';
 import type { RegionServer } from '../engine/index.ts';
 import { put, remove } from '../manifest/index.ts';
 import type { Edit } from '../manifest/index.ts';

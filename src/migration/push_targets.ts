@@ -6,7 +6,7 @@
  * has not been truncated by another since, and has no family of another's. Its regions show a
  * truncation; once splits have replaced them all, its cells do.
  */
-import type { Work } from '../backup/index.ts';
+import type { Work } from '../work/index.ts';
 import type { ClusterConnection } from '../client/index.ts';
 import { SnapshotTooOld } from '../model/index.ts';
 import type { Result, TableSchema } from '../model/index.ts';

@@ -4,7 +4,7 @@
  * a root and swaps a link in between.
  */
 import { posix } from 'node:path';
-import { readHBaseTable } from '../hfile/index.ts';
+import { readHBaseTable } from '../rootdir/index.ts';
 import { IoException } from '../io/index.ts';
 import type { FileSystem } from '../io/index.ts';
 import { IllegalArgumentException, requireArray, requireText } from '../model/index.ts';

@@ -1,5 +1,5 @@
 /** The check of a running store, and the lines that `cellar check` prints. */
-import { Work, type WorkOptions } from '../backup/index.ts';
+import { Work, type WorkOptions } from '../work/index.ts';
 import { type CheckReport, checkRunning } from '../check/index.ts';
 import type { RegionServer } from '../engine/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';

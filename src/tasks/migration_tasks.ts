@@ -1,5 +1,5 @@
 /** `cellar push` and `cellar pull` as tasks, so that they run where the store is open. */
-import type { WorkOptions } from '../backup/index.ts';
+import type { WorkOptions } from '../work/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';
 import { cancelPush, pushStatus, pushStore } from '../migration/index.ts';
 import { pullStatus, pullTables, unfollow } from '../migration/index.ts';

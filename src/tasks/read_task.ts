@@ -2,8 +2,8 @@
 import type { Env } from '../io/index.ts';
 import { Result } from '../model/index.ts';
 import type { PortableConnection, ReadOptions, ScanOptions } from '../model/index.ts';
-import { Work, countFor, scanFor } from '../backup/index.ts';
-import type { WorkOptions } from '../backup/index.ts';
+import { Work, countFor, scanFor } from '../work/index.ts';
+import type { WorkOptions } from '../work/index.ts';
 
 /** Bytes of a piece, but for a single result that is larger. */
 const PIECE_BYTES = 64 * 1024;

@@ -16,8 +16,8 @@ import type {
   ReplayReport,
   RestoreOptions,
   RestoreReport,
-  WorkOptions,
 } from '../backup/index.ts';
+import type { WorkOptions } from '../work/index.ts';
 import type {
   AsOf,
   ExplainTarget,

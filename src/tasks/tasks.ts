@@ -1,6 +1,5 @@
 /** Runs a task on an open store, and checks a task that came from outside. */
 import {
-  Work,
   createBackup,
   diffMoments,
   exportSnapshot,
@@ -10,10 +9,10 @@ import {
   replayInto,
   replayToHFiles,
   restoreIntoServer,
-  scanBytes,
   summaryOf,
   withLogSource,
 } from '../backup/index.ts';
+import { Work, scanBytes } from '../work/index.ts';
 import type { ReplayReport } from '../backup/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';
 import { isAbsolutePath, machineOf } from '../io/index.ts';

@@ -20,11 +20,11 @@
  *       catalog       tables and regions as they were at the end of the part
  *       ledger        the same of the table that holds the transactions' states, whose files and commits are among the others; absent: none
  *
- * In JSON a 64-bit number is {"$n":"digits"}, bytes are {"$x":"hex"}, a time is {"$t":milliseconds}; an object with a key of its own
- * that begins with $ is {"$o":[[key,value],…]}.
+ * 64-bit numbers, bytes and times are written as in codec/tagged_json.ts.
  */
 import type { Env } from '../../io/index.ts';
-import { CorruptionException, isBytes, isDate } from '../../io/index.ts';
+import { CorruptionException } from '../../io/index.ts';
+import { plainOf, richOf } from '../../codec/index.ts';
 import type {
   FileRecord,
   NamespaceRecord,
@@ -147,30 +147,6 @@ export function sealedOf(body: BackupBody): Backup {
   const hasLedger = body.parts.some(({ ledger }) => ledger !== undefined);
   const version = body.branch !== undefined ? 4 : hasLedger ? 3 : 1;
   return { format: FORMAT, version, ...body };
-}
-
-/** 64-bit numbers, bytes and times as objects that JSON knows. */
-export function plainOf(value: unknown): unknown {
-  if (typeof value === 'bigint') return { $n: value.toString() };
-  if (isDate(value)) return { $t: value.getTime() };
-  if (isBytes(value)) return { $x: Buffer.from(value).toString('hex') };
-  if (Array.isArray(value)) return value.map(plainOf);
-  if (typeof value !== 'object' || value === null) return value;
-  const entries = Object.entries(value).map(([key, member]) => [key, plainOf(member)]);
-  const isMistakable = entries.some(([key]) => String(key).startsWith('$'));
-  return isMistakable ? { $o: entries } : (Object.fromEntries(entries) as object);
-}
-
-/** The reverse of `plainOf`. */
-export function richOf(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(richOf);
-  if (typeof value !== 'object' || value === null) return value;
-  const { $n, $x, $t, $o } = value as Readonly<Record<string, unknown>>;
-  if (typeof $n === 'string' && /^-?\d+$/.test($n)) return BigInt($n);
-  if (typeof $x === 'string') return new Uint8Array(Buffer.from($x, 'hex'));
-  if (typeof $t === 'number') return new Date($t);
-  const entries = Array.isArray($o) ? ($o as readonly [string, unknown][]) : Object.entries(value);
-  return Object.fromEntries(entries.map(([key, member]) => [key, richOf(member)] as const));
 }
 
 export async function writeBackup(env: Env, dir: string, backup: BackupBody): Promise<void> {

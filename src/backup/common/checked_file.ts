@@ -12,7 +12,7 @@ import {
 import type { Env, FileHandle } from '../../io/index.ts';
 import { loadCrc32 } from '../../codec/index.ts';
 import type { Crc32 } from '../../codec/index.ts';
-import type { Work } from './work.ts';
+import type { Work } from '../../work/index.ts';
 
 /**
  * Bytes read, checked and written at once. What one thread has just read another writes from the processor's cache: of 4 MB that

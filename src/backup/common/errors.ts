@@ -2,12 +2,6 @@
 import { StoreException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 
-/** Ctrl-C, or `isStopped` said so. What was begun is undone or can be resumed, as the operation says. */
-export class InterruptedIOException extends StoreException {
-  readonly code: string = 'InterruptedIOException';
-  readonly retryable: boolean = true;
-}
-
 /** A folder holds no export or backup, or one that this program cannot read. The text names it. */
 export class ExportFormatException extends StoreException {
   readonly code: string = 'ExportFormatException';

@@ -2,7 +2,7 @@
 import { FolderLockedException } from '../../io/index.ts';
 import type { FolderLock } from '../../io/index.ts';
 import { requireFolder } from './checked_file.ts';
-import type { Work } from './work.ts';
+import type { Work } from '../../work/index.ts';
 
 const REST_MS = 50;
 /** A merge that cannot link its files copies them. */

@@ -15,7 +15,7 @@ import { ensureDurableFolder } from '../common/checked_file.ts';
 import { requireFolder } from '../common/errors.ts';
 import { changingBackups } from '../common/folder_lock.ts';
 import { newFoldersOf } from '../common/new_folders.ts';
-import { Work } from '../common/work.ts';
+import { Work } from '../../work/index.ts';
 import { preparedReaderOf } from './backup_transactions.ts';
 import {
   checkDestination,

@@ -20,7 +20,7 @@ import { CheckedWriter, SYNC_OFTEN, pieceSize, syncFolders } from '../common/che
 import type { FileEntry } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
 import { loadCrc32c } from '../../codec/index.ts';
-import type { Work } from '../common/work.ts';
+import type { Work } from '../../work/index.ts';
 
 export interface LogCopy {
   readonly log: readonly FileEntry[];

@@ -19,8 +19,8 @@ import type {
 import { coveringRecords, incrementalCatalog, loadedFiles } from '../chain/increments.ts';
 import { copyChecked, linkSynced, readEntry, syncFolders } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
-import { sideBySide } from '../common/work.ts';
-import type { Work, WorkOptions } from '../common/work.ts';
+import { sideBySide } from '../../work/index.ts';
+import type { Work, WorkOptions } from '../../work/index.ts';
 import {
   ledgerNames,
   ledgerOf,

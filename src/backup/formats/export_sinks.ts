@@ -14,7 +14,7 @@ import { ResultWriter } from './result_message.ts';
 import { SequenceFileWriter, sequenceCodec } from './sequence_file.ts';
 import type { SequenceCodec, SequenceCompression } from './sequence_file.ts';
 import { CSV_HEADER, csvLine, jsonLine } from './text_cells.ts';
-import type { Work } from '../common/work.ts';
+import type { Work } from '../../work/index.ts';
 
 export interface ExportSink {
   /** Takes a row, or a part of one. Null: there is nothing to wait for. */

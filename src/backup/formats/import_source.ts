@@ -1,14 +1,10 @@
 /** What an import reads: the folder of an export of ours, or one of HBase's Export or of HFiles. */
 import { createHash } from 'node:crypto';
 import { READY, WAIT, equalBytes } from '../../cell/index.ts';
-import {
-  BlockCache,
-  HFileReader,
-  inSequenceOrder,
-  isInRange,
-  readHBaseTable,
-} from '../../hfile/index.ts';
-import type { ForeignFile, RowRange } from '../../hfile/index.ts';
+import { BlockCache, HFileReader, isInRange } from '../../hfile/index.ts';
+import { inSequenceOrder, readHBaseTable } from '../../rootdir/index.ts';
+import type { RowRange } from '../../hfile/index.ts';
+import type { ForeignFile } from '../../rootdir/index.ts';
 import { CorruptionException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { TableSchema } from '../../model/index.ts';

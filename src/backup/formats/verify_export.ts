@@ -6,8 +6,8 @@ import { ExportFormatException } from '../common/errors.ts';
 import { readExportManifest } from './export_manifest.ts';
 import type { ExportManifest } from './export_manifest.ts';
 import { readCells } from './import_source.ts';
-import { Work } from '../common/work.ts';
-import type { WorkOptions } from '../common/work.ts';
+import { Work } from '../../work/index.ts';
+import type { WorkOptions } from '../../work/index.ts';
 
 /** A file that is not as it should be. */
 export interface Fault {

@@ -30,8 +30,8 @@ import type { Fault, VerifyOptions, VerifyReport } from '../formats/verify_expor
 import { choosePruned } from './prune.ts';
 import type { PruneRule } from './prune.ts';
 import { transactionFaults } from './verify_transactions.ts';
-import { Work } from '../common/work.ts';
-import type { WorkOptions } from '../common/work.ts';
+import { Work } from '../../work/index.ts';
+import type { WorkOptions } from '../../work/index.ts';
 
 /**
  * Verifies backups (null: all): checksums, cells, WAL records and the links of each chain. Returns

@@ -6,7 +6,7 @@ import { chainOf } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import { BackupException } from '../common/errors.ts';
 import type { Fault } from '../formats/verify_export.ts';
-import type { Work } from '../common/work.ts';
+import type { Work } from '../../work/index.ts';
 
 interface Placed {
   readonly path: string;

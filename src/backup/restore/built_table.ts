@@ -15,7 +15,7 @@ import { familySettings } from '../../model/index.ts';
 import type { FamilySettings, TableSchema } from '../../model/index.ts';
 import { Memstore, mergeOf, regionIndexOf, rowRangeOf } from '../../region/index.ts';
 import { foldersOf, syncFolders } from '../common/checked_file.ts';
-import type { Work } from '../common/work.ts';
+import type { Work } from '../../work/index.ts';
 
 /** A record but for what placing it decides. */
 export type FileFacts = Omit<FileRecord, 'id' | 'tableId' | 'regionId' | 'familyId' | 'addedTso'>;

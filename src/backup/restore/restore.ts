@@ -18,7 +18,7 @@ import type { RestoreChoice } from './choose.ts';
 import { Restore } from './restore_run.ts';
 import type { RestoreOptions, RestoreReport, RestoreTarget } from './restore_run.ts';
 import { buildAside, isVacant } from '../common/store_place.ts';
-import { Work } from '../common/work.ts';
+import { Work } from '../../work/index.ts';
 
 /**
  * Restores the backups in `dest` into the folder `dir`, a new or an existing store. Throws

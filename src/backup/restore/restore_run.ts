@@ -36,8 +36,8 @@ import { NewNamespaces } from './new_namespaces.ts';
 import { placeTables } from './place_tables.ts';
 import { RestoredTransactions } from './restore_transactions.ts';
 import type { FamilyTarget, StagedSource } from './restore_transactions.ts';
-import { sideBySide } from '../common/work.ts';
-import type { Work, WorkOptions } from '../common/work.ts';
+import { sideBySide } from '../../work/index.ts';
+import type { Work, WorkOptions } from '../../work/index.ts';
 
 /** A file that is copied as it is, and what it stands for. */
 interface FileCopy {

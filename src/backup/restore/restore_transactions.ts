@@ -32,7 +32,7 @@ import { BackupException } from '../common/errors.ts';
 import { ledgerRows } from './ledger_rows.ts';
 import { placeTables, raiseOracle } from './place_tables.ts';
 import type { PlaceOptions } from './place_tables.ts';
-import type { Work } from '../common/work.ts';
+import type { Work } from '../../work/index.ts';
 
 /** A family of a table as of the moment, by the id that log and files know it by. */
 export interface FamilyTarget {

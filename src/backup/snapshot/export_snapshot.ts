@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { liveRecords } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
-import type { HBaseSnapshot, SnapshotFile } from '../../hfile/index.ts';
+import type { HBaseSnapshot, SnapshotFile } from '../../rootdir/index.ts';
 import type { Env } from '../../io/index.ts';
 import { ONLY } from '../../manifest/index.ts';
 import type { SnapshotRecord } from '../../manifest/index.ts';
@@ -12,8 +12,8 @@ import {
   parseTableName,
 } from '../../model/index.ts';
 import type { TableSchema } from '../../model/index.ts';
-import { Work } from '../common/work.ts';
-import type { WorkOptions } from '../common/work.ts';
+import { Work } from '../../work/index.ts';
+import type { WorkOptions } from '../../work/index.ts';
 import { mergeStore } from './merge_store.ts';
 import type { SnapshotStore } from './merge_store.ts';
 import { publishSnapshots } from './snapshot_root.ts';

@@ -20,7 +20,7 @@ import {
 import type { FileRecord, SnapshotRegion } from '../../manifest/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
 import { mergeOf, rowRangeOf } from '../../region/index.ts';
-import type { Work } from '../common/work.ts';
+import type { Work } from '../../work/index.ts';
 
 const CACHE_BYTES: number = 4 * 1024 * 1024;
 

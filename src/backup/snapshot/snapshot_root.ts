@@ -5,8 +5,8 @@
  * rename makes each snapshot visible. After a kill, the next export removes the staging folder, and
  * a repeat replaces the HFiles that had moved.
  */
-import { SNAPSHOTS, archivePathOf, encodeSnapshot } from '../../hfile/index.ts';
-import type { HBaseSnapshot } from '../../hfile/index.ts';
+import { SNAPSHOTS, archivePathOf, encodeSnapshot } from '../../rootdir/index.ts';
+import type { HBaseSnapshot } from '../../rootdir/index.ts';
 import { IoException, parentOf } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { refuseManagedPlace, resolvePlace } from '../../manifest/index.ts';
@@ -14,7 +14,7 @@ import { SnapshotExistsException } from '../../model/index.ts';
 import { ensureDurableFolder, syncFolders } from '../common/checked_file.ts';
 import { lockWithin } from '../common/folder_lock.ts';
 import { newFoldersOf } from '../common/new_folders.ts';
-import type { Work } from '../common/work.ts';
+import type { Work } from '../../work/index.ts';
 
 const STAGING = '.cellar-snapshot.tmp';
 /** In a snapshot's folder: the store and TSO that it came from. HBase does not read it. */

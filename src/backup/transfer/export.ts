@@ -46,8 +46,8 @@ import { findSkippedRows, without } from './skip_damage.ts';
 import type { KeyRange, SkippedRows } from './skip_damage.ts';
 import { ReadOnlyConnection } from '../views/read_only.ts';
 import { SEQUENCE_COMPRESSIONS } from '../formats/sequence_file.ts';
-import { scanFor, sideBySide, Work } from '../common/work.ts';
-import type { WorkOptions } from '../common/work.ts';
+import { scanFor, sideBySide, Work } from '../../work/index.ts';
+import type { WorkOptions } from '../../work/index.ts';
 
 export interface ExportOptions extends WorkOptions, MomentOptions {
   /** Default `sequencefile`. */

@@ -4,7 +4,7 @@ import type { Env, FolderLock } from '../../io/index.ts';
 import { refuseManagedPlace } from '../../manifest/index.ts';
 import { ensureDurableFolder } from '../common/checked_file.ts';
 import { lockWithin } from '../common/folder_lock.ts';
-import type { Work } from '../common/work.ts';
+import type { Work } from '../../work/index.ts';
 import { EXPORT_MANIFEST, EXPORT_MARKER } from '../formats/export_manifest.ts';
 
 /** Another export into the same folder may have been stopped and be about to end. */

@@ -44,12 +44,11 @@ import { SKIP_WAL } from '../../mutation/index.ts';
 import { CellWriter } from './cell_writer.ts';
 import { LeftOutMarkers } from './markers.ts';
 import { entryFault } from '../common/checked_file.ts';
-import { InterruptedIOException } from '../common/errors.ts';
+import { InterruptedIOException, sideBySide, Work } from '../../work/index.ts';
 import type { ExportedTable } from '../formats/export_manifest.ts';
 import { openSource, readCells } from '../formats/import_source.ts';
 import type { ImportSource, SourceFile, SourceTable } from '../formats/import_source.ts';
-import { sideBySide, Work } from '../common/work.ts';
-import type { WorkOptions } from '../common/work.ts';
+import type { WorkOptions } from '../../work/index.ts';
 
 export interface ImportOptions extends WorkOptions {
   /** Imports only these tables of the export. */

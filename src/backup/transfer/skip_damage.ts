@@ -3,7 +3,7 @@ import { compareBytes } from '../../cell/index.ts';
 import { unreadableRows } from '../../check/index.ts';
 import { EmbeddedConnection } from '../../engine/index.ts';
 import type { PortableConnection } from '../../model/index.ts';
-import { Work, type WorkOptions } from '../common/work.ts';
+import { Work, type WorkOptions } from '../../work/index.ts';
 
 /** Rows [from, to); an empty `to` is open. */
 export interface KeyRange {

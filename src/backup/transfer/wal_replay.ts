@@ -37,8 +37,8 @@ import { exchangeName, refuseManagedPlace } from '../../manifest/index.ts';
 import { tableDir } from '../formats/export_manifest.ts';
 import { openReadOnly, throwForFolder } from '../views/read_only.ts';
 import { isVacant } from '../common/store_place.ts';
-import { Work } from '../common/work.ts';
-import type { WorkOptions } from '../common/work.ts';
+import { Work } from '../../work/index.ts';
+import type { WorkOptions } from '../../work/index.ts';
 import { copiesText, groupByCopy } from '../chain/copies.ts';
 
 const BEFORE_GROUP_BIT = 0x80000000;

@@ -1,6 +1,6 @@
 /** What differs between two states, cell by cell: two moments of a table, or two stores. */
 import { EmbeddedConnection } from '../../engine/index.ts';
-import { PACKED_CELL_HEADER, canonicalTableName, isHiddenTable } from '../../model/index.ts';
+import { PACKED_CELL_HEADER, isHiddenTable } from '../../model/index.ts';
 import type {
   AsOf,
   Connection,
@@ -12,8 +12,8 @@ import type {
 import { compareRanges, u32 } from '../../cell/index.ts';
 import { PackedCell } from '../../region/index.ts';
 import type { Cell } from '../../model/index.ts';
-import { scanFor } from '../common/work.ts';
-import type { Work } from '../common/work.ts';
+import { scanFor } from '../../work/index.ts';
+import type { Work } from '../../work/index.ts';
 
 export type DifferenceKind = 'added' | 'removed' | 'changed';
 
@@ -162,18 +162,6 @@ export interface DiffOptions {
   readonly scan?: ScanOptions;
   /** Is told of the rows and bytes of both sides, and ends the comparison. */
   readonly work?: Work;
-}
-
-/** About how many bytes a scan of these tables goes through: that of their files. 0 for a store that does not say. */
-export function scanBytes(store: Connection, tables: readonly string[]): number {
-  if (!(store instanceof EmbeddedConnection)) return 0;
-  const { manifest, catalog } = store.server;
-  const ids = new Set(tables.map((name) => catalog.find(canonicalTableName(name))?.id));
-  let bytes = 0;
-  for (const { tableId, regionId, removedTso, sizeBytes } of manifest.all('file')) {
-    if (regionId !== null && removedTso === null && ids.has(tableId)) bytes += sizeBytes;
-  }
-  return bytes;
 }
 
 const VERSIONS_ALL = 0x7fffffff;

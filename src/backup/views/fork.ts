@@ -11,7 +11,7 @@ import { requireFolder } from '../common/errors.ts';
 import { buildStore, restoreFrom, withManager } from '../restore/restore.ts';
 import { withState } from '../create/store_state.ts';
 import type { StoreState } from '../create/store_state.ts';
-import type { WorkOptions } from '../common/work.ts';
+import type { WorkOptions } from '../../work/index.ts';
 
 export interface ForkOptions extends WorkOptions {
   /** Absent: all. */

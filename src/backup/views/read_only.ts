@@ -17,7 +17,7 @@ import { DoNotRetryIOException } from '../../model/index.ts';
 import { BACKUP_MANIFEST } from '../chain/format.ts';
 import { holdsBackups } from '../manage/backup_admin.ts';
 import { restoreBackup } from '../restore/restore.ts';
-import type { WorkOptions } from '../common/work.ts';
+import type { WorkOptions } from '../../work/index.ts';
 
 /** Where a view's own files lie, in a file system of its own. */
 const VIEW_ROOT = '/cellar-view';

@@ -1,6 +1,7 @@
 /** `cellar check`: verifies a data folder or a running server, and with `--repair` salvages a folder. */
 import type { Command } from 'commander';
-import { throwForFolder, viewOfFolder, Work } from '../../backup/index.ts';
+import { throwForFolder, viewOfFolder } from '../../backup/index.ts';
+import { Work } from '../../work/index.ts';
 import { toStringBinary } from '../../cell/index.ts';
 import { checkFolder, repairFolder } from '../../check/index.ts';
 import type { CheckContext, Loss, RepairReport } from '../../check/index.ts';

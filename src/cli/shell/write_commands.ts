@@ -1,6 +1,6 @@
 /** The shell's commands that write data: put, delete, deleteall, incr and append. */
 import { isUtf8 } from 'node:buffer';
-import { InterruptedIOException } from '../../backup/index.ts';
+import { InterruptedIOException } from '../../work/index.ts';
 import { isError } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { Column, DeleteSpec, MutationOptions } from '../../model/index.ts';

@@ -6,14 +6,9 @@
  * A file whose rows lie in several regions is kept once: each region has a record of its part.
  */
 import { END, WAIT } from '../../cell/index.ts';
-import {
-  BlockCache,
-  HFileReader,
-  copyRows,
-  inSequenceOrder,
-  readHBaseTable,
-} from '../../hfile/index.ts';
-import type { ForeignFile } from '../../hfile/index.ts';
+import { BlockCache, HFileReader, copyRows } from '../../hfile/index.ts';
+import { inSequenceOrder, readHBaseTable } from '../../rootdir/index.ts';
+import type { ForeignFile } from '../../rootdir/index.ts';
 import { FileNotFoundException, IoException, machineOf, syncFile } from '../../io/index.ts';
 import type { Env, FileHandle, FileSystem } from '../../io/index.ts';
 import { DataLayout, exchangeName, put } from '../../manifest/index.ts';

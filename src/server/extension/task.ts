@@ -1,5 +1,5 @@
 /** A method of `backups` that runs for a client, which polls for its progress and its result. */
-import type { WorkFigures } from '../../backup/index.ts';
+import type { WorkFigures } from '../../work/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import { runTask, taskOf } from '../../tasks/index.ts';
 import type { ServerParts } from '../rpc/service.ts';

@@ -6,7 +6,7 @@ import {
   restoreBackup,
   verifyBackups,
 } from '../../../src/backup/index.ts';
-import type { WorkOptions } from '../../../src/backup/index.ts';
+import type { WorkOptions } from '../../../src/work/index.ts';
 import { loadCrc32 } from '../../../src/codec/fast_crc.ts';
 import { open } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';

@@ -1,6 +1,6 @@
 /** JSON of manifests: nothing is taken for something else. */
 import { expect, test } from 'vitest';
-import { plainOf, richOf } from '../../../src/backup/chain/format.ts';
+import { plainOf, richOf } from '../../../src/codec/index.ts';
 import { readSealed, writeSealed } from '../../../src/backup/common/sealed_json.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { exportSnapshot } from '../../../src/backup/index.ts';
 import { open } from '../../../src/embedded/index.ts';
-import { readHBaseTable } from '../../../src/hfile/index.ts';
+import { readHBaseTable } from '../../../src/rootdir/index.ts';
 import { memoryEnv, simEnv } from '../../../src/io/index.ts';
 import type { Env, SimEnv } from '../../../src/io/index.ts';
 import { MIXED_OPTIONS, snapshotMixedTable } from '../../support/mixed_table.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { Work } from '../../../src/backup/index.ts';
+import { Work } from '../../../src/work/index.ts';
 import { repairFolder } from '../../../src/check/index.ts';
 import { connect, encodeCellBlock } from '../../../src/client/index.ts';
 import type { RawCell } from '../../../src/client/index.ts';

@@ -1,9 +1,9 @@
 /** Reads as tasks end when they are to stop, also where one region is large and nothing of it is found. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { InterruptedIOException, diffMoments, exportTables } from '../../../src/backup/index.ts';
+import { diffMoments, exportTables } from '../../../src/backup/index.ts';
+import { InterruptedIOException, Work } from '../../../src/work/index.ts';
 import { runTask } from '../../../src/tasks/index.ts';
 import type { Task } from '../../../src/tasks/index.ts';
-import { Work } from '../../../src/backup/common/work.ts';
 import { open } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';

@@ -8,7 +8,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { isBytes } from '../../../io/index.ts';
-import { Work, scanFor } from '../../../backup/index.ts';
+import { Work, scanFor } from '../../../work/index.ts';
 import type { Cell, Result } from '../../../model/index.ts';
 import { byteTextOf, rowOf } from './byte_text.ts';
 import type { ByteText } from './byte_text.ts';

@@ -10,9 +10,9 @@
  */
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
-import { plainOf, richOf } from '../../../backup/index.ts';
+import { plainOf, richOf } from '../../../codec/index.ts';
 import { runTask, taskOf } from '../../../tasks/index.ts';
-import type { WorkFigures } from '../../../backup/index.ts';
+import type { WorkFigures } from '../../../work/index.ts';
 import type { Task, TaskWork } from '../../../tasks/index.ts';
 import { StoreException, toError } from '../../../io/index.ts';
 import { warningsMember } from '../warnings.ts';

@@ -2,10 +2,10 @@
 import type { FileSystem } from '../../io/index.ts';
 import { BlockCache } from '../block_cache.ts';
 import { encodingNamed } from '../block_decoding.ts';
-import { BlockCells } from '../inspect/block_cells.ts';
-import { indexedBlocks } from '../inspect/data_index.ts';
-import { type RowRange, writeBlocks } from '../inspect/rewrite.ts';
-import { loadIndexed } from '../inspect/verify.ts';
+import { BlockCells } from './block_cells.ts';
+import { indexedBlocks } from './data_index.ts';
+import { type RowRange, writeBlocks } from './rewrite.ts';
+import { loadIndexed } from './verify.ts';
 import { HFileReader } from '../reader.ts';
 
 interface Place {

@@ -1,8 +1,11 @@
 /** Context of a long-running job: its `Env`, cancellation, rate limit and progress callback. */
-import { EmbeddedTable } from '../../engine/index.ts';
-import type { Env } from '../../io/index.ts';
-import type { PortableTable, ScanOptions, Scanner } from '../../model/index.ts';
-import { InterruptedIOException } from './errors.ts';
+import { type Env, StoreException } from '../io/index.ts';
+
+/** Ctrl-C, or `isStopped` said so. What was begun is undone or can be resumed, as the operation says. */
+export class InterruptedIOException extends StoreException {
+  readonly code: string = 'InterruptedIOException';
+  readonly retryable: boolean = true;
+}
 
 /** The longest rest of work with a limit of bytes a second before it asks whether it is to end. */
 const CHECK_EVERY_MS = 100;
@@ -96,18 +99,6 @@ export class Work {
       this.check();
     }
   }
-}
-
-/** A scan that a stop ends within a batch, too: a filter may let nothing through for long. */
-export function scanFor(work: Work, table: PortableTable, options: ScanOptions): Scanner {
-  if (!(table instanceof EmbeddedTable)) return table.scan(options);
-  return table.scan(options, () => work.check());
-}
-
-/** A count that a stop ends. */
-export function countFor(work: Work, table: PortableTable, options: ScanOptions): Promise<number> {
-  if (!(table instanceof EmbeddedTable)) return table.count(options);
-  return table.count(options, () => work.check());
 }
 
 /** Runs `work` on each item, at most `width` side by side, in order of their starts; the first failure ends it. */

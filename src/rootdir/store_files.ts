@@ -8,14 +8,11 @@
  * A reference stands for the rows of its file that lie in the referring region, so its content,
  * the split key, need not be read.
  */
-import { NO_BYTES } from '../../cell/index.ts';
-import { CorruptionException, type FileSystem, StoreException } from '../../io/index.ts';
-import { parseTableName } from '../../model/index.ts';
-import { Fields, type RegionInfo } from '../../wire/index.ts';
-import { BlockCache } from '../block_cache.ts';
-import type { RowRange } from '../inspect/rewrite.ts';
-import { INFO_COMPACTION_EVENT } from '../properties.ts';
-import { HFileReader } from '../reader.ts';
+import { NO_BYTES } from '../cell/index.ts';
+import { CorruptionException, type FileSystem, StoreException } from '../io/index.ts';
+import { parseTableName } from '../model/index.ts';
+import { Fields, type RegionInfo } from '../wire/index.ts';
+import { BlockCache, HFileReader, INFO_COMPACTION_EVENT, type RowRange } from '../hfile/index.ts';
 
 const LINK = /^(?:(\w+)=)?([\w.-]+)=([0-9a-f]+)-([0-9a-f]+\w*)(?:\.[0-9a-f]+)?$/;
 const REFERENCE = /^([0-9a-f]+\w*)\.([0-9a-f]+)$/;

@@ -12,8 +12,8 @@
  *     StoreFile                 1 name, 3 file_size
  */
 import { createHash } from 'node:crypto';
-import { parseTableName, type TableSchema } from '../../model/index.ts';
-import { MessageWriter, encodeRegionInfo, encodeTable, type RegionInfo } from '../../wire/index.ts';
+import { parseTableName, type TableSchema } from '../model/index.ts';
+import { MessageWriter, encodeRegionInfo, encodeTable, type RegionInfo } from '../wire/index.ts';
 
 export const SNAPSHOTS = '.hbase-snapshot';
 export const SNAPSHOT_MANIFEST = 'data.manifest';

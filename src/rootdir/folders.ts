@@ -4,11 +4,11 @@
  *     table folder      ROOT/data/<namespace>/<table>/{.tabledesc, <region>/{.regioninfo, <family>/…}}
  *     exported snapshot ROOT/.hbase-snapshot/<name>/data.manifest, with the files in ROOT/archive
  */
-import { compareBytes } from '../../cell/index.ts';
-import { UnsupportedFormatException } from '../../codec/index.ts';
-import { CorruptionException, type FileSystem } from '../../io/index.ts';
-import { IllegalArgumentException, type TableSchema } from '../../model/index.ts';
-import { decodeRegionInfo, decodeTable, Fields, type RegionInfo } from '../../wire/index.ts';
+import { compareBytes } from '../cell/index.ts';
+import { UnsupportedFormatException } from '../codec/index.ts';
+import { CorruptionException, type FileSystem } from '../io/index.ts';
+import { IllegalArgumentException, type TableSchema } from '../model/index.ts';
+import { decodeRegionInfo, decodeTable, Fields, type RegionInfo } from '../wire/index.ts';
 import { SNAPSHOTS, SNAPSHOT_MANIFEST, encodedNameOf } from './snapshot_layout.ts';
 import { decodeMessage, type ForeignFile, type ListedRegion, resolveFiles } from './store_files.ts';
 
