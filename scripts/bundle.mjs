@@ -146,18 +146,24 @@ async function joined(dist, input, external, plugins = [], options = {}) {
   return { code: constantClasses(code), moduleIds, exports };
 }
 
-/** Native or WebAssembly: these find their files beside themselves, so no application may bundle them. */
-const UNBUNDLED = /\brequire\(("(?:@node-rs\/|@bokuweb\/|lz4-wasm)[^"]*")\)/g;
+/**
+ * Loads that an application's bundler must not follow. Native and WebAssembly packages find their
+ * files beside themselves. An optional peer is imported by a variable, whose value Turbopack looks
+ * up: it then fails the build if the package is absent.
+ */
+const UNBUNDLED =
+  /\brequire\((?="(?:@node-rs\/|@bokuweb\/|lz4-wasm)|__rewriteRelativeImportExtension|[A-Z_]+\))/g;
 
 /**
- * An application may bundle the library as an ES module, which has neither `__filename` nor a `require` for Node's own modules.
- * A bundler does not follow `__load`.
+ * An application may bundle the library as an ES module, which has neither `__filename` nor a
+ * `require` for Node's own modules, and Turbopack makes up a `__filename`. `__load` avoids
+ * `require`, because webpack and Turbopack replace it by one that knows only bundled modules.
  */
 const CORE_HEAD = `'use strict';
-const __isCommonJs = typeof __filename === 'string';
-const __file = __isCommonJs ? __filename : (process.argv[1] ?? process.execPath);
+const __main = process.argv[1] ?? process.execPath;
+const __file = typeof __filename === 'string' ? __filename : __main;
 const __builtin = (name) => process.getBuiltinModule(name);
-const __load = (name) => __isCommonJs ? require(name) : __builtin('module').createRequire(__file)(name);
+const __load = (name) => __builtin('module').createRequire(__builtin('fs').existsSync(__file) ? __file : __main)(name);
 `;
 
 /**
@@ -175,7 +181,7 @@ async function writeCore(dist) {
   };
   const core = await joined(dist, 'core', LATER, [entry], { dynamicImportInCjs: false });
   const body = escaped(core.code)
-    .replaceAll(UNBUNDLED, '__load($1)')
+    .replaceAll(UNBUNDLED, '__load(')
     .replaceAll(/(?<![.\w])require\((["']([\w:/]+)["'])\)/g, (call, quoted, name) =>
       isBuiltin(name) ? `__builtin(${quoted})` : call,
     );
