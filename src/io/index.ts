@@ -24,3 +24,4 @@ export { nextTick } from './real/timers.ts';
 export { sharedBytes } from './shared_bytes.ts';
 export { nextTurn } from './next_turn.ts';
 export { type Hole, overriding, readingAround } from './unreadable.ts';
+export { within } from './within.ts';

@@ -192,7 +192,7 @@ export interface Table extends PortableTable {
    * Runs operations independently, in order for each row, and returns an outcome for each. A failed
    * operation throws only with `throwOnError`.
    */
-  batch(operations: readonly Operation[]): Promise<OperationOutcome[]>;
+  batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]>;
   /**
    * Applies mutations of one row atomically. Returns the TSO and the cells of increments and
    * appends.

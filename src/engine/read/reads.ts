@@ -18,7 +18,8 @@ import {
 } from '../../cell/index.ts';
 import type { CellView, SourceState } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
-import { invariant, isDate } from '../../io/index.ts';
+import { invariant, isDate, within } from '../../io/index.ts';
+import type { Timers } from '../../io/index.ts';
 import {
   NotInMemoryException,
   READ_DEFAULT,
@@ -111,7 +112,8 @@ export class Reads {
   readonly #readPoint: ReadPoint;
   readonly #oracle: Oracle;
   readonly #visibleTimeoutMs: () => number;
-  readonly #sleep: (ms: number) => Promise<void>;
+  readonly #timers: Timers;
+  readonly #sleep = (ms: number): Promise<void> => this.#timers.sleep(ms);
   readonly #random: (below: number) => number;
   readonly #mayBlock: boolean;
   readonly #readers: RowReaders = new RowReaders();
@@ -127,7 +129,7 @@ export class Reads {
     readonly readPoint: ReadPoint;
     readonly oracle: Oracle;
     readonly visibleTimeoutMs: () => number;
-    readonly sleep: (ms: number) => Promise<void>;
+    readonly timers: Timers;
     /** Chance for filters: a number in [0, below). */
     readonly random: (below: number) => number;
     readonly memstoreBytes: number;
@@ -142,7 +144,7 @@ export class Reads {
     this.#oracle = deps.oracle;
     this.clock = new ReadClock(deps.oracle);
     this.#visibleTimeoutMs = deps.visibleTimeoutMs;
-    this.#sleep = deps.sleep;
+    this.#timers = deps.timers;
     this.#random = deps.random;
     this.#mayBlock = deps.mayBlock;
   }
@@ -344,7 +346,7 @@ export class Reads {
     if (spec.asOf === null) return this.#momentReached(spec);
     if (isDate(asOf)) this.#closeMillisecond(asOf.getTime());
     else this.#checkPast(spec.asOf);
-    if (!this.#isVisible(highOf(spec.asOf), lowOf(spec.asOf))) {
+    if (!spec.readUncommitted && !this.#isVisible(highOf(spec.asOf), lowOf(spec.asOf))) {
       throw new SnapshotNotVisible(`commits at or below ${spec.asOf} are not yet visible`);
     }
     return this.#momentReached(spec);
@@ -392,9 +394,8 @@ export class Reads {
     if (this.#isVisible(high, low)) return;
     const { appliedHigh, appliedLow } = this.#readPoint;
     const timeoutMs = this.#visibleTimeoutMs();
-    const timedOut = this.#sleep(timeoutMs).then(() => false);
     const passed = this.#readPoint.whenPassed(appliedHigh, appliedLow, true);
-    if (!(await Promise.race([passed, timedOut]))) {
+    if (!(await within(this.#timers, timeoutMs, passed, false))) {
       throw new SnapshotNotVisible(
         `commits at or below ${asOf} did not become visible within ${timeoutMs} ms`,
       );

@@ -134,7 +134,9 @@ function regionHandlers(cluster: Cluster): AdminHandlers {
 
 /** Keeps a compaction visible for a while: clients poll until they have seen it begin. */
 async function shown({ env }: RegionService, compaction: Promise<void>): Promise<void> {
-  await Promise.all([compaction, env.timers.sleep(COMPACTION_SHOWN_MS)]);
+  // Not `sleep`, which would keep the process alive after the server has closed.
+  const shownLong = new Promise<void>((resolve) => env.timers.after(COMPACTION_SHOWN_MS, resolve));
+  await Promise.all([compaction, shownLong]);
 }
 
 /** Returns the paths, relative to the data folder, of the wanted families' files, or of all. */

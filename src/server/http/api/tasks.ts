@@ -14,7 +14,7 @@ import { plainOf, richOf } from '../../../codec/index.ts';
 import { runTask, taskOf } from '../../../tasks/index.ts';
 import type { WorkFigures } from '../../../work/index.ts';
 import type { Task, TaskWork } from '../../../tasks/index.ts';
-import { StoreException, toError } from '../../../io/index.ts';
+import { StoreException, toError, within } from '../../../io/index.ts';
 import { warningsMember } from '../warnings.ts';
 import { shownError } from './answers.ts';
 import { sendAnswer } from './parts.ts';
@@ -87,7 +87,7 @@ async function* linesOf(
   );
   try {
     while (answer.last === null) {
-      await Promise.race([done, items.whenAny(), timers.sleep(PROGRESS_EVERY_MS)]);
+      await within(timers, PROGRESS_EVERY_MS, Promise.race([done, items.whenAny()]), undefined);
       yield* items.take();
       if (answer.last === null && figures !== null)
         yield `${JSON.stringify({ progress: figures })}\n`;
