@@ -34,6 +34,7 @@ const ROWS: Readonly<Record<NamedOption, Row>> = {
   durability: ['text', '', 'durability of commits that set none'],
   memstoreBytes: ['int', 'bytes', 'memory of all memstores'],
   regionMemstoreBytes: ['int', 'bytes', "memory of one region's memstores"],
+  oversizedCommits: ['bool', '', 'admit a commit larger than the memstores, up to 768 MiB'],
   blockCacheBytes: ['int', 'bytes', 'block cache; by default an eighth of the memory, up to 1 GiB'],
   logBytesMax: ['int', 'bytes', 'log size above which the oldest region is flushed'],
   logSegmentBytes: ['int', 'bytes', 'size of a log segment'],

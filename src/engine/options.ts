@@ -20,6 +20,11 @@ export interface OpenOptions {
   /** Memory of one region's memstores. Default: as `memstoreBytes`. */
   readonly regionMemstoreBytes?: number;
   /**
+   * Admits a commit of up to 768 MiB that exceeds the two limits above. It waits for a flush, and
+   * later writes wait for its own. Default false.
+   */
+  readonly oversizedCommits?: boolean;
+  /**
    * Memory of the block cache, taken only as reads need it. Default: an eighth of the memory that
    * the process may use, at most 1 GiB; 64 MiB for a store without a folder.
    */
@@ -83,6 +88,7 @@ const OPTION_NAMES: ReadonlySet<string> = new Set([
   'durability',
   'memstoreBytes',
   'regionMemstoreBytes',
+  'oversizedCommits',
   'blockCacheBytes',
   'logBytesMax',
   'compactionBytesPerSecond',
@@ -122,6 +128,7 @@ export interface Settings {
   readonly durability: Exclude<Durability, 'USE_DEFAULT'>;
   readonly memstoreBytes: number;
   readonly regionMemstoreBytes: number;
+  readonly oversizedCommits: boolean;
   readonly blockCacheBytes: number;
   readonly logBytesMax: number;
   readonly compactionBytesPerSecond: number;
@@ -162,6 +169,7 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     durability,
     memstoreBytes,
     regionMemstoreBytes: bytesOf('regionMemstoreBytes', options.regionMemstoreBytes, memstoreBytes),
+    oversizedCommits: flagOf('oversizedCommits', options.oversizedCommits, false),
     blockCacheBytes: countOf(
       'blockCacheBytes',
       options.blockCacheBytes,

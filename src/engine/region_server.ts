@@ -25,6 +25,7 @@ import { Pins } from './state/pins.ts';
 import type { ReadPoint } from './state/read_point.ts';
 import { ReadClock, Reads } from './read/reads.ts';
 import { RegionChanges } from './admin/region_changes.ts';
+import { measureRange } from './admin/range_size.ts';
 import { describeRegions } from './admin/region_report.ts';
 import { isDiskFull } from './state/reserve.ts';
 import { RowWriter } from './write/row_writer.ts';
@@ -135,7 +136,7 @@ export class RegionServer implements TransactionHost, BackupHost {
       readPoint: this.readPoint,
       oracle: this.oracle,
       visibleTimeoutMs: () => this.oracle.knobs.change_visible_timeout_ms,
-      sleep: (ms) => this.env.timers.sleep(ms),
+      timers: this.env.timers,
       random: (below) => this.env.random.int(below),
       memstoreBytes: this.settings.memstoreBytes,
       mayBlock: this.settings.blockingReads,
@@ -265,6 +266,11 @@ export class RegionServer implements TransactionHost, BackupHost {
     return tables.flatMap((table) => describeRegions(this.manifest, table));
   }
 
+  /** Returns about how many bytes of store files hold these rows. Throws TableNotFoundException. */
+  measureRange(name: string, from: Uint8Array, to: Uint8Array): Promise<number> {
+    return this.track(() => measureRange(this.catalog.get(name), from, to));
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -349,6 +355,7 @@ function commitQueueOf({ log, oracle, readPoint, env, settings }: ServerDependen
       serverBytes: settings.memstoreBytes,
       regionBytes: settings.regionMemstoreBytes,
       busyTimeoutMs: settings.busyTimeoutMs,
+      admitsOversized: settings.oversizedCommits,
     },
   });
 }

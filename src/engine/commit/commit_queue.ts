@@ -93,6 +93,8 @@ export interface MemstoreLimits {
   readonly regionBytes: number;
   /** A writer gets RegionTooBusyException after this long without progress (memory_waits.ts). */
   readonly busyTimeoutMs: number;
+  /** A commit may exceed both limits, up to OVERSIZED_BYTES_MAX, once the memstores are flushed. */
+  readonly admitsOversized: boolean;
 }
 
 /** Bytes of a log record beside its cells, counted generously: header, nonce, label, and a group for each family. */
@@ -135,9 +137,15 @@ const LARGE_SHARE = 1 / 16;
 export const flushSizeOf = (limits: Pick<MemstoreLimits, 'serverBytes' | 'regionBytes'>): number =>
   PRESSURE_SHARE * Math.min(limits.serverBytes, limits.regionBytes);
 
+/** With its framing, such a commit still fits into one WAL record. */
+const OVERSIZED_BYTES_MAX = 768 * 1024 * 1024;
+
+const isTooLarge = (bytes: number, limit: number, limits: MemstoreLimits): boolean =>
+  bytes > limit && !(limits.admitsOversized && bytes <= OVERSIZED_BYTES_MAX);
+
 /** Returns whether a commit of `bytes` may be added to `used` bytes under a limit. */
-const fits = (used: number, bytes: number, limit: number): boolean =>
-  bytes <= limit && used + Math.min(bytes, COMMIT_SHARE_MAX * limit) <= limit;
+const fits = (used: number, bytes: number, limit: number, limits: MemstoreLimits): boolean =>
+  !isTooLarge(bytes, limit, limits) && used + Math.min(bytes, COMMIT_SHARE_MAX * limit) <= limit;
 
 const tooLarge = (bytes: number, setting: string, limit: number): DoNotRetryIOException =>
   new DoNotRetryIOException(
@@ -316,11 +324,11 @@ export class CommitQueue {
 
   #fitsServer(bytes: number): boolean {
     const wanted = Math.max(bytes, this.#heldBackBytes);
-    return fits(this.memstoreHeapBytes, wanted, this.#limits.serverBytes);
+    return fits(this.memstoreHeapBytes, wanted, this.#limits.serverBytes, this.#limits);
   }
 
   #fitsRegion(region: Region, bytes: number): boolean {
-    return fits(region.memstoreHeapBytes, bytes, this.#limits.regionBytes);
+    return fits(region.memstoreHeapBytes, bytes, this.#limits.regionBytes, this.#limits);
   }
 
   /** Throws why writes are refused: closed, log failed, oracle not calibrated. */
@@ -344,8 +352,10 @@ export class CommitQueue {
   /** `region` is null for the parts of several regions together. */
   async #waitForMemory(region: Region | null, bytes: number, sinceMs?: number): Promise<void> {
     const { serverBytes, regionBytes } = this.#limits;
-    if (bytes > serverBytes) throw tooLarge(bytes, 'memstoreBytes', serverBytes);
-    if (region && bytes > regionBytes) throw tooLarge(bytes, 'regionMemstoreBytes', regionBytes);
+    if (isTooLarge(bytes, serverBytes, this.#limits))
+      throw tooLarge(bytes, 'memstoreBytes', serverBytes);
+    if (region && isTooLarge(bytes, regionBytes, this.#limits))
+      throw tooLarge(bytes, 'regionMemstoreBytes', regionBytes);
     const hasRoom = (): boolean =>
       this.#fitsServer(bytes) && (region === null || this.#fitsRegion(region, bytes));
     // Without flushes, as in a store in memory, nothing frees memory.
