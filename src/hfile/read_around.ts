@@ -1,8 +1,8 @@
 /**
- * Fills the cache from a disk, many blocks to a read, which small blocks that are read one by one
- * take long to do. A miss that must wait also reads its neighbours, as an operating system does
- * around a page fault. The file must have room in the cache, and reads must have missed in a fair
- * share of it, so that a few hot rows take little memory.
+ * Fills the cache many blocks to a read, which small blocks that are read one by one take long to
+ * do. A get's miss, or a scan's that must wait, also reads its neighbours, as an operating system
+ * does around a page fault. The file must have room in the cache, and reads must have missed in a
+ * fair share of it, so that a few hot rows take little memory.
  */
 import type { BlockRequest, CacheFile, CachedBlock } from './block_cache.ts';
 import type { IndexEntries } from './index_chunk.ts';
@@ -48,7 +48,7 @@ export class ReadAround {
     return null;
   }
 
-  /** Counts a data block that must be waited for, and begins to read around it if that pays. */
+  /** Counts a data block that was not cached, and begins to read around it if that pays. */
   missed(entries: IndexEntries, index: number): void {
     const { offsets, sizes, count } = entries;
     this.#missedBytes += sizes[index]!;

@@ -173,7 +173,9 @@ export class RowFinder {
     const request: BlockRequest = { kind, offset, sizeOnDisk: chunk.entries.sizes[entry]! };
     const block = this.#reader.readNow(request, true, null);
     if (block !== null) cached.countMiss();
-    if (block?.kind === 'data') lookup.read = block;
+    if (block?.kind !== 'data') return block;
+    lookup.read = block;
+    this.#reader.around.missed(chunk.entries, entry);
     return block;
   }
 
