@@ -19,7 +19,9 @@ async function main(options: Options): Promise<void> {
   if (options.command === 'readme') return writePages();
   if (options.command === 'list') {
     for (const part of options.parts) {
-      console.log([`${part}: ${options.storesOf(part).join(', ')}`, ...listWorkloads(part)].join('\n  '));
+      console.log(
+        [`${part}: ${options.storesOf(part).join(', ')}`, ...listWorkloads(part)].join('\n  '),
+      );
     }
     return;
   }
@@ -30,7 +32,8 @@ async function main(options: Options): Promise<void> {
   process.once('SIGINT', abort).once('SIGTERM', abort).setMaxListeners(0);
   try {
     for (const part of options.parts) {
-      if (!listWorkloads(part).some(options.selects) || options.storesOf(part).length === 0) continue;
+      if (!listWorkloads(part).some(options.selects) || options.storesOf(part).length === 0)
+        continue;
       await runPart(part, dir, options).catch(fail);
       if (options.save) await writePages().catch(fail);
     }

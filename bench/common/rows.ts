@@ -81,7 +81,12 @@ export class Values {
 
 /** Returns words of seven letters, of which some are frequent. */
 function text(random: Random, length: number): string {
-  const words = Array.from({ length: WORDS }, () => random.int(36 ** 7).toString(36).padEnd(7, 'x'));
+  const words = Array.from({ length: WORDS }, () =>
+    random
+      .int(36 ** 7)
+      .toString(36)
+      .padEnd(7, 'x'),
+  );
   const word = (): string => words[Math.floor(random.fraction() ** 3 * WORDS)]!;
   return Array.from({ length: length / 8 }, word).join(' ');
 }

@@ -22,7 +22,9 @@ const CAN_PAUSE = process.platform !== 'win32';
 
 /** Returns the named stores, with their data below `dir`. Throws if a peer is not installed. */
 export function embeddedField(names: readonly string[], dir: string, baseline?: string): Field {
-  const peers = PEER_PACKAGES.filter((peer) => names.some((name) => peer.includes(name.split(':')[0]!)));
+  const peers = PEER_PACKAGES.filter((peer) =>
+    names.some((name) => peer.includes(name.split(':')[0]!)),
+  );
   return {
     names: baseline === undefined ? names : [...names, BASELINE],
     versions: Object.fromEntries(peers.map((name) => [name, peerVersion(name)])),

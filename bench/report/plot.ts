@@ -51,7 +51,9 @@ export function ratioPlot(resultOf: (part: Part) => PartResult | null): string {
 
 function byShape(title: string, note: string, rows: readonly Row[]): Panel {
   const groups = WORKLOADS.map((workload) => {
-    const found = ['narrow', 'wide'].map((id) => rows.find((row) => row.id === `${id}/${workload}`));
+    const found = ['narrow', 'wide'].map((id) =>
+      rows.find((row) => row.id === `${id}/${workload}`),
+    );
     const ratios = found.map((row) => (row === undefined ? null : ratioOf(row, 'cellar')));
     return { label: found[0]?.title ?? workload, ratios };
   });
@@ -117,7 +119,10 @@ function draw({ title, note, legend, groups }: Panel, left: number, top: number)
       const x = wins ? middle + width + 4 : middle - width - 4;
       parts.push(
         rect({ x: wins ? middle : middle - width, y, width, height: BAR_HEIGHT }, COLOURS[j]!),
-        text({ x, y: y + 11, anchor: wins ? 'start' : 'end', size: 11, halo: true }, formatRatio(ratio)),
+        text(
+          { x, y: y + 11, anchor: wins ? 'start' : 'end', size: 11, halo: true },
+          formatRatio(ratio),
+        ),
       );
     }
   }

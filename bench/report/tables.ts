@@ -78,7 +78,10 @@ function cliffsTable({ rows }: PartResult): string {
     `|---|${'--:|--:|'.repeat(reads.length)}`,
     ...Object.entries(CLIFFS).map(([id, { title }]) => {
       const name = `cellar:${id}`;
-      const cells = (row: Row): string[] => [figure('', name)[1](row), formatRatio(shareOf(row, name))];
+      const cells = (row: Row): string[] => [
+        figure('', name)[1](row),
+        formatRatio(shareOf(row, name)),
+      ];
       return line([title, ...reads.flatMap(cells)]);
     }),
   ].join('\n');

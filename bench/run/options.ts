@@ -67,7 +67,8 @@ export function parseOptions(args: string[]): Options {
       ...{ profile: FLAG, save: FLAG, readme: FLAG, list: FLAG, help: FLAG },
     },
   });
-  const parts = (parseList('part', values.part, PARTS) ?? PARTS.filter((part) => part !== 'memory')) as Part[];
+  const parts = (parseList('part', values.part, PARTS) ??
+    PARTS.filter((part) => part !== 'memory')) as Part[];
   const aliases = (id: string): string[] => [id, ...id.split('/')];
   const only = parseList('only', values.only, parts.flatMap(listWorkloads).flatMap(aliases));
   const stores = parseList('stores', values.stores, parts.flatMap(storesOf));
@@ -77,8 +78,7 @@ export function parseOptions(args: string[]): Options {
     command: (['help', 'list', 'readme'] as const).find((name) => values[name]) ?? 'run',
     parts,
     selects: (id) => only?.some((name) => aliases(id).includes(name)) ?? true,
-    storesOf: (part) =>
-      storesOf(part).filter((name) => stores?.includes(name) ?? true),
+    storesOf: (part) => storesOf(part).filter((name) => stores?.includes(name) ?? true),
     scale: { rows: parseFactor('rows', rows), time: parseFactor('time', time) },
     baseline,
     profile: profile ?? false,

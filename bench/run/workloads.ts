@@ -36,7 +36,13 @@ const COUNTER: Mix = { callers: 64, keys: 'one', increment: 1 };
 
 /** Returns the datasets of a part. A workload's full name is `dataset/workload`. */
 export function planPart(part: Part, scale: Scale): Dataset[] {
-  const base = { embedded: EMBEDDED, outgrown: OUTGROWN, cliffs: CLIFFS, server: SERVER, memory: LARGE }[part];
+  const base = {
+    embedded: EMBEDDED,
+    outgrown: OUTGROWN,
+    cliffs: CLIFFS,
+    server: SERVER,
+    memory: LARGE,
+  }[part];
   const timing = { ...base, warmMs: base.warmMs * scale.time, turnMs: base.turnMs * scale.time };
   const layout = (rows: number, columns = 1, valueLength = 100): Layout => ({
     rows: Math.max(ROWS_MIN, Math.round(rows * scale.rows)),
