@@ -50,6 +50,7 @@ import {
 } from './column_value_filters.ts';
 import type { ColumnTest } from './column_value_filters.ts';
 import type { Comparison } from './comparators.ts';
+import { FILTER_SHAPES, FILTER_TYPES, FLAG_DEFAULTS } from './fields.ts';
 import { BaseFilter } from './filter.ts';
 import { MustPassAllFilter, MustPassOneFilter } from './filter_list.ts';
 import { FuzzyRowFilter } from './fuzzy_row_filter.ts';
@@ -70,40 +71,6 @@ import { SkipFilter, WhileMatchFilter } from './wrapper_filters.ts';
 
 /** Lists and wrappers within each other: a deeper spec is refused. */
 const DEPTH_MAX = 100;
-
-const TYPES: ReadonlySet<string> = new Set([
-  'KeyOnlyFilter',
-  'FirstKeyOnlyFilter',
-  'FirstKeyValueMatchingQualifiersFilter',
-  'FilterAllFilter',
-  'PrefixFilter',
-  'PageFilter',
-  'InclusiveStopFilter',
-  'RowFilter',
-  'FamilyFilter',
-  'QualifierFilter',
-  'ValueFilter',
-  'DependentColumnFilter',
-  'SingleColumnValueFilter',
-  'SingleColumnValueExcludeFilter',
-  'ColumnValueFilter',
-  'ColumnPrefixFilter',
-  'MultipleColumnPrefixFilter',
-  'ColumnRangeFilter',
-  'ColumnPaginationFilter',
-  'ColumnCountGetFilter',
-  'TimestampsFilter',
-  'RandomRowFilter',
-  'FuzzyRowFilter',
-  'MultiRowRangeFilter',
-  'SkipFilter',
-  'WhileMatchFilter',
-  'FilterList',
-  'CustomFilter',
-]);
-
-/** The filters that specs name. HBase's, and CustomFilter. */
-export const FILTER_TYPES: readonly string[] = [...TYPES];
 
 /**
  * What makes the filters of a read, one for each region. Text is parsed and specs are checked here, once, so that mistakes
@@ -199,7 +166,7 @@ class Builder {
     const { reversed } = this.#context;
     switch (spec.type) {
       case 'KeyOnlyFilter':
-        return new KeyOnlyFilter(spec.lenAsVal ?? false);
+        return new KeyOnlyFilter(spec.lenAsVal ?? FLAG_DEFAULTS.lenAsVal);
       case 'FirstKeyOnlyFilter':
         return new FirstKeyOnlyFilter();
       case 'FilterAllFilter':
@@ -233,9 +200,9 @@ class Builder {
       case 'ColumnRangeFilter':
         return new ColumnRangeFilter({
           min: bytesOrNull(spec.min, 'min'),
-          minInclusive: spec.minInclusive ?? true,
+          minInclusive: spec.minInclusive ?? FLAG_DEFAULTS.minInclusive,
           max: bytesOrNull(spec.max, 'max'),
-          maxInclusive: spec.maxInclusive ?? false,
+          maxInclusive: spec.maxInclusive ?? FLAG_DEFAULTS.maxInclusive,
         });
       case 'ColumnPaginationFilter':
         return columnPagination(spec);
@@ -244,7 +211,7 @@ class Builder {
       case 'TimestampsFilter':
         return new TimestampsFilter(
           listOf(spec.timestamps, 'timestamps').map((ts) => toTimestamp(ts, 'timestamp')),
-          spec.canHint ?? false,
+          spec.canHint ?? FLAG_DEFAULTS.canHint,
         );
       case 'RandomRowFilter':
         if (typeof spec.chance !== 'number' || Number.isNaN(spec.chance)) {
@@ -327,7 +294,7 @@ class Builder {
     const comparison = comparator === null ? null : comparisonOf(operator, comparator, this.#meter);
     return new DependentColumnFilter({
       ...columnOf(spec),
-      drops: spec.dropDependentColumn ?? false,
+      drops: spec.dropDependentColumn ?? FLAG_DEFAULTS.dropDependentColumn,
       comparison,
     });
   }
@@ -338,8 +305,8 @@ class Builder {
     }
     const comparison = comparisonOf(spec.operator, spec.comparator, this.#meter);
     return new SingleColumnValueFilter(columnTestOf(spec, comparison), {
-      filterIfMissing: spec.filterIfMissing ?? false,
-      latestVersionOnly: spec.latestVersionOnly ?? true,
+      filterIfMissing: spec.filterIfMissing ?? FLAG_DEFAULTS.filterIfMissing,
+      latestVersionOnly: spec.latestVersionOnly ?? FLAG_DEFAULTS.latestVersionOnly,
       excludes: spec.type === 'SingleColumnValueExcludeFilter',
     });
   }
@@ -350,8 +317,8 @@ function requireSpec(spec: FilterSpec, depth: number): void {
     throw new IllegalArgumentException(`filters are nested deeper than ${DEPTH_MAX}`);
   }
   const type: unknown = typeof spec === 'object' && spec !== null ? spec.type : undefined;
-  if (typeof type === 'string' && TYPES.has(type)) return;
-  const hint = typeof type === 'string' ? closest(type, TYPES) : null;
+  if (typeof type === 'string' && (FILTER_SHAPES.has(type) || type === 'CustomFilter')) return;
+  const hint = typeof type === 'string' ? closest(type, FILTER_TYPES) : null;
   throw new IllegalArgumentException(
     `Unknown filter ${shown(type)}${hint === null ? '' : ` (did you mean '${hint}'?)`}`,
   );
@@ -430,9 +397,9 @@ function rangeOf(range: RowRangeSpec): {
   requireObject(range, 'a range of a MultiRowRangeFilter');
   return {
     start: bytesOrNull(range.start, 'start') ?? new Uint8Array(0),
-    startInclusive: range.startInclusive ?? true,
+    startInclusive: range.startInclusive ?? FLAG_DEFAULTS.startInclusive,
     stop: bytesOrNull(range.stop, 'stop') ?? new Uint8Array(0),
-    stopInclusive: range.stopInclusive ?? false,
+    stopInclusive: range.stopInclusive ?? FLAG_DEFAULTS.stopInclusive,
   };
 }
 

@@ -1,6 +1,7 @@
 /** What there is to know of each filter before using it: docs/filters.md is made of this. */
 import type { CellFilter, FilterSpec } from '../model/index.ts';
-import { FILTER_TYPES, filterMaker } from './build.ts';
+import { filterMaker } from './build.ts';
+import { FILTER_TYPES } from './fields.ts';
 import { BaseFilter } from './filter.ts';
 import { languageSection } from './language_catalog.ts';
 import { LANGUAGE_FILTERS } from './language_filters.ts';

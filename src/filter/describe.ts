@@ -1,6 +1,7 @@
 /** Filters as HBase's `toString` shows them: for logs, `explain` and tests. */
 import { compareBytes, toBytes, toStringBinary } from '../cell/index.ts';
 import type { Bytes, ComparatorSpec, FilterSpec } from '../model/index.ts';
+import { FILTER_SHAPES, FLAG_DEFAULTS, type FieldValues, type FilterField } from './fields.ts';
 
 /** Members of a list that are shown. */
 const SHOWN_MAX = 5;
@@ -9,59 +10,50 @@ const SHOWN_MAX = 5;
 export function describeFilter(spec: FilterSpec): string {
   const { type } = spec;
   switch (spec.type) {
-    case 'PrefixFilter':
-      return `${type} ${shown(spec.prefix ?? 'null')}`;
-    case 'ColumnPrefixFilter':
-      return `${type} ${shown(spec.prefix)}`;
-    case 'PageFilter':
-      return `${type} ${spec.pageSize}`;
-    case 'InclusiveStopFilter':
-      return `${type} ${shown(spec.stopRow)}`;
-    case 'ColumnCountGetFilter':
-      return `${type} ${spec.limit}`;
     case 'ColumnPaginationFilter':
       return spec.columnOffset === undefined || spec.columnOffset === null
         ? `${type} (${spec.limit}, ${spec.offset ?? 0})`
         : `${type}(${spec.limit}, ${shown(spec.columnOffset)})`;
     case 'ColumnRangeFilter': {
-      const { min = null, minInclusive = true, max = null, maxInclusive = false } = spec;
-      const ends = `${min === null ? 'null' : shown(min)}, ${max === null ? 'null' : shown(max)}`;
-      return `${type} ${minInclusive ? '[' : '('}${ends}${maxInclusive ? ']' : ')'}`;
+      const opening = (spec.minInclusive ?? FLAG_DEFAULTS.minInclusive) ? '[' : '(';
+      const closing = (spec.maxInclusive ?? FLAG_DEFAULTS.maxInclusive) ? ']' : ')';
+      return `${type} ${opening}${shown(spec.min ?? 'null')}, ${shown(spec.max ?? 'null')}${closing}`;
     }
     case 'TimestampsFilter': {
       const sorted = [...new Set(spec.timestamps.map(BigInt))].sort((a, b) => (a < b ? -1 : 1));
-      return `${type} ${listed(sorted.map(String))} canHint: [${spec.canHint ?? false}]`;
+      return `${type} ${listed(sorted.map(String))} canHint: [${spec.canHint ?? FLAG_DEFAULTS.canHint}]`;
     }
     case 'MultipleColumnPrefixFilter': {
       const sorted = spec.prefixes.map(toBytes).sort(compareBytes);
       return `${type} ${listed(sorted.map(toStringBinary))}`;
     }
-    case 'RowFilter':
-    case 'FamilyFilter':
-    case 'QualifierFilter':
-    case 'ValueFilter':
-      return `${type} (${spec.operator}, ${comparable(spec.comparator)})`;
-    case 'SingleColumnValueFilter':
-    case 'SingleColumnValueExcludeFilter':
-    case 'ColumnValueFilter': {
-      const column = `${shown(spec.family)}, ${shown(spec.qualifier)}`;
-      return `${type} (${column}, ${spec.operator}, ${comparable(spec.comparator)})`;
-    }
-    case 'DependentColumnFilter': {
-      const { operator = 'NO_OP', comparator = null, dropDependentColumn = false } = spec;
-      const column = `${shown(spec.family)}, ${shown(spec.qualifier)}`;
-      const value = comparator === null ? 'null' : comparable(comparator);
-      return `${type} (${column}, ${dropDependentColumn}, ${operator}, ${value})`;
-    }
-    case 'SkipFilter':
-    case 'WhileMatchFilter':
-      return `${type} ${describeFilter(spec.filter)}`;
     case 'FilterList': {
       const operator = spec.operator === 'MUST_PASS_ALL' ? 'AND' : 'OR';
       return `${type} ${operator} ${listed(spec.filters.map(describeFilter))}`;
     }
+    default: {
+      const { fields = [], printed = 0 } = FILTER_SHAPES.get(type) ?? {};
+      const values = fields.slice(0, printed).map((field) => printField(field, { ...spec }));
+      if (printed === 0) return type;
+      return printed === 1 ? `${type} ${values[0]}` : `${type} (${values.join(', ')})`;
+    }
+  }
+}
+
+function printField(field: FilterField, spec: FieldValues): string {
+  const value = spec[field.name] ?? field.default ?? null;
+  if (value === null) return field.kind === 'operator' ? 'NO_OP' : 'null';
+  switch (field.kind) {
+    case 'bytes':
+    case 'bytesOrNull':
+      return shown(value as Bytes);
+    case 'comparator':
+    case 'comparatorOrNull':
+      return comparable(value as ComparatorSpec);
+    case 'filter':
+      return describeFilter(value as FilterSpec);
     default:
-      return type;
+      return `${value as string | number | bigint | boolean}`;
   }
 }
 

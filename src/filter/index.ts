@@ -1,7 +1,7 @@
 export * from './filter.ts';
 export * from './builders.ts';
 export { filtersPage } from './catalog.ts';
-export { FILTER_TYPES, filterMaker, fuzzyPatterns, makeFilter } from './build.ts';
+export { filterMaker, fuzzyPatterns, makeFilter } from './build.ts';
 export {
   REGEX_FLAGS_DEFAULT,
   comparatorOf,
@@ -10,6 +10,8 @@ export {
 } from './build_comparator.ts';
 export type { Comparator, Comparison } from './comparators.ts';
 export { describeFilter } from './describe.ts';
+export { FILTER_SHAPES, FILTER_TYPES } from './fields.ts';
+export type { FieldValues, FilterField } from './fields.ts';
 export { filterFromJson, filterToJson } from './json.ts';
 export { parseFilter } from './language.ts';
 export { LANGUAGE_FILTERS } from './language_filters.ts';

@@ -1,11 +1,7 @@
 /** The filters of the filter language, from their arguments. HBase: each class's createFilterFromArguments. */
 import { IllegalArgumentException, shown } from '../model/index.ts';
-import type {
-  ColumnValueFilterSpec,
-  CompareOperator,
-  ComparatorSpec,
-  FilterSpec,
-} from '../model/index.ts';
+import type { CompareOperator, ComparatorSpec, FilterSpec } from '../model/index.ts';
+import { FILTER_SHAPES, type FieldValues, type FilterField } from './fields.ts';
 
 /** One argument: what stood in quotes, or the bare word. */
 export interface LanguageArgument {
@@ -17,27 +13,9 @@ export interface LanguageArgument {
 type Arguments = readonly LanguageArgument[];
 
 /** Filters that the language knows; the others are for programs only. */
-export const LANGUAGE_FILTERS: ReadonlySet<string> = new Set([
-  'KeyOnlyFilter',
-  'FirstKeyOnlyFilter',
-  'PrefixFilter',
-  'ColumnPrefixFilter',
-  'MultipleColumnPrefixFilter',
-  'ColumnCountGetFilter',
-  'PageFilter',
-  'ColumnPaginationFilter',
-  'InclusiveStopFilter',
-  'TimestampsFilter',
-  'RowFilter',
-  'FamilyFilter',
-  'QualifierFilter',
-  'ValueFilter',
-  'ColumnRangeFilter',
-  'SingleColumnValueFilter',
-  'SingleColumnValueExcludeFilter',
-  'DependentColumnFilter',
-  'ColumnValueFilter',
-]);
+export const LANGUAGE_FILTERS: ReadonlySet<string> = new Set(
+  [...FILTER_SHAPES].filter(([, { counts }]) => counts !== undefined).map(([type]) => type),
+);
 
 const OPERATORS: ReadonlyMap<string, CompareOperator> = new Map([
   ['<', 'LESS'],
@@ -53,109 +31,48 @@ const NO_CASE_FLAGS = 34;
 const LONG_MAX = 0x7fffffffffffffffn;
 const INT_MAX = 0x7fffffffn;
 
-/** `name` is one of LANGUAGE_FILTERS. Throws IllegalArgumentException that says what is wrong with the arguments. */
-export function specFromArguments(name: string, args: Arguments): FilterSpec {
-  switch (name) {
-    case 'KeyOnlyFilter':
-    case 'FirstKeyOnlyFilter':
-      requireCount(args, [0]);
-      return { type: name };
-    case 'PrefixFilter':
-    case 'ColumnPrefixFilter':
-      requireCount(args, [1]);
-      return { type: name, prefix: stringAt(args, 0) };
-    case 'MultipleColumnPrefixFilter':
-      return { type: name, prefixes: args.map((_, index) => stringAt(args, index)) };
-    case 'ColumnCountGetFilter':
-      requireCount(args, [1]);
-      return { type: name, limit: positiveIntAt(args, 0) };
-    case 'PageFilter':
-      requireCount(args, [1]);
-      return { type: name, pageSize: positiveLongAt(args, 0) };
-    case 'ColumnPaginationFilter':
-      requireCount(args, [2]);
-      return { type: name, limit: positiveIntAt(args, 0), offset: positiveIntAt(args, 1) };
-    case 'InclusiveStopFilter':
-      requireCount(args, [1]);
-      return { type: name, stopRow: stringAt(args, 0) };
-    case 'TimestampsFilter':
-      return { type: name, timestamps: args.map((_, index) => positiveLongAt(args, index)) };
-    case 'RowFilter':
-    case 'FamilyFilter':
-    case 'QualifierFilter':
-    case 'ValueFilter':
-      requireCount(args, [2]);
-      return { type: name, ...comparisonAt(args, 0) };
-    case 'ColumnRangeFilter':
-      return columnRange(args);
-    case 'SingleColumnValueFilter':
-    case 'SingleColumnValueExcludeFilter':
-      return singleColumnValue(name, args);
-    case 'DependentColumnFilter':
-      return dependentColumn(args);
-    case 'ColumnValueFilter':
-      requireCount(args, [4]);
-      return columnValue(args);
-    default:
-      throw new IllegalArgumentException(`Filter Name ${name} not supported`);
+/** Returns the spec of one of LANGUAGE_FILTERS. Throws IllegalArgumentException for bad arguments. */
+export function specFromArguments(type: string, args: Arguments): FilterSpec {
+  const { fields, counts } = FILTER_SHAPES.get(type)!;
+  if (counts !== 'list' && !counts!.includes(args.length)) {
+    throw new IllegalArgumentException(`Expected ${counts!.join(' or ')} but got: ${args.length}`);
+  }
+  const spec: FieldValues = { type };
+  fields.slice(0, counts === 'list' ? 1 : args.length).forEach((field, index) => {
+    spec[field.name] = valueAt(args, index, field);
+  });
+  return spec as FilterSpec;
+}
+
+function valueAt(args: Arguments, index: number, field: FilterField): unknown {
+  switch (field.kind) {
+    case 'flag':
+      return booleanAt(args, index);
+    case 'int':
+      return positiveIntAt(args, index);
+    case 'long':
+      return positiveLongAt(args, index);
+    case 'longs':
+      return args.map((_, each) => positiveLongAt(args, each));
+    case 'bytesList':
+      return args.map((_, each) => stringAt(args, each));
+    case 'operator':
+      return operatorAt(args, index);
+    case 'comparator':
+      return comparatorFor(operatorAt(args, index - 1), stringAt(args, index));
+    case 'comparatorOrNull':
+      // HBase does not check the operator of a DependentColumnFilter.
+      return comparatorFrom(stringAt(args, index));
+    default: {
+      // An empty string stands for the open end of a range.
+      const bytes = stringAt(args, index);
+      return bytes.length === 0 && field.default === null ? null : bytes;
+    }
   }
 }
 
-function columnRange(args: Arguments): FilterSpec {
-  requireCount(args, [4]);
-  const min = stringAt(args, 0);
-  const max = stringAt(args, 2);
-  return {
-    type: 'ColumnRangeFilter',
-    min: min.length === 0 ? null : min,
-    minInclusive: booleanAt(args, 1),
-    max: max.length === 0 ? null : max,
-    maxInclusive: booleanAt(args, 3),
-  };
-}
-
-function columnValue(args: Arguments): ColumnValueFilterSpec {
-  return {
-    type: 'ColumnValueFilter',
-    family: stringAt(args, 0),
-    qualifier: stringAt(args, 1),
-    ...comparisonAt(args, 2),
-  };
-}
-
-function singleColumnValue(
-  type: 'SingleColumnValueFilter' | 'SingleColumnValueExcludeFilter',
-  args: Arguments,
-): FilterSpec {
-  requireCount(args, [4, 6]);
-  return {
-    ...columnValue(args),
-    type,
-    ...(args.length === 4
-      ? {}
-      : { filterIfMissing: booleanAt(args, 4), latestVersionOnly: booleanAt(args, 5) }),
-  };
-}
-
-function dependentColumn(args: Arguments): FilterSpec {
-  requireCount(args, [2, 3, 5]);
-  return {
-    type: 'DependentColumnFilter',
-    family: stringAt(args, 0),
-    qualifier: stringAt(args, 1),
-    ...(args.length > 2 ? { dropDependentColumn: booleanAt(args, 2) } : {}),
-    ...(args.length > 3
-      ? { operator: operatorAt(args, 3), comparator: comparatorFrom(stringAt(args, 4)) }
-      : {}),
-  };
-}
-
-function comparisonAt(
-  args: Arguments,
-  index: number,
-): { operator: CompareOperator; comparator: ComparatorSpec } {
-  const operator = operatorAt(args, index);
-  const comparator = comparatorFrom(stringAt(args, index + 1));
+function comparatorFor(operator: CompareOperator, bytes: Uint8Array): ComparatorSpec {
+  const comparator = comparatorFrom(bytes);
   const isOrdered = operator !== 'EQUAL' && operator !== 'NOT_EQUAL';
   const { type } = comparator;
   if (isOrdered && (type === 'RegexStringComparator' || type === 'SubstringComparator')) {
@@ -163,7 +80,7 @@ function comparisonAt(
       'A regexstring comparator and substring comparator can only be used with EQUAL and NOT_EQUAL',
     );
   }
-  return { operator, comparator };
+  return comparator;
 }
 
 /** `type:value`. */
@@ -188,11 +105,6 @@ function comparatorFrom(bytes: Uint8Array): ComparatorSpec {
         `Incorrect comparatorType ${shown(text.toString('utf8', 0, colon))}: binary, binaryprefix, regexstring, regexstringnocase and substring are known`,
       );
   }
-}
-
-function requireCount(args: Arguments, counts: readonly number[]): void {
-  if (counts.includes(args.length)) return;
-  throw new IllegalArgumentException(`Expected ${counts.join(' or ')} but got: ${args.length}`);
 }
 
 const utf8 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('utf8');

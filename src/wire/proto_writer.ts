@@ -4,7 +4,7 @@
  * moves the content only when the length needs more.
  */
 import { invariant } from '../io/index.ts';
-import { WIRE_BYTES, WIRE_FIXED64, WIRE_VARINT } from './proto_reader.ts';
+import { WIRE_BYTES, WIRE_FIXED32, WIRE_FIXED64, WIRE_VARINT } from './proto_reader.ts';
 
 const INITIAL_SIZE = 256;
 
@@ -70,6 +70,12 @@ export class ProtoWriter {
   bigint(field: number, value: bigint): void {
     const bits = BigInt.asUintN(64, value);
     this.uint64(field, Number(bits >> 32n), Number(bits & 0xffffffffn));
+  }
+
+  float(field: number, value: number): void {
+    this.reserve(9);
+    this.#bare((field << 3) | WIRE_FIXED32);
+    this.at = this.buf.writeFloatLE(value, this.at);
   }
 
   double(field: number, value: number): void {

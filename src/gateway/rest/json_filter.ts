@@ -1,8 +1,8 @@
 /** A scanner's filter in the JSON form of HBase's REST API. HBase: ScannerModel.FilterModel. */
+import { FILTER_SHAPES, type FieldValues, type FilterField } from '../../filter/index.ts';
 import { toError } from '../../io/index.ts';
 import { IllegalArgumentException, isCompareOperator } from '../../model/index.ts';
 import type { CompareOperator, ComparatorSpec, FilterSpec } from '../../model/index.ts';
-import type { FuzzyKey, RowRangeSpec } from '../../model/index.ts';
 import { parseJson, parseObject } from './formats/json.ts';
 import type { Members } from './formats/messages.ts';
 import { mustBe, parseBase64, parseBoolean, parseDouble } from './formats/scalars.ts';
@@ -59,94 +59,64 @@ const MEMBERS: ReadonlySet<string> = new Set(
   timestamps fuzzyKeys`.split(/\s+/),
 );
 
-const NONE = new Uint8Array(0);
-
 function readFilter(json: unknown, depth: number): FilterSpec {
   if (depth > DEPTH_MAX) throw new Error(`filters are nested more than ${DEPTH_MAX} deep`);
-  const members = new MemberReader(json, 'a filter');
-  const children = (): FilterSpec[] => members.list('filters', (one) => readFilter(one, depth + 1));
-  return members.finish(buildFilter(members, children));
-}
-
-function readComparison(m: MemberReader): {
-  operator: CompareOperator;
-  comparator: ComparatorSpec;
-} {
-  return { operator: m.get('op', readOperator), comparator: m.get('comparator', readComparator) };
-}
-
-function readColumn(m: MemberReader): { family: Uint8Array; qualifier: Uint8Array } {
-  return { family: m.get('family', parseBase64), qualifier: m.get('qualifier', parseBase64, NONE) };
-}
-
-function buildFilter(m: MemberReader, children: () => FilterSpec[]): FilterSpec {
+  const m = new MemberReader(json, 'a filter');
   const type = m.get('type', parseText);
-  switch (type) {
-    case 'FirstKeyOnlyFilter':
-    case 'KeyOnlyFilter':
-      return { type };
-    case 'PrefixFilter':
-    case 'ColumnPrefixFilter':
-      return { type, prefix: m.get('value', parseBase64) };
-    case 'MultipleColumnPrefixFilter':
-      return { type, prefixes: m.list('prefixes', parseBase64) };
-    case 'InclusiveStopFilter':
-      return { type, stopRow: m.get('value', parseBase64) };
-    case 'PageFilter':
-      return { type, pageSize: m.get('value', parseLong) };
-    case 'ColumnCountGetFilter':
-      return { type, limit: m.get('limit', parseInteger) };
-    case 'ColumnPaginationFilter':
-      return { type, limit: m.get('limit', parseInteger), offset: m.get('offset', parseInteger) };
-    case 'ColumnRangeFilter':
-      return {
-        type,
-        min: m.get<Uint8Array | null>('minColumn', parseBase64, null),
-        minInclusive: m.get('minColumnInclusive', parseBoolean, true),
-        max: m.get<Uint8Array | null>('maxColumn', parseBase64, null),
-        maxInclusive: m.get('maxColumnInclusive', parseBoolean, false),
-      };
-    case 'RowFilter':
-    case 'FamilyFilter':
-    case 'QualifierFilter':
-    case 'ValueFilter':
-      return { type, ...readComparison(m) };
-    case 'SingleColumnValueFilter':
-    case 'SingleColumnValueExcludeFilter':
-      return {
-        type,
-        ...readColumn(m),
-        ...readComparison(m),
-        filterIfMissing: m.get('ifMissing', parseBoolean, false),
-        latestVersionOnly: m.get('latestVersion', parseBoolean, true),
-      };
-    case 'DependentColumnFilter': {
-      const dropDependentColumn = m.get('dropDependentColumn', parseBoolean, false);
-      return { type, ...readColumn(m), ...readComparison(m), dropDependentColumn };
+  const shape = FILTER_SHAPES.get(type);
+  if (shape === undefined || shape.isInRest === false) {
+    throw mustBe('type', "a filter of HBase's REST API", type);
+  }
+  return readFields(m, shape.fields, { type }, depth) as FilterSpec;
+}
+
+function readFields(
+  m: MemberReader,
+  fields: readonly FilterField[],
+  into: FieldValues,
+  depth: number,
+): FieldValues {
+  for (const field of fields) {
+    if (field.json !== null) into[field.name] = readField(m, field, depth);
+  }
+  return m.finish(into);
+}
+
+function readField(m: MemberReader, field: FilterField, depth: number): unknown {
+  const name = field.json ?? field.name;
+  switch (field.kind) {
+    case 'flag':
+      return m.get<unknown>(name, parseBoolean, field.default);
+    case 'int':
+      return m.get(name, parseInteger);
+    case 'long':
+      return m.get(name, parseLong);
+    case 'longs':
+      return m.list(name, parseLong);
+    case 'float':
+      return m.get(name, parseDouble);
+    case 'bytesList':
+      return m.list(name, parseBase64);
+    case 'operator':
+      return m.get(name, readOperator);
+    case 'comparator':
+    case 'comparatorOrNull':
+      return m.get(name, readComparator);
+    case 'listOperator':
+      return m.get(name, oneOf('MUST_PASS_ALL', 'MUST_PASS_ONE'));
+    case 'filter':
+    case 'filters': {
+      const filters = m.list(name, (one) => readFilter(one, depth + 1));
+      if (field.kind === 'filters') return filters;
+      if (filters.length === 1) return filters[0];
+      throw mustBe(`the number of filters in ${m.get('type', parseText)}`, '1', filters.length);
     }
-    case 'TimestampsFilter':
-      return { type, timestamps: m.list('timestamps', parseLong) };
-    case 'RandomRowFilter':
-      return { type, chance: m.get('chance', parseDouble) };
-    case 'MultiRowRangeFilter':
-      return { type, ranges: m.list('ranges', readRange) };
-    case 'FuzzyRowFilter':
-      return { type, keys: m.list('fuzzyKeys', readFuzzyKey) };
-    case 'FilterList':
-      return {
-        type,
-        operator: m.get('op', oneOf('MUST_PASS_ALL', 'MUST_PASS_ONE')),
-        filters: children(),
-      };
-    case 'SkipFilter':
-    case 'WhileMatchFilter': {
-      const filters = children();
-      if (filters.length !== 1)
-        throw mustBe(`the number of filters in ${type}`, '1', filters.length);
-      return { type, filter: filters[0]! };
-    }
+    case 'records':
+      return m.list(name, (one, what) =>
+        readFields(new MemberReader(one, what), field.fields!, {}, depth),
+      );
     default:
-      throw mustBe('type', "a filter of HBase's REST API", type);
+      return m.get<unknown>(name, parseBase64, field.default);
   }
 }
 
@@ -182,19 +152,4 @@ function readComparator(json: unknown, what: string): ComparatorSpec {
     default:
       throw mustBe('type', "a comparator of HBase's REST API", type);
   }
-}
-
-function readRange(json: unknown, what: string): RowRangeSpec {
-  const m = new MemberReader(json, what);
-  return m.finish({
-    start: m.get('startRow', parseBase64, NONE),
-    startInclusive: m.get('startRowInclusive', parseBoolean, true),
-    stop: m.get('stopRow', parseBase64, NONE),
-    stopInclusive: m.get('stopRowInclusive', parseBoolean, false),
-  });
-}
-
-function readFuzzyKey(json: unknown, what: string): FuzzyKey {
-  const m = new MemberReader(json, what);
-  return m.finish({ pattern: m.get('key', parseBase64), mask: m.get('mask', parseBase64) });
 }
