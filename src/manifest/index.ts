@@ -15,7 +15,6 @@ export {
   type RemoveEdit,
 } from './state.ts';
 export * from './manifest.ts';
-export * from './describe.ts';
 export * from './log_bounds.ts';
 export * from './named_files.ts';
 export * from './set_aside.ts';

@@ -5,7 +5,8 @@ import { Work } from '../../src/work/index.ts';
 import { crc32c, putU32 } from '../../src/cell/index.ts';
 import { checkFolder, repairFolder } from '../../src/check/index.ts';
 import { simEnv, type SimEnv } from '../../src/io/index.ts';
-import { describeManifest, logBoundsOf, readManifest } from '../../src/manifest/index.ts';
+import { logBoundsOf, readManifest } from '../../src/manifest/index.ts';
+import { describeManifest } from '../support/describe_manifest.ts';
 import { createFilled, on, rowsOf, session } from '../support/machine.ts';
 import { cellsOf, dataOf, LAST } from './fixture.ts';
 

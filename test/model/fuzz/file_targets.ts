@@ -8,7 +8,7 @@ import { crc32c } from '../../../src/cell/index.ts';
 import { Codecs } from '../../../src/codec/index.ts';
 import { BlockCache, HFileReader, describeHFile, verifyRange } from '../../../src/hfile/index.ts';
 import { KIND_EDITS, encodeRecord } from '../../../src/manifest/format.ts';
-import { describeManifest } from '../../../src/manifest/index.ts';
+import { describeManifest } from '../../support/describe_manifest.ts';
 import { findCurrent } from '../../../src/manifest/record_file.ts';
 import { TestMachine } from '../../../src/testing/index.ts';
 import * as wal from '../../../src/wal/index.ts';

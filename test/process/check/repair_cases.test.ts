@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { type SimEnv, simEnv } from '../../../src/io/index.ts';
-import { describeManifest } from '../../../src/manifest/index.ts';
+import { describeManifest } from '../../support/describe_manifest.ts';
 import { on, openOn, session } from '../../support/machine.ts';
 import { fill, findings, keysIn, killedStore, loseManifest } from '../../support/sim_check.ts';
 import { offsetOf, repair, unreported } from '../../support/sim_check.ts';

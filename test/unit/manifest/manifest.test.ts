@@ -9,11 +9,11 @@ import {
 } from '../../../src/io/index.ts';
 import {
   COLLECTION_NAMES,
-  describeManifest,
   Manifest,
   put,
   remove,
 } from '../../../src/manifest/index.ts';
+import { describeManifest } from '../../support/describe_manifest.ts';
 import { NewerVersionException } from '../../../src/model/index.ts';
 import { crc32c, putU32 } from '../../../src/cell/index.ts';
 import { failNth, fileRecord, oneOfEach, regionRecord, tableRecord, testEnv } from './fixtures.ts';

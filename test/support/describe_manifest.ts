@@ -1,14 +1,14 @@
-/** What tools show of a manifest, in JSON's types. Reads only; the store may be open or damaged. */
-import { isBytes } from '../io/index.ts';
-import { toStringBinary } from '../cell/index.ts';
-import type { Env } from '../io/index.ts';
-import { KIND_CHECKPOINT } from './format.ts';
-import { decodeEdits } from './journal.ts';
-import { DataLayout } from './layout.ts';
-import { Packer } from './pack.ts';
-import { findCurrent, type FoundFile } from './record_file.ts';
-import type { CollectionName } from './records.ts';
-import { type AnyEdit, COLLECTION_NAMES, ManifestState } from './state.ts';
+/** Describes a manifest's records in JSON's types. Reads only; the store may be open or damaged. */
+import { isBytes } from '../../src/io/index.ts';
+import { toStringBinary } from '../../src/cell/index.ts';
+import type { Env } from '../../src/io/index.ts';
+import { KIND_CHECKPOINT } from '../../src/manifest/format.ts';
+import { decodeEdits } from '../../src/manifest/journal.ts';
+import { DataLayout } from '../../src/manifest/layout.ts';
+import { Packer } from '../../src/manifest/pack.ts';
+import { findCurrent, type FoundFile } from '../../src/manifest/record_file.ts';
+import type { CollectionName } from '../../src/manifest/records.ts';
+import { type AnyEdit, COLLECTION_NAMES, ManifestState } from '../../src/manifest/state.ts';
 
 /** TSOs and other 64-bit values as decimal text, bytes as `toStringBinary` shows them. */
 export type Described =
