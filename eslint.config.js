@@ -10,7 +10,6 @@ const UNCHECKED = [
   'scripts/build.mjs',
   'scripts/bundle.mjs',
   'test/model/diff/diff.mjs',
-  'scripts/filter_docs.mjs',
   'scripts/first_request.mjs',
   'test/interop/flink/flink_feed.mjs',
   'test/interop/hfile-pretty-printer/write.mjs',

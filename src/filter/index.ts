@@ -1,6 +1,5 @@
 export * from './filter.ts';
 export * from './builders.ts';
-export { filtersPage } from './catalog.ts';
 export { filterMaker, fuzzyPatterns, makeFilter } from './build.ts';
 export {
   REGEX_FLAGS_DEFAULT,

@@ -1,26 +1,59 @@
-/** docs/filters.md is what the code says. REWRITE=1 writes it anew. */
-import { readFileSync, writeFileSync } from 'node:fs';
+/** The tables of docs/filters.md say what the filters do. */
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { FILTER_TYPES, filtersPage, parseFilter } from '../../../src/filter/index.ts';
-import { languageExamples } from '../../../src/filter/language_catalog.ts';
-import { LANGUAGE_FILTERS } from '../../../src/filter/language_filters.ts';
+import {
+  BaseFilter,
+  FILTER_TYPES,
+  LANGUAGE_FILTERS,
+  filterMaker,
+  parseFilter,
+} from '../../../src/filter/index.ts';
+import type { FilterSpec } from '../../../src/model/index.ts';
 
-const PAGE = path.resolve(import.meta.dirname, '../../../docs/filters.md');
+const PAGE = readFileSync(path.resolve(import.meta.dirname, '../../../docs/filters.md'), 'utf8');
 
-test('docs/filters.md is current', () => {
-  if (process.env['REWRITE'] === '1') writeFileSync(PAGE, filtersPage());
-  expect(readFileSync(PAGE, 'utf8')).toBe(filtersPage());
+/** Returns the rows of the table whose first heading is `first`, each by its headings. */
+function table(first: string): Record<string, string>[] {
+  const text = PAGE.slice(PAGE.indexOf(`| ${first} |`)).split('\n\n')[0]!;
+  const [headings, , ...rows] = text.split('\n').map((line) => line.slice(2, -2).split(' | '));
+  return rows.map((row) => Object.fromEntries(headings!.map((name, i) => [name, row[i]!])));
+}
+
+const ROWS = new Map(table('filter').map((row) => [row['filter']!, row]));
+const EXAMPLES = table('filter and arguments').map((row) => ({
+  type: row['filter and arguments']!.split('(')[0]!,
+  spec: parseFilter(row['for example']!.slice(1, -1)),
+}));
+const OTHERS: FilterSpec[] = [
+  { type: 'FilterAllFilter' },
+  { type: 'FirstKeyValueMatchingQualifiersFilter', qualifiers: [] },
+  { type: 'FuzzyRowFilter', keys: [{ pattern: 'a', mask: [0] }] },
+  { type: 'MultiRowRangeFilter', ranges: [{ start: 'a' }] },
+  { type: 'RandomRowFilter', chance: 1 },
+  { type: 'SkipFilter', filter: { type: 'FirstKeyOnlyFilter' } },
+  { type: 'WhileMatchFilter', filter: { type: 'FirstKeyOnlyFilter' } },
+];
+const yesOrNo = (value: boolean): string => (value ? 'yes' : 'no');
+
+test('every filter has a row, which says whether the language knows it', () => {
+  expect([...ROWS.keys()]).toEqual([...FILTER_TYPES].sort());
+  for (const [type, row] of ROWS) {
+    expect(row['language'], type).toBe(yesOrNo(LANGUAGE_FILTERS.has(type)));
+  }
 });
 
-test('every filter is on it', () => {
-  for (const type of FILTER_TYPES) expect(filtersPage()).toContain(`| ${type} |`);
+test.each([...EXAMPLES.map(({ spec }) => spec), ...OTHERS])('the row of $type', (spec) => {
+  const filter = filterMaker(spec)({ reversed: false, random: () => 0 });
+  expect(ROWS.get(spec.type)).toMatchObject({
+    hint: yesOrNo(filter.nextCellHint !== BaseFilter.prototype.nextCellHint),
+    'whole rows': yesOrNo(filter.hasFilterRow()),
+  });
 });
 
 test('the examples of the language are of every filter it knows, and parse', () => {
-  const examples = languageExamples();
-  expect([...examples.keys()].sort()).toEqual([...LANGUAGE_FILTERS].sort());
-  for (const [type, example] of examples) expect(parseFilter(example)).toMatchObject({ type });
-  const together = /--filter "(.*)"/.exec(filtersPage())![1]!;
-  expect(() => parseFilter(together)).not.toThrow();
+  expect(EXAMPLES.map(({ type }) => type)).toEqual([...LANGUAGE_FILTERS].sort());
+  for (const { type, spec } of EXAMPLES) expect(spec.type).toBe(type);
+  const together = /--filter "(.*)"/.exec(PAGE)![1]!;
+  expect(parseFilter(together).type).toBe('FilterList');
 });
