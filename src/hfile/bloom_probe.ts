@@ -19,7 +19,6 @@ export type ProbeAnswer = typeof PROBE_ABSENT | typeof PROBE_MAYBE | typeof PROB
 interface ProbeDependencies {
   readonly properties: HFileProperties;
   readonly bloom: BloomMeta | null;
-  readonly deleteFamilyBloom: BloomMeta | null;
   readonly cached: BlockLookup;
   readonly load: (request: BlockRequest) => Promise<CachedBlock>;
   readonly loadSync?: (request: BlockRequest) => CachedBlock;
@@ -106,20 +105,6 @@ export class BloomProbe {
     if (bloom === null) return;
     const length = this.#putKey(row, rowAt, rowLength, qualifier, qualifierAt, qualifierLength);
     await this.#load(bloom, findColumnChunk(bloom.chunks, this.#columnKey, length));
-  }
-
-  /** Whether the file may hold a DeleteFamily or DeleteFamilyVersion marker of the row. */
-  mightDeleteFamily(row: Uint8Array, rowAt: number, rowLength: number): ProbeAnswer {
-    const { deleteFamilyBloom: bloom, properties } = this.#deps;
-    if (properties.deleteFamilyCount === 0n) return PROBE_ABSENT;
-    if (bloom === null) return PROBE_MAYBE;
-    const chunk = findRowChunk(bloom.chunks, row, rowAt, rowLength);
-    return this.#ask(bloom, chunk, row, rowAt, rowLength);
-  }
-
-  async loadForDeleteFamily(row: Uint8Array, rowAt: number, rowLength: number): Promise<void> {
-    const { deleteFamilyBloom: bloom } = this.#deps;
-    if (bloom !== null) await this.#load(bloom, findRowChunk(bloom.chunks, row, rowAt, rowLength));
   }
 
   /** Length of the filter's key for a row; -1 if its keys are not rows. */

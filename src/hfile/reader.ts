@@ -116,7 +116,6 @@ export class HFileReader implements BlockSource {
     this.probe = new BloomProbe({
       properties: this.properties,
       bloom: this.bloom,
-      deleteFamilyBloom: this.deleteFamilyBloom,
       cached: this.cached,
       load: (request) => this.load(request),
       loadSync: (request) => this.loadSync(request),

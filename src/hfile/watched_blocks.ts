@@ -38,11 +38,10 @@ export class WatchedFile implements BlockSource {
       return block;
     };
     this.cached = { get: (offset) => watched(cached.get(offset)) };
-    const { properties, bloom, deleteFamilyBloom } = reader;
+    const { properties, bloom } = reader;
     this.probe = new BloomProbe({
       properties,
       bloom,
-      deleteFamilyBloom,
       cached: this.cached,
       load: (request) => this.load(request, true),
     });

@@ -29,26 +29,9 @@ export function lowOf(physicalMs: number, logical: number): number {
   return (physicalMs % MS_PER_HIGH) * LOW_UNIT + logical;
 }
 
-export function tsoOfHalves(high: number, low: number): bigint {
-  return (BigInt(high) << 32n) | BigInt(low);
-}
-
-export function highHalf(tso: bigint): number {
-  return Number(tso >> 32n);
-}
-
-export function lowHalf(tso: bigint): number {
-  return Number(tso & 0xffffffffn);
-}
-
 /** Unix milliseconds of a TSO, exact. */
 export function physicalMsOf(tso: bigint): number {
   return Number(tso >> SHIFT);
-}
-
-/** Unix milliseconds of a TSO in halves. */
-export function physicalMsOfHalves(high: number, low: number): number {
-  return high * MS_PER_HIGH + (low >>> LOGICAL_BITS);
 }
 
 export function logicalOf(tso: bigint): number {
@@ -57,11 +40,6 @@ export function logicalOf(tso: bigint): number {
 
 /** The inclusive lower bound of a range that starts at `ms`. */
 export function tsoFrom(ms: number): bigint {
-  return composeTso(ms, 0);
-}
-
-/** The exclusive upper bound of a range that ends before `ms`. */
-export function tsoBefore(ms: number): bigint {
   return composeTso(ms, 0);
 }
 

@@ -11,6 +11,7 @@ import {
   u32,
   writeKeyValue,
 } from '../../src/cell/index.ts';
+import { BloomProbe, type HFileReader } from '../../src/hfile/index.ts';
 import { memoryEnv, type FileSystem } from '../../src/io/index.ts';
 
 const GOLDEN = path.resolve(import.meta.dirname, 'golden/hfile');
@@ -210,4 +211,14 @@ export function keyOf(
     timestampLow: Number(timestamp & 0xffffffffn),
     type,
   };
+}
+
+/** Returns a probe of the file's delete-family Bloom filter, whose keys are rows. */
+export function deleteFamilyProbe(reader: HFileReader): BloomProbe {
+  return new BloomProbe({
+    properties: { ...reader.properties, bloomType: 'ROW' },
+    bloom: reader.deleteFamilyBloom,
+    cached: reader.cached,
+    load: (request) => reader.load(request, true),
+  });
 }

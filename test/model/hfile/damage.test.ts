@@ -9,7 +9,7 @@ import {
 } from '../../../src/hfile/index.ts';
 import { Codecs, type CompressionName } from '../../../src/codec/index.ts';
 import { CorruptionException, memoryEnv, seeded, type FileSystem } from '../../../src/io/index.ts';
-import { goldenCells, readAll, viewOf, type PlainCell } from '../../support/hfile.ts';
+import { deleteFamilyProbe, goldenCells, readAll, viewOf, type PlainCell } from '../../support/hfile.ts';
 import { sampled, scaled } from '../../support/rounds.ts';
 
 const TRAILER_SIZE = 4096;
@@ -56,7 +56,7 @@ async function readOrCorrupt(fs: FileSystem, bytes: Uint8Array): Promise<PlainCe
     const row = Buffer.from('row-0005');
     await reader.probe.loadForRow(row, 0, row.length);
     reader.probe.mightContainRow(row, 0, row.length);
-    await reader.probe.loadForDeleteFamily(row, 0, row.length);
+    await deleteFamilyProbe(reader).loadForRow(row, 0, row.length);
     return await readAll(reader.cursor());
   } catch (error) {
     if (!(error instanceof CorruptionException)) throw error;

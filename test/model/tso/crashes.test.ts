@@ -3,6 +3,7 @@
  * the process, and none in a synced log, is given twice, and order holds over all restarts.
  */
 import { expect, test } from 'vitest';
+import { joinHalves } from '../../../src/cell/index.ts';
 import { open } from '../../../src/engine/index.ts';
 import {
   memoryEnv,
@@ -14,7 +15,7 @@ import {
 } from '../../../src/io/index.ts';
 import { Manifest, type OracleRecord } from '../../../src/manifest/index.ts';
 import { StoreClosedException } from '../../../src/model/index.ts';
-import { inManifest, Oracle, type OraclePersistence, tsoOfHalves } from '../../../src/tso/index.ts';
+import { inManifest, Oracle, type OraclePersistence } from '../../../src/tso/index.ts';
 import { crashesOf } from '../../support/store.ts';
 import { seeds } from '../../support/rounds.ts';
 
@@ -82,14 +83,14 @@ test.each(seeds(3))(
             case 1: {
               // A commit whose stamp leaves only when its log record is synced.
               oracle.next();
-              logged = tsoOfHalves(oracle.high, oracle.low);
+              logged = joinHalves(oracle.high, oracle.low);
               seen.see(logged);
               break;
             }
             case 2: {
               // A commit that skips the log.
               oracle.next();
-              const tso = tsoOfHalves(oracle.high, oracle.low);
+              const tso = joinHalves(oracle.high, oracle.low);
               await env.drive(oracle.publish(tso));
               seen.see(tso);
               break;

@@ -10,6 +10,7 @@ import {
 } from '../../../src/hfile/index.ts';
 import {
   GOLDEN_FILES,
+  deleteFamilyProbe,
   fsWith,
   goldenBytes,
   goldenCells,
@@ -112,11 +113,11 @@ describe('Bloom filters', () => {
   });
 
   test('delete-family rows', async () => {
-    const reader = await openGolden('none');
+    const markers = deleteFamilyProbe(await openGolden('none'));
     const probe = async (row: string): Promise<number> => {
       const r = Buffer.from(row);
-      await reader.probe.loadForDeleteFamily(r, 0, r.length);
-      return reader.probe.mightDeleteFamily(r, 0, r.length);
+      await markers.loadForRow(r, 0, r.length);
+      return markers.mightContainRow(r, 0, r.length);
     };
     expect(await probe('row-0005')).toBe(PROBE_MAYBE);
     expect(await probe('row-0007')).toBe(PROBE_MAYBE);

@@ -2,19 +2,14 @@ import { expect, test } from 'vitest';
 import {
   composeTso,
   formatTso,
-  highHalf,
   highOf,
   logicalOf,
-  lowHalf,
   lowOf,
   LOGICAL_MAX,
   PHYSICAL_LIMIT_MS,
   physicalMsOf,
-  physicalMsOfHalves,
   tsoAsOf,
-  tsoBefore,
   tsoFrom,
-  tsoOfHalves,
 } from '../../../src/tso/index.ts';
 
 test.each([
@@ -26,16 +21,12 @@ test.each([
 ])('$tso is $ms ms and $logical', ({ ms, logical, tso }) => {
   expect(composeTso(ms, logical)).toBe(tso);
   expect([physicalMsOf(tso), logicalOf(tso)]).toEqual([ms, logical]);
-  const [high, low] = [highOf(ms), lowOf(ms, logical)];
-  expect([high, low]).toEqual([highHalf(tso), lowHalf(tso)]);
-  expect(tsoOfHalves(high, low)).toBe(tso);
-  expect(physicalMsOfHalves(high, low)).toBe(ms);
+  expect([highOf(ms), lowOf(ms, logical)]).toEqual([Number(tso >> 32n), Number(tso % 2n ** 32n)]);
 });
 
 test('bounds of a time', () => {
   const t = 1786851294123;
   expect(tsoFrom(t)).toBe(BigInt(t) << 18n);
-  expect(tsoBefore(t)).toBe(BigInt(t) << 18n);
   expect(tsoAsOf(t)).toBe((BigInt(t) << 18n) | 262143n);
   expect(tsoAsOf(t)).toBe(tsoFrom(t + 1) - 1n);
 });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { joinHalves } from '../../../src/cell/index.ts';
 import { InlineExecutor, SeededRandom, SimClock, SimFs, SimTimers } from '../../../src/io/index.ts';
 import type { Env } from '../../../src/io/index.ts';
 import type { OracleRecord } from '../../../src/manifest/index.ts';
@@ -10,7 +11,6 @@ import {
   Oracle,
   type TsoKnobs,
   physicalMsOf,
-  tsoOfHalves,
 } from '../../../src/tso/index.ts';
 
 const NOW = 1_786_851_294_000;
@@ -67,7 +67,7 @@ function open(on: Machine, given: Given = {}): Promise<Oracle> {
 
 function next(oracle: Oracle): bigint {
   oracle.next();
-  return tsoOfHalves(oracle.high, oracle.low);
+  return joinHalves(oracle.high, oracle.low);
 }
 
 const saved = (more: Partial<OracleRecord>): OracleRecord => ({
@@ -212,12 +212,12 @@ describe('stamps', () => {
     expect(oracle.metrics.tso_clock_backward_detected).toBe(1);
     expect(on.warnings).toHaveLength(1);
     oracle.nextInFreshMillisecond();
-    expect(tsoOfHalves(oracle.high, oracle.low)).toBe(composeTso(NOW + 3, 1));
+    expect(joinHalves(oracle.high, oracle.low)).toBe(composeTso(NOW + 3, 1));
     on.clock.step(3_600_000);
     oracle.follow();
     expect(oracle.physicalMs).toBe(NOW + 2 + 3_000_000);
     oracle.nextInFreshMillisecond();
-    expect(logicalOf(tsoOfHalves(oracle.high, oracle.low))).toBe(1);
+    expect(logicalOf(joinHalves(oracle.high, oracle.low))).toBe(1);
     await oracle.close();
   });
 
