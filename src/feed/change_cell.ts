@@ -1,6 +1,5 @@
 /** Cells as changes: from bytes to what a consumer gets. */
 import {
-  TAG_TTL,
   TYPE_DELETE,
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
@@ -14,6 +13,7 @@ import {
   u64,
 } from '../cell/index.ts';
 import type { ChangeCell, ChangeType } from '../model/change.ts';
+import { findTtl } from '../mutation/index.ts';
 
 /** The KeyValue at `at` as a change, copied. */
 export function changeCell(
@@ -29,6 +29,7 @@ export function changeCell(
   const stampAt = timestampAt(buf, at);
   const valueAt = at + KEY_AT + u32(buf, at);
   const valueEnd = valueAt + u32(buf, at + 4);
+  const tagsAt = valueEnd + 2;
   const slice = (from: number, to: number): Uint8Array =>
     Uint8Array.prototype.slice.call(buf, from, to);
   return {
@@ -39,18 +40,8 @@ export function changeCell(
     type: typeName(buf[stampAt + 8]!),
     ts: u64(buf, stampAt),
     value: slice(valueAt, valueEnd),
-    ttl: ttlOf(buf, valueEnd, at + length),
+    ttl: findTtl(buf, tagsAt, at + length - tagsAt),
   };
-}
-
-/** Milliseconds of the TTL tag; null: there is none. */
-function ttlOf(buf: Uint8Array, from: number, end: number): number | null {
-  for (let at = from + 2; at + 3 <= end;) {
-    const length = u16(buf, at);
-    if (buf[at + 2] === TAG_TTL && length === 9) return Number(u64(buf, at + 3));
-    at += 2 + length;
-  }
-  return null;
 }
 
 function typeName(type: number): ChangeType {

@@ -18,12 +18,18 @@ export function ownTagsFault(buf: Uint8Array, tagsAt: number, tagsLength: number
   return null;
 }
 
-/** Returns the milliseconds of the first TTL tag among these tags, or 0 if there is none. */
-export function ttlOfTags(buf: Uint8Array, tagsAt: number, tagsLength: number): number {
-  for (let at = tagsAt; at < tagsAt + tagsLength; at += 2 + u16(buf, at)) {
-    if (buf[at + 2] === TAG_TTL) return u32(buf, at + 3) * 0x100000000 + u32(buf, at + 7);
+/** Returns the milliseconds of the first TTL tag among these tags, or null if there is none. */
+export function findTtl(buf: Uint8Array, tagsAt: number, tagsLength: number): number | null {
+  for (let at = tagsAt; at + 3 <= tagsAt + tagsLength; at += 2 + u16(buf, at)) {
+    if (buf[at + 2] !== TAG_TTL || u16(buf, at) !== 9) continue;
+    return u32(buf, at + 3) * 0x100000000 + u32(buf, at + 7);
   }
-  return 0;
+  return null;
+}
+
+/** As `findTtl`, but returns 0 if there is none, as mutations have it. */
+export function ttlOfTags(buf: Uint8Array, tagsAt: number, tagsLength: number): number {
+  return findTtl(buf, tagsAt, tagsLength) ?? 0;
 }
 
 /** Returns encoded tags that consist of one TTL tag. */

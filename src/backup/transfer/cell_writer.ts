@@ -1,7 +1,7 @@
 /** Cells as they come from an export or a log, written into a table as puts and deletes with the timestamps they had. */
 import { OutcomeUnknownException } from '../../client/index.ts';
 import { UnsupportedFormatException } from '../../codec/index.ts';
-import { toStringBinary, u16, u32, u64 } from '../../cell/index.ts';
+import { TAG_TTL, toStringBinary, u16, u32, u64 } from '../../cell/index.ts';
 import type {
   CellInput,
   DeleteSpec,
@@ -18,7 +18,6 @@ const DELETE = 8;
 const DELETE_FAMILY_VERSION = 10;
 const DELETE_COLUMN = 12;
 const DELETE_FAMILY = 14;
-const TAG_TTL = 8;
 const ATTEMPTS_MAX = 5;
 
 interface CellParts {

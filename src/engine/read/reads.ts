@@ -8,12 +8,10 @@ import {
   LATEST_HIGH,
   NEWEST,
   READY,
-  TAG_TTL,
   WAIT,
   highOf,
   joinHalves,
   lowOf,
-  u16,
   u32,
 } from '../../cell/index.ts';
 import type { CellView, SourceState } from '../../cell/index.ts';
@@ -37,6 +35,7 @@ import type {
   ScanSpec,
   TimeRangeSpec,
 } from '../../model/index.ts';
+import { ttlOfTags } from '../../mutation/index.ts';
 import { CellBatch, NewestReader, RegionScanner, openStores } from '../../region/index.ts';
 import type {
   BatchLimits,
@@ -573,14 +572,6 @@ function keptCell(cell: CellView): NewestCell {
     value: Uint8Array.prototype.slice.call(block, valueAt, valueAt + valueLength),
     tsHigh: u32(block, timestampAt),
     tsLow: u32(block, timestampAt + 4),
-    ttlMs: ttlOf(cell),
+    ttlMs: ttlOfTags(block, cell.tagsAt, cell.tagsLength),
   };
-}
-
-function ttlOf(cell: CellView): number {
-  const { block, tagsAt, tagsLength } = cell;
-  for (let at = tagsAt; at < tagsAt + tagsLength; at += 2 + u16(block, at)) {
-    if (block[at + 2] === TAG_TTL) return u32(block, at + 3) * 0x100000000 + u32(block, at + 7);
-  }
-  return 0;
 }

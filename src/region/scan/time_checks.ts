@@ -1,8 +1,8 @@
 /** What time does to cells: TTL of the family, TTL of a cell, time ranges. Timestamps are two unsigned halves. */
-import { TAG_TTL, u16, u32 } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
 import { TTL_FOREVER } from '../../model/index.ts';
 import type { TimeRangeSpec } from '../../model/index.ts';
+import { findTtl } from '../../mutation/index.ts';
 
 const TWO_TO_32 = 0x100000000;
 
@@ -27,15 +27,9 @@ export function isCellTtlExpired(
   low: number,
   nowMs: number,
 ): boolean {
-  const { block } = cell;
-  const end = cell.tagsAt + cell.tagsLength;
-  for (let at = cell.tagsAt; at + 3 <= end; at += 2 + u16(block, at)) {
-    if (block[at + 2] !== TAG_TTL) continue;
-    // Sums beyond 2^53 are inexact, but far above any clock.
-    const ttl = u32(block, at + 3) * TWO_TO_32 + u32(block, at + 7);
-    return high * TWO_TO_32 + low + ttl < nowMs;
-  }
-  return false;
+  const ttl = findTtl(cell.block, cell.tagsAt, cell.tagsLength);
+  // Sums beyond 2^53 are inexact, but far above any clock.
+  return ttl !== null && high * TWO_TO_32 + low + ttl < nowMs;
 }
 
 /** -1: before the range, 0: in it, 1: at its end or after. HBase: TimeRange#compare. */
