@@ -24,19 +24,21 @@ export function urgeCollection(): void {
   }
 }
 
-/** Counts buffers that have become garbage, and urges a collection each time they reach a sum. */
+/** Counts buffers that have become garbage, and calls `collect` each time they reach a sum. */
 export class GarbageMeter {
   readonly #bytesMax: number;
+  readonly #collect: () => void;
   #bytes = 0;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, collect: () => void = urgeCollection) {
     this.#bytesMax = bytesMax;
+    this.#collect = collect;
   }
 
   add(bytes: number): void {
     this.#bytes += bytes;
     if (this.#bytes < this.#bytesMax) return;
     this.#bytes = 0;
-    urgeCollection();
+    this.#collect();
   }
 }

@@ -1,6 +1,6 @@
 /** What a worker thread does: it runs one job after another. */
 import { parentPort } from 'node:worker_threads';
-import { COLLECTED_BYTES_MIN, urgeCollection } from './collection.ts';
+import { COLLECTED_BYTES_MIN, GarbageMeter, urgeCollection } from './collection.ts';
 import { invariant } from './errors.ts';
 import { errorToData } from './job_errors.ts';
 import { realEnv } from './real/env.ts';
@@ -19,7 +19,8 @@ export function serveJobs({ modules, onAnswered }: WorkerOptions = {}): void {
   invariant(port !== null, 'jobs are served by worker threads only');
   // Jobs that a job starts run in the same worker: a pool in a pool would multiply threads.
   const env = realEnv({ workersMax: 0 });
-  let sharedBytes = 0;
+  // The collection is deferred until nothing refers to the last order.
+  const garbage = new GarbageMeter(COLLECTED_BYTES_MIN, () => setImmediate(urgeCollection));
 
   async function answer(order: JobOrder): Promise<JobAnswer> {
     try {
@@ -47,11 +48,7 @@ export function serveJobs({ modules, onAnswered }: WorkerOptions = {}): void {
       port?.postMessage({ id: order.id, error: errorToData(error) } satisfies JobAnswer);
     }
     onAnswered?.();
-    sharedBytes += order.sharedBytes;
-    if (sharedBytes < COLLECTED_BYTES_MIN) return;
-    sharedBytes = 0;
-    // When nothing refers to the order any more.
-    setImmediate(urgeCollection);
+    garbage.add(order.sharedBytes);
   }
 
   port.on('message', (order: JobOrder) => void serve(order));
