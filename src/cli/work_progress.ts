@@ -1,9 +1,11 @@
 /** Progress of long work on standard error: a bar with rate and time left on a terminal, a plain line now and then elsewhere. */
 import { SingleBar } from 'cli-progress';
+import type { Clock } from '../io/index.ts';
 import { InterruptedIOException } from '../work/index.ts';
 import type { WorkFigures, WorkOptions } from '../work/index.ts';
 import { EXIT_INTERRUPTED } from './context.ts';
 import type { CliContext } from './context.ts';
+import type { Output } from './output.ts';
 
 /** Between two plain lines. */
 const PLAIN_EVERY_MS = 5_000;
@@ -22,44 +24,50 @@ export interface WorkProgress {
   stop(): Promise<void>;
 }
 
-/** Of work that shows nothing of how far it is; Ctrl-C ends it. */
+/** Returns the progress of work that shows none; Ctrl-C ends it. */
 export function quietProgress(context: CliContext): WorkProgress {
-  return progressShown(context, {
-    update: () => undefined,
-    clear: () => undefined,
-    stop: () => Promise.resolve(),
-  });
+  return interruptible(context, null, () => undefined);
 }
 
 /** `verb` begins the lines: `exporting`. */
 export function workProgress(context: CliContext, verb: string): WorkProgress {
-  const stream = context.io.progressStream;
-  return progressShown(
-    context,
-    stream === null ? plain(context, verb) : bar(stream, verb, context),
-  );
+  const { env, stderr, progressStream } = context.io;
+  const beganMs = env.clock.monotonicMs();
+  const display = progressDisplay(env.clock, stderr, progressStream, {
+    format: `${verb} {what} {bar} {figures} | {rate} MiB/s | {eta_formatted} left`,
+    total: 0,
+    fields: { what: '', figures: '', rate: '0.0' },
+  });
+  return interruptible(context, display, (figures) => {
+    const { what, bytes, bytesTotal } = figures;
+    const seconds = Math.max(0.001, (env.clock.monotonicMs() - beganMs) / 1000);
+    display.show({
+      done: bytes,
+      total: Math.max(bytesTotal, bytes),
+      fields: () => ({ what, figures: figuresText(figures), rate: mebibytes(bytes / seconds) }),
+      line: () => `${verb} ${what}: ${figuresText(figures)}${paceText(figures, seconds)}`,
+    });
+  });
 }
 
-function progressShown(context: CliContext, show: Shown): WorkProgress {
+function interruptible(
+  context: CliContext,
+  display: ProgressDisplay | null,
+  onProgress: (figures: WorkFigures) => void,
+): WorkProgress {
   let isAsked = false;
   const release = context.io.onInterrupt(() => {
     isAsked = true;
   });
   return {
-    options: { onProgress: show.update, isStopped: () => isAsked },
+    options: { onProgress, isStopped: () => isAsked },
     isStopped: () => isAsked,
-    clear: show.clear,
+    clear: () => display?.clear(),
     stop: async () => {
       release();
-      await show.stop();
+      await display?.stop();
     },
   };
-}
-
-interface Shown {
-  readonly update: (figures: WorkFigures) => void;
-  readonly clear: () => void;
-  readonly stop: () => Promise<void>;
 }
 
 const mebibytes = (bytes: number): string => (bytes / MEBIBYTE).toFixed(1);
@@ -78,44 +86,52 @@ function paceText({ bytes, bytesTotal }: WorkFigures, seconds: number): string {
   return left === 0 ? rate : `${rate}, ${Math.ceil(left)} s left`;
 }
 
-function plain(context: CliContext, verb: string): Shown {
-  const { clock } = context.io.env;
-  const beganMs = clock.monotonicMs();
-  let lastMs = beganMs;
-  let told: Promise<unknown> = Promise.resolve();
+type BarFields = Record<string, string | number>;
+
+/** A bar on a terminal, or a plain line every few seconds. */
+export interface ProgressDisplay {
+  /** A bar uses `fields`, and a plain display `line`. */
+  show(state: { done: number; total: number; fields(): BarFields; line(): string }): void;
+  clear(): void;
+  /** Resolves when everything is written. */
+  stop(): Promise<void>;
+}
+
+/** Starts `bar` on `terminal`. Without a terminal, lines go to `stderr`. */
+export function progressDisplay(
+  clock: Clock,
+  stderr: Output,
+  terminal: NodeJS.WritableStream | null,
+  bar: { readonly format: string; readonly total: number; readonly fields: BarFields },
+): ProgressDisplay {
+  if (terminal === null) return plainDisplay(clock, stderr);
+  const { format } = bar;
+  // The command handles Ctrl-C itself: it first finishes or undoes what it began.
+  const drawn = new SingleBar({ stream: terminal, format, hideCursor: true, gracefulExit: false });
+  drawn.start(bar.total, 0, bar.fields);
   return {
-    update(figures) {
-      const nowMs = clock.monotonicMs();
-      if (nowMs - lastMs < PLAIN_EVERY_MS) return;
-      lastMs = nowMs;
-      const pace = paceText(figures, (nowMs - beganMs) / 1000);
-      const text = `${verb} ${figures.what}: ${figuresText(figures)}${pace}\n`;
-      told = told.then(() => context.io.stderr.write(text));
+    show(state) {
+      drawn.setTotal(state.total);
+      drawn.update(state.done, state.fields());
     },
-    clear: () => undefined,
-    stop: async () => void (await told),
+    clear: () => void terminal.write(CLEAR_LINE),
+    stop: async () => drawn.stop(),
   };
 }
 
-function bar(stream: NodeJS.WritableStream, verb: string, context: CliContext): Shown {
-  const { clock } = context.io.env;
-  const beganMs = clock.monotonicMs();
-  const format = `${verb} {what} {bar} {figures} | {rate} MiB/s | {eta_formatted} left`;
-  // Ctrl-C is ours: what was begun is undone or noted first.
-  const line = new SingleBar({ stream, format, hideCursor: true, gracefulExit: false });
-  line.start(0, 0, { what: '', figures: '', rate: '0.0' });
+function plainDisplay(clock: Clock, stderr: Output): ProgressDisplay {
+  let lastMs = clock.monotonicMs();
+  let written: Promise<unknown> = Promise.resolve();
   return {
-    update(figures) {
-      const seconds = Math.max(0.001, (clock.monotonicMs() - beganMs) / 1000);
-      line.setTotal(Math.max(figures.bytesTotal, figures.bytes));
-      line.update(figures.bytes, {
-        what: figures.what,
-        figures: figuresText(figures),
-        rate: mebibytes(figures.bytes / seconds),
-      });
+    show(state) {
+      const nowMs = clock.monotonicMs();
+      if (nowMs - lastMs < PLAIN_EVERY_MS) return;
+      lastMs = nowMs;
+      const text = `${state.line()}\n`;
+      written = written.then(() => stderr.write(text));
     },
-    clear: () => void stream.write(CLEAR_LINE),
-    stop: async () => line.stop(),
+    clear: () => undefined,
+    stop: async () => void (await written),
   };
 }
 

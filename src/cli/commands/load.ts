@@ -207,7 +207,7 @@ async function load(
   } finally {
     release();
     await reported;
-    progress.stop();
+    await progress.stop();
   }
   printSummary(target, figures, Math.round(env.clock.monotonicMs() - beganMs), plan.detected());
   const { lines, badLines, isStopped } = figures;

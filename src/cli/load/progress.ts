@@ -1,16 +1,13 @@
 /** Progress of a load on standard error: a bar on a terminal, a plain line every few seconds elsewhere. */
-import { SingleBar } from 'cli-progress';
 import type { Clock } from '../../io/index.ts';
 import type { Output } from '../output.ts';
+import { progressDisplay } from '../work_progress.ts';
 import type { LoadFigures } from './loader.ts';
 import type { Input } from './source.ts';
 
-/** Between two plain lines. */
-const PLAIN_EVERY_MS = 5_000;
-
 export interface LoadProgress {
-  update(figures: LoadFigures): Promise<void>;
-  stop(): void;
+  update(figures: LoadFigures): void;
+  stop(): Promise<void>;
 }
 
 /** `terminal` is the stream to draw on, or null for plain lines on `stderr`. */
@@ -20,39 +17,19 @@ export function loadProgress(
   stderr: Output,
   terminal: NodeJS.WritableStream | null,
 ): LoadProgress {
-  return terminal === null || input.sizeBytes === null
-    ? plainProgress(input, clock, stderr)
-    : barProgress(input, input.sizeBytes, terminal);
-}
-
-function barProgress(input: Input, sizeBytes: number, stream: NodeJS.WritableStream): LoadProgress {
-  const bar = new SingleBar({
-    stream,
+  const total = input.sizeBytes ?? 0;
+  const display = progressDisplay(clock, stderr, input.sizeBytes === null ? null : terminal, {
     format: 'loading {bar} {percentage}% | {lines} lines | {bad} bad | {eta_formatted} left',
-    hideCursor: true,
-    // Ctrl-C is ours: the batch under way is finished first.
-    gracefulExit: false,
+    total,
+    fields: { lines: 0, bad: 0 },
   });
-  bar.start(sizeBytes, 0, { lines: 0, bad: 0 });
   return {
-    update: async ({ lines, badLines }) => bar.update(input.readBytes(), { lines, bad: badLines }),
-    stop: () => bar.stop(),
-  };
-}
-
-function plainProgress(input: Input, clock: Clock, stderr: Output): LoadProgress {
-  let lastMs = clock.monotonicMs();
-  return {
-    async update({ lines, badLines }) {
-      const nowMs = clock.monotonicMs();
-      if (nowMs - lastMs < PLAIN_EVERY_MS) return;
-      lastMs = nowMs;
-      const share =
-        input.sizeBytes === null || input.sizeBytes === 0
-          ? `${input.readBytes()} bytes read`
-          : `${Math.floor((100 * input.readBytes()) / input.sizeBytes)}%`;
-      await stderr.write(`loading: ${share}, ${lines} lines, ${badLines} bad\n`);
+    update({ lines, badLines: bad }) {
+      const done = input.readBytes();
+      const share = total === 0 ? `${done} bytes read` : `${Math.floor((100 * done) / total)}%`;
+      const line = (): string => `loading: ${share}, ${lines} lines, ${bad} bad`;
+      display.show({ done, total, fields: () => ({ lines, bad }), line });
     },
-    stop: () => undefined,
+    stop: () => display.stop(),
   };
 }
