@@ -1,7 +1,7 @@
 /**
- * The parts of the engine that `txn/` and `backup/` may use. `RegionServer` implements both
- * interfaces. Neither layer touches a store or a region version: it changes tables by handing
- * manifest edits to the installer or to `SchemaChanges`.
+ * The parts of the engine that `txn/`, `feed/`, `backup/` and `migration/` may use. `RegionServer`
+ * implements all these interfaces. No such layer touches a store or a region version: it changes
+ * tables by handing manifest edits to the installer or to `SchemaChanges`.
  */
 import type { Env, StoreException } from '../io/index.ts';
 import type { DataLayout, Manifest } from '../manifest/index.ts';
@@ -18,6 +18,7 @@ import type { Settings } from './options.ts';
 import type { Reads } from './read/reads.ts';
 import type { Catalog } from './state/catalog.ts';
 import type { HistoryFloor } from './state/history_floor.ts';
+import type { PastTables } from './state/past_tables.ts';
 import type { Pins } from './state/pins.ts';
 import type { ReadPoint } from './state/read_point.ts';
 import type { StoreFiles } from './state/store_files.ts';
@@ -70,4 +71,29 @@ export interface BackupHost extends Host {
   tso(): Promise<bigint>;
   /** Waits until every commit so far is on disk. */
   sync(): Promise<void>;
+}
+
+/** The engine as the change feed and its remote readers see it. */
+export interface FeedHost extends Host {
+  /** Null for a store in memory. */
+  readonly log: Readonly<Pick<LogWriter, 'syncedPlace'>> | null;
+  readonly pins: Pick<Pins, 'hold' | 'list' | 'checkFree' | 'plan' | 'release'>;
+  readonly past: Readonly<Pick<PastTables, 'dropped' | 'asOf'>> & {
+    readonly floors: Pick<HistoryFloor, 'of' | 'highest' | 'disposableForSpace'>;
+  };
+  readonly reads: Pick<Reads, 'reached' | 'getIn'>;
+  readonly files: Pick<StoreFiles, 'hold'>;
+  readonly installer: Pick<Installer, 'commitControl' | 'whenRecorded'>;
+  readonly archive: Pick<LogArchive, 'hold' | 'settled'>;
+  /** Throws StoreClosedException once the store is closing. */
+  checkOpen(): void;
+  /** Runs an operation that `close` waits for. */
+  track<T>(operation: () => Promise<T>): Promise<T>;
+  /** Waits until every commit so far is on disk. */
+  sync(): Promise<void>;
+}
+
+/** The engine as a push or a pull sees it. A push reads the change feed. */
+export interface MigrationHost extends FeedHost {
+  readonly archive: Pick<LogArchive, 'hold' | 'settled' | 'needs'>;
 }

@@ -11,7 +11,7 @@ export type { PastHold } from './state/pins.ts';
 export type { ReadMoment } from '../region/index.ts';
 export type { TableState } from './state/table_state.ts';
 export type { LoadOptions } from './admin/bulk_load.ts';
-export type { BackupHost, TransactionHost } from './hosts.ts';
+export type { BackupHost, FeedHost, MigrationHost, TransactionHost } from './hosts.ts';
 export { openServer } from './open/open.ts';
 export type { RecoverySummary, RegionServer } from './region_server.ts';
 export { CellEncoder, RowScratch } from './write/encode_values.ts';

@@ -11,7 +11,7 @@ import { Background } from './background/scheduler.ts';
 import { BulkLoad } from './admin/bulk_load.ts';
 import type { Catalog } from './state/catalog.ts';
 import { CommitQueue } from './commit/commit_queue.ts';
-import type { BackupHost, TransactionHost } from './hosts.ts';
+import type { BackupHost, MigrationHost, TransactionHost } from './hosts.ts';
 import type { Logger } from './logger.ts';
 import { Installer } from './install/installer.ts';
 import { LateSyncs } from './install/late_sync.ts';
@@ -62,7 +62,7 @@ interface ServerDependencies {
   readonly recovery: RecoverySummary;
 }
 
-export class RegionServer implements TransactionHost, BackupHost {
+export class RegionServer implements TransactionHost, BackupHost, MigrationHost {
   readonly env: Env;
   readonly layout: DataLayout;
   readonly settings: Settings;

@@ -3,7 +3,7 @@
  * is given whole; what skipped the log shows as a gap.
  */
 import { joinHalves } from '../cell/index.ts';
-import type { RegionServer } from '../engine/index.ts';
+import type { FeedHost } from '../engine/index.ts';
 import {
   IllegalArgumentException,
   SnapshotTooOld,
@@ -35,7 +35,7 @@ const REST_MS = 20;
  * each record of the WAL once all its changes have been returned.
  */
 export async function* changesOf(
-  server: RegionServer,
+  server: FeedHost,
   options: ChangesOptions = {},
   passed: (tso: bigint) => void = () => undefined,
 ): AsyncGenerator<Change, void, void> {
@@ -61,7 +61,7 @@ export async function* changesOf(
 }
 
 class Feed {
-  readonly #server: RegionServer;
+  readonly #server: FeedHost;
   readonly #options: ChangesOptions;
   readonly #tables: ReadonlySet<string> | null;
   readonly #names: FeedNames;
@@ -75,7 +75,7 @@ class Feed {
   #hasRecord = false;
   #saidAtMs = 0;
 
-  constructor(server: RegionServer, options: ChangesOptions) {
+  constructor(server: FeedHost, options: ChangesOptions) {
     this.#server = server;
     this.#options = options;
     this.#tables =

@@ -2,7 +2,7 @@
  * Pins of remote readers. Each is a named pin, so it outlasts a restart, and is known by its TSO.
  * That TSO is a position (positions.ts): the feed continues exactly where the pinned state ends.
  */
-import type { RegionServer } from '../engine/index.ts';
+import type { FeedHost } from '../engine/index.ts';
 import type { PinDescription } from '../model/index.ts';
 import { ReaderException } from './errors.ts';
 import { FOREIGN_POSITION, findPosition } from './positions.ts';
@@ -17,9 +17,9 @@ export interface LeaseOptions {
 }
 
 export class LeasedPins {
-  readonly #server: RegionServer;
+  readonly #server: FeedHost;
 
-  constructor(server: RegionServer) {
+  constructor(server: FeedHost) {
     this.#server = server;
   }
 

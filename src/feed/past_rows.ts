@@ -1,14 +1,14 @@
 /** Reads rows as of a commit from a table's history, for what the WAL does not say of them. */
-import type { RegionServer, TableState } from '../engine/index.ts';
+import type { FeedHost, TableState } from '../engine/index.ts';
 import { READ_DEFAULT, SnapshotTooOld } from '../model/index.ts';
 import type { ChangeCell } from '../model/change.ts';
 
 export class PastRows {
-  readonly #server: RegionServer;
+  readonly #server: FeedHost;
   readonly #table: TableState;
   readonly #tso: bigint;
 
-  private constructor(server: RegionServer, table: TableState, tso: bigint) {
+  private constructor(server: FeedHost, table: TableState, tso: bigint) {
     this.#server = server;
     this.#table = table;
     this.#tso = tso;
@@ -18,7 +18,7 @@ export class PastRows {
    * Returns the table, which may be disabled or dropped by now, as of a durable TSO; null if that
    * history was deleted. The retention is no limit: the feed may reach back further.
    */
-  static open(server: RegionServer, tableId: number, tso: bigint): PastRows | null {
+  static open(server: FeedHost, tableId: number, tso: bigint): PastRows | null {
     const { catalog, past } = server;
     const table =
       catalog.byId(tableId) ?? past.dropped.find(({ table }) => table.id === tableId)?.table;

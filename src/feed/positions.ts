@@ -4,14 +4,14 @@
  * same id, and its clock moves on. That record does.
  */
 import { highOf, lowOf } from '../cell/index.ts';
-import type { RegionServer } from '../engine/index.ts';
+import type { FeedHost } from '../engine/index.ts';
 import { LogReader } from '../wal/index.ts';
 
 /** `expired`: the WAL no longer reaches back to the position. `foreign`: it never had it. */
 export type PositionState = 'present' | 'expired' | 'foreign';
 
 /** Looks for the record of a position. Throws CorruptionException and IoException. */
-export async function findPosition(server: RegionServer, tso: bigint): Promise<PositionState> {
+export async function findPosition(server: FeedHost, tso: bigint): Promise<PositionState> {
   if (server.log === null) return 'expired';
   const hold = server.archive.hold(tso - 1n, 'a remote reader');
   try {
@@ -26,7 +26,7 @@ export async function findPosition(server: RegionServer, tso: bigint): Promise<P
 }
 
 async function firstRecordFrom(
-  { env, layout, log }: RegionServer,
+  { env, layout, log }: FeedHost,
   tso: bigint,
 ): Promise<{ readonly tso: bigint; readonly segment: number } | null> {
   await using reader = new LogReader(env, [layout.archivedWal, layout.wal], {

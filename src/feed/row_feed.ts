@@ -2,7 +2,7 @@
  * Follows one table as whole rows before and after each commit, for a reader that keeps a copy or
  * an aggregate of it. The feed never skips: whatever it cannot report ends it with an error.
  */
-import type { RegionServer } from '../engine/index.ts';
+import type { FeedHost } from '../engine/index.ts';
 import { StoreException } from '../io/index.ts';
 import {
   SnapshotTooOld,
@@ -64,7 +64,7 @@ export interface RowChanges {
  * TableNotFoundException, and what `changesOf` throws.
  */
 export async function* followRows(
-  server: RegionServer,
+  server: FeedHost,
   options: RowFeedOptions,
 ): AsyncGenerator<RowChanges, void, void> {
   server.checkOpen();
@@ -84,13 +84,13 @@ export async function* followRows(
 }
 
 class RowFeed {
-  readonly #server: RegionServer;
+  readonly #server: FeedHost;
   readonly #options: RowFeedOptions;
   /** The reader has yet to get the rest of the commit `afterTso`. */
   #isInCommit: boolean;
   #tableId = 0;
 
-  constructor(server: RegionServer, options: RowFeedOptions) {
+  constructor(server: FeedHost, options: RowFeedOptions) {
     this.#server = server;
     this.#options = options;
     this.#isInCommit = options.afterRow !== null;

@@ -5,7 +5,7 @@
  */
 import { WAIT, READY } from '../cell/index.ts';
 import { readerStampOf } from '../engine/index.ts';
-import type { RegionServer } from '../engine/index.ts';
+import type { FeedHost } from '../engine/index.ts';
 import { BlockCache, HFileReader } from '../hfile/index.ts';
 import type { FileRecord } from '../manifest/index.ts';
 import type { Change, ChangeCell, ChangedTable, CommitChange } from '../model/change.ts';
@@ -29,7 +29,7 @@ interface CommitHead {
 
 /** Returns the commit's pieces, or a gap if one of its files was compacted and not archived. */
 export async function* stagedChanges(
-  server: RegionServer,
+  server: FeedHost,
   commit: CommitHead,
   names: FeedNames,
   wanted: ReadonlySet<string> | null,
@@ -165,7 +165,7 @@ async function* byRow(
 }
 
 /** Each physical file of the commit once, by table, family and first row. */
-function filesOf(server: RegionServer, tso: bigint): FileRecord[] {
+function filesOf(server: FeedHost, tso: bigint): FileRecord[] {
   const byPath = new Map<string, FileRecord>();
   for (const record of server.manifest.all('file')) {
     if (record.stamp?.writeNumber !== tso || record.kind === 'staged') continue;
@@ -191,7 +191,7 @@ const EMPTY: Uint8Array = new Uint8Array(0);
 
 /** The paths that the transaction was made of, from its record; null: the record was forgotten. */
 async function recordedFiles(
-  server: RegionServer,
+  server: FeedHost,
   txnId: bigint | null,
 ): Promise<readonly string[] | null> {
   if (txnId === null) return null;
@@ -200,7 +200,7 @@ async function recordedFiles(
 }
 
 async function* cellsOf(
-  server: RegionServer,
+  server: FeedHost,
   file: FileRecord,
   names: FeedNames,
 ): AsyncGenerator<ChangeCell, void> {

@@ -3,8 +3,8 @@ import { InterruptedIOException } from '../work/index.ts';
 import type { Work } from '../work/index.ts';
 import { connect } from '../client/index.ts';
 import type { ClusterConnection, ConnectOptions } from '../client/index.ts';
-import type { EmbeddedConnection } from '../engine/index.ts';
 import { MigrationException } from './errors.ts';
+import type { LocalStore } from './local_store.ts';
 
 /** The options of `connect` that can be sent as JSON. */
 export type ClusterOptions = Omit<ConnectOptions, 'signal' | 'env' | 'native'>;
@@ -18,7 +18,7 @@ const CLEANUP_TIMEOUT_MS = 30_000;
  * and what `connect` and `use` throw.
  */
 export async function withCluster<T>(
-  { server }: EmbeddedConnection,
+  { server }: LocalStore,
   { url, options }: { readonly url: string; readonly options: ClusterOptions | undefined },
   work: Work,
   use: (cluster: ClusterConnection) => Promise<T>,

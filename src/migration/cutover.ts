@@ -1,8 +1,8 @@
 /** Stops and restarts local writes, through the tables' READONLY attribute. */
 import type { Work } from '../work/index.ts';
-import type { EmbeddedConnection } from '../engine/index.ts';
-import type { TransactionStatus, Transactions } from '../model/index.ts';
+import type { TransactionStatus } from '../model/index.ts';
 import { MigrationException } from './errors.ts';
+import type { LocalStore } from './local_store.ts';
 import { nameOf } from './push_state.ts';
 import type { PushedTable } from './push_state.ts';
 
@@ -10,9 +10,6 @@ const POLL_MS = 50;
 /** The most that `Transactions#list` returns. */
 const LIST_MAX = 10_000;
 const LABELS_SHOWN = 10;
-
-/** An open store, with its two-phase transactions if it has them. */
-export type LocalStore = EmbeddedConnection & { readonly transactions?: Transactions };
 
 /** Returns those of the tables that still take writes. */
 export function writableTables(

@@ -1,5 +1,5 @@
 /** Keeps two pushes, or two pulls that follow, from running on one store at once. */
-import type { RegionServer } from '../engine/index.ts';
+import type { MigrationHost } from '../engine/index.ts';
 import { MigrationException } from './errors.ts';
 
 /** How long a command waits for an interrupted one to end. */
@@ -7,7 +7,7 @@ const TURN_WAIT_MS = 2_000;
 
 /** Returns what `run` returns. Throws MigrationException if the same command is running. */
 export async function exclusively<T>(
-  { archive, env }: RegionServer,
+  { archive, env }: MigrationHost,
   command: 'push' | 'pull --follow',
   run: () => Promise<T>,
 ): Promise<T> {

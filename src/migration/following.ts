@@ -5,7 +5,7 @@
  *     pull.copy.TABLE     FollowedCopy; absent if a release without it made the copy
  *     pull.stall.TABLE    Stall, while the table's edits cannot be applied
  */
-import type { RegionServer } from '../engine/index.ts';
+import type { MigrationHost } from '../engine/index.ts';
 import { put, remove } from '../manifest/index.ts';
 import type { ManifestReader } from '../manifest/index.ts';
 import type { CopyPoint, ShippedEdit } from './copy_point.ts';
@@ -45,7 +45,7 @@ function read({ manifest }: HasManifest, name: string): unknown {
   return text === undefined ? null : JSON.parse(text);
 }
 
-function save({ manifest }: RegionServer, name: string, record: object | null): Promise<void> {
+function save({ manifest }: MigrationHost, name: string, record: object | null): Promise<void> {
   if (record === null) return manifest.commit([remove('setting', name)]);
   return manifest.commit([put('setting', { name, value: JSON.stringify(record) })]);
 }
@@ -55,12 +55,12 @@ export function readFollowing(store: HasManifest): Following | null {
   return read(store, NAME) as Following | null;
 }
 
-export function saveFollowing(server: RegionServer, following: Following): Promise<void> {
+export function saveFollowing(server: MigrationHost, following: Following): Promise<void> {
   return save(server, NAME, following);
 }
 
 /** Removes all the records. */
-export async function forgetFollowing({ manifest }: RegionServer): Promise<void> {
+export async function forgetFollowing({ manifest }: MigrationHost): Promise<void> {
   const names = [...manifest.all('setting')]
     .map(({ name }) => name)
     .filter((name) => name === NAME || name.startsWith(COPY) || name.startsWith(STALL));
@@ -72,7 +72,7 @@ export function readFollowedCopy(store: HasManifest, table: string): FollowedCop
 }
 
 export function saveFollowedCopy(
-  server: RegionServer,
+  server: MigrationHost,
   table: string,
   copy: FollowedCopy,
 ): Promise<void> {
@@ -86,6 +86,6 @@ export function readStalls({ manifest }: HasManifest): Stall[] {
 }
 
 /** Saves the table's stall; null removes it. */
-export function saveStall(server: RegionServer, table: string, stall: Stall | null): Promise<void> {
+export function saveStall(server: MigrationHost, table: string, stall: Stall | null): Promise<void> {
   return save(server, STALL + table, stall);
 }

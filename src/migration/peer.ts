@@ -3,7 +3,6 @@ import { Work } from '../work/index.ts';
 import type { WorkOptions } from '../work/index.ts';
 import { parseClusterUrl } from '../client/index.ts';
 import type { ClusterConnection } from '../client/index.ts';
-import type { EmbeddedConnection } from '../engine/index.ts';
 import { StoreException } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
 import type { TableSchema } from '../model/index.ts';
@@ -15,6 +14,7 @@ import { exclusively } from './exclusive.ts';
 import { forgetFollowing, readFollowing, saveFollowing } from './following.ts';
 import type { Following } from './following.ts';
 import { checkCluster } from './identity.ts';
+import type { LocalStore } from './local_store.ts';
 import { unfinishedPulls } from './pull_position.ts';
 import { listStalls } from './shipment.ts';
 import type { StallReport } from './shipment.ts';
@@ -25,7 +25,7 @@ const SOURCE = { id: 1, logs: 3, lagMs: 5 } as const;
 const STATUS_TIMEOUT_MS = 10_000;
 
 interface Sides {
-  readonly store: EmbeddedConnection;
+  readonly store: LocalStore;
   readonly cluster: ClusterConnection;
 }
 
@@ -51,7 +51,7 @@ export interface PullStatus {
 }
 
 /** Throws IllegalArgumentException or MigrationException if the store cannot follow in this way. */
-export function checkFollow({ server }: EmbeddedConnection, address: string, range: object): void {
+export function checkFollow({ server }: LocalStore, address: string, range: object): void {
   if (!/^[\w.-]+:\d+$/.test(address)) {
     throw new IllegalArgumentException(`--follow takes this server's host:port, not '${address}'`);
   }
@@ -141,7 +141,7 @@ export async function asPeer(
  * leads to another cluster.
  */
 export function unfollow(
-  store: EmbeddedConnection,
+  store: LocalStore,
   options: PeerOptions & { readonly force?: boolean } = {},
 ): Promise<Following | null> {
   return exclusively(store.server, 'pull --follow', async () => {
@@ -156,7 +156,7 @@ export function unfollow(
 
 /** Returns the state of the store's pulls. A cluster that cannot be asked is reported, not thrown. */
 export async function pullStatus(
-  store: EmbeddedConnection,
+  store: LocalStore,
   options: PeerOptions = {},
 ): Promise<PullStatus> {
   const following = readFollowing(store.server);
@@ -189,7 +189,7 @@ async function readPeer(cluster: ClusterConnection, peer: string): Promise<PeerS
 }
 
 function withOwnCluster<T>(
-  store: EmbeddedConnection,
+  store: LocalStore,
   following: Following,
   options: PeerOptions,
   use: (cluster: ClusterConnection) => Promise<T>,

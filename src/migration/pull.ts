@@ -1,7 +1,6 @@
 /** Copies tables of a cluster into a store, and makes the store a replication peer for them. */
 import { Work } from '../work/index.ts';
 import type { WorkOptions } from '../work/index.ts';
-import type { EmbeddedConnection } from '../engine/index.ts';
 import { isError } from '../io/index.ts';
 import { TableNotFoundException, canonicalTableName, normalizeScan } from '../model/index.ts';
 import { withCluster } from './cluster_link.ts';
@@ -10,6 +9,7 @@ import { readClusterClock } from './copy_point.ts';
 import { MigrationException } from './errors.ts';
 import { exclusively } from './exclusive.ts';
 import { readClusterId } from './identity.ts';
+import type { LocalStore } from './local_store.ts';
 import { asPeer, checkFollow, hasOwnPeer } from './peer.ts';
 import { removePositions } from './pull_position.ts';
 import { TablePull } from './pull_table.ts';
@@ -50,7 +50,7 @@ export interface PullReport {
  * and the client's errors.
  */
 export async function pullTables(
-  store: EmbeddedConnection,
+  store: LocalStore,
   url: string,
   options: PullOptions = {},
 ): Promise<PullReport> {

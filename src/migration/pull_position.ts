@@ -3,7 +3,7 @@
  * JSON. The positions of a pull are removed when all its tables are complete.
  */
 import { plainOf, richOf } from '../codec/index.ts';
-import type { RegionServer } from '../engine/index.ts';
+import type { MigrationHost } from '../engine/index.ts';
 import { PULL_POSITION_PREFIX as PREFIX, put, remove } from '../manifest/index.ts';
 import type { TableSchema } from '../model/index.ts';
 import type { CopyPass } from './copy.ts';
@@ -31,7 +31,7 @@ export interface PullPosition {
  * Returns text that changes with another URL or range, other families on either side, or a local
  * table that was truncated or created again.
  */
-export function fingerprint({ manifest, catalog }: RegionServer, request: PullRequest): string {
+export function fingerprint({ manifest, catalog }: MigrationHost, request: PullRequest): string {
   const { url, source, range } = request;
   const id = catalog.find(source.name)?.id ?? null;
   const local = id === null ? undefined : manifest.get('table', id);
@@ -42,7 +42,7 @@ export function fingerprint({ manifest, catalog }: RegionServer, request: PullRe
 }
 
 /** Returns the position of this very request into this very local table; null if it has none. */
-export function readPosition(server: RegionServer, request: PullRequest): PullPosition | null {
+export function readPosition(server: MigrationHost, request: PullRequest): PullPosition | null {
   const text = server.manifest.get('setting', PREFIX + request.source.name)?.value;
   if (text === undefined) return null;
   const saved = richOf(JSON.parse(text)) as PullPosition & { of: string; version?: number };
@@ -52,7 +52,7 @@ export function readPosition(server: RegionServer, request: PullRequest): PullPo
 
 /** Saves the position durably, after the cells that it covers. `of` is the copy's fingerprint. */
 export async function savePosition(
-  server: RegionServer,
+  server: MigrationHost,
   table: string,
   position: Required<PullPosition> & { readonly of: string },
 ): Promise<void> {
@@ -62,13 +62,13 @@ export async function savePosition(
 }
 
 /** Returns the existing tables of pulls that have not ended. */
-export function unfinishedPulls({ manifest, catalog }: RegionServer): string[] {
+export function unfinishedPulls({ manifest, catalog }: MigrationHost): string[] {
   const names = catalog.userTables().map(({ name }) => name);
   return names.filter((name) => manifest.get('setting', PREFIX + name) !== undefined).sort();
 }
 
 /** Returns a function that makes the table's position what it is now, if it has one. */
-export function rememberPosition({ manifest }: RegionServer, table: string): () => Promise<void> {
+export function rememberPosition({ manifest }: MigrationHost, table: string): () => Promise<void> {
   const saved = manifest.get('setting', PREFIX + table);
   return async () => {
     if (saved !== undefined) await manifest.commit([put('setting', saved)]);
@@ -77,7 +77,7 @@ export function rememberPosition({ manifest }: RegionServer, table: string): () 
 
 /** Removes the tables' positions, so that no pull resumes them. */
 export async function removePositions(
-  { manifest }: RegionServer,
+  { manifest }: MigrationHost,
   tables: readonly string[],
 ): Promise<void> {
   const names = tables.map((table) => PREFIX + table);

@@ -3,7 +3,6 @@ import type { Work } from '../work/index.ts';
 import { equalBytes } from '../cell/index.ts';
 import { encodeCellBlock } from '../client/index.ts';
 import type { ClusterConnection } from '../client/index.ts';
-import type { EmbeddedConnection } from '../engine/index.ts';
 import { parseTable } from '../model/index.ts';
 import type { Cell, ScanOptions, TableDescription } from '../model/index.ts';
 import { ASYNC_WAL, mutationOfBlock } from '../mutation/index.ts';
@@ -15,6 +14,7 @@ import { MigrationException } from './errors.ts';
 import { readFollowing, saveFollowedCopy } from './following.ts';
 import { checkCluster, sampleRegions } from './identity.ts';
 import type { RegionSample } from './identity.ts';
+import type { LocalStore } from './local_store.ts';
 import { whyUnreplicated } from './peer.ts';
 import { fingerprint, readPosition, savePosition } from './pull_position.ts';
 import type { PullTargets } from './pull_targets.ts';
@@ -26,7 +26,7 @@ const COPIES_MAX = 3;
 
 /** One run of the command. */
 export interface PullRun {
-  readonly store: EmbeddedConnection;
+  readonly store: LocalStore;
   readonly cluster: ClusterConnection;
   readonly work: Work;
   readonly targets: PullTargets;

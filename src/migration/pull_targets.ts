@@ -1,10 +1,10 @@
 /** The local tables that one run of a pull creates or empties, and the way back to what it found. */
 import { crc32c } from '../cell/index.ts';
-import type { EmbeddedConnection } from '../engine/index.ts';
 import { parseTableName } from '../model/index.ts';
 import type { Cell, TableDescription } from '../model/index.ts';
 import { EVERY_VERSION } from './copy.ts';
 import { MigrationException } from './errors.ts';
+import type { LocalStore } from './local_store.ts';
 import { rememberPosition, removePositions } from './pull_position.ts';
 import { dropIfPresent, isOccupied, localSchemaOf, prepareEmpty } from './schemas.ts';
 import { snapshotBeforeEmptying } from './schemas.ts';
@@ -23,11 +23,11 @@ interface Change {
 }
 
 export class PullTargets {
-  readonly #store: EmbeddedConnection;
+  readonly #store: LocalStore;
   readonly #changes = new Map<string, Change>();
   readonly #namespaces: string[] = [];
 
-  constructor(store: EmbeddedConnection) {
+  constructor(store: LocalStore) {
     this.#store = store;
   }
 

@@ -3,7 +3,7 @@
  * the same name, written in the same commit, keeps the history and the log that a resume needs.
  */
 import { plainOf, richOf } from '../codec/index.ts';
-import type { RegionServer } from '../engine/index.ts';
+import type { MigrationHost } from '../engine/index.ts';
 import { put, remove } from '../manifest/index.ts';
 import type { Edit } from '../manifest/index.ts';
 import type { TableSchema } from '../model/index.ts';
@@ -64,13 +64,13 @@ interface FirstState {
 
 export const nameOf = ({ source }: Pick<PushedTable, 'source'>): string => source.schema.name;
 
-export function newPushState({ env }: RegionServer, url: string): PushState {
+export function newPushState({ env }: MigrationHost, url: string): PushState {
   const id = Buffer.from(env.random.bytes(16)).toString('hex');
   return { version: VERSION, id, url, clusterId: null, tables: [], snapshots: [] };
 }
 
 /** Returns null if no push was begun. Throws MigrationException for the state of a newer program. */
-export function readPushState(server: RegionServer): PushState | null {
+export function readPushState(server: MigrationHost): PushState | null {
   const text = server.manifest.get('setting', NAME)?.value;
   if (text === undefined) return null;
   const state = richOf(JSON.parse(text)) as { readonly version: number };
@@ -79,7 +79,7 @@ export function readPushState(server: RegionServer): PushState | null {
   throw new MigrationException('a newer version of Cellar began this push: continue with that one');
 }
 
-function upgrade(server: RegionServer, { url, tables, frozen, cutoverTso }: FirstState): PushState {
+function upgrade(server: MigrationHost, { url, tables, frozen, cutoverTso }: FirstState): PushState {
   const upgraded = tables.map((table) => {
     const isFrozen = frozen.includes(nameOf(table));
     return {
@@ -94,7 +94,7 @@ function upgrade(server: RegionServer, { url, tables, frozen, cutoverTso }: Firs
 }
 
 /** Returns the edits that save the state. The hold also covers `more`, for copies yet to begin. */
-function buildEdits({ env }: RegionServer, state: PushState, ...more: bigint[]): Edit[] {
+function buildEdits({ env }: MigrationHost, state: PushState, ...more: bigint[]): Edit[] {
   const setting = put('setting', { name: NAME, value: JSON.stringify(plainOf(state)) });
   const unfinished = state.tables.filter(({ cutoverTso }) => cutoverTso === null);
   const needed = [...unfinished.map(({ tso }) => tso), ...more];
@@ -106,7 +106,7 @@ function buildEdits({ env }: RegionServer, state: PushState, ...more: bigint[]):
 }
 
 /** Saves the state durably. A push without tables is forgotten. */
-export function savePushState(server: RegionServer, state: PushState): Promise<void> {
+export function savePushState(server: MigrationHost, state: PushState): Promise<void> {
   if (state.tables.length === 0) return removePushState(server);
   return server.manifest.commit(buildEdits(server, state));
 }
@@ -115,7 +115,7 @@ export function savePushState(server: RegionServer, state: PushState): Promise<v
  * Saves the state with a record in the log, and returns that record's TSO. Every earlier commit is
  * then readable and in the feed, if only as a gap: a record names the unlogged commits before it.
  */
-export async function markLog(server: RegionServer, state: PushState): Promise<bigint> {
+export async function markLog(server: MigrationHost, state: PushState): Promise<bigint> {
   const tso = await server.installer.commitControl({ kind: 'push' }, (at) =>
     buildEdits(server, state, at),
   );
@@ -123,6 +123,6 @@ export async function markLog(server: RegionServer, state: PushState): Promise<b
   return tso;
 }
 
-export function removePushState({ manifest }: RegionServer): Promise<void> {
+export function removePushState({ manifest }: MigrationHost): Promise<void> {
   return manifest.commit([remove('setting', NAME), remove('hold', NAME)]);
 }

@@ -1,11 +1,12 @@
 /** Decides which of a cluster's edits a follower applies, and reports those that it cannot. */
-import type { EmbeddedConnection, RegionServer } from '../engine/index.ts';
+import type { MigrationHost } from '../engine/index.ts';
 import { StoreException } from '../io/index.ts';
 import { DoNotRetryIOException, NoSuchColumnFamilyException } from '../model/index.ts';
 import { isBeforeCopy } from './copy_point.ts';
 import type { ShippedEdit } from './copy_point.ts';
 import { readFollowedCopy, readStalls, saveStall } from './following.ts';
 import type { FollowedCopy, Stall } from './following.ts';
+import type { LocalStore } from './local_store.ts';
 
 /** Any client can ship edits for tables of any name, so the records are bounded. */
 const STALLS_MAX = 100;
@@ -22,11 +23,11 @@ export interface StallReport {
 
 /** One call of ReplicateWALEntry. */
 export class Shipment {
-  readonly #server: RegionServer;
+  readonly #server: MigrationHost;
   readonly #copies = new Map<string, FollowedCopy | null>();
   readonly #stalls: Map<string, Stall>;
 
-  constructor({ server }: EmbeddedConnection) {
+  constructor({ server }: LocalStore) {
     this.#server = server;
     this.#stalls = new Map(readStalls(server).map((stall) => [stall.table, stall]));
   }
@@ -95,11 +96,11 @@ export class Shipment {
 }
 
 /** Returns the tables whose edits this store is refusing. */
-export function listStalls({ server }: EmbeddedConnection): StallReport[] {
+export function listStalls({ server }: LocalStore): StallReport[] {
   return readStalls(server).map((stall) => reportOf(server, stall));
 }
 
-function reportOf({ env }: RegionServer, { table, writeMs, cause, remedy }: Stall): StallReport {
+function reportOf({ env }: MigrationHost, { table, writeMs, cause, remedy }: Stall): StallReport {
   const lagMs = Math.max(0, env.clock.nowMs() - writeMs);
   const lag = `${Math.round(lagMs / 1000)} s behind`;
   const message = `replication is stalled at table ${table}, ${lag}: ${cause}. To go on, ${remedy}; the cluster keeps its logs until then`;

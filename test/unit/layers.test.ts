@@ -168,6 +168,22 @@ describe('layers', () => {
     expect(files.filter((file) => stores.test(codeOf(file)))).toEqual([]);
   });
 
+  test('feed and migration reach the engine only through their hosts', () => {
+    const files = sourceFiles().filter((file) => ['feed', 'migration'].includes(layerOf(file)));
+    const wide = /\b(?:RegionServer|EmbeddedConnection)\b|\/engine\/(?!index\.ts)/;
+    expect(files.filter((file) => wide.test(codeOf(file)))).toEqual([]);
+  });
+
+  test.each([
+    { layers: 'wal hfile manifest tso region engine txn feed', unknown: 'wire client gateway' },
+    { layers: 'migration', unknown: 'backup' },
+  ])('$layers: no import of $unknown', ({ layers, unknown }) => {
+    const found = relativeImports()
+      .filter(({ file }) => layers.split(' ').includes(layerOf(file)))
+      .filter(({ target }) => unknown.split(' ').includes(layerOf(target)));
+    expect(found).toEqual([]);
+  });
+
   test('server reaches the engine only through RegionService', () => {
     // Types that the service hands out, pure functions of them, and `open` for the system tables.
     const allowed = `RegionService TableState PastHold ReadMoment PutGroup AnswerRoom Logger
