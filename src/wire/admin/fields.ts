@@ -1,22 +1,13 @@
 /**
- * Protobuf messages (proto2) read and written by field number, without loading protobufjs
- * (`codec.ts`): what hbase:meta, znodes and files hold, and what a client reads before its first row.
- *
- *     field    varint (number << 3 | wire type), then by wire type
- *       0      varint: bool, enum, int32, int64, uint32, uint64 (64 bits, two's complement)
- *       1      8 bytes, little-endian: double, fixed64
- *       2      varint length, then bytes: bytes, string (UTF-8), message
- *       5      4 bytes, little-endian: float, fixed32
- * Fields that are not asked for are passed over. A message cut short or with another wire type is DoNotRetryIOException.
+ * Protobuf messages read and written by field number, without loading protobufjs (`codec.ts`): what
+ * hbase:meta, znodes and files hold, and what a client reads before its first row. These classes
+ * trade the speed of `ProtoReader` and `ProtoWriter` for convenience.
  */
 import { DoNotRetryIOException } from '../../model/index.ts';
+import { MalformedMessageException } from '../errors.ts';
+import { ProtoReader, WIRE_BYTES, WIRE_VARINT } from '../proto_reader.ts';
+import { ProtoWriter } from '../proto_writer.ts';
 
-const VARINT = 0;
-const FIXED_64 = 1;
-const DELIMITED = 2;
-const FIXED_32 = 5;
-const VARINT_BYTES_MAX = 10;
-const U64 = (1n << 64n) - 1n;
 /** Each becomes an object, many times its two bytes. */
 export const FIELDS_MAX = 1_000_000;
 const SMALL_MAX = 0x7fffffff;
@@ -27,14 +18,16 @@ export class Fields {
 
   /** Throws DoNotRetryIOException for bytes that are no message. */
   constructor(message: Uint8Array) {
-    const cursor = new Cursor(message);
-    for (let count = 0; !cursor.isAtEnd; count++) {
-      if (count === FIELDS_MAX) throw malformed(`it has more than ${FIELDS_MAX} fields`);
-      const key = Number(cursor.varint());
-      const value = cursor.value(key & 7);
-      const kept = this.#values.get(key >>> 3);
-      if (kept === undefined) this.#values.set(key >>> 3, [value]);
-      else kept.push(value);
+    const reader = new ProtoReader(message);
+    try {
+      for (let count = 0; reader.next(); count++) {
+        if (count === FIELDS_MAX) throw malformed(`it has more than ${FIELDS_MAX} fields`);
+        const kept = this.#values.get(reader.field);
+        if (kept === undefined) this.#values.set(reader.field, [valueOf(reader)]);
+        else kept.push(valueOf(reader));
+      }
+    } catch (error) {
+      throw error instanceof MalformedMessageException ? malformed(error.message.replace('Malformed message: ', '')) : error;
     }
   }
 
@@ -97,13 +90,29 @@ export class Fields {
   ints(number: number): number[] {
     return (this.#values.get(number) ?? []).flatMap((value) => {
       if (typeof value === 'bigint') return [Number(BigInt.asIntN(64, value))];
-      const cursor = new Cursor(value);
       const packed: number[] = [];
-      if (value.length > FIELDS_MAX) throw malformed(`field ${number} has too many numbers`);
-      while (!cursor.isAtEnd) packed.push(Number(BigInt.asIntN(64, cursor.varint())));
+      for (const reader = new ProtoReader(value); reader.at < reader.end; ) {
+        reader.uint64Bare();
+        packed.push((reader.high | 0) * 0x100000000 + reader.low);
+      }
       return packed;
     });
   }
+}
+
+/** Returns a number, unsigned, or a view of the bytes. */
+function valueOf(reader: ProtoReader): bigint | Uint8Array {
+  if (reader.wireType === WIRE_VARINT) return reader.bigUint64();
+  if (reader.wireType === WIRE_BYTES) {
+    const end = reader.enter();
+    const bytes = reader.buf.subarray(reader.at, end);
+    reader.at = end;
+    return bytes;
+  }
+  const from = reader.at;
+  reader.skip();
+  const fixed = reader.buf.subarray(from, reader.at);
+  return fixed.reduceRight((value, byte) => (value << 8n) | BigInt(byte), 0n);
 }
 
 function bytesOf(number: number, value: bigint | Uint8Array | undefined): Uint8Array | null {
@@ -116,61 +125,12 @@ export function malformed(what: string): DoNotRetryIOException {
   return new DoNotRetryIOException(`A protobuf message is malformed: ${what}`);
 }
 
-/** Walks over a message. */
-class Cursor {
-  readonly #buf: Uint8Array;
-  #at = 0;
-
-  constructor(buf: Uint8Array) {
-    this.#buf = buf;
-  }
-
-  get isAtEnd(): boolean {
-    return this.#at >= this.#buf.length;
-  }
-
-  varint(): bigint {
-    let value = 0n;
-    for (let i = 0; i < VARINT_BYTES_MAX; i++) {
-      const byte = this.#buf[this.#at++];
-      if (byte === undefined) throw malformed('it is cut short');
-      value |= BigInt(byte & 0x7f) << BigInt(7 * i);
-      if (byte < 0x80) return value & U64;
-    }
-    throw malformed('a number has more than 10 bytes');
-  }
-
-  value(wireType: number): bigint | Uint8Array {
-    switch (wireType) {
-      case VARINT:
-        return this.varint();
-      case FIXED_64:
-        return Buffer.from(this.#take(8)).readBigUInt64LE();
-      case DELIMITED:
-        return this.#take(Number(this.varint()));
-      case FIXED_32:
-        return BigInt(Buffer.from(this.#take(4)).readUInt32LE());
-      default:
-        throw malformed(`wire type ${wireType}`);
-    }
-  }
-
-  #take(length: number): Uint8Array {
-    const end = this.#at + length;
-    if (end > this.#buf.length) throw malformed('it is cut short');
-    const taken = this.#buf.subarray(this.#at, end);
-    this.#at = end;
-    return taken;
-  }
-}
-
 /** Writes a message; fields in the order of the calls. Null and undefined leave a field out. */
 export class MessageWriter {
-  readonly #parts: Uint8Array[] = [];
+  readonly #writer = new ProtoWriter();
 
   bytes(number: number, value: Uint8Array | null | undefined): this {
-    if (value === null || value === undefined) return this;
-    this.#parts.push(smallVarint(number * 8 + DELIMITED), smallVarint(value.length), value);
+    if (value !== null && value !== undefined) this.#writer.bytes(number, value);
     return this;
   }
 
@@ -180,8 +140,8 @@ export class MessageWriter {
   }
 
   text(number: number, value: string | null | undefined): this {
-    if (value === null || value === undefined) return this;
-    return this.bytes(number, Buffer.from(value, 'utf8'));
+    if (value !== null && value !== undefined) this.#writer.string(number, value);
+    return this;
   }
 
   texts(number: number, values: Iterable<string>): this {
@@ -198,42 +158,19 @@ export class MessageWriter {
   int(number: number, value: number | bigint | null | undefined): this {
     if (value === null || value === undefined) return this;
     const isSmall = typeof value === 'number' && value >= 0 && value <= SMALL_MAX;
-    const bytes = isSmall ? smallVarint(value) : varint(BigInt(value) & U64);
-    this.#parts.push(smallVarint(number * 8), bytes);
+    if (isSmall) this.#writer.uint32(number, value);
+    else this.#writer.bigint(number, BigInt(value));
     return this;
   }
 
   double(number: number, value: number): this {
-    const bytes = Buffer.alloc(8);
-    bytes.writeDoubleLE(value);
-    this.#parts.push(smallVarint(number * 8 + FIXED_64), bytes);
+    this.#writer.double(number, value);
     return this;
   }
 
   finish(): Uint8Array {
-    return Buffer.concat(this.#parts);
+    return this.#writer.take();
   }
-}
-
-/** Of a number that is an int32. */
-function smallVarint(value: number): Uint8Array {
-  if (value < 0x80) return Uint8Array.of(value);
-  const bytes: number[] = [];
-  let rest = value;
-  for (; rest >= 0x80; rest >>>= 7) bytes.push((rest & 0x7f) | 0x80);
-  bytes.push(rest);
-  return Uint8Array.from(bytes);
-}
-
-function varint(value: bigint): Uint8Array {
-  const bytes: number[] = [];
-  let rest = value;
-  while (rest > 0x7fn) {
-    bytes.push(Number(rest & 0x7fn) | 0x80);
-    rest >>= 7n;
-  }
-  bytes.push(Number(rest));
-  return Uint8Array.from(bytes);
 }
 
 /** A message without fields. */
