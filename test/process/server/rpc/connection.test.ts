@@ -1,11 +1,12 @@
 /** Connections of the native RPC: set-up, what is refused and how, and that nobody can make the server hold too much. */
 import { createHash } from 'node:crypto';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { open } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import { u32 } from '../../../../src/cell/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { RpcLimits, RunningServer } from '../../../../src/server/index.ts';
+import { RpcConnection } from '../../../../src/server/rpc/connection.ts';
 import { ProtoReader, compressorOf } from '../../../../src/wire/index.ts';
 import {
   FrameClient,
@@ -18,9 +19,9 @@ import {
 import {
   cellBlock,
   cellTexts,
+  DELETE,
   getRequest,
   mutateRequest,
-  openScan,
   PUT,
 } from '../../../unit/server/rpc/messages.ts';
 
@@ -342,9 +343,21 @@ describe('one port', () => {
     const own = await startServer({ connection, port: 0 });
     const made = await FrameClient.connect(own.addresses.rpc!);
     clients.push(made);
-    const scan = made.call('Scan', openScan(region, {}, { rows: 10 }));
-    await scan;
-    await own.close();
+    await connection.table('t').put('doomed', { 'f:q': 'v' });
+    const { mutations } = connection.service;
+    const mutateRow = mutations.mutateRow.bind(mutations);
+    let closing: Promise<void> | undefined;
+    using told = vi.spyOn(RpcConnection.prototype, 'close');
+    // The call goes on only after its connection was told to close.
+    using held = vi.spyOn(mutations, 'mutateRow').mockImplementation(async (...args) => {
+      closing = own.close();
+      await vi.waitUntil(() => told.mock.calls.length > 0, 20_000);
+      return mutateRow(...args);
+    });
+    await made.call('Mutate', mutateRequest(region, { type: DELETE, row: 'doomed' }));
+    expect(held).toHaveBeenCalledOnce();
+    await closing;
     await made.closed;
+    expect(await connection.table('t').exists('doomed')).toBe(false);
   });
 });
