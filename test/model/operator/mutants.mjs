@@ -26,8 +26,8 @@ export const OPERATOR_MUTANTS = [
     name: 'a restore leaves tables out',
     theme: 'backups',
     file: 'src/backup/chain/chains.ts',
-    from: 'if (id === null && tables === null) refuseFewerTables(among, chosen);',
-    to: '',
+    from: 'if (id !== null || tables !== null) return chosen;',
+    to: 'return chosen;',
   },
   {
     name: 'a table that is restored to before its truncation is disabled',
