@@ -4,7 +4,8 @@ import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { describeFilter, filterMaker } from '../../../src/filter/index.ts';
 import { StoreException } from '../../../src/io/index.ts';
-import { ProtoReader, readFilter } from '../../../src/wire/index.ts';
+import { writeFilter } from '../../../src/wire/client/filter_writer.ts';
+import { ProtoReader, ProtoWriter, readFilter } from '../../../src/wire/index.ts';
 
 const GOLDEN = path.resolve(import.meta.dirname, '../../support/golden/wire/filters.tsv');
 const filters = readFileSync(GOLDEN, 'utf8')
@@ -16,6 +17,15 @@ test.each(filters)('%s', (name, text, hex) => {
   const spec = readFilter(new ProtoReader(Buffer.from(hex, 'hex')), 0);
   expect(filterMaker(spec)).toBeTypeOf('function');
   expect(describeFilter(spec)).toBe(name === 'Fuzzy' ? 'FuzzyRowFilter' : text);
+});
+
+test.each(filters)('%s is written as it was read', (_name, _text, hex) => {
+  const spec = readFilter(new ProtoReader(Buffer.from(hex, 'hex')), 0);
+  const writer = new ProtoWriter();
+  writeFilter(writer, 1, spec);
+  const reader = new ProtoReader(Uint8Array.from(writer.take()));
+  reader.next();
+  expect(readFilter(reader.message(), 0)).toEqual(spec);
 });
 
 test('a fuzzy filter keeps its pattern and the coding of its mask', () => {
