@@ -86,6 +86,10 @@ export function readStalls({ manifest }: HasManifest): Stall[] {
 }
 
 /** Saves the table's stall; null removes it. */
-export function saveStall(server: MigrationHost, table: string, stall: Stall | null): Promise<void> {
+export function saveStall(
+  server: MigrationHost,
+  table: string,
+  stall: Stall | null,
+): Promise<void> {
   return save(server, STALL + table, stall);
 }

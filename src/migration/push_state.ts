@@ -79,7 +79,10 @@ export function readPushState(server: MigrationHost): PushState | null {
   throw new MigrationException('a newer version of Cellar began this push: continue with that one');
 }
 
-function upgrade(server: MigrationHost, { url, tables, frozen, cutoverTso }: FirstState): PushState {
+function upgrade(
+  server: MigrationHost,
+  { url, tables, frozen, cutoverTso }: FirstState,
+): PushState {
   const upgraded = tables.map((table) => {
     const isFrozen = frozen.includes(nameOf(table));
     return {

@@ -27,7 +27,9 @@ export class Fields {
         else kept.push(valueOf(reader));
       }
     } catch (error) {
-      throw error instanceof MalformedMessageException ? malformed(error.message.replace('Malformed message: ', '')) : error;
+      throw error instanceof MalformedMessageException
+        ? malformed(error.message.replace('Malformed message: ', ''))
+        : error;
     }
   }
 
@@ -91,7 +93,7 @@ export class Fields {
     return (this.#values.get(number) ?? []).flatMap((value) => {
       if (typeof value === 'bigint') return [Number(BigInt.asIntN(64, value))];
       const packed: number[] = [];
-      for (const reader = new ProtoReader(value); reader.at < reader.end; ) {
+      for (const reader = new ProtoReader(value); reader.at < reader.end;) {
         reader.uint64Bare();
         packed.push((reader.high | 0) * 0x100000000 + reader.low);
       }

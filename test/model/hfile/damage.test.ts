@@ -9,7 +9,13 @@ import {
 } from '../../../src/hfile/index.ts';
 import { Codecs, type CompressionName } from '../../../src/codec/index.ts';
 import { CorruptionException, memoryEnv, seeded, type FileSystem } from '../../../src/io/index.ts';
-import { deleteFamilyProbe, goldenCells, readAll, viewOf, type PlainCell } from '../../support/hfile.ts';
+import {
+  deleteFamilyProbe,
+  goldenCells,
+  readAll,
+  viewOf,
+  type PlainCell,
+} from '../../support/hfile.ts';
 import { sampled, scaled } from '../../support/rounds.ts';
 
 const TRAILER_SIZE = 4096;

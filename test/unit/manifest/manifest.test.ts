@@ -7,12 +7,7 @@ import {
   seeded,
   type SimFs,
 } from '../../../src/io/index.ts';
-import {
-  COLLECTION_NAMES,
-  Manifest,
-  put,
-  remove,
-} from '../../../src/manifest/index.ts';
+import { COLLECTION_NAMES, Manifest, put, remove } from '../../../src/manifest/index.ts';
 import { describeManifest } from '../../support/describe_manifest.ts';
 import { NewerVersionException } from '../../../src/model/index.ts';
 import { crc32c, putU32 } from '../../../src/cell/index.ts';
