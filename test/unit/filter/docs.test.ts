@@ -26,6 +26,8 @@ const EXAMPLES = table('filter and arguments').map((row) => ({
   spec: parseFilter(row['for example']!.slice(1, -1)),
 }));
 const OTHERS: FilterSpec[] = [
+  // It gives hints only with a column offset, which the language cannot express.
+  { type: 'ColumnPaginationFilter', limit: 1, columnOffset: 'a' },
   { type: 'FilterAllFilter' },
   { type: 'FirstKeyValueMatchingQualifiersFilter', qualifiers: [] },
   { type: 'FuzzyRowFilter', keys: [{ pattern: 'a', mask: [0] }] },
@@ -43,7 +45,11 @@ test('every filter has a row, which says whether the language knows it', () => {
   }
 });
 
-test.each([...EXAMPLES.map(({ spec }) => spec), ...OTHERS])('the row of $type', (spec) => {
+const SAMPLES = new Map(
+  [...EXAMPLES.map(({ spec }) => spec), ...OTHERS].map((spec) => [spec.type, spec]),
+);
+
+test.each([...SAMPLES.values()])('the row of $type', (spec) => {
   const filter = filterMaker(spec)({ reversed: false, random: () => 0 });
   expect(ROWS.get(spec.type)).toMatchObject({
     hint: yesOrNo(filter.nextCellHint !== BaseFilter.prototype.nextCellHint),

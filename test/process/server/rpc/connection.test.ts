@@ -19,8 +19,8 @@ import {
 import {
   cellBlock,
   cellTexts,
-  DELETE,
   getRequest,
+  INCREMENT,
   mutateRequest,
   PUT,
 } from '../../../unit/server/rpc/messages.ts';
@@ -343,7 +343,6 @@ describe('one port', () => {
     const own = await startServer({ connection, port: 0 });
     const made = await FrameClient.connect(own.addresses.rpc!);
     clients.push(made);
-    await connection.table('t').put('doomed', { 'f:q': 'v' });
     const { mutations } = connection.service;
     const mutateRow = mutations.mutateRow.bind(mutations);
     let closing: Promise<void> | undefined;
@@ -354,10 +353,11 @@ describe('one port', () => {
       await vi.waitUntil(() => told.mock.calls.length > 0, 20_000);
       return mutateRow(...args);
     });
-    await made.call('Mutate', mutateRequest(region, { type: DELETE, row: 'doomed' }));
+    const increment = { type: INCREMENT, row: 'late', values: { 'f:n': 1n } };
+    await made.call('Mutate', mutateRequest(region, increment));
     expect(held).toHaveBeenCalledOnce();
     await closing;
     await made.closed;
-    expect(await connection.table('t').exists('doomed')).toBe(false);
+    expect(await connection.table('t').exists('late')).toBe(true);
   });
 });
