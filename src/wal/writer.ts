@@ -43,6 +43,12 @@ const BLOCKING_BYTES_MAX = 256 * 1024;
 const NATIVE_CRC_AFTER_BYTES = 4 * 1024 * 1024;
 
 /**
+ * Where a turn writes and syncs. `blocking` does both in this thread, `overlapped` writes in this
+ * thread and syncs in another, and `async` does both in another.
+ */
+type TurnMode = 'blocking' | 'overlapped' | 'async';
+
+/**
  * Not to be shared between engines; calls may come at any time from the one thread. See `recoverLog` for how to get
  * the log it continues.
  */
@@ -73,9 +79,8 @@ export class LogWriter {
   #openHigh = 0;
   #openLow = 0;
   #openDurability = 0;
-  #isRunning = false;
-  /** A turn is under way in name only: it has not taken the gathering batch yet. */
-  #isScheduled = false;
+  /** A scheduled turn has not taken the gathering batch yet; a running one has. */
+  #state: 'idle' | 'scheduled' | 'running' = 'idle';
   #isSyncWanted = false;
   #turn = 0;
   readonly #waiters: TurnWaiters = new TurnWaiters();
@@ -216,7 +221,7 @@ export class LogWriter {
     this.#pace.noteCommit();
     if (durability === ASYNC_WAL) this.#progress.reportSoon();
     this.#kick();
-    if (this.#isScheduled) this.#startEarly();
+    this.#startEarly();
   }
 
   /** Appends a record with an opaque body, as `begin` and `end` do. */
@@ -381,6 +386,7 @@ export class LogWriter {
 
   /** Ends the current segment; the batch goes on in the next. */
   #roll(): void {
+    invariant(this.#gathering.splitAt < 0, 'a batch is split once at most');
     this.#appendOwn(KIND_SEGMENT_END);
     this.#gathering.splitAt = this.#gathering.length;
     this.#space.enterNext();
@@ -407,14 +413,14 @@ export class LogWriter {
     return done;
   }
 
+  /** Schedules a turn, unless one is scheduled or running. */
   #kick(): void {
-    if (this.#isRunning || this.#failure !== null) return;
-    this.#isRunning = true;
-    this.#isScheduled = true;
+    if (this.#state !== 'idle' || this.#failure !== null) return;
+    this.#state = 'scheduled';
     if (this.#isQuick(1) && this.#pace.takeMicrotask(this.#gathering.hasFsync))
-      inMicrotask(this.#takeTurn);
+      inMicrotask(this.#startScheduled);
     // Through the event loop, so that every commit that is about to come is in the batch.
-    else this.#env.timers.soon(this.#takeTurn);
+    else this.#env.timers.soon(this.#startScheduled);
   }
 
   /** The gathering batch can be expected to be done with at once, so that the thread may wait: see `#isLone` and `#isCopy`. */
@@ -443,84 +449,52 @@ export class LogWriter {
    */
   #startEarly(): void {
     const batch = this.#gathering;
-    if (!batch.hasFsync || batch.splitAt >= 0 || !this.#pace.startsEarly(batch.waiterCount)) return;
-    this.#isScheduled = false;
-    if (this.#mayOverlap()) void this.#turnOverlapped();
-    else void this.#turnAsync();
+    if (this.#state !== 'scheduled' || !batch.hasFsync || batch.splitAt >= 0) return;
+    if (this.#pace.startsEarly(batch.waiterCount)) void this.#takeTurn(this.#backgroundMode());
   }
 
-  readonly #takeTurn = (): void => {
-    // Started early, or failed.
-    if (!this.#isScheduled || this.#failure !== null) return;
-    this.#isScheduled = false;
-    if (this.#isQuick(Infinity)) this.#turnBlocking();
-    else if (this.#mayOverlap()) void this.#turnOverlapped();
-    else void this.#turnAsync();
+  readonly #startScheduled = (): void => {
+    // The turn may have started early.
+    if (this.#state !== 'scheduled' || this.#failure !== null) return;
+    void this.#takeTurn(this.#isQuick(Infinity) ? 'blocking' : this.#backgroundMode());
   };
 
-  /** The system takes the bytes at once, and only the sync has to be waited for. */
-  #mayOverlap(): boolean {
+  /** Returns the mode of a turn that may not block. A small batch is quick to write in the thread. */
+  #backgroundMode(): TurnMode {
     const { hasFsync, splitAt, length } = this.#gathering;
-    return hasFsync && splitAt < 0 && length <= BLOCKING_BYTES_MAX && this.#pace.takeCopy();
+    const isSmall = splitAt < 0 && length <= BLOCKING_BYTES_MAX;
+    return hasFsync && isSmall && this.#pace.takeCopy() ? 'overlapped' : 'async';
   }
 
-  /** Writes in this thread and syncs in another. Tells nobody anything before it returns. */
-  async #turnOverlapped(): Promise<void> {
+  /**
+   * Writes the gathering batch and, if a commit or a waiter asked for it, syncs. A blocking turn
+   * ends before this returns. Never rejects: an error stops the log.
+   */
+  async #takeTurn(mode: TurnMode): Promise<void> {
+    const progress = this.#progress;
     try {
-      const batch = this.#takeOff();
-      const segment = this.#written!;
-      const startMs = this.#writeCopy(batch, segment);
-      const to = this.#writtenAt;
+      invariant(this.#state === 'scheduled' && progress.flight === null, 'one turn runs at a time');
+      this.#state = 'running';
+      this.#turn++;
+      const batch = this.#gathering.length > 0 ? this.#takeOff() : null;
+      let writeStartMs = 0;
+      if (batch !== null && mode === 'async') await this.#writeBatch(batch);
+      else if (batch !== null) writeStartMs = this.#writeCopy(batch);
+      const needsSync = this.#isSyncWanted || batch?.hasFsync === true;
       this.#isSyncWanted = false;
-      this.#progress.isFlightWritten = true;
-      this.#progress.reportSoon();
-      await segment.handle.sync();
-      this.#noteSynced(segment, to, startMs);
-      this.#endTurn(true);
-    } catch (error) {
-      // Not within an append.
-      await Promise.resolve();
-      this.#fail(error);
-    }
-  }
-
-  /** Hands a whole batch to the system; gives when that began. */
-  #writeCopy(batch: Batch, segment: OpenSegment): number {
-    const { clock } = this.#env;
-    this.#seal(batch, 0, batch.length);
-    const startMs = clock.monotonicMs();
-    segment.handle.writeSync(batch.buf.subarray(0, batch.length), this.#writtenAt);
-    this.#pace.noteCopy(clock.monotonicMs() - startMs, batch.waiterCount);
-    this.#writtenAt += batch.length;
-    return startMs;
-  }
-
-  #turnBlocking(): void {
-    try {
-      const batch = this.#takeOff();
-      const segment = this.#written!;
-      this.#writeCopy(batch, segment);
-      const needsSync = this.#flightLanded();
-      if (needsSync) {
-        const startMs = this.#env.clock.monotonicMs();
-        segment.handle.syncSync();
-        this.metrics.blockingSyncs++;
-        this.#noteSynced(segment, this.#writtenAt, startMs);
+      progress.isFlightWritten = true;
+      if (mode === 'overlapped') {
+        // This may be within an append, where the listener must not be called.
+        progress.reportSoon();
+        await this.#syncWritten(writeStartMs);
+      } else {
+        progress.report();
+        if (needsSync && mode === 'blocking') this.#syncBlocking();
+        else if (needsSync) await this.#syncWritten();
       }
       this.#endTurn(needsSync);
     } catch (error) {
-      this.#fail(error);
-    }
-  }
-
-  async #turnAsync(): Promise<void> {
-    try {
-      if (this.#gathering.length > 0) await this.#writeBatch(this.#takeOff());
-      else this.#turn++;
-      const needsSync = this.#flightLanded();
-      if (needsSync) await this.#syncWritten();
-      this.#endTurn(needsSync);
-    } catch (error) {
+      if (mode === 'overlapped') await Promise.resolve(); // Leaves the append first.
       this.#fail(error);
     }
   }
@@ -528,6 +502,10 @@ export class LogWriter {
   /** The gathering batch becomes the one in flight. */
   #takeOff(): Batch {
     const batch = this.#gathering;
+    const { length, splitAt } = batch;
+    const endAt = splitAt < 0 ? this.#writtenAt + length : SEGMENT_HEADER_SIZE + length - splitAt;
+    invariant(endAt === this.#space.position, 'a batch ends where the next record goes', endAt);
+    invariant(this.#rolledTo.length === (splitAt < 0 ? 0 : 1), 'a batch crosses one roll at most');
     const gathering = this.#resting;
     gathering.restart(batch.lastHigh, batch.lastLow);
     this.#gathering = gathering;
@@ -535,9 +513,20 @@ export class LogWriter {
     this.#progress.gathering = gathering;
     this.#progress.flight = batch;
     this.#progress.isFlightWritten = false;
-    this.#turn++;
     this.metrics.batches++;
     return batch;
+  }
+
+  /** Writes a whole batch in this thread. Returns when the write began. */
+  #writeCopy(batch: Batch): number {
+    const { clock } = this.#env;
+    invariant(batch.splitAt < 0, 'a batch that is written in one call lies in one segment');
+    this.#seal(batch, 0, batch.length);
+    const startMs = clock.monotonicMs();
+    this.#written!.handle.writeSync(batch.buf.subarray(0, batch.length), this.#writtenAt);
+    this.#pace.noteCopy(clock.monotonicMs() - startMs, batch.waiterCount);
+    this.#writtenAt += batch.length;
+    return startMs;
   }
 
   async #writeBatch(batch: Batch): Promise<void> {
@@ -568,15 +557,24 @@ export class LogWriter {
     this.#writtenAt += to - from;
   }
 
-  async #syncWritten(): Promise<void> {
+  /** `startMs` is from when `SyncPace` times the sync. */
+  async #syncWritten(startMs: number = this.#env.clock.monotonicMs()): Promise<void> {
     const segment = this.#written!;
     const to = this.#writtenAt;
-    const startMs = this.#env.clock.monotonicMs();
     await segment.handle.sync();
     this.#noteSynced(segment, to, startMs);
   }
 
+  #syncBlocking(): void {
+    const segment = this.#written!;
+    const startMs = this.#env.clock.monotonicMs();
+    segment.handle.syncSync();
+    this.metrics.blockingSyncs++;
+    this.#noteSynced(segment, this.#writtenAt, startMs);
+  }
+
   #noteSynced(segment: OpenSegment, to: number, startMs: number): void {
+    invariant(segment === this.#written && to === this.#writtenAt, 'no write overlaps a sync', to);
     this.metrics.syncs++;
     this.#pace.noteSync(this.#env.clock.monotonicMs() - startMs);
     this.#syncedSegment = segment.number;
@@ -596,16 +594,6 @@ export class LogWriter {
     await full.handle.close();
   }
 
-  /** The flight's bytes are written. Says whether a sync has to follow. */
-  #flightLanded(): boolean {
-    const { flight } = this.#progress;
-    this.#progress.isFlightWritten = true;
-    const needsSync = this.#isSyncWanted || (flight !== null && flight.hasFsync);
-    this.#isSyncWanted = false;
-    this.#progress.report();
-    return needsSync;
-  }
-
   #endTurn(isSynced: boolean): void {
     const progress = this.#progress;
     if (isSynced && progress.flight !== null) {
@@ -621,12 +609,12 @@ export class LogWriter {
     }
     progress.flight = null;
     progress.report();
-    this.#isRunning = false;
+    this.#state = 'idle';
     if (this.#waiters.count > 0 && this.#waiters.wake(this.#turn, isSynced)) {
       this.#isSyncWanted = true;
     }
     if (this.#gathering.length > 0 || this.#isSyncWanted || this.#waiters.count > 0) this.#kick();
-    if (this.#isScheduled) this.#startEarly();
+    this.#startEarly();
   }
 
   readonly #syncLate = (): void => {
@@ -674,6 +662,7 @@ export class LogWriter {
     this.#appendOwn(KIND_CLOSE);
     await this.#waitForTurn(true);
     const { handle } = space.current!;
+    invariant(this.#writtenAt === space.position, 'the log is cut at its end', space.position);
     await handle.truncate(space.position);
     await handle.sync();
   }
