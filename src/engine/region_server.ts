@@ -17,6 +17,8 @@ import { Installer } from './install/installer.ts';
 import { LateSyncs } from './install/late_sync.ts';
 import { LogArchive } from './install/log_archive.ts';
 import { MemoryLog } from './commit/memory_log.ts';
+import { MemstoreBudget } from './commit/memstore_budget.ts';
+import { WritePacer } from './commit/write_pacer.ts';
 import { HistoryFloor } from './state/history_floor.ts';
 import type { Nonces } from './commit/nonces.ts';
 import type { Settings } from './options.ts';
@@ -117,9 +119,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.recovery = deps.recovery;
     this.#lock = deps.lock;
     this.#claim = deps.claim;
-    this.queue = commitQueueOf(deps);
-    for (const table of this.catalog.tables()) this.queue.grew(table.memstoreHeapBytes);
-    this.#listen();
+    this.queue = this.#createQueue();
     this.rows = new RowWriter({
       env: this.env,
       catalog: this.catalog,
@@ -182,27 +182,42 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     return past;
   }
 
-  #listen(): void {
-    const { queue, nonces, logger } = this;
-    queue.onNonce = (nonce, tso) => nonces.committed(nonce, tso);
-    queue.onBroken = (error) => this.logFailed(error);
-    queue.pacer.onSlow = () => {
-      const { memstoreHeapBytes } = queue;
-      const text = 'writers are slowed: memory fills faster than flushes empty it';
-      logger.warn({ memstoreHeapBytes }, text);
+  #createQueue(): CommitQueue {
+    const { env, settings, readPoint, nonces, logger } = this;
+    const limits = {
+      serverBytes: settings.memstoreBytes,
+      regionBytes: settings.regionMemstoreBytes,
+      busyTimeoutMs: settings.busyTimeoutMs,
+      admitsOversized: settings.oversizedCommits,
     };
+    const memory = new MemstoreBudget(env, limits, () => this.background);
+    for (const table of this.catalog.tables()) memory.grew(table.memstoreHeapBytes);
+    const pacer = new WritePacer(env.timers, () => {
+      const text = 'writers are slowed: memory fills faster than flushes empty it';
+      logger.warn({ memstoreHeapBytes: memory.heapBytes }, text);
+    });
+    return new CommitQueue({
+      env,
+      log: this.log ?? new MemoryLog(readPoint),
+      clock: this.oracle,
+      readPoint,
+      memory,
+      pacer,
+      onNonce: (nonce, tso) => nonces.committed(nonce, tso),
+      onBroken: (error) => this.logFailed(error),
+    });
   }
 
   /** Why no writes are taken any more; null while they are. */
   get fatal(): StoreException | null {
-    const stopped = this.queue.stopped;
+    const stopped = this.queue.admission.stopped;
     return stopped instanceof StoreClosedException ? null : stopped;
   }
 
   /** The log has failed, or a commit broke in its step: reads go on at the last read point. */
   logFailed(error: StoreException): void {
     this.logger.error({ err: error }, 'no more writes until the next open');
-    this.queue.stop(error);
+    this.queue.admission.stop(error);
     this.oracle.stop(error);
     this.readPoint.fail(error);
   }
@@ -213,7 +228,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
    */
   manifestFailed(error: StoreException): void {
     this.logger.error({ err: error }, 'no more writes until the next open');
-    this.queue.stop(error);
+    this.queue.admission.stop(error);
   }
 
   checkOpen(): void {
@@ -310,7 +325,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
 
   async #endWrites(isFlushed: boolean): Promise<void> {
     const mayWrite = this.#mayWrite();
-    this.queue.stop(new StoreClosedException('the store is closed'));
+    this.queue.admission.stop(new StoreClosedException('the store is closed'));
     if (!mayWrite) return;
     await this.log?.sync();
     const flushedEdits = isFlushed ? buildFlushedEdits(this) : [];
@@ -343,19 +358,4 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       if (this.#lock?.isLost?.() !== true) throw error;
     }
   }
-}
-
-function commitQueueOf({ log, oracle, readPoint, env, settings }: ServerDependencies): CommitQueue {
-  return new CommitQueue({
-    log: log ?? new MemoryLog(readPoint),
-    clock: oracle,
-    readPoint,
-    env,
-    limits: {
-      serverBytes: settings.memstoreBytes,
-      regionBytes: settings.regionMemstoreBytes,
-      busyTimeoutMs: settings.busyTimeoutMs,
-      admitsOversized: settings.oversizedCommits,
-    },
-  });
 }

@@ -112,7 +112,7 @@ export function createRegionService(server: RegionServer): RegionService {
     readPoint,
     batchMs: (table, putsAny) => sharedMs(server, table, putsAny),
     whenCommitsVisible: (answer) => server.rows.whenReadsVisible(answer),
-    isStopped: () => server.queue.stopped !== null,
+    isStopped: () => server.queue.admission.stopped !== null,
     checkReadable: (table, tso) => server.past.floors.check(table.id, tso, table.name),
     schema,
     splitter,

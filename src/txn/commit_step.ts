@@ -73,8 +73,9 @@ function planCommit(
     tables,
     rows,
     ownsIntents: true,
+    isThrottledAfter: true,
     prepare: () => parts,
-    admit: () => server.queue.admitParts(parts) ?? (commit.isFresh ? clockWait(server) : null),
+    obstacle: () => (commit.isFresh ? clockWait(server) : null),
     commit: () => {
       commit.check?.();
       server.queue.commitParts(parts, {

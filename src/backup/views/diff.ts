@@ -202,7 +202,7 @@ interface StoreMoment extends AsyncDisposable {
 
 async function momentOf(store: Connection): Promise<StoreMoment> {
   // One that takes no writes stays as it is, and could not give a stamp.
-  if (!(store instanceof EmbeddedConnection) || store.server.queue.stopped !== null) {
+  if (!(store instanceof EmbeddedConnection) || store.server.queue.admission.stopped !== null) {
     return {
       tables: await store.admin.listTables(),
       describe: (table) => store.admin.describeTable(table),

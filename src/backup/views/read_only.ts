@@ -56,7 +56,7 @@ export async function openReadOnly(
   options: ReadOnlyOptions = {},
 ): Promise<ReadOnlyConnection> {
   const { server, moment } = await openView(env, env.fs.absolute?.(dir) ?? dir, options);
-  server.queue.stop(new DoNotRetryIOException(`${dir} is opened read only`));
+  server.queue.admission.stop(new DoNotRetryIOException(`${dir} is opened read only`));
   return new ReadOnlyConnection(server, moment);
 }
 

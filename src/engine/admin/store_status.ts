@@ -31,6 +31,7 @@ export interface StatusSources {
 /** Returns the current status. `data` is the data folder, or null for a store in memory. */
 export function collectStatus(sources: StatusSources, data: string | null): StoreStatus {
   const { settings, catalog, readPoint, queue, log, background } = sources;
+  const { lastFailure } = background.flusher;
   const regions = [...catalog.tables()].flatMap((table) => table.regions);
   let cells = 0;
   let bytes = 0;
@@ -50,12 +51,12 @@ export function collectStatus(sources: StatusSources, data: string | null): Stor
     regions: regions.length,
     memstoreCells: cells,
     memstoreBytes: bytes,
-    memstoreHeapBytes: queue.memstoreHeapBytes,
+    memstoreHeapBytes: queue.memory.heapBytes,
     memstoreLimitBytes: settings.memstoreBytes,
     logBytes: log === null ? 0 : log.sizeBytes,
     history: background.history.status(),
     fatal: sources.fatal?.message ?? null,
-    ...(queue.flushFailure === null ? {} : { flushFailure: queue.flushFailure.message }),
+    ...(lastFailure === null ? {} : { flushFailure: lastFailure.message }),
     ...(logFailure === undefined ? {} : { logFailure }),
     ...(damage.size === 0 ? {} : { damagedFiles: [...damage] }),
     counters: collectCounters(sources),

@@ -93,7 +93,7 @@ export class Vacuum {
   /** Returns the live table, if any, then the dropped ones: a truncate or restore leaves one too. */
   #tablesNamed(name: string): TableState[] {
     const { catalog, past, queue } = this.#deps;
-    queue.checkTakesWrites();
+    queue.admission.checkTakesWrites();
     const canonical = canonicalTableName(name);
     const dropped = past.dropped.flatMap(({ table }) => (table.name === canonical ? [table] : []));
     if (catalog.find(name) !== undefined) return [catalog.get(name), ...dropped];

@@ -102,14 +102,14 @@ export class EmbeddedTable implements Table {
 
   /**
    * Commits a plain put or delete synchronously and returns its options, or null if it would have to
-   * wait. `isOnCredit`: see `CommitQueue#canAdmitOnCredit`.
+   * wait. `isThrottledAfter`: see `AdmitOptions`.
    */
   #writeNow(
     isPut: boolean,
     given: Bytes,
     values: Values | null,
     spec: PutOptions | DeleteSpec | undefined,
-    isOnCredit: boolean,
+    isThrottledAfter: boolean,
   ): CommitOptions | null {
     const { catalog, rows, queue } = this.#server;
     const row = this.#rows.of(given);
@@ -121,10 +121,7 @@ export class EmbeddedTable implements Table {
       let distinct = false;
       if (isPut) distinct = this.#encoder.put(buffer, table, row, values!, spec);
       else this.#encoder.delete(buffer, table, row, spec);
-      const isAdmitted = isOnCredit
-        ? queue.canAdmitOnCredit(region, buffer, this.#batchMs)
-        : queue.canAdmit(region, buffer, this.#batchMs);
-      if (!isAdmitted) return null;
+      if (!queue.admission.tryAdmit(region, buffer, this.#batchMs, isThrottledAfter)) return null;
       const requested = toDurability(spec?.durability);
       const options = this.#byteRows.optionsOf(table, buffer, requested, this.#batchMs);
       queue.commit(table, region, buffer, options, distinct);

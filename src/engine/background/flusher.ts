@@ -84,11 +84,17 @@ export class Flusher {
   /** Regions whose flush has failed, until it is tried again: a full disk is not asked at each write. */
   readonly #resting = new Set<Region>();
   #isStopped = false;
+  #lastFailure: Error | null = null;
   flushes = 0;
   failures = 0;
 
   constructor(deps: FlusherDependencies) {
     this.#deps = deps;
+  }
+
+  /** Why the last background flush failed; null once a flush has succeeded. */
+  get lastFailure(): Error | null {
+    return this.#lastFailure;
   }
 
   get runningCount(): number {
@@ -131,8 +137,8 @@ export class Flusher {
 
   #retryLater(table: TableState, region: Region, error: unknown): void {
     this.failures++;
-    const { logger, env, queue } = this.#deps;
-    queue.flushFailure = toError(error);
+    const { logger, env } = this.#deps;
+    this.#lastFailure = toError(error);
     if (this.#isStopped) return;
     const level = error instanceof DiskFullException ? 'warn' : 'error';
     logger[level]({ err: error, table: table.name, region: region.encodedName }, 'a flush failed');
@@ -181,14 +187,14 @@ export class Flusher {
     places: readonly RegionPlace[],
     checkpoint: CheckpointSteps | null,
   ): Promise<void> {
-    const { syncLog, queue } = this.#deps;
+    const { syncLog } = this.#deps;
     const { stores, flushedTso } =
       checkpoint === null ? this.#freeze(places) : await this.#freezeInTurn(places, checkpoint);
     await syncLog();
     const switches = await this.#writeAll(stores.filter(({ memstores }) => memstores.length > 0));
     const further = checkpoint?.plan.bind(null, flushedTso) ?? null;
     if ((await switchFiles(this.#deps, control, switches, further)) > 0) this.flushes++;
-    queue.flushFailure = null;
+    this.#lastFailure = null;
     for (const { table, region } of places) {
       if (table.holdsRegion(region)) this.#deps.flushed(table, region);
     }
@@ -221,7 +227,7 @@ export class Flusher {
   }
 
   async #flush(table: TableState, region: Region): Promise<void> {
-    const { queue, syncLog } = this.#deps;
+    const { syncLog } = this.#deps;
     const { stores } = this.#freeze([{ table, region }]);
     if (stores.every(({ memstores }) => memstores.length === 0)) return;
     await syncLog();
@@ -234,7 +240,7 @@ export class Flusher {
     }
     const control = { kind: 'flush', table: table.name, region: region.encodedName } as const;
     const installed = await switchFiles(this.#deps, control, switches);
-    queue.flushFailure = null;
+    this.#lastFailure = null;
     if (installed === 0) return;
     this.flushes++;
     this.#deps.flushed(table, region);

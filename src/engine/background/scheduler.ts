@@ -8,8 +8,8 @@ import { COMPACTION_RULES } from '../../region/index.ts';
 import type { CompactionRules, Region, Store } from '../../region/index.ts';
 import type { LogWriter } from '../../wal/index.ts';
 import type { Catalog } from '../state/catalog.ts';
-import { flushSizeOf } from '../commit/commit_queue.ts';
 import type { CommitQueue } from '../commit/commit_queue.ts';
+import { flushSizeOf } from '../commit/memstore_budget.ts';
 import { needsCompactionAtClose, planCloseFlush } from './close_policy.ts';
 import { Compactor } from './compactor.ts';
 import type { Installer } from '../install/installer.ts';
@@ -130,8 +130,10 @@ export class Background {
       feedNeedsFrom: (tableId) => archive.historyNeededFrom(tableId),
     });
     installer.onLoaded = (table, region) => this.consider(table, region);
-    queue.onPressure = () => this.#relieve();
-    queue.isFlushing = () => this.flusher.runningCount > 0;
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped;
   }
 
   /** Files are being written: the log's syncs may take long. */
@@ -140,14 +142,14 @@ export class Background {
   }
 
   /** Memory is short, or a region is large: flushes the regions that hold most. */
-  #relieve(): void {
-    if (this.flusher.runningCount >= FLUSHES_MAX) return;
+  relieve(): void {
+    if (this.#isStopped || this.flusher.runningCount >= FLUSHES_MAX) return;
     const largest = this.#largest();
     if (largest === null) return;
     const { queue, settings } = this.#deps;
     const share = activeHeapBytes(largest.region) / settings.memstoreBytes;
     if (this.flusher.runningCount > 0) {
-      const isUrgent = queue.memstoreHeapBytes > URGENT_SHARE * settings.memstoreBytes;
+      const isUrgent = queue.memory.heapBytes > URGENT_SHARE * settings.memstoreBytes;
       if (share < (isUrgent ? SHARE_MIN : BESIDE_SHARE_MIN)) return;
     }
     this.compactor.memoryFilled();
@@ -358,7 +360,6 @@ export class Background {
   /** Starts nothing more, waits for what runs. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#deps.queue.onPressure = null;
     await this.flusher.stop();
     await this.compactor.stop();
     await this.history.stop();

@@ -1,33 +1,26 @@
 /**
- * The one serial queue of commits. A commit gets its TSO, is encoded into the log's buffer and applied to the memstores
- * in one synchronous step that cannot fail: whoever calls `commit` has been admitted (`admit`), in the same turn of the
- * event loop. The step is short: it copies the cells twice, to the log and to the slabs.
+ * The one serial queue of commits. A commit takes its TSO, is encoded into the WAL's buffer and is
+ * applied to the memstores in one synchronous step that cannot fail, because the caller has passed
+ * `admission` in that same step. The step copies the cells twice, to the WAL and to the slabs.
  */
-import { COLLECTED_BYTES_MIN, StoreException, invariant, urgeCollection } from '../../io/index.ts';
-import type { Env, Timers } from '../../io/index.ts';
-import {
-  DoNotRetryIOException,
-  LogFailedException,
-  RegionTooBusyException,
-  StoreClosedException,
-} from '../../model/index.ts';
-import { ManifestFailedException } from '../../manifest/index.ts';
+import { StoreException, invariant } from '../../io/index.ts';
+import type { Env } from '../../io/index.ts';
 import type { MutationBuffer, OldCells, Region } from '../../region/index.ts';
 import { BEFORE_GROUP, KIND_COMMIT, KIND_CONTROL } from '../../wal/index.ts';
 import { FSYNC_WAL, SKIP_WAL } from '../../mutation/index.ts';
 import type { RecordHead } from '../../wal/index.ts';
+import type { ReadPoint } from '../state/read_point.ts';
+import type { FamilyState, TableState } from '../state/table_state.ts';
+import { Admission } from './admission.ts';
+import type { AdmissionClock, AdmissionLog } from './admission.ts';
 import { Indexer } from './indexer.ts';
-import { MemoryWaits } from './memory_waits.ts';
+import type { MemstoreBudget, RegionCells } from './memstore_budget.ts';
 import { RecentPuts } from './recent_puts.ts';
 import type { StampClock } from './recent_puts.ts';
-import type { ReadPoint } from '../state/read_point.ts';
-import { WritePacer } from './write_pacer.ts';
-import type { FamilyState, TableState } from '../state/table_state.ts';
+import type { WritePacer } from './write_pacer.ts';
 
-/** Where commits are logged: the log writer, or nothing for a store in memory. */
-export interface CommitLog {
-  roomFor(bytes: number): boolean;
-  makeRoom(bytes: number): Promise<void>;
+/** Where commits are logged: `LogWriter`, or `MemoryLog` for a store in memory. */
+export interface CommitLog extends AdmissionLog {
   begin(header: RecordHead): void;
   group(tableId: number, familyId: number): void;
   cell(buf: Uint8Array, at: number, length: number, words?: DataView): void;
@@ -43,24 +36,16 @@ export interface CommitLog {
   ): void;
 }
 
-/** Gives commit stamps; see tso/oracle.ts. */
-export interface CommitClock extends StampClock {
-  /** Null when `next` will give a stamp; otherwise why not. */
-  refusal(): StoreException | null;
-  hasRoom(): boolean;
-  waitForRoom(): Promise<void>;
+/** Allocates commit TSOs; see `Oracle`. */
+export interface CommitClock extends StampClock, AdmissionClock {
   next(): void;
   nextInFreshMillisecond(): void;
-  /** Stamps are refused only because the clock is far behind; `nextForCheckpoint` still works. */
-  readonly isClockBehind?: boolean;
-  nextForCheckpoint?(): void;
+  nextForCheckpoint(): void;
 }
 
 /** One region's part of a commit. */
-export interface CommitPart {
+export interface CommitPart extends RegionCells {
   readonly table: TableState;
-  readonly region: Region;
-  readonly mutation: MutationBuffer;
   /** No two cells have the same key (see MutationBuffer.settle). Default false. */
   readonly distinct?: boolean;
 }
@@ -88,33 +73,17 @@ export interface ControlStamp {
   readonly done: () => void;
 }
 
-export interface MemstoreLimits {
-  readonly serverBytes: number;
-  readonly regionBytes: number;
-  /** A writer gets RegionTooBusyException after this long without progress (memory_waits.ts). */
-  readonly busyTimeoutMs: number;
-  /** A commit may exceed both limits, up to OVERSIZED_BYTES_MAX, once the memstores are flushed. */
-  readonly admitsOversized: boolean;
-}
-
-/** Bytes of a log record beside its cells, counted generously: header, nonce, label, and a group for each family. */
-const RECORD_OVERHEAD = 512;
-const CELL_OVERHEAD = 4;
-const GROUP_OVERHEAD = 12;
-
-function oldBytesOf({ old }: MutationBuffer): number {
-  return old === null ? 0 : old.bytes + old.cells.length * (CELL_OVERHEAD + GROUP_OVERHEAD);
-}
-
-/** An upper bound of the log's bytes for a commit. */
-function logBytesOf(region: Region, mutation: MutationBuffer): number {
-  return (
-    RECORD_OVERHEAD +
-    mutation.size +
-    mutation.count * CELL_OVERHEAD +
-    region.stores.length * GROUP_OVERHEAD +
-    oldBytesOf(mutation)
-  );
+export interface CommitDependencies {
+  readonly env: Pick<Env, 'timers'>;
+  readonly log: CommitLog;
+  readonly clock: CommitClock;
+  readonly readPoint: ReadPoint;
+  readonly memory: MemstoreBudget;
+  readonly pacer: WritePacer;
+  /** Called in the step of each commit that has a nonce. */
+  readonly onNonce: (nonce: Uint8Array, tso: bigint) => void;
+  /** Called if a step throws. It must stop all writes. */
+  readonly onBroken: (error: StoreException) => void;
 }
 
 /** Our own fault, see `cause`: the store takes no writes until it is opened again and has recovered from its log. */
@@ -123,73 +92,20 @@ class StepFailedException extends StoreException {
   readonly retryable: boolean = false;
 }
 
-/** Flushes begin when memstores hold this share of their limit: the rest takes what comes while they run. */
-const PRESSURE_SHARE = 0.4;
-/** While memory stays short, that is told after so many commits, or when it has changed by one in so many of its limit. */
-const TELL_STEPS = 256;
-
-/** A commit counts as at most this share of a limit: even empty memstores take some memory. */
-const COMMIT_SHARE_MAX = 7 / 8;
-/** Memory is held back for a waiting commit of this share of the limit, or small ones would starve it. */
-const LARGE_SHARE = 1 / 16;
-
-/** Bytes of memory at which one region is flushed: what HBase calls its flush size. */
-export const flushSizeOf = (limits: Pick<MemstoreLimits, 'serverBytes' | 'regionBytes'>): number =>
-  PRESSURE_SHARE * Math.min(limits.serverBytes, limits.regionBytes);
-
-/** With its framing, such a commit still fits into one WAL record. */
-const OVERSIZED_BYTES_MAX = 768 * 1024 * 1024;
-
-const isTooLarge = (bytes: number, limit: number, limits: MemstoreLimits): boolean =>
-  bytes > limit && !(limits.admitsOversized && bytes <= OVERSIZED_BYTES_MAX);
-
-/** Returns whether a commit of `bytes` may be added to `used` bytes under a limit. */
-const fits = (used: number, bytes: number, limit: number, limits: MemstoreLimits): boolean =>
-  !isTooLarge(bytes, limit, limits) && used + Math.min(bytes, COMMIT_SHARE_MAX * limit) <= limit;
-
-const tooLarge = (bytes: number, setting: string, limit: number): DoNotRetryIOException =>
-  new DoNotRetryIOException(
-    `Cannot commit ${bytes} bytes of cells at once: ${setting} is ${limit}. Split the write, or raise ${setting}`,
-  );
-
 export class CommitQueue {
+  readonly admission: Admission;
+  readonly memory: MemstoreBudget;
+  readonly pacer: WritePacer;
+  readonly recentPuts: RecentPuts;
+  readonly #deps: CommitDependencies;
   readonly #log: CommitLog;
   readonly #clock: CommitClock;
   readonly #readPoint: ReadPoint;
-  readonly #limits: MemstoreLimits;
-  readonly #timers: Timers;
   readonly #indexer: Indexer;
-  /** Slows writers before memory stops them. */
-  readonly pacer: WritePacer;
-  readonly recentPuts: RecentPuts;
   /** Hashes of the rows that got a marker without timestamp in millisecond `#markerMs`. */
   readonly #markedRows = new Set<number>();
   #markerMs = 0;
-  readonly #memoryWaits: MemoryWaits;
-  /** The size of a large commit that waits for memory; 0 if none does. */
-  #heldBackBytes = 0;
-  /** Bytes of the memstores that were freed since a collection was last asked for. */
-  #garbageBytes = 0;
-  #stopped: StoreException | null = null;
-  /** Bytes of all memstores, indexes included. */
-  memstoreHeapBytes = 0;
-  commits = 0;
-  /** Asked when memory gets short, in time before writers have to wait: starts flushes. */
-  onPressure: (() => void) | null = null;
-  /** Whether a flush is running. Set by the scheduler. */
-  isFlushing: () => boolean = () => false;
-  /** What keeps memory from being freed: why the last flush failed; null once one succeeds. Set by the flusher. */
-  flushFailure: Error | null = null;
-  /** Told of each commit that has a nonce. */
-  onNonce: ((nonce: Uint8Array, tso: bigint) => void) | null = null;
-  /** Told when a promise of our own code was broken in a step: nothing may be written any more. */
-  onBroken: ((error: StoreException) => void) | null = null;
-  /** Bytes of all memstores, or of one region's, from which on it is asked. */
-  readonly #pressureBytes: number;
-  readonly #regionPressureBytes: number;
-  /** Bytes of all memstores when it was last asked, and commits since. */
-  #toldBytes = 0;
-  #untold = TELL_STEPS;
+  #commits = 0;
   readonly #header: { -readonly [K in keyof RecordHead]: RecordHead[K] } = {
     kind: KIND_COMMIT,
     tsoHigh: 0,
@@ -200,215 +116,28 @@ export class CommitQueue {
     durability: SKIP_WAL,
   };
 
-  constructor(parts: {
-    readonly log: CommitLog;
-    readonly clock: CommitClock;
-    readonly readPoint: ReadPoint;
-    readonly limits: MemstoreLimits;
-    readonly env: Pick<Env, 'clock' | 'timers'>;
-  }) {
-    this.#log = parts.log;
-    this.#clock = parts.clock;
-    this.#readPoint = parts.readPoint;
-    this.#limits = parts.limits;
-    this.#pressureBytes = parts.limits.serverBytes * PRESSURE_SHARE;
-    this.#regionPressureBytes = parts.limits.regionBytes * PRESSURE_SHARE;
-    const { clock, timers } = parts.env;
-    this.#timers = timers;
-    this.#indexer = new Indexer(timers);
-    this.pacer = new WritePacer(timers);
-    this.recentPuts = new RecentPuts(parts.clock, parts.readPoint, timers);
-    this.#memoryWaits = new MemoryWaits({
-      clock,
-      timers,
-      timeoutMs: parts.limits.busyTimeoutMs,
-      isFlushing: () => this.flushFailure === null && this.isFlushing(),
-    });
+  constructor(deps: CommitDependencies) {
+    const { env, log, clock, readPoint, memory, pacer } = deps;
+    this.#deps = deps;
+    this.#log = log;
+    this.#clock = clock;
+    this.#readPoint = readPoint;
+    this.#indexer = new Indexer(env.timers);
+    this.memory = memory;
+    this.pacer = pacer;
+    this.recentPuts = new RecentPuts(clock, readPoint, env.timers);
+    this.admission = new Admission({ log, clock, memory, pacer, recentPuts: this.recentPuts });
   }
 
-  /** From now on every write is refused with this error. The first reason stays. */
-  stop(reason: StoreException): void {
-    this.#stopped ??= reason;
-    this.#memoryWaits.wake();
+  /** Commits with cells since the store was opened. */
+  get commits(): number {
+    return this.#commits;
   }
 
-  get stopped(): StoreException | null {
-    return this.#stopped;
-  }
-
-  /**
-   * Returns whether this mutation may be committed at once, in the same turn. If not, it goes
-   * through `lockedCommit`. `batchMs` is that of its `CommitOptions`. Throws as `checkTakesWrites`.
-   */
-  canAdmit(region: Region, mutation: MutationBuffer, batchMs: number): boolean {
-    if (this.recentPuts.waitFor(region, mutation, batchMs) !== null) return false;
-    return this.#hasRoom(region, mutation) && this.pacer.mayGo(this.#shareUsed(region));
-  }
-
-  /** As `canAdmit`, for a writer that is slowed afterwards (`WritePacer#repay`). */
-  canAdmitOnCredit(region: Region, mutation: MutationBuffer, batchMs: number): boolean {
-    if (this.recentPuts.waitFor(region, mutation, batchMs) !== null) return false;
-    if (!this.#hasRoom(region, mutation)) return false;
-    this.pacer.lend(this.#shareUsed(region));
-    return true;
-  }
-
-  #hasRoom(region: Region, mutation: MutationBuffer): boolean {
-    this.checkTakesWrites();
-    return (
-      this.#clock.hasRoom() &&
-      this.#hasMemory(region, mutation.size) &&
-      this.#log.roomFor(logBytesOf(region, mutation))
-    );
-  }
-
-  /**
-   * Null when a commit of this mutation to this region may be made at once, in the same turn; otherwise what to wait
-   * for before asking again. Throws or rejects with why writes are refused, beside `canAdmit`'s reasons: too busy, disk
-   * full, or too large for the memstores ever to take. `sinceMs`: see `MemoryWaits#until`.
-   */
-  admit(region: Region, mutation: MutationBuffer, sinceMs?: number): Promise<void> | null {
-    if (this.#hasRoom(region, mutation)) {
-      const share = this.#shareUsed(region);
-      if (this.pacer.mayGo(share) || this.pacer.takeGrant()) return null;
-      return this.pacer.wait(share);
-    }
-    if (!this.#clock.hasRoom()) return this.#clock.waitForRoom();
-    if (!this.#hasMemory(region, mutation.size)) {
-      return this.#waitForMemory(region, mutation.size, sinceMs);
-    }
-    return this.#log.makeRoom(logBytesOf(region, mutation));
-  }
-
-  /** As `admit`, for `commitParts`. */
-  admitParts(parts: readonly CommitPart[]): Promise<void> | null {
-    this.checkTakesWrites();
-    if (!this.#clock.hasRoom()) return this.#clock.waitForRoom();
-    let cellBytes = 0;
-    let logBytes = 0;
-    for (const { region, mutation } of parts) {
-      cellBytes += mutation.size;
-      logBytes += logBytesOf(region, mutation);
-      if (!this.#hasMemory(region, mutation.size))
-        return this.#waitForMemory(region, mutation.size);
-    }
-    if (cellBytes <= this.#limits.serverBytes && !this.#fitsServer(cellBytes)) {
-      return this.#waitForMemory(null, cellBytes);
-    }
-    return this.#log.roomFor(logBytes) ? null : this.#log.makeRoom(logBytes);
-  }
-
-  /** How much of its limit memory takes: the server's or the region's, whichever is fuller. */
-  #shareUsed(region: Region): number {
-    const { serverBytes, regionBytes } = this.#limits;
-    return Math.max(this.memstoreHeapBytes / serverBytes, region.memstoreHeapBytes / regionBytes);
-  }
-
-  #hasMemory(region: Region, bytes: number): boolean {
-    const heapBytes = this.memstoreHeapBytes + bytes;
-    const regionBytes = region.memstoreHeapBytes + bytes;
-    const isRelaxed = heapBytes <= this.#pressureBytes && regionBytes <= this.#regionPressureBytes;
-    if (isRelaxed && this.#heldBackBytes === 0) {
-      this.#untold = TELL_STEPS;
-      return true;
-    }
-    // Who is told looks through all regions, which is too much for each commit while a flush runs.
-    const isNews = Math.abs(heapBytes - this.#toldBytes) > this.#limits.serverBytes / TELL_STEPS;
-    if (isNews || ++this.#untold >= TELL_STEPS) {
-      this.#toldBytes = heapBytes;
-      this.#untold = 0;
-      this.onPressure?.();
-    }
-    return this.#fitsServer(bytes) && this.#fitsRegion(region, bytes);
-  }
-
-  #fitsServer(bytes: number): boolean {
-    const wanted = Math.max(bytes, this.#heldBackBytes);
-    return fits(this.memstoreHeapBytes, wanted, this.#limits.serverBytes, this.#limits);
-  }
-
-  #fitsRegion(region: Region, bytes: number): boolean {
-    return fits(region.memstoreHeapBytes, bytes, this.#limits.regionBytes, this.#limits);
-  }
-
-  /** Throws why writes are refused: closed, log failed, oracle not calibrated. */
-  checkTakesWrites(): void {
-    if (this.#stopped !== null) throw this.#refusal();
-    const refusal = this.#clock.refusal();
-    if (refusal !== null) throw refusal;
-  }
-
-  #refusal(): StoreException {
-    const reason = this.#stopped!;
-    if (reason instanceof StoreClosedException) return new StoreClosedException(reason.message);
-    if (reason instanceof ManifestFailedException) return reason;
-    if (reason instanceof DoNotRetryIOException) return reason; // Opened to read only.
-    return new LogFailedException(
-      `the store takes no writes until it is opened again: ${reason.message}`,
-      { cause: reason },
-    );
-  }
-
-  /** `region` is null for the parts of several regions together. */
-  async #waitForMemory(region: Region | null, bytes: number, sinceMs?: number): Promise<void> {
-    const { serverBytes, regionBytes } = this.#limits;
-    if (isTooLarge(bytes, serverBytes, this.#limits))
-      throw tooLarge(bytes, 'memstoreBytes', serverBytes);
-    if (region && isTooLarge(bytes, regionBytes, this.#limits))
-      throw tooLarge(bytes, 'regionMemstoreBytes', regionBytes);
-    const hasRoom = (): boolean =>
-      this.#fitsServer(bytes) && (region === null || this.#fitsRegion(region, bytes));
-    // Without flushes, as in a store in memory, nothing frees memory.
-    const isOver = (): boolean => {
-      this.onPressure?.();
-      return this.#stopped !== null || this.onPressure === null || hasRoom();
-    };
-    const holdsBack = this.#heldBackBytes === 0 && bytes > LARGE_SHARE * serverBytes;
-    if (holdsBack) this.#heldBackBytes = bytes;
-    let isLate: boolean;
-    try {
-      isLate = !(await this.#memoryWaits.until(isOver, sinceMs));
-    } finally {
-      if (holdsBack) {
-        this.#heldBackBytes = 0;
-        this.#memoryWaits.wake();
-      }
-    }
-    if (this.#stopped !== null || hasRoom()) return;
-    // Otherwise another writer was quicker, and the caller asks again.
-    if (isLate || this.onPressure === null) throw this.#tooBusy(region, bytes);
-  }
-
-  #tooBusy(region: Region | null, bytes: number): RegionTooBusyException {
-    const [who, used, limit] =
-      region === null || !this.#fitsServer(bytes)
-        ? ['the server', this.memstoreHeapBytes, this.#limits.serverBytes]
-        : [`region ${region.encodedName}`, region.memstoreHeapBytes, this.#limits.regionBytes];
-    const cause = this.flushFailure;
-    const why = cause === null ? '' : `; it cannot be flushed: ${cause.message}`;
-    return new RegionTooBusyException(
-      `Over memstore limit: ${who} holds ${used} of ${limit} bytes${why}`,
-      ...(cause === null ? [] : [{ cause }]),
-    );
-  }
-
-  /** Memstores were made. */
-  grew(heapBytes: number): void {
-    this.memstoreHeapBytes += heapBytes;
-  }
-
-  /** Memstores were freed. */
+  /** Takes note that memstores were freed; see `MemstoreBudget#released`. */
   released(heapBytes: number): void {
-    this.memstoreHeapBytes -= heapBytes;
-    invariant(this.memstoreHeapBytes >= 0, 'memstore bytes are not negative', heapBytes);
     this.#indexer.released();
-    if (heapBytes > 0) this.#memoryWaits.freed();
-    this.#memoryWaits.wake();
-    // A flush reports 0 at its very end, when it no longer refers to its memstores.
-    this.#garbageBytes += heapBytes;
-    if (heapBytes > 0 || this.#garbageBytes < COLLECTED_BYTES_MIN) return;
-    this.#garbageBytes = 0;
-    this.#timers.soon(urgeCollection);
+    this.memory.released(heapBytes);
   }
 
   /**
@@ -437,7 +166,7 @@ export class CommitQueue {
 
   /** The step cannot fail: that it did is a fault of ours. Log and memstores may differ now, so writing ends here. */
   #broken(error: unknown): never {
-    this.onBroken?.(
+    this.#deps.onBroken(
       new StepFailedException('a commit failed in the middle of its step', { cause: error }),
     );
     throw error;
@@ -445,26 +174,17 @@ export class CommitQueue {
 
   /**
    * A commit without cells, for changes that are recorded elsewhere (schema, switches of files): takes a TSO and puts
-   * `body` into the log with it. The read point stays below it until `done`. The caller has waited for `admitControl`.
+   * `body` into the log with it. The read point stays below it until `done`.
    */
   commitControl(body: Uint8Array): ControlStamp {
     // Only a checkpoint is admitted in this state.
-    if (this.#clock.isClockBehind === true) this.#clock.nextForCheckpoint?.();
+    if (this.#clock.isClockBehind) this.#clock.nextForCheckpoint();
     else this.#clock.next();
     const { high, low } = this.#clock;
     this.#readPoint.applied(high, low);
     const done = this.#readPoint.hold(high, low);
     this.#log.appendControl(KIND_CONTROL, high, low, body, FSYNC_WAL);
     return { high, low, done };
-  }
-
-  /** As `admit`, for a control record. */
-  admitControl(bodyLength: number, isCheckpoint = false): Promise<void> | null {
-    const isExempt = isCheckpoint && this.#clock.isClockBehind === true && this.#stopped === null;
-    if (!isExempt) this.checkTakesWrites();
-    if (!this.#clock.hasRoom()) return this.#clock.waitForRoom();
-    const bytes = RECORD_OVERHEAD + bodyLength;
-    return this.#log.roomFor(bytes) ? null : this.#log.makeRoom(bytes);
   }
 
   /** Commits several regions' parts as one: one TSO, one log record. */
@@ -503,9 +223,9 @@ export class CommitQueue {
   }
 
   #end(high: number, low: number, options: CommitOptions): void {
-    this.commits++;
+    this.#commits++;
     this.#readPoint.applied(high, low);
-    if (options.nonce !== null) this.onNonce?.(options.nonce, this.#readPoint.appliedTso);
+    if (options.nonce !== null) this.#deps.onNonce(options.nonce, this.#readPoint.appliedTso);
     if (options.durability === SKIP_WAL) this.#log.skipped(high, low);
     else this.#log.end();
     this.#indexer.committed();
@@ -526,7 +246,7 @@ export class CommitQueue {
     let keepsVersions = false;
     for (let i = 0; i < count; i++) {
       if (mutation.family[i] !== familyIndex) {
-        if (familyIndex >= 0) this.memstoreHeapBytes += memstore.heapBytes - heapBefore;
+        if (familyIndex >= 0) this.memory.grew(memstore.heapBytes - heapBefore);
         familyIndex = mutation.family[i]!;
         memstore = region.stores[familyIndex]!.memstore;
         heapBefore = memstore.heapBytes;
@@ -538,7 +258,7 @@ export class CommitQueue {
       if (logged) this.#log.cell(buf, at, length, words);
       if (memstore.append(buf, at, length, high, low, words)) this.#indexer.appended(memstore);
     }
-    if (familyIndex >= 0) this.memstoreHeapBytes += memstore.heapBytes - heapBefore;
+    if (familyIndex >= 0) this.memory.grew(memstore.heapBytes - heapBefore);
     if (keepsVersions) this.recentPuts.note(region, mutation);
     if (logged && mutation.old !== null) this.#writeOld(tableId, families, mutation.old);
     if (!logged) this.#log.skippedTable(tableId);

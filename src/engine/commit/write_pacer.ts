@@ -12,26 +12,31 @@ const TICK_MS_MAX = 20;
 
 export class WritePacer {
   readonly #timers: Timers;
+  readonly #onSlow: () => void;
   #tick: Promise<void> | null = null;
   #waiting = 0;
   /** Commits that have had their wait. */
   #grants = 0;
   /** How full memory was at the last commit that went on credit; 0: none did. */
   #owedShare = 0;
-  /** Commits that waited, ever. */
-  slowed = 0;
-  /** Told when writers begin to be slowed, once until none is any more. */
-  onSlow: (() => void) | null = null;
-  #isTold = false;
+  #slowed = 0;
+  #isReported = false;
 
-  constructor(timers: Timers) {
+  /** `onSlow` is called when throttling begins, and not again before it has ended. */
+  constructor(timers: Timers, onSlow: () => void) {
     this.#timers = timers;
+    this.#onSlow = onSlow;
+  }
+
+  /** Waits since the store was opened. */
+  get slowed(): number {
+    return this.#slowed;
   }
 
   /** Whether a commit may be made at once with memory this full, as a share of its limit. */
   mayGo(share: number): boolean {
     if (share < SLOW_SHARE) {
-      this.#isTold = false;
+      this.#isReported = false;
       return true;
     }
     return false;
@@ -58,11 +63,11 @@ export class WritePacer {
 
   /** Waits for the next tick; then one commit of the caller's may go, if it asks in the same turn. */
   wait(share: number): Promise<void> {
-    this.slowed++;
+    this.#slowed++;
     this.#waiting++;
-    if (!this.#isTold) {
-      this.#isTold = true;
-      this.onSlow?.();
+    if (!this.#isReported) {
+      this.#isReported = true;
+      this.#onSlow();
     }
     this.#tick ??= this.#nextTick(share);
     return this.#tick;

@@ -219,9 +219,11 @@ export class Installer {
     for (const unrecorded of this.#unrecorded) {
       if (intersect(unrecorded.tables, tables)) return this.#record(unrecorded);
     }
+    if (body === null) return null;
+    const bodyLength = body.length;
     // Backups and forks are taken under a wrong clock too.
     const isCheckpoint = control?.kind === 'checkpoint' || control?.kind === 'backup';
-    return body === null ? null : this.#deps.queue.admitControl(body.length, isCheckpoint);
+    return this.#deps.queue.admission.admit([], { control: { bodyLength, isCheckpoint } });
   }
 
   #record(unrecorded: Unrecorded): Promise<void> {
@@ -249,7 +251,7 @@ export class Installer {
       for (const { table, region } of swapped.loaded) this.onLoaded(table, region);
     } catch (cause) {
       const message = `failed to install table and region versions: ${String(cause)}`;
-      this.#deps.queue.stop(new InstallFailedException(message, { cause }));
+      this.#deps.queue.admission.stop(new InstallFailedException(message, { cause }));
       throw cause;
     }
   }

@@ -62,7 +62,7 @@ export class VersionSwap {
     const next = withFreshMemstores(region.current);
     const bytesBefore = region.memstoreHeapBytes;
     this.#swapRegion(region, next);
-    this.#deps.queue.grew(region.memstoreHeapBytes - bytesBefore);
+    this.#deps.queue.memory.grew(region.memstoreHeapBytes - bytesBefore);
   }
 
   /** Applies an edit to the tables, and opens the tables that it creates. */
@@ -83,7 +83,7 @@ export class VersionSwap {
     const created = this.#openCreated(tables, edit.edits);
     swapped.tables.push(...created);
     const grownBytes = heapBytesOf([...tables, ...created]) - bytesBefore;
-    if (grownBytes >= 0) queue.grew(grownBytes);
+    if (grownBytes >= 0) queue.memory.grew(grownBytes);
     else queue.released(-grownBytes);
     return swapped;
   }

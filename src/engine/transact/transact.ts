@@ -301,6 +301,7 @@ class Attempt implements WideTransaction {
         rows.map((row) => ({ table, region: table.regionOf(row), row })),
       ),
       ownsIntents: false,
+      isThrottledAfter: true,
       prepare: () => {
         const parts = new Map<Region, CommitPart>();
         for (const view of writers) {
@@ -315,7 +316,6 @@ class Attempt implements WideTransaction {
         }
         return [...parts.values()];
       },
-      admit: (parts) => server.queue.admitParts(parts),
       commit: (parts) => {
         if (!this.#isValid() || this.#isOvertaken()) throw new WriteConflict();
         server.queue.commitParts(parts, { durability, nonce, label: this.#label, batchMs: 0 });

@@ -53,7 +53,7 @@ export class IncrementNow {
   /**
    * Adds a safe integer to a column's counter. Returns null, with nothing written, if the fast
    * path does not apply. `row` may change after the call. Throws as `Catalog#writable`,
-   * `TableState#column`, `Delta#apply` and `CommitQueue#canAdmit` do.
+   * `TableState#column`, `Delta#apply` and `Admission#tryAdmit` do.
    */
   run(
     tableName: string,
@@ -74,7 +74,7 @@ export class IncrementNow {
     try {
       const delta = this.#delta.setAmount(amount, this.#amount);
       const sumAt = delta.apply(mutation, table, row, column, old);
-      if (!this.#queue.canAdmit(region, mutation, 0)) return null;
+      if (!this.#queue.admission.tryAdmit(region, mutation, 0)) return null;
       const options = optionsOf(table, mutation);
       this.#queue.commit(table, region, mutation, options, true);
       if (mayKnow) this.#last.note(table, region, column, row, sumAt, mutation);

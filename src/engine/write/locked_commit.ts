@@ -10,6 +10,7 @@
 import { compareBytes } from '../../cell/index.ts';
 import { RetiredFileException } from '../../region/index.ts';
 import type { Region } from '../../region/index.ts';
+import type { AdmitOptions } from '../commit/admission.ts';
 import type { CommitPart, CommitQueue } from '../commit/commit_queue.ts';
 import { readOld } from '../read/old_values.ts';
 import type { TableState } from '../state/table_state.ts';
@@ -43,8 +44,11 @@ export interface LockedRow {
   readonly row: Uint8Array;
 }
 
-/** One attempt at a write, planned synchronously from the current table versions. */
-export interface WritePlan<T> {
+/**
+ * One attempt at a write, planned synchronously from the current table versions. Transactions set
+ * `isThrottledAfter`: a wait between their reads and their commit would cause conflicts.
+ */
+export interface WritePlan<T> extends Pick<AdmitOptions, 'isThrottledAfter' | 'sinceMs'> {
   /** Every table that `rows` or the prepared parts name. */
   readonly tables: readonly SeenTable[];
   /** In any order; a row may repeat. */
@@ -53,8 +57,8 @@ export interface WritePlan<T> {
   readonly ownsIntents: boolean;
   /** Runs under the row locks. Returns the cells by region, or no parts if nothing is written. */
   prepare(): readonly CommitPart[] | Promise<readonly CommitPart[]>;
-  /** Returns null if the parts may be committed now, else what to wait for before asking again. */
-  admit(parts: readonly CommitPart[]): Promise<void> | null;
+  /** Runs after admission. Returns a further wait of the caller's own, or null. */
+  obstacle?(): Promise<void> | null;
   /**
    * Runs synchronously after validation, also when there are no parts. Checks the caller's own
    * conflicts, commits and returns the result. A returned promise is awaited without the locks.
@@ -71,7 +75,7 @@ export async function lockedCommit<T>(
   queue: CommitQueue,
   makePlan: () => WritePlan<T>,
 ): Promise<T> {
-  const { recentPuts } = queue;
+  const { admission, pacer, recentPuts } = queue;
   // Puts of a later millisecond are concurrent with this write, so it waits once at most.
   const recentMs = recentPuts.ms;
   for (;;) {
@@ -93,11 +97,14 @@ export async function lockedCommit<T>(
         if (wait !== null) await wait;
       }
       while (parts.length > 0 && plan.tables.every(hasSameVersion)) {
-        const wait = barrierOf(plan) ?? plan.admit(parts);
+        const wait = barrierOf(plan) ?? admission.admit(parts, plan) ?? plan.obstacle?.() ?? null;
         if (wait === null) break;
         await wait;
       }
-      if (isValid(plan, parts)) return plan.commit(parts);
+      if (!isValid(plan, parts)) continue;
+      const result = plan.commit(parts);
+      const throttle = plan.isThrottledAfter === true ? pacer.repay() : null;
+      return throttle === null ? result : throttle.then(() => result);
     } finally {
       for (const { region, row } of rows) region.locks.release(row);
     }

@@ -75,12 +75,12 @@ export class PutGroup {
 
   /**
    * Commits what was added, with the read point's `applied` as its TSO; false if that would have to wait: then nothing has
-   * happened, and each put goes on its own. The group is empty again. Throws as `CommitQueue#canAdmit` does.
+   * happened, and each put goes on its own. The group is empty again. Throws as `Admission#tryAdmit` does.
    */
   commit(): boolean {
     const buffer = this.#buffer;
     try {
-      if (!this.#server.queue.canAdmit(this.#region, buffer, this.#batchMs)) return false;
+      if (!this.#server.queue.admission.tryAdmit(this.#region, buffer, this.#batchMs)) return false;
       const options = this.#optionsOf(buffer, this.#durability);
       this.#server.queue.commit(this.#table, this.#region, buffer, options, this.#isDistinct);
       this.#region.writeRequests += this.count - 1;

@@ -83,7 +83,7 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
         const own = chooseDurability(table, buffer, from, mutation.durability, defaultDurability);
         durability = Math.max(durability, own);
       }
-      if (!queue.canAdmit(region, buffer, this.batchMs)) return null;
+      if (!queue.admission.tryAdmit(region, buffer, this.batchMs)) return null;
       const options = this.#options(buffer, durability);
       queue.commit(table, region, buffer, options, distinct && mutations.length === 1);
       const { appliedHigh: high, appliedLow: low } = readPoint;

@@ -131,7 +131,10 @@ export class RowWriter {
       const steps = operation.prepare(table, region, mutation);
       const step = steps.next();
       if (step.done !== true) begun = { mutation, steps, wait: step.value };
-      else if (!step.value.writes || this.#queue.canAdmit(region, mutation, operation.batchMs)) {
+      else if (
+        !step.value.writes ||
+        this.#queue.admission.tryAdmit(region, mutation, operation.batchMs)
+      ) {
         return this.#finish(table, region, mutation, operation, step.value);
       }
     } catch (error) {
@@ -162,7 +165,7 @@ export class RowWriter {
     let line = this.#lines.get(table);
     if (line === undefined) {
       line = new WriteLine(this.#env.timers, (operation, sinceMs) => {
-        this.#queue.checkTakesWrites();
+        this.#queue.admission.checkTakesWrites();
         return this.run(operation, sinceMs);
       });
       this.#lines.set(table, line);
@@ -195,6 +198,7 @@ export class RowWriter {
         tables: [seeTable(table)],
         rows: rows.map((row) => ({ table, region, row })),
         ownsIntents: false,
+        sinceMs,
         prepare: async () => {
           const resumed = begun;
           begun = null;
@@ -203,7 +207,6 @@ export class RowWriter {
           prepared = await drive(steps, resumed?.wait);
           return prepared.writes ? [{ table, region, mutation }] : [];
         },
-        admit: () => this.#queue.admit(region, mutation, sinceMs),
         // Wrapped, so that the buffer is released before the wait for the read point.
         commit: () => ({ answer: this.#finish(table, region, mutation, operation, prepared) }),
       };

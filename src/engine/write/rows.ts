@@ -72,7 +72,7 @@ export class ByteRows {
     const buffer = rows.take();
     try {
       const distinct = encodeCells(buffer, table, mutation, NO_FLOOR);
-      if (!queue.canAdmit(region, buffer, batchMs)) return false;
+      if (!queue.admission.tryAdmit(region, buffer, batchMs)) return false;
       const options = this.optionsOf(table, buffer, mutation.durability, batchMs);
       queue.commit(table, region, buffer, options, distinct);
       return true;

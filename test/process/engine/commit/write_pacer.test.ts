@@ -9,7 +9,7 @@ describe('the pacer', () => {
     const waits: number[] = [];
     for (const share of [0.8, 0.9, 0.95, 1]) {
       const env = simEnv({ seed: 1 });
-      const pacer = new WritePacer(env.timers);
+      const pacer = new WritePacer(env.timers, () => undefined);
       expect(pacer.mayGo(0.79)).toBe(true);
       expect(pacer.mayGo(share)).toBe(false);
       const startMs = env.clock.monotonicMs();
@@ -25,9 +25,8 @@ describe('the pacer', () => {
 
   test('one tick lets on all that waited for it, each once', async () => {
     const env = simEnv({ seed: 1 });
-    const pacer = new WritePacer(env.timers);
     let told = 0;
-    pacer.onSlow = () => told++;
+    const pacer = new WritePacer(env.timers, () => told++);
     await env.drive(Promise.all([pacer.wait(0.9), pacer.wait(0.9), pacer.wait(0.9)]));
     expect([pacer.takeGrant(), pacer.takeGrant(), pacer.takeGrant()]).toEqual([true, true, true]);
     expect(pacer.takeGrant()).toBe(false);

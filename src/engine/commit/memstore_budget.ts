@@ -1,0 +1,219 @@
+/** Counts the memory of all memstores, asks for flushes when it is short, and makes writers wait. */
+import { COLLECTED_BYTES_MIN, invariant, urgeCollection } from '../../io/index.ts';
+import type { Env, Timers } from '../../io/index.ts';
+import { DoNotRetryIOException, RegionTooBusyException } from '../../model/index.ts';
+import type { MutationBuffer, Region } from '../../region/index.ts';
+import { MemoryWaits } from './memory_waits.ts';
+
+export interface MemstoreLimits {
+  readonly serverBytes: number;
+  readonly regionBytes: number;
+  /** A writer gets RegionTooBusyException after this long without progress (memory_waits.ts). */
+  readonly busyTimeoutMs: number;
+  /** A commit may exceed both limits, up to OVERSIZED_BYTES_MAX, once the memstores are flushed. */
+  readonly admitsOversized: boolean;
+}
+
+/** The cells that a commit adds to one region. */
+export interface RegionCells {
+  readonly region: Region;
+  readonly mutation: MutationBuffer;
+}
+
+/** The background work that frees memory. */
+export interface Flushes {
+  /** Starts flushes of the fullest regions, unless enough are running. */
+  relieve(): void;
+  /** No flush starts any more. */
+  readonly isStopped: boolean;
+  /** `lastFailure` is null unless the last flush failed. */
+  readonly flusher: { readonly runningCount: number; readonly lastFailure: Error | null };
+}
+
+/** Flushes begin at this share of a limit. The rest takes the writes that come while they run. */
+const PRESSURE_SHARE = 0.4;
+/** Under pressure, `relieve` is called every so many checks, or every such fraction of the limit. */
+const RELIEVE_STEPS = 256;
+/** A commit counts as at most this share of a limit: even empty memstores take some memory. */
+const COMMIT_SHARE_MAX = 7 / 8;
+/** Memory is held back for a waiting commit of this share of the limit, or small ones starve it. */
+const LARGE_SHARE = 1 / 16;
+/** With its framing, such a commit still fits into one WAL record. */
+const OVERSIZED_BYTES_MAX = 768 * 1024 * 1024;
+
+/** Returns the bytes of memory at which one region is flushed: HBase's flush size. */
+export const flushSizeOf = (limits: Pick<MemstoreLimits, 'serverBytes' | 'regionBytes'>): number =>
+  PRESSURE_SHARE * Math.min(limits.serverBytes, limits.regionBytes);
+
+const tooLarge = (bytes: number, setting: string, limit: number): DoNotRetryIOException =>
+  new DoNotRetryIOException(
+    `Cannot commit ${bytes} bytes of cells at once: ${setting} is ${limit}. Split the write, or raise ${setting}`,
+  );
+
+export class MemstoreBudget {
+  readonly #limits: MemstoreLimits;
+  readonly #timers: Timers;
+  readonly #flushes: () => Flushes;
+  readonly #waits: MemoryWaits;
+  #heapBytes = 0;
+  /** The size of a large commit that waits for memory; 0 if none does. */
+  #heldBackBytes = 0;
+  /** Bytes of the memstores that were freed since a collection was last asked for. */
+  #garbageBytes = 0;
+  /** Memory use at the last call of `relieve`, and the checks since. */
+  #relievedAtBytes = 0;
+  #checksSinceRelief = RELIEVE_STEPS;
+  #isStopped = false;
+
+  /** `flushes` is not called before the first write: the flusher itself needs this budget. */
+  constructor(env: Pick<Env, 'clock' | 'timers'>, limits: MemstoreLimits, flushes: () => Flushes) {
+    this.#limits = limits;
+    this.#timers = env.timers;
+    this.#flushes = flushes;
+    this.#waits = new MemoryWaits({
+      clock: env.clock,
+      timers: env.timers,
+      timeoutMs: limits.busyTimeoutMs,
+      isFlushing: () => {
+        const { lastFailure, runningCount } = flushes().flusher;
+        return lastFailure === null && runningCount > 0;
+      },
+    });
+  }
+
+  /** Bytes of all memstores, indexes included. */
+  get heapBytes(): number {
+    return this.#heapBytes;
+  }
+
+  /** Counts memstores that were created or have grown. */
+  grew(heapBytes: number): void {
+    this.#heapBytes += heapBytes;
+  }
+
+  /** Counts memstores that were freed, and wakes the waiting writers. */
+  released(heapBytes: number): void {
+    this.#heapBytes -= heapBytes;
+    invariant(this.#heapBytes >= 0, 'memstore bytes are not negative', heapBytes);
+    if (heapBytes > 0) this.#waits.freed();
+    this.#waits.wake();
+    // A flush reports 0 at its very end, when it no longer refers to its memstores.
+    this.#garbageBytes += heapBytes;
+    if (heapBytes > 0 || this.#garbageBytes < COLLECTED_BYTES_MIN) return;
+    this.#garbageBytes = 0;
+    this.#timers.soon(urgeCollection);
+  }
+
+  /** Ends every wait without an error, so that the writer asks again and is refused. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#waits.wake();
+  }
+
+  /** Returns the share of its limit that the server or the fullest of these regions uses. */
+  shareUsed(parts: readonly RegionCells[]): number {
+    const { serverBytes, regionBytes } = this.#limits;
+    let share = this.#heapBytes / serverBytes;
+    for (const { region } of parts) share = Math.max(share, region.memstoreHeapBytes / regionBytes);
+    return share;
+  }
+
+  /** Returns whether the parts fit now. Starts flushes if memory is short. */
+  hasRoom(parts: readonly RegionCells[]): boolean {
+    let bytes = 0;
+    for (const { region, mutation } of parts) {
+      bytes += mutation.size;
+      if (this.#checkPressure(region, mutation.size) && !this.#fits(region, mutation.size)) {
+        return false;
+      }
+    }
+    // Parts that together exceed the limit would wait for ever, so each only has to fit alone.
+    return parts.length === 1 || bytes > this.#limits.serverBytes || this.#fits(null, bytes);
+  }
+
+  /** Returns whether memory is short with `bytes` more, and then asks for flushes. */
+  #checkPressure(region: Region, bytes: number): boolean {
+    const { serverBytes, regionBytes } = this.#limits;
+    const heapBytes = this.#heapBytes + bytes;
+    const isRelaxed =
+      heapBytes <= PRESSURE_SHARE * serverBytes &&
+      region.memstoreHeapBytes + bytes <= PRESSURE_SHARE * regionBytes;
+    if (isRelaxed && this.#heldBackBytes === 0) {
+      this.#checksSinceRelief = RELIEVE_STEPS;
+      return false;
+    }
+    // `relieve` scans every region, which is too much for each commit while a flush runs.
+    const hasChanged = Math.abs(heapBytes - this.#relievedAtBytes) > serverBytes / RELIEVE_STEPS;
+    if (hasChanged || ++this.#checksSinceRelief >= RELIEVE_STEPS) {
+      this.#relievedAtBytes = heapBytes;
+      this.#checksSinceRelief = 0;
+      this.#flushes().relieve();
+    }
+    return true;
+  }
+
+  /** Returns whether `bytes` fit the server's limit and, unless it is null, the region's. */
+  #fits(region: Region | null, bytes: number): boolean {
+    const { serverBytes, regionBytes } = this.#limits;
+    return (
+      this.#fitsUnder(serverBytes, this.#heapBytes, Math.max(bytes, this.#heldBackBytes)) &&
+      (region === null || this.#fitsUnder(regionBytes, region.memstoreHeapBytes, bytes))
+    );
+  }
+
+  #fitsUnder(limit: number, usedBytes: number, bytes: number): boolean {
+    if (this.#isTooLarge(bytes, limit)) return false;
+    return usedBytes + Math.min(bytes, COMMIT_SHARE_MAX * limit) <= limit;
+  }
+
+  #isTooLarge(bytes: number, limit: number): boolean {
+    return bytes > limit && !(this.#limits.admitsOversized && bytes <= OVERSIZED_BYTES_MAX);
+  }
+
+  /**
+   * Waits for what `hasRoom` lacked; ask it again afterwards. Rejects with RegionTooBusyException,
+   * or with DoNotRetryIOException if a part can never fit. `sinceMs`: see `MemoryWaits#until`.
+   */
+  async waitForRoom(parts: readonly RegionCells[], sinceMs?: number): Promise<void> {
+    const { serverBytes, regionBytes } = this.#limits;
+    const short = parts.find(({ region, mutation }) => !this.#fits(region, mutation.size));
+    const region = short?.region ?? null;
+    const bytes = short?.mutation.size ?? parts.reduce((sum, part) => sum + part.mutation.size, 0);
+    if (this.#isTooLarge(bytes, serverBytes)) throw tooLarge(bytes, 'memstoreBytes', serverBytes);
+    if (region !== null && this.#isTooLarge(bytes, regionBytes)) {
+      throw tooLarge(bytes, 'regionMemstoreBytes', regionBytes);
+    }
+    const flushes = this.#flushes();
+    const isOver = (): boolean => {
+      flushes.relieve();
+      return this.#isStopped || flushes.isStopped || this.#fits(region, bytes);
+    };
+    const holdsBack = this.#heldBackBytes === 0 && bytes > LARGE_SHARE * serverBytes;
+    if (holdsBack) this.#heldBackBytes = bytes;
+    let isLate: boolean;
+    try {
+      isLate = !(await this.#waits.until(isOver, sinceMs));
+    } finally {
+      if (holdsBack) {
+        this.#heldBackBytes = 0;
+        this.#waits.wake();
+      }
+    }
+    if (this.#isStopped || this.#fits(region, bytes)) return;
+    // Otherwise another writer was quicker, and the caller asks again.
+    if (isLate || flushes.isStopped) throw this.#tooBusy(region, bytes);
+  }
+
+  #tooBusy(region: Region | null, bytes: number): RegionTooBusyException {
+    const [who, used, limit] =
+      region === null || !this.#fits(null, bytes)
+        ? ['the server', this.#heapBytes, this.#limits.serverBytes]
+        : [`region ${region.encodedName}`, region.memstoreHeapBytes, this.#limits.regionBytes];
+    const cause = this.#flushes().flusher.lastFailure;
+    const why = cause === null ? '' : `; it cannot be flushed: ${cause.message}`;
+    return new RegionTooBusyException(
+      `Over memstore limit: ${who} holds ${used} of ${limit} bytes${why}`,
+      ...(cause === null ? [] : [{ cause }]),
+    );
+  }
+}
