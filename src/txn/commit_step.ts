@@ -12,6 +12,7 @@ import type {
   TableState,
   WritePlan,
 } from '../engine/index.ts';
+import { invariant } from '../io/index.ts';
 import { MutationBuffer } from '../region/index.ts';
 import type { Region } from '../region/index.ts';
 import { FSYNC_WAL } from '../mutation/index.ts';
@@ -50,6 +51,7 @@ export async function commitTransaction(
   ledger: Ledger,
   commit: TransactionCommit,
 ): Promise<bigint> {
+  invariant(commit.puts.length > 0, 'a transaction commit writes to the ledger');
   const ledgerTable = await ledger.ensure();
   const tso = await lockedCommit(server.queue, () =>
     planCommit(server, ledger, ledgerTable, commit),

@@ -5,7 +5,7 @@
 import type { TransactionHost, TableState } from '../engine/index.ts';
 import { RowIntents } from '../engine/index.ts';
 import { joinHalves } from '../cell/index.ts';
-import { DiskFullException } from '../io/index.ts';
+import { DiskFullException, invariant } from '../io/index.ts';
 import { STAGED_REMEDY } from '../manifest/index.ts';
 import { TableHasPreparedTransactions, TransactionException } from '../model/index.ts';
 import type { AbortReason } from '../model/index.ts';
@@ -98,6 +98,8 @@ export class Decider {
       isFresh: false,
       isDistinct: true,
       check: () => {
+        invariant(txn.state === 'OPEN' && txn.digest !== null, 'a prepare follows the seal');
+        invariant((txn.block === null) === record.isStaged, 'cells are in a block or in files');
         this.#checkTables(txn);
         conflicts.confirm();
         if (txn.facts.isolation === 'snapshot') this.#takeIntents(txn);
@@ -160,12 +162,11 @@ export class Decider {
     if (txn.corrupt !== null) throw dataCorrupt(txn, txn.corrupt);
     if (txn.state === 'OPEN') noteTouched(txn);
     const conflicts = txn.state === 'OPEN' ? new ConflictCheck(this.#parts, txn) : null;
-    const from = txn.state;
     for (;;) {
       try {
         if (conflicts !== null) await conflicts.look();
         await this.#writeCommitted(txn, isHeuristicDecision(txn, by), () => {
-          if (txn.state !== from) throw overtaken(txn);
+          checkUndecided(txn);
           if (conflicts === null) return;
           this.#checkTables(txn);
           conflicts.confirm();
@@ -230,9 +231,7 @@ export class Decider {
       label: null,
       isFresh: false,
       isDistinct: true,
-      check: () => {
-        if (txn.isDecided) throw overtaken(txn);
-      },
+      check: () => checkUndecided(txn),
       applied: () => {
         txn.finishedMs = nowMs;
         txn.isHeuristic = isHeuristic;
@@ -409,9 +408,7 @@ export class Decider {
       label: null,
       isFresh: false,
       isDistinct: true,
-      check: () => {
-        if (txn.isDecided) throw overtaken(txn);
-      },
+      check: () => checkUndecided(txn),
     });
   }
 }
@@ -440,6 +437,13 @@ function endPuts(txn: Txn, record: LedgerRecord): LedgerPut[] {
 function dataCorrupt(txn: Txn, cause: string): TransactionException {
   const message = `cannot commit transaction ${txn.facts.label}: ${cause}; ${STAGED_REMEDY}`;
   return new TransactionException('TXN_DATA_CORRUPT', message, { status: txn.status() });
+}
+
+/** Runs in the commit step: a forced drop aborts transactions without joining their queue. */
+function checkUndecided(txn: Txn): void {
+  if (txn.isDecided) throw overtaken(txn);
+  const hasSlot = txn.slot !== null;
+  invariant(hasSlot === (txn.state === 'PREPARED'), 'only prepared transactions have a slot');
 }
 
 function overtaken(txn: Txn): TransactionException {

@@ -1,5 +1,6 @@
 /** Producers' epochs: a new one shuts out whoever has an older. Durable, ever growing. */
 import type { TransactionHost } from '../engine/index.ts';
+import { invariant } from '../io/index.ts';
 import { TransactionException } from '../model/index.ts';
 import { commitTransaction } from './commit_step.ts';
 import { fenceRow, u64Bytes } from './ledger.ts';
@@ -42,6 +43,7 @@ export class Fences {
       label: null,
       isFresh: false,
       isDistinct: true,
+      check: () => invariant(epoch > (this.#known.get(producer) ?? 0), 'epochs grow', epoch),
       // From the step on nobody passes with an older one, whether the answer arrives or not.
       applied: () => this.#known.set(producer, epoch),
     });

@@ -4,6 +4,7 @@
  */
 import { NO_BYTES, ROW_AT, compareRanges, crc32c, putU32, rowLengthAt } from '../cell/index.ts';
 import type { TransactionHost } from '../engine/index.ts';
+import { invariant } from '../io/index.ts';
 import { TransactionException } from '../model/index.ts';
 import type { LoadOptions, LoadResult } from '../model/index.ts';
 import type { TransactionKnobs } from './knobs.ts';
@@ -158,6 +159,7 @@ export class IncomingLoad {
     const { stager, registry } = this.#dependencies;
     const { txn } = this;
     const own = this.#own;
+    invariant(txn.state === 'OPEN', 'only open transactions take cells', txn.state);
     txn.batches.push(...own.batches.map((batch) => ({ ...batch, loadedMs })));
     txn.batchBytes += own.batchBytes;
     try {

@@ -337,6 +337,8 @@ export class TransactionManager implements Transactions {
         throw alreadyDecided(txn);
       }
       if (txn.state === 'PREPARED') return answerOf(txn.status(), true);
+      // A forced drop has aborted it, and has not removed it from the registry yet.
+      if (txn.state === 'ABORTED') throw alreadyDecided(txn.status());
       await this.#fences.check(txn.facts.producer, options.epoch ?? txn.facts.epoch);
       const startedMs = this.server.env.clock.monotonicMs();
       this.#checkCounts(txn, options);

@@ -1,5 +1,6 @@
 /** The transactions that are not decided, in memory, and those that are, in the ledger. */
 import type { TransactionHost } from '../engine/index.ts';
+import { invariant } from '../io/index.ts';
 import { NamespaceNotFoundException } from '../model/index.ts';
 import type { PendingTransactions, TransactionFilter, TransactionStatus } from '../model/index.ts';
 import type { Ledger } from './ledger.ts';
@@ -46,18 +47,18 @@ export class Registry {
   /** The transaction is decided. */
   remove(txn: Txn): void {
     const { namespace, label, id } = txn.facts;
+    invariant(txn.isDecided, 'only decided transactions leave the registry', label);
     if (!this.#byId.delete(id)) return;
     if (this.#byKey.get(keyOf(namespace, label)) === txn) {
       this.#byKey.delete(keyOf(namespace, label));
     }
     this.#running.set(namespace, this.runningIn(namespace) - 1);
-    if (txn.slot === null) return;
-    this.#freeSlots.push(txn.slot);
-    this.#preparedCount--;
+    if (txn.slot !== null) this.#free(txn.slot);
   }
 
   /** Gives the transaction a slot of the ledger. */
   takeSlot(txn: Txn): number {
+    invariant(txn.slot === null, 'a transaction has one slot at most', txn.facts.label);
     const slot = this.#freeSlots.pop() ?? this.#slotCount++;
     txn.slot = slot;
     this.#preparedCount++;
@@ -67,8 +68,13 @@ export class Registry {
   /** The transaction was not prepared after all. */
   giveSlot(txn: Txn): void {
     if (txn.slot === null) return;
-    this.#freeSlots.push(txn.slot);
+    this.#free(txn.slot);
     txn.slot = null;
+  }
+
+  #free(slot: number): void {
+    invariant(this.#preparedCount > 0, 'a slot is freed once', slot);
+    this.#freeSlots.push(slot);
     this.#preparedCount--;
   }
 

@@ -8,7 +8,7 @@
  */
 import { rowOfKey } from '../../cell/index.ts';
 import type { TransactionHost, TableState } from '../../engine/index.ts';
-import { FileNotFoundException, StoreException } from '../../io/index.ts';
+import { FileNotFoundException, StoreException, invariant } from '../../io/index.ts';
 import { put, remove, removeRuns } from '../../manifest/index.ts';
 import type { Edit, FileRecord, TransactionRecord } from '../../manifest/index.ts';
 import { TransactionException } from '../../model/index.ts';
@@ -74,6 +74,7 @@ export class Stager {
   }
 
   async #spill(txn: Txn): Promise<void> {
+    invariant(txn.facts.isolation !== 'snapshot', 'snapshot transactions stay in memory');
     const { env, layout } = this.#server;
     const folder = layout.transaction(txn.facts.id);
     await env.fs.ensureFolder(folder);
@@ -241,6 +242,7 @@ export class Stager {
       isFresh: true,
       check: () => {
         commit.check?.();
+        invariant(txn.state === 'PREPARED' && files.length > 0, 'a staged commit has its files');
         for (const { gate } of this.#tablesOf(files, commit)) {
           if (gate !== null) throw new LookAgain(gate);
         }

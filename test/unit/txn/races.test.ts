@@ -4,6 +4,8 @@
  */
 import { describe, expect, test } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
+import { nextTurn } from '../../../src/io/index.ts';
+import type { SimEnv } from '../../../src/io/index.ts';
 import { LEDGER_TABLE } from '../../../src/txn/index.ts';
 import { codeOf, contentOf, onStore } from '../../support/transactions.ts';
 
@@ -130,3 +132,28 @@ test.each(PHASES)(
     });
   },
 );
+
+describe.each([
+  { name: 'in memory', spillBytes: 1 << 20 },
+  { name: 'staged', spillBytes: 1 },
+])('a transaction $name that a forced drop is aborting', ({ spillBytes }) => {
+  test.each(['commit', 'prepare'] as const)('refuses a %s', async (verb) => {
+    const name = { label: 'ours' };
+    const options = { transactions: { txn_spill_bytes: spillBytes } };
+    const work = async (store: StoreConnection, env: SimEnv): Promise<void> => {
+      const { admin, transactions } = store;
+      await admin.createTable({ name: 'u', families: ['f'] });
+      await loaded(store, 'ours', false);
+      await transactions.load(name, 1, [{ put: 'r', values: { 'f:q': '' } }], { table: 'u' });
+      await transactions.prepare(name);
+      await admin.disableTable('u');
+      const drop = admin.dropTable('u', { force: true });
+      while ((await transactions.status(name)).state !== 'ABORTED') await nextTurn(env.timers);
+      expect(await codeOf(transactions[verb](name))).toBe('TXN_ABORTED');
+      await drop;
+      expect((await transactions.status(name)).state).toBe('ABORTED');
+      expect(await contentOf(store)).toEqual([]);
+    };
+    await onStore(4, work, options);
+  });
+});
