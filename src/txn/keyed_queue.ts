@@ -1,14 +1,18 @@
-/** Work on one key runs one after the other, in the order of asking; different keys do not wait for each other. */
+/** A mutex for each key: work on one key runs in call order; other keys run concurrently. */
+import { Mutex } from '../io/index.ts';
+
 export class KeyedQueue {
-  readonly #tails = new Map<string, Promise<unknown>>();
+  readonly #mutexes = new Map<string, Mutex>();
 
   get size(): number {
-    return this.#tails.size;
+    return this.#mutexes.size;
   }
 
   /** Settles when nothing runs. */
   async idle(): Promise<void> {
-    while (this.#tails.size > 0) await Promise.all(this.#tails.values());
+    while (this.#mutexes.size > 0) {
+      await Promise.all([...this.#mutexes.values()].map((mutex) => mutex.settled()));
+    }
   }
 
   /** Runs `work` while it holds all the keys. They are taken in order, so calls cannot deadlock. */
@@ -20,16 +24,13 @@ export class KeyedQueue {
   }
 
   run<T>(key: string, work: () => Promise<T>): Promise<T> {
-    const before = this.#tails.get(key) ?? Promise.resolve();
-    const done = before.then(work);
-    // Whoever comes next runs, whatever became of this one: its own caller hears of it.
-    const tail = done.then(
-      () => undefined,
-      () => undefined,
-    );
-    this.#tails.set(key, tail);
-    void tail.then(() => {
-      if (this.#tails.get(key) === tail) this.#tails.delete(key);
+    const mutex = this.#mutexes.get(key) ?? new Mutex();
+    this.#mutexes.set(key, mutex);
+    const done = mutex.run(work);
+    const settled = mutex.settled();
+    void settled.then(() => {
+      // If a later call has replaced the promise, that call drops the key.
+      if (mutex.settled() === settled) this.#mutexes.delete(key);
     });
     return done;
   }
