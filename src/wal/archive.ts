@@ -1,6 +1,6 @@
 /**
- * The archive of a log: segments that left the log's folder and that somebody still reads. Which of them may go is told by a
- * TSO: a segment is needed while it holds a record above it.
+ * The archive holds released segments that a feed or a backup still needs. A segment is needed
+ * while it holds a record above a given TSO.
  */
 import { FileNotFoundException } from '../io/index.ts';
 import type { Env, FileHandle } from '../io/index.ts';
@@ -71,8 +71,9 @@ async function describe(env: Env, segment: SurveyedSegment): Promise<ArchivedSeg
 }
 
 /**
- * Removes the segments of `archiveDir` that hold no record above the TSO, oldest first; null: all. `firstLive` is the first
- * segment of the log itself, which bounds the last archived one; null if it has none. Gives their count.
+ * Removes the segments of `archiveDir` that hold no record above `above`, oldest first; all if it
+ * is null. Returns their count. `firstLive` is the first segment of the live log, which bounds the
+ * TSOs of the last archived one; null if there is none.
  */
 export async function pruneArchive(
   env: Env,
@@ -83,7 +84,7 @@ export async function pruneArchive(
   if ((await env.fs.stat(archiveDir)) === null) return 0;
   const numbers = (await env.fs.list(archiveDir)).map(segmentNumber).filter((number) => number > 0);
   numbers.sort((a, b) => a - b);
-  // Only as far as they go: the archive may be long.
+  // Headers are read only as far as segments are removed, because the archive may be long.
   let removed = 0;
   for (const [i, number] of numbers.entries()) {
     const following = numbers[i + 1];
@@ -102,7 +103,7 @@ async function seen(env: Env, dir: string, number: number): Promise<ArchivedSegm
   return segment === null ? null : describe(env, segment);
 }
 
-/** The segment's first record is not above the TSO's successor: nothing before it is above the TSO. */
+/** Returns whether the first record is at or below the TSO, and so every earlier segment too. */
 function startsAtOrBelow(
   segment: { readonly firstHigh: number; readonly firstLow: number } | null,
   high: number,
@@ -118,9 +119,9 @@ export interface SegmentCheck {
   readonly number: number;
   readonly records: number;
   readonly bytes: number;
-  /** Where there is no further whole record; the end of the file or of what was written. */
+  /** The offset at which the consecutive whole records end. */
   readonly endAt: number;
-  /** Offset of a whole record behind `endAt`: the file is damaged in between; -1 for none. */
+  /** The offset of a whole record after `endAt`, which proves damage in between; -1 for none. */
   readonly behindAt: number;
   /** The last record says that another segment follows, or that the log was closed. */
   readonly isEnded: boolean;

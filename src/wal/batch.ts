@@ -1,13 +1,13 @@
 /**
- * The records that one write takes to the disk, and the points up to which readers may go while they wait for it.
- * Two batches take turns: one gathers while the other is written.
+ * The records of one write, and the TSOs up to which readers may go until it is done. Two batches
+ * alternate: one gathers while the other is written.
  */
 import { wordsOf } from '../cell/index.ts';
 import { invariant } from '../io/index.ts';
 import { ASYNC_WAL, FSYNC_WAL } from '../mutation/index.ts';
 
 const BUFFER_SIZE_MIN = 64 * 1024;
-/** A buffer that one large record blew up beyond this is not kept. */
+/** A buffer that a large record has grown beyond this is not reused. */
 const BUFFER_SIZE_KEPT = 4 * 1024 * 1024;
 
 /**
@@ -16,14 +16,15 @@ const BUFFER_SIZE_KEPT = 4 * 1024 * 1024;
  *   - logged   the newest before the first record: everything up to it needs nothing of this batch
  *   - waiting  the newest before the first commit that waits for the write
  *   - fsync    the newest before the first commit that waits for the sync
- * Each is equal to `last` while its first one has not come. An empty batch has all at the last commit before it.
+ * A point equals `last` until such a record or commit arrives. In an empty batch, all four are the
+ * last commit before it.
  */
 export class Batch {
   buf: Uint8Array = new Uint8Array(BUFFER_SIZE_MIN);
   words: DataView = wordsOf(this.buf);
   /** Bytes of complete records. */
   length = 0;
-  /** Records from here on belong to the next segment; -1: all to one. */
+  /** The offset from which records belong to the next segment; -1 if all are in one. */
   splitAt = -1;
   recordCount = 0;
   /** Commits that wait for the write or the sync. */
@@ -64,7 +65,7 @@ export class Batch {
     this.buf = buf;
   }
 
-  /** Counts a record that the writer has put behind `length`, of a commit with this TSO. */
+  /** Counts a commit's record, which the writer has encoded at offset `length`. */
   addCommit(size: number, tsoHigh: number, tsoLow: number, durability: number): void {
     this.addOwn(size);
     if (durability > ASYNC_WAL) this.waiterCount++;
@@ -72,14 +73,14 @@ export class Batch {
     this.#movePoints(tsoHigh, tsoLow);
   }
 
-  /** Counts a record of the log's own, which nobody waits for by TSO. */
+  /** Counts a record of one of the log's own kinds. No commit waits for it. */
   addOwn(size: number): void {
     this.length += size;
     this.recordCount++;
     invariant(this.length <= this.buf.length, 'batch exceeds its buffer', this.length);
   }
 
-  /** A commit that has no record. */
+  /** Counts a commit that skipped the log. */
   addSkipped(tsoHigh: number, tsoLow: number): void {
     this.#movePoints(tsoHigh, tsoLow);
   }

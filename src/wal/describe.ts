@@ -73,7 +73,7 @@ export interface RecordSummary {
   }[];
 }
 
-/** Summarizes a record; rewinds it. Throws CorruptionException for a body that is no commit's. */
+/** Summarizes a record and rewinds it. Throws CorruptionException for a malformed commit. */
 export function summarizeRecord(record: LogRecord): RecordSummary {
   const groups: RecordSummary['groups'][number][] = [];
   record.rewind();

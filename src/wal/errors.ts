@@ -3,8 +3,9 @@ import { StoreException } from '../io/index.ts';
 import { LogFailedException as LogFailed } from '../model/index.ts';
 
 /**
- * A write or sync of the log failed. For good: it is never retried on the same file, since after a failed sync nobody
- * knows what the disk holds. Every later append, `makeRoom` and `sync` throws the same error; the next open recovers.
+ * A write or sync of the log failed. It is never retried, because the content of the disk is
+ * unknown after a failed sync. Every later append, `makeRoom` and `sync` throws the same error. The
+ * next open recovers.
  */
 export class LogFailedException extends LogFailed {
   readonly path: string;

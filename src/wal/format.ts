@@ -42,8 +42,8 @@
  *          8     4  bytes of the cells that follow
  *         12     n  cells, each: length (4) · KeyValue (cell/key_value.ts)
  *
- * What a reader does at a place where no whole record is: let S be the greatest `synced to` of all whole records, those
- * behind the place included. At or beyond S the log ends there; before S it is damaged (CorruptionException).
+ * Let S be the greatest `synced to` of all whole records, later ones included. A position without a
+ * whole record ends the log if it is at or after S. Before S it is damage (CorruptionException).
  * A segment that is followed by another ends with a record of kind 250.
  */
 import { crc32c, crc32cOfWords, putU32, u16, u32 } from '../cell/index.ts';
@@ -93,7 +93,7 @@ export const KIND_SEGMENT_END = 250;
 export const KIND_CLOSE = 251;
 /** Says which commits skipped the log, and which tables they wrote. */
 export const KIND_SKIPPED = 252;
-/** Lies over a damaged range after salvage; the body is what is left of it. */
+/** Covers a damaged range after salvage. The body is the rest of that range's bytes. */
 export const KIND_LOST = 253;
 
 export interface SegmentHeader {
@@ -209,7 +209,7 @@ export function sealRecords(
   }
 }
 
-/** The CRC-32C of `length` bytes of `buf` from `at`, behind bytes of which `seed` is that. */
+/** Returns the CRC-32C of `length` bytes of `buf` from `at`, continuing the CRC `seed`. */
 export type Crc32c = typeof crc32c;
 
 /** Bytes of the whole record at `at`, padding included; 0 if there is none before `end`. */
@@ -225,7 +225,9 @@ export function wholeRecordSize(
   return checksum(buf, at + 8, size - 8, seed) === u32(buf, at + CRC_AT) ? size : 0;
 }
 
-/** What the header at `at` says of the record's bytes, unchecked but for its own fields; 0 if it is none. */
+/**
+ * Returns the size that the header at `at` states, without a CRC check; 0 for an invalid header.
+ */
 export function claimedRecordSize(buf: Uint8Array, at: number, end: number): number {
   if (at + RECORD_HEADER_SIZE > end || u32(buf, at) !== RECORD_MAGIC) return 0;
   const length = u32(buf, at + LENGTH_AT);

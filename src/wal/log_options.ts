@@ -1,21 +1,21 @@
-/** What a log writer is made with, and what it counts. */
+/** The options and counters of a `LogWriter`. */
 export interface LogOptions {
   /** Usual size of a segment, bytes; larger records get larger ones. Default 16 MiB. */
   readonly segmentBytes?: number;
   /** Longest time a written record stays unsynced. Default 200 ms. */
   readonly asyncSyncMs?: number;
-  /** Bytes that may gather while a write is under way, beyond which `roomFor` says no. Default 8 MiB. */
+  /** Bytes that may gather during a write; beyond them `roomFor` is false. Default 8 MiB. */
   readonly batchBytesMax?: number;
   /**
-   * Whether a lone waiter may be served by blocking calls while the disk is quick. Default true; off in simulations, where
-   * turns also start early, whatever the disk's pace.
+   * Whether a single writer may be served by blocking calls while the disk is quick. Default true.
+   * Simulations turn it off; turns then start early regardless of timings.
    */
   readonly blockingSync?: boolean;
-  /** Tells of background writes under way, during which the log never blocks. Default: none. */
+  /** Returns whether background writes are running. The log then makes no blocking sync. */
   readonly isDiskBusy?: () => boolean;
   /** 16 bytes that mark the segments as this store's. Default zeros. */
   readonly storeId?: Uint8Array;
-  /** Where released segments go that shall be kept. Default: none. */
+  /** The folder for released segments that are kept. Default: none. */
   readonly archiveDir?: string;
   /**
    * Records durably, outside of the log, the oldest segment that recovery needs. Awaited before the

@@ -1,6 +1,6 @@
 /**
- * The read point and the durable point as far as the log decides them (docs/architecture.md, decisions 2 and 3), told
- * in order to one listener.
+ * Computes the read point and the durable point as far as the log decides them
+ * (docs/architecture.md, decisions 2 and 3), and reports them to one listener.
  */
 import { inMicrotask } from '../io/index.ts';
 import type { Batch } from './batch.ts';
@@ -8,21 +8,22 @@ import type { LogFailedException } from './errors.ts';
 import { compareHalves } from './format.ts';
 
 /**
- * Hears of the log's progress. It is never called from within an append (commits are applied before it hears of them)
- * and must not throw. TSOs come in two unsigned halves.
+ * Receives the log's progress, with TSOs in unsigned halves. It is never called within an append,
+ * so a commit is applied before it is reported. It must not throw.
  */
 export interface LogListener {
   /**
-   * Read: every commit at or below it has the durability it asked for. Durable, not above it: every commit at or below
-   * it that is in the log is on the disk. Both only grow; called only when one did.
+   * Called when either point has grown. Every commit up to the read point has the durability that
+   * it asked for. Every logged commit up to the durable point is on disk; that point is never
+   * higher.
    */
   advanced(readHigh: number, readLow: number, durableHigh: number, durableLow: number): void;
-  /** Once, and nothing after it: the log is dead. */
+  /** Called once if the log fails. No call follows it. */
   failed(error: LogFailedException): void;
 }
 
 export class Progress {
-  /** The batch that gathers, the one on its way to the disk, and how far that is. */
+  /** The batch that gathers, the batch that a turn is writing, and whether that write is done. */
   gathering: Batch;
   flight: Batch | null = null;
   isFlightWritten = false;
@@ -44,7 +45,7 @@ export class Progress {
     this.#readLow = this.#durableLow = low;
   }
 
-  /** Tells the listener in a microtask, after the commit that is being appended was applied. */
+  /** Reports in a microtask, when the commit that is being appended has been applied. */
   reportSoon(): void {
     if (this.#isQueued) return;
     this.#isQueued = true;

@@ -30,7 +30,7 @@ import { segmentPath } from './segment.ts';
 /** Bytes read at once; a larger record is read whole. */
 const BATCH_SIZE = 1024 * 1024;
 
-/** So often a segment may move between being seen and being opened. */
+/** Retries of opening a segment that has moved since the survey. */
 const MOVES_MAX = 10;
 
 export interface ReadLogOptions {
@@ -40,8 +40,8 @@ export interface ReadLogOptions {
   /** Refuses segments of another store. 16 bytes; default: not checked. */
   readonly storeId?: Uint8Array;
   /**
-   * Everything from `from` on lies here or behind: segments before are not looked at. Where the segment is gone there is no record, and
-   * where no record begins the log counts as damaged.
+   * The position of the first record to read; earlier segments are ignored. It is damage if no
+   * record begins there. If its segment is gone, no record is read.
    */
   readonly startAt?: LogPlace;
   /**
@@ -53,9 +53,9 @@ export interface ReadLogOptions {
   readonly writer?: { readonly syncedPlace: LogPlace } | null;
   /** Bytes read at once; default 1 MiB. */
   readonly batchBytes?: number;
-  /** Batches are read into two buffers in turn: the bytes of one stay valid while the next is read and walked. Default: false. */
+  /** Alternates two buffers, so a batch stays valid while the next is in use. Default: false. */
   readonly keepsLast?: boolean;
-  /** Default: that in plain JavaScript. */
+  /** Default: the JavaScript implementation. */
   readonly crc32c?: Crc32c;
 }
 
@@ -79,14 +79,14 @@ export class LogReader {
   readonly #writer: { readonly syncedPlace: LogPlace } | null;
   readonly #batchBytes: number;
   readonly #crc32c: Crc32c | undefined;
-  /** The segments as they were seen last; a follower that is not among them is looked for anew. */
+  /** The last survey. The folders are surveyed again if it lacks the next segment. */
   #seen: readonly SurveyedSegment[] | null = null;
   #headerBytes: Uint8Array = new Uint8Array(0);
   #handle: FileHandle | null = null;
   #number = 0;
   #path = '';
   #seed = 0;
-  /** File offset of the next record, and what of the file is in memory. */
+  /** The file offset of the next record. */
   #at = 0;
   #buf: Uint8Array;
   /** The other buffer; null if there is only one. */
@@ -187,8 +187,8 @@ export class LogReader {
   }
 
   /**
-   * All segments of all folders in the order of the log. A segment may move into the archive meanwhile: the log is looked at first,
-   * so that it is seen in one of both; where it is in both, the archive has it.
+   * Returns the segments of all folders in log order. The live folder is listed before the archive,
+   * so a segment that moves concurrently is seen in at least one. The archive's copy wins.
    */
   async #survey(): Promise<SurveyedSegment[]> {
     const all = new Map<number, SurveyedSegment>();
@@ -208,7 +208,7 @@ export class LogReader {
     return segments;
   }
 
-  /** Opens the segment behind the current one, or the first that is needed. */
+  /** Opens the segment after the current one, or the first that is needed. */
   async #openNext(): Promise<boolean> {
     for (let moves = 0; ; moves++) {
       try {
@@ -216,7 +216,7 @@ export class LogReader {
         if (known !== undefined) return await this.#open(known);
         return await this.#openSurveyed(await this.#survey());
       } catch (error) {
-        // It went into the archive since it was seen.
+        // The segment may have moved into the archive since the survey.
         if (!(error instanceof FileNotFoundException) || moves === MOVES_MAX) throw error;
       }
     }
@@ -232,7 +232,7 @@ export class LogReader {
     return this.#open(next);
   }
 
-  /** The follower as it was seen with an earlier one, without a look at all headers again. */
+  /** Returns the next segment from the last survey, which saves reading all headers again. */
   #seenFollower(): SurveyedSegment | undefined {
     if (this.#handle === null) return undefined;
     return this.#seen?.find(({ header }) => header?.previous === this.#number);
@@ -254,7 +254,10 @@ export class LogReader {
     return true;
   }
 
-  /** The last segment whose first record is not above `from`: every record before it is below. */
+  /**
+   * Returns the segment to start in: that of `startAt`, or the last whose first record is not above
+   * `from`.
+   */
   async #first(segments: readonly SurveyedSegment[]): Promise<SurveyedSegment | undefined> {
     const place = this.#startAt;
     if (place !== null) return segments.find(({ number }) => number === place.segment);
@@ -311,7 +314,7 @@ export class LogReader {
     return false;
   }
 
-  /** Whether the segment has a record. One that moved since it was seen had: only those that are written whole move. */
+  /** Returns whether the segment has a record. One that has moved does: only finished ones move. */
   async #holdsRecords(segment: SurveyedSegment): Promise<boolean> {
     try {
       return (await this.#firstRecord(segment)).size > 0;
@@ -321,7 +324,9 @@ export class LogReader {
     }
   }
 
-  /** The segment that names the current one as its predecessor. Throws if those behind it are there and it is not. */
+  /**
+   * Returns the segment whose predecessor is the current one. Throws if a later one shows a gap.
+   */
   #follower(segments: readonly SurveyedSegment[]): SurveyedSegment | undefined {
     const later = segments.filter(({ number }) => number > this.#number);
     const next = later.find(({ header }) => header?.previous === this.#number);

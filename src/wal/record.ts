@@ -1,4 +1,4 @@
-/** A view of one log record, used again for the next: valid until its reader moves. Whoever keeps bytes copies them. */
+/** A reused view of one log record, valid until its reader moves. Copy bytes to keep them. */
 import { joinHalves, keyValueFault, u16, u32, u64 } from '../cell/index.ts';
 import { CorruptionException } from '../io/index.ts';
 import {
@@ -27,8 +27,8 @@ import {
 } from './format.ts';
 
 /**
- * The record under a reader. Offsets named `…At` are into `buf`. Cells are walked by
- * `while (record.nextGroup()) while (record.nextCell()) …`, without allocation.
+ * A reader's current record. Fields named `…At` are offsets into `buf`. To walk the cells without
+ * allocation: `while (record.nextGroup()) while (record.nextCell()) …`.
  */
 export class LogRecord {
   buf: Uint8Array = new Uint8Array(0);
@@ -52,7 +52,7 @@ export class LogRecord {
   syncedOffset = 0;
   /** Offset of the 16 bytes of nonce group and nonce; -1 if the commit has none. */
   nonceAt = -1;
-  /** Offset of the 8 bytes of the transaction's id; -1 if the commit is of none. */
+  /** Offset of the 8 bytes of the transaction's id; -1 for a commit outside a transaction. */
   transactionAt = -1;
   labelAt = 0;
   labelLength = 0;

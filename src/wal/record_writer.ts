@@ -25,14 +25,14 @@ import {
   TSO_AT,
 } from './format.ts';
 
-/** What stands in front of a record's body. The object may be used again by its caller. */
+/** The fields before a record's body. The caller may reuse the object. */
 export interface RecordHead {
   readonly kind: number;
   readonly tsoHigh: number;
   readonly tsoLow: number;
   /** Nonce group and nonce, 16 bytes; copied. */
   readonly nonce: Uint8Array | null;
-  /** Of the transaction whose commit this is; absent or null for none. */
+  /** The id of the transaction that commits; absent or null for none. */
   readonly transaction?: bigint | null;
   /** At most 300 bytes of UTF-8. */
   readonly label: string | null;
@@ -60,7 +60,9 @@ export class RecordWriter {
     return this.#open;
   }
 
-  /** Starts a record behind the batch's last one. It must end before `limit`, an offset in the batch's buffer. */
+  /**
+   * Starts a record after the batch's last one. It must end by `limit`, an offset in the buffer.
+   */
   begin(batch: Batch, limit: number, head: RecordHead): void {
     invariant(!this.#open, 'a log record is begun inside another');
     const buf = batch.buf;
@@ -138,7 +140,7 @@ export class RecordWriter {
     this.bytes(source, at, length, words);
   }
 
-  /** Copies bytes into an opaque body. `words`: those of `source`, for a KeyValue. */
+  /** Copies bytes into the body. For a KeyValue, `words` is a view of `source`. */
   bytes(source: Uint8Array, at: number, length: number, words?: DataView): void {
     const to = this.#at;
     invariant(to + length <= this.#limit, 'no room for the bytes of a record', length);
@@ -172,7 +174,7 @@ export class RecordWriter {
     return size;
   }
 
-  /** Remembers a commit that has no record, for the next one. */
+  /** Notes a commit that skipped the log, for the next record to list. */
   skip(tsoHigh: number, tsoLow: number): void {
     if (!this.hasSkipped) {
       this.skippedFirstHigh = tsoHigh;

@@ -1,7 +1,7 @@
 /**
- * Recovery: reads a log to its end, judges what is no record (format.ts has the rule), and makes the disk hold exactly
- * what was replayed. Nothing is believed because it can be read: what no `synced to` vouches for is written again and
- * synced, since after a failed sync the page cache may show what the disk does not have.
+ * Recovery replays a log, tells a torn tail from damage (format.ts has the rule), and makes the
+ * disk hold exactly what was replayed. Records after the last `synced to` may exist only in the
+ * page cache, for example after a failed sync, so they are rewritten and synced.
  */
 import { highOf, joinHalves, lowOf } from '../cell/index.ts';
 import type { Env, FileHandle } from '../io/index.ts';
@@ -32,12 +32,14 @@ export interface RecoverOptions {
   /** Refuses segments of another store. 16 bytes; default: not checked. */
   readonly storeId?: Uint8Array;
   /**
-   * Goes on behind damage: what is lost is reported, and covered so that the next open succeeds. Default false.
+   * Continues after damage. Lost ranges are reported, and covered so that the next open succeeds.
+   * Default false.
    */
   readonly salvage?: boolean;
   /**
-   * A place that the log is known to have reached on the disk, whatever its own records say: damage or an end before it is
-   * damage. So nothing passes for the end of a log that was closed, not even a last segment that is gone. Default: none.
+   * A position that the log is known to have reached on disk. A log that ends before it is damaged,
+   * whatever its records say. That detects even the loss of a closed log's last segment. Default:
+   * none.
    */
   readonly reached?: LogPlace | null;
   /** The oldest segment that is needed: older ones may be gone, this one may not. Default: any. */
@@ -66,7 +68,7 @@ export interface FlushedRecords extends LogPlace {
   readonly lastTso: bigint;
 }
 
-/** Bytes `from` … `to` of a file that held records nobody can read; 0 … 0 if the whole file is missing. */
+/** Bytes `from` … `to` of a file whose records are unreadable; 0 … 0 if the file is missing. */
 export interface LostRange {
   readonly path: string;
   readonly from: number;
@@ -87,7 +89,7 @@ export interface RecoveredLog {
   readonly cleanEnd: boolean;
   /** Count of records given to the caller. */
   readonly recordCount: number;
-  /** What was skipped or cut, for people. */
+  /** Messages about what was skipped or truncated. */
   readonly notes: readonly string[];
   /** Only with `salvage`. */
   readonly lost: readonly LostRange[];
@@ -98,11 +100,14 @@ export interface RecoveredLog {
 }
 
 /**
- * Reads the log in `dir` and gives its records in order to `onRecord`, whose argument is used again: bytes that are
- * kept are copied. Records of the log's own kinds come only if they name skipped commits. An absent or empty folder
- * is a fresh log. Returns when what was replayed is on the disk and what is behind it is cut, synced both.
- * Throws CorruptionException (file and offset) for damage, LogVersionException, IoException for what cannot be read;
- * an error leaves the folder as it was, or, from the final cut, so that the next recovery gives the same.
+ * Passes the records of the log in `dir` to `onRecord`, in order. The record object is reused, so
+ * copy what you keep. Records of the log's own kinds are passed only if they list skipped commits.
+ * An absent or empty folder is a fresh log. Resolves when the replayed records are on disk and the
+ * rest is durably truncated.
+ *
+ * Throws CorruptionException with file and offset, LogVersionException or IoException. An error
+ * leaves the folder unchanged or, during the truncation, such that the next recovery gives the same
+ * result.
  */
 export async function recoverLog(
   env: Env,
@@ -127,7 +132,7 @@ class Recovery {
   readonly #record: LogRecord = new LogRecord();
   readonly #notes: string[] = [];
   readonly #lost: LostRange[] = [];
-  /** Index of the first of `#lost` that no record has followed yet. */
+  /** Index of the first range in `#lost` that no record has followed yet. */
   #unbounded = 0;
   readonly #segments: SegmentInfo[] = [];
   /** End of the records of each of `#segments`. */
@@ -239,7 +244,7 @@ class Recovery {
     await this.#repairHeader(segment);
   }
 
-  /** Gives the records of one segment to the caller. False if the log ends in it or before it. */
+  /** Replays one segment. Returns false if the log ends in it or before it. */
   async #replaySegment(segment: SurveyedSegment): Promise<boolean> {
     const flushed = this.#flushedIn(segment);
     const length = await this.#load(segment, flushed?.offset);
@@ -270,7 +275,7 @@ class Recovery {
         return false;
       }
       const next = await this.#coverLost(segment, at, length, seed);
-      // A cover at the end of a cut file makes it longer.
+      // A cover record at the end of a truncated file makes the file longer.
       if (next < 0) info.sizeBytes = Math.max(info.sizeBytes, at + RECORD_HEADER_SIZE);
       if (next < 0) return true;
       at = next;
@@ -314,7 +319,7 @@ class Recovery {
     }
   }
 
-  /** A whole record that cannot be right was not damaged by a disk; it is refused all the more. */
+  /** Refuses a record that passes its checksum but is impossible, even in salvage. */
   #checkRecord(record: LogRecord): void {
     const { tsoHigh, tsoLow, syncedSegment, syncedOffset, path, offset } = record;
     const order = compareHalves(tsoHigh, tsoLow, this.#lastHigh, this.#lastLow);
@@ -356,8 +361,8 @@ class Recovery {
   }
 
   /**
-   * Judges a place without a whole record: true if the log is damaged there and shall be salvaged, false if it
-   * ends there; throws if it is damaged and shall not.
+   * Judges a position without a whole record. Returns false if the log ends there. If it is damage,
+   * returns true in salvage and throws CorruptionException otherwise.
    */
   async #isDamage(
     segment: SurveyedSegment,
@@ -378,7 +383,7 @@ class Recovery {
     throw new CorruptionException('damaged log record', segment.path, at);
   }
 
-  /** Raises S by the whole records behind a place. */
+  /** Raises S by the whole records from `from` on. */
   #scanSynced(from: number, length: number, seed: number): void {
     const record = new LogRecord();
     let at = findRecord(this.#buf, from, length, seed);
@@ -389,7 +394,10 @@ class Recovery {
     }
   }
 
-  /** Covers a damaged range and gives the offset of the next whole record; -1 if the next segment has it. */
+  /**
+   * Writes a record over a damaged range. Returns the offset of the next whole record, or -1 if
+   * this segment has none.
+   */
   async #coverLost(
     segment: SurveyedSegment,
     at: number,
@@ -452,7 +460,7 @@ class Recovery {
     return this.#storeId ?? known?.header?.storeId ?? new Uint8Array(STORE_ID_SIZE);
   }
 
-  /** Removes everything behind the end, last first, so that an interrupted cut ends at the same place. */
+  /** Removes the files after the end, last first, so that a retry finds the same end. */
   async #cut(): Promise<void> {
     const { fs } = this.#env;
     const { chain, unlinked, transient } = this.#survey;
@@ -460,11 +468,11 @@ class Recovery {
     const removed = [...transient, ...[...unlinked, ...behind].map((segment) => segment.path)];
     for (const path of removed) await fs.remove(path);
     for (const { path } of behind) this.#notes.push(`${path} is after the end of the log: removed`);
-    // Also for what stays: a process that was killed may have made a segment whose entry is not on the disk yet.
+    // Sync even if nothing was removed: a killed process may have left an unsynced folder entry.
     if (removed.length > 0 || chain.length > 0) await fs.syncFolder(this.#dir);
   }
 
-  /** Cuts the last segment at its end, and writes again and syncs what is at or beyond S. */
+  /** Truncates the last segment at its end, and rewrites and syncs the bytes from S on. */
   async #writeAgain(): Promise<void> {
     for (const [i, info] of this.#segments.entries()) {
       const end = this.#ends[i]!;

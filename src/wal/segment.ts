@@ -1,4 +1,4 @@
-/** One segment file of the log: its name, its header, how it comes to be and how it grows. */
+/** Names, creates and grows the segment files of the log. */
 import type { Env, FileHandle, FileSystem } from '../io/index.ts';
 import { CorruptionException } from '../io/index.ts';
 import {
@@ -9,19 +9,19 @@ import {
 } from './format.ts';
 
 const NAME = /^(\d{10})\.wal$/;
-/** Files on their way into or out of the log; the next recovery removes what a crash left of them. */
+/** Segments that are being created or await reuse. Recovery removes those that a crash left. */
 const TRANSIENT = /^\d{10}\.(?:new|free)$/;
-/** One sync of a whole new segment would keep the disk from the commits for tens of milliseconds. */
+/** Syncing a whole new segment at once would delay commits by tens of milliseconds. */
 const SYNC_STEP_BYTES = 4 * 1024 * 1024;
 const ZEROS: Uint8Array = new Uint8Array(256 * 1024);
 
-/** What is known of a segment beside its bytes. TSOs are those of commit and control records, 0 while there are none. */
+/** A segment's metadata. The TSOs are those of its commit and control records; 0 without any. */
 export interface SegmentInfo {
   readonly number: number;
   readonly path: string;
   /** How often the file was reused. */
   readonly generation: number;
-  /** Bytes of the file; for the last segment with what is allocated ahead. */
+  /** The file's size, including space that is allocated ahead. */
   sizeBytes: number;
   firstHigh: number;
   firstLow: number;
@@ -84,8 +84,8 @@ export async function readHeaderBytes(fs: FileSystem, path: string): Promise<Uin
 }
 
 /**
- * Checks that a whole header stands in the file where it belongs. Throws CorruptionException for one under a wrong
- * name, or of another store if `storeId` is given.
+ * Throws CorruptionException if the header's number is not the file's or, with `storeId`, if the
+ * segment belongs to another store.
  */
 export function checkSegmentIdentity(
   header: SegmentHeader,
@@ -108,9 +108,9 @@ export function copySegmentInfo(info: SegmentInfo): SegmentInfo {
 }
 
 /**
- * Makes a segment of `sizeBytes` and opens it: header and zeros are on the disk, and so is its name, when this
- * resolves; before, no file has a segment's name. `spare` is a file of at least that size to be used again, its old
- * bytes left in place. On failure what was made is removed, and the error is thrown.
+ * Creates and opens a segment of `sizeBytes`. The file gets a segment's name only after its header
+ * and zeros are on disk, and the name is durable when this resolves. `spare` is a file of at least
+ * that size to reuse; its old bytes stay. On failure the file is removed and the error is thrown.
  */
 export async function createSegment(
   env: Env,

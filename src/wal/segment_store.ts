@@ -1,4 +1,4 @@
-/** The segments of a log beside its records: which there are, new ones, and what becomes of those nobody needs. */
+/** Manages the log's segment files: lists and creates them, and releases those no longer needed. */
 import type { Env } from '../io/index.ts';
 import { Mutex, StoreException, invariant, linkOrCopy, parentOf } from '../io/index.ts';
 import { compareHalves } from './format.ts';
@@ -26,7 +26,7 @@ const SPARES_MAX = 2;
 
 export interface SegmentStoreOptions {
   readonly dir: string;
-  /** Where released segments go that shall be kept; null: nowhere. */
+  /** The folder for released segments that are kept; null if there is none. */
   readonly archiveDir: string | null;
   readonly recordStart: ((segment: number) => Promise<void>) | null;
   /** Usual size of a segment, bytes. */
@@ -60,7 +60,7 @@ export class SegmentStore {
     this.#nextNumber = nextNumber;
   }
 
-  /** Makes a segment behind `previous`, in a file used before if one is large enough. */
+  /** Creates the segment after `previous`, in a recycled file if one is large enough. */
   async create(sizeBytes: number, previous: number): Promise<OpenSegment> {
     const { dir, storeId } = this.#options;
     if (!this.#isParentSynced) {
@@ -125,8 +125,9 @@ export class SegmentStore {
   }
 
   /**
-   * Gives up the oldest segments whose records are all below the TSO and below every hold, never one from number
-   * `busyFrom` on. One after the other, each gone from the folder for good before the next: a crash leaves no gap.
+   * Releases the oldest segments whose records are all below the TSO and below every hold, up to
+   * but excluding `busyFrom`. Each removal is durable before the next begins, so a crash leaves no
+   * gap.
    */
   releaseBelow(high: number, low: number, busyFrom: number, archive: boolean): Promise<number> {
     const run = async (): Promise<number> => {
@@ -165,7 +166,7 @@ export class SegmentStore {
       await fs.ensureFolder(archiveDir);
       await fs.syncFolder(parentOf(archiveDir));
       const archived = `${archiveDir}/${nameOf(info.path)}`;
-      await fs.remove(archived); // What a crash in the middle of this left: another name of the same file.
+      await fs.remove(archived); // A crash during an earlier attempt may have left this link.
       await linkOrCopy(fs, info.path, archived);
       await fs.syncFolder(archiveDir);
       await fs.remove(info.path);

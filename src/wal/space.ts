@@ -1,16 +1,16 @@
-/** Where the next record goes, and that there always is such a place: segments are grown and made ahead of need. */
+/** Tracks where the next record goes, and grows or creates segments before they are needed. */
 import type { Env } from '../io/index.ts';
 import { DiskFullException, toError, invariant } from '../io/index.ts';
 import { align8, NONCE_SIZE, RECORD_HEADER_SIZE, SEGMENT_HEADER_SIZE } from './format.ts';
 import { openSegment, writeZeros, type OpenSegment, type SegmentInfo } from './segment.ts';
 import type { SegmentStore } from './segment_store.ts';
 
-/** Bytes that every segment keeps for records of the log's own: its end and a clean close always fit. */
+/** Bytes that every segment keeps free, so that its end record and a close record always fit. */
 export const RESERVE: number = 2 * (RECORD_HEADER_SIZE + NONCE_SIZE);
-/** A segment starts with so many bytes and doubles up to its usual size: small stores stay small on the disk. */
+/** A segment starts at this size and doubles up to its usual one, so small stores stay small. */
 const GROWTH_START = 256 * 1024;
 
-/** The end of what recovery found. */
+/** The end of the log that recovery found. */
 export interface LogTail {
   readonly info: SegmentInfo;
   readonly offset: number;
@@ -21,9 +21,9 @@ export interface LogSpaceOptions {
   /** Null for a fresh log. */
   readonly tail: LogTail | null;
   readonly beforeFirstWrite: (() => Promise<void>) | undefined;
-  /** Told of each segment that takes records from now on, and of the first offset. */
+  /** Called with each segment that takes the records from now on, and its first free offset. */
   readonly entered: (segment: OpenSegment, position: number) => void;
-  /** Told that a sync of the segment with the log's records failed; gives the error to throw. */
+  /** Called if the sync of a segment that holds records fails. Returns the error to throw. */
   readonly failed: (cause: unknown) => Error;
 }
 
@@ -83,14 +83,14 @@ export class LogSpace {
     if (this.#next !== null || this.#allocating !== null || this.#isAheadFailed) return;
     if (this.position < this.current!.sizeBytes / 2) return;
     this.allocate(0).catch(() => {
-      // Not tried again before a commit really lacks room: `allocate` then tells its caller what is wrong.
+      // Retried only when a commit lacks room. That commit then gets the error from `allocate`.
       this.#isAheadFailed = true;
     });
   }
 
   /**
-   * Makes the current segment longer, or the next one, so that `need` bytes fit; or waits for that to end if it is
-   * under way. Rejects with DiskFullException or IoException without harm.
+   * Grows the current segment or creates the next, so that `need` bytes fit. Joins an allocation
+   * that is running. Rejects with DiskFullException or IoException; the log stays usable.
    */
   allocate(need: number): Promise<void> {
     return this.#exclusively(() => this.#allocateOrLeast(need));
@@ -127,7 +127,7 @@ export class LogSpace {
     return this.#allocating;
   }
 
-  /** A disk that has no room for a whole step may still have it for one record, such as a drop's. */
+  /** Allocates as usual or, on a full disk, just enough for one record, such as a drop's. */
   async #allocateOrLeast(need: number): Promise<void> {
     try {
       await this.#allocateNow(need);
@@ -137,7 +137,7 @@ export class LogSpace {
       this.#isAheadFailed = true;
       const { current, position } = this;
       if (current === null) return this.#openFirst(need, 0);
-      // A commit that has joined an allocation ahead asks again for its own need.
+      // A commit that joined this allocation ahead will ask again with its own size.
       if (need === 0) return;
       const least = align8(position + need + RESERVE);
       if (least > current.sizeBytes) await this.#grow(current, least);
@@ -184,7 +184,10 @@ export class LogSpace {
     this.#enter(segment, tail.offset);
   }
 
-  /** A full disk takes back what was added. A failed sync is the log's own: the file holds its records. */
+  /**
+   * Grows a segment, and truncates it again if the write fails. A failed sync stops the log,
+   * because the file holds records.
+   */
   async #grow(segment: OpenSegment, sizeBytes: number): Promise<void> {
     try {
       await writeZeros(segment.handle, segment.sizeBytes, sizeBytes);
@@ -206,12 +209,12 @@ export class LogSpace {
     if (next !== null) await this.#store.discard(next);
   }
 
-  /** Waits for what is under way. Its failure was told to whoever asked for it. */
+  /** Waits for the running allocation. Its error goes to its own caller. */
   async settle(): Promise<void> {
     await this.#allocating?.catch(() => undefined);
   }
 
-  /** Gives back what was made ahead. */
+  /** Deletes the segment that was created ahead. */
   async close(): Promise<void> {
     await this.settle();
     await this.#discardNext();

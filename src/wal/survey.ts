@@ -1,4 +1,4 @@
-/** Which segments a log folder holds, and in what order: the chain of `previous` in their headers. */
+/** Finds the segments of a log folder, and orders them by the `previous` of their headers. */
 import type { FileSystem } from '../io/index.ts';
 import { CorruptionException, FileNotFoundException } from '../io/index.ts';
 import { decodeSegmentHeader, type SegmentHeader } from './format.ts';
@@ -16,7 +16,7 @@ export interface SurveyedSegment {
   readonly sizeBytes: number;
   /** Null if it is damaged; `fault` then says how. */
   readonly header: SegmentHeader | null;
-  /** The header as it lies in the file, shorter if that is cut. */
+  /** The header's bytes; fewer than a header's if the file is truncated. */
   readonly headerBytes: Uint8Array;
   readonly fault: CorruptionException | null;
 }
@@ -28,7 +28,7 @@ export interface Survey {
   readonly unlinked: readonly SurveyedSegment[];
   /** Segments that a header names as its predecessor and that are not there. */
   readonly missing: readonly { readonly path: string; readonly follower: SurveyedSegment }[];
-  /** Paths of what allocation and release left behind. */
+  /** Temporary files that allocation and release left. */
   readonly transient: readonly string[];
   /** Greater than every number in the folder. */
   readonly nextNumber: number;
@@ -62,7 +62,7 @@ export async function surveySegments(
   };
 }
 
-/** Null if the file is gone: a writer at work has released it. Throws as `surveySegments`. */
+/** Reads one header. Returns null if a writer has released the file. Throws as `surveySegments`. */
 export async function surveySegment(
   fs: FileSystem,
   dir: string,
@@ -90,8 +90,8 @@ export async function surveySegment(
 }
 
 /**
- * Walks from the last whole header back. Behind a damaged header the next lower number is taken as its predecessor:
- * whether that is right shows when records follow, which is an error anyway.
+ * Follows the chain back from the last intact header. The predecessor of a damaged header is taken
+ * to be the next lower number. That guess matters only if records follow, which is an error anyway.
  */
 function linkSegments(
   dir: string,

@@ -1,43 +1,45 @@
 /**
- * Whether the log may block the thread for a lone waiter. Blocking saves two trips through the event loop (5,000 commits
- * a second instead of 3,500), but on a busy disk one sync was seen to take 179 ms: so only after a run of quick
- * syncs, and not many times before the event loop had its turn. Handing bytes to the system without a sync is always quick,
- * unless the system itself makes writers wait.
+ * Decides from recent timings whether a turn of the log may block the thread, or start early.
+ *
+ * For a single writer, blocking saves two trips through the event loop (5,000 commits a second
+ * instead of 3,500). But a sync on a busy disk was seen to take 179 ms, so a turn blocks only after
+ * a run of quick syncs, and only a few times before the event loop runs. A copy, which is a write
+ * to the page cache without a sync, is quick unless the operating system throttles writers.
  */
 import type { Clock } from '../io/index.ts';
 
 const QUICK_MS = 1;
-/** A copy to the system takes some 5 us; where it takes this long the system makes writers wait. */
+/** A copy takes about 5 µs. One this slow means that the operating system throttles writers. */
 const SLOW_COPY_MS = 5;
 const COPIES_AFTER_SLOW = 200;
 /** Quick syncs in a row before blocking, after the start and after each slow one. */
 const QUICK_SYNCS_MIN = 8;
 /** Turns taken in microtasks before one goes through the event loop. */
 const MICROTASK_TURNS_MAX = 4;
-/** The same of turns without a sync, while the event loop has brought nobody to join them. */
+/** The same limit for turns without a sync, while they have had only one commit each. */
 const LONE_COPIES_MAX = 32;
-/** The least that a commit with its acknowledgement is taken to cost the thread. */
+/** The least thread time assumed for a commit with its acknowledgement. */
 const COMMIT_MS_MIN = 0.008;
-/** A second write and sync cost about this much, which slower commits must make up for. */
+/** The cost of a second write and sync. Slower commits must outweigh it to start a turn early. */
 const EXTRA_TURN_MS = 0.5;
-/** So few writers share one sync; and a turn of fewer commits is not worth its sync. */
+/** Fewer writers than this share one sync, and fewer commits never start a turn early. */
 const SHARED_WRITERS_MAX = 16;
 const EARLY_COMMITS_MIN = 8;
-/** How much the last sync counts among those before it. */
+/** The weight of the newest sample in the moving averages. */
 const SMOOTHING = 0.125;
 
 export class SyncPace {
   readonly #mayBlock: boolean;
   #quickCount = 0;
   #microtaskTurns = 0;
-  /** Writes in a row that were for one commit each. */
+  /** Consecutive copies with at most one waiting commit each. */
   #loneCopies = 0;
-  /** Writes still to be made in the background after one that took long. */
+  /** Further writes that go to the background because a copy was slow. */
   #slowCopies = 0;
-  /** How long a sync has taken of late, and how many commits waited for the last one or gathered meanwhile. */
+  /** The average sync time, and the commits that waited for the last sync or arrived during it. */
   #syncMs = QUICK_MS;
   #writers = 0;
-  /** The thread's time for each commit of late, with whatever its callers do between their writes. */
+  /** The average thread time per commit, including the callers' work between their writes. */
   #commitMs = COMMIT_MS_MIN;
   #commitsSinceTurn = 0;
   #firstCommitMs = 0;
@@ -55,7 +57,7 @@ export class SyncPace {
     if (count === 1) this.#firstCommitMs = this.#clock.monotonicMs();
     else if (count === EARLY_COMMITS_MIN) {
       const commitMs = (this.#clock.monotonicMs() - this.#firstCommitMs) / (count - 1);
-      // A pause of the thread, such as a collection, must not pass for the commits' own time.
+      // The cap keeps a pause, such as a garbage collection, from counting as commit time.
       this.#commitMs += (Math.min(commitMs, 2 * this.#commitMs) - this.#commitMs) * SMOOTHING;
     }
   }
@@ -72,9 +74,10 @@ export class SyncPace {
   }
 
   /**
-   * Whether a turn starts with these commits although more may come at once. With W writers, a sync of s and c of the thread
-   * for a commit, one sync for all gives W commits in s + W c; two halves that overlap, in the longer of 2 s and W c: more
-   * whenever s < W c. Where nothing may block, in simulations, the pace does not count.
+   * Returns whether to start a turn with these commits although more are about to arrive. With W
+   * writers, a sync time s and a thread time c per commit, one sync for all takes s + W c. Two
+   * overlapping halves take max(2 s, W c), which is less whenever s < W c. Simulations, which never
+   * block, ignore the timings.
    */
   startsEarly(commits: number): boolean {
     if (!this.#mayBlock) return commits >= EARLY_COMMITS_MIN;
@@ -94,7 +97,7 @@ export class SyncPace {
     if (elapsedMs > SLOW_COPY_MS) this.#slowCopies = COPIES_AFTER_SLOW;
   }
 
-  /** Whether bytes may be handed to the system in the thread; counts down after a slow write. */
+  /** Returns whether the thread may do a copy. After a slow copy, each call counts down. */
   takeCopy(): boolean {
     if (!this.#mayBlock) return false;
     if (this.#slowCopies === 0) return true;
@@ -102,7 +105,7 @@ export class SyncPace {
     return false;
   }
 
-  /** Whether the next turn, which is a quick one, may start in a microtask; counts it. */
+  /** Returns whether the next quick turn may start in a microtask, and counts it. */
   takeMicrotask(needsSync: boolean): boolean {
     const isAlone = !needsSync && this.#loneCopies === LONE_COPIES_MAX;
     const may = this.#microtaskTurns < (isAlone ? LONE_COPIES_MAX : MICROTASK_TURNS_MAX);

@@ -1,4 +1,4 @@
-/** Who waits for a turn of the log as such, not for a commit: `sync`, and those who lack room in the gathering batch. */
+/** The callers that wait for a turn of the writer itself: `sync`, and commits without room. */
 import type { StoreException } from '../io/index.ts';
 
 interface Waiter {
@@ -22,7 +22,10 @@ export class TurnWaiters {
     });
   }
 
-  /** A turn ended. Says whether somebody still waits for a sync: the turn may have taken that wish for its own. */
+  /**
+   * Wakes the waiters that this turn has served. Returns whether one still needs a sync: the turn
+   * may have cleared the request of a waiter that came too late for it.
+   */
   wake(turn: number, isSynced: boolean): boolean {
     const waiting: Waiter[] = [];
     let needsSync = false;
@@ -38,7 +41,7 @@ export class TurnWaiters {
     return needsSync;
   }
 
-  /** Nobody will be woken any more. */
+  /** Rejects every waiter. */
   fail(error: StoreException): void {
     for (const waiter of this.#waiters.splice(0)) waiter.reject(error);
   }

@@ -1,4 +1,6 @@
-/** Checks the files of a log and its archive, also beside a writer that appends to them, archives and reuses them. */
+/**
+ * Checks the files of a log and its archive, even while a writer appends, archives and recycles.
+ */
 import { CorruptionException, FileNotFoundException } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { checkSegment, listSegments } from './archive.ts';
@@ -6,7 +8,7 @@ import type { SegmentCheck } from './archive.ts';
 import type { LogPlace } from './recover.ts';
 import { segmentPath } from './segment.ts';
 
-/** What was found of one segment. */
+/** The result of checking one segment. */
 export interface SegmentVerdict {
   readonly path: string;
   readonly number: number;
@@ -17,20 +19,24 @@ export interface SegmentVerdict {
   readonly isAfterGap?: boolean;
 }
 
-/** A verdict a segment, the oldest first; none for those released meanwhile. Throws as `listSegments`. */
+/**
+ * Returns a result for each segment, the oldest first, except for those that are released during
+ * the check. Throws as `listSegments`.
+ */
 export async function verifyLog(
   env: Env,
   folders: { readonly wal: string; readonly archivedWal: string },
   onRead: (bytes: number) => Promise<void> = () => Promise.resolve(),
 ): Promise<SegmentVerdict[]> {
-  // In the order in which segments move, so that none slips between two looks.
+  // List in the order in which segments move, so that a moving one is not missed.
   const dirs = [folders.wal, folders.archivedWal];
   const previousOf = new Map<number, number>();
   for (const dir of dirs) {
     for (const { number, previous } of await listSegments(env, dir))
       previousOf.set(number, previous);
   }
-  // The newest first: segments are made ahead, so only records behind it prove that a segment must have its end.
+  // Newest first: segments are created ahead, so only later records prove that a segment must have
+  // an end record.
   const found = new Map<number, SegmentVerdict>();
   let oldestWritten = Infinity;
   for (const number of [...previousOf.keys()].sort((a, b) => b - a)) {
@@ -69,7 +75,10 @@ export function withKnownEnd(
   });
 }
 
-/** A writer that overtakes the reader looks like damage, but not twice in one place. */
+/**
+ * Repeats a check until it passes or finds the same fault twice: a concurrent writer can look like
+ * damage, but not twice at one offset.
+ */
 async function steady(look: () => Promise<SegmentVerdict | null>): Promise<SegmentVerdict | null> {
   for (let before: string | null = null; ;) {
     const verdict = await look();

@@ -1,10 +1,12 @@
 /**
- * The write-ahead log as the commit queue sees it: synchronous appends that cannot fail, and one loop that takes them to
- * the disk in batches (group commit: while one write and sync are under way, arriving commits gather in the next batch).
+ * The write-ahead log as the commit queue sees it. Appends are synchronous and cannot fail. They
+ * gather in a batch, and each turn writes one batch and syncs it if a commit asked for that.
+ * Commits that arrive during a turn form the next batch (group commit).
  *
- * Invariants: `#written` is the segment that batches are written to, `#space.current` the one that records are encoded for;
- * they differ while a batch that crosses the boundary waits or is written. `#rolledTo` then holds the segments behind
- * `#written`, the current one last. A segment is synced whole before the next takes its first record.
+ * Invariants: one turn runs at a time. Batches are written to `#written`, and records are encoded
+ * for `#space.current`. The two differ while a batch that crosses a segment boundary waits or is
+ * written; `#rolledTo` then holds the segments after `#written`, the current one last. A segment is
+ * synced whole before the next takes its first record.
  */
 import { NATIVE_CRC_MIN, loadCrc32c } from '../codec/index.ts';
 import type { Env, Timer } from '../io/index.ts';
@@ -37,7 +39,7 @@ import { LogSpace, RESERVE } from './space.ts';
 import { SyncPace } from './sync_pace.ts';
 import { TurnWaiters } from './turn_waiters.ts';
 
-/** A lone commit larger than this is written asynchronously. */
+/** A larger batch is never written in this thread. */
 const BLOCKING_BYTES_MAX = 256 * 1024;
 /** Bytes logged before the native CRC is worth its loading time. */
 const NATIVE_CRC_AFTER_BYTES = 4 * 1024 * 1024;
@@ -49,8 +51,8 @@ const NATIVE_CRC_AFTER_BYTES = 4 * 1024 * 1024;
 type TurnMode = 'blocking' | 'overlapped' | 'async';
 
 /**
- * Not to be shared between engines; calls may come at any time from the one thread. See `recoverLog` for how to get
- * the log it continues.
+ * Appends to the log that `recoverLog` returned. One engine owns a writer, and may call it at any
+ * time from its thread.
  */
 export class LogWriter {
   readonly metrics: LogMetrics = { records: 0, bytes: 0, batches: 0, syncs: 0, blockingSyncs: 0 };
@@ -133,8 +135,9 @@ export class LogWriter {
   }
 
   /**
-   * Whether records of up to `bytes` (see `commitSizeMax`) can be appended now; until the caller gives up control, these
-   * appends cannot fail. If not, wait for `makeRoom`. Throws LogFailedException or LogClosedException.
+   * Returns whether records of up to `bytes` (see `commitSizeMax`) can be appended now. If so,
+   * those appends cannot fail before the caller yields; if not, await `makeRoom`. Throws
+   * LogFailedException or LogClosedException.
    */
   roomFor(bytes: number): boolean {
     this.#checkAlive();
@@ -159,9 +162,9 @@ export class LogWriter {
   }
 
   /**
-   * Waits for what `roomFor(bytes)` misses: the disk, or a new segment. Ask `roomFor` again afterwards, others may
-   * have been quicker. Rejects with DiskFullException (works again when space returns) or IoException, neither of which
-   * harms the log, or as `roomFor` throws.
+   * Waits for what `roomFor(bytes)` lacks: a turn, or segment space. Call `roomFor` again
+   * afterwards, because another commit may have taken the room. Rejects as `roomFor` throws, or
+   * with DiskFullException or IoException, after which the log stays usable.
    */
   async makeRoom(bytes: number): Promise<void> {
     while (!this.roomFor(bytes)) {
@@ -174,7 +177,7 @@ export class LogWriter {
     }
   }
 
-  /** Starts a commit's record; then `group` and `cell`, then `end`. TSOs must grow. Copies what it is given. */
+  /** Starts a commit's record, copying `head`. `group`, `cell` and `end` follow. TSOs must grow. */
   begin(head: RecordHead): void {
     this.#checkAlive();
     const { tsoHigh, tsoLow, kind, durability } = head;
@@ -193,17 +196,17 @@ export class LogWriter {
     this.#encoder.group(tableId, familyId);
   }
 
-  /** Adds the KeyValue of `length` bytes at `at` of `buf` to the group. Copied. `words`: those of `buf`. */
+  /** Copies the KeyValue at `at` of `buf` into the group. `words` is a view of `buf`. */
   cell(buf: Uint8Array, at: number, length: number, words?: DataView): void {
     this.#encoder.cell(buf, at, length, words);
   }
 
-  /** Adds `length` bytes at `at` of `buf` to the body of a record that is no commit. Copied. */
+  /** Copies bytes of `buf` into the body of a record that is not a commit. */
   bytes(buf: Uint8Array, at: number, length: number): void {
     this.#encoder.bytes(buf, at, length);
   }
 
-  /** Ends the record and sends it on its way. The listener hears of it later, never within this call. */
+  /** Ends the record and schedules its write. The listener is never called within this call. */
   end(): void {
     const size = this.#encoder.end();
     const durability = this.#openDurability;
@@ -254,12 +257,15 @@ export class LogWriter {
     this.#progress.reportSoon();
   }
 
-  /** Resolves when everything appended or skipped before is on the disk, named and all. Rejects as `makeRoom` does. */
+  /**
+   * Resolves when all earlier records are on disk, and a record there lists the commits that
+   * skipped the log. Rejects as `makeRoom` does.
+   */
   async sync(): Promise<void> {
     this.#checkAlive();
     if (this.#encoder.hasSkipped) {
       await this.makeRoom(RECORD_HEADER_SIZE);
-      // Another record may have named them meanwhile.
+      // Another record may have listed them during the wait.
       if (this.#encoder.hasSkipped) this.#appendSkipped();
     }
     const { flight, hasUnsynced } = this.#progress;
@@ -323,8 +329,8 @@ export class LogWriter {
   }
 
   /**
-   * Gives up the segments whose records are all below this TSO and below every hold: moved to the archive folder, or
-   * reused. Gives their count. The segment that takes records stays.
+   * Archives, recycles or deletes the segments whose records are all below this TSO and below every
+   * hold, and returns their count. The segment that is being written stays.
    */
   async releaseBelow(
     tsoHigh: number,
@@ -370,7 +376,7 @@ export class LogWriter {
     this.#appendOwn(KIND_SKIPPED, this.#hasRoomForSkipped ? Infinity : 0);
   }
 
-  /** Appends a record of the log's own. By default it fits the room that every segment keeps. */
+  /** Appends a record of one of the log's own kinds. By default it fits the segment's reserve. */
   #appendOwn(kind: number, bodySizeMax: number = RESERVE / 2 - RECORD_HEADER_SIZE): void {
     const batch = this.#gathering;
     batch.ensure(RESERVE + this.#encoder.skippedTables.size * TABLE_ID_SIZE);
@@ -392,7 +398,7 @@ export class LogWriter {
     this.#space.enterNext();
   }
 
-  /** The space has a new current segment, which comes behind all that is encoded so far. */
+  /** Called when `#space` enters a segment. Every record encoded so far precedes that segment. */
   readonly #entered = (segment: OpenSegment, position: number): void => {
     if (this.#written !== null) {
       this.#rolledTo.push(segment);
@@ -419,11 +425,11 @@ export class LogWriter {
     this.#state = 'scheduled';
     if (this.#isQuick(1) && this.#pace.takeMicrotask(this.#gathering.hasFsync))
       inMicrotask(this.#startScheduled);
-    // Through the event loop, so that every commit that is about to come is in the batch.
+    // Go through the event loop, so that commits that are about to arrive join the batch.
     else this.#env.timers.soon(this.#startScheduled);
   }
 
-  /** The gathering batch can be expected to be done with at once, so that the thread may wait: see `#isLone` and `#isCopy`. */
+  /** Returns whether a turn for the gathering batch is likely so short that it may block. */
   #isQuick(writersMax: number): boolean {
     const batch = this.#gathering;
     if (batch.splitAt >= 0 || batch.length > BLOCKING_BYTES_MAX || this.#waiters.count > 0) {
@@ -433,19 +439,19 @@ export class LogWriter {
     return (this.#isCopy() && batch.waiterCount <= writersMax) || this.#isLone();
   }
 
-  /** Nobody asked for the disk: the system only has to take the bytes. */
+  /** Returns whether the turn needs no sync, and copies to the page cache have been quick. */
   #isCopy(): boolean {
     return !this.#gathering.hasFsync && !this.#isSyncWanted && this.#pace.takeCopy();
   }
 
-  /** One commit waits for the disk, which has been quick. */
+  /** Returns whether a single commit waits for the disk, and recent syncs were quick. */
   #isLone(): boolean {
     return this.#gathering.waiterCount === 1 && this.#pace.mayBlock && !this.#isDiskBusy();
   }
 
   /**
-   * Many writers that all wait for one sync would then all wait for this thread: half of them go ahead, so that the disk
-   * works for one half while the thread works for the other. May be within an append, so nobody is told anything yet.
+   * Starts the scheduled turn once half of many writers have committed. The disk then syncs for one
+   * half while this thread serves the other. It may run within an append, so it never blocks.
    */
   #startEarly(): void {
     const batch = this.#gathering;
@@ -459,7 +465,7 @@ export class LogWriter {
     void this.#takeTurn(this.#isQuick(Infinity) ? 'blocking' : this.#backgroundMode());
   };
 
-  /** Returns the mode of a turn that may not block. A small batch is quick to write in the thread. */
+  /** Returns the mode of a turn that may not block. This thread writes a small batch quickly. */
   #backgroundMode(): TurnMode {
     const { hasFsync, splitAt, length } = this.#gathering;
     const isSmall = splitAt < 0 && length <= BLOCKING_BYTES_MAX;
@@ -581,7 +587,7 @@ export class LogWriter {
     this.#syncedOffset = to;
   }
 
-  /** The segment is complete and synced; its successor's header is on the disk since it was made. */
+  /** Switches to the next segment, whose header was synced at its creation. This one is synced. */
   async #writeToNext(): Promise<void> {
     const full = this.#written!;
     const next = this.#rolledTo.shift();
@@ -623,7 +629,7 @@ export class LogWriter {
     this.#kick();
   };
 
-  /** Stops the log for good; gives the error that everybody gets from now on. */
+  /** Stops the log for good. Returns the error that every later call gets. */
   #fail(cause: unknown): LogFailedException {
     if (this.#failure !== null) return this.#failure;
     const path = this.#written?.path ?? this.#dir;

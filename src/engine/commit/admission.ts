@@ -41,7 +41,7 @@ export interface AdmitOptions {
   readonly isThrottledAfter?: boolean;
   /** When the write began to wait; see `MemoryWaits#until`. */
   readonly sinceMs?: number | undefined;
-  /** The commit is a control record, and has no parts. A checkpoint passes a clock that is behind. */
+  /** Set for a control record, which has no parts. A checkpoint passes a clock that is behind. */
   readonly control?: { readonly bodyLength: number; readonly isCheckpoint: boolean };
 }
 

@@ -60,9 +60,9 @@ export interface CommitOptions {
   readonly batchMs: number;
   /** The transaction whose commit this is. */
   readonly transaction?: bigint | null;
-  /** Takes the first stamp of a millisecond: markers one millisecond older then cover everything before. */
+  /** Takes the first TSO of a new millisecond, so markers 1 ms older cover all earlier cells. */
   readonly fresh?: boolean;
-  /** Told the stamp before the cells are copied: values that hold it are completed now. Must not throw. */
+  /** Called with the TSO before the cells are copied, to write it into values. Must not throw. */
   readonly stamped?: (high: number, low: number) => void;
 }
 
@@ -86,7 +86,7 @@ export interface CommitDependencies {
   readonly onBroken: (error: StoreException) => void;
 }
 
-/** Our own fault, see `cause`: the store takes no writes until it is opened again and has recovered from its log. */
+/** A bug in the engine; see `cause`. The store takes no writes until it is opened again. */
 class StepFailedException extends StoreException {
   readonly code: string = 'StepFailedException';
   readonly retryable: boolean = false;
@@ -141,8 +141,8 @@ export class CommitQueue {
   }
 
   /**
-   * Commits a mutation of one region. Its TSO is then the read point's `applied`. The buffer is the caller's again when
-   * this returns. `distinct` as in MutationBuffer.settle.
+   * Commits a mutation of one region. Its TSO is then the read point's `applied`. The caller may
+   * reuse the buffer afterwards. For `distinct`, see `MutationBuffer#settle`.
    */
   commit(
     table: TableState,
@@ -164,7 +164,7 @@ export class CommitQueue {
     }
   }
 
-  /** The step cannot fail: that it did is a fault of ours. Log and memstores may differ now, so writing ends here. */
+  /** Stops all writes after a step has thrown: the WAL and the memstores may now differ. */
   #broken(error: unknown): never {
     this.#deps.onBroken(
       new StepFailedException('a commit failed in the middle of its step', { cause: error }),
@@ -173,8 +173,8 @@ export class CommitQueue {
   }
 
   /**
-   * A commit without cells, for changes that are recorded elsewhere (schema, switches of files): takes a TSO and puts
-   * `body` into the log with it. The read point stays below it until `done`.
+   * Commits a control record, for a change that the manifest records, such as DDL or a flush. The
+   * read point stays below its TSO until the caller calls `done`.
    */
   commitControl(body: Uint8Array): ControlStamp {
     // Only a checkpoint is admitted in this state.
@@ -267,7 +267,7 @@ export class CommitQueue {
     region.writeRequests++;
   }
 
-  /** Groups of old values, behind the commit's own. */
+  /** Logs the old values (CHANGE_BEFORE) after the commit's own cells. */
   #writeOld(tableId: number, families: readonly FamilyState[], old: OldCells): void {
     let last = -1;
     for (const [i, cell] of old.cells.entries()) {
@@ -276,11 +276,11 @@ export class CommitQueue {
       last = family;
       this.#log.cell(cell, 0, cell.length);
     }
-    // A group without cells says that there was nothing.
+    // An empty group records that the rows had no cells.
     if (last < 0) this.#log.group(tableId, families[0]!.id + BEFORE_GROUP);
   }
 
-  /** What judges TTL now. */
+  /** The time by which TTLs are judged. */
   get nowMs(): number {
     return this.#clock.physicalMs;
   }
@@ -291,8 +291,9 @@ export class CommitQueue {
   }
 
   /**
-   * A put without timestamp on a row that got a marker without timestamp in the same millisecond takes the first TSO of
-   * the next one: HBase would hide such a put. Two rows of equal hash only cost a millisecond.
+   * Takes the commit's TSO. A delete marker without a timestamp would hide a put without one in the
+   * same millisecond, so such a put on that row takes the first TSO of the next. A collision of row
+   * hashes only costs a millisecond.
    */
   #takeStamp(mutation: MutationBuffer, seed: number, batchMs: number): void {
     if (batchMs === 0 && this.#meetsMarker(mutation, seed)) this.#clock.nextInFreshMillisecond();
@@ -300,7 +301,10 @@ export class CommitQueue {
     if (mutation.latestMarker) this.#remember(mutation, seed);
   }
 
-  /** Hashes of the rows that got a marker without timestamp in this millisecond, seeded by their table's id; null: none did. */
+  /**
+   * Returns the hashes, seeded by table id, of the rows that got a marker without a timestamp in
+   * millisecond `ms`; null if it is not the last millisecond with such markers.
+   */
   markedRowsAt(ms: number): ReadonlySet<number> | null {
     return ms === this.#markerMs ? this.#markedRows : null;
   }

@@ -1,23 +1,24 @@
 /**
- * Works off the backlogs of memstores (region/memstore/backlog.ts) between the turns of the event loop, when the log has had its own:
- * a thread that would wait for the disk or for its client indexes rows instead. Writers that leave it no turn do the work themselves.
+ * Indexes the memstores' backlogs (region/memstore/backlog.ts) between turns of the event loop. It
+ * runs after the WAL's turn, in time that the thread would spend waiting for the disk or a client.
+ * Writers that never yield do the indexing themselves.
  */
 import type { Timers } from '../../io/index.ts';
 import type { Memstore } from '../../region/index.ts';
 
 /** Fewer rows are not worth a turn. */
 const TURN_ROWS_MIN = 32;
-/** Indexed in one go: a quarter of a millisecond, for which an answer may have to wait. */
+/** Rows indexed at once: about a quarter of a millisecond, by which a response may be delayed. */
 const SLICE_ROWS = 256;
-/** Of all memstores together: a read or a flush may have to index so many, in some 8 ms. */
+/** The limit of all backlogs together. A read or a flush may have to index them, in about 8 ms. */
 export const BACKLOG_ROWS_MAX = 8192;
 
 export class Indexer {
   readonly #timers: Pick<Timers, 'soon'>;
-  /** Every memstore with a backlog, the oldest first; also some whose readers have done the work. */
+  /** The memstores with a backlog, oldest first. A reader may have emptied some backlogs since. */
   #behind: Memstore[] = [];
   #head = 0;
-  /** Not fewer than the rows of all backlogs. */
+  /** An upper bound of the rows in all backlogs. */
   #owed = 0;
   #isScheduled = false;
 
@@ -31,12 +32,12 @@ export class Indexer {
     if (++this.#owed > BACKLOG_ROWS_MAX) this.#slice();
   }
 
-  /** Behind each commit, once the log has asked for its turn. */
+  /** Called after each commit, when the WAL has scheduled its turn. */
   committed(): void {
     if (this.#owed >= TURN_ROWS_MIN) this.#schedule();
   }
 
-  /** Memstores were freed: they shall not be kept here. */
+  /** Called when memstores were freed, so that this list soon drops its references to them. */
   released(): void {
     if (this.#owed > 0) this.#schedule();
   }

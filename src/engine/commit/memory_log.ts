@@ -1,4 +1,4 @@
-/** The log of a store without a folder: keeps nothing, every commit is at once as durable as it can be. */
+/** The log of a store without a folder. It keeps nothing, and reports each commit as durable. */
 import type { CommitLog } from './commit_queue.ts';
 import type { RecordHead } from '../../wal/index.ts';
 import type { ReadPoint } from '../state/read_point.ts';
@@ -17,7 +17,7 @@ export class MemoryLog implements CommitLog {
   }
 
   async makeRoom(): Promise<void> {
-    // Memory is the memstores' limit.
+    // `roomFor` is always true.
   }
 
   begin(head: RecordHead): void {

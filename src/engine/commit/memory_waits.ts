@@ -62,7 +62,7 @@ export class MemoryWaits {
           this.wake();
         }
       };
-      // A write that waits keeps the process alive: it is answered, if only by the refusal.
+      // The timer keeps the process alive, so that a waiting write always settles.
       timer = timers.after(leftMs, check, true);
     };
     try {

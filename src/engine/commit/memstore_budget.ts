@@ -1,4 +1,4 @@
-/** Counts the memory of all memstores, asks for flushes when it is short, and makes writers wait. */
+/** Counts the memstores' memory, asks for flushes when it is short, and makes writers wait. */
 import { COLLECTED_BYTES_MIN, invariant, urgeCollection } from '../../io/index.ts';
 import type { Env, Timers } from '../../io/index.ts';
 import { DoNotRetryIOException, RegionTooBusyException } from '../../model/index.ts';
@@ -32,7 +32,7 @@ export interface Flushes {
 
 /** Flushes begin at this share of a limit. The rest takes the writes that come while they run. */
 const PRESSURE_SHARE = 0.4;
-/** Under pressure, `relieve` is called every so many checks, or every such fraction of the limit. */
+/** Under pressure, `relieve` runs every so many checks, or when use changes by limit / this. */
 const RELIEVE_STEPS = 256;
 /** A commit counts as at most this share of a limit: even empty memstores take some memory. */
 const COMMIT_SHARE_MAX = 7 / 8;

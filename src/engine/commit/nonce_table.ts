@@ -1,13 +1,14 @@
 /**
- * Nonces with the TSOs of their commits, 32 bytes each and no object: HBase's client sends one with every increment, so there are
- * as many as half an hour has increments. Records lie in the order of adding, and so in checkpoints, big-endian:
+ * A hash table from nonces to commit TSOs, at 32 bytes an entry and without objects: HBase's client
+ * sends a nonce with every increment, and each is kept for half an hour. Records are stored in the
+ * order of adding, here and in checkpoints, big-endian:
  *
  *     offset  size  field
  *          0    16  group and nonce
  *         16     8  TSO
  *
- * They stand in chunks that never move: checkpoints keep views of them, and the oldest goes as a whole. Records of one bucket are
- * chained by their numbers, the newest first; a chain ends at a number that has gone.
+ * Records lie in chunks that never move, because checkpoints keep views of them. The oldest chunk
+ * is dropped whole. A bucket chains its records by number, newest first, up to a dropped number.
  */
 import { compareRanges, copyBytes, wordsOf } from '../../cell/index.ts';
 import { hashBytes } from '../../region/index.ts';
@@ -19,7 +20,7 @@ const BUCKETS_MIN = 64;
 export interface NonceLimits {
   /** Records of a chunk. */
   readonly chunkCount: number;
-  /** So many stay whatever comes; older ones may go before their time. */
+  /** This many records are always kept; older ones may be dropped before they expire. */
   readonly keptCount: number;
   /** Records are numbered anew before this is reached. */
   readonly numberMax: number;
@@ -41,7 +42,7 @@ export class NonceTable {
   readonly #limits: NonceLimits;
   /** The oldest first; all but the last are full. */
   readonly #chunks: Chunk[] = [];
-  /** The number of the oldest record; 0 is none's. */
+  /** The number of the oldest record. Numbers start at 1, because 0 ends a chain. */
   #first = 1;
   #heads: Int32Array = new Int32Array(BUCKETS_MIN);
 
@@ -125,7 +126,9 @@ export class NonceTable {
     if (!fits || this.#first + room > numberMax) this.#linkAnew(room);
   }
 
-  /** Costs a cache miss a record, and comes when their count has doubled. */
+  /**
+   * Rebuilds the buckets. That costs a cache miss a record, usually when their count has doubled.
+   */
   #linkAnew(room: number): void {
     let buckets = BUCKETS_MIN;
     while (buckets < room) buckets *= 2;

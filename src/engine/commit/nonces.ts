@@ -1,7 +1,8 @@
 /**
- * Nonces make a repeated request harmless: the first with a nonce runs, a repeat waits for it and answers as a read as
- * of its commit (HBase: ServerNonceManager). Kept for 30 minutes, also over a restart: they stand in the log's records.
- * Of more than one and a half million within that time the oldest may go sooner (nonce_table.ts).
+ * Nonces make a repeated request harmless (HBase: ServerNonceManager). The first request with a
+ * nonce runs; a repeat waits for it and reads its result as of that commit. Nonces are kept for 30
+ * minutes, and survive a restart in the WAL's records. Beyond one and a half million, the oldest
+ * may be dropped sooner (nonce_table.ts).
  */
 import { toError } from '../../io/index.ts';
 import { mapKeyOf, u64 } from '../../cell/index.ts';
@@ -14,8 +15,8 @@ export const NONCE_KEPT_MS: number = 30 * 60 * 1000;
 const TSO_LOGICAL_BITS = 18n;
 
 /**
- * What a repeat answers: a read as of its commit or, where that moment is no longer kept, of now. A refusal would tell its client
- * that nothing was written.
+ * Reads a repeat's result as of the first commit or, if that history is gone, as of now. An error
+ * would make the client believe that nothing was written.
  */
 export async function readRepeated<T>(
   tso: bigint,
@@ -32,7 +33,7 @@ export async function readRepeated<T>(
 export class Nonces {
   readonly #nowMs: () => number;
   readonly #committed: NonceTable;
-  /** For each nonce that is under way and not committed, the last request in its line; it settles when it has its answer. */
+  /** The last request in line for each nonce that is running and not committed. */
   readonly #running = new Map<string, Promise<unknown>>();
   #newestTso = 0n;
 
@@ -45,15 +46,16 @@ export class Nonces {
     return this.#committed.count;
   }
 
-  /** Found in the log by recovery, which may go back behind the checkpoint: committed with `tso`. */
+  /** Adds a nonce from the WAL. Replay may start before the checkpoint, so old ones are ignored. */
   recovered(nonce: Uint8Array, tso: bigint): void {
     if (tso > this.#newestTso && tso >= this.#oldestKept()) this.committed(nonce, tso);
   }
 
   /**
-   * The edits that bring the manifest's records, `kept`, up to the commits at or below `upTo`, so that their nonces outlive the log's
-   * segments: each nonce is written once, and goes with its record. Those commits must be on the disk: a nonce that is remembered
-   * for a commit that power has taken would answer its repeat, and nothing would be written.
+   * Returns the edits that extend the manifest's records, `kept`, to the commits up to `upTo`, so
+   * that their nonces outlive the WAL's segments. Each nonce is written once, and expires with its
+   * record. Those commits must be on disk: the nonce of a commit lost in a crash would suppress its
+   * repeat, and nothing would be written.
    */
   checkpoint(kept: readonly NoncesRecord[], upTo: bigint): Edit<'nonces'>[] {
     const table = this.#committed;
@@ -79,7 +81,7 @@ export class Nonces {
     }
   }
 
-  /** The commit with this nonce was made, at this TSO: told in the commit's step, whatever becomes of its answer. */
+  /** Records a nonce in its commit's step, whether or not the request then succeeds. */
   committed(nonce: Uint8Array, tso: bigint): void {
     if (this.#committed.isAtChunkEnd) this.#committed.dropBelow(this.#oldestKept());
     this.#committed.add(nonce, tso);
@@ -87,8 +89,8 @@ export class Nonces {
   }
 
   /**
-   * Runs `first` if the nonce is new. Otherwise waits for the first request and, if it committed, gives `repeat` of its
-   * TSO, even if its answer failed; if it wrote nothing, the repeat runs as a first.
+   * Runs `first` if the nonce is new. Otherwise waits for the earlier request. If that committed,
+   * even without succeeding, returns `repeat` of its TSO; if it wrote nothing, runs `first`.
    */
   once<T>(
     nonce: Uint8Array,
@@ -100,12 +102,12 @@ export class Nonces {
       if (tso !== null) return repeat(tso);
       const before = this.#running.size === 0 ? undefined : this.#running.get(mapKeyOf(nonce));
       if (before === undefined) return this.#runFirst(nonce, first);
-      // Each waits for the one before it only: were all woken by every failure, n repeats would cost n² waits.
+      // Each repeat waits only for the one before. Waking all at every failure would cost n² waits.
       const inTurn = (): Promise<T> => {
         const committed = this.#committed.get(nonce);
         return committed === null ? first() : repeat(committed);
       };
-      // Of the failure of the one before, its own caller hears.
+      // The earlier request's error goes to its own caller.
       return this.#lineUp(nonce, before.then(inTurn, inTurn));
     } catch (error) {
       return Promise.reject(toError(error));
@@ -114,7 +116,7 @@ export class Nonces {
 
   #runFirst<T>(nonce: Uint8Array, first: () => Promise<T>): Promise<T> {
     const answer = first();
-    // Most have committed by now, and nobody has to wait for the answer.
+    // Most requests have committed by now, so their repeats need not wait.
     return this.#committed.get(nonce) === null ? this.#lineUp(nonce, answer) : answer;
   }
 

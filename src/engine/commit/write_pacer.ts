@@ -1,9 +1,10 @@
 /**
- * Slows writers step by step before memory stops them: when memstores are this full, flushes do not keep up, and a writer
- * that waits a little with each commit is better served than one that stands still for a whole flush.
+ * Throttles writers before the memory limit stops them. When flushes fall behind, a short wait at
+ * each commit serves a writer better than a stall for a whole flush.
  *
- * Above `SLOW_SHARE` of a memory limit each commit waits for the next tick; ticks are up to `TICK_MS_MAX` apart, the more
- * the fuller memory is, and let on whoever has come since the last. At the limit itself writers wait for memory as before.
+ * Above `SLOW_SHARE` of a limit, each commit waits for the next tick, which releases all that wait.
+ * The fuller memory is, the longer a tick takes, up to `TICK_MS_MAX`. At the limit, writers wait
+ * for memory (memstore_budget.ts).
  */
 import type { Timers } from '../../io/index.ts';
 
@@ -15,9 +16,9 @@ export class WritePacer {
   readonly #onSlow: () => void;
   #tick: Promise<void> | null = null;
   #waiting = 0;
-  /** Commits that have had their wait. */
+  /** Commits that the last tick has released and that have not gone yet. */
   #grants = 0;
-  /** How full memory was at the last commit that went on credit; 0: none did. */
+  /** The share of memory used at the last `lend` that owes a wait; 0 if none does. */
   #owedShare = 0;
   #slowed = 0;
   #isReported = false;
@@ -33,7 +34,7 @@ export class WritePacer {
     return this.#slowed;
   }
 
-  /** Whether a commit may be made at once with memory this full, as a share of its limit. */
+  /** Returns whether a commit needs no wait when this share of a memory limit is used. */
   mayGo(share: number): boolean {
     if (share < SLOW_SHARE) {
       this.#isReported = false;
@@ -42,26 +43,29 @@ export class WritePacer {
     return false;
   }
 
-  /** A commit of a batch goes without its wait: thousands that wait one by one cost three times their work. `repay` follows. */
+  /**
+   * Lets a commit pass now; `repay` throttles its writer afterwards. A batch so waits only once:
+   * thousands of single waits would cost three times their work.
+   */
   lend(share: number): void {
     if (!this.mayGo(share)) this.#owedShare = share;
   }
 
-  /** The one wait for all that went on credit; null if none did. */
+  /** Returns one wait for all commits since the last call that owe one, or null if none does. */
   repay(): Promise<void> | null {
     const share = this.#owedShare;
     this.#owedShare = 0;
     return share === 0 ? null : this.wait(share).then(() => void this.takeGrant());
   }
 
-  /** Uses up the wait that a commit has had. */
+  /** Takes a grant of the last tick. Returns false if none is left. */
   takeGrant(): boolean {
     if (this.#grants === 0) return false;
     this.#grants--;
     return true;
   }
 
-  /** Waits for the next tick; then one commit of the caller's may go, if it asks in the same turn. */
+  /** Waits for the next tick. The caller may then take one grant, before it yields again. */
   wait(share: number): Promise<void> {
     this.#slowed++;
     this.#waiting++;
@@ -79,7 +83,7 @@ export class WritePacer {
     return new Promise((resolve) => {
       const end = (): void => {
         this.#tick = null;
-        // Grants that nobody took are void: whoever got them has gone another way.
+        // Unused grants expire: their writers no longer needed them.
         this.#grants = this.#waiting;
         this.#waiting = 0;
         resolve();
