@@ -1,7 +1,7 @@
 /**
- * Brings transactions of a backup into this store. Their states are written first, the tables that they write come after them, in
- * one commit of the manifest: until then nobody knows them, and a crash in between is undone by the next opening
- * (`Decider#recover`). Nobody uses their labels meanwhile.
+ * Brings the transactions of a backup into this store. Their records are written first, and their
+ * tables are then placed in one manifest commit. Until then the transactions are invisible and
+ * their labels are locked. After a crash in between, `Decider#recover` erases them.
  */
 import type { TransactionHost } from '../engine/index.ts';
 import { StoreException } from '../io/index.ts';
@@ -16,23 +16,23 @@ import type { Registry } from './registry.ts';
 import type { Txn } from './txn.ts';
 import { txnOfRecord } from './txn.ts';
 
-/** By what a store would know it. */
+/** The fields by which a store identifies a transaction. */
 export type AdoptedName = Pick<LedgerRecord, 'id' | 'namespace' | 'label'>;
 
 export interface AdoptedTransaction {
   /** Its `origins` name every family that it writes by the ids of this store. */
   readonly record: LedgerRecord;
-  /** Its cells as the ledger keeps them (cells.ts), with the ids they were made with; null: in staged files. */
+  /** Its block of cells (cells.ts), with their original ids; null if they are in staged files. */
   readonly block: Uint8Array | null;
 }
 
 export interface Adoption {
-  /** Those that `transactions` will give. */
+  /** The names of `transactions`. */
   readonly names: readonly AdoptedName[];
   readonly transactions: AsyncIterable<AdoptedTransaction>;
-  /** Rows of the ledger beside: decided ones, labels, epochs. */
+  /** Further rows of the status table: decided transactions, labels and epochs. */
   readonly rows: AsyncIterable<LedgerPut>;
-  /** Places the tables, and the staged files with the manifest's records of their transactions. Once it settles all is there. */
+  /** Places the tables, the staged files and the manifest's records of their transactions. */
   readonly place: () => Promise<void>;
 }
 
@@ -44,7 +44,7 @@ export interface AdopterParts {
   readonly queue: KeyedQueue;
 }
 
-/** Rows of one commit. */
+/** The most rows in one commit. */
 const ROWS_MAX = 500;
 
 export class Adopter {
@@ -122,7 +122,7 @@ export class Adopter {
     });
   }
 
-  /** What cannot be undone now keeps its slot: the next opening finds none of its tables. */
+  /** Erases an adopted record. If that fails it keeps its slot, and the next open erases it. */
   async #undo(record: LedgerRecord, txn: Txn): Promise<void> {
     const { server, ledger, registry } = this.#parts;
     try {

@@ -1,9 +1,9 @@
-/** From how a transaction stands to what a verb answers. */
+/** Builds the results of operations from a transaction's status. */
 import type { AbortReason, TransactionAnswer, TransactionStatus } from '../model/index.ts';
 import type { LedgerRecord } from './ledger.ts';
 import { statusOfRecord } from './txn.ts';
 
-/** It ended because it held nothing. */
+/** Returns whether the transaction ended because it had no cells. */
 export const isEmpty = ({ state, reason }: TransactionStatus): boolean =>
   state === 'ABORTED' && reason === ('EMPTY' satisfies AbortReason);
 
@@ -11,7 +11,7 @@ export const isEmpty = ({ state, reason }: TransactionStatus): boolean =>
 export const statusOf = (record: LedgerRecord | null): TransactionStatus | null =>
   record === null ? null : statusOfRecord(record);
 
-/** `already`: the verb had been done before. */
+/** `already` says that an earlier call had done the operation. */
 export function answerOf(status: TransactionStatus, already: boolean = false): TransactionAnswer {
   return { ...status, already, empty: isEmpty(status) };
 }

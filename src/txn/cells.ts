@@ -28,7 +28,7 @@ export class BlockBuilder {
   #headerAt = 0;
   cells = 0;
 
-  /** Room for so many cells of so many bytes in all, and groups. */
+  /** Allocates room for this many bytes of cells, cells and groups. */
   constructor(bytes: number, cells: number, groups: number) {
     this.#buf = Buffer.allocUnsafeSlow(bytes + 4 * cells + GROUP_HEADER * groups);
   }

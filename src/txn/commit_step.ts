@@ -19,14 +19,16 @@ import { FSYNC_WAL } from '../mutation/index.ts';
 import type { CellGroup } from './cells.ts';
 import type { Ledger, LedgerPut } from './ledger.ts';
 
-/** A commit's cursor may run ahead of the clock by so much; what needs a fresh millisecond waits for the rest. */
+/**
+ * A commit that needs a fresh millisecond waits until the oracle leads the clock by this at most.
+ */
 const AHEAD_MS_MAX = 10;
 
 export interface TransactionCommit {
   readonly puts: readonly LedgerPut[];
   readonly groups: readonly CellGroup[];
   readonly txnId: bigint;
-  /** Null: the commit is the ledger's own business, not the transaction's. */
+  /** Null for a commit that only updates the status table. */
   readonly label: string | null;
   readonly isFresh: boolean;
   readonly isDistinct: boolean;
@@ -34,7 +36,7 @@ export interface TransactionCommit {
   readonly check?: () => void;
   /** Runs in the step, right after the commit. */
   readonly applied?: (tso: bigint) => void;
-  /** The table or family of a group is gone. */
+  /** Returns the error to throw if a group's table or family is gone. */
   readonly gone?: (tableId: number) => Error;
 }
 

@@ -1,9 +1,10 @@
 /**
- * What stands between a transaction and its prepare, or its commit in one phase: for a snapshot
- * transaction commits to its rows since its start, and others that are prepared for them; for a blind one intents.
+ * Checks for conflicts at a prepare or a one-phase commit. A snapshot transaction conflicts with
+ * commits to its rows since its start, and with prepared transactions that write them. A blind
+ * transaction only waits for write intents.
  *
- * Files cannot be read in the step of a commit. So `look` comes before and may wait; `confirm`, in the step, judges what has
- * happened since, and sends the caller back to `look` where memory does not tell.
+ * The commit step cannot read files, so `look` reads them before it. `confirm` then checks in the
+ * step what has happened since, and asks for another `look` if the memstores cannot tell.
  */
 import { ROW_AT, compareBytes, compareRanges, u16, joinHalves } from '../cell/index.ts';
 import type { TransactionHost, TableState } from '../engine/index.ts';
@@ -18,7 +19,7 @@ import type { CellGroup } from './cells.ts';
 import type { Registry } from './registry.ts';
 import type { Txn } from './txn.ts';
 
-/** Where new files come quicker than they are read, their key range stands for their rows in the end. */
+/** If new files keep arriving, after this many looks a row in their key range is a conflict. */
 const LOOKS_MAX = 16;
 
 export class Conflict extends Error {
@@ -30,7 +31,7 @@ export class Conflict extends Error {
   }
 }
 
-/** Thrown in the step of a commit: not now. Start over, behind `gate` if there is one. */
+/** Thrown in the commit step to make the caller retry, after `gate` if there is one. */
 export class LookAgain extends Error {
   readonly gate: Promise<void> | null;
   constructor(gate: Promise<void> | null = null) {
@@ -44,12 +45,12 @@ interface TableRow {
   readonly row: Uint8Array;
 }
 
-/** Of one prepare or commit. */
+/** Serves one prepare or commit. */
 export class ConflictCheck {
   readonly #server: TransactionHost;
   readonly #registry: Registry;
   readonly #txn: Txn;
-  /** No commit up to here is in the way: a further look reads only the files that have newer ones. */
+  /** No commit up to this TSO conflicts, so the next look reads only files with newer ones. */
   #clearTo: bigint;
   #looks = 0;
 
@@ -66,7 +67,7 @@ export class ConflictCheck {
       for (const { table, row } of this.#intendedRows()) await table.intents!.free(row);
       return;
     }
-    // Not what is applied: a bulk load has its TSO before the regions have its files.
+    // Use the read point, not `applied`: a bulk load has its TSO before the regions have its files.
     const { high, low } = this.#server.readPoint;
     for (const { table, row } of this.#rows()) {
       if (await isRowWrittenSince(table, row, this.#clearTo)) throw this.#written(table);
@@ -75,7 +76,7 @@ export class ConflictCheck {
     this.#looks++;
   }
 
-  /** In the step. Throws Conflict and LookAgain. */
+  /** Runs in the commit step. Throws Conflict and LookAgain. */
   confirm(): void {
     if (this.#txn.facts.isolation !== 'snapshot') {
       if (this.#intendedRows().next().done !== true) throw new LookAgain();
@@ -107,7 +108,7 @@ export class ConflictCheck {
     }
   }
 
-  /** Rows that snapshot transactions have; staged files are judged by their first and last rows. */
+  /** Yields its rows that have a write intent. Staged files count by their key ranges. */
   *#intendedRows(): Generator<TableRow> {
     const { catalog } = this.#server;
     const { touched, staged } = this.#txn;
@@ -121,7 +122,7 @@ export class ConflictCheck {
   }
 }
 
-/** Staged files are judged by their first and last rows. */
+/** Returns whether the transaction may write the row. Staged files count by their key ranges. */
 function mayWrite(txn: Txn, tableId: number, row: Uint8Array): boolean {
   if (!txn.touched.has(tableId)) return false;
   const inFiles = (txn.staged?.files ?? []).some(

@@ -1,6 +1,6 @@
 /**
- * Prepare, decision and abort as commits of the ledger. The state in memory changes in the step of the commit; what is
- * answered waits for the disk.
+ * Prepares, commits and aborts transactions, each by a commit to the status table. The state in
+ * memory changes in the commit step; the call returns when that commit is on disk.
  */
 import type { TransactionHost, TableState } from '../engine/index.ts';
 import { RowIntents } from '../engine/index.ts';
@@ -108,7 +108,7 @@ export class Decider {
     });
   }
 
-  /** In the step: the tables and families are there, and nobody is changing them. */
+  /** Runs in the commit step. Throws if a table or family is gone, or is being changed. */
   #checkTables(txn: Txn): void {
     for (const [tableId, familyIds] of txn.touched) {
       const table = this.#parts.server.catalog.byId(tableId);
@@ -148,7 +148,7 @@ export class Decider {
     txn.intents = [];
   }
 
-  /** A prepare that failed leaves the transaction as it was. */
+  /** Releases the intents and the slot of a failed prepare. */
   #release(txn: Txn): void {
     if (txn.state !== 'OPEN') return;
     this.#dropIntents(txn);
@@ -210,14 +210,14 @@ export class Decider {
     else await commitTransaction(server, ledger, { ...commit, groups: txn.groups, puts });
   }
 
-  /** Where the error ends the transaction: aborts it, and throws what its caller is to hear. */
+  /** If the error is a conflict or a dropped table, aborts and throws the caller's error. */
   async #abortIfRefused(txn: Txn, error: unknown): Promise<void> {
     if (!(error instanceof Conflict || error instanceof TableGone)) return;
     await this.abort(txn, error instanceof Conflict ? 'CONFLICT' : 'TABLE_DROPPED');
     throw error.refusal;
   }
 
-  /** Aborts what is not decided. Throws TXN_COMMITTED if a commit was quicker. */
+  /** Aborts an undecided transaction. Throws TXN_COMMITTED if a commit came first. */
   async abort(txn: Txn, reason: AbortReason, by: DecidedBy = 'other'): Promise<void> {
     const { server, ledger, metrics, stager } = this.#parts;
     if (txn.state === 'ABORTED') return;
@@ -242,7 +242,7 @@ export class Decider {
     try {
       await stager.discard(txn, tso);
     } catch (error) {
-      // It is ABORTED all the same; the next opening removes them.
+      // The transaction is ABORTED regardless, and the next open removes the files.
       server.logger.warn(
         { label: txn.facts.label, error },
         'failed to remove the files of an aborted transaction',
@@ -263,7 +263,7 @@ export class Decider {
     this.#dropIntents(txn);
   }
 
-  /** On the disk: the ledger knows it from now on. */
+  /** Drops a transaction from memory once its decision is on disk. */
   #finished(txn: Txn): void {
     this.#parts.registry.remove(txn);
     txn.hold?.release();
@@ -281,7 +281,10 @@ export class Decider {
 
   // ---- drops --------------------------------------------------------------------------------------------------------
 
-  /** Throws TableHasPreparedTransactions; with `force` aborts them. The table is behind its gate. */
+  /**
+   * Throws TableHasPreparedTransactions or, with `force`, aborts those transactions. Runs behind
+   * the table's write barrier.
+   */
   async guardDrop(table: TableState, familyIds: readonly number[], force: boolean): Promise<void> {
     const holders = [...this.#parts.registry.all()].filter(
       (txn) => txn.state === 'PREPARED' && txn.touches(table.id, familyIds),
@@ -300,8 +303,9 @@ export class Decider {
   // ---- recovery -----------------------------------------------------------------------------------------------------
 
   /**
-   * Takes over what was prepared. Time in which the server was down does not count, nor since `downSinceMs`. Nothing is changed before all
-   * of the ledger that it needs was read.
+   * Loads the prepared transactions at open. Their deadlines move by the downtime, which counts
+   * from the last commit or from `downSinceMs`, whichever is earlier. It changes nothing before it
+   * has read all rows that it needs.
    */
   async recover(downSinceMs: number | null): Promise<void> {
     const { server, ledger, registry, stager } = this.#parts;
@@ -310,7 +314,7 @@ export class Decider {
     const fates = await stager.fates();
     const { slotCount } = found;
     const slots = await this.#withoutBrokenOff(found.slots);
-    // Nothing was committed since the opening: this is what recovery found.
+    // Nothing was committed since the open, so the read point is the last commit before it.
     const lastMs = Number(joinHalves(server.readPoint.high, server.readPoint.low) >> 18n);
     const fromMs = downSinceMs === null ? lastMs : Math.min(lastMs, downSinceMs);
     const downMs = lastMs === 0 ? 0 : Math.max(0, server.oracle.nowMs() - fromMs);
@@ -323,7 +327,7 @@ export class Decider {
     await this.saveDeadlines();
   }
 
-  /** Takes over transactions that a restore has brought; they have their slots. */
+  /** Loads the transactions that a restore has written. They already have their slots. */
   async takeOver(ids: ReadonlySet<string>): Promise<void> {
     const { ledger, registry, stager } = this.#parts;
     const { slots } = await ledger.slots(ids);
@@ -348,8 +352,8 @@ export class Decider {
   }
 
   /**
-   * A restore writes its transactions here before it places their tables: where none of these is, it was broken off, and they
-   * never came.
+   * Erases the transactions of an interrupted restore. A restore writes them before it places their
+   * tables, so it was interrupted if none of those tables exists.
    */
   async #withoutBrokenOff(slots: readonly LedgerSlot[]): Promise<LedgerSlot[]> {
     const { server, ledger } = this.#parts;
@@ -359,7 +363,7 @@ export class Decider {
       const isHere =
         origins === undefined ||
         origins.some(({ tableId }) => server.catalog.byId(tableId) !== undefined);
-      // A store that takes no writes keeps it: it cannot be committed.
+      // A store that takes no writes cannot erase it, but cannot commit it either.
       if (isHere || server.oracle.refusal() !== null) kept.push(found);
       else await ledger.erase(found.record, found.slot);
     }
@@ -417,7 +421,7 @@ function isHeuristicDecision(txn: Txn, by: DecidedBy): boolean {
   return by !== 'xa' && txn.state === 'PREPARED' && isXaBranch(txn.facts);
 }
 
-/** Tables and families that a drop has to ask about. */
+/** Notes the tables and families that the transaction writes, for `guardDrop`. */
 function noteTouched(txn: Txn): void {
   const files = (txn.staged?.files ?? []).map(({ tableId, familyId }) => ({ tableId, familyId }));
   for (const { tableId, familyId } of [...txn.groups, ...files]) {
@@ -427,7 +431,7 @@ function noteTouched(txn: Txn): void {
   }
 }
 
-/** The rows of a decision or an abort. */
+/** Returns the rows that record a commit or an abort, and free the slot. */
 function endPuts(txn: Txn, record: LedgerRecord): LedgerPut[] {
   const puts = recordPuts(record);
   if (txn.slot !== null) puts.push({ row: slotRow(txn.slot), columns: { 'p:h': NOTHING } });

@@ -1,10 +1,10 @@
-/** What of the engine's errors a verb answers with. */
+/** The errors of transaction operations, and the conversion of the engine's errors to them. */
 import { DiskFullException, StoreException, isError } from '../io/index.ts';
 import { LogFailedException, TransactionException } from '../model/index.ts';
 import type { TransactionStatus } from '../model/index.ts';
 import { LogClosedException, LogFailedException as LogFailure } from '../wal/index.ts';
 
-/** The decision was sent to the disk, and its sync failed: the next opening finds out what became of it. */
+/** Returns the error for a failed WAL write or sync. Only the next open can tell the outcome. */
 export function outcomeUnknown(what: string, cause: unknown): TransactionException {
   return new TransactionException(
     'OUTCOME_UNKNOWN',
@@ -14,7 +14,7 @@ export function outcomeUnknown(what: string, cause: unknown): TransactionExcepti
   );
 }
 
-/** A label is used, by an active transaction or one whose record is kept. */
+/** Returns the error for a label that an active transaction or a kept record uses. */
 export function labelExists(status: TransactionStatus): TransactionException {
   return new TransactionException(
     'LABEL_ALREADY_EXISTS',
@@ -23,7 +23,7 @@ export function labelExists(status: TransactionStatus): TransactionException {
   );
 }
 
-/** What asks for an undecided transaction and finds how this one ended. */
+/** Returns the error for an operation that needs an undecided transaction. */
 export function alreadyDecided(status: TransactionStatus): TransactionException {
   const isCommitted = status.state === 'COMMITTED';
   return new TransactionException(
@@ -35,13 +35,13 @@ export function alreadyDecided(status: TransactionStatus): TransactionException 
   );
 }
 
-/** What asks for an active transaction and finds it prepared or, in XA's sense, ended. */
+/** Returns the error for a transaction that is prepared or, in XA's sense, ended. */
 export function sealed(status: TransactionStatus, isEnded: boolean): TransactionException {
   const message = `transaction ${status.label} is already ${isEnded ? 'ended' : 'PREPARED'}`;
   return new TransactionException('TXN_SEALED', message, { status });
 }
 
-/** A failed log makes the outcome of a verb unknown; other errors stay what they are. */
+/** Turns a WAL failure into OUTCOME_UNKNOWN, and returns other errors unchanged. */
 export function refusalOf(error: unknown): unknown {
   if (error instanceof TransactionException || error instanceof DiskFullException) return error;
   const isLogFailure =

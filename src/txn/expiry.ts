@@ -16,7 +16,7 @@ import type { Stager } from './staging/stager.ts';
 import type { Txn } from './txn.ts';
 
 const TICK_MS = 500;
-/** Terminal records are looked through once in so many ticks, and forgotten so many at a time. */
+/** Decided records are swept every so many ticks, and forgotten in batches of this size. */
 const SWEEP_TICKS = 120;
 const SWEEP_RECORDS = 2000;
 
@@ -28,7 +28,7 @@ export interface ExpiryParts {
   readonly decider: Decider;
   readonly stager: Stager;
   readonly knobs: () => TransactionKnobs;
-  /** Runs after the verbs on the transaction that came before. */
+  /** Runs `work` after the earlier operations on the transaction. */
   readonly exclusively: <T>(txn: Txn, work: () => Promise<T>) => Promise<T>;
 }
 
@@ -41,7 +41,7 @@ export class Expiry {
   #startWallMs = 0;
   #startMonotonicMs = 0;
   #isSuspended = false;
-  /** Terminal records at the opening, once they were counted. */
+  /** The number of decided records at open; null until the first sweep has counted them. */
   #keptAtFirst: number | null = null;
 
   constructor(parts: ExpiryParts) {
@@ -71,7 +71,7 @@ export class Expiry {
     await this.#running;
   }
 
-  /** Ends what is due. Never rejects: a failure is told to the logger, and tried again. */
+  /** Aborts the expired transactions. Never rejects: a failure is logged, and retried next time. */
   async tick(): Promise<void> {
     const { server, registry } = this.#parts;
     if (this.#clockRan()) return;
@@ -96,7 +96,7 @@ export class Expiry {
   async #end(txn: Txn, reason: AbortReason): Promise<void> {
     const { exclusively, decider, server } = this.#parts;
     await exclusively(txn, async () => {
-      // Verbs came before: perhaps it is decided, or was loaded again.
+      // An earlier operation in the queue may have decided it or loaded more.
       if (txn.isDecided || dueReason(txn, server.oracle.nowMs()) === null) return;
       await decider.abort(txn, reason);
       server.logger.warn(
@@ -116,7 +116,7 @@ export class Expiry {
     );
   }
 
-  /** The wall clock was set forward by more than the threshold while we watched. */
+  /** Returns whether the wall clock has jumped ahead by more than the threshold since `start`. */
   #clockRan(): boolean {
     const { server } = this.#parts;
     const wall = server.oracle.nowMs() - this.#startWallMs;
@@ -148,7 +148,10 @@ export class Expiry {
     }
   }
 
-  /** The next of those to forget, by id. The first time it counts all that are kept, and forgets the old ones only. */
+  /**
+   * Returns the next records to forget, by id. The first call also counts all decided records, so
+   * it selects only by age.
+   */
   async #dueRecords(after: bigint): Promise<LedgerRecord[]> {
     const { server, ledger, knobs } = this.#parts;
     const { label_keep_max_second: keep, label_num_threshold: most } = knobs();
@@ -173,7 +176,7 @@ export class Expiry {
     return due;
   }
 
-  /** Terminal records that were made since the opening, less those that were forgotten. */
+  /** Returns the records decided since the open, minus those forgotten since. */
   #keptSince(): number {
     const { ledger, metrics } = this.#parts;
     let made = metrics.commits;
@@ -182,7 +185,7 @@ export class Expiry {
   }
 }
 
-/** Why the transaction ends now; null: it does not. */
+/** Returns why the transaction has expired, or null if it has not. */
 export function dueReason(txn: Txn, nowMs: number): AbortReason | null {
   if (txn.state === 'PREPARED') return nowMs >= txn.expiresMs ? 'PREPARED_TIMEOUT' : null;
   if (txn.state !== 'OPEN') return null;

@@ -1,4 +1,4 @@
-/** Producers' epochs: a new one shuts out whoever has an older. Durable, ever growing. */
+/** The producers' epochs, which are durable and only grow. A new epoch fences all older ones. */
 import type { TransactionHost } from '../engine/index.ts';
 import { invariant } from '../io/index.ts';
 import { TransactionException } from '../model/index.ts';
@@ -26,7 +26,7 @@ export class Fences {
     if (known !== undefined) return known;
     const epoch = await this.#ledger.epoch(producer);
     if (this.#known.size >= KNOWN_MAX) this.#known.clear();
-    // A fence may have been quicker.
+    // A fence may have raised the epoch during the read.
     const now = Math.max(epoch, this.#known.get(producer) ?? 0);
     this.#known.set(producer, now);
     return now;
@@ -44,7 +44,7 @@ export class Fences {
       isFresh: false,
       isDistinct: true,
       check: () => invariant(epoch > (this.#known.get(producer) ?? 0), 'epochs grow', epoch),
-      // From the step on nobody passes with an older one, whether the answer arrives or not.
+      // Older epochs are refused from the commit step on, even if this call then fails.
       applied: () => this.#known.set(producer, epoch),
     });
     return epoch;

@@ -1,10 +1,10 @@
-/** The transactions' knobs, named as Apache Doris and StarRocks name theirs. */
+/** The settings of transactions, named as in Apache Doris and StarRocks. */
 import { IllegalArgumentException } from '../model/index.ts';
 
 export interface TransactionKnobs {
-  /** Open and prepared ones of a namespace. */
+  /** The most open and prepared transactions in one namespace. */
   readonly max_running_txn_num_per_db: number;
-  /** Of the server. */
+  /** The most prepared transactions in the server. */
   readonly txn_max_prepared: number;
   /** Bytes of one transaction, and of all that are not decided. */
   readonly txn_max_bytes: number;
@@ -17,7 +17,7 @@ export interface TransactionKnobs {
   readonly idle_transaction_timeout: number;
   /** Seconds from prepare to the decision. */
   readonly prepared_transaction_default_timeout_second: number;
-  /** Of snapshot transactions: their rows wait for the decision. */
+  /** The same for snapshot transactions, which block their rows until the decision. */
   readonly txn_snapshot_prepared_timeout_second: number;
   /** Seconds that terminal records are kept, and how many at most. */
   readonly label_keep_max_second: number;
@@ -58,7 +58,7 @@ export function checkTransactionKnobs(given: Partial<TransactionKnobs>): Transac
   return { ...TRANSACTION_KNOB_DEFAULTS, ...given };
 }
 
-/** The knobs with one changed; all may change while the store is open. */
+/** Returns the settings with one changed. Each may change while the store is open. */
 export function changeTransactionKnob(
   knobs: TransactionKnobs,
   name: string,

@@ -1,6 +1,7 @@
 /**
- * Where transactions are kept: a table of the store itself, `hbase:cellar_txn`, which nobody else sees. So a state is a commit
- * like any other: logged, synced, replayed, flushed, restored; and a decision is one log record with the transaction's cells.
+ * The transaction status table, `hbase:cellar_txn`: a hidden table of the store itself. A change of
+ * state is therefore logged, replayed, flushed and restored like any other commit, and a decision
+ * shares one WAL record with the transaction's cells.
  *
  *     row                          column   value
  *     i · txn id (8)               r:s      the record, JSON
@@ -14,9 +15,10 @@
  *     p · slot (4)                 p:h      of a prepared transaction its record, JSON; empty when it is decided
  *                                  p:N (4)  its id (8) · piece N of its cells (cells.ts)
  *
- * Slots are used again, so that an opening reads as many as were ever prepared at a time. Numbers are big-endian.
+ * Numbers are big-endian. Slots are reused, so an open reads only as many as there have ever been
+ * prepared transactions at once.
  *
- * Whatever reads rows throws TXN_LEDGER_CORRUPT when a file of the table is damaged or gone; it names file and offset.
+ * Every read throws TXN_LEDGER_CORRUPT, with file and offset, if a file is damaged or missing.
  */
 import { putU32, putU64, toBytes, u32, u64 } from '../cell/index.ts';
 import { CellEncoder, hiddenName } from '../engine/index.ts';
@@ -65,14 +67,14 @@ export interface LedgerRecord {
   readonly expiresMs: number | null;
   /** The commit takes a fresh millisecond. */
   readonly isFresh: boolean;
-  /** Ids of its staged files in the manifest, instead of cells in pieces. */
+  /** Its cells are in staged files that the manifest names, not in pieces. */
   readonly isStaged: boolean;
-  /** Of a heuristically completed XA branch. Such a record stays until XA's `forget`. */
+  /** Marks a heuristically completed XA branch. Such a record stays until XA's `forget`. */
   readonly heuristic?: true;
   readonly job?: string;
   /** Absent if it is empty, and in the records of release 0.1. */
   readonly tables?: readonly string[];
-  /** Of one that came with a backup: every family that it writes. */
+  /** Set if a restore brought the transaction: the ids of every family that it writes. */
   readonly origins?: readonly FamilyOrigin[];
 }
 
@@ -106,22 +108,22 @@ export class Ledger {
     this.#table = table;
   }
 
-  /** Records that were forgotten since the opening. */
+  /** The number of records forgotten since the store was opened. */
   get forgotten(): number {
     return this.#forgotten;
   }
 
-  /** What a read has found damaged, if any. */
+  /** The first damage that a read has found; null if there is none. */
   get damage(): string | null {
     return this.#damage;
   }
 
-  /** Null before the first transaction that had to be kept. */
+  /** The table; null until the first write has created it. */
   get state(): TableState | null {
     return this.#server.catalog.find(hiddenName(LEDGER_TABLE)) ?? null;
   }
 
-  /** Makes the table, the first time. */
+  /** Returns the table, and creates it at the first call. */
   async ensure(): Promise<TableState> {
     const found = this.state;
     if (found !== null) return found;
@@ -144,7 +146,9 @@ export class Ledger {
     }
   }
 
-  /** Encodes rows into a commit; answers where in the buffer its TSO goes, -1: nowhere. */
+  /**
+   * Encodes rows into `mutation`. Returns the offset for the commit's TSO, or -1 if none is due.
+   */
   encode(mutation: MutationBuffer, table: TableState, puts: readonly LedgerPut[]): number {
     let tsoAt = -1;
     for (const { row, columns, pieces, tsoColumn } of puts) {
@@ -177,7 +181,7 @@ export class Ledger {
     return id === null || id.length !== 8 ? null : this.byId(u64(id, 0));
   }
 
-  /** Of a producer; 0 if it was never fenced. */
+  /** Returns the producer's epoch; 0 if it was never fenced. */
   async epoch(producer: string): Promise<number> {
     if (this.state === null) return 0;
     const result = await this.#get(fenceRow(producer), { columns: ['r:e'] });
@@ -228,7 +232,7 @@ export class Ledger {
     }
   }
 
-  /** Reads every row, whoever needs it. Answers what is damaged; null: nothing. */
+  /** Reads every row. Returns a description of the damage, or null if there is none. */
   async verify(): Promise<string | null> {
     if (this.state === null) return null;
     try {
@@ -248,7 +252,7 @@ export class Ledger {
     return new TransactionException('TXN_LEDGER_CORRUPT', message, at, { cause: error });
   }
 
-  /** Forgets these records; labels that were used again since stay. */
+  /** Deletes these records, and their labels unless a later transaction has reused them. */
   async forget(records: readonly LedgerRecord[]): Promise<void> {
     let last = 0n;
     const rows: Uint8Array[] = [];
@@ -268,7 +272,7 @@ export class Ledger {
     if (last > before) await this.#table.put(STATE_ROW, { 'r:f': last });
   }
 
-  /** Removes every trace of one that was never PREPARED in this store after all; the slot last. */
+  /** Removes the rows of a transaction whose adoption failed, the slot last. */
   async erase({ id, namespace, label }: LedgerRecord, slot: number): Promise<void> {
     await this.#table.delete(idRow(BigInt(id)));
     await this.#table.delete(labelRow(namespace, label));
@@ -286,7 +290,7 @@ export class Ledger {
     if (emptied.length > 0) await this.#table.put(result.row, emptied);
   }
 
-  /** Records by id, ascending, above `after`, in steps. */
+  /** Yields the records with ids above `after`, in ascending order. */
   async *records(after: bigint): AsyncGenerator<LedgerRecord> {
     if (this.state === null) return;
     const options: ScanOptions = {
@@ -312,7 +316,7 @@ export class Ledger {
     return records;
   }
 
-  /** Records of what was prepared and not decided as of this moment, without cells. */
+  /** Returns the records of the transactions that were PREPARED as of this TSO. */
   async preparedAsOf(tso: bigint): Promise<LedgerRecord[]> {
     const records: LedgerRecord[] = [];
     if (this.state === null || this.state.createdTso > tso) return records;
@@ -323,7 +327,7 @@ export class Ledger {
     return records;
   }
 
-  /** What was prepared and not decided (of these ids), with how many slots there are. */
+  /** Returns the PREPARED transactions, or those among `ids`, and the number of slots. */
   async slots(
     ids: ReadonlySet<string> | null = null,
   ): Promise<{ slots: LedgerSlot[]; slotCount: number }> {
@@ -344,7 +348,7 @@ export class Ledger {
   }
 }
 
-/** The rows that make a transaction PREPARED: `block` holds its cells, null of a staged one. */
+/** Returns the rows that make a transaction PREPARED. `block` is null if it is staged. */
 export function preparedPuts(
   record: LedgerRecord,
   slot: number,
@@ -356,7 +360,7 @@ export function preparedPuts(
   return [...recordPuts(record), { row: slotRow(slot), columns, pieces }];
 }
 
-/** The rows of a state. */
+/** Returns the rows that store a record, its label and, if it is heuristic, its index entry. */
 export function recordPuts(record: LedgerRecord): LedgerPut[] {
   const id = BigInt(record.id);
   const tso = record.state === 'COMMITTED' ? { tsoColumn: 'r:t' } : {};
@@ -376,7 +380,7 @@ export function ownerPut(name: string, job: string): LedgerPut {
   return { row: toBytes(`o${name}`), columns: { 'r:j': toBytes(job) } };
 }
 
-/** The pieces of a block, each behind the id. */
+/** Cuts a block into pieces, each prefixed with the transaction's id. */
 export function piecesOf(id: bigint, block: Uint8Array): Uint8Array[] {
   const pieces: Uint8Array[] = [];
   for (let at = 0; at < block.length || at === 0; at += PIECE_BYTES) {
@@ -389,7 +393,7 @@ export function piecesOf(id: bigint, block: Uint8Array): Uint8Array[] {
   return pieces;
 }
 
-/** The pieces one after the other, as many as belong to the record; null if one is missing. */
+/** Joins the consecutive pieces that carry the record's id. Returns null if there is none. */
 export function blockOf(
   pieceAt: (n: number) => Uint8Array | null,
   record: LedgerRecord,
@@ -415,7 +419,7 @@ function fullRecordOf(result: Result): LedgerRecord | null {
   return { ...record, tso: String(u64(tso, 0)) };
 }
 
-/** Null: nothing is there, or of a slot: it is decided. */
+/** Parses a record. Returns null for an absent value, or the empty one of a free slot. */
 export function recordOf(value: Uint8Array | null): LedgerRecord | null {
   if (value === null || value.length === 0) return null;
   return JSON.parse(Buffer.from(value).toString('utf8')) as LedgerRecord;

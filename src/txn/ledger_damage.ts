@@ -1,20 +1,20 @@
 /**
- * A ledger whose files are damaged. What is prepared, and what was decided, cannot all be known then, so no verb is answered: a
- * wrong "there is none" would lose rows. The store serves everything else. Nothing that may belong to a prepared transaction is
- * removed; once the files are whole again, the next opening takes everything over as if the store had been down since the first
- * opening that found the damage.
+ * Handles a status table with damaged files. The states of transactions cannot all be known then,
+ * and a wrong "not found" would lose rows, so every transaction operation is refused. The store
+ * serves everything else, and removes nothing that may belong to a prepared transaction. Once the
+ * files are restored, recovery counts the time since the damage was first found as downtime.
  */
 import type { TransactionHost } from '../engine/index.ts';
 import { put, remove } from '../manifest/index.ts';
 import { TransactionException } from '../model/index.ts';
 import type { Stager } from './staging/stager.ts';
 
-/** A setting of the manifest: since when the damage is known, Unix milliseconds. */
+/** The manifest's setting for when the damage was first found, in Unix milliseconds. */
 const SINCE_SETTING = 'txn.ledger_damaged_since_ms';
 
 /**
- * For who copies the ledger's files as they are: throws TXN_LEDGER_CORRUPT if the opening found them damaged. A store that takes no writes
- * has not noted it.
+ * Throws TXN_LEDGER_CORRUPT if an open has recorded damage of the status table. Call it before
+ * copying the table's files. A store that takes no writes records no damage.
  */
 export function requireWholeLedger({ manifest }: Pick<TransactionHost, 'manifest'>): void {
   if (manifest.get('setting', SINCE_SETTING) === undefined) return;
@@ -37,7 +37,7 @@ export class LedgerDamage {
     this.#parts = parts;
   }
 
-  /** TXN_LEDGER_CORRUPT, which the opening met; null: the ledger was read. */
+  /** The TXN_LEDGER_CORRUPT that recovery met; null if it could read the status table. */
   get refusal(): TransactionException | null {
     return this.#refusal;
   }
@@ -49,7 +49,10 @@ export class LedgerDamage {
     throw new TransactionException(code, message, facts, { cause: this.#refusal });
   }
 
-  /** Runs the recovery, which is told since when transactions could not be decided; null: it is not known. */
+  /**
+   * Runs `recover`, and refuses transactions if it meets damage. `downSinceMs` is when an earlier
+   * open found damage; null if none did.
+   */
   async guard(recover: (downSinceMs: number | null) => Promise<void>): Promise<void> {
     const { server } = this.#parts;
     const since = server.manifest.get('setting', SINCE_SETTING);

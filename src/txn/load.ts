@@ -1,4 +1,4 @@
-/** Turns the operations of a load into cells: everything that is wrong with them is found here. */
+/** Validates the operations of a load and encodes them as cells. */
 import {
   BEFORE_LOW,
   LATEST_HIGH,
@@ -48,7 +48,7 @@ interface CellsPiece {
   readonly bytesBefore: number;
 }
 
-/** A buffer that grew past this is given up. */
+/** A buffer that has grown beyond this is not reused. */
 const KEPT_BYTES_MAX: number = 4 * 1024 * 1024;
 
 /** Keeps one buffer between requests, so that it does not have to grow again for each. */
@@ -108,7 +108,7 @@ function encodeOperations(
   limits: LoadLimits,
   buffers: LoadBuffers,
 ): BatchBuilder {
-  // A body is parsed in here, so that a bad line fails the load as any other fault does, and may abort its transaction.
+  // Parse here, so that a bad line fails the load like any other error, and may abort it.
   const operations = typeof given === 'function' ? given() : given;
   requireList(operations);
   const rowCount = limits.rowsBefore + operations.length;
@@ -186,7 +186,7 @@ function unsupported(message: string): TransactionException {
   return new TransactionException('UNSUPPORTED_IN_TRANSACTION', message);
 }
 
-/** 2^63-2 is taken: it stands for the millisecond before the commit's. */
+/** Refuses the timestamp 2^63-2, which stands for the millisecond before the commit's. */
 function checkTimestamps({ buf, at, count }: MutationBuffer): void {
   for (let i = 0; i < count; i++) {
     const stampAt = timestampAt(buf, at[i]!);
@@ -241,7 +241,7 @@ function familyIndexOf(buf: Uint8Array, at: number, table: TableState): number {
   return table.familyIndex(Buffer.from(buf.subarray(nameAt, nameAt + length)).toString());
 }
 
-/** What a put or delete would be refused for, of a KeyValue that is whole. */
+/** Returns why a put or delete would refuse this well-formed KeyValue, or null. */
 function contentFault(
   buf: Uint8Array,
   at: number,

@@ -1,9 +1,10 @@
 /**
  * The transactions of one server: their operations and state transitions.
  *
- * What is OPEN lives in memory; PREPARED, decisions and aborts are commits of the ledger (ledger.ts). Verbs on one label
- * run one after the other; a state changes in the very step of its commit, which looks at the state once more. So whoever
- * is first in the commit queue wins, and nobody holds anything while he waits.
+ * OPEN transactions live in memory. Prepares, commits and aborts are commits to the status table
+ * (ledger.ts). Operations on one label run one at a time. A forced drop does not wait for them, so
+ * a state changes only in the commit step, which checks it once more: the first to reach the commit
+ * queue wins.
  */
 import { EmbeddedTable, hiddenName } from '../engine/index.ts';
 import { joinHalves } from '../cell/index.ts';
@@ -113,7 +114,7 @@ export class TransactionManager implements Transactions {
     this.expiry = new Expiry({ ...parts, decider: this.decider, exclusively: this.#exclusively });
   }
 
-  /** Takes over what an earlier run left prepared, and starts to watch over deadlines. */
+  /** Recovers the prepared transactions, and starts to enforce time-outs. */
   static async open(
     server: RegionServer,
     options: ManagerOptions = {},
@@ -132,7 +133,7 @@ export class TransactionManager implements Transactions {
     return manager;
   }
 
-  /** What waits for its decision, and whether the ledger can be read. */
+  /** Returns the counts of undecided transactions, and any damage of the status table. */
   pending(): PendingTransactions {
     const counts = this.registry.pending(this.server.oracle.nowMs());
     const { damage } = this.ledger;
@@ -160,7 +161,7 @@ export class TransactionManager implements Transactions {
     this.#knobs = changeTransactionKnob(this.#knobs, name, value);
   }
 
-  /** Stops watching; open transactions are gone with the process. */
+  /** Stops the time-outs and waits for running operations. OPEN transactions are lost. */
   async close(): Promise<void> {
     await this.expiry.stop();
     await this.#queue.idle();
@@ -170,7 +171,7 @@ export class TransactionManager implements Transactions {
   readonly #exclusively = <T>(txn: Txn, work: () => Promise<T>): Promise<T> =>
     this.#queue.run(keyOf(txn.facts.namespace, txn.facts.label), work);
 
-  /** Runs a verb of one label after those before it, to its end. */
+  /** Runs an operation after the earlier ones with the same key. */
   #verb<T>(key: string, work: () => Promise<T>): Promise<T> {
     return this.#tracked(() => this.#queue.run(key, work));
   }
@@ -180,7 +181,7 @@ export class TransactionManager implements Transactions {
     return this.server.track(work);
   }
 
-  /** Turns failures into the transactions' own, and counts them. */
+  /** Converts errors to those of transactions, and counts them. */
   async #counted<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work();
@@ -195,7 +196,7 @@ export class TransactionManager implements Transactions {
     return this.#counted(async () => this.#verb(await this.#keyOf(name), work));
   }
 
-  /** The key under which verbs on this name run. */
+  /** Returns the queue key of the operations on this transaction. */
   async #keyOf(name: TransactionName): Promise<string> {
     if (name.label !== undefined) {
       return keyOf(name.namespace ?? 'default', checkLabel(name.label));
@@ -268,12 +269,12 @@ export class TransactionManager implements Transactions {
     operations: readonly LoadOperation[] | (() => readonly LoadOperation[]),
     options: LoadOptions = {},
   ): Promise<LoadResult> {
-    // A function parses a body that nobody changes, and may wait for its turn.
+    // A function parses a body that the caller will not change, so it can run later, in the queue.
     if (typeof operations !== 'function') return this.#loadNow(name, seq, { operations }, options);
     return this.streamLoad(name, seq, options).finish({ operations });
   }
 
-  /** As `load`, of KeyValues each behind its u32 length, all of `options.table`. */
+  /** As `load`, for KeyValues of `options.table` that each follow their u32 length. */
   loadCells(
     name: TransactionName,
     seq: number | null,
@@ -378,7 +379,7 @@ export class TransactionManager implements Transactions {
     }
   }
 
-  /** Folds what was loaded into what will be committed, in memory or in files. */
+  /** Folds the loaded cells into those that will be committed, in memory or in files. */
   async #seal(txn: Txn): Promise<void> {
     txn.readable = null;
     if (txn.staged !== null || this.#stager.isLarge(txn)) {
@@ -468,7 +469,10 @@ export class TransactionManager implements Transactions {
     return txn.status();
   }
 
-  /** No more loads, or again. Throws TXN_SEALED for one that is not OPEN, or already so. */
+  /**
+   * Stops or resumes loads (XA's end and resume). Throws TXN_SEALED if the transaction is prepared,
+   * or already in that state.
+   */
   async end(name: TransactionName, isEnded: boolean): Promise<void> {
     await this.#named(name, async () => {
       const txn = await this.#find(name);
@@ -478,7 +482,7 @@ export class TransactionManager implements Transactions {
     });
   }
 
-  /** It is OPEN and takes loads. */
+  /** Returns whether the transaction is OPEN and takes loads. */
   isActive({ label, namespace }: TransactionName): boolean {
     const txn = this.registry.active(namespace ?? 'default', label ?? '');
     return txn !== undefined && txn.state === 'OPEN' && !txn.isEnded;
@@ -560,7 +564,7 @@ export class TransactionManager implements Transactions {
     return true;
   }
 
-  /** The transaction, or how it ended. Throws TXN_NOT_FOUND, TXN_ID_MISMATCH. */
+  /** Returns the transaction or its final status. Throws TXN_NOT_FOUND and TXN_ID_MISMATCH. */
   async #find(name: TransactionName): Promise<Txn | TransactionStatus> {
     const { label, txnId } = name;
     if (label === undefined) {

@@ -1,4 +1,4 @@
-/** Counters of the transactions since the opening, under the names they are exported with. */
+/** Counters of transactions since the store was opened. */
 export class TransactionMetrics {
   begins = 0;
   commits = 0;

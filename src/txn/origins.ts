@@ -1,17 +1,18 @@
 /**
- * Transactions that came with a backup. Tables and families have other ids here than where they were prepared; their cells,
- * and the digest over them, which clients know, stay as they were made. The ledger's record says which id stands for which.
+ * Maps the ids of restored transactions. A restore gives tables and families new ids, but the cells
+ * keep the old ones, because clients know the digest over them. The transaction's record holds the
+ * mapping.
  */
 import type { CellGroup } from './cells.ts';
 import type { LoadStore } from './staging/staging.ts';
 
-/** A family by the ids that the cells and the digest were made with, and by those that it has in this store. */
+/** A family's ids in this store, and the original ids that its cells and the digest use. */
 export interface FamilyOrigin extends LoadStore {
   readonly fromTable: number;
   readonly fromFamily: number;
 }
 
-/** The groups of the families of this store. Without origins they are so already. */
+/** Returns the groups with this store's ids. Without origins they have them already. */
 export function placedGroups(
   groups: CellGroup[],
   origins: readonly FamilyOrigin[] | undefined,
@@ -20,7 +21,7 @@ export function placedGroups(
   return groups.map((group) => ({ ...group, ...placeOf(group, origins) }));
 }
 
-/** What stands here for ids of where it was prepared. */
+/** Returns this store's ids for the original ones. */
 export function placeOf(
   { tableId, familyId }: LoadStore,
   origins: readonly FamilyOrigin[] | undefined,

@@ -1,4 +1,4 @@
-/** The transactions that are not decided, in memory, and those that are, in the ledger. */
+/** Finds transactions: undecided ones in memory, and decided ones in the status table. */
 import type { TransactionHost } from '../engine/index.ts';
 import { invariant } from '../io/index.ts';
 import { NamespaceNotFoundException } from '../model/index.ts';
@@ -44,7 +44,7 @@ export class Registry {
     this.#running.set(namespace, this.runningIn(namespace) + 1);
   }
 
-  /** The transaction is decided. */
+  /** Removes a decided transaction and frees its slot. */
   remove(txn: Txn): void {
     const { namespace, label, id } = txn.facts;
     invariant(txn.isDecided, 'only decided transactions leave the registry', label);
@@ -65,7 +65,7 @@ export class Registry {
     return slot;
   }
 
-  /** The transaction was not prepared after all. */
+  /** Frees the slot of a transaction whose prepare failed. */
   giveSlot(txn: Txn): void {
     if (txn.slot === null) return;
     this.#free(txn.slot);
@@ -88,7 +88,7 @@ export class Registry {
     }
   }
 
-  /** What was found at open. */
+  /** Adds the prepared transactions and the free slots that recovery found. */
   recovered(prepared: readonly Txn[], slotCount: number): void {
     this.#slotCount = slotCount;
     const used = new Set(prepared.map(({ slot }) => slot));
@@ -107,7 +107,7 @@ export class Registry {
     return this.#byId.values();
   }
 
-  /** What waits for its decision. */
+  /** Counts the undecided transactions. */
   pending(nowMs: number): PendingTransactions {
     let open = 0;
     let prepared = 0;
@@ -137,7 +137,7 @@ export class Registry {
     return this.#preparedCount;
   }
 
-  /** Bytes of all that is not decided. */
+  /** Bytes of all undecided transactions. */
   get stagedBytes(): number {
     let bytes = 0;
     for (const txn of this.all()) bytes += txn.bytes;
@@ -162,7 +162,7 @@ export class Registry {
     return sum;
   }
 
-  /** Null: there is none, or it was forgotten. */
+  /** Returns the transaction or its final status; null if it is unknown or was forgotten. */
   async find(id: bigint): Promise<Txn | TransactionStatus | null> {
     const active = this.#byId.get(id);
     if (active !== undefined) return active;
@@ -177,12 +177,12 @@ export class Registry {
     return found instanceof Txn ? found.facts : found;
   }
 
-  /** The oldest id of which a record would be kept. */
+  /** Returns the lowest id from which on no record has been forgotten. */
   async recordsSince(): Promise<bigint> {
     return this.forgottenTo + 1n;
   }
 
-  /** By id, ascending. */
+  /** Returns the matching transactions by ascending id. */
   async list(filter: TransactionFilter): Promise<TransactionStatus[]> {
     const limit = filter.limit ?? LIST_LIMIT;
     if (!Number.isInteger(limit) || limit < 1 || limit > LIST_LIMIT_MAX) {
@@ -200,7 +200,7 @@ export class Registry {
     const terminal: TransactionStatus[] = [];
     for await (const record of this.#ledger.records(after)) {
       const status = statusOfRecord(record);
-      // Those in memory are further on than their records.
+      // A transaction in memory may be in a later state than its record.
       if (this.#byId.has(status.txnId) || !wanted(status)) continue;
       terminal.push(status);
       if (terminal.length === limit) break;

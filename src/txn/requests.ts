@@ -1,4 +1,4 @@
-/** What callers give, checked. All throw TransactionException BAD_REQUEST, or what `asBadRequest` makes one of. */
+/** Checks callers' arguments. Each check throws BAD_REQUEST, or an error for `asBadRequest`. */
 import {
   IllegalArgumentException,
   TransactionException,
@@ -115,7 +115,7 @@ export function checkBegin(options: TransactionOptions, knobs: TransactionKnobs)
   };
 }
 
-/** Refusals of arguments further down as the transactions' own. */
+/** Turns an IllegalArgumentException into BAD_REQUEST, and returns other errors unchanged. */
 export function asBadRequest(error: unknown): unknown {
   return error instanceof IllegalArgumentException
     ? new TransactionException('BAD_REQUEST', error.message, {}, { cause: error })

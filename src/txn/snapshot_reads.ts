@@ -1,4 +1,4 @@
-/** Reads of an OPEN snapshot transaction: the store as of its start, under what it has loaded. */
+/** Reads of an OPEN snapshot transaction: its own loads over the store as of its start. */
 import { timestampAt, highOf, lowOf } from '../cell/index.ts';
 import { TransactMemory, TransactView, hasSameVersion } from '../engine/index.ts';
 import type { RegionServer } from '../engine/index.ts';
@@ -75,9 +75,9 @@ export async function readSnapshot<T>(
   }
 }
 
-/** What would be committed now, with timestamps that stand in for the commit's. */
+/** Returns memstores of the cells that a commit now would write, with provisional timestamps. */
 function memstoresOf(txn: Txn, { high, low, nowMs }: Start): Map<string, Memstore> {
-  // Markers may stand a millisecond before it, and still cover all that the snapshot has.
+  // A marker may lie a millisecond before `ms`, and must still cover every cell of the snapshot.
   const ms = nowMs + 2;
   const memstores = new Map<string, Memstore>();
   for (const group of foldBatches(txn.batches, txn.facts.timestamps).groups) {

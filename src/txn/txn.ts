@@ -1,4 +1,4 @@
-/** One transaction that is not decided, as the server holds it in memory. */
+/** An undecided transaction in memory, and its conversions to and from records. */
 import type { PastHold } from '../engine/index.ts';
 import type {
   AbortReason,
@@ -14,7 +14,7 @@ import type { FamilyOrigin } from './origins.ts';
 import type { LoadBatch, LoadedRequest } from './staging/staging.ts';
 import type { StagedFiles } from './staging/staged_files.ts';
 
-/** What a transaction is made with. */
+/** The properties that are fixed when a transaction begins. */
 export interface TxnFacts {
   readonly id: bigint;
   readonly namespace: string;
@@ -53,36 +53,36 @@ export class Txn {
   bytes = 0;
   preparedMs: number | null = null;
   finishedMs: number | null = null;
-  /** Wall time of its time-out. */
+  /** When it times out, in Unix milliseconds. */
   expiresMs: number;
   lastUsedMs: number;
   warnedAtHalf = false;
   /** OPEN, and takes no more loads (XA: IDLE). */
   isEnded = false;
-  /** OPEN: what was loaded and not spilled. */
+  /** OPEN: the loaded cells that have not been spilled. */
   batches: LoadBatch[] = [];
   batchBytes = 0;
   /** OPEN: the batches as its own reads see them (snapshot_reads.ts); null from a load to the next read. */
   readable: ReadonlyMap<string, Memstore> | null = null;
   readonly requests: Map<number, LoadedRequest> = new Map();
-  /** Above those of all requests. */
+  /** Greater than the `seq` of every load so far. */
   nextSeq = 0;
-  /** OPEN or PREPARED: what lies in files. */
+  /** OPEN or PREPARED: its files, if it has any. */
   staged: StagedFiles | null = null;
-  /** PREPARED: what it will commit, unless staged. */
+  /** PREPARED: the cells to commit, unless it is staged. */
   groups: CellGroup[] = [];
-  /** The groups as they are kept, until it is PREPARED. */
+  /** The encoded groups, until the prepare has stored them. */
   block: Uint8Array | null = null;
   isFresh = false;
   slot: number | null = null;
-  /** Prepare is under way or done: drops ask for these. */
+  /** Family ids by table id, from the start of the prepare on. A drop checks them. */
   readonly touched: Map<number, Set<number>> = new Map();
   intents: readonly IntentRows[] = [];
   /** Why its cells cannot be trusted. */
   corrupt: string | null = null;
   /** An XA branch that was decided without its coordinator. */
   isHeuristic = false;
-  /** It came with a backup. */
+  /** Set if a restore brought it; see origins.ts. */
   origins: readonly FamilyOrigin[] | undefined = undefined;
   /** Keeps its snapshot readable. */
   hold: PastHold | null = null;
@@ -143,7 +143,7 @@ function description(
   return { ...(job === null ? {} : { job }), ...(tables.length === 0 ? {} : { tables }) };
 }
 
-/** The record that the ledger keeps of it, with changes that are being made. */
+/** Returns the transaction's record for the status table, with `change` applied. */
 export function recordOfTxn(txn: Txn, change: Partial<LedgerRecord> = {}): LedgerRecord {
   const status = txn.status();
   const { facts } = txn;
@@ -202,7 +202,7 @@ export function statusOfRecord(record: LedgerRecord): TransactionStatus {
   };
 }
 
-/** A prepared transaction as the ledger has it. */
+/** Rebuilds a prepared transaction from its record. */
 export function txnOfRecord(record: LedgerRecord): Txn {
   const status = statusOfRecord(record);
   const txn = new Txn({

@@ -1,7 +1,7 @@
 /**
- * Folds what a transaction has loaded into what it will commit. By (seq, line): of equal keys the later wins, and a put
- * after a marker that covers it survives, the marker then standing one millisecond before it.
- * Among explicit timestamps HBase's own rule holds.
+ * Folds a transaction's loaded cells into those that it will commit, in the order of (seq, line).
+ * Of equal keys the later wins. A put survives an earlier marker that covers it: the marker moves
+ * to one millisecond before the put. Among explicit timestamps HBase's own rule holds.
  */
 import {
   BEFORE_LOW,
@@ -24,15 +24,15 @@ import { compareKeys, sortLoaded } from './load_order.ts';
 import type { LoadBatch } from './staging.ts';
 
 export interface Folded {
-  /** The groups one after the other, as they are kept (cells.ts). */
+  /** The encoded groups (cells.ts). */
   readonly block: Uint8Array;
   readonly groups: CellGroup[];
   readonly cells: number;
-  /** Some marker stands before the commit's millisecond: the commit takes the first stamp of a fresh one. */
+  /** A marker lies before the commit's millisecond, so the commit must begin a new millisecond. */
   readonly isFresh: boolean;
 }
 
-/** The survivors, sorted. `batches` in any order. */
+/** Returns the surviving cells, sorted. `batches` may be in any order. */
 export function foldBatches(
   batches: readonly LoadBatch[],
   timestamps: TransactionTimestamps,
@@ -75,25 +75,26 @@ export interface LoadPlace {
 }
 
 /**
- * Folds the cells of one family as they come in the order of keys, of equal keys the latest loaded first. Most rows only have to lose
- * repeats: their cells pass as they are. From the first marker of a row on that waits for the commit's time, the rest of the
- * row is held until it is whole; with `timestamps: "load"` every row is.
+ * Folds the cells of one family. They arrive in key order, and among equal keys the last loaded
+ * first. In most rows only duplicates are dropped, and the other cells pass unchanged. From a row's
+ * first marker without a timestamp on, its cells are held until the row is complete. With
+ * `timestamps: "load"` all cells are held.
  */
 export class Folder {
   readonly #timestamps: TransactionTimestamps;
-  /** Key of the cell before, as in its KeyValue. */
+  /** The previous cell's key, as in its KeyValue. */
   #last: Uint8Array = new Uint8Array(256);
   #lastLength = 0;
   #held: (LoadPlace & RowCell)[] = [];
   isFresh = false;
-  /** What did not pass is to be held; otherwise it is replaced. */
+  /** A cell that does not pass must be held. If false, such a cell is a duplicate. */
   isHolding = false;
 
   constructor(timestamps: TransactionTimestamps) {
     this.#timestamps = timestamps;
   }
 
-  /** A new row: what is held of the one before has to be released first. */
+  /** Returns whether the cell starts a new row. The caller must then `release` the previous one. */
   startsRow(buf: Uint8Array, at: number): boolean {
     const length = u16(buf, at + KEY_AT);
     const last = this.#last;
@@ -106,7 +107,7 @@ export class Folder {
     return true;
   }
 
-  /** The cell survives as it is. Otherwise it is replaced or, with `isHolding`, to be held. */
+  /** Returns whether the cell survives unchanged. If not, see `isHolding`. */
   passes(buf: Uint8Array, at: number, length: number): boolean {
     const keyLength = u32(buf, at);
     const keyAt = at + KEY_AT;
@@ -138,7 +139,7 @@ export class Folder {
     this.#held.push({ ...place, bytes: Uint8Array.prototype.slice.call(buf, at, at + length) });
   }
 
-  /** The survivors of what was held, sorted: KeyValues, the caller's. */
+  /** Returns the held cells that survive, as sorted KeyValues that the caller owns. */
   release(): Uint8Array[] {
     if (this.#held.length === 0) return [];
     const held = this.#held.sort((a, b) => a.seq - b.seq || a.index - b.index);
@@ -188,7 +189,7 @@ class RowFold {
         this.#family = cell;
         break;
       default:
-        // Markers of one version have a timestamp of their own: refused when they were loaded.
+        // Markers of one version always have a timestamp: the load refuses the others.
         this.#explicit.set(textOf(bytes, qualifierAtOf(bytes), at + 9), cell);
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Loaded cells in the order of keys, by family; of equal keys the one loaded last comes first. Often they come in order: then it
- * takes one comparison a cell (the sort knows ascending runs).
+ * Sorts loaded cells by family and key; among equal keys the last loaded comes first. Cells that
+ * were loaded in order cost one comparison each, because the sort detects ascending runs.
  */
 import { ROW_AT, compareRanges, rowLengthAt, timestampAt } from '../../cell/index.ts';
 import { prefixNumber, sharedLength } from '../../hfile/index.ts';
@@ -15,12 +15,12 @@ export interface StoreCells {
   readonly batch: Uint32Array;
   /** Number of the cell in its batch. */
   readonly index: Uint32Array;
-  /** Its place in the batch's buffer. */
+  /** The cell's offset in its batch's buffer. */
   readonly at: Uint32Array;
   readonly order: readonly number[];
 }
 
-/** By table id and family id. `batches` in any order. */
+/** Returns the cells by table id and family id. `batches` may be in any order. */
 export function sortLoaded(batches: readonly LoadBatch[]): StoreCells[] {
   const ordered = [...batches].sort((a, b) => a.seq - b.seq);
   const stores = new Map<string, Gathering>();
@@ -79,7 +79,7 @@ function orderOf(bufs: readonly Uint8Array[], batch: Uint32Array, at: Uint32Arra
   });
 }
 
-/** Of each row the bytes behind those that all rows begin with, as a number; 0 stands for what is missing. */
+/** Returns a numeric sort prefix for each row: its bytes after the common prefix, padded with 0. */
 function prefixesOf(
   bufs: readonly Uint8Array[],
   batch: Uint32Array,
@@ -113,7 +113,7 @@ export function compareKeys(a: Uint8Array, aAt: number, b: Uint8Array, bAt: numb
   const bRow = rowLengthAt(b, bAt);
   const rows = compareRanges(a, aAt + ROW_AT, aRow, b, bAt + ROW_AT, bRow);
   if (rows !== 0) return rows;
-  // One family: its name is as long in both.
+  // Both cells are of one family, so its name has the same length in both.
   const skipped = ROW_AT + aRow + 1 + a[aAt + ROW_AT + aRow]!;
   const aTime = timestampAt(a, aAt);
   const bTime = timestampAt(b, bAt);

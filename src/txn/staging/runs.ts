@@ -1,10 +1,11 @@
 /**
- * Runs of a large transaction that is open, written on a worker: loaded cells of one family, sorted, each with its place in
- * the order of loading as its write number (seq « 32 | number within the request).
+ * Writes and merges the runs of a large OPEN transaction, on a worker. A run holds loaded cells of
+ * one family, sorted. A cell's write number is its position in the load order: seq « 32 | index in
+ * the request.
  *
- * A run is written every few megabytes. Reading a great many together would take a buffer for each, and small pieces from
- * all over the disk: where a store has more than RUNS_MAX, the smallest are first made into one. At 10 GB every byte is so
- * written about once more.
+ * A run is written every few megabytes. Reading very many at once would take a buffer for each and
+ * scatter the reads, so the smallest are merged when a family has RUNS_MAX. At 10 GB, that writes
+ * every byte about once more.
  */
 import { READY, WAIT } from '../../cell/index.ts';
 import type { CellSource, CellView } from '../../cell/index.ts';
@@ -15,13 +16,13 @@ import { sortLoaded } from './load_order.ts';
 import type { StoreCells } from './load_order.ts';
 import type { LoadBatch } from './staging.ts';
 
-/** So many runs of a store are read together. */
+/** The most runs of one family that are read together. */
 export const RUNS_MAX: number = 96;
-/** So many become one where there are more. */
+/** The number of runs that a merge makes into one. */
 const RUNS_MERGED: number = 32;
-/** Small: what a merge of many runs holds is blocks of each. */
+/** Blocks are small, because a merge holds some of every run in memory. */
 const RUN_BLOCK_BYTES: number = 16 * 1024;
-/** What a merge reads ahead, over all runs, and of each at least and at most. */
+/** A merge's read-ahead over all runs, and its bounds for each run. */
 const MERGE_AHEAD_BYTES: number = 8 * 1024 * 1024;
 const RUN_AHEAD_MIN: number = 2 * RUN_BLOCK_BYTES;
 const RUN_AHEAD_MAX: number = 256 * 1024;
@@ -42,9 +43,9 @@ export interface RunInput {
 }
 
 export interface MergeInput {
-  /** Of one store. */
+  /** All of one family. */
   readonly runs: readonly RunFile[];
-  /** As of RunInput. */
+  /** As in `RunInput`. */
   readonly prefix: string;
   readonly nowMs: number;
 }
@@ -57,7 +58,7 @@ export function mergeJob(input: MergeInput): Job<MergeInput, RunFile> {
   return { module: import.meta.url, run: mergeRuns, input };
 }
 
-/** The runs to be made into one before a store gets another: the smallest of a store with RUNS_MAX; empty: none has. */
+/** Returns the smallest runs of a family that has RUNS_MAX, or none if no family has. */
 export function runsToMerge(runs: readonly RunFile[]): readonly RunFile[] {
   const stores = new Map<string, RunFile[]>();
   for (const run of runs) {
@@ -73,7 +74,7 @@ export function runsToMerge(runs: readonly RunFile[]): readonly RunFile[] {
   return [];
 }
 
-/** The job of a worker: one run a table and family. */
+/** Writes one run for each table and family. Runs on a worker. */
 export async function writeRuns(input: RunInput, env: Env): Promise<readonly RunFile[]> {
   const runs: RunFile[] = [];
   for (const cells of sortLoaded(input.batches)) {
@@ -82,7 +83,7 @@ export async function writeRuns(input: RunInput, env: Env): Promise<readonly Run
   return runs;
 }
 
-/** The job of a worker: one run of several, with the same cells. */
+/** Merges several runs into one with the same cells. Runs on a worker. */
 export function mergeRuns(input: MergeInput, env: Env): Promise<RunFile> {
   const paths = input.runs.map(({ path }) => path);
   return writeRun(input, input.runs[0]!, env, (writer) =>
@@ -128,7 +129,7 @@ async function writeCells(writer: HFileWriter, cells: StoreCells): Promise<void>
   }
 }
 
-/** Opens runs of one store, gives `read` their merge, and closes them. At most RUNS_MAX of them, at least one. */
+/** Opens from 1 to RUNS_MAX runs of one family, passes their merge to `read`, and closes them. */
 export async function readRuns(
   env: Env,
   paths: readonly string[],
@@ -152,7 +153,7 @@ export async function readRuns(
   }
 }
 
-/** Every cell of a source from its first on; what `take` answers is waited for before the next. */
+/** Calls `take` for every cell of the source, and awaits each promise that it returns. */
 export async function forEachCell(
   source: CellSource,
   take: (cell: CellView) => Promise<void> | null,

@@ -1,7 +1,7 @@
 /**
- * The files of a large transaction that its commit will link, written on a worker. Sealing merges the runs (runs.ts), folds
- * each row (fold.ts), and cuts at the borders of the regions; cells that wait for the commit's time lie apart from those with
- * timestamps of their own, so that each file stays sorted.
+ * Writes the files that a large transaction's commit will install, on a worker. Sealing merges the
+ * runs (runs.ts), folds each row (fold.ts) and cuts at the region boundaries. Cells that take the
+ * commit's timestamp go into other files than those with their own, so that each file stays sorted.
  */
 import {
   BEFORE_LOW,
@@ -36,7 +36,7 @@ export interface SealFamily {
   readonly familyId: number;
   readonly settings: FamilySettings;
   readonly runs: readonly string[];
-  /** Of the table's regions, in order; the first is empty. */
+  /** The start keys of the table's regions, in order; the first is empty. */
   readonly startKeys: readonly Uint8Array[];
   /** Where the files of each region go. */
   readonly folders: readonly string[];
@@ -44,7 +44,7 @@ export interface SealFamily {
 
 export interface SealInput {
   readonly families: readonly SealFamily[];
-  /** Of a transaction without runs. */
+  /** The cells in memory; empty if the transaction has runs. */
   readonly batches: readonly LoadBatch[];
   readonly timestamps: TransactionTimestamps;
   /** When each request was loaded, for `load`. */
@@ -56,7 +56,7 @@ export interface SealedFile {
   readonly tableId: number;
   readonly familyId: number;
   readonly regionIndex: number;
-  /** Its cells wait for the commit's time. */
+  /** Its cells take the commit's timestamp. */
   readonly hasLatest: boolean;
   readonly summary: HFileSummary;
   /** CRC-32C of its KeyValues. */
@@ -66,10 +66,10 @@ export interface SealedFile {
 export interface SealOutput {
   readonly files: readonly SealedFile[];
   readonly cells: number;
-  /** Of all files (`crcOfFiles`). */
+  /** The CRC over all files (`crcOfFiles`). */
   readonly crc: number;
   readonly isFresh: boolean;
-  /** Some marker waits for the commit's time. */
+  /** Some delete marker takes the commit's timestamp. */
   readonly hasLatestMarkers: boolean;
 }
 
@@ -77,7 +77,7 @@ export function sealJob(input: SealInput): Job<SealInput, SealOutput> {
   return { module: import.meta.url, run: sealFiles, input };
 }
 
-/** The job of a worker. Removes what it wrote when it fails. */
+/** Writes the staged files, and removes them if it fails. Runs on a worker. */
 export async function sealFiles(input: SealInput, env: Env): Promise<SealOutput> {
   const stores = sortLoaded(input.batches);
   const seal = new Seal(input, env);
@@ -124,19 +124,19 @@ async function foldRuns(seal: Seal, source: CellSource): Promise<void> {
   await seal.endRow();
 }
 
-/** A file under way. */
+/** A file that is being written. */
 interface OpenFile {
   readonly writer: HFileWriter;
   crc: number;
 }
 
-/** The files under way. */
+/** Writes the folded cells into the files of their regions. */
 class Seal {
   readonly #input: SealInput;
   readonly #env: Env;
   readonly #cell: PackedCell = new PackedCell();
   readonly #files: SealedFile[] = [];
-  /** Of the region under way: [with timestamps of their own, waiting for the commit's]. */
+  /** The current region's files: for cells with their own timestamps, and with the commit's. */
   #open: [OpenFile | null, OpenFile | null] = [null, null];
   #family: SealFamily | null = null;
   #folder: Folder;
@@ -146,7 +146,7 @@ class Seal {
   #cells = 0;
   #isFresh = false;
   #hasLatestMarkers = false;
-  /** What `settle` has to do: survivors to write, and a writer to drain. */
+  /** The work for `settle`: surviving cells to write, and a writer to drain. */
   #waiting: Uint8Array[] = [];
   #full: HFileWriter | null = null;
 
@@ -168,12 +168,12 @@ class Seal {
     this.#border = this.#family?.startKeys[index + 1] ?? null;
   }
 
-  /** The next cell in the order of keys. True: `settle` before the next. */
+  /** Takes the next cell in key order. If it returns true, await `settle` before the next. */
   take(buf: Uint8Array, at: number, length: number, seq: number, index: number): boolean {
     const folder = this.#folder;
     if (folder.startsRow(buf, at)) this.#waiting.push(...folder.release());
     if (folder.passes(buf, at, length)) {
-      // In order, behind what waits.
+      // Keep the order: a cell must not pass those that wait.
       if (this.#waiting.length > 0 || !this.#append(buf, at, length)) {
         this.#waiting.push(Uint8Array.prototype.slice.call(buf, at, at + length));
       }
@@ -185,14 +185,14 @@ class Seal {
     return { seq, index, loadedMs: this.#input.loadedMs.get(seq) ?? this.#input.nowMs };
   }
 
-  /** The last row of the family is whole. */
+  /** Writes the rest of the family's last row. */
   async endRow(): Promise<void> {
     this.#waiting.push(...this.#folder.release());
     this.#isFresh ||= this.#folder.isFresh;
     await this.settle();
   }
 
-  /** Writes what waits for a file or a region. */
+  /** Writes the cells that wait for a new file or the next region. */
   async settle(): Promise<void> {
     await this.#drain();
     const waiting = this.#waiting;
@@ -229,7 +229,7 @@ class Seal {
     return compareRanges(buf, at + ROW_AT, rowLength, border, 0, border.length) >= 0;
   }
 
-  /** Adds a survivor to its file; false: it has none yet. */
+  /** Adds a surviving cell to its file. Returns false if that file is not open yet. */
   #append(buf: Uint8Array, at: number, length: number): boolean {
     if (this.#isBehindBorder(buf, at)) return false;
     const stampAt = timestampAt(buf, at);
@@ -294,7 +294,7 @@ class Seal {
   }
 }
 
-/** It waits for the commit's time, or for the millisecond before. */
+/** Returns whether the timestamp stands for the commit's millisecond or the one before. */
 function isLatest(buf: Uint8Array, stampAt: number): boolean {
   if (u32(buf, stampAt) !== LATEST_HIGH) return false;
   const low = u32(buf, stampAt + 4);
@@ -314,7 +314,7 @@ function crcOfFiles(
   return crc32c(head, 0, head.length);
 }
 
-/** What a file's cells are: for the digest after a restart. */
+/** The files whose digest is computed again after a restart. */
 export interface DigestInput {
   readonly files: readonly {
     readonly tableId: number;
@@ -325,7 +325,7 @@ export interface DigestInput {
 
 export interface DigestOutput {
   readonly cells: number;
-  /** As of the seal. */
+  /** Computed as `SealOutput#crc` is. */
   readonly crc: number;
 }
 
@@ -333,7 +333,7 @@ export function digestJob(input: DigestInput): Job<DigestInput, DigestOutput> {
   return { module: import.meta.url, run: digestFiles, input };
 }
 
-/** The job of a worker: reads every cell. Rejects with CorruptionException for a block that its checksum disowns. */
+/** Reads every cell, on a worker. Rejects with CorruptionException for a bad checksum. */
 export async function digestFiles(input: DigestInput, env: Env): Promise<DigestOutput> {
   let cells = 0;
   const files: { tableId: number; familyId: number; crc: number }[] = [];

@@ -1,4 +1,4 @@
-/** What of a transaction lies in files. */
+/** The files of a staged transaction, and their records in the manifest. */
 import { ARCHIVED_FLAG } from '../../engine/index.ts';
 import { invariant } from '../../io/index.ts';
 import type { FileRecord, TransactionRecord } from '../../manifest/index.ts';
@@ -17,7 +17,10 @@ export interface StagedFiles {
 
 const STAGED_FLAG = 'staged:';
 
-/** Its files as they were while it was PREPARED, for the archive: a backup of such a moment names them so. */
+/**
+ * Returns archive records of the files as they were while the transaction was PREPARED. A backup of
+ * that time needs them.
+ */
 export function archivedStaged(
   id: bigint,
   files: readonly FileRecord[],
@@ -30,17 +33,17 @@ export function archivedStaged(
   }));
 }
 
-/** The transaction whose staged file a record of the archive names; null: the record is of other files. */
+/** Returns the transaction whose staged file an archive record names; null for other records. */
 export function archivedFor({ flags }: Pick<FileRecord, 'flags'>): bigint | null {
   const flag = flags.find((one) => one.startsWith(STAGED_FLAG));
   return flag === undefined ? null : BigInt(flag.slice(STAGED_FLAG.length));
 }
 
-/** The flags of a staged file itself. */
+/** Returns a staged file's own flags, without those that the archive added. */
 export const stagedFlags = ({ flags }: Pick<FileRecord, 'flags'>): string[] =>
   flags.filter((flag) => flag !== ARCHIVED_FLAG && !flag.startsWith(STAGED_FLAG));
 
-/** The manifest's record of a transaction whose files it names. */
+/** Returns the manifest's record of a prepared transaction with these files. */
 export function recordOfStaged(
   facts: Pick<TransactionRecord, 'id' | 'namespace' | 'label' | 'createdMs'>,
   digest: string | null,
@@ -63,6 +66,6 @@ export function recordOfStaged(
   };
 }
 
-/** The files that it was made of. */
+/** Returns the paths of the transaction's staged files. */
 export const pathsOfRecord = ({ detail }: Pick<TransactionRecord, 'detail'>): string[] =>
   Buffer.from(detail).toString('utf8').split('\n');

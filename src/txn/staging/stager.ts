@@ -1,10 +1,12 @@
 /**
- * Transactions that are too large for memory: their cells lie in files until they are decided (stage_job.ts). Runs of open
- * ones lie in txn/<id>/ and are swept at open. The files of a prepared one lie where its tables' files lie, named `.staged`;
- * the manifest names them, of no region, and the transaction, before the ledger says PREPARED.
+ * Keeps the cells of large transactions in files until they are decided (stage_job.ts). The runs of
+ * an OPEN transaction lie in txn/<id>/ and are deleted at open. A prepared one has `.staged` files
+ * among its tables' files. The manifest records those, without a region, and the transaction before
+ * the status table says PREPARED.
  *
- * The decision is the ledger's commit alone. In its very step the regions get the files, with the commit's stamp; their
- * records follow when the decision is on the disk. A crash in between is made good at open.
+ * The commit to the status table alone is the decision. The regions get the files in its step, with
+ * its TSO. The manifest follows when the decision is on disk; after a crash in between, recovery
+ * completes that.
  */
 import { rowOfKey } from '../../cell/index.ts';
 import type { TransactionHost, TableState } from '../../engine/index.ts';
@@ -28,9 +30,9 @@ import type { SealFamily, SealedFile } from './stage_job.ts';
 import type { SharedMemory } from './staging.ts';
 import type { Txn } from '../txn.ts';
 
-/** An open transaction keeps so much in memory once it is to be staged. */
+/** An open transaction spills a run when it has this many bytes in memory, at the latest. */
 const RUN_BYTES: number = 8 * 1024 * 1024;
-/** Of the memstores' limit: what all open transactions keep in memory. */
+/** All open transactions together may keep the memstore limit divided by this in memory. */
 const MEMORY_SHARE = 4;
 
 export interface StagerParts {
@@ -54,15 +56,15 @@ export class Stager {
     this.#knobs = knobs;
   }
 
-  /** More cells than are kept in the ledger. */
+  /** Returns whether the transaction is too large to keep its cells in the status table. */
   isLarge(txn: Txn): boolean {
-    // The rows of a snapshot transaction are looked at one by one: they stay in memory.
+    // A snapshot transaction's rows are checked for conflicts one by one, so they stay in memory.
     return txn.facts.isolation !== 'snapshot' && txn.bytes > this.#knobs().txn_spill_bytes;
   }
 
   // ---- open ---------------------------------------------------------------------------------------------------------
 
-  /** Writes what the transaction has in memory into a run if that is much, or all together have too much there. */
+  /** Spills the transaction's cells to a run if it, or all together, use too much memory. */
   async spillIfLarge(txn: Txn, memoryBytes: number): Promise<void> {
     if (txn.facts.isolation === 'snapshot') return;
     const spill = this.#knobs().txn_spill_bytes;
@@ -90,7 +92,7 @@ export class Stager {
     txn.batchBytes = txn.batches.reduce((sum, { buf }) => sum + buf.length, 0);
   }
 
-  /** Before a spill, so that one that fails leaves what was loaded as it is. */
+  /** Merges runs if there are too many. Precedes a spill, so that a failure changes no load. */
   async #mergeRuns(staged: StagedFiles, folder: string): Promise<void> {
     const { env } = this.#server;
     for (let runs = runsToMerge(staged.runs); runs.length > 0; runs = runsToMerge(staged.runs)) {
@@ -108,13 +110,13 @@ export class Stager {
 
   // ---- prepare ------------------------------------------------------------------------------------------------------
 
-  /** Makes the files that the commit will link, and has the manifest name them. */
+  /** Writes the files that the commit will install, and records them in the manifest. */
   async seal(txn: Txn): Promise<void> {
     const { env, files, layout, manifest } = this.#server;
     const staged = (txn.staged ??= { runs: [], files: [], bytes: 0, isVerified: true });
-    // Runs and memory are not read together.
+    // The seal job reads either runs or memory, not both.
     if (staged.runs.length > 0 && txn.batches.length > 0) await this.#spill(txn);
-    // Of a prepare that failed.
+    // A failed prepare may have left files.
     await this.#discardFiles(txn.facts.id, staged.files, null);
     staged.files = [];
     const families = await this.#familiesOf(txn);
@@ -148,12 +150,12 @@ export class Stager {
     txn.block = null;
   }
 
-  /** It is PREPARED: its runs are needed no more. */
+  /** Deletes the runs, which a PREPARED transaction no longer needs. */
   async prepared(txn: Txn): Promise<void> {
     await this.#removeRuns(txn);
   }
 
-  /** Where each family's cells go. Throws when a table or family is gone. */
+  /** Returns the runs and target folders of each family. Throws if a table or family is gone. */
   async #familiesOf(txn: Txn): Promise<SealFamily[]> {
     const runs = new Map<string, string[]>();
     for (const { tableId, familyId, path } of txn.staged?.runs ?? []) {
@@ -238,7 +240,7 @@ export class Stager {
     await commitTransaction(this.#server, this.#ledger, {
       ...commit,
       groups: [],
-      // Its rows are not looked at: markers of the same millisecond would hide its puts.
+      // Its rows are not checked for markers of the same millisecond, which would hide its puts.
       isFresh: true,
       check: () => {
         commit.check?.();
@@ -309,7 +311,7 @@ export class Stager {
 
   // ---- the end ------------------------------------------------------------------------------------------------------
 
-  /** Removes what a transaction has on the disk that was aborted by the commit `tso`. */
+  /** Removes the files of a transaction that the commit `tso` has aborted. */
   async discard(txn: Txn, tso: bigint): Promise<void> {
     if (txn.staged === null) return;
     const { runs, files } = txn.staged;
@@ -323,7 +325,7 @@ export class Stager {
     txn.staged = null;
   }
 
-  /** `abortedTso` of one that was PREPARED: backups of moments before still want its files. */
+  /** `abortedTso` is set if it was PREPARED: backups of earlier TSOs still need its files. */
   async #discardFiles(
     id: bigint,
     files: readonly FileRecord[],
@@ -343,7 +345,10 @@ export class Stager {
     }
   }
 
-  /** What the ledger says of the staged transactions that the manifest has as prepared. Throws TXN_LEDGER_CORRUPT. */
+  /**
+   * Returns the status table's record of each transaction that the manifest has as prepared. Throws
+   * TXN_LEDGER_CORRUPT.
+   */
   async fates(): Promise<ReadonlyMap<bigint, LedgerRecord | null>> {
     const fates = new Map<bigint, LedgerRecord | null>();
     for (const { id } of this.#preparedRecords()) fates.set(id, await this.#ledger.byId(id));
@@ -356,7 +361,10 @@ export class Stager {
     );
   }
 
-  /** What a crash left: links to finish, files of what was never prepared, runs. */
+  /**
+   * Deletes runs, completes the committed transactions, and discards the files of the others that
+   * are not prepared.
+   */
   async recover(
     prepared: readonly Txn[],
     fates: ReadonlyMap<bigint, LedgerRecord | null>,
@@ -370,7 +378,7 @@ export class Stager {
       if (kept !== null && (await this.#finishIfCommitted(record, kept))) continue;
       const files = record.fileIds.flatMap((id) => manifest.get('file', id) ?? []);
       const wasPrepared = kept !== null && kept.preparedMs !== null;
-      // When it was aborted is not known; not after now.
+      // The TSO of the abort is unknown, so the current one serves as its upper bound.
       await this.#discardFiles(record.id, files, wasPrepared ? this.#server.oracle.cursor() : null);
     }
     for (const txn of prepared) await this.takeOver(txn);
@@ -383,7 +391,10 @@ export class Stager {
     return true;
   }
 
-  /** Of a damaged ledger: gives the regions what is known to be committed. Answers the labels of which nothing is known. */
+  /**
+   * With a damaged status table, completes the transactions that are known to be committed. Returns
+   * the labels whose records are unreadable.
+   */
   async finishKnown(): Promise<string[]> {
     const unknown: string[] = [];
     for (const record of this.#preparedRecords()) {
@@ -398,7 +409,7 @@ export class Stager {
     return unknown;
   }
 
-  /** The files of a prepared one, as the manifest names them. */
+  /** Loads a prepared transaction's files from the manifest, and checks their sizes. */
   async takeOver(txn: Txn): Promise<void> {
     const { manifest } = this.#server;
     if (txn.staged === null) return;
@@ -423,7 +434,7 @@ export class Stager {
     }
   }
 
-  /** The decision is in the log, the files' records are not in the manifest. */
+  /** Installs the files of a commit that is in the WAL but not yet in the manifest. */
   async #finishLink(
     record: TransactionRecord,
     files: readonly FileRecord[],
@@ -437,7 +448,10 @@ export class Stager {
     });
   }
 
-  /** Forgets which files committed transactions were made of, once one of these is gone: the feed shows a gap then. */
+  /**
+   * Drops the manifest's record of a committed transaction once one of its files is gone. The
+   * change feed then reports a gap.
+   */
   async sweep(): Promise<void> {
     const { manifest } = this.#server;
     const done = [...manifest.all('transaction')].filter(({ state }) => state === 'COMMITTED');
@@ -454,7 +468,7 @@ export class Stager {
   }
 }
 
-/** Told to the decider, which has the error for callers. */
+/** Staged files are damaged. The decider turns this into TXN_DATA_CORRUPT. */
 export class CorruptData extends Error {
   constructor(txn: Txn) {
     super(txn.corrupt ?? 'its cells are damaged');

@@ -1,11 +1,11 @@
 /**
- * What a transaction has loaded and not yet prepared: cells in the order of (seq, line), as bytes in one buffer a request. It lies in
- * shared memory: a worker reads it without a copy.
+ * The cells that a transaction has loaded and not yet prepared, in the order of (seq, line). Each
+ * request has one buffer in shared memory, so a worker reads it without a copy.
  */
 import { types } from 'node:util';
 import type { MutationBuffer } from '../../region/index.ts';
 
-/** A family, which all cells of one file or group are of. */
+/** Identifies the family of a file or a group of cells. */
 export interface LoadStore {
   readonly tableId: number;
   readonly familyId: number;
@@ -21,7 +21,7 @@ export interface LoadBatch {
   readonly buf: Uint8Array;
   readonly at: Uint32Array;
   readonly length: Uint32Array;
-  /** Each has a cell. */
+  /** The families that have a cell in the batch. */
   readonly stores: readonly LoadStore[];
   /** Index in `stores`. */
   readonly store: Uint32Array;
@@ -34,7 +34,7 @@ interface Stretch {
   readonly familyIds: readonly number[];
 }
 
-/** Gathers a request: nothing of it is kept until it is whole. */
+/** Collects the cells of a request. The transaction gets none of them before `build`. */
 export class BatchBuilder {
   /** The cells so far; to be added to. */
   readonly mutation: MutationBuffer;
@@ -43,7 +43,7 @@ export class BatchBuilder {
   /** The request is KeyValues, each of which counts as an operation. */
   isBinary = false;
 
-  /** Over a buffer that is nobody else's until `build`: a request after the other uses the same one. */
+  /** The builder owns `mutation` until `build`; the next request may then reuse it. */
   constructor(mutation: MutationBuffer) {
     mutation.clear();
     this.mutation = mutation;
@@ -62,7 +62,7 @@ export class BatchBuilder {
     this.#stretches.push({ from: this.mutation.count, tableId, familyIds });
   }
 
-  /** The cells so far, in memory of the pool. */
+  /** Returns the cells so far, copied into memory from the pool. */
   build(seq: number, loadedMs: number, pool: SharedMemory, firstIndex: number = 0): LoadBatch {
     const { buf, size, count, at, length } = this.mutation;
     const words = Math.ceil(size / 4) * 4;
@@ -108,12 +108,12 @@ export class BatchBuilder {
   }
 }
 
-/** What is kept for the requests to come. */
+/** The most memory that the pool keeps for later requests. */
 const KEPT_BYTES_MAX: number = 16 * 1024 * 1024;
 
 /**
- * Shared memory for requests, used again: a worker that has seen a buffer holds it until its own heap is collected, which may be
- * long after it is done.
+ * A pool of shared memory for requests. Buffers are reused because a worker holds each one that it
+ * has seen until its own heap is collected, which may be much later.
  */
 export class SharedMemory {
   #free: SharedArrayBuffer[] = [];
@@ -130,7 +130,7 @@ export class SharedMemory {
     return found;
   }
 
-  /** Takes back the memory of batches that nobody reads any more. */
+  /** Recycles the memory of batches that are no longer read. */
   give(batches: readonly LoadBatch[]): void {
     for (const { buf } of batches) {
       const { buffer } = buf;
@@ -142,7 +142,7 @@ export class SharedMemory {
   }
 }
 
-/** What is remembered of a request, to know a repeat by. */
+/** The summary of a load by which a repeat is recognized. */
 export interface LoadedRequest {
   readonly loadedMs: number;
   readonly crc: number;
