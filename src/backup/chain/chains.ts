@@ -1,4 +1,4 @@
-/** The backups in a folder and how they hang together: each incremental one on the backup at whose TSO it begins. */
+/** Lists the backups in a folder and links them: an incremental one begins at its parent's TSO. */
 import type { Env } from '../../io/index.ts';
 import { StoreException } from '../../io/index.ts';
 import { physicalMsOf, tsoAsOf } from '../../tso/index.ts';
@@ -21,7 +21,9 @@ export interface BackupSet {
   readonly broken: readonly BrokenBackup[];
 }
 
-/** Ids begin with their time, and so sort by it. Folders of other names, such as `lost+found`, are somebody else's. */
+/**
+ * Ids begin with their time, and so sort by it. Other folders, such as `lost+found`, are ignored.
+ */
 const BACKUP_ID = /^\d{8}T\d{9}Z-/;
 
 /** Reads the manifests of all backups in a folder. Throws FileNotFoundException. */
@@ -65,16 +67,16 @@ export async function readBackups(
   return { dir, backups, broken };
 }
 
-/** Folders of backups that were broken off. */
+/** Returns the folder names of unfinished backups. */
 export async function partialsIn(env: Env, dir: string): Promise<string[]> {
   return (await env.fs.list(dir)).filter((name) => name.startsWith(PARTIAL_PREFIX));
 }
 
-/** Whether the backup is of this id, or that was merged into it. */
+/** Returns whether the backup has this id, or a backup with this id was merged into it. */
 export const isBackupOf = (backup: Backup, id: string): boolean =>
   backup.id === id || backup.replaces.includes(id);
 
-/** Throws BackupException, naming what there is. */
+/** Returns the backup with this id, or the one that it was merged into. Throws BackupException. */
 export function findBackup(set: BackupSet, id: string): Backup {
   const found =
     set.backups.find((backup) => backup.id === id) ??
@@ -85,7 +87,7 @@ export function findBackup(set: BackupSet, id: string): Backup {
   throw new BackupException(`${set.dir} has no backup ${id}`);
 }
 
-/** The backup and those it hangs on, from the full one on. Throws BackupException naming the link that is missing. */
+/** Returns the backup's chain, from the full one on. Throws BackupException for a broken link. */
 export function chainOf(set: BackupSet, backup: Backup): Backup[] {
   const chain = [backup];
   for (let at = backup; at.kind === 'incremental'; at = chain[0]!) {
@@ -112,7 +114,7 @@ export function chainOf(set: BackupSet, backup: Backup): Backup[] {
   return chain;
 }
 
-/** Those that hang on the backup, directly or not. */
+/** Returns the backups that depend on this one, directly or not. */
 export function dependentsOf(set: BackupSet, backup: Backup): Backup[] {
   const found: Backup[] = [];
   for (const other of set.backups) {
@@ -126,7 +128,7 @@ export function dependentsOf(set: BackupSet, backup: Backup): Backup[] {
   return found;
 }
 
-/** A moment that is asked for. */
+/** A requested point in time; null for the newest. */
 export type AsOfMoment = bigint | Date | null;
 
 export interface ChosenChain {
@@ -182,7 +184,7 @@ export function chooseChain(set: BackupSet, asOf: AsOfMoment, options: ChainOpti
 
 /** Returns where the backup `id` ended, which may have been merged into this one since. */
 function endOf({ parts, replaces, toTso }: Backup, id: string): bigint {
-  // Each backup that is no merge has one part.
+  // Every backup that was taken, and not merged, contributed one part.
   const taken = replaces.filter((old) => closingId(old) === old);
   return parts[taken.indexOf(closingId(id))]?.toTso ?? toTso;
 }
@@ -245,7 +247,7 @@ function refuseNewerBroken({ broken, dir }: BackupSet, newest: Backup): void {
   );
 }
 
-/** The first moment that a full backup gives. */
+/** Returns the earliest TSO that a full backup can restore. */
 export const firstTso = (full: Backup): bigint => full.parts[0]?.toTso ?? full.toTso;
 
 const rangeText = (from: bigint, to: bigint): string =>

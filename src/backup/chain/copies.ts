@@ -32,8 +32,8 @@ export function groupByCopy(backups: readonly Backup[]): Backup[][] {
 }
 
 /**
- * Returns whether a branch took the place of the one that ends with `last`, as after a repair or
- * when a data folder was put back: it began later, at the same path.
+ * Returns whether a branch replaced the one that ends with `last`, as after a repair or when a data
+ * folder was put back: it began later, at the same path.
  */
 function succeeds(first: Backup, last: Backup): boolean {
   return (

@@ -4,13 +4,13 @@
  *     DEST/<id>/backup.json
  *     DEST/<id>/files/…            store files, under their paths in the data folder
  *     DEST/<id>/log/<n>/…          log segments with the records of one part (wal/format.ts), whole records as they were
- *     DEST/.partial-<id>/          under way, or broken off
+ *     DEST/.partial-<id>/          running, or interrupted
  *
  *     format "cellar-backup", version 1; 3 with a ledger in some part (2: one without heuristic outcomes); 4 with a branch
  *     id, kind (full, incremental), parentId, storeId, createdMs, fromTso, toTso
  *     storeDir        the path of the data folder; absent: not known
  *     branch          id, sinceTso (copies.ts); absent in the first branch of a store's backups
- *     all, tables     whose tables: all, those made later, too, or those named
+ *     all, tables     every table, including those created later, or only the named ones
  *     linked          files are links to those of the store: to damage one is to damage both
  *     replaces        backups that were merged into this one
  *     prepared        transactions that were PREPARED at toTso; absent: not known
@@ -18,7 +18,8 @@
  *       kind base     the state at toTso: files
  *       kind log      the commits in (fromTso, toTso]: log, files that the log does not carry, ranges that skipped the log
  *       catalog       tables and regions as they were at the end of the part
- *       ledger        the same of the table that holds the transactions' states, whose files and commits are among the others; absent: none
+ *       ledger        the same for the transaction status table, whose files and commits are
+ *                     among the others; absent: none
  *
  * 64-bit numbers, bytes and times are written as in codec/tagged_json.ts.
  */
@@ -42,32 +43,36 @@ const FORMAT = 'cellar-backup';
 const VERSION_MAX = 4;
 
 /**
- * live: of the state. history: of the state, too, with `dropTso` above it. loaded: came whole at `addedTso`. covering: has commits
- * that skipped the log. staged: of a transaction that was PREPARED for some time of the part.
+ * Why a file is in a backup:
+ *     live      a store file of the checkpoint
+ *     history   part of the checkpoint too, because its `dropTso` is later
+ *     loaded    entered a table whole at `addedTso`
+ *     covering  has commits that skipped the WAL
+ *     staged    belongs to a transaction that was PREPARED at some time in the part
  */
 export type FileRole = 'live' | 'history' | 'loaded' | 'covering' | 'staged';
 
 export interface BackedRecord {
   readonly role: FileRole;
   readonly record: FileRecord;
-  /** Of a staged file: whose it is. Its records follow each other in the order of their ids. */
+  /** The transaction of a staged file. Its files are in the order of their record ids. */
   readonly txnId?: bigint;
 }
 
-/** One physical file and what stands for it. */
+/** One physical file and the manifest records that refer to it. */
 export interface BackedFile extends FileEntry {
   readonly records: readonly BackedRecord[];
 }
 
 export interface CatalogTable {
   readonly record: TableRecord;
-  /** Those that it had at the end of the part; of a dropped table those of its end. */
+  /** Its regions at the end of the part or, for a dropped table, at the drop. */
   readonly regions: readonly RegionRecord[];
 }
 
 export interface BackupCatalog {
   readonly namespaces: readonly NamespaceRecord[];
-  /** Those that were dropped within the part, too. */
+  /** Includes the tables that were dropped within the part. */
   readonly tables: readonly CatalogTable[];
 }
 
@@ -79,7 +84,7 @@ export interface PreparedName {
   readonly rows: number;
   readonly cells: number;
   readonly bytes: number;
-  /** Over its cells, with ids of where it was prepared: `origins` says which. */
+  /** The digest of its cells, computed with the original ids; see `origins`. */
   readonly digest: string | null;
   /** Its cells lie in staged files, not in the ledger. */
   readonly isStaged: boolean;
@@ -102,7 +107,7 @@ export interface BackupPart {
   /** In order; all in one folder. */
   readonly log: readonly FileEntry[];
   readonly skipped: readonly SkippedRange[];
-  /** Where the store's log was when the part was taken: every record above `toTso` lies there or behind. */
+  /** The end of the WAL when the part was taken. No record above `toTso` lies before it. */
   readonly logAt?: LogPlace;
 }
 
@@ -135,7 +140,7 @@ export interface Backup {
   readonly parts: readonly BackupPart[];
 }
 
-/** A backup as it is before it is written. */
+/** A backup before `sealedOf` has given it a format and version. */
 export type BackupBody = Omit<Backup, 'format' | 'version'>;
 
 /**

@@ -1,4 +1,4 @@
-/** What the manifest knows of a stretch of time that the log does not say: tables, and files that came whole. */
+/** Finds in the manifest what an incremental backup needs besides the WAL: tables and files. */
 import { ARCHIVED_FLAG } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import type { RegionRecord } from '../../manifest/index.ts';
@@ -6,7 +6,7 @@ import { SYSTEM_NAMESPACE, parseTableName } from '../../model/index.ts';
 import { archivedFor } from '../../txn/index.ts';
 import type { BackedRecord, BackupCatalog, SkippedRange } from './format.ts';
 
-/** Tables that are there, or were since `from`. */
+/** Returns the tables that exist, or were dropped after `from`. */
 export function incrementalCatalog(
   server: BackupHost,
   names: readonly string[] | null,
@@ -24,14 +24,14 @@ export function incrementalCatalog(
   };
 }
 
-/** In the order of their start keys, as they are now. */
+/** Returns the table's current regions, in key order. */
 export function regionsOf({ manifest }: BackupHost, tableId: number): RegionRecord[] {
   return [...manifest.regionsOf(tableId)]
     .filter(({ removedTso }) => removedTso === null)
     .sort((a, b) => Buffer.compare(a.startKey, b.startKey));
 }
 
-/** Files that came whole since: bulk loads, clones, restored tables, staged transactions. */
+/** Returns the files added in (from, to] by bulk loads, clones, restores and staged commits. */
 export function loadedFiles(
   { manifest }: BackupHost,
   tableIds: ReadonlySet<number>,
@@ -51,7 +51,10 @@ export function loadedFiles(
     .map((record): BackedRecord => ({ role: 'loaded', record }));
 }
 
-/** Files with commits of these ranges; of history and of dropped tables, too, where their cells may be by now. */
+/**
+ * Returns the files with commits of these ranges. History files and dropped tables count, because
+ * the cells may have moved there.
+ */
 export function coveringRecords(
   { manifest }: BackupHost,
   tableIds: ReadonlySet<number>,

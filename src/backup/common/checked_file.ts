@@ -1,6 +1,6 @@
 /**
- * Files whose length and CRC-32 (that of gzip and zip, so that other tools can check it) are noted while they are written,
- * and checked when they are read.
+ * Writes, copies and verifies files by their length and CRC-32. It is the CRC of gzip and zip, so
+ * other tools can check it.
  */
 import {
   CorruptionException,
@@ -15,18 +15,19 @@ import type { Crc32 } from '../../codec/index.ts';
 import type { Work } from '../../work/index.ts';
 
 /**
- * Bytes read, checked and written at once. What one thread has just read another writes from the processor's cache: of 4 MB that
- * takes a third more work, of 256 KB the ways between the threads do.
+ * Bytes read, checked and written at once. One thread writes what another has just read, from the
+ * processor's cache. 4 MB outgrows that cache and costs a third more work; with 256 KB the
+ * handovers between the threads cost as much.
  */
 export const CHUNK_SIZE: number = 1024 * 1024;
-/** As CHUNK_SIZE where bytes a second are limited: small steps, so that a stop is noticed soon. */
+/** The chunk size under a rate limit: small, so that a cancellation is noticed soon. */
 const PACED_PIECE_SIZE: number = 256 * 1024;
 /** Bytes to take at once. */
 export const pieceSize = ({ isPaced }: Work): number => (isPaced ? PACED_PIECE_SIZE : CHUNK_SIZE);
 
-/** Bytes between two syncs: the last one is short then, and none holds up the log's for long. */
+/** Bytes between two syncs. That keeps the last sync short, and none delays the WAL's for long. */
 const SYNC_EVERY: number = 16 * 1024 * 1024;
-/** As SYNC_EVERY, of work that is soon over: little is left for the sync that it waits for. */
+/** As SYNC_EVERY, for short jobs, whose duration depends on the final sync. */
 export const SYNC_OFTEN: number = 4 * 1024 * 1024;
 
 /** A file as a manifest lists it. */
@@ -40,7 +41,7 @@ export interface FileEntry {
 
 export const crcText = (crc: number): string => (crc >>> 0).toString(16).padStart(8, '0');
 
-/** Syncs a file while more is written to it: what is written meanwhile is the next sync's. */
+/** Syncs a file in the background. Bytes written during a sync are covered by the next. */
 class SyncAhead {
   readonly #handle: FileHandle;
   #underWay: Promise<void> = Promise.resolve();
@@ -50,7 +51,7 @@ class SyncAhead {
     this.#handle = handle;
   }
 
-  /** Starts a sync once the one before it is done. Throws what that one threw. */
+  /** Starts a sync after the previous one. Throws the previous one's error. */
   async begin(): Promise<void> {
     await this.#settle();
     this.#underWay = this.#handle.sync().catch((error: unknown) => {
@@ -58,7 +59,7 @@ class SyncAhead {
     });
   }
 
-  /** Everything written is on the disk. */
+  /** Resolves when everything written is on disk. */
   async finish(): Promise<void> {
     await this.#settle();
     await this.#handle.sync();
@@ -93,7 +94,7 @@ export class CheckedWriter {
     this.#sync = new SyncAhead(handle);
   }
 
-  /** The file must not exist. `syncEvery` bytes a sync is begun. */
+  /** Creates a file that must not exist. A background sync starts every `syncEvery` bytes. */
   static async create(
     work: Work,
     path: string,
@@ -109,7 +110,7 @@ export class CheckedWriter {
     return this.#written + this.#gathered;
   }
 
-  /** Takes the bytes, which must not change until the next `drain`. True: time to `drain`. */
+  /** Buffers bytes, which must not change until the next `drain`. Returns true if that is due. */
   add(bytes: Uint8Array): boolean {
     if (bytes.length > 0) this.#chunks.push(bytes);
     this.#gathered += bytes.length;
@@ -137,7 +138,7 @@ export class CheckedWriter {
     if (this.add(bytes)) await this.drain();
   }
 
-  /** Syncs and closes; the folder's entry is the caller's to sync. `path` is what the entry says. */
+  /** Syncs and closes the file, and returns its entry under `path`. The caller syncs the folder. */
   async finish(path: string): Promise<FileEntry> {
     await this.drain();
     await this.#sync.finish();
@@ -168,7 +169,7 @@ export async function* chunksOf(env: Env, path: string): AsyncGenerator<Uint8Arr
   }
 }
 
-/** Hands a file over in chunks, each valid until its promise settles: the next one is read meanwhile. */
+/** Passes a file to `use` in chunks, reading one ahead. Each is valid until its `use` settles. */
 async function eachChunk(
   work: Work,
   path: string,
@@ -189,7 +190,7 @@ async function eachChunk(
       [buf, ahead] = [ahead, buf];
     }
   } finally {
-    await handle.close(); // What is still being read ends first.
+    await handle.close(); // Also waits for a read that is still running.
     work.giveBuffer(buf);
     work.giveBuffer(ahead);
   }
@@ -208,7 +209,7 @@ export async function readEntry(work: Work, path: string): Promise<Omit<FileEntr
   return { sizeBytes, crc32: crcText(crc) };
 }
 
-/** What is wrong with the file that should be as the entry says; null if nothing is. Reads all of it. */
+/** Reads the whole file. Returns how it differs from its entry, or null if it matches. */
 export async function entryFault(
   work: Work,
   dir: string,
@@ -235,9 +236,9 @@ export async function entryLengthFault(
 }
 
 /**
- * Copies a file, checking it against its entry on the way if one is given. The copy is on the disk when this settles, its
- * folder's entry is not. Where the file system can, both share their blocks (reflink). Throws CorruptionException for a source
- * that is not as the entry says; the copy is gone then.
+ * Copies a file, by a reflink where possible, and verifies it against `expected` unless that is
+ * null. The copy is synced, but its folder is not. Throws CorruptionException for a mismatch, and
+ * then removes the copy.
  */
 export async function copyChecked(
   work: Work,
@@ -274,7 +275,7 @@ async function copyFile(work: Work, from: string, to: string): Promise<Omit<File
   }
 }
 
-/** A clone is read once, to check it, while what it names is brought onto the disk. */
+/** Verifies a reflinked copy by reading it, while it is being synced. */
 async function checkClone(
   work: Work,
   from: string,
@@ -312,7 +313,7 @@ function checkCopied(
   }
 }
 
-/** A second name for a file, whose content is on the disk then: not every store file is synced when it comes to be. */
+/** Hard-links a file and syncs it, because not every store file is synced when it is written. */
 export async function linkSynced(env: Env, from: string, to: string): Promise<void> {
   await env.fs.link(from, to);
   await syncFile(env.fs, to);
@@ -324,7 +325,7 @@ export async function requireFolder(env: Env, dir: string): Promise<void> {
   if (stat?.isDirectory !== true) throw new FileNotFoundException(`${dir} is not a folder`, dir);
 }
 
-/** Makes a folder, its name on the disk, unless it is there. */
+/** Creates a folder durably, unless it exists. */
 export async function ensureDurableFolder(env: Env, dir: string): Promise<void> {
   if ((await env.fs.stat(dir)) !== null) return;
   await env.fs.ensureFolder(dir);
@@ -333,21 +334,21 @@ export async function ensureDurableFolder(env: Env, dir: string): Promise<void> 
     try {
       await env.fs.syncFolder(at);
     } catch (error) {
-      // What we may not even read was there before us.
+      // A parent that we may not even read existed before, so it needs no sync.
       if (error instanceof ReadOnlyException) return;
       throw error;
     }
   }
 }
 
-/** Brings the entries of these folders, and of every folder from them up to `top`, onto the disk. */
+/** Syncs these folders and their parents up to `top`. */
 export async function syncFolders(env: Env, folders: Iterable<string>, top: string): Promise<void> {
   const all = new Set<string>([top]);
   for (const folder of folders) {
     for (let at = folder; at.length > top.length; at = at.slice(0, at.lastIndexOf('/')))
       all.add(at);
   }
-  // All at once: file systems with a journal bring them onto the disk by one commit.
+  // Concurrently, so that a journaling file system serves all with one commit.
   await Promise.all([...all].map((folder) => env.fs.syncFolder(folder)));
 }
 

@@ -8,7 +8,7 @@ export class ExportFormatException extends StoreException {
   readonly retryable: boolean = false;
 }
 
-/** A backup is missing, damaged, or does not reach where it is wanted. The text names backup and file. */
+/** A backup is missing or damaged, or does not cover the requested time. The message names it. */
 export class BackupException extends StoreException {
   readonly code: string = 'BackupException';
   readonly retryable: boolean = false;

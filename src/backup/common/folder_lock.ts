@@ -5,7 +5,7 @@ import { requireFolder } from './checked_file.ts';
 import type { Work } from '../../work/index.ts';
 
 const REST_MS = 50;
-/** A merge that cannot link its files copies them. */
+/** Long, because a merge that cannot link its files copies them. */
 const BACKUPS_WAIT_MS = 10 * 60_000;
 
 /** Waits so long for the lock. Throws FolderLockedException, InterruptedIOException, IoException. */
@@ -25,8 +25,9 @@ export async function lockWithin(work: Work, dir: string, waitMs: number): Promi
 }
 
 /**
- * Runs `change` while no other backup of `dest` gets its name, is merged or is deleted. Readers take no lock: their medium may
- * be read only. Throws FileNotFoundException, and as `lockWithin` does.
+ * Runs `change` while no other backup in `dest` is published, merged or deleted. Readers take no
+ * lock, because their medium may be read only. Throws FileNotFoundException, and as `lockWithin`
+ * does.
  */
 export async function changingBackups<T>(
   work: Work,

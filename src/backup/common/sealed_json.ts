@@ -19,7 +19,7 @@ export interface Sealed {
 
 const sealOf = (body: object): string => crcText(crc32(Buffer.from(JSON.stringify(body), 'utf8')));
 
-/** Writes the manifest under a passing name, syncs it and gives it its own; the folder is synced. `body` has no `crc32`. */
+/** Writes the manifest durably and atomically, through a temporary file. `body` has no `crc32`. */
 export async function writeSealed(env: Env, path: string, body: Sealed): Promise<void> {
   const text = `${JSON.stringify({ ...body, crc32: sealOf(body) }, null, 1)}\n`;
   const passing = `${path}.new`;

@@ -35,7 +35,7 @@ export async function buildAside<T>(
   const { fs } = env;
   await refuseManagedPlace(fs, place, 'create a store in');
   const isThere = (await fs.stat(place)) !== null;
-  // Beside `new/`, `.` or a link is not beside the folder that they name.
+  // For `new/`, `.` or a link, a suffix on the path would not name a sibling of the folder.
   const dir = isThere ? await fs.realPath(place) : place.replace(/(?:[/\\]\.?)+$/, '');
   const [beside, inside] = [`${dir}${BUILDING}`, `${dir}/${BUILDING}`];
   for (const left of [beside, inside]) await removeAbandoned(env, left);

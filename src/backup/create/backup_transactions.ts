@@ -1,7 +1,8 @@
 /**
- * Two-phase transactions in backups. The ledger (txn/ledger.ts), which holds states and the cells of small transactions, is backed
- * up as a table is: files of a moment, then commits of the log. Large ones have staged files: those of transactions that were
- * prepared within a part, and not yet in the chain, come with it, with their records as they were before the decision.
+ * Two-phase transactions in backups. The status table (txn/ledger.ts), with the states and the
+ * cells of small transactions, is backed up like any table: a checkpoint, then the WAL. A part also
+ * gets the staged files of large transactions that were prepared within it and are not in the chain
+ * yet, with their records as they were before the decision.
  */
 import { ARCHIVED_FLAG, EmbeddedTable, hiddenName } from '../../engine/index.ts';
 import type { CapturedTable, BackupHost, RegionServer } from '../../engine/index.ts';
@@ -17,11 +18,11 @@ import type {
 } from '../chain/format.ts';
 import { regionsOf } from '../chain/increments.ts';
 
-/** The name by which a capture finds the ledger; none before the first transaction that had to be kept. */
+/** Returns the status table's name for a checkpoint; none if the table does not exist yet. */
 export const ledgerNames = ({ catalog }: BackupHost): string[] =>
   catalog.find(hiddenName(LEDGER_TABLE)) === undefined ? [] : [hiddenName(LEDGER_TABLE)];
 
-/** Takes the ledger out of what was captured. */
+/** Separates the status table from the other tables of a checkpoint. */
 export function splitLedger(tables: readonly CapturedTable[]): {
   readonly own: readonly CapturedTable[];
   readonly ledger: CatalogTable | null;
@@ -72,14 +73,14 @@ export const namesOf = (records: readonly LedgerRecord[]): PreparedName[] =>
 
 export interface StagedRecords {
   readonly records: readonly BackedRecord[];
-  /** Lets the files go. */
+  /** Releases the hold on the files. */
   release(): Promise<void>;
 }
 
 /**
- * Records of the staged files of `prepared`, and of those that were decided after `from`: these are named by the archive, which has
- * to be held from there on. `tableIds` null: of all tables; otherwise of transactions that write one of them. The files stay until
- * the release.
+ * Returns the staged files of `prepared` and of the transactions decided after `from`, and holds
+ * them until `release`. The latter come from the archive, which the caller must hold from that TSO
+ * on. Unless `tableIds` is null, only transactions that write one of those tables count.
  */
 export function stagedRecords(
   server: BackupHost,
@@ -100,7 +101,7 @@ export function stagedRecords(
   for (const record of manifest.all('file')) {
     const id = record.flags.includes(ARCHIVED_FLAG) ? archivedFor(record) : null;
     if (id === null || record.addedTso <= span.from) continue;
-    // Those that were prepared and decided after the part's end are none of its.
+    // A transaction that was both prepared and decided after the part's end is not in the part.
     if (record.addedTso > span.to && !ids.has(id)) continue;
     const known = byId.get(id);
     if (known === undefined) byId.set(id, [record]);

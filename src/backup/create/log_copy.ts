@@ -1,6 +1,6 @@
 /**
- * The log's records of a stretch of time as files of their own: segments that hold only whole records of (from, to], byte for byte
- * as they were, so that LogReader reads them and every CRC still fits.
+ * Copies the WAL's records of (from, to] into segments of their own. Whole records are copied byte
+ * for byte, so their CRCs stay valid and `LogReader` reads the copy.
  */
 import type { BackupHost } from '../../engine/index.ts';
 import { isLess, highOf, joinHalves, lowOf } from '../../cell/index.ts';
@@ -33,12 +33,12 @@ export interface LogCopyOptions {
   readonly server: BackupHost;
   readonly from: bigint;
   readonly to: bigint;
-  /** The backup's folder, and that of the segments below it. */
+  /** The backup's folder, and the segments' folder relative to it. */
   readonly top: string;
   readonly dir: string;
-  /** Every record above `from` lies here or behind; null: not known. */
+  /** No record above `from` lies before this position; null if none is known. */
   readonly startAt: LogPlace | null;
-  /** Commits that touch none of these tables are left out; null: none is. */
+  /** Commits that touch none of these tables are left out; null keeps all. */
   readonly tableIds: ReadonlySet<number> | null;
 }
 
@@ -50,9 +50,9 @@ export function recordStart(record: LogRecord): number {
 }
 
 /**
- * Copies the records, a batch being written while the next one is read. `to` is the TSO of a control record, with which the copy ends.
- * Throws BackupException when the log no longer reaches back to `from`, or has lost records since; CorruptionException for
- * damage below the durable point.
+ * Copies the records, writing one batch while it reads the next. `to` is the TSO of the control
+ * record that ends the copy. Throws BackupException if the WAL no longer reaches back to `from` or
+ * has lost records since, and CorruptionException for damage below the durable point.
  */
 export async function copyLog(options: LogCopyOptions): Promise<LogCopy> {
   const { server, to, top, dir, work } = options;
@@ -69,10 +69,10 @@ export async function copyLog(options: LogCopyOptions): Promise<LogCopy> {
         if (isLess(toHigh, toLow, tsoHigh, tsoLow)) break read;
         const begun = copy.add(record);
         if (begun !== null) await begun;
-        // Whether the log goes on need not be known.
+        // Stop at the closing record, because no further record need exist.
         if (tsoHigh === toHigh && tsoLow === toLow) break read;
       }
-      await copy.drain(); // The bytes of the batch before change with the next one.
+      await copy.drain(); // The next read reuses the buffer of the previous batch.
       work.check();
       invariant(await reader.nextBatch(), 'the record that ends a backup is synced');
     }
@@ -104,14 +104,14 @@ async function readerOf(
   });
 }
 
-/** At its first batch; null where the place is not known, or is no place of this log any more. */
+/** Returns a reader with its first batch read; null if `startAt` is unknown or no longer valid. */
 async function readerAtPlace(options: LogCopyOptions): Promise<LogReader | null> {
   if (options.startAt === null) return null;
   const reader = await readerOf(options, options.startAt);
   try {
     if (await reader.nextBatch()) return reader;
   } catch (error) {
-    // The look at the whole log says what is wrong, if anything is.
+    // The caller then reads the whole WAL, which reports any real damage.
     if (!(error instanceof CorruptionException)) {
       await reader.close();
       throw error;
@@ -126,10 +126,13 @@ async function readerOfAll(options: LogCopyOptions): Promise<LogReader> {
   return readerOf(options, null);
 }
 
-/** There is an unbroken row of segments back to one that begins at or below `from`, or to the first the log ever had. */
+/**
+ * Throws BackupException unless the segments reach back without a gap to one that begins at or
+ * below `from`, or to the WAL's very first.
+ */
 async function requireReach({ server, from }: LogCopyOptions): Promise<void> {
   const { layout, env } = server;
-  // The log first: a segment that moves into the archive meanwhile is seen in one of both.
+  // List the live WAL first, so that a segment that moves into the archive is not missed.
   const live = await listSegments(env, layout.wal);
   const archived = await listSegments(env, layout.archivedWal);
   const all = [
@@ -153,18 +156,18 @@ async function requireReach({ server, from }: LogCopyOptions): Promise<void> {
 class Copy {
   readonly #options: LogCopyOptions;
   readonly #reader: LogReader;
-  /** Segments that are written, on their way to the disk: meanwhile the next one is copied. */
+  /** Finished segments, which are synced while the next one is copied. */
   readonly #ended: Promise<FileEntry>[] = [];
   readonly #skipped: SkippedRange[] = [];
   readonly #fromHigh: number;
   readonly #fromLow: number;
   #writer: CheckedWriter | null = null;
-  /** The last batch on its way into the file. */
+  /** The write of the previous batch. */
   #writing: Promise<void> = Promise.resolve();
   #name = '';
   #segment = 0;
   #commits = 0;
-  /** Records that lie side by side in the reader's buffer and go on together. */
+  /** A run of adjacent records in the reader's buffer, which is written in one piece. */
   #runFrom = 0;
   #runTo = 0;
 
@@ -175,7 +178,7 @@ class Copy {
     this.#fromLow = lowOf(options.from);
   }
 
-  /** Takes the record; to be awaited when a segment begins with it, null otherwise. */
+  /** Adds a record. Returns a promise to await if it begins a segment, else null. */
   add(record: LogRecord): Promise<void> | null {
     const isAbove = isLess(this.#fromHigh, this.#fromLow, record.tsoHigh, record.tsoLow);
     if (record.kind === KIND_LOST && isAbove) {
@@ -185,9 +188,9 @@ class Copy {
     }
     if (isAbove) this.#refuseTruncation(record);
     if (record.hasSkipped) this.#noteSkipped(record);
-    // The log's own records repeat a TSO: they are kept where records before them were.
+    // The log's own records repeat a TSO, so they are kept in a segment that has been begun.
     if (!isAbove && this.#segment !== record.segment) return null;
-    // Every segment of the stretch has a file, so that none seems to be missing.
+    // Every segment of the range gets a file, so that a reader sees no gap.
     if (this.#segment !== record.segment) return this.#begin(record);
     this.#take(record);
     return null;
@@ -246,7 +249,7 @@ class Copy {
     this.#segment = record.segment;
     const path = `${top}/${dir}/${this.#name}`;
     this.#writer = await CheckedWriter.create(work, path, SYNC_OFTEN);
-    // By itself: what is gathered with others is copied.
+    // Write the header alone: buffered with the records, it would force a copy of them all.
     this.#writer.add(this.#reader.headerBytes);
     await this.#writer.drain();
     this.#take(record);
@@ -259,18 +262,18 @@ class Copy {
     this.#writer = null;
     const path = `${this.#options.dir}/${this.#name}`;
     const ended = this.#writing.then(() => writer.finish(path));
-    ended.catch(() => undefined); // `finish` and `abort` look at it.
+    ended.catch(() => undefined); // `finish` and `abort` await it.
     this.#ended.push(ended);
   }
 
-  /** Has the batch written; waits until the one before it is. */
+  /** Starts the write of this batch, and waits for that of the previous one. */
   async drain(): Promise<void> {
     const writer = this.#writer;
     const before = this.#writing;
     if (writer !== null) {
       this.#endRun(this.#reader.record.buf);
       this.#writing = before.then(() => writer.drain());
-      this.#writing.catch(() => undefined); // The next batch's turn waits for it.
+      this.#writing.catch(() => undefined); // The next `drain` awaits it.
     }
     await before;
   }
@@ -281,7 +284,7 @@ class Copy {
     return { log, skipped: this.#skipped, commits: this.#commits };
   }
 
-  /** What was begun is closed; the folder is the caller's to remove. */
+  /** Closes the open files. The caller removes the folder. */
   async abort(): Promise<void> {
     await Promise.allSettled([...this.#ended, this.#writing]);
     await this.#writer?.abort();

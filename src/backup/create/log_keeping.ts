@@ -1,4 +1,4 @@
-/** How long the log is kept beyond what recovery needs, and for whom: what `cellar wal archive` shows and sets. */
+/** Shows and sets how long the WAL is kept beyond recovery's needs, for `cellar wal archive`. */
 import { ARCHIVE_SETTING } from '../../engine/index.ts';
 import type { LogNeed, BackupHost } from '../../engine/index.ts';
 import { put, remove } from '../../manifest/index.ts';
@@ -14,11 +14,14 @@ export interface SegmentSum {
 export interface LogKeeping {
   readonly live: SegmentSum;
   readonly archived: SegmentSum;
-  /** Who needs the log above which TSO. */
+  /** The holders of the WAL, each with the TSO above which it needs the records. */
   readonly needs: readonly LogNeed[];
 }
 
-/** Keeps the log from now on, or no longer than others need it (null: as it is); gives free what nobody needs. */
+/**
+ * Keeps the WAL from now on (true), only as long as others need it (false), or as before (null).
+ * Then releases the segments that are not needed, and returns the state.
+ */
 export async function keepLog(server: BackupHost, keep: boolean | null): Promise<LogKeeping> {
   const { manifest, env, layout } = server;
   const isKept = manifest.get('setting', ARCHIVE_SETTING) !== undefined;

@@ -1,4 +1,4 @@
-/** The state of a store at work, as full backups and forks take it: tables and transactions of one moment. */
+/** Takes a checkpoint of a running store's tables and transactions, for full backups and forks. */
 import { captureTables } from '../../engine/index.ts';
 import { joinHalves } from '../../cell/index.ts';
 import type { Capture, BackupHost } from '../../engine/index.ts';
@@ -14,16 +14,19 @@ export interface StoreState {
 }
 
 export interface StateWishes {
-  /** Whom status and errors name as the holder of log and history. */
+  /** The name that status and errors show for the holder of the WAL and the history. */
   readonly owner: string;
-  /** Null: all that there are at the moment. */
+  /** Null for all tables that exist at the checkpoint. */
   readonly tables: readonly string[] | null;
   readonly preparedAsOf: PreparedReader;
-  /** Edits that are committed with the capture. */
+  /** Edits that are committed with the checkpoint. */
   readonly further?: (tso: bigint, names: readonly string[]) => readonly Edit[];
 }
 
-/** Whose tables, all of them in the order of their names: system tables are the server's own. Throws TableNotFoundException. */
+/**
+ * Returns the names of the wanted tables or, for null, of all but the system tables, sorted. Throws
+ * TableNotFoundException.
+ */
 export function tableNames(server: BackupHost, wanted: readonly string[] | null): string[] {
   if (wanted !== null) return wanted.map((name) => server.catalog.get(name).name);
   return [...server.catalog.tables()]
@@ -32,23 +35,24 @@ export function tableNames(server: BackupHost, wanted: readonly string[] | null)
     .sort();
 }
 
-/** Every moment from now on can be read until the release, however short the retention. */
+/** Keeps every TSO from now on readable until the release, whatever the retention. */
 export function holdHistory({ pins, readPoint }: BackupHost, owner: string): { release(): void } {
   return pins.hold(joinHalves(readPoint.high, readPoint.low), owner, Infinity);
 }
 
-/** Captures the state, whose files stay until `use` has settled. Throws TableNotFoundException. */
+/** Takes the checkpoint, and holds its files until `use` settles. Throws TableNotFoundException. */
 export async function withState<T>(
   server: BackupHost,
   { owner, tables, preparedAsOf, further }: StateWishes,
   use: (state: StoreState) => Promise<T>,
 ): Promise<T> {
-  // What goes away between the capture's moment and its switch is kept for it: the staged files of who aborts, say.
+  // Keep the files that leave between the checkpoint's TSO and its install, such as the staged
+  // files of a transaction that aborts.
   const log = server.archive.hold(server.readPoint.appliedTso, owner);
   const history = holdHistory(server, owner);
   let capture: Capture | null = null;
   try {
-    // No table comes or goes between these two questions.
+    // No table is created or dropped between the two callbacks.
     capture = await captureTables(
       server,
       () => [...tableNames(server, tables), ...ledgerNames(server)],

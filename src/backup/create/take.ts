@@ -55,7 +55,7 @@ export interface Target {
   /** The folder while it is written. */
   readonly partial: string;
   readonly options: BackupOptions;
-  /** Returns the manifest edit that is committed at the backup's last TSO, to prove whose it is. */
+  /** Returns the edit committed at the backup's last TSO, which proves that this store took it. */
   readonly closingEdit: (backup: BackupBody) => Edit;
 }
 
@@ -95,7 +95,7 @@ export async function fullBackup(target: Target): Promise<BackupBody> {
   });
 }
 
-/** The base part, with the transactions that are prepared. */
+/** Copies the checkpoint's files. Returns the base part and the prepared transactions. */
 async function captured(
   target: Target,
   { capture, prepared }: StoreState,
@@ -161,7 +161,7 @@ async function backUpFiles(
     work.begin(path);
     const from = server.layout.resolve(path);
     const to = `${partial}/files/${path}`;
-    // The backup's own checksum would only seal the damage.
+    // Verify first: the backup's own checksum would be computed over the damage and hide it.
     const context = { work, nativeChecksums: server.files.nativeChecksums };
     await verifyFile(context, { path: from, records: of.map(({ record }) => record) }, 'checksums');
     const facts =
@@ -307,7 +307,7 @@ async function mark<T>(
   return { to, logAt, seen };
 }
 
-/** The files that hold the commits of these ranges, which are flushed for that. */
+/** Flushes the tables, and copies the files that hold the commits of these ranges. */
 async function coveringFiles(
   target: Target,
   skipped: readonly SkippedRange[],
@@ -330,7 +330,7 @@ async function coveringFiles(
   const backed = coveringRecords(server, tableIds, skipped);
   const release = server.files.hold(backed.map(({ record }) => record.path));
   try {
-    // A file that was loaded and covers, too, has its place already.
+    // A separate folder, because the same file may already be in the backup as a loaded one.
     const files = await backUpFiles({ ...target, partial: `${target.partial}/skipped` }, backed);
     return files.map((file) => ({ ...file, path: `skipped/${file.path}` }));
   } finally {

@@ -8,7 +8,7 @@
  *     exportFormat   sequencefile, hfile, jsonl, csv;  compress
  *     options        what was asked for
  *     tables         name, dir, schema, rows, cells, puts, deletes, files: path, sizeBytes, crc32, rows, cells
- *     notes          what whoever reads it should know
+ *     notes          remarks for the reader
  */
 import type { Env } from '../../io/index.ts';
 import type { TableSchema } from '../../model/index.ts';
@@ -23,7 +23,7 @@ export type ExportFormat = 'sequencefile' | 'hfile' | 'jsonl' | 'csv';
 export const EXPORT_FORMATS: readonly ExportFormat[] = ['sequencefile', 'hfile', 'jsonl', 'csv'];
 
 export const EXPORT_MANIFEST = '_cellar.json';
-/** Lies in the folder of an export that is under way, or was broken off. */
+/** Marks the folder of an export that is running or was interrupted. */
 export const EXPORT_MARKER = '_cellar.partial';
 const SEAL = { format: 'cellar-export', version: 3 };
 

@@ -1,4 +1,4 @@
-/** Where the rows of a part of a table go: one class a format. Rows come in order. */
+/** Writes the rows of one part of a table, in order. There is a class for each format. */
 import zlib from 'node:zlib';
 import { TYPE_PUT, compareRanges, putU64, u32 } from '../../cell/index.ts';
 import { HFileWriter, hbaseFileOptions } from '../../hfile/index.ts';
@@ -17,7 +17,7 @@ import { CSV_HEADER, csvLine, jsonLine } from './text_cells.ts';
 import type { Work } from '../../work/index.ts';
 
 export interface ExportSink {
-  /** Takes a row, or a part of one. Null: there is nothing to wait for. */
+  /** Adds a row, or a part of one. Returns a promise to await, or null. */
   add(result: Result): Promise<void> | null;
   /** The files, in the order of their names; those without cells are not kept. */
   finish(): Promise<ExportedFile[]>;
@@ -62,7 +62,7 @@ class SequenceSink implements ExportSink {
   readonly #file: SequenceFileWriter;
   readonly #path: string;
   readonly #results = new ResultWriter();
-  /** The chunk before is written while this one fills. */
+  /** The write of the previous chunk, which runs while this one fills. */
   #behind: Promise<readonly [PromiseSettledResult<void>]> | null = null;
   readonly #handed: Uint8Array[] = [];
   #rows = 0;
@@ -87,7 +87,7 @@ class SequenceSink implements ExportSink {
     this.#behind = Promise.allSettled([this.#writer.drain()]);
   }
 
-  /** Waits for the write under way, throws what it threw, and gives the writer what came since. */
+  /** Waits for the running write, rethrows its error, and passes the newer bytes to the writer. */
   async #catchUp(): Promise<void> {
     const outcome = (await this.#behind)?.[0];
     if (outcome?.status === 'rejected') throw outcome.reason;
@@ -144,7 +144,7 @@ class TextSink implements ExportSink {
   }
 
   async finish(): Promise<ExportedFile[]> {
-    // Nothing at all is no gzip file: one without rows has an empty member.
+    // An empty file is not valid gzip, so a part without rows gets an empty member.
     const isBare = this.#isPacked && this.#writer.sizeBytes === 0;
     if (this.#text !== '' || isBare) await this.#let();
     const entry = await this.#writer.finish(this.#path);
@@ -156,7 +156,7 @@ class TextSink implements ExportSink {
   }
 }
 
-/** What bulk load says of a file (HBase: HFileOutputFormat2). */
+/** The file info keys that a bulk load expects (HBase: HFileOutputFormat2). */
 const INFO_BULKLOAD_TIMESTAMP = 'BULKLOAD_TIMESTAMP';
 const INFO_BULKLOAD_SOURCE_TASK = 'BULKLOAD_SOURCE_TASK';
 
@@ -226,7 +226,7 @@ class FamilyFile {
   readonly #path: string;
   readonly #name: Uint8Array;
   readonly #writer: HFileWriter;
-  /** Key of the cell before, from the row on: of cells with equal keys only the newest goes into the file. */
+  /** The previous cell's key, from the row on. Of equal keys only the newest is written. */
   #key: Uint8Array = new Uint8Array(0);
   #rows = 0;
   #row: Uint8Array = new Uint8Array(0);
@@ -278,7 +278,7 @@ class FamilyFile {
       this.#rows++;
       this.#row = block.slice(rowAt, rowAt + rowLength);
     }
-    // In the file there are no write numbers; the writer orders equal keys by them.
+    // The file has no write numbers, and the writer would order equal keys by them.
     view.writeHigh = 0;
     view.writeLow = 0;
     return this.#writer.append(view);
@@ -303,7 +303,7 @@ class FamilyFile {
   }
 }
 
-/** Puts and markers among the cells of a result. */
+/** Returns the number of puts among the cells of a result. */
 export function countPuts(result: Result): number {
   const { packed } = result;
   let puts = 0;

@@ -1,4 +1,4 @@
-/** What an import reads: the folder of an export of ours, or one of HBase's Export or of HFiles. */
+/** Reads the source of an import: a Cellar export, the output of HBase's Export, or HFiles. */
 import { createHash } from 'node:crypto';
 import { READY, WAIT, equalBytes } from '../../cell/index.ts';
 import { BlockCache, HFileReader, isInRange } from '../../hfile/index.ts';
@@ -32,7 +32,7 @@ export interface SourceTable {
 export type SourceFile = Omit<ForeignFile, 'family'>;
 
 export interface ImportSource {
-  /** Names what is imported, so that an import that was broken off is known again. */
+  /** Identifies the source, so that an interrupted import can resume. */
   readonly id: string;
   readonly manifest: ExportManifest | null;
   /** With checksums, where there is a manifest. */
@@ -70,7 +70,8 @@ export async function openSource(env: Env, dir: string): Promise<ImportSource> {
   }
   const facts: string[] = [];
   for (const { path } of table.files) {
-    // With the time: another run of HBase's Export has the same names, and of rows of one width the same sizes.
+    // Include the time: another run of HBase's Export has the same names, and may have the same
+    // sizes.
     const stat = await env.fs.stat(path);
     facts.push(`${path.slice(dir.length)} ${stat?.sizeBytes ?? 0} ${stat?.modifiedMs ?? 0}`);
   }
@@ -172,7 +173,7 @@ async function* hfileCells(
     for (; state === WAIT; state = source.seekToFirst()) await source.load();
     while (state === READY) {
       const { block, at, length, tagsLength } = source.cell;
-      // A file with tags has their length in every cell; a cell without has no such part in this engine.
+      // A file with tags stores their length in every cell; the engine omits it if it is 0.
       const bare = tagsLength === 0 ? bareLength(block, at) : length;
       const cell = Uint8Array.prototype.slice.call(block, at, at + bare);
       const key = cell.subarray(8, source.cell.valueAt - at);

@@ -34,7 +34,7 @@ const CELL_TYPE = 0x28;
 const CELL_VALUE = 0x32;
 const CELL_TAGS = 0x3a;
 const SEVEN_BITS = 128;
-/** What `copyWords` needs. */
+/** The least length that `copyWords` takes. */
 const WORD_COPY_MIN = 16;
 
 /** Of an unsigned 32-bit number. */
@@ -46,7 +46,7 @@ function varint64Size(high: number, low: number): number {
   return high === 0 ? varintSize(low >>> 0) : ((70 - Math.clz32(high)) / 7) | 0;
 }
 
-/** Gives the offset behind it, as the next does. */
+/** Writes a varint and returns the offset after it, as `putVarint64` does. */
 function putVarint(buf: Uint8Array, from: number, value: number): number {
   let at = from;
   let rest = value;
@@ -67,7 +67,7 @@ function putVarint64(buf: Uint8Array, from: number, high: number, low: number): 
 
 /** Room before a message for its length. */
 const LENGTH_ROOM = 5;
-/** A Cell message with its tag and length is at most so much longer than the packed cell, and so much is written behind the last. */
+/** The most that a Cell message exceeds its packed cell, and the most written after the last. */
 const CELL_GROWTH_MAX = 8;
 const RESULT_END_SIZE: number = 4 + WORD_COPY_MIN;
 
@@ -75,7 +75,7 @@ const RESULT_END_SIZE: number = 4 + WORD_COPY_MIN;
 export class ResultWriter {
   #buf: Uint8Array = new Uint8Array(64 * 1024);
   #words: DataView = wordsOf(this.#buf);
-  /** The memory of the last result, which those of a batch share, as bytes and as words. */
+  /** The buffer of the last result, which a batch's results share, and two views of it. */
   #memory: ArrayBufferLike | null = null;
   #source: Uint8Array = NO_BYTES;
   #sourceWords: DataView = NO_WORDS;
@@ -109,7 +109,9 @@ export class ResultWriter {
     return buf.subarray(from, to);
   }
 
-  /** Writes the KeyValue [at, end) of the source at `start`; gives the offset behind it, as `#field` does. */
+  /**
+   * Writes the source's KeyValue [at, end) at `start`. Returns the next offset, as `#field` does.
+   */
   #cell(start: number, at: number, end: number): number {
     const words = this.#sourceWords;
     const keyEnd = at + 8 + words.getInt32(at);
@@ -148,7 +150,7 @@ export class ResultWriter {
     const buf = this.#buf;
     buf[start] = tag;
     const to = putVarint(buf, start + 1, length);
-    // A short field takes some bytes along, which the next is written over.
+    // A short field is copied with extra bytes, which the next field overwrites.
     const taken = length < WORD_COPY_MIN ? WORD_COPY_MIN : length;
     if (length < WORD_COPY_MAX && at + taken <= this.#source.length) {
       copyWords(this.#sourceWords, at, this.#words, to, taken);
@@ -159,7 +161,7 @@ export class ResultWriter {
 
 const fieldSize = (length: number): number => 1 + varintSize(length) + length;
 
-/** The message is no Result; who reads the file adds where it lies. */
+/** The message is not a valid Result. The file's reader adds the path and offset. */
 export class MessageFault extends Error {
   override readonly name = 'MessageFault';
 }

@@ -35,7 +35,7 @@ const RECORD_BYTES_MAX = 0x3fffffff;
 export const SEQUENCE_COMPRESSIONS = ['none', 'deflate', 'gz', 'snappy', 'lz4', 'zstd'] as const;
 export type SequenceCompression = (typeof SEQUENCE_COMPRESSIONS)[number];
 
-/** One loaded codec: the class that files name, and what it does to bytes. */
+/** A loaded codec, and the class name by which files refer to it. */
 export interface SequenceCodec extends StreamCodec {
   readonly className: string;
 }
@@ -66,17 +66,17 @@ const textOf = (text: string): Uint8Array => {
 
 /** Where bytes go. */
 export interface ByteSink {
-  /** Copies nothing: the bytes stay as they are until the add after the next. */
+  /** Takes the bytes without a copy. They stay valid until the second `add` after this one. */
   add(bytes: Uint8Array): boolean;
 }
 
-/** Forms the bytes of one file; what they go to is the caller's. */
+/** Encodes one file into a `ByteSink`. */
 export class SequenceFileWriter {
   readonly #out: ByteSink;
   readonly #codec: SequenceCodec | null;
   readonly #sync: Uint8Array;
   #sinceSync = 0;
-  /** Records gather in one chunk while the sink has the two before it, the older first. */
+  /** Records gather in one chunk, while the sink may still use the two before it (`#others`). */
   #chunk: Uint8Array = NO_BYTES;
   readonly #others: Uint8Array[] = [NO_BYTES, NO_BYTES];
   #at = 0;
@@ -132,7 +132,10 @@ export class SequenceFileWriter {
     return isHanded;
   }
 
-  /** Gives the chunk to the sink and takes the oldest, with room for `size` bytes. False: there was nothing to give. */
+  /**
+   * Passes the chunk to the sink and reuses the oldest, with room for `size` bytes. Returns false
+   * if the chunk was empty.
+   */
   #hand(size: number): boolean {
     const given = this.#at > 0;
     if (given) this.#out.add(this.#chunk.subarray(0, this.#at));
@@ -185,7 +188,7 @@ export class SequenceFileWriter {
 export interface SequenceRecord {
   readonly row: Uint8Array;
   readonly value: Uint8Array;
-  /** Offset of the record, or of its block, and its number in that. */
+  /** The file offset of the record or of its block. */
   readonly offset: number;
 }
 

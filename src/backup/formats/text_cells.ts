@@ -45,7 +45,7 @@ function shownAs(texts: readonly string[]): Shown {
 const SHOWN: Shown = shownAs(TEXTS);
 const SHOWN_IN_JSON: Shown = shownAs(TEXTS.map((text) => JSON.stringify(text).slice(1, -1)));
 
-/** Made as bytes: a string that grows by a character keeps each of its steps until it is read. */
+/** Builds the text as bytes: a string grown by characters keeps every step until it is read. */
 function textOf(bytes: Uint8Array, { lengths, characters }: Shown): string {
   let length = 0;
   for (let i = 0; i < bytes.length; i++) length += lengths[bytes[i]!]!;

@@ -1,4 +1,4 @@
-/** Checks an export: its manifest, the length and checksum of every file, and that its cells can be read and are as many. */
+/** Verifies an export: its manifest, and the length, checksum and cell count of every file. */
 import type { Env } from '../../io/index.ts';
 import { StoreException } from '../../io/index.ts';
 import { entryFault, requireFolder } from '../common/checked_file.ts';

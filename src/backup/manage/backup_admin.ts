@@ -1,4 +1,4 @@
-/** What is done with backups beside taking and restoring them: checking, merging, deleting. */
+/** Verifies, merges, deletes and summarizes backups. */
 import type { Env } from '../../io/index.ts';
 import { CrossDeviceException, StoreException } from '../../io/index.ts';
 import { verifyFile } from '../../check/index.ts';
@@ -57,7 +57,7 @@ export async function verifyBackups(
     faults.push(...chainFaults(set, backup));
     const found = await verifyOne(work, dest, backup, options.quick === true);
     faults.push(...found.faults);
-    // What is damaged was told; whose it is, too, would be said twice.
+    // Check transactions only if the files are intact, or the same damage is reported twice.
     if (found.faults.length === 0) {
       faults.push(...(await transactionFaults(work, set, backup, options.quick === true)));
     }
@@ -159,7 +159,7 @@ export async function mergeBackups(
 async function merge(work: Work, dest: string, ids: readonly string[]): Promise<Backup> {
   const { env } = work;
   const set = await listBackups(env, dest);
-  // A merge that was interrupted while it removed its sources is finished.
+  // Finish a merge that was interrupted while it removed its sources.
   const begun = set.backups.findLast(({ replaces }) => ids.every((id) => replaces.includes(id)));
   const sources = set.backups.filter(({ id }) => begun?.replaces.includes(id) === true);
   if (begun !== undefined && ids.length > 1 && sources.length > 0) {
@@ -227,7 +227,7 @@ async function writeMerged(work: Work, dest: string, row: readonly Backup[]): Pr
   }
 }
 
-/** The backups in order; each hangs on the one before. */
+/** Returns the backups in order. Throws BackupException unless each follows the one before. */
 function rowOf(set: BackupSet, ids: readonly string[]): Backup[] {
   const row = ids.map((id) => findBackup(set, id)).sort((a, b) => (a.toTso < b.toTso ? -1 : 1));
   if (row.length < 2) throw new BackupException('name at least two backups to merge');
@@ -255,7 +255,7 @@ function rowOf(set: BackupSet, ids: readonly string[]): Backup[] {
   return row;
 }
 
-/** Gives the files of a part their place in the new folder: by links where that is possible. */
+/** Links, or else copies, the files of a part into the new folder. */
 async function movePart(
   work: Work,
   from: string,
@@ -288,7 +288,9 @@ async function movePart(
   return { ...part, files, log };
 }
 
-/** The manifest goes first: what is left of the folder is no backup. */
+/**
+ * Deletes a backup. It is renamed, or loses its manifest, first, so a rest is never listed as one.
+ */
 async function removeFolder(env: Env, dest: string, id: string): Promise<void> {
   try {
     await env.fs.rename(`${dest}/${id}`, `${dest}/${DELETING}${id}`);
@@ -306,7 +308,7 @@ async function removeFolder(env: Env, dest: string, id: string): Promise<void> {
 const MERGING: string = `${PARTIAL_PREFIX}merge-`;
 const DELETING: string = `${PARTIAL_PREFIX}delete-`;
 
-/** Removes what merges and deletions that a crash ended have left. */
+/** Removes the leftovers of interrupted merges and deletions. */
 async function sweepAdmin(env: Env, dest: string): Promise<void> {
   for (const name of await partialsIn(env, dest)) {
     if (name.startsWith(MERGING) || name.startsWith(DELETING))
@@ -381,7 +383,7 @@ export function pruneBackups(
   return removeChosen(env, dest, (set) => choosePruned(env, set, rule), options);
 }
 
-/** A backup in figures. */
+/** A backup's summary. */
 export interface BackupSummary {
   readonly id: string;
   readonly kind: 'full' | 'incremental';
@@ -390,7 +392,7 @@ export interface BackupSummary {
   readonly storeId: string;
   /** The path of that store's data folder; null if an earlier release took the backup. */
   readonly storeDir: string | null;
-  /** The moments that it gives, together with those it hangs on. */
+  /** The range of TSOs that it can restore, together with its ancestors. */
   readonly fromTso: bigint;
   readonly toTso: bigint;
   readonly createdMs: number;
@@ -403,7 +405,7 @@ export interface BackupSummary {
   readonly replaces: readonly string[];
   /** Ranges of commits that skipped the log. */
   readonly skipped: number;
-  /** Transactions that were PREPARED at `toTso`; null: an older program took the backup, they are not in it. */
+  /** Transactions that were PREPARED at `toTso`; null if an earlier release left them out. */
   readonly prepared: readonly PreparedName[] | null;
 }
 

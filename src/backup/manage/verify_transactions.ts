@@ -1,4 +1,4 @@
-/** Checks that a backup has the staged files of the transactions that it holds as PREPARED, and that these are what was prepared. */
+/** Checks that a backup has the intact staged files of its PREPARED transactions. */
 import { StoreException } from '../../io/index.ts';
 import { digestFiles, digestText, originOf } from '../../txn/index.ts';
 import type { Backup, BackedFile, PreparedName } from '../chain/format.ts';
@@ -15,7 +15,7 @@ interface Placed {
   readonly familyId: number;
 }
 
-/** `isQuick`: the files are there; otherwise their cells have the digest that was answered to the client. */
+/** Returns the faults. `isQuick` checks only that the files are listed, and not their digests. */
 export async function transactionFaults(
   work: Work,
   set: BackupSet,
@@ -30,7 +30,7 @@ export async function transactionFaults(
     const own = files.get(one.txnId) ?? [];
     const path = `${set.dir}/${backup.id}`;
     if (own.length === 0) {
-      // Of some tables only those are there that write one of them.
+      // A backup of some tables has only the files of the transactions that write those.
       if (backup.all) {
         faults.push({ path, what: `no staged files of the prepared transaction ${one.label}` });
       }
@@ -45,7 +45,7 @@ export async function transactionFaults(
   return faults;
 }
 
-/** Of a chain that does not hang together another check tells. */
+/** Returns the chain's staged files by transaction. `chainFaults` reports a broken chain. */
 function stagedFilesOf(set: BackupSet, backup: Backup): Map<bigint, Placed[]> {
   let chain: readonly Backup[] = [backup];
   try {
@@ -58,7 +58,7 @@ function stagedFilesOf(set: BackupSet, backup: Backup): Map<bigint, Placed[]> {
     for (const { files } of link.parts) {
       const own = new Map<bigint, Placed[]>();
       for (const file of files) note(own, file, `${set.dir}/${link.id}`);
-      // Of one that was sealed again the later files count.
+      // If a transaction was sealed again, the later files count.
       for (const [txnId, placed] of own) {
         found.set(
           txnId,

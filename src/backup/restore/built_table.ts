@@ -1,7 +1,7 @@
 /**
- * Tables on their way into a store: files that are copied as they are, and cells that are gathered and written as files of
- * their own, nothing dropped. The files lie in the data folder under names that no record knows until the tables are placed: a
- * crash before leaves nothing that an opening would not sweep.
+ * Builds the tables of a restore from copied files, and from gathered cells that are written into
+ * new files without dropping any. The files lie in the data folder, but the manifest names them
+ * only when the tables are placed. After a crash before that, the next open sweeps them away.
  */
 import { END, READY, WAIT, compareBytes, rowOfKey, u16 } from '../../cell/index.ts';
 import type { CellSource } from '../../cell/index.ts';
@@ -17,7 +17,7 @@ import { Memstore, mergeOf, regionIndexOf, rowRangeOf } from '../../region/index
 import { foldersOf, syncFolders } from '../common/checked_file.ts';
 import type { Work } from '../../work/index.ts';
 
-/** A record but for what placing it decides. */
+/** A file's record without the fields that placing the table assigns. */
 export type FileFacts = Omit<FileRecord, 'id' | 'tableId' | 'regionId' | 'familyId' | 'addedTso'>;
 
 export interface BuiltFile {
@@ -79,7 +79,7 @@ export class BuiltTable {
     return this.startKeys[region + 1] ?? new Uint8Array(0);
   }
 
-  /** A path, relative to the data folder, for a file of this region and family; its folder is there. */
+  /** Returns a new file path, relative to the data folder, and creates its folder. */
   async newPath(region: number, family: string, ending: string = ''): Promise<string> {
     const { env, layout } = this.#builder.server;
     const hex = (): string => Buffer.from(env.random.bytes(16)).toString('hex');
@@ -141,8 +141,8 @@ export class BuiltTable {
   }
 
   /**
-   * Makes one file of all files of each region and family, equal keys once, the newest: their write numbers can then be given
-   * anew by one stamp. `stamp` is that of the commit that places the table.
+   * Merges the files of each region and family into one, keeping the newest of equal keys. The
+   * commit that places the table can then give all cells one write number.
    */
   async mergeFiles(): Promise<void> {
     const groups = new Map<string, BuiltFile[]>();
@@ -174,7 +174,9 @@ export class BuiltTable {
     }
   }
 
-  /** All cells of the files of a region's family, merged; null: it has none. To be closed. */
+  /**
+   * Opens the merged cells of a region's family; null if it has no files. The caller closes them.
+   */
   async open(region: number, family: string): Promise<OpenedCells | null> {
     const group = this.files.filter((file) => file.region === region && file.family === family);
     return group.length === 0 ? null : this.#open(group);
@@ -316,7 +318,7 @@ export class TableBuilder {
     this.#made.delete(path);
   }
 
-  /** Writes what was gathered if it is much. */
+  /** Writes the gathered cells if they exceed their memory limit. */
   async relieve(): Promise<void> {
     if (this.gatheredBytes > this.#gatherBytesMax) await this.spill();
   }
@@ -326,23 +328,23 @@ export class TableBuilder {
     this.gatheredBytes = 0;
   }
 
-  /** Brings the entries of all new files onto the disk. */
+  /** Syncs the folders of all new files. */
   async sync(): Promise<void> {
     const { env, layout } = this.server;
     const paths = [...this.#made].map((path) => layout.resolve(path));
     if (paths.length > 0) await syncFolders(env, foldersOf(paths), layout.dir);
   }
 
-  /** The store has its files now: whatever fails later, they stay. */
+  /** Notes that the store owns the files now, so that `discard` keeps them. */
   placed(): void {
     this.#made.clear();
   }
 
-  /** Removes what was made: the tables are not placed. */
+  /** Removes the files of tables that were not placed. */
   async discard(): Promise<void> {
-    // Whether its last commit is on the disk only the next opening knows: it sweeps what no record names.
+    // Only the next open can tell whether the commit is on disk. It sweeps unrecorded files.
     if (this.server.manifest.hasFailed) return;
-    // The log may have failed behind the commit that placed them.
+    // The WAL may have failed after the manifest commit that placed them.
     const named = new Set([...this.server.manifest.all('file')].map(({ path }) => path));
     for (const path of [...this.#made]) if (!named.has(path)) await this.unmake(path);
   }

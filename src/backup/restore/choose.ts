@@ -1,4 +1,4 @@
-/** Decides whose backups a restore uses. It never guesses between stores. */
+/** Decides which store's backups a restore uses. It never guesses between stores. */
 import type { Env } from '../../io/index.ts';
 import { put, resolvePlace } from '../../manifest/index.ts';
 import type { Edit, ManifestReader } from '../../manifest/index.ts';

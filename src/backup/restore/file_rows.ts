@@ -1,4 +1,6 @@
-/** Which rows of its physical file a record in a backup stands for, and which regions of a new table they belong to. */
+/**
+ * Finds the rows of its file that a backed-up record covers, and their regions in the new table.
+ */
 import { compareBytes } from '../../cell/index.ts';
 import { ARCHIVED_FLAG, PART_FLAG } from '../../engine/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
@@ -16,7 +18,7 @@ export function rowsOf(
     return { from: record.reference.fromRow, to: record.reference.toRow };
   if (!record.flags.includes(PART_FLAG)) return { from: NO_KEY, to: NO_KEY };
   if (record.regionId === null) {
-    // A record for the archive: its region may be gone, its rows say what it stood for.
+    // An archive record's region may be gone, so its first and last rows give the range.
     return {
       from: record.firstRow ?? NO_KEY,
       to: record.lastRow === null ? NO_KEY : after(record.lastRow),
@@ -85,7 +87,7 @@ export function spread(
   return found;
 }
 
-/** The record but for what placing it decides. */
+/** Returns the record without the fields that placing the table assigns. */
 function factsOf(record: FileRecord): FileFacts {
   return {
     path: record.path,

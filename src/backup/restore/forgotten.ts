@@ -1,6 +1,7 @@
 /**
- * Finds the tables that an incremental backup cannot give. Its catalog is that of the store at its
- * end, and a store keeps no record of a table that went without its history, as on a full disk.
+ * Finds the tables that an incremental backup cannot restore. Its catalog is the store's at its
+ * end, and a store keeps no record of a table that was dropped without its history, as on a full
+ * disk.
  */
 import type { Env } from '../../io/index.ts';
 import { LogReader, controlOf } from '../../wal/index.ts';

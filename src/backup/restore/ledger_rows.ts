@@ -1,4 +1,4 @@
-/** The rows of a ledger that a restore has gathered: what a reader of the moment got, a row at a time. */
+/** Reads the rows of a restored status table, as a reader at the restore's TSO would see them. */
 import { READY, TYPE_DELETE_FAMILY, TYPE_PUT, WAIT, compareRanges, u64 } from '../../cell/index.ts';
 import type { CellSource, CellView } from '../../cell/index.ts';
 import type { BuiltTable } from './built_table.ts';
@@ -9,7 +9,7 @@ export interface LedgerRow {
   readonly columns: ReadonlyMap<string, Uint8Array>;
 }
 
-/** Rows of one family, in their order. The table's cells are in files (`spill`). */
+/** Yields the rows of one family in order. The table's cells must be in files (`spill`). */
 export async function* ledgerRows(table: BuiltTable, family: string): AsyncGenerator<LedgerRow> {
   for (let region = 0; region < table.startKeys.length; region++) {
     const opened = await table.open(region, family);
@@ -39,7 +39,7 @@ async function* rowsOf(source: CellSource): AsyncGenerator<LedgerRow> {
   if (gathered !== null && gathered.columns.size > 0) yield gathered;
 }
 
-/** The ledger's families keep one version, and its rows are deleted whole: nothing else of HBase's rules applies. */
+/** One row. The table keeps one version and deletes only whole rows, so no other rule applies. */
 class GatheredRow implements LedgerRow {
   readonly row: Uint8Array;
   readonly columns = new Map<string, Uint8Array>();

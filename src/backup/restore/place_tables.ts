@@ -1,4 +1,4 @@
-/** Makes built tables those of the store, all in one commit. */
+/** Adds built tables to the store, all in one commit. */
 import type { BackupHost, TableIds, TableState, TableToPlace } from '../../engine/index.ts';
 import type { Edit, FileRecord, RegionRecord, TableRecord } from '../../manifest/index.ts';
 import {
@@ -14,21 +14,22 @@ import type { NewNamespaces } from './new_namespaces.ts';
 import { BackupException } from '../common/errors.ts';
 
 export interface PlaceOptions {
-  /** Tables of the same name make room. */
+  /** Replaces tables of the same name. */
   readonly overwrite: boolean;
   /** Cells get the commit's write number instead of their own. */
   readonly restamp: boolean;
   readonly namespaces: NewNamespaces;
   readonly control: Control;
-  /** Numbers of the tables that are known already. */
+  /** Ids that were already taken for the tables. */
   readonly ids?: ReadonlyMap<BuiltTable, TableIds>;
-  /** Of the same commit. */
+  /** Further edits for the same commit. */
   readonly further?: readonly Edit[];
 }
 
 /**
- * Places the tables; answers the commit's TSO. Throws TableExistsException, and BackupException when the cells' write numbers
- * are too far ahead of the clock (`restamp`), or would lose what NEW_VERSION_BEHAVIOR goes by.
+ * Places the tables and returns the commit's TSO. Throws TableExistsException. Throws
+ * BackupException if the cells' write numbers are too far ahead of the clock or, with `restamp`, if
+ * a family has NEW_VERSION_BEHAVIOR, which needs them.
  */
 export async function placeTables(builder: TableBuilder, options: PlaceOptions): Promise<bigint> {
   const { server, tables } = builder;
@@ -124,7 +125,7 @@ function newestOf(tables: readonly BuiltTable[]): bigint {
   return newest;
 }
 
-/** New commits must be above everything that is restored: `what` was done at `newest`. */
+/** Raises the oracle above `newest`, so new commits follow restored ones. `what` is for errors. */
 export function raiseOracle({ oracle, env }: BackupHost, newest: bigint, what: string): void {
   if (newest <= oracle.cursor()) return;
   const aheadMs = physicalMsOf(newest) - env.clock.nowMs();

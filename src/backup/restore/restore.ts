@@ -1,9 +1,10 @@
 /**
- * Restores the state of any commit that a chain of backups covers. The files of the full backup are copied and checked on the
- * way; over them goes the log, record by record up to the moment, and what came into tables without it. Nothing is dropped:
- * every cell, version and marker is there with its write number.
+ * Restores the state at any TSO that a chain of backups covers. The full backup's files are copied
+ * and verified. The WAL's records up to that TSO are added, and the files that bypassed the WAL.
+ * Nothing is dropped: every cell, version and marker keeps its write number.
  *
- * A new folder is built beside its place and gets its name last; into a store that is there the tables are placed by one commit.
+ * A new store is built beside its destination and renamed last. An existing store gets the tables
+ * in one commit.
  */
 import { openServer } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
@@ -48,7 +49,7 @@ export async function restoreBackup(
   }
 }
 
-/** The transactions of a store that nobody else has open. */
+/** Runs `work` with a transaction manager, for a store that has none open. */
 export async function withManager<T>(
   server: RegionServer,
   work: (manager: TransactionManager) => Promise<T>,
@@ -61,7 +62,7 @@ export async function withManager<T>(
   }
 }
 
-/** A store that is being built logs little: segments, which are allocated whole, are small. */
+/** Segments are allocated whole, and a store that is being built logs little, so they are small. */
 const BUILT_SEGMENT_BYTES: number = 256 * 1024;
 
 const openOptions = (
@@ -107,7 +108,7 @@ export function buildStore<T>(
   });
 }
 
-/** As `restoreBackup`, into a store that is open, under its other work; `manager` is that of its transactions. */
+/** As `restoreBackup`, into an open store that keeps serving. `manager` runs its transactions. */
 export async function restoreIntoServer(
   server: BackupHost,
   dest: string,
@@ -134,7 +135,7 @@ async function restoreInto(
   return restore.run();
 }
 
-/** Brings a state whose files lie in `dir`, unchecked, into a store: a fork's. */
+/** Restores a fork's checkpoint, whose files lie in `dir` and have no CRCs. */
 export async function restoreFrom(
   target: RestoreTarget,
   dir: string,

@@ -1,6 +1,6 @@
 /**
- * The work of a restore: tables are built of the full backup's files and of what the log says up to the moment, then placed with the
- * transactions of that time.
+ * Runs a restore. It builds the tables from the full backup's files and the WAL up to the requested
+ * TSO, and places them together with the transactions of that time.
  */
 import { MERGED_FLAG } from '../../engine/index.ts';
 import { highOf, joinHalves, lowOf, READY, WAIT } from '../../cell/index.ts';
@@ -39,7 +39,7 @@ import type { FamilyTarget, StagedSource } from './restore_transactions.ts';
 import { sideBySide } from '../../work/index.ts';
 import type { Work, WorkOptions } from '../../work/index.ts';
 
-/** A file that is copied as it is, and what it stands for. */
+/** A file that is copied unchanged, and its records. */
 interface FileCopy {
   readonly from: string;
   /** Relative to the data folder. */
@@ -60,13 +60,14 @@ export interface RestoreOptions extends WorkOptions, ChoiceOptions {
   /** Cells get the write number of the restore instead of their own. */
   readonly restamp?: boolean;
   /**
-   * What was PREPARED comes back PREPARED (`restore`, the default; restore_transactions.ts), or nothing of the transactions
-   * does (`leave`): only what they had committed is there.
+   * With `restore`, the default, PREPARED transactions come back PREPARED
+   * (restore_transactions.ts). With `leave`, only the cells that transactions had committed are
+   * restored.
    */
   readonly transactions?: 'restore' | 'leave';
   /** Links the backup's files instead of copying them: for views that are read only. */
   readonly link?: boolean;
-  /** Memory of cells of the log that are gathered before they are written. */
+  /** Bytes of the WAL's cells that are gathered in memory before they are written. */
   readonly gatherBytes?: number;
   readonly logger?: Logger;
 }
@@ -79,7 +80,7 @@ export interface RestoreReport {
   readonly tables: readonly string[];
   readonly files: number;
   readonly bytes: number;
-  /** Of the log. */
+  /** The commits replayed from the WAL. */
   readonly commits: number;
   readonly cells: number;
   /** Transactions that are PREPARED again. */
@@ -90,9 +91,9 @@ export interface RestoreReport {
 /** The store that is restored into. */
 export interface RestoreTarget {
   readonly server: BackupHost;
-  /** Null: it takes no transactions. */
+  /** Null if the store takes no transactions. */
   readonly manager: TransactionManager | null;
-  /** It was made for this restore. */
+  /** The store was created for this restore. */
   readonly isNew: boolean;
 }
 
@@ -140,7 +141,7 @@ export class Restore {
     this.#transactions = this.#transactionsOf(options);
   }
 
-  /** Null: there were none, or they are not wanted. */
+  /** Returns null if the backup has no transactions at the TSO, or they are not wanted. */
   #transactionsOf({ transactions, gatherBytes }: RestoreOptions): RestoredTransactions | null {
     const ledger = this.#lastPart().ledger ?? null;
     if (ledger === null || ledger.record.createdTso > this.#tso || transactions === 'leave') {
@@ -166,13 +167,13 @@ export class Restore {
     });
   }
 
-  /** The part in which the moment lies. */
+  /** Returns the part that contains the requested TSO. */
   #lastPart(): BackupPart {
     const parts = this.#chain.flatMap((backup) => backup.parts);
     return parts.find((part) => this.#tso <= part.toTso) ?? parts.at(-1)!;
   }
 
-  /** Every file is there in its length, and the log is as it was, before anything is written. */
+  /** Checks the length of every file and the CRC of the WAL's, before anything is written. */
   async check(): Promise<void> {
     const { env } = this.#server;
     for (const backup of this.#chain) {
@@ -190,8 +191,8 @@ export class Restore {
   }
 
   /**
-   * A restore of everything vouches for the whole chain, also for files that its moment does not need. One of a part does
-   * not: that is how to save what can be saved.
+   * Verifies the files that the restore did not need, so that a complete restore vouches for the
+   * whole chain. A partial restore skips this, so that it can salvage a damaged backup.
    */
   async #checkUnread(): Promise<void> {
     const { tables, asOf, transactions, link } = this.#options;
@@ -255,11 +256,11 @@ export class Restore {
       : this.#transactions.place(this.#builder, options);
   }
 
-  /** What is known before anything is read: who was prepared when the backup was taken. */
+  /** Refuses known labels and ids early, from the backup's own list of prepared transactions. */
   async #checkKnown(): Promise<void> {
     const { options, chain, tso } = { options: this.#options, chain: this.#chain, tso: this.#tso };
     const last = chain.at(-1)!;
-    // Of some tables it is not known yet whose they are.
+    // The list does not say which tables a transaction writes, and holds only at the backup's end.
     if (options.tables !== undefined || last.toTso !== tso) return;
     await this.#transactions?.checkKnown(last.prepared ?? []);
   }
@@ -279,7 +280,7 @@ export class Restore {
     };
   }
 
-  // ---- The catalog as of the moment --------------------------------------------------------------------------------
+  // ---- The catalog as of the TSO ---------------------------------------------------------------
 
   async #makeTables(): Promise<void> {
     const last = this.#lastPart();
@@ -290,7 +291,7 @@ export class Restore {
     const dir = this.#dirOf(this.#chain.find(({ parts }) => parts.includes(last))!);
     const enabled = await enabledAsOf(this.#server.env, dir, last, chosen, this.#tso);
     for (const table of chosen) {
-      // Where the table was in the full backup, its files fit the borders of then.
+      // Prefer the full backup's region boundaries, because its files fit them.
       const full = first!.catalog.tables.find(({ record }) => record.id === table.record.id);
       this.#makeTable(
         table,
@@ -371,7 +372,7 @@ export class Restore {
     }
   }
 
-  /** Takes the cells of records that count in part; answers those for which the file stands as it is. */
+  /** Gathers the cells of records that count only in part. Returns those that count whole. */
   async #gatherParts(dir: string, part: BackupPart, file: BackedFile): Promise<FileRecord[]> {
     const whole: FileRecord[] = [];
     for (const { role, record } of file.records) {
@@ -406,7 +407,7 @@ export class Restore {
     const to = layout.resolve(path);
     if (this.#options.link !== true) {
       await copyChecked(this.#work, from, to, file);
-      // An older program sealed files into backups without checking their blocks.
+      // An earlier release put files into backups without verifying their blocks.
       const context = { work: this.#work, nativeChecksums: this.#server.files.nativeChecksums };
       await verifyFile(context, { path: from, records: [] }, 'checksums');
     } else if (!(await tryLink(env, from, to))) {
@@ -426,7 +427,10 @@ export class Restore {
     }
   }
 
-  /** The cells of a file that count, one by one: those that skipped the log, or left the live files after the capture. */
+  /**
+   * Gathers the cells of a file that skipped the WAL or, if not `isCovering`, that left the live
+   * files after the checkpoint.
+   */
   async #gatherFile(
     dir: string,
     file: BackedFile,
@@ -513,7 +517,7 @@ export class Restore {
   }
 }
 
-/** False where the file system cannot give a file a second name there. */
+/** Returns false if the file system cannot hard-link the file there. */
 async function tryLink(env: Env, from: string, to: string): Promise<boolean> {
   try {
     await linkSynced(env, from, to);
@@ -524,7 +528,7 @@ async function tryLink(env: Env, from: string, to: string): Promise<boolean> {
   }
 }
 
-/** A cell's length without the place for tags that it may have in a file with tags. */
+/** Returns a cell's length without the empty tags field that it has in a file with tags. */
 function lengthOf(cell: {
   readonly length: number;
   readonly tagsLength: number;

@@ -1,7 +1,8 @@
 /**
- * Two-phase transactions on their way from backups into a store, as they were at the moment: what was PREPARED comes back PREPARED,
- * under its id and label, if all tables that it writes are restored. Into a new store come the decided ones, too, with their labels,
- * and the producers' epochs; a store that is there has its own.
+ * Restores two-phase transactions as of the requested TSO. A PREPARED transaction comes back
+ * PREPARED, with its id and label, if all tables that it writes are restored. A new store also gets
+ * the decided transactions, their labels and the producers' epochs; an existing store keeps its
+ * own.
  */
 import { takeTableIds } from '../../engine/index.ts';
 import type { BackupHost, TableIds } from '../../engine/index.ts';
@@ -34,7 +35,7 @@ import { placeTables, raiseOracle } from './place_tables.ts';
 import type { PlaceOptions } from './place_tables.ts';
 import type { Work } from '../../work/index.ts';
 
-/** A family of a table as of the moment, by the id that log and files know it by. */
+/** The restored table and family that a family id in the WAL and the files maps to. */
 export interface FamilyTarget {
   readonly table: BuiltTable;
   readonly family: string;
@@ -53,16 +54,16 @@ export interface RestoredTransactionsDependencies {
   readonly manager: TransactionManager;
   readonly tso: bigint;
   readonly ledger: CatalogTable;
-  /** The backups are of all tables: what they do not have there was not. */
+  /** The backups are of all tables, so missing staged files are an error. */
   readonly isOfAll: boolean;
-  /** The store was made for this restore. */
+  /** The store was created for this restore. */
   readonly isNew: boolean;
   readonly gatherBytes: number | undefined;
   readonly familyOf: (place: {
     readonly tableId: number;
     readonly familyId: number;
   }) => FamilyTarget | undefined;
-  /** Gives a file its place: relative to the data folder. */
+  /** Copies a file to `path`, which is relative to the data folder. */
   readonly copy: (source: StagedSource, path: string) => Promise<void>;
 }
 
@@ -70,7 +71,7 @@ export interface RestoredTransactionsDependencies {
 interface Coming {
   readonly record: LedgerRecord;
   readonly row: Uint8Array;
-  /** By the ids in the backups; its cells know them by those of `from`. */
+  /** Its families, by their ids in the backups and by the original ids that its cells use. */
   readonly families: readonly FamilyOrigin[];
   readonly staged: readonly StagedSource[];
 }
@@ -80,11 +81,11 @@ const SHOWN = 10;
 export class RestoredTransactions {
   readonly #deps: RestoredTransactionsDependencies;
   readonly #builder: TableBuilder;
-  /** Takes the ledger's cells as of the moment. */
+  /** Collects the status table's cells up to the restored TSO. */
   readonly table: BuiltTable;
   readonly #staged = new Map<bigint, StagedSource[]>();
   #coming: Coming[] = [];
-  /** Ids of all that were prepared at the moment. */
+  /** The ids of all transactions that were PREPARED at the restored TSO. */
   readonly #prepared = new Set<bigint>();
 
   constructor(deps: RestoredTransactionsDependencies) {
@@ -104,7 +105,7 @@ export class RestoredTransactions {
     }
   }
 
-  /** Files of a seal follow each other; of one that was sealed again the later ones count. */
+  /** Notes a transaction's staged files, in order. Those of a later seal replace earlier ones. */
   addStaged(txnId: bigint, sources: readonly StagedSource[]): void {
     this.#staged.set(txnId, [...sources]);
   }
@@ -113,12 +114,12 @@ export class RestoredTransactions {
     return this.#builder.relieve();
   }
 
-  /** How many come back. */
+  /** The number of transactions that come back PREPARED. */
   get comingCount(): number {
     return this.#coming.length;
   }
 
-  /** Throws BackupException where one of these, which were prepared, is known here. */
+  /** Throws BackupException if this store knows the label or id of one of these transactions. */
   async checkKnown(prepared: readonly PreparedName[]): Promise<void> {
     if (this.#deps.isNew) return;
     const names = prepared.map((one) => ({ ...one, id: String(one.txnId) }));
@@ -126,7 +127,7 @@ export class RestoredTransactions {
     this.#refuse(known.map(({ label }) => `${label}: this store knows its label or id`));
   }
 
-  /** Looks who comes back. Throws BackupException naming those that cannot. */
+  /** Decides which transactions come back. Throws BackupException naming those that cannot. */
   async plan(): Promise<void> {
     await this.#builder.spill();
     const problems: string[] = [];
@@ -153,7 +154,10 @@ export class RestoredTransactions {
     );
   }
 
-  /** Null: it has nothing to do with what is restored. Text: why it cannot come. */
+  /**
+   * Returns the transaction's plan, why it cannot come back, or null if it writes no restored
+   * table.
+   */
   #look(
     record: LedgerRecord,
     row: Uint8Array,
@@ -185,14 +189,17 @@ export class RestoredTransactions {
     return { record, row, families, staged };
   }
 
-  /** Places the tables of `builder` and the transactions, all or nothing. Answers the commit's TSO. */
+  /**
+   * Places the tables of `builder` and the transactions, all or nothing. Returns the commit's TSO.
+   */
   async place(builder: TableBuilder, options: PlaceOptions): Promise<bigint> {
     const { manager, isNew, server } = this.#deps;
     if (this.#coming.length === 0 && !isNew) return placeTables(builder, options);
     const ids = new Map(
       builder.tables.map((table) => [table, takeTableIds(server.manifest, table.schema)]),
     );
-    // The ledger names them before the tables are there: nobody else may get them.
+    // Any commit makes the taken ids durable. The status table will name them before the tables
+    // exist, so they must never be given out again.
     await server.manifest.commit([remove('setting', 'restore')]);
     await this.#raiseOracle();
     for (const { record } of this.#coming) await options.namespaces.ensure(record.namespace);
@@ -210,12 +217,12 @@ export class RestoredTransactions {
     return placedTso;
   }
 
-  /** Removes what was gathered: it is in the store's own ledger, or not wanted. */
+  /** Removes the temporary files of the gathered status table. */
   discard(): Promise<void> {
     return this.#builder.discard();
   }
 
-  /** Ids are never given again, and commits are above those of decided ones. */
+  /** Raises the oracle above all restored ids and commit TSOs, so that none is given out again. */
   async #raiseOracle(): Promise<void> {
     let newest = 0n;
     for (const { record } of this.#coming) {
@@ -231,7 +238,7 @@ export class RestoredTransactions {
     raiseOracle(this.#deps.server, newest, 'the newest transaction began');
   }
 
-  /** Copies its files; answers the records that make them its own. */
+  /** Copies a transaction's staged files. Returns the manifest edits that record them. */
   async #placeStaged(
     { record, staged }: Coming,
     ids: ReadonlyMap<BuiltTable, TableIds>,
@@ -264,7 +271,10 @@ export class RestoredTransactions {
     }
   }
 
-  /** Time since the moment does not count against its own. */
+  /**
+   * Returns the record with this store's ids. Its deadline moves by the time since the restored
+   * TSO.
+   */
   #placed(
     record: LedgerRecord,
     families: readonly FamilyOrigin[],
@@ -281,7 +291,7 @@ export class RestoredTransactions {
     return { ...record, expiresMs, origins };
   }
 
-  /** Of a new store: everything but what the prepared ones bring themselves. */
+  /** Yields the status table's rows for a new store, except those of prepared transactions. */
   async *#rows(): AsyncGenerator<LedgerPut> {
     if (!this.#deps.isNew) return;
     for await (const { row, columns } of ledgerRows(this.table, 'r')) {

@@ -156,7 +156,7 @@ class Moves {
     await fs.ensureFolder(parentOf(to));
     const isNew = (await fs.stat(to)) === null;
     await fs.rename(from, to);
-    // Back by one rename, so that a kill cannot leave half a snapshot folder.
+    // Undo by one rename, so that a kill cannot leave half a snapshot folder.
     if (isNew) this.#undos.push(() => fs.rename(to, from));
     this.#unsynced.add(parentOf(to));
   }

@@ -1,4 +1,6 @@
-/** Cells as they come from an export or a log, written into a table as puts and deletes with the timestamps they had. */
+/**
+ * Writes the cells of an export or a WAL into a table as puts and deletes, with their timestamps.
+ */
 import { OutcomeUnknownException } from '../../client/index.ts';
 import { UnsupportedFormatException } from '../../codec/index.ts';
 import { TAG_TTL, toStringBinary, u16, u32, u64 } from '../../cell/index.ts';

@@ -61,7 +61,10 @@ export interface ExportOptions extends WorkOptions, MomentOptions {
   readonly start?: Bytes;
   readonly stop?: Bytes;
   readonly filter?: FilterInput;
-  /** One of SEQUENCE_COMPRESSIONS, `none` or `gz` for text, a compression of HFiles; default: none, of HFiles the family's. */
+  /**
+   * One of SEQUENCE_COMPRESSIONS, `none` or `gz` for text, or an HFile compression. Default: none,
+   * or the family's for HFiles.
+   */
   readonly compress?: string;
   /** The number of regions exported at a time. Default 2. */
   readonly parallel?: number;
@@ -69,10 +72,12 @@ export interface ExportOptions extends WorkOptions, MomentOptions {
 
 const VERSIONS_ALL = 0x7fffffff;
 const BATCH_ROWS = 500;
-/** Cells of a row that are held at once; not with filters, which may want the row whole. */
+/**
+ * Cells of a row that are held at once. Not applied with a filter, which may need the whole row.
+ */
 const BATCH_CELLS = 10_000;
 
-/** What the options come to. */
+/** The resolved options. */
 interface Plan {
   readonly format: ExportFormat;
   readonly compress: string;
@@ -122,7 +127,7 @@ export async function exportTables(
   }
 }
 
-/** The tables (null: all) as they were at the export's moment, where the store can tell. */
+/** Describes the tables (null: all) as of the export's TSO, or as of now if the store cannot. */
 async function tablesAt(
   store: PortableConnection,
   tables: readonly string[] | null,
@@ -141,7 +146,7 @@ async function tablesAt(
   return described;
 }
 
-/** What backups show is as of then, whenever they were opened. */
+/** Returns the TSO that an opened backup shows; null for any other store. */
 const momentOf = (store: PortableConnection): bigint | null =>
   store instanceof ReadOnlyConnection ? store.moment : null;
 
@@ -385,7 +390,7 @@ function cutScan(scan: ScanOptions, { from, to }: KeyRange): ScanOptions | null 
   return { ...scan, start, ...(stop.length === 0 ? {} : { stop }) };
 }
 
-/** Rows of a prefix within a region: a scan takes either a prefix or borders. */
+/** Converts a prefix scan into a key range, because a scan takes a prefix or bounds, not both. */
 function withinPrefix(scan: ScanOptions, start: Uint8Array, to: Uint8Array): ScanOptions {
   const { prefix, ...rest } = scan;
   const end = afterPrefix(bytesOf(prefix!));

@@ -1,4 +1,4 @@
-/** The destination folder of an export: who may write there, and what may be removed from it. */
+/** Locks, prepares and cleans up the destination folder of an export. */
 import { IoException, isLockFileName, removeIfEmpty } from '../../io/index.ts';
 import type { Env, FolderLock } from '../../io/index.ts';
 import { refuseManagedPlace } from '../../manifest/index.ts';

@@ -73,13 +73,13 @@ async function pinnedMoment(
     return pin.release();
   };
   try {
-    // Nothing is exported that a crash could still take back.
+    // Export nothing that a crash could still undo.
     await store.sync();
-    // 'now' would be another moment for each region.
+    // 'now' would be a different TSO for each region.
     const asOf = options.asOf === 'now' ? undefined : options.asOf;
     const shown = store instanceof ReadOnlyConnection ? store.moment : null;
     const tso = asOf instanceof Date ? tsoAsOf(asOf.getTime()) : (asOf ?? shown ?? pin.tso);
-    // An earlier moment would leave the retention meanwhile.
+    // Pin an earlier TSO too, or it could fall behind the GC horizon during the export.
     if (tso < pin.tso && store instanceof EmbeddedConnection) {
       past = store.server.pins.hold(tso, 'export', LEASE_MS);
     }
@@ -101,7 +101,10 @@ async function pinnedMoment(
   }
 }
 
-/** A later end is kept here, since no other option reaches cells with timestamps in the future. */
+/**
+ * Fixes the time range on Apache HBase. An end time in the future is not lowered here, because no
+ * other option reaches cells with such timestamps.
+ */
 async function timeMoment(
   store: ClusterConnection,
   env: Env,

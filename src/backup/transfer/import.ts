@@ -1,13 +1,14 @@
 /**
- * Brings an export back into tables (HBase: Import): cells as puts and markers, each with the timestamp it had. HFiles are
- * bulk loaded where nothing is filtered or renamed. An import that was broken off goes on where it stopped when the same
- * folder is imported into the same table again: how far it came stands in the store's settings. What is written twice does
- * no harm, as every cell has its timestamp.
+ * Imports an export into tables (HBase: Import), as puts and markers with their own timestamps.
+ * HFiles are bulk loaded if nothing is filtered or renamed. An interrupted import resumes when the
+ * same folder is imported into the same table again; its progress is a setting of the manifest.
+ * Writing a cell twice is harmless, because it has its timestamp.
  *
  *     setting                       value
- *     import.<id of export>.<table> <file>:<cells of it that are written>:<id of the table, of which another of its name has none>:<choice>
+ *     import.<id of export>.<table> <file>:<cells of it that are written>:<table id>:<choice>
  *
- * `choice` is a digest of what is taken and how it is renamed: a run that takes other cells begins anew.
+ * `choice` is a digest of the source table, the filter and the renames. If it or the table id
+ * differs, the import starts from the beginning.
  */
 import { createHash } from 'node:crypto';
 import { inspect } from 'node:util';
@@ -83,7 +84,7 @@ export interface ImportedTable {
 }
 
 const BATCH_CELLS = 2000;
-/** Cells between two notes of how far it is. */
+/** Cells between two saves of the progress. */
 const NOTE_EVERY = 50_000;
 
 /**
@@ -101,7 +102,7 @@ export async function importTables(
   const chosen = chooseTables(source, options);
   const missing = await missingTables(store, chosen, options);
   if (options.skipVerify !== true) await checkFiles(work, dir, source);
-  // An export may be older than a check of schemas, or name a class that only its cluster has.
+  // An export may predate a schema check, or name a class that only its cluster has.
   const isCellar = !('kind' in store && store.kind === 'hbase');
   const specs = [...missing].map(([name, schema]) =>
     specOf({ ...(isCellar ? withoutFaults(schema) : schema), name }, options),
@@ -246,7 +247,7 @@ class TableImport {
   readonly #writer: CellWriter;
   readonly #filter: CellFilter | null;
   readonly #view = new PackedCell();
-  /** Of the table as the run found it: a truncation takes what is written, and gives the table another. */
+  /** The table's id at the start. A truncation removes the imported cells, and changes the id. */
   readonly #tableId: number | null;
   readonly #leftOut = new LeftOutMarkers();
   /** Families of the target that have NEW_VERSION_BEHAVIOR. */
@@ -347,7 +348,7 @@ class TableImport {
     this.#writer.deletes = counted?.deletes ?? 0;
   }
 
-  /** What the export's manifest says of the table. */
+  /** Returns the table's entry in the export's manifest. */
   #exported(): ExportedTable | undefined {
     return this.#source.manifest?.tables.find(({ name }) => name === this.#from.name);
   }
@@ -366,7 +367,7 @@ class TableImport {
     await this.#forget();
   }
 
-  /** Writes the cells of a file behind the first `skip`. */
+  /** Writes the cells of a file after the first `skip`. */
   async #writeFile(index: number, file: SourceFile, skip: number): Promise<void> {
     const { batch = BATCH_CELLS } = this.#options;
     let seen = 0;
@@ -391,7 +392,7 @@ class TableImport {
     await this.#write(pending);
   }
 
-  /** A stop is noticed once the cells are written: the next run goes on behind them. */
+  /** Writes cells. A cancellation is noticed only after the write, so their progress is saved. */
   async #writeOrNote(cells: readonly Uint8Array[], index: number, seen: number): Promise<void> {
     try {
       await this.#write(cells);
@@ -424,13 +425,13 @@ class TableImport {
     if (!(this.#store instanceof EmbeddedConnection)) return none;
     const value = this.#store.server.manifest.get('setting', this.#setting)?.value;
     const match = /^(\d+):(\d+):(\d+):(\w+)$/.exec(value ?? '');
-    // Of a table that was dropped or truncated since, nothing is written.
+    // A table that was dropped or truncated since has lost the imported cells.
     if (match === null || Number(match[3]) !== this.#tableId) return none;
     if (match[4] !== this.#choice) return none;
     return { file: Number(match[1]), cells: Number(match[2]) };
   }
 
-  /** Whether some cells go into no log, so that no sync brings them to the disk. */
+  /** Returns whether some cells skip the WAL, so that a sync does not make them durable. */
   #skipsLog({ server }: EmbeddedConnection): boolean {
     const { durability = 'USE_DEFAULT' } = this.#options;
     if (durability !== 'USE_DEFAULT') return durability === 'SKIP_WAL';
@@ -441,7 +442,8 @@ class TableImport {
 
   async #note(file: number, cells: number, isLast: boolean = false): Promise<void> {
     if (!(this.#store instanceof EmbeddedConnection)) return;
-    // What it says is written must be on the disk. A flush for each note would cost more than skipping the log gains.
+    // The saved progress must be on disk. With SKIP_WAL that takes a flush, which would cost more
+    // than it gains, so only the last progress is saved.
     if (this.#skipsLog(this.#store)) {
       if (!isLast) return;
       const { background, catalog } = this.#store.server;
@@ -502,7 +504,10 @@ class TableImport {
     return true;
   }
 
-  /** An export has a marker before the puts that it hides; there it would hide none of them. */
+  /**
+   * Refuses a marker for a family with NEW_VERSION_BEHAVIOR. An export has a marker before the puts
+   * that it hides, and written in that order it would hide none of them.
+   */
   #refuseOrderedMarker(cell: Uint8Array): void {
     this.#view.setKeyValue(cell, 0, cell.length);
     if (cell[this.#view.timestampAt + 8] === TYPE_PUT) return;

@@ -1,7 +1,7 @@
 /**
- * Replays a stretch of a log (HBase: WALPlayer): its cells as puts and deletes, with the timestamps they had, into tables, or
- * as HFiles for a bulk load. The log is that of a data folder, live and archived, or of backups. Write numbers are new ones,
- * and commits are not kept together; a restore keeps both.
+ * Replays a range of a WAL (HBase: WALPlayer) as puts and deletes with their own timestamps, into
+ * tables or into HFiles for a bulk load. The WAL is a data folder's, live and archived, or that of
+ * backups. Unlike a restore, a replay gives new write numbers and does not keep commits together.
  */
 import path from 'node:path';
 import type { BackupHost } from '../../engine/index.ts';
@@ -52,7 +52,7 @@ export interface LogSource {
   /** The older first. Each ends with the commit `toTso`. */
   readonly logs: readonly (BoundedLog & { readonly toTso: bigint })[];
   readonly tables: readonly TableRecord[];
-  /** The commits that it does not hold, the older first. Those before its beginning have `first` 0. */
+  /** Returns the TSO ranges that it lacks, oldest first. The one before its start has `first` 0. */
   holes(): Promise<readonly SkippedRange[]>;
 }
 
@@ -69,14 +69,18 @@ export interface ReplayReport {
   readonly cells: number;
   /** Cells of tables or families that were dropped. */
   readonly dropped: number;
-  /** Ranges of commits that skipped the log within the stretch. */
+  /** The number of ranges of commits that skipped the WAL. */
   readonly skipped: number;
-  /** Commits whose cells lie in files, not in the log: bulk loads, clones, staged transactions; of whatever tables. */
+  /**
+   * Commits, of any table, whose cells bypassed the WAL: bulk loads, clones, staged transactions.
+   */
   readonly inFiles: number;
   readonly tables: readonly string[];
 }
 
-/** The log of an open store as it is now: up to the durable point. The caller syncs first, and holds it meanwhile. */
+/**
+ * Returns an open store's WAL up to the durable point. The caller syncs first, and holds the WAL.
+ */
 export function logOfServer(server: BackupHost): LogSource {
   const { layout, env, manifest, readPoint } = server;
   const dirs = [layout.archivedWal, layout.wal];
@@ -97,7 +101,7 @@ async function releasedOf(env: Env, { dirs, bounds }: BoundedLog): Promise<Skipp
   return segment === 1 ? [] : [{ first: 0n, last: tso - 1n }];
 }
 
-/** A full backup has a state, not the commits that led to it. */
+/** Returns the TSO ranges without a WAL: a full backup has a state, not the commits before it. */
 function holesOf({ backups }: BackupSet): SkippedRange[] {
   const parts = backups.flatMap(({ parts }) => parts);
   const logged = parts.filter(({ kind }) => kind === 'log');
@@ -111,7 +115,10 @@ function holesOf({ backups }: BackupSet): SkippedRange[] {
   return last < first ? holes : [...holes, { first, last }];
 }
 
-/** A replay over a hole would look whole, and numbers of tables mean something in one store only. */
+/**
+ * Throws BackupException for a broken chain, whose replay would look complete, and for backups of
+ * several stores, whose table ids differ in meaning.
+ */
 function requireWhole(set: BackupSet): void {
   const [broken] = set.broken;
   if (broken !== undefined)
@@ -150,8 +157,9 @@ export async function logOfBackups(env: Env, dest: string): Promise<LogSource> {
 }
 
 /**
- * Runs `work` on the log at `src`: a folder of backups, a data folder that nobody has open, or that of `target` itself, which is
- * held meanwhile. Paths are absolute, or relative to the process. Throws what opening throws.
+ * Runs `work` on the WAL at `src`: a folder of backups, a data folder that is not in use, or that
+ * of `target`, whose WAL is then held. Relative paths start at the working directory. Throws what
+ * opening the source throws.
  */
 export async function withLogSource<T>(
   env: Env,
@@ -208,7 +216,10 @@ export function replayInto(
   });
 }
 
-/** Replays into HFiles `out`/<namespace>/<table>/<family>/…, for a bulk load, which takes all that it finds: `out` must be absent or empty. */
+/**
+ * Replays into HFiles `out`/<namespace>/<table>/<family>/… for a bulk load. A bulk load takes every
+ * file that it finds, so `out` must be absent or empty.
+ */
 export async function replayToHFiles(
   source: LogSource,
   env: Env,
@@ -376,7 +387,7 @@ class Replay {
 
   #commit(record: LogRecord): void {
     let isOurs = false;
-    // Of a staged transaction the log has the decision alone.
+    // The WAL has only the decision of a staged transaction, not its cells.
     let isInFiles = record.transaction !== null;
     while (record.nextGroup()) {
       if (!this.#hidden.has(record.tableId)) isInFiles = false;

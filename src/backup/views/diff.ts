@@ -1,4 +1,4 @@
-/** What differs between two states, cell by cell: two moments of a table, or two stores. */
+/** Compares two states cell by cell: a table at two points in time, or two stores. */
 import { EmbeddedConnection } from '../../engine/index.ts';
 import { PACKED_CELL_HEADER, isHiddenTable } from '../../model/index.ts';
 import type {
@@ -17,16 +17,16 @@ import type { Work } from '../../work/index.ts';
 
 export type DifferenceKind = 'added' | 'removed' | 'changed';
 
-/** A cell that only one side has, or that has another value or other tags there. */
+/** A cell that only one side has, or whose value or tags differ. */
 export interface Difference {
   readonly table: string;
   readonly kind: DifferenceKind;
-  /** As it was, null for an added one; and as it is, null for a removed one. */
+  /** `before` is null for an added cell, and `after` for a removed one. */
   readonly before: Cell | null;
   readonly after: Cell | null;
 }
 
-/** A table that only one side has, or that is described otherwise there. */
+/** A table that only one side has, or whose descriptor differs. */
 export interface TableDifference {
   readonly table: string;
   readonly kind: DifferenceKind;
@@ -50,7 +50,7 @@ class Side {
     this.#work = work;
   }
 
-  /** Stands on the next cell; null at the end. */
+  /** Moves to the next cell and returns it; null at the end. */
   async next(): Promise<PackedCell | null> {
     this.#cellAt++;
     if (this.#packed.length > 0) {
@@ -160,7 +160,7 @@ export interface DiffOptions {
   /** Versions a column at most; default all that are kept. */
   readonly versions?: number;
   readonly scan?: ScanOptions;
-  /** Is told of the rows and bytes of both sides, and ends the comparison. */
+  /** Counts the rows and bytes of both sides, and can cancel the comparison. */
   readonly work?: Work;
 }
 
@@ -190,7 +190,7 @@ export function diffMoments(
   return diffScans(table, scanAsOf(from), scanAsOf(to), work);
 }
 
-/** A comparison that is left without being ended holds the past no longer than this. */
+/** The longest time for which an abandoned comparison pins the history. */
 const LEASE_MS: number = 24 * 60 * 60 * 1000;
 
 /** A store at one moment. */
@@ -201,7 +201,7 @@ interface StoreMoment extends AsyncDisposable {
 }
 
 async function momentOf(store: Connection): Promise<StoreMoment> {
-  // One that takes no writes stays as it is, and could not give a stamp.
+  // A store that takes no writes cannot change, and cannot give the TSO for a pin.
   if (!(store instanceof EmbeddedConnection) || store.server.queue.admission.stopped !== null) {
     return {
       tables: await store.admin.listTables(),

@@ -83,7 +83,7 @@ async function forkOf(
   }
 }
 
-/** The capture in the shape of a backup whose files lie in the data folder. */
+/** Returns the checkpoint in the form of a backup whose files lie in the data folder. */
 function stateOf(
   server: BackupHost,
   tso: bigint,

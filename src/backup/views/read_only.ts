@@ -1,6 +1,6 @@
 /**
- * Opens a data folder or a backup in place, to read only: nothing on the disk is changed. Store files are read where they lie;
- * the log and the manifest are brought into memory, as is what a backup's log adds to its files.
+ * Opens a data folder or a backup read only, without changing anything on disk. Store files are
+ * read in place. The WAL, the manifest and the files built from a backup's WAL are kept in memory.
  */
 import { EmbeddedConnection, openServer, SILENT } from '../../engine/index.ts';
 import type { Logger, OpenOptions, RegionServer } from '../../engine/index.ts';
@@ -22,22 +22,22 @@ import type { WorkOptions } from '../../work/index.ts';
 /** Where a view's own files lie, in a file system of its own. */
 const VIEW_ROOT = '/cellar-view';
 const VIEW_STORE = `${VIEW_ROOT}/store`;
-/** Segments are allocated whole, here in memory, and nobody commits. */
+/** Small, because segments are allocated whole, here in memory, and nothing is committed. */
 const VIEW_SEGMENT_BYTES: number = 64 * 1024;
 
 export interface ReadOnlyOptions extends WorkOptions {
-  /** Of a backup: the moment to restore; of a data folder reads say it themselves. */
+  /** For a backup, the point in time to show. Reads of a data folder have their own `asOf`. */
   readonly asOf?: bigint | Date;
-  /** Of a folder of backups: whose chain. */
+  /** For a folder of backups, the backup whose chain is shown. */
   readonly id?: string;
-  /** Of a folder with backups of several stores: the id of one, or its start. */
+  /** For a folder with backups of several stores, the id of one or a prefix of it. */
   readonly store?: string;
   readonly logger?: Logger;
 }
 
 /** A store that is only read. */
 export class ReadOnlyConnection extends EmbeddedConnection {
-  /** The moment of the backups that it shows; null: it is a data folder. */
+  /** The TSO that it shows of a backup; null for a data folder. */
   readonly moment: bigint | null;
 
   constructor(server: RegionServer, moment: bigint | null) {
@@ -81,7 +81,7 @@ async function openView(
     const { tso } = await restoreBackup(view, backup.dest, VIEW_STORE, {
       ...options,
       link: true,
-      // Nobody could decide them here.
+      // A read-only view could never decide them.
       transactions: 'leave',
       ...(backup.id === null ? {} : { id: backup.id }),
       ...(asOf === undefined ? {} : { asOf }),
@@ -114,7 +114,7 @@ export function throwForFolder(error: unknown, dir: string): never {
   throw new CorruptionException(what, dir + error.path.slice(VIEW_STORE.length), error.offset);
 }
 
-/** The folder of backups, and which one of it. */
+/** Returns the folder of backups and the chosen id; null if `dir` holds no backup. */
 async function backupAt(
   env: Env,
   dir: string,
