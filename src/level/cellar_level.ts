@@ -10,35 +10,50 @@ import type {
   AbstractBatchOperation,
   AbstractBatchOptions,
   AbstractChainedBatch,
-  AbstractDatabaseOptions,
+  AbstractChainedBatchWriteOptions,
   AbstractDelOptions,
-  AbstractOpenOptions,
+  AbstractGetManyOptions,
+  AbstractGetOptions,
+  AbstractHasManyOptions,
+  AbstractHasOptions,
+  AbstractIterator,
+  AbstractIteratorOptions,
+  AbstractKeyIterator,
+  AbstractKeyIteratorOptions,
   AbstractPutOptions,
+  AbstractValueIterator,
+  AbstractValueIteratorOptions,
 } from 'abstract-level';
 import { IllegalArgumentException, IoException, open } from '../index.ts';
-import type { Durability, Mutation, Result, StoreConnection, StoreOptions } from '../index.ts';
-import type { Table } from '../index.ts';
-import { COLUMN, TABLE, isEmpty, toMutation, toRow, toScan, valueOf } from './entries.ts';
+import type { ReadOptions, Result, StoreConnection, StoreOptions, Table } from '../index.ts';
+import { isEmpty, keyOf, toRow, toScan, valueOf } from './entries.ts';
 import type { Range } from './entries.ts';
 import { throwLevelError } from './errors.ts';
 import { CellarIterator } from './iterator.ts';
 import type { IteratorOptions } from './iterator.ts';
+import type {
+  CacheOption,
+  CellarLevelOptions,
+  LevelOpenOptions,
+  ReadAheadOptions,
+} from './options.ts';
 import { CellarSnapshot, pinFor } from './snapshot.ts';
 import type { SnapshotOption } from './snapshot.ts';
+import { TABLE_NAME, createTable, updateTable } from './table.ts';
+import { Writer } from './writer.ts';
+import type { SyncOption, Write } from './writer.ts';
 
-export interface CellarLevelOptions<K, V> extends AbstractDatabaseOptions<K, V> {
-  /** Options of Cellar's `open`. `durability` defaults to SYNC_WAL, which is what LevelDB does. */
-  readonly store?: StoreOptions | undefined;
+interface Opened {
+  readonly connection: StoreConnection;
+  readonly table: Table;
+  readonly writer: Writer;
 }
 
-/** The option of writes that `classic-level` has. */
-export interface SyncOption {
-  /** Resolve only when the write is on the disk. */
-  readonly sync?: boolean | undefined;
-}
+type GetOptions = SnapshotOption & CacheOption;
+type KeyOption<K> = Pick<AbstractDelOptions<K>, 'keyEncoding'>;
 
-type Write = { type: 'put'; key: Buffer; value: Buffer } | { type: 'del'; key: Buffer };
-
+/** LevelDB's write buffer, and so the most that its `approximateSize` leaves out. */
+const UNCOUNTED_BYTES_MAX = 4 * 1024 * 1024;
 /** Rows that `clear` deletes in one commit. */
 const CLEAR_ROWS = 1000;
 
@@ -48,13 +63,57 @@ const MANIFEST = {
   createIfMissing: true,
   errorIfExists: true,
   has: true,
+  getSync: true,
   implicitSnapshots: true,
   explicitSnapshots: true,
+  additionalMethods: { approximateSize: true, compactRange: true },
+};
+
+/** LevelDB does not sync by default, takes a batch of any size, and blocks in `getSync`. */
+const STORE_DEFAULTS: StoreOptions = {
+  durability: 'SYNC_WAL',
+  oversizedCommits: true,
+  blockingReads: true,
 };
 
 /* eslint-disable @typescript-eslint/no-unsafe-declaration-merging -- the methods are inherited */
-/** Adds `sync` to the types of the inherited writes. */
+/** Adds the options of `classic-level` to the types of the inherited methods. */
 export interface CellarLevel<K = string, V = string> {
+  open(options?: LevelOpenOptions): Promise<void>;
+  get(key: K): Promise<V | undefined>;
+  get<K2 = K, V2 = V>(
+    key: K2,
+    options: AbstractGetOptions<K2, V2> & CacheOption,
+  ): Promise<V2 | undefined>;
+  getSync(key: K): V | undefined;
+  getSync<K2 = K, V2 = V>(
+    key: K2,
+    options: AbstractGetOptions<K2, V2> & CacheOption,
+  ): V2 | undefined;
+  getMany(keys: K[]): Promise<(V | undefined)[]>;
+  getMany<K2 = K, V2 = V>(
+    keys: K2[],
+    options: AbstractGetManyOptions<K2, V2> & CacheOption,
+  ): Promise<(V2 | undefined)[]>;
+  has(key: K): Promise<boolean>;
+  has<K2 = K>(key: K2, options: AbstractHasOptions<K2> & CacheOption): Promise<boolean>;
+  hasMany(keys: K[]): Promise<boolean[]>;
+  hasMany<K2 = K>(
+    keys: K2[],
+    options: AbstractHasManyOptions<K2> & CacheOption,
+  ): Promise<boolean[]>;
+  iterator(): AbstractIterator<this, K, V>;
+  iterator<K2 = K, V2 = V>(
+    options: AbstractIteratorOptions<K2, V2> & ReadAheadOptions,
+  ): AbstractIterator<this, K2, V2>;
+  keys(): AbstractKeyIterator<this, K>;
+  keys<K2 = K>(
+    options: AbstractKeyIteratorOptions<K2> & ReadAheadOptions,
+  ): AbstractKeyIterator<this, K2>;
+  values(): AbstractValueIterator<this, K, V>;
+  values<K2 = K, V2 = V>(
+    options: AbstractValueIteratorOptions<K2, V2> & ReadAheadOptions,
+  ): AbstractValueIterator<this, K2, V2>;
   put(key: K, value: V): Promise<void>;
   put<K2 = K, V2 = V>(
     key: K2,
@@ -68,7 +127,9 @@ export interface CellarLevel<K = string, V = string> {
     operations: AbstractBatchOperation<this, K2, V2>[],
     options: AbstractBatchOptions<K2, V2> & SyncOption,
   ): Promise<void>;
-  batch(): AbstractChainedBatch<this, K, V>;
+  batch(): AbstractChainedBatch<this, K, V> & {
+    write(options: AbstractChainedBatchWriteOptions & SyncOption): Promise<void>;
+  };
 }
 
 export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K, V> {
@@ -77,7 +138,7 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
   readonly #storeOptions: StoreOptions;
   /** Operations in flight, which `close` waits for. */
   readonly #running = new Set<Promise<unknown>>();
-  #opened: { readonly connection: StoreConnection; readonly table: Table } | null = null;
+  #opened: Opened | null = null;
 
   /** Starts opening the store in the folder `location`. Throws TypeError without one. */
   constructor(location: string, options: CellarLevelOptions<K, V> = {}) {
@@ -87,7 +148,7 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
     const { store, ...forwarded } = options;
     super(MANIFEST, forwarded);
     this.location = location;
-    this.#storeOptions = { durability: 'SYNC_WAL', ...store };
+    this.#storeOptions = { ...STORE_DEFAULTS, ...store };
   }
 
   /** The store itself, for backups and status. Throws IllegalArgumentException unless it is open. */
@@ -95,8 +156,31 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
     return this.#requireOpen().connection;
   }
 
+  /**
+   * Returns about how many bytes of store files hold the keys from `start` to before `end`. As in
+   * LevelDB, the latest few megabytes of writes may not count.
+   */
+  approximateSize<K2 = K>(start: K2, end: K2, options?: KeyOption<K2>): Promise<number> {
+    return this.#onRange('approximateSize', [start, end], options, async (from, to) => {
+      const { admin, server } = this.connection;
+      const { memstoreHeapBytes } = server.catalog.get(TABLE_NAME);
+      if (memstoreHeapBytes > UNCOUNTED_BYTES_MAX) await admin.flush(TABLE_NAME);
+      return server.measureRange(TABLE_NAME, from, to);
+    });
+  }
+
+  /**
+   * Frees the space of deleted and overwritten values, and gives up the history that no snapshot
+   * or iterator reads. It covers the whole database, whatever the range.
+   */
+  compactRange<K2 = K>(start: K2, end: K2, options?: KeyOption<K2>): Promise<void> {
+    return this.#onRange('compactRange', [start, end], options, async () => {
+      await this.connection.admin.vacuum(TABLE_NAME);
+    });
+  }
+
   /** @internal */
-  async _open({ createIfMissing, errorIfExists }: AbstractOpenOptions): Promise<void> {
+  async _open({ createIfMissing, errorIfExists, compression }: LevelOpenOptions): Promise<void> {
     const mustExist = createIfMissing === false;
     const missing = `cannot open ${this.location}: the database does not exist and createIfMissing is false`;
     const connection = await open(this.location, { ...this.#storeOptions, mustExist }).catch(
@@ -109,19 +193,20 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
       },
     );
     try {
-      if (!(await connection.admin.listTables()).includes(TABLE.name)) {
+      if (!(await connection.admin.listTables()).includes(TABLE_NAME)) {
         if (mustExist) throw new Error(missing);
-        await connection.admin.createTable(TABLE);
+        await createTable(connection, compression);
       } else if (errorIfExists === true) {
         throw new Error(
           `cannot open ${this.location}: the database exists and errorIfExists is true`,
         );
-      }
+      } else await updateTable(connection, compression);
     } catch (error) {
       await connection.close();
       throwLevelError(error);
     }
-    this.#opened = { connection, table: connection.table(TABLE.name) };
+    const table = connection.table(TABLE_NAME);
+    this.#opened = { connection, table, writer: new Writer(connection, table) };
   }
 
   /** @internal */
@@ -132,49 +217,52 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
   }
 
   /** @internal */
-  async _get(key: Buffer, options: SnapshotOption): Promise<Buffer | undefined> {
+  async _get(key: Buffer, options: GetOptions): Promise<Buffer | undefined> {
     return valueOf((await this.#read([key], options))[0] ?? null);
   }
 
   /** @internal */
-  async _getMany(keys: Buffer[], options: SnapshotOption): Promise<(Buffer | undefined)[]> {
+  _getSync(key: Buffer, options: GetOptions): Buffer | undefined {
+    const read = toReadOptions(options);
+    // A snapshot includes the commits that still wait for their sync, and this read cannot wait.
+    const whole: ReadOptions | undefined = options.snapshot
+      ? { ...read, isolation: 'READ_UNCOMMITTED' }
+      : read;
+    try {
+      return valueOf(this.#requireOpen().table.getSync(toRow(key), whole));
+    } catch (error) {
+      return throwLevelError(error);
+    }
+  }
+
+  /** @internal */
+  async _getMany(keys: Buffer[], options: GetOptions): Promise<(Buffer | undefined)[]> {
     return (await this.#read(keys, options)).map(valueOf);
   }
 
   /** @internal */
-  async _has(key: Buffer, options: SnapshotOption): Promise<boolean> {
+  async _has(key: Buffer, options: GetOptions): Promise<boolean> {
     return (await this._get(key, options)) !== undefined;
   }
 
   /** @internal */
-  async _hasMany(keys: Buffer[], options: SnapshotOption): Promise<boolean[]> {
+  async _hasMany(keys: Buffer[], options: GetOptions): Promise<boolean[]> {
     return (await this._getMany(keys, options)).map((value) => value !== undefined);
   }
 
   /** @internal */
   async _put(key: Buffer, value: Buffer, options: SyncOption): Promise<void> {
-    const { table } = this.#requireOpen();
-    await this.#track(
-      table.put(toRow(key), { [COLUMN]: value }, { durability: durabilityOf(options) }),
-    );
+    await this.#track(this.#requireOpen().writer.put(key, value, options));
   }
 
   /** @internal */
   async _del(key: Buffer, options: SyncOption): Promise<void> {
-    const { table } = this.#requireOpen();
-    await this.#track(table.delete(toRow(key), { durability: durabilityOf(options) }));
+    await this.#track(this.#requireOpen().writer.delete(key, options));
   }
 
   /** @internal */
   async _batch(writes: readonly Write[], options: SyncOption): Promise<void> {
-    // Within one commit a delete hides a put whatever their order, so only a key's last write goes.
-    const lastByKey = new Map<string, Mutation>();
-    for (const write of writes) {
-      const value = write.type === 'put' ? write.value : null;
-      const mutation = toMutation(toRow(write.key), value, durabilityOf(options));
-      lastByKey.set(write.key.toString('latin1'), mutation);
-    }
-    await this.#track(this.#requireOpen().table.mutateRows([...lastByKey.values()]));
+    await this.#track(this.#requireOpen().writer.batch(writes, options));
   }
 
   /** @internal */
@@ -193,13 +281,33 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
     return new CellarSnapshot(options, this.connection);
   }
 
-  #read(keys: readonly Buffer[], { snapshot }: SnapshotOption): Promise<(Result | null)[]> {
-    const options = snapshot ? { asOf: snapshot.pin.tso } : undefined;
-    return this.#track(this.#requireOpen().table.getMany(keys.map(toRow), options));
+  #read(keys: readonly Buffer[], options: GetOptions): Promise<(Result | null)[]> {
+    return this.#track(this.#requireOpen().table.getMany(keys.map(toRow), toReadOptions(options)));
+  }
+
+  /** Checks, defers and encodes as `abstract-level` does for its own methods, then runs `work`. */
+  async #onRange<K2, T>(
+    name: string,
+    keys: [start: K2, end: K2],
+    options: KeyOption<K2> | undefined,
+    work: (from: Buffer, to: Buffer) => Promise<T>,
+  ): Promise<T> {
+    if (keys.some((key) => key === undefined)) {
+      throw new TypeError(`${name} needs the arguments 'start' and 'end'`);
+    }
+    if (this.status === 'opening') {
+      return this.deferAsync(() => this.#onRange(name, keys, options, work));
+    }
+    if (this.status !== 'open') {
+      const error = new Error(`cannot call ${name}: the database ${this.location} is not open`);
+      throw Object.assign(error, { code: 'LEVEL_DATABASE_NOT_OPEN' });
+    }
+    const encoding = this.keyEncoding<K2>(options?.keyEncoding);
+    return this.#track(work(toRow(encoding.encode(keys[0])), toRow(encoding.encode(keys[1]))));
   }
 
   async #clear(options: Range & SnapshotOption & SyncOption & { limit: number }): Promise<void> {
-    const { connection, table } = this.#requireOpen();
+    const { connection, table, writer } = this.#requireOpen();
     const range = toScan(options);
     if (isEmpty(range) || options.limit === 0) return;
     const limit = options.limit > 0 ? { limit: options.limit } : {};
@@ -210,8 +318,9 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
       for (;;) {
         const results = await scanner.nextBatch(CLEAR_ROWS);
         if (results.length === 0) return;
-        await table.mutateRows(
-          results.map(({ row }) => toMutation(row, null, durabilityOf(options))),
+        await writer.batch(
+          results.map((result) => ({ type: 'del', key: keyOf(result) })),
+          options,
         );
       }
     } finally {
@@ -231,7 +340,7 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
     }
   }
 
-  #requireOpen(): { readonly connection: StoreConnection; readonly table: Table } {
+  #requireOpen(): Opened {
     if (this.#opened !== null) return this.#opened;
     throw new IllegalArgumentException(
       `the database ${this.location} is not open: await db.open()`,
@@ -239,4 +348,8 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
   }
 }
 
-const durabilityOf = ({ sync }: SyncOption): Durability => (sync ? 'FSYNC_WAL' : 'USE_DEFAULT');
+/** Returns undefined for the defaults, which a get reads fastest. */
+function toReadOptions({ snapshot, fillCache }: GetOptions): ReadOptions | undefined {
+  if (!snapshot && fillCache !== false) return undefined;
+  return { cacheBlocks: fillCache !== false, ...(snapshot && { asOf: snapshot.pin.tso }) };
+}

@@ -3,13 +3,10 @@
  * `v:`. Level allows an empty key and HBase no empty row, so a key that is empty or begins with a
  * zero byte gets a zero byte in front. That keeps the order, and leaves text keys as they are.
  */
-import type { Mutation, Result, ScanOptions, TableSpec, Durability } from '../index.ts';
+import type { Result, ScanOptions } from '../index.ts';
 
 export const COLUMN = 'v:';
 const ZERO = Buffer.alloc(1);
-
-/** One region, because `mutateRows` is atomic only within one. */
-export const TABLE: TableSpec = { name: 'level', families: ['v'], SPLIT_ENABLED: false };
 
 /** The range options of iterators and `clear`, with encoded keys. */
 export interface Range {
@@ -31,17 +28,6 @@ export const keyOf = ({ row }: Result): Buffer => Buffer.from(row[0] === 0 ? row
 export function valueOf(result: Result | null): Buffer | undefined {
   const value = result?.value(COLUMN) ?? null;
   return value === null ? undefined : Buffer.from(value);
-}
-
-/** Returns the put of an entry or, without a value, its delete. */
-export function toMutation(
-  row: Uint8Array,
-  value: Buffer | null,
-  durability: Durability,
-): Mutation {
-  return value === null
-    ? { delete: row, spec: { durability } }
-    : { put: row, values: { [COLUMN]: value }, options: { durability } };
 }
 
 /** Returns the scan of a range. As in Level, `gte` and `lte` take precedence over `gt` and `lt`. */

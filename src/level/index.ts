@@ -1,3 +1,3 @@
 /** `cellardb/level`: Cellar as an `abstract-level` database. */
 export { CellarLevel } from './cellar_level.ts';
-export type { CellarLevelOptions } from './cellar_level.ts';
+export type { CellarLevelOptions } from './options.ts';

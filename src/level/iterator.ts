@@ -4,13 +4,14 @@ import type { Result, ScanOptions, Scanner, Table } from '../index.ts';
 import { isEmpty, isInRange, keyOf, toRow, toScan, valueOf } from './entries.ts';
 import type { Range } from './entries.ts';
 import { throwLevelError } from './errors.ts';
+import type { ReadAheadOptions } from './options.ts';
 import type { Pin } from './snapshot.ts';
 
 /** Read-ahead doubles from the first to the second, so that a seek and one `next` read little. */
 const AHEAD_MIN = 4;
 const AHEAD_MAX = 1000;
 
-export interface IteratorOptions extends Range {
+export interface IteratorOptions extends Range, ReadAheadOptions {
   readonly keys: boolean;
   readonly values: boolean;
 }
@@ -35,7 +36,12 @@ export class CellarIterator<Db> extends AbstractIterator<Db, Buffer, Buffer> {
     super(db, options);
     this.#table = table;
     this.#pin = pin;
-    this.#range = toScan(options);
+    const { fillCache, highWaterMarkBytes: bytes } = options;
+    this.#range = {
+      ...toScan(options),
+      cacheBlocks: fillCache !== false,
+      ...(Number.isSafeInteger(bytes) && { maxResultSizeBytes: Math.max(1, bytes!) }),
+    };
     this.#hasKeys = options.keys;
     this.#hasValues = options.values;
     this.#restart(this.#range);

@@ -99,3 +99,132 @@ test('a locked folder and a failing disk have the codes of Level', async () => {
   await expect(db.put('a', '1')).rejects.toMatchObject({ code: 'LEVEL_IO_ERROR' });
   await db.close().catch(() => undefined);
 });
+
+test('puts after deletes gain no lead over the clock', async () => {
+  const machine = new TestMachine();
+  // Only a wait of the adapter lets time pass.
+  const timers = Object.assign(Object.create(machine.env.timers), {
+    sleep: async (ms: number) => machine.clock.advance(ms),
+  });
+  const store = { ...storeOn(machine), env: { ...machine.env, timers } };
+  const db = new CellarLevel('/data', { store });
+  await db.batch(Array.from({ length: 100 }, (_, i) => ({ type: 'put', key: `${i}`, value: '' })));
+  machine.clock.advance(10_000);
+  const leadMs = () => Number(db.connection.status().readPoint >> 18n) - machine.clock.nowMs();
+  const startMs = machine.clock.nowMs();
+  for (let i = 0; i < 100; i++) {
+    await (i % 2 === 0 ? db.del(`${i}`) : db.batch([{ type: 'del', key: `${i}` }]));
+    expect(db.getSync(`${i}`)).toBeUndefined();
+    await db.put(`${i}`, 'new');
+  }
+  expect(new Set(await db.values().all())).toEqual(new Set(['new']));
+  expect([leadMs(), machine.clock.nowMs() - startMs]).toEqual([0, 0]);
+  for (let i = 0; i < 100; i++) {
+    await db.del('hot');
+    expect(db.getSync('hot')).toBeUndefined();
+    await db.put('hot', `${i}`);
+    expect([db.getSync('hot'), leadMs()]).toEqual([`${i}`, 0]);
+  }
+  await Promise.all(Array.from({ length: 50 }, () => [db.del('hot'), db.put('hot', 'x')]).flat());
+  expect([await db.get('hot'), leadMs()]).toEqual(['x', 0]);
+  await db.close();
+});
+
+test('a delete hides a put through the connection, and one that waits for memory', async () => {
+  const store = { ...storeOn(new TestMachine()), memstoreBytes: 2 ** 20 };
+  const db = new CellarLevel('/data', { store });
+  await db.open();
+  await db.connection.table('level').put('a', { 'v:': '1' });
+  await db.del('a');
+  await db.put('filler', 'x'.repeat(300_000));
+  await Promise.all([db.put('b', 'x'.repeat(2 ** 21)), db.del('b')]);
+  expect(await db.keys().all()).toEqual(['filler']);
+  await db.close();
+});
+
+test('getSync reads files, and a snapshot of commits that wait for their sync', async () => {
+  const db = new CellarLevel('/data', { store: storeOn(new TestMachine()) });
+  await db.put('a', '1');
+  await db.connection.admin.flush();
+  await db.close();
+  await db.open();
+  expect([db.getSync('a', { fillCache: false }), db.getSync('b')]).toEqual(['1', undefined]);
+  await db.put('b', 'makes room in the WAL');
+  const written = db.put('a', '2', { sync: true });
+  const snapshot = db.snapshot();
+  const seen = db.getSync('a', { snapshot });
+  await Promise.all([written, db.put('a', '3')]);
+  expect([seen, await db.get('a', { snapshot })]).toEqual(['2', '2']);
+  await db.close();
+});
+
+const randomEntries = (count: number, size: number) => {
+  const random = seeded(1);
+  return Array.from({ length: count }, (_, i) => ({
+    type: 'put' as const,
+    key: String(i).padStart(4, '0'),
+    value: Buffer.from(random.bytes(size)),
+  }));
+};
+
+test.each([65_536, 1024])('approximateSize follows the range, blocks of %i', async (BLOCKSIZE) => {
+  const options = { valueEncoding: 'buffer', store: storeOn(new TestMachine()) };
+  const db = new CellarLevel<string, Buffer>('/data', options);
+  expect(await db.approximateSize('', '~')).toBe(0);
+  // Small blocks give the file an index of two levels.
+  await db.connection.admin.modifyFamily('level', { name: 'v', BLOCKSIZE });
+  await db.batch(randomEntries(5000, 1100));
+  for (const [start, end, count] of [
+    ['', '~', 5000],
+    ['1000', '1500', 500],
+    ['4000', '5', 1000],
+  ] as const) {
+    expect((await db.approximateSize(start, end)) / (count * 1100)).toSatisfy(
+      (ratio: number) => ratio > 0.85 && ratio < 1.3,
+    );
+  }
+  expect(await db.approximateSize('3', '1')).toBe(0);
+  expect(await db.approximateSize('61', '62', { keyEncoding: 'hex' })).toBe(0);
+  await expect(db.approximateSize('a', undefined!)).rejects.toThrow(TypeError);
+  await db.close();
+  const notOpen = { code: 'LEVEL_DATABASE_NOT_OPEN' };
+  await expect(db.approximateSize('a', 'b')).rejects.toMatchObject(notOpen);
+  await expect(db.compactRange('a', 'b')).rejects.toMatchObject(notOpen);
+});
+
+const bytesOfFiles = async ({ connection }: CellarLevel<string, never>) =>
+  (await connection.files('level')).reduce((sum, file) => sum + file.sizeBytes, 0);
+
+test('compactRange frees what no snapshot or iterator reads', async () => {
+  const store = { env: new TestMachine().env, logSegmentBytes: 256 * 1024 };
+  const db = new CellarLevel<string, Buffer>('/data', { valueEncoding: 'buffer', store });
+  const entries = randomEntries(200, 1000);
+  await db.batch(entries);
+  const [snapshot, iterator] = [db.snapshot(), db.values()];
+  const first = await iterator.next();
+  await db.clear();
+  await db.compactRange('', '~');
+  expect(await db.keys().all()).toEqual([]);
+  expect(db.getSync('0199', { snapshot })!.equals(entries[199]!.value)).toBe(true);
+  const values = Buffer.concat([first!, ...(await iterator.all())]);
+  expect(values.equals(Buffer.concat(entries.map(({ value }) => value)))).toBe(true);
+  expect(await bytesOfFiles(db)).toBeGreaterThan(200_000);
+  await snapshot.close();
+  await db.compactRange('', '~');
+  expect(await bytesOfFiles(db)).toBeLessThan(5000);
+  await db.close();
+});
+
+test('compression is on at first, and stays as it was last given', async () => {
+  const db = new CellarLevel('/data', { store: storeOn(new TestMachine()) });
+  await db.put('a', 'x'.repeat(500_000));
+  const isSmall = [];
+  for (const options of [{}, { compression: false }, {}, { compression: true }]) {
+    await db.close();
+    await db.open(options);
+    await db.compactRange('a', 'b');
+    isSmall.push((await bytesOfFiles(db)) < 100_000);
+  }
+  expect(isSmall).toEqual([true, false, false, true]);
+  await db.close();
+});
