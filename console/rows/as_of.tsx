@@ -1,6 +1,7 @@
 /** Chooses the time as of which the rows are read: with a slider, or typed as a time or TSO. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { parseTime } from '../../src/model/times.ts';
 import type { HistoryJson } from '../../src/server/http/api/shapes.ts';
 import { tablePath, useApi } from '../common/api.ts';
 import { time, tsoMs } from '../common/format.ts';
@@ -32,16 +33,18 @@ export function AsOfSlider({ view }: { view: View }): JSX.Element {
   }, [dragged, view.parameters]);
   const [fromMs, toMs] = data === null ? [0, 0] : spanOf(data);
   const shown = dragged ?? asOf;
-  const shownMs = /^\d+$/.test(shown) ? tsoMs(shown) : Date.parse(shown);
+  const at = parseTime(shown, toMs, 'utc');
+  const shownMs = typeof at === 'bigint' ? tsoMs(String(at)) : Number(at ?? NaN);
   const step = Number.isNaN(shownMs)
     ? STEPS
     : Math.min(STEPS - 1, Math.round((STEPS * (shownMs - fromMs)) / (toMs - fromMs)));
   const slide = (to: number): void =>
     setDragged(to === STEPS ? '' : new Date(fromMs + ((toMs - fromMs) * to) / STEPS).toISOString());
-  const submit = (event: Event): void => view.change({ as_of: submitted(event)['as_of']!.trim() });
+  const submit = (event: Event): void =>
+    view.change({ as_of: submitted(event)['as_of']!.trim().replace(/^now$/, '') });
   return (
     <form class={`as-of ${asOf === '' ? '' : 'past'}`} onSubmit={submit} aria-label="Time travel">
-      <Field label="As of" name="as_of" value={shown} hint="now, or a time or TSO" />
+      <Field label="As of" name="as_of" value={shown} hint="now, -5m, a UTC time or a TSO" />
       <span class="muted">{data !== null && `from ${time(fromMs).slice(0, 19)} UTC`}</span>
       <input
         type="range"

@@ -1,7 +1,7 @@
 /** Words of the command line as values: numbers, bytes, columns, time ranges, descriptions of tables. */
 import { fromStringBinary } from '../cell/index.ts';
 import { realEnv } from '../io/index.ts';
-import { TABLE_ATTRIBUTES, SPLIT_KEYS, findAttribute, hasImpossibleDay } from '../model/index.ts';
+import { TABLE_ATTRIBUTES, SPLIT_KEYS, TIME_FORMS, findAttribute, parseTime } from '../model/index.ts';
 import type { AsOf, Column, FamilySpec, TableSpec, TimeRange } from '../model/index.ts';
 import { UsageError } from './context.ts';
 import { constantValue, isHash, parseProgram } from './shell/ruby/index.ts';
@@ -38,35 +38,11 @@ export function parseTimeRange(text: string): TimeRange {
   };
 }
 
-/** Digits below this are milliseconds (until the year 5138), above it a TSO (from January 1970 on). */
-const MILLISECONDS_END = 100_000_000_000_000n;
-
-const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
-const SPAN = /(\d+(?:\.\d+)?)(ms|[smhdw])/g;
-
-/** Parses a TSO, milliseconds, a time in ISO 8601, or a time ago: `-5m`, `-1h30m`. */
+/** Parses a TSO or a time, which is local unless it has a zone. Throws UsageError. */
 export function parseAsOf(text: string): AsOf {
-  if (text === 'now') return text;
-  if (text.startsWith('-')) {
-    if (text === '-' || text.replaceAll(SPAN, '') !== '-') {
-      throw new UsageError(`'${text}' is not a time ago such as -5m: use ms, s, m, h, d or w`);
-    }
-    let ms = realEnv().clock.nowMs();
-    for (const [, count, unit] of text.matchAll(SPAN)) {
-      ms -= Number(count) * UNIT_MS[unit as keyof typeof UNIT_MS];
-    }
-    return new Date(Math.max(0, ms));
-  }
-  if (/^\d+$/.test(text)) {
-    const digits = BigInt(text);
-    return digits < MILLISECONDS_END ? new Date(Number(digits)) : digits;
-  }
-  const time = new Date(text);
-  // Date finds a day of 2001 in almost any text without a year, such as '1.5' or 'last 5'.
-  if (Number.isNaN(time.getTime()) || !/\d{4}/.test(text) || hasImpossibleDay(text)) {
-    throw new UsageError(`'${text}' is neither a TSO nor a time such as 2024-05-01T12:00:00Z`);
-  }
-  return time;
+  const time = parseTime(text, realEnv().clock.nowMs(), 'local');
+  if (time !== null) return time;
+  throw new UsageError(`'${text}' is neither a TSO nor a time: give ${TIME_FORMS}`);
 }
 
 /** `fam:qual` with `\xNN` in the qualifier; `fam` alone stays as it is (the whole family where that makes sense). */

@@ -12,8 +12,8 @@ import { fromStringBinary } from '../../cell/index.ts';
 import {
   IllegalArgumentException,
   checkFamilyName,
+  parseIsoTime,
   toRow,
-  hasImpossibleDay,
   toTimestamp,
 } from '../../model/index.ts';
 import type { CellInput } from '../../model/index.ts';
@@ -147,13 +147,8 @@ function parseInteger(text: string, what: string): bigint {
   throw new IllegalArgumentException(`Invalid ${what} '${text.trim().slice(0, 40)}'`);
 }
 
-const ISO_TIME =
-  /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(?:Z|UTC|([+-]\d\d):?(\d\d)?)?)?$/;
-
 /** Parses milliseconds or ISO 8601; a time without a zone is UTC. Throws IllegalArgumentException. */
 export function parseTimestamp(text: string): bigint {
-  const [, day, time = '00:00', hours = '+00', minutes = '00'] = ISO_TIME.exec(text.trim()) ?? [];
-  const ms = Date.parse(`${day}T${time}${hours}:${minutes}`);
-  const isTime = !Number.isNaN(ms) && !hasImpossibleDay(day!);
-  return toTimestamp(isTime ? ms : parseInteger(text, 'timestamp'), 'timestamp');
+  const ms = parseIsoTime(text.trim(), 'utc');
+  return toTimestamp(ms ?? parseInteger(text, 'timestamp'), 'timestamp');
 }

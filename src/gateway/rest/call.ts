@@ -1,6 +1,6 @@
 /** One request as the resources see it: its parameters, its decoded body, its response's format. */
 import { StoreException, toError, nextTurn } from '../../io/index.ts';
-import type { Timers } from '../../io/index.ts';
+import type { Env, Timers } from '../../io/index.ts';
 import { RestError } from './exchange.ts';
 import type { RestRequest, RestResponse } from './exchange.ts';
 import { parseJson, readJson, writeJson } from './formats/json.ts';
@@ -47,10 +47,13 @@ export class Call {
   name = '';
   /** What follows the resource's name in the path, still percent-encoded. */
   tail = '';
+  /** When the request began, in Unix milliseconds. */
+  readonly startMs: number;
   readonly #query: readonly string[];
   readonly #timers: Timers;
 
-  constructor(request: RestRequest, timers: Timers) {
+  constructor(request: RestRequest, { clock, timers }: Pick<Env, 'clock' | 'timers'>) {
+    this.startMs = clock.nowMs();
     this.#timers = timers;
     this.request = request;
     const [path, ...query] = request.target.replace(/^https?:\/\/[^/]*/i, '').split('?');

@@ -71,20 +71,20 @@ export interface RestOutcome {
 
 export class RestGateway {
   readonly #deps: RestDependencies;
-  readonly #timers: Env['timers'];
+  readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #scanners: Scanners;
   readonly #resources: readonly Resource[];
 
-  constructor(deps: RestDependencies, env: Pick<Env, 'timers' | 'random'>) {
+  constructor(deps: RestDependencies, env: Pick<Env, 'clock' | 'timers' | 'random'>) {
     this.#deps = deps;
-    this.#timers = env.timers;
+    this.#env = env;
     this.#scanners = new Scanners(deps, env);
     this.#resources = listResources(this.#scanners);
   }
 
   /** Runs a request. Never throws: an error becomes its response. */
   async handle(request: RestRequest): Promise<RestOutcome> {
-    const call = new Call(request, this.#timers);
+    const call = new Call(request, this.#env);
     const method = request.method === 'HEAD' ? 'GET' : request.method;
     const found = this.#resources.find(({ path }) => path.test(call.path));
     const operation = found?.methods.has(method) ? `${method} ${found.name}` : 'unknown';

@@ -5,6 +5,7 @@
  */
 import { LATEST, equalBytes } from '../../cell/index.ts';
 import { parseFilter } from '../../filter/index.ts';
+import { TIME_FORMS, parseTime } from '../../model/index.ts';
 import type { AsOf, FilterSpec, ReadOptions, ScanOptions, TimeRange } from '../../model/index.ts';
 import { percentDecode } from './call.ts';
 import type { Call } from './call.ts';
@@ -100,7 +101,7 @@ export function readOptions(call: Call, spec: RowSpec): ReadOptions {
 
 /** Returns the options of the parameters `asof` and `familytime`, which HBase's gateway lacks. */
 export function historyOptions(call: Call): ReadOptions {
-  const asOf = call.parameter('asof', parseAsOf);
+  const asOf = call.parameter('asof', (text, what) => parseAsOf(text, what, call.startMs));
   const ranges = call.parameters('familytime').map((value) => parseFamilyTime(value.toString()));
   return {
     ...(asOf !== undefined && { asOf }),
@@ -108,11 +109,10 @@ export function historyOptions(call: Call): ReadOptions {
   };
 }
 
-function parseAsOf(text: string, what: string): AsOf {
-  if (/^\d+$/.test(text)) return parseLong(text, what);
-  const time = new Date(/^\d{4}-\d\d-\d\dT.*(?:Z|[+-]\d\d:\d\d)$/.test(text) ? text : NaN);
-  if (!Number.isNaN(time.getTime())) return time;
-  throw mustBe(what, 'a TSO or a time such as 2030-01-31T12:00:00Z', text);
+function parseAsOf(text: string, what: string, nowMs: number): AsOf {
+  const time = parseTime(text, nowMs, 'utc');
+  if (time === null) throw mustBe(what, TIME_FORMS, text);
+  return time;
 }
 
 function parseFamilyTime(text: string): [string, TimeRange] {

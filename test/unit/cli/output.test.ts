@@ -73,7 +73,7 @@ test.each([
   { command: 'scan t --as f:n=lnog', status: 2, want: /did you mean long/ },
   { command: 'scan t --format csv --versions 2', status: 2, want: /one version of a column/ },
   { command: 'scan t --format csv --json', status: 2, want: /exclude each other/ },
-  { command: 'scan t --as-of -5', status: 2, want: /not a time ago such as -5m/ },
+  { command: 'scan t --as-of -5', status: 2, want: /a time ago such as -5m/ },
 ])('$command is refused', async ({ command, status, want }) => {
   expect(await run(command)).toMatchObject({ status, stderr: expect.stringMatching(want) });
 });

@@ -23,7 +23,7 @@ import { tableNameOf } from './tables.ts';
 const PAGE_BYTES: number = 8 * 1024 * 1024;
 
 export function addRowReadRoutes(app: FastifyInstance, parts: ApiParts): void {
-  const { connection } = parts;
+  const { connection, env } = parts;
   parts.add(app, ['GET'], '/api/tables/:table/rows', async (request) => ({
     status: 200,
     body: { status: 'OK', ...(await readPage(parts, request)) },
@@ -32,7 +32,7 @@ export function addRowReadRoutes(app: FastifyInstance, parts: ApiParts): void {
     const query = request.query as Parameters;
     const format = formatOf(query);
     const row = rowOf(query);
-    const result = await connection.table(tableNameOf(request)).get(row, readOptionsOf(query));
+    const result = await connection.table(tableNameOf(request)).get(row, readOptionsOf(query, env.clock.nowMs()));
     const json = rowJson(row, result?.cells ?? [], format);
     return { status: 200, body: { status: 'OK', ...json } };
   });
@@ -40,8 +40,8 @@ export function addRowReadRoutes(app: FastifyInstance, parts: ApiParts): void {
     const query = request.query as Parameters;
     const target =
       query['row'] === undefined
-        ? { scan: scanOptionsOf(query) }
-        : { get: rowOf(query), options: readOptionsOf(query) };
+        ? { scan: scanOptionsOf(query, env.clock.nowMs()) }
+        : { get: rowOf(query), options: readOptionsOf(query, env.clock.nowMs()) };
     const explanation = await connection.table(tableNameOf(request)).explain(target);
     const json = plainJson(explanation, byteTextOf(query));
     return { status: 200, body: { status: 'OK', explanation: json } };
@@ -51,7 +51,7 @@ export function addRowReadRoutes(app: FastifyInstance, parts: ApiParts): void {
 async function readPage({ connection, env }: ApiParts, request: FastifyRequest): Promise<RowsJson> {
   const query = request.query as Parameters;
   const format = formatOf(query);
-  const options = scanOptionsOf(query);
+  const options = scanOptionsOf(query, env.clock.nowMs());
   const startMs = env.clock.monotonicMs();
   // One more row shows whether a page follows. With a filter, finding it may take the whole table.
   const limit = options.limit + (options.filter === undefined ? 1 : 0);

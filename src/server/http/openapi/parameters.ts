@@ -49,7 +49,7 @@ function rowSchemas(): Record<string, Schema> {
   return {
     after: text('Only rows above this key: the next_after of the previous page.'),
     after_tso: decimal('The TSO of a pin or of a frame. With after, that commit is resumed.'),
-    as_of: text('Reads as of this TSO or ISO 8601 time.'),
+    as_of: text('Reads as of now, a TSO, milliseconds, an ISO 8601 time, or a time ago: -5m.'),
     cells: object('Values by family:qualifier.', { additionalProperties: { type: 'string' } }),
     column: list(
       'Families or family:qualifier to return, repeated or separated by commas. In a name, write a comma as \\x2C.',

@@ -66,6 +66,10 @@ test('raw scans, reads as of a TSO, and time ranges by family', async () => {
     'r/f:q=a@1',
   ]);
   expect((await rest.send('GET /t/r/f')).status).toBe(404);
+  const present = cellsOf(await rest.send('GET /t/r/f'));
+  for (const form of ['now', '-0s']) {
+    expect(cellsOf(await rest.send(`GET /t/r/f?asof=${form}`))).toEqual(present);
+  }
   expect(cellsOf(await rest.send(`GET /t/r/f?asof=${tso}`))).toEqual(['r/f:q=b@2']);
 });
 
@@ -92,6 +96,7 @@ test.each<[string, number, string, object?]>([
   ['GET /t/r/f:q/soon', 400, 'a timestamp must be'],
   ['GET /t/r?v=0', 400, 'versions'],
   ['GET /t/r?asof=yesterday', 400, 'asof must be'],
+  ['GET /t/r?asof=2024-02-30T00:00:00Z', 400, 'asof must be'],
   ['GET /t/*?filter=NoFilter()', 400, 'NoFilter'],
   ['GET /t/*?column=h', 404, 'NoSuchColumnFamilyException'],
   ['GET /none/*', 404, 'TableNotFoundException'],

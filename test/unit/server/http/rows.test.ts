@@ -69,6 +69,9 @@ test('filters, columns, versions and as_of apply', async () => {
     rows: [{ cells: [{ value: 'two' }] }],
   });
   const as_of = new Date(Number(second >> 18n)).toISOString();
+  for (const form of ['now', '-0s', String(second >> 18n), as_of.replace('T', ' ').slice(0, -1)]) {
+    expect(await get('rows', { limit: '1', as_of: form }), form).toMatchObject({ code: 200 });
+  }
   expect(await get('row', { row: 'YQ==', encoding: 'base64', as_of })).toMatchObject({
     cells: [{ value: 'dGhyZWU=' }, { value: 'w6k=' }],
   });

@@ -14,7 +14,7 @@ import type { RegionScanner } from '../../../../region/index.ts';
 import { bytesOf } from '../byte_text.ts';
 import { project, projectionOf } from './cell_blocks.ts';
 import type { ApiParts } from '../parts.ts';
-import { readOptionsOf } from '../read_options.ts';
+import { selectedColumns } from '../read_options.ts';
 import { badRequest, bigintOf, checkServer, jsonBody, numberOf, refuse } from '../request.ts';
 import type { Parameters } from '../request.ts';
 import { tableNameOf } from '../tables.ts';
@@ -54,7 +54,7 @@ function specOf(body: Parameters): ScanSpec {
   if (limit === 0) throw badRequest('limit is at least 1');
   const pin = bigintOf(body, 'pin');
   return normalizeScan({
-    ...readOptionsOf({ column: body['column'], encoding: body['encoding'] }),
+    ...selectedColumns({ column: body['column'], encoding: body['encoding'] }),
     start: bytesOf(body, 'start') ?? NO_BYTES,
     stop: bytesOf(body, 'stop') ?? NO_BYTES,
     ...(limit === undefined ? {} : { limit }),
