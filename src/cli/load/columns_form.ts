@@ -8,7 +8,7 @@ import { SEPARATORS, announcedSeparator, isBlank, readRecords } from '../../text
 import { sampleAs, separatorName } from '../../text/index.ts';
 import type { Dialect, Sampled, TextReader, TextRecord } from '../../text/index.ts';
 import { lineToPut, type FieldRole } from './columns.ts';
-import { TOTAL } from './header_row.ts';
+import { TOTAL, isMarkedAsComment } from './header_row.ts';
 import { givenDialect, loadLine, type FileFlags, type LoadLine, type LoadPlan } from './plan.ts';
 
 type Warn = (message: string) => void;
@@ -133,7 +133,8 @@ function findHeader(
   }
   const first = records.find(({ line }) => line === expected);
   const header = first === undefined ? [] : namesOf(first);
-  const isTitle = header.filter((name) => name !== '').length <= 1;
+  const isTitle =
+    header.filter((name) => name !== '').length <= 1 || isMarkedAsComment(first!);
   if (isTitle && named !== undefined && named !== first) {
     warn(`the header is in line ${named.line}; the lines above it are skipped`);
     return named.line;

@@ -9,11 +9,18 @@ const PREAMBLE_MAX = 30;
 /** The label of the row of totals that may stand below a table. */
 export const TOTAL: RegExp = /^(?:(?:grand |sub)?totals?|sum|summe|gesamt|totale|totaal):?$/i;
 
+/** The mark that begins a comment. Some programs put one before their header, too: `#id,name`. */
+const COMMENT_MARK = /^(?:#+|\/\/|--(?=\s))/;
+/** With more words after the mark, a field is a sentence rather than a column's name. */
+const NAME_WORDS_MAX = 2;
 const NUMBER_OR_DATE = /^[+-]?\d[\d.,:/TZ +-]*$/;
 const YEAR = /^(?:19|20)\d\d$/;
 
 const filledCount = ({ fields }: TextRecord): number =>
   fields.filter((field) => field.trim() !== '').length;
+
+export const isMarkedAsComment = ({ fields }: TextRecord): boolean =>
+  COMMENT_MARK.test(fields[0]?.trim() ?? '');
 
 /** Returns the header. Throws UnreadableFileException where choosing one would be a guess. */
 export function findHeaderRow(sampled: Sampled, name: string, flags: FileFlags): TextRecord {
@@ -35,8 +42,9 @@ export function findHeaderRow(sampled: Sampled, name: string, flags: FileFlags):
   }
   const top = records.slice(0, PREAMBLE_MAX);
   const byKey = findByKey(top, flags);
-  const header = byKey ?? findByShape(sampled, top) ?? refuse('no line names every column');
-  if (byKey !== undefined) return header;
+  if (byKey !== undefined) return byKey;
+  const header =
+    skipComments(findByShape(sampled, top), refuse) ?? refuse('no line names every column');
   const above = top[top.indexOf(header) - 1];
   if (above?.line === header.line - 1 && !isLabel(above)) {
     refuse(`the header may be line ${above.line} or line ${header.line}`);
@@ -53,30 +61,59 @@ export function findHeaderRow(sampled: Sampled, name: string, flags: FileFlags):
 
 /** A title, a comment or a line such as `Exported by:,Ann` cannot be the header. */
 const isLabel = (record: TextRecord): boolean =>
-  record.fault === null && (filledCount(record) < 2 || /^#|:$/.test(record.fields[0]!));
+  record.fault === null && (filledCount(record) < 2 || isMarkedAsComment(record) || record.fields[0]!.endsWith(':'));
 
 function findByKey(top: readonly TextRecord[], { key }: FileFlags): TextRecord | undefined {
   const keys = key?.split(',').map((one) => one.trim().toLowerCase()) ?? [];
   if (keys.length === 0) return undefined;
-  return top.find((record) => {
+  const found = top.filter((record) => {
     const names = record.fields.map((field) => field.trim().toLowerCase());
     return filledCount(record) > 1 && keys.every((one) => names.includes(one));
   });
+  return found.find((record) => !isMarkedAsComment(record)) ?? found[0];
 }
 
-/** Returns the first record that names every column with data. The first column may lack a name. */
+/** Returns the records that have text in every column with data. The first column may lack a name. */
 function findByShape(
   { records, width }: Sampled,
   top: readonly TextRecord[],
-): TextRecord | undefined {
+): TextRecord[] {
   const rows = records.filter(({ fields }) => fields.length === width);
   const used = Array.from({ length: width }, (_, i) => i).filter(
     (i) => i > 0 && rows.some(({ fields }) => fields[i]!.trim() !== ''),
   );
-  return top.find(
+  return top.filter(
     ({ fields }) =>
       used.length > 0 &&
       !fields[0]?.trim().endsWith(':') &&
       used.every((i) => (fields[i] ?? '').trim() !== ''),
   );
 }
+
+/**
+ * Returns the first candidate that is no comment. A line with a comment's mark is the header if the
+ * mark is attached to a name, or if data follows. Calls `refuse` where the file does not tell.
+ */
+function skipComments(
+  candidates: readonly TextRecord[],
+  refuse: (cause: string) => never,
+): TextRecord | undefined {
+  return candidates.find((record, at) => {
+    const [next, third] = candidates.slice(at + 1);
+    if (!isMarkedAsComment(record) || next === undefined) return true;
+    const text = record.fields[0]!.trim().replace(COMMENT_MARK, '');
+    // A number, or a code such as `u1` above `u2`. Years may be names.
+    const isNextData = next.fields.some(
+      (field, i) =>
+        !YEAR.test(field) &&
+        (NUMBER_OR_DATE.test(field) || isNumberedAlike(field, third?.fields[i] ?? '')),
+    );
+    if (text.trim().split(/\s+/).length > NAME_WORDS_MAX) {
+      if (!isNextData || isMarkedAsComment(next)) return false;
+    } else if (isNextData || !/\s/.test(text)) return true;
+    return refuse(`line ${record.line} may be a comment or the header`);
+  });
+}
+
+const isNumberedAlike = (one: string, other: string): boolean =>
+  /\d/.test(one) && one.replaceAll(/\d+/g, '0') === other.replaceAll(/\d+/g, '0');

@@ -118,3 +118,37 @@ test('a line with every kind of field', () => {
     options: { ts: 77n, ttl: 500 },
   });
 });
+
+const WORDS = 'id,name,city\nann,Ann,Oslo\nbob,Bob,Rome\n';
+
+async function loadText(text: string, ...flags: string[]) {
+  const harness = await withTable();
+  await harness.writeFile('data.csv', text);
+  const ran = await harness.run(['load', 't', 'data.csv', ...flags]);
+  return { ...ran, rows: (await harness.run(['scan', 't', '--format', 'jsonl'])).stdout };
+}
+
+test.each([
+  [`# Written on Monday, at noon, by Eve\n${WORDS}`],
+  [`// a list of people, with, many, commas\n-- made by hand, twice, checked\n${WORDS}`],
+  [`#${WORDS}`],
+  ['# id,name,age\nann,Ann,41\nbob,Bob,7\n'],
+  ['# id,name,room\nann,Ann,a1\nbob,Bob,b2\n'],
+  ['# all our people, by, age\n#id,name,age\nann,Ann,41\nbob,Bob,7\n'],
+  [`# keys, id, more\n${WORDS}`, '--key', 'id'],
+  [`# a, b, c\n${WORDS}`, '--header', '--columns', 'HBASE_ROW_KEY,f:name,f:city'],
+])('a comment is told from the header: %j', async (text, ...flags) => {
+  const { rows, stderr } = await loadText(text, ...flags);
+  expect(rows, stderr).toMatch(/^{"row":"ann".*"f:name":"Ann".*\n{"row":"bob".*\n$/);
+});
+
+test.each([`# source, date, author\n${WORDS}`, '# two of our people, by age\nann,41\nbob,7\n'])(
+  'a line that may be a comment or the header is refused: %j',
+  async (text) => {
+    expect(await loadText(text)).toMatchObject({
+      status: 1,
+      stderr: expect.stringMatching(/line 1 may be a comment or the header; give --header-line/),
+      rows: '',
+    });
+  },
+);
