@@ -30,6 +30,9 @@ const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 export const escapeControls = (text: string): string =>
   text.replaceAll(CONTROLS, (character) => toStringBinary(Buffer.from(character)));
 
+/** As `escapeControls`, for text of several lines: line ends and tabs pass. */
+export const escapeLines = (text: string): string => text.replaceAll(/[^\n\t]+/g, escapeControls);
+
 /** Returns JSON with the same value, whose strings have every control character as `\uNNNN`. */
 export const escapeJsonControls = (json: string): string =>
   json.replaceAll(CONTROLS, (character) =>
@@ -42,9 +45,7 @@ export const escapeJsonControls = (json: string): string =>
  */
 export function guardTerminal(output: Output): Output {
   if (output.isTerminal !== true) return output;
-  const write = (text: string): Promise<boolean> =>
-    output.write(text.replaceAll(/[^\n\t]+/g, escapeControls));
-  return { isTerminal: true, write };
+  return { isTerminal: true, write: (text) => output.write(escapeLines(text)) };
 }
 
 /** Gathers lines and writes them in large pieces. Call `flush` (or `flushIfFull` in loops) to let them out. */
@@ -85,10 +86,14 @@ export class Printer {
     return isTime ? new Date(Number(ts)).toISOString() : String(ts);
   }
 
-  /** With --json the object, else the text's lines. */
+  /**
+   * Prints the object with --json, else the text. That may quote stored names and attributes, so its
+   * control characters are escaped in a pipe too: a pager or a log viewer passes them on.
+   */
   either(object: Readonly<Record<string, unknown>>, text: string | readonly string[]): void {
     if (this.json) this.line(toJson(object));
-    else for (const line of typeof text === 'string' ? [text] : text) this.line(line);
+    else if (typeof text === 'string') this.line(escapeLines(text));
+    else for (const line of text) this.line(escapeControls(line));
   }
 
   /** False when nobody reads any more: stop quietly. */
@@ -163,7 +168,7 @@ export function errorText(error: unknown, json: boolean): string {
   const name = error instanceof Error ? error.name : 'Error';
   let message = error instanceof Error ? error.message : String(error);
   for (const [option, flags] of FLAGS_OF_OPTIONS) message = message.replace(option, flags);
-  if (!json) return `${name}: ${message}`;
+  if (!json) return escapeLines(`${name}: ${message}`);
   const retryable = error instanceof StoreException ? error.retryable : false;
   return toJson({ error: name, message, retryable });
 }

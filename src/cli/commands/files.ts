@@ -111,8 +111,7 @@ async function dumpHFile(file: string, flags: DumpFlags, context: CliContext): P
   const reader = await HFileReader.open(context.io.env.fs, file, new BlockCache(CACHE_BYTES));
   try {
     const description = await describeHFile(reader, { blocks: flags.blocks === true });
-    if (printer.json) printer.line(toJson(description));
-    else for (const line of hfileText(description).trimEnd().split('\n')) printer.line(line);
+    printer.either({ ...description }, hfileText(description).trimEnd());
     if (flags.cells === true) await dumpCells(reader.cursor({ cacheBlocks: false }), printer);
   } finally {
     await reader.close();

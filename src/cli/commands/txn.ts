@@ -100,7 +100,7 @@ async function list(flags: TxnFlags, context: CliContext): Promise<void> {
       ...(after === undefined ? {} : { after }),
     }),
   );
-  for (const status of found) printer.either({ ...status }, lineOf(status));
+  for (const status of found) printer.either({ ...status }, [lineOf(status)]);
   if (!printer.json) printer.line(`${found.length} transactions`);
   await printer.flush();
 }
@@ -143,7 +143,7 @@ async function decide(
   };
   await context.io.stderr.write(`${toJson(audit)}\n`);
   if (answer === null) printer.either({ not_found: true }, `${name}: there is none`);
-  else printer.either({ ...answer }, lineOf(answer));
+  else printer.either({ ...answer }, [lineOf(answer)]);
   await printer.flush();
 }
 

@@ -24,7 +24,7 @@ export function addVacuumCommand(program: Command, context: CliContext): void {
     });
 }
 
-function vacuumText(result: VacuumResult): string {
+function vacuumText(result: VacuumResult): string[] {
   const { table, bytesBefore, bytesAfter, oldestReadableTso, holders } = result;
   return [
     `Vacuumed table ${table}: ${bytesBefore} bytes of files before, ${bytesAfter} now`,
@@ -33,5 +33,5 @@ function vacuumText(result: VacuumResult): string {
       ? 'No other copy of its deleted data is known'
       : 'Deleted data may remain in:',
     ...holders.map(({ kind, name, detail }) => `  ${kind} (${name}) ${detail}`),
-  ].join('\n');
+  ];
 }

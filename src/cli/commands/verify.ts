@@ -4,7 +4,7 @@ import { holdsBackups, verifyBackups, verifyExport } from '../../backup/index.ts
 import type { VerifyReport } from '../../backup/index.ts';
 import { EXIT_FAILED } from '../context.ts';
 import type { CliContext, GlobalOptions } from '../context.ts';
-import type { Printer } from '../output.ts';
+import { escapeControls, type Printer } from '../output.ts';
 import { guarded, workProgress } from '../work_progress.ts';
 
 interface VerifyFlags extends GlobalOptions {
@@ -43,7 +43,7 @@ export function printFaults(report: VerifyReport, dir: string, printer: Printer)
     printer.either({ dir, files, bytes, cells, faults, ok: faults.length === 0 }, '');
     return;
   }
-  for (const { path, what } of faults) printer.line(`${path}: ${what}`);
+  for (const { path, what } of faults) printer.line(escapeControls(`${path}: ${what}`));
   printer.line(
     faults.length === 0
       ? `${dir} is intact: ${files} file(s), ${bytes} bytes, ${cells} cell(s)`

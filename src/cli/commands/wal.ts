@@ -21,7 +21,7 @@ import { parseAsOf, parseCount } from '../arguments.ts';
 import { EXIT_FAILED, UsageError } from '../context.ts';
 import type { CliContext, GlobalOptions } from '../context.ts';
 import { parsePairs } from './export.ts';
-import { toJson, type Printer } from '../output.ts';
+import { escapeLines, toJson, type Printer } from '../output.ts';
 import { runOrAsk } from '../task.ts';
 import { guarded, workProgress } from '../work_progress.ts';
 
@@ -128,7 +128,7 @@ async function recordedEnd(env: Env, dir: string): Promise<LogPlace | null> {
 }
 
 function recordText(record: LogRecord, flags: DumpFlags): string {
-  if (flags.json !== true) return describeRecord(record, { cells: flags.cells === true });
+  if (flags.json !== true) return escapeLines(describeRecord(record, { cells: flags.cells === true }));
   const summary = summarizeRecord(record);
   const cells =
     flags.cells === true

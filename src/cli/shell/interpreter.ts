@@ -1,5 +1,5 @@
 /** Runs lines of the shell: evaluates them, times their commands and prints their errors. */
-import { errorText } from '../output.ts';
+import { errorText, toJson } from '../output.ts';
 import { closest } from '../../model/index.ts';
 import { DDL_COMMANDS } from './ddl_commands.ts';
 import { FILE_COMMANDS } from './file_commands.ts';
@@ -205,7 +205,7 @@ export class Interpreter {
     if (name === 'puts') {
       for (const value of args.length === 0 ? [''] : args.flat()) {
         const text = textOf(rubyString(value));
-        printer.either({ text }, text.replace(/\n$/, ''));
+        printer.line(printer.json ? toJson({ text }) : text.replace(/\n$/, ''));
       }
       return null;
     }

@@ -97,6 +97,28 @@ test('no command sends a stored control character to a terminal', async () => {
   }
 });
 
+test('stored names and attributes are escaped in a pipe too, and forge no line', async () => {
+  const cli = new CliHarness();
+  const db = await open('store', { env: cli.env });
+  const text = `${HOSTILE}\nforged`;
+  const families = [{ name: 'f', CONFIGURATION: { note: text } }];
+  await db.admin.createTable({ name: 't', families, METADATA: { note: text } });
+  await db.snapshot({ name: text, owner: text });
+  await db.table('t').put('r', { 'f:q': 'v' });
+  await db.close();
+  for (const [argv, stdin] of [
+    [['describe', 't']],
+    [['describe', HOSTILE]],
+    [['vacuum', 't']],
+    [['shell'], "describe 't'\n"],
+  ] as [string[], string?][]) {
+    const { stdout } = await cli.run(argv, { isMerged: true, ...(stdin && { stdin }) });
+    expect(stdout, argv.join(' ')).toContain('\\x1B[2J');
+    expect(stdout, argv.join(' ')).not.toMatch(CONTROL);
+    expect(stdout, argv.join(' ')).not.toMatch(/^forged/m);
+  }
+});
+
 test('a log line holds no control character, and parses to the same text', () => {
   let line = '';
   createLogger('warn', (text) => (line = text)).warn({ row: `${HOSTILE}\n` }, 'slow request');
