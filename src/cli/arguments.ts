@@ -1,7 +1,13 @@
 /** Words of the command line as values: numbers, bytes, columns, time ranges, descriptions of tables. */
 import { fromStringBinary } from '../cell/index.ts';
 import { realEnv } from '../io/index.ts';
-import { TABLE_ATTRIBUTES, SPLIT_KEYS, TIME_FORMS, findAttribute, parseTime } from '../model/index.ts';
+import {
+  TABLE_ATTRIBUTES,
+  SPLIT_KEYS,
+  TIME_FORMS,
+  findAttribute,
+  parseTime,
+} from '../model/index.ts';
 import type { AsOf, Column, FamilySpec, TableSpec, TimeRange } from '../model/index.ts';
 import { UsageError } from './context.ts';
 import { constantValue, isHash, parseProgram } from './shell/ruby/index.ts';

@@ -23,6 +23,7 @@ import type {
   AbstractPutOptions,
   AbstractValueIterator,
   AbstractValueIteratorOptions,
+  Transcoder,
 } from 'abstract-level';
 import { IllegalArgumentException, IoException, open } from '../index.ts';
 import type { ReadOptions, Result, StoreConnection, StoreOptions, Table } from '../index.ts';
@@ -51,6 +52,8 @@ interface Opened {
 
 type GetOptions = SnapshotOption & CacheOption;
 type KeyOption<K> = Pick<AbstractDelOptions<K>, 'keyEncoding'>;
+/** The declaration of `keyEncoding` omits undefined, which stands for the database's own. */
+type MixedEncoding<K> = Transcoder.MixedEncoding<K, Buffer, K>;
 
 /** LevelDB's write buffer, and so the most that its `approximateSize` leaves out. */
 const UNCOUNTED_BYTES_MAX = 4 * 1024 * 1024;
@@ -302,7 +305,7 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
       const error = new Error(`cannot call ${name}: the database ${this.location} is not open`);
       throw Object.assign(error, { code: 'LEVEL_DATABASE_NOT_OPEN' });
     }
-    const encoding = this.keyEncoding<K2>(options?.keyEncoding);
+    const encoding = this.keyEncoding<K2, K2>(options?.keyEncoding as MixedEncoding<K2>);
     return this.#track(work(toRow(encoding.encode(keys[0])), toRow(encoding.encode(keys[1]))));
   }
 

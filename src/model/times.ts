@@ -48,7 +48,8 @@ export function parseIsoTime(text: string, zone: DefaultZone): number | null {
   const [, day, time, utc, sign, hours, minutes = '00'] = ISO_TIME.exec(text) ?? [];
   if (day === undefined) return null;
   if (time === undefined) return parseDate(day);
-  if (sign !== undefined) return parseDate(`${day}T${time}${sign.trim() || '+'}${hours}:${minutes}`);
+  if (sign !== undefined)
+    return parseDate(`${day}T${time}${sign.trim() || '+'}${hours}:${minutes}`);
   return parseDate(`${day}T${time}${utc !== undefined || zone === 'utc' ? 'Z' : ''}`);
 }
 

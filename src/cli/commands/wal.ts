@@ -128,7 +128,8 @@ async function recordedEnd(env: Env, dir: string): Promise<LogPlace | null> {
 }
 
 function recordText(record: LogRecord, flags: DumpFlags): string {
-  if (flags.json !== true) return escapeLines(describeRecord(record, { cells: flags.cells === true }));
+  if (flags.json !== true)
+    return escapeLines(describeRecord(record, { cells: flags.cells === true }));
   const summary = summarizeRecord(record);
   const cells =
     flags.cells === true

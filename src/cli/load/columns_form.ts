@@ -133,8 +133,7 @@ function findHeader(
   }
   const first = records.find(({ line }) => line === expected);
   const header = first === undefined ? [] : namesOf(first);
-  const isTitle =
-    header.filter((name) => name !== '').length <= 1 || isMarkedAsComment(first!);
+  const isTitle = header.filter((name) => name !== '').length <= 1 || isMarkedAsComment(first!);
   if (isTitle && named !== undefined && named !== first) {
     warn(`the header is in line ${named.line}; the lines above it are skipped`);
     return named.line;

@@ -61,7 +61,8 @@ export function findHeaderRow(sampled: Sampled, name: string, flags: FileFlags):
 
 /** A title, a comment or a line such as `Exported by:,Ann` cannot be the header. */
 const isLabel = (record: TextRecord): boolean =>
-  record.fault === null && (filledCount(record) < 2 || isMarkedAsComment(record) || record.fields[0]!.endsWith(':'));
+  record.fault === null &&
+  (filledCount(record) < 2 || isMarkedAsComment(record) || record.fields[0]!.endsWith(':'));
 
 function findByKey(top: readonly TextRecord[], { key }: FileFlags): TextRecord | undefined {
   const keys = key?.split(',').map((one) => one.trim().toLowerCase()) ?? [];
@@ -74,10 +75,7 @@ function findByKey(top: readonly TextRecord[], { key }: FileFlags): TextRecord |
 }
 
 /** Returns the records that have text in every column with data. The first column may lack a name. */
-function findByShape(
-  { records, width }: Sampled,
-  top: readonly TextRecord[],
-): TextRecord[] {
+function findByShape({ records, width }: Sampled, top: readonly TextRecord[]): TextRecord[] {
   const rows = records.filter(({ fields }) => fields.length === width);
   const used = Array.from({ length: width }, (_, i) => i).filter(
     (i) => i > 0 && rows.some(({ fields }) => fields[i]!.trim() !== ''),

@@ -42,7 +42,10 @@ export function readOptionsOf(query: Parameters, nowMs: number): ReadOptions {
 }
 
 /** Returns the scan of one page: the rows that satisfy all of `prefix`, `start`, `stop`, `after`. */
-export function scanOptionsOf(query: Parameters, nowMs: number): ScanOptions & { readonly limit: number } {
+export function scanOptionsOf(
+  query: Parameters,
+  nowMs: number,
+): ScanOptions & { readonly limit: number } {
   const limit = numberOf(query, 'limit') ?? PAGE_ROWS;
   if (limit < 1 || limit > PAGE_ROWS_MAX) throw badRequest(`limit is from 1 to ${PAGE_ROWS_MAX}`);
   const key = (name: string): Uint8Array => bytesOf(query, name) ?? NO_BYTES;

@@ -32,7 +32,9 @@ export function addRowReadRoutes(app: FastifyInstance, parts: ApiParts): void {
     const query = request.query as Parameters;
     const format = formatOf(query);
     const row = rowOf(query);
-    const result = await connection.table(tableNameOf(request)).get(row, readOptionsOf(query, env.clock.nowMs()));
+    const result = await connection
+      .table(tableNameOf(request))
+      .get(row, readOptionsOf(query, env.clock.nowMs()));
     const json = rowJson(row, result?.cells ?? [], format);
     return { status: 200, body: { status: 'OK', ...json } };
   });

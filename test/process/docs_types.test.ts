@@ -1,0 +1,52 @@
+/** The manual's programs compile as TypeScript against the built declarations. Needs a build. */
+import path from 'node:path';
+import ts from 'typescript';
+import { expect, test } from 'vitest';
+import { PAGES, ROOT, blocksOf } from '../support/pages.ts';
+
+/** Strict, but for what JavaScript cannot write: types of parameters and of caught errors. */
+const OPTIONS: ts.CompilerOptions = {
+  strict: true,
+  noImplicitAny: false,
+  useUnknownInCatchVariables: false,
+  target: ts.ScriptTarget.ESNext,
+  module: ts.ModuleKind.NodeNext,
+  types: ['node'],
+  typeRoots: [path.join(ROOT, 'node_modules/@types')],
+  skipLibCheck: true,
+  noEmit: true,
+};
+
+/** "Possibly null": an example knows that its row exists, and JavaScript has no `!` to say so. */
+const POSSIBLY_NULL = new Set([2531, 2532, 2533, 18047, 18048, 18049]);
+
+/** Returns the programs by file name. Inside the checkout, `cellardb` resolves by its `exports`. */
+function collectPrograms(): Map<string, string> {
+  const programs = new Map<string, string>();
+  for (const page of PAGES) {
+    let name = '';
+    for (const [index, { language, code }] of blocksOf(page).entries()) {
+      if (language !== 'js' && language !== 'ts') continue;
+      if (name === '' || code.startsWith('import ')) {
+        name = path.join(ROOT, `${page}.${index}.mts`).replaceAll('\\', '/');
+      }
+      programs.set(name, (programs.get(name) ?? '') + code);
+    }
+  }
+  return programs;
+}
+
+test('every example of the manual passes tsc', { timeout: 240_000 }, () => {
+  const programs = collectPrograms();
+  expect(programs.size).toBeGreaterThan(15);
+  const host = ts.createCompilerHost(OPTIONS);
+  host.readFile = (name) => programs.get(name) ?? ts.sys.readFile(name);
+  const program = ts.createProgram([...programs.keys()], OPTIONS, host);
+  const errors = ts.getPreEmitDiagnostics(program).filter(({ code }) => !POSSIBLY_NULL.has(code));
+  const lines = errors.map((error) => {
+    const { file, start = 0 } = error;
+    const line = file?.text.split('\n')[file.getLineAndCharacterOfPosition(start).line];
+    return `${ts.formatDiagnostic(error, host)}${line ?? ''}`;
+  });
+  expect(lines).toEqual([]);
+});
