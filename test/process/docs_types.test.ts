@@ -4,10 +4,8 @@ import ts from 'typescript';
 import { expect, test } from 'vitest';
 import { PAGES, ROOT, blocksOf } from '../support/pages.ts';
 
-/** Strict, but for what JavaScript cannot write: types of parameters and of caught errors. */
 const OPTIONS: ts.CompilerOptions = {
   strict: true,
-  noImplicitAny: false,
   useUnknownInCatchVariables: false,
   target: ts.ScriptTarget.ESNext,
   module: ts.ModuleKind.NodeNext,
@@ -17,8 +15,8 @@ const OPTIONS: ts.CompilerOptions = {
   noEmit: true,
 };
 
-/** "Possibly null": an example knows that its row exists, and JavaScript has no `!` to say so. */
-const POSSIBLY_NULL = new Set([2531, 2532, 2533, 18047, 18048, 18049]);
+/** What JavaScript cannot write: `!` for a row known to exist, and the type of a parameter. */
+const NEEDS_ANNOTATION = new Set([2531, 2532, 2533, 18047, 18048, 18049, 7006]);
 
 /** Returns the programs by file name. Inside the checkout, `cellardb` resolves by its `exports`. */
 function collectPrograms(): Map<string, string> {
@@ -42,7 +40,9 @@ test('every example of the manual passes tsc', { timeout: 240_000 }, () => {
   const host = ts.createCompilerHost(OPTIONS);
   host.readFile = (name) => programs.get(name) ?? ts.sys.readFile(name);
   const program = ts.createProgram([...programs.keys()], OPTIONS, host);
-  const errors = ts.getPreEmitDiagnostics(program).filter(({ code }) => !POSSIBLY_NULL.has(code));
+  const errors = ts
+    .getPreEmitDiagnostics(program)
+    .filter(({ code }) => !NEEDS_ANNOTATION.has(code));
   const lines = errors.map((error) => {
     const { file, start = 0 } = error;
     const line = file?.text.split('\n')[file.getLineAndCharacterOfPosition(start).line];

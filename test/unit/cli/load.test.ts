@@ -133,7 +133,7 @@ test.each([
   [`// a list of people, with, many, commas\n-- made by hand, twice, checked\n${WORDS}`],
   [`#${WORDS}`],
   ['# id,name,age\nann,Ann,41\nbob,Bob,7\n'],
-  ['# id,name,room\nann,Ann,a1\nbob,Bob,b2\n'],
+  ['# id,name,room\nann,Ann,a1\nbob,Bob,a2\n'],
   ['# all our people, by, age\n#id,name,age\nann,Ann,41\nbob,Bob,7\n'],
   [`# keys, id, more\n${WORDS}`, '--key', 'id'],
   [`# a, b, c\n${WORDS}`, '--header', '--columns', 'HBASE_ROW_KEY,f:name,f:city'],

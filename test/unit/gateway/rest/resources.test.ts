@@ -66,9 +66,8 @@ test('raw scans, reads as of a TSO, and time ranges by family', async () => {
     'r/f:q=a@1',
   ]);
   expect((await rest.send('GET /t/r/f')).status).toBe(404);
-  const present = cellsOf(await rest.send('GET /t/r/f'));
   for (const form of ['now', '-0s']) {
-    expect(cellsOf(await rest.send(`GET /t/r/f?asof=${form}`))).toEqual(present);
+    expect((await rest.send(`GET /t/r/f?asof=${form}`)).status, 'the row is deleted').toBe(404);
   }
   expect(cellsOf(await rest.send(`GET /t/r/f?asof=${tso}`))).toEqual(['r/f:q=b@2']);
 });
