@@ -103,11 +103,11 @@ public final class FlinkBench {
     }
   }
 
-  /** Both sinks send 2 MiB at a time: the peer's default limit of 1,000 rows is lifted. */
+  /** Both sinks send 2 MiB at a time. The peer buffers by rows, 1,000 by default. */
   private static String options(String connector, String host) {
     return connector.equals("hbase")
-        ? "'connector' = 'hbase-2.2', 'sink.buffer-flush.max-rows' = '0', 'zookeeper.quorum' = '%s'"
-            .formatted(host)
+        ? "'connector' = 'hbase-2.2', 'sink.buffer-flush.max-rows' = '17000',"
+            + " 'zookeeper.quorum' = '%s'".formatted(host)
         : "'connector' = 'cellar', 'url' = 'cellar://%s', 'sink.delivery-guarantee' = '%s'"
             .formatted(host, connector);
   }
