@@ -4,6 +4,8 @@
  */
 export { StoreConnection, open } from './embedded/index.ts';
 export type { StoreOptions } from './embedded/index.ts';
+export { openShared } from './shared/index.ts';
+export type { SharedOptions } from './shared/index.ts';
 export { EmbeddedConnection } from './engine/index.ts';
 export type { Logger, OpenOptions, RecoverySummary } from './engine/index.ts';
 export {
@@ -320,6 +322,7 @@ export type {
   ServerSnapshot,
   ServerSnapshotTable,
   ServerTable,
+  SharedConnection,
 } from './client/index.ts';
 export { realEnv } from './io/index.ts';
 export type { GatewayLimits } from './gateway/index.ts';

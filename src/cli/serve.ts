@@ -1,20 +1,22 @@
 /** `cellar serve`: opens a store, prints a banner, and listens until it is stopped. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { DiskFullException, measureSync } from '../io/index.ts';
+import { DiskFullException, RealFs, measureSync } from '../io/index.ts';
 import type { Env, SyncMeasure } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
 import type { Connection, Durability } from '../model/index.ts';
 import {
   HTTP_HOST,
   HTTP_PORT,
+  LocalServer,
   RPC_PORT,
   ZOOKEEPER_PORT,
   hostPortText,
   parseHostPort,
   startServer,
 } from '../server/index.ts';
-import { OPEN_OPTIONS } from '../embedded/index.ts';
+import { OPEN_OPTIONS, StoreConnection } from '../embedded/index.ts';
 import type { HostPort, ServerOptions } from '../server/index.ts';
+import { openFromHolder } from '../shared/index.ts';
 import { demoCommands, loadDemo } from './demo/demo.ts';
 import { misspeltVariables, readConfig } from './config_file.ts';
 import { demoProgress } from './demo/progress.ts';
@@ -233,14 +235,21 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
   const listeners = buildListeners(options, config.gateways);
   const tls = await listenerTlsOf(options, host, '');
   const { allowPath: allowedPaths, rpcTunnel, slowRequestMs } = options;
-  const connection = await host.open(options.dir, {
-    ...config.options,
-    logger,
-    ...(config.hasKnobs ? { knobs: config.knobs } : {}),
-    ...(options.durability === undefined ? {} : { durability: options.durability }),
-  });
+  const write = (line: string): void => void host.stderr.write(`${line}\n`);
+  const open = (): Promise<Connection> =>
+    host.open(options.dir, {
+      ...config.options,
+      logger,
+      ...(config.hasKnobs ? { knobs: config.knobs } : {}),
+      ...(options.durability === undefined ? {} : { durability: options.durability }),
+    });
+  const connection = await openFromHolder(options.dir ?? '', open, host.env, stop.signal, (pid) =>
+    write(`taking the folder over from process ${pid}, which goes on through this server`),
+  );
+  let local: LocalServer | null = null;
   try {
-    const write = (line: string): void => void host.stderr.write(`${line}\n`);
+    // First, because the programs that shared the folder are waiting.
+    if (hasRealFolder(connection)) local = await LocalServer.start(connection, { allowedPaths });
     if (options.demo) await loadDemoShown(connection, host, stop.signal);
     const sync = options.dir === undefined ? null : await measureIfRoom(host.env, options.dir);
     const banner = await describeStore(connection, sync);
@@ -279,9 +288,15 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       await server.close();
     }
   } finally {
+    await local?.close();
     await connection.close();
   }
 }
+
+const hasRealFolder = (connection: Connection): connection is StoreConnection =>
+  connection instanceof StoreConnection &&
+  !connection.service.isInMemory &&
+  connection.service.env.fs instanceof RealFs;
 
 /** Returns null on a full disk, where a server must still start so that a table can be dropped. */
 async function measureIfRoom(env: Env, dir: string): Promise<SyncMeasure | null> {

@@ -1,6 +1,6 @@
 /**
- * What a command works on: a data folder, the server that has that folder open, or the server or
- * cluster of --server. `withTarget` is the one place that decides.
+ * What a command works on: a data folder, the server or program that has it open, or the server
+ * or cluster of --server. `withTarget` is the one place that decides.
  */
 import { Option, type Command } from 'commander';
 
@@ -8,10 +8,11 @@ import { UnsupportedOperationException, connectOverHttp, notOnHBase } from '../c
 import type { ClusterConnection, RemoteConnection, ServerConnection } from '../client/index.ts';
 import { ApiClient, ApiException } from '../client/txn/index.ts';
 import { StoreConnection } from '../embedded/index.ts';
-import { FolderLockedException } from '../io/index.ts';
+import { FolderLockedException, SHARED_ADDRESS } from '../io/index.ts';
 import { ONLY, readManifest } from '../manifest/index.ts';
 import type { Connection } from '../model/index.ts';
 import { servedCertificatePath } from '../server/index.ts';
+import { followHolder } from '../shared/index.ts';
 import { CONNECTION_GROUP, addConnectOptions, connectOptionsOf } from './connect_options.ts';
 import { connectTo, credentialsOf, flagsForServedFolder, readPem } from './connect_options.ts';
 import type { ConnectFlags } from './connect_options.ts';
@@ -36,6 +37,7 @@ export type Target =
 
 /** How long a server may take to show that it is there, unless --timeout is given. */
 const PROBE_TIMEOUT_MS = 10_000;
+const HOLDER_POLL_MS = 50;
 
 const URL_WITH_PASSWORD = /^[^/]*\/\/[^/]*@/;
 
@@ -103,15 +105,39 @@ async function openFolder(
     const shown = URL_WITH_PASSWORD.test(folder) ? '--data' : `'${folder}'`;
     throw new UsageError(`${shown} is a URL, not a data folder: give it as --server`);
   }
-  try {
-    return { kind: 'folder', store: await io.openStore(folder, access) };
-  } catch (error) {
-    if (!(error instanceof FolderLockedException) || error.holderAddress === null) throw error;
-    const path = servedCertificatePath(folder);
-    const isSecure = (await io.env.fs.stat(path)) !== null;
-    const certificate = isSecure ? (await readPem(io.env, '--data', path)).toString() : null;
-    return followLock(folder, error, flagsForServedFolder(flags, certificate), io);
+  const { clock, timers } = io.env;
+  const untilMs = clock.monotonicMs() + (flags.timeout ?? PROBE_TIMEOUT_MS);
+  for (; ; await timers.sleep(HOLDER_POLL_MS)) {
+    try {
+      return { kind: 'folder', store: await io.openStore(folder, access) };
+    } catch (error) {
+      if (!(error instanceof FolderLockedException) || error.holderAddress === null) throw error;
+      if (error.holderAddress !== SHARED_ADDRESS) return followLock(folder, error, flags, io);
+      // A holder that is still opening the store, or is closing it, has no socket.
+      const target = await sharedTarget(folder, untilMs - clock.monotonicMs(), flags, io);
+      if (target !== null) return target;
+      if (clock.monotonicMs() < untilMs) continue;
+      throw new FolderLockedException(
+        `${folder} is shared by process ${error.holderPid}, which does not respond: it is stalled, still opening the store, or in another container`,
+        folder,
+        { pid: error.holderPid, address: null },
+      );
+    }
   }
+}
+
+/** Returns the holder of a shared folder; null if none responds in time. */
+async function sharedTarget(
+  folder: string,
+  waitMs: number,
+  { timeout }: ConnectFlags,
+  { env }: CliIo,
+): Promise<Target | null> {
+  const late = new AbortController();
+  const timer = env.timers.after(waitMs, () => late.abort(), true);
+  const options = { env, ...(timeout === undefined ? {} : { timeoutMs: timeout }) };
+  const holder = await followHolder(folder, options, late.signal).finally(() => timer.cancel());
+  return holder === null ? null : { kind: 'http', ...holder };
 }
 
 /**
@@ -121,10 +147,14 @@ async function openFolder(
 async function followLock(
   folder: string,
   locked: FolderLockedException,
-  flags: ConnectFlags,
+  given: ConnectFlags,
   io: CliIo,
 ): Promise<Target> {
   const address = locked.holderAddress!;
+  const path = servedCertificatePath(folder);
+  const isSecure = (await io.env.fs.stat(path)) !== null;
+  const certificate = isSecure ? (await readPem(io.env, '--data', path)).toString() : null;
+  const flags = flagsForServedFolder(given, certificate);
   // A damaged manifest must not keep `check` from the server.
   const manifest = await readManifest(io.env, folder).catch(() => null);
   const expected = manifest?.get('store', ONLY)?.serverId;

@@ -3,6 +3,9 @@ export { BufferedWriteException, BufferedWriter } from './buffered_writer.ts';
 export type { BufferedWriterOptions, FailedWrite } from './buffered_writer.ts';
 export type { ServerConnection, ServerSnapshot } from './cellar/connection.ts';
 export type { ServerSnapshotTable, ServerTable } from './cellar/table.ts';
+export type { LocalCall, SharedFolder } from './cellar/invoker.ts';
+export { FolderConnection } from './cellar/shared.ts';
+export type { SharedConnection } from './cellar/shared.ts';
 export { encodeCellBlock } from './cluster/cells.ts';
 export type { RawCell } from './cluster/cells.ts';
 export type {
@@ -23,5 +26,8 @@ export {
   notOnHBase,
 } from './errors.ts';
 export { connectOverHttp } from './http_tunnel.ts';
-export { parseClusterUrl } from './options.ts';
+export { dialHolder } from './local_socket.ts';
+export type { LocalSocket } from './local_socket.ts';
+export { parseClusterUrl, parseTimeout } from './options.ts';
 export type { ConnectOptions, KerberosOptions, OperationLimits } from './options.ts';
+export { readExactly } from './rpc/stream.ts';

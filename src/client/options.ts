@@ -153,7 +153,7 @@ export function parseSettings(options: ConnectOptions): Settings {
     throw new IllegalArgumentException(`${name} must be true or false, not ${shown(value)}`);
   }
   return {
-    timeoutMs: duration(options.timeoutMs, 'timeoutMs', 180_000),
+    timeoutMs: parseTimeout(options.timeoutMs),
     callTimeoutMs: duration(options.callTimeoutMs, 'callTimeoutMs', 60_000),
     connectTimeoutMs: duration(options.connectTimeoutMs, 'connectTimeoutMs', 10_000),
     retryWrites,
@@ -163,6 +163,10 @@ export function parseSettings(options: ConnectOptions): Settings {
     dial: options.dial ?? null,
   };
 }
+
+/** Returns the option `timeoutMs`, or its default. */
+export const parseTimeout = (given: number | undefined): number =>
+  duration(given, 'timeoutMs', 180_000);
 
 export interface Limits {
   readonly timeoutMs: number;

@@ -3,6 +3,7 @@ import { LeasedPins, changesOf, followRows } from '../feed/index.ts';
 import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
 import { EmbeddedConnection, openServer, transactOverAll } from '../engine/index.ts';
 import type { OpenOptions, RegionServer } from '../engine/index.ts';
+import { FolderLockedException } from '../io/index.ts';
 import { put } from '../manifest/index.ts';
 import {
   IllegalArgumentException,
@@ -11,6 +12,7 @@ import {
   requireObject,
 } from '../model/index.ts';
 import type {
+  Nonce,
   StoreStatus,
   Table,
   TransactResult,
@@ -21,6 +23,7 @@ import type {
   WorkOptions,
   XaResource,
 } from '../model/index.ts';
+import { nonceBytes } from '../mutation/index.ts';
 import { Backups } from './backups.ts';
 import { KNOBS, KNOB_SETTING, findKnob, isTsoKnob, knobSet, knobValue } from './knobs.ts';
 import type { KnobSet, KnobValue } from './knobs.ts';
@@ -65,6 +68,16 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   ): Promise<TransactResult<T>> {
     const { server } = this;
     return server.track(() => transactOverAll(server, work, options));
+  }
+
+  /** @internal Returns the TSO of the commit that had this nonce; null if there was none. */
+  commitOf(nonce: Nonce): Promise<bigint | null> {
+    const { nonces, rows } = this.server;
+    const acknowledge = async (tso: bigint): Promise<bigint> => {
+      await rows.acknowledged(tso);
+      return tso;
+    };
+    return nonces.once<bigint | null>(nonceBytes(nonce), async () => null, acknowledge);
   }
 
   override status(): StoreStatus {
@@ -136,7 +149,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
 export async function open(dir?: string, options: StoreOptions = {}): Promise<StoreConnection> {
   requireObject(options, 'Options of open');
   const { transactions, ...engine } = options;
-  const server = await openServer(dir, engine);
+  const server = await openServer(dir, engine).catch(adviseSharing);
   try {
     const kept = keptKnobs(server);
     for (const [name, value] of Object.entries(kept.oracle)) {
@@ -148,6 +161,15 @@ export async function open(dir?: string, options: StoreOptions = {}): Promise<St
     await server.close();
     throw error;
   }
+}
+
+function adviseSharing(error: unknown): never {
+  if (!(error instanceof FolderLockedException)) throw error;
+  error.message +=
+    error.holderAddress === null
+      ? '. To use one folder from several places, open it with openShared in all of them'
+      : '. Use openShared to work through that holder';
+  throw error;
 }
 
 /** What `cellar config set` left in the store. */

@@ -15,6 +15,7 @@ export type { BackupHost, FeedHost, MigrationHost, TransactionHost } from './hos
 export { openServer } from './open/open.ts';
 export type { RecoverySummary, RegionServer } from './region_server.ts';
 export { CellEncoder, RowScratch } from './write/encode_values.ts';
+export type { EmbeddedScanner } from './api/scanner.ts';
 export { EmbeddedTable } from './api/table.ts';
 export type { CommitPart } from './commit/commit_queue.ts';
 export { hasSameVersion, isIntended, lockedCommit, seeTable } from './write/locked_commit.ts';

@@ -14,6 +14,8 @@ export { SimStuckError, SimTimers } from './sim/timers.ts';
 export { PERSONALITIES, type PersonalityName } from './sim/personality.ts';
 export * from './portable.ts';
 export { isBytes, isDate, isError, isPlainObject, toError } from './realms.ts';
+export * from './lock/holder_file.ts';
+export { RealFs } from './real/fs.ts';
 export { isLockFileName } from './lock/record.ts';
 export { ViewFs, viewEnv } from './view_fs.ts';
 export { inMicrotask } from './microtask.ts';

@@ -16,17 +16,24 @@ const isBelow = (path: string, root: string): boolean =>
 
 export class AllowedPaths {
   readonly #fs: FileSystem;
-  /** Real paths. Null: every path may be named, and none may be removed. */
+  /** Real paths. Null: every path may be named, and none may be removed unless `#isTrusted`. */
   readonly #roots: readonly string[] | null;
+  readonly #isTrusted: boolean;
 
-  private constructor(fs: FileSystem, roots: readonly string[] | null) {
+  private constructor(fs: FileSystem, roots: readonly string[] | null, isTrusted = false) {
     this.#fs = fs;
     this.#roots = roots;
+    this.#isTrusted = isTrusted;
   }
 
   /** Returns the rules of a server without roots. */
   static unconfined(fs: FileSystem): AllowedPaths {
     return new AllowedPaths(fs, null);
+  }
+
+  /** Returns the rules for callers who may do all that the embedded API can. */
+  static trusted(fs: FileSystem): AllowedPaths {
+    return new AllowedPaths(fs, null, true);
   }
 
   /** Throws IllegalArgumentException for a root that is not an existing folder. */
@@ -84,7 +91,7 @@ export class AllowedPaths {
 
   /** Returns whether a request may remove files at or below this path. */
   async mayRemove(path: string): Promise<boolean> {
-    return this.#roots !== null && (await this.#isWithin(path, this.#roots));
+    return this.#roots === null ? this.#isTrusted : this.#isWithin(path, this.#roots);
   }
 
   /** Returns whether a file lies below an existing folder. */

@@ -5,6 +5,7 @@ export { startGateways } from './gateway/standalone.ts';
 export { HTTP_HOST, HTTP_LIMITS, HTTP_PORT } from './http/limits.ts';
 export type { HttpLimits } from './http/limits.ts';
 export { advertiseAt } from './http/advertise.ts';
+export { LocalServer } from './local/local_server.ts';
 export { hostPortText, parseHostPort } from './place.ts';
 export type { HostPort } from './place.ts';
 export { RPC_LIMITS } from './rpc/limits.ts';

@@ -3,8 +3,10 @@
  * use tables of their own there and drop them.
  */
 import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { connect } from '../../src/client/index.ts';
-import { open, startServer } from '../../src/index.ts';
+import { open, openShared, startServer } from '../../src/index.ts';
 import type { PortableConnection } from '../../src/index.ts';
 
 export interface Opened {
@@ -25,6 +27,17 @@ async function served(scheme: string, native: boolean): Promise<Opened> {
   return { db, close: () => db.close().then(() => server.close()) };
 }
 
+/** Returns the holder of a new folder, or the caller after it. */
+async function shared(role: 0 | 1): Promise<Opened> {
+  const folder = mkdtempSync(`${tmpdir()}/cellar-shared-`);
+  const callers = [await openShared(folder), await openShared(folder)];
+  const close = async () => {
+    for (const db of callers.toReversed()) await db.close();
+    rmSync(folder, { recursive: true });
+  };
+  return { db: callers[role]!, close };
+}
+
 const own = (db: PortableConnection): Opened => ({ db, close: () => db.close() });
 
 export const HBASE_URL = process.env['CELLAR_HBASE'];
@@ -33,6 +46,8 @@ export const BACKENDS: readonly Backend[] = [
   { name: 'embedded', isNative: false, open: async () => own(await open()) },
   { name: 'Cellar server', isNative: false, open: () => served('hbase+rpc', false) },
   { name: 'Cellar server, native', isNative: true, open: () => served('hbase+zk', true) },
+  { name: 'shared, holder', isNative: false, open: () => shared(0) },
+  { name: 'shared, second caller', isNative: false, open: () => shared(1) },
   ...(HBASE_URL === undefined
     ? []
     : [{ name: 'Apache HBase', isNative: true, open: async () => own(await connect(HBASE_URL)) }]),

@@ -44,10 +44,11 @@ export function serverBackups(invoker: Invoker): RemoteBackups {
     }
   };
   return {
-    export: (tables, out, options) => run({ task: 'export', tables, out }, options),
-    import: (dir, options) => run({ task: 'import', dir }, options),
-    create: (dest, options) => run({ task: 'backup', dest }, options),
-    restore: (dest, options) => run({ task: 'restore', dest }, options),
-    fork: (dir, options) => run({ task: 'fork', dir }, options),
+    export: (tables, out, options) =>
+      run({ task: 'export', tables, out: invoker.pathOf(out) }, options),
+    import: (dir, options) => run({ task: 'import', dir: invoker.pathOf(dir) }, options),
+    create: (dest, options) => run({ task: 'backup', dest: invoker.pathOf(dest) }, options),
+    restore: (dest, options) => run({ task: 'restore', dest: invoker.pathOf(dest) }, options),
+    fork: (dir, options) => run({ task: 'fork', dir: invoker.pathOf(dir) }, options),
   };
 }

@@ -27,6 +27,7 @@ import type { ClusterConnection } from '../cluster/connection.ts';
 import { parseLimits } from '../options.ts';
 import type { OperationLimits } from '../options.ts';
 import { serverBackups } from './backups.ts';
+import { changesRemotely } from './changes.ts';
 import type { Invoker } from './invoker.ts';
 import { sendableRead } from './reads.ts';
 import { serverReads, serverTable } from './table.ts';
@@ -64,6 +65,7 @@ export interface ServerConnection
 
 const CONNECTION = ['connection'] as const;
 const SESSION = ['session'] as const;
+const ADMIN = ['admin'] as const;
 
 const ADMIN_METHODS: Readonly<Record<keyof Admin, 'read' | 'write'>> = {
   createNamespace: 'write',
@@ -123,20 +125,29 @@ const XA_METHODS = {
   recover: 'read',
 } as const;
 
-export class CellarConnection implements ServerConnection {
-  readonly kind = 'cellar' as const;
+/** The methods that a connection to a server and one to a shared folder have in common. */
+export class ExtensionConnection {
   readonly admin: Admin;
   readonly xa: XaResource;
-  readonly native: ClusterConnection;
   readonly transactions: ReadableTransactions;
   readonly backups: ServerConnection['backups'];
   readonly #invoker: Invoker;
 
-  constructor(invoker: Invoker, native: ClusterConnection, serverId: string) {
+  constructor(invoker: Invoker, serverId: string) {
     this.#invoker = invoker;
-    this.native = native;
     this.backups = serverBackups(invoker);
-    this.admin = invoker.proxy<Admin>(['admin'], ADMIN_METHODS);
+    this.admin = {
+      ...invoker.proxy<Admin>(ADMIN, ADMIN_METHODS),
+      createTable: (spec, options) =>
+        invoker[options?.ifNotExists === true ? 'read' : 'write'](
+          ADMIN,
+          'createTable',
+          spec,
+          options,
+        ),
+      bulkLoad: (table, dir, options) =>
+        invoker.write(ADMIN, 'bulkLoad', table, invoker.pathOf(dir), options),
+    };
     this.xa = invoker.proxy<XaResource>(['xa'], XA_METHODS);
     this.transactions = {
       ...invoker.proxy<Omit<Transactions, 'serverId'>>(['transactions'], TRANSACTION_METHODS),
@@ -149,15 +160,6 @@ export class CellarConnection implements ServerConnection {
             invoker.read(['transactions'], 'scan', name, table, sendableRead(options)),
         }),
     };
-  }
-
-  withOptions(limits: OperationLimits): ServerConnection {
-    const invoker = this.#invoker.withLimits(parseLimits(this.#invoker.limits, limits));
-    return new CellarConnection(
-      invoker,
-      this.native.withOptions(limits),
-      this.transactions.serverId,
-    );
   }
 
   table(name: string): ServerTable {
@@ -188,10 +190,6 @@ export class CellarConnection implements ServerConnection {
     return this.#invoker.write(CONNECTION, 'setKnob', name, value, options);
   }
 
-  httpUrl(): Promise<string | null> {
-    return this.#invoker.read(CONNECTION, 'httpUrl');
-  }
-
   sync(): Promise<void> {
     return this.#invoker.read(CONNECTION, 'sync');
   }
@@ -205,7 +203,9 @@ export class CellarConnection implements ServerConnection {
   }
 
   async snapshot(options?: SnapshotOptions): Promise<ServerSnapshot> {
-    return this.#snapshot(await this.#invoker.write(SESSION, 'pin', options));
+    // A pin without a name ends with its socket, so asking again does no harm.
+    const how = options?.name === undefined ? 'read' : 'write';
+    return this.#snapshot(await this.#invoker[how](SESSION, 'pin', options));
   }
 
   async openSnapshot(name: string): Promise<ServerSnapshot> {
@@ -250,27 +250,8 @@ export class CellarConnection implements ServerConnection {
     );
   }
 
-  async *changes({ signal, ...options }: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
-    const { limits } = this.#invoker;
-    const signals = [signal, limits.signal].filter((one) => one !== undefined);
-    const invoker = this.#invoker.withLimits({ ...limits, signal: AbortSignal.any(signals) });
-    const id = await this.#invoker.read<string>(SESSION, 'feedOpen', options);
-    try {
-      // The server responds within the wait even if nothing has changed.
-      const waitMs = Math.min(limits.timeoutMs / 2, 1000);
-      for (;;) {
-        const changes = await invoker.read<Change[] | null>(SESSION, 'feedNext', id, waitMs);
-        if (changes === null) return;
-        // An older server's gaps name no tables.
-        yield* changes.map((one) =>
-          one.kind === 'gap' ? { ...one, tables: one.tables ?? null } : one,
-        );
-      }
-    } catch (error) {
-      if (signal?.aborted !== true) throw error;
-    } finally {
-      await invoker.release(id);
-    }
+  changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
+    return changesRemotely(this.#invoker, options);
   }
 
   close(): Promise<void> {
@@ -279,5 +260,30 @@ export class CellarConnection implements ServerConnection {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+}
+
+export class CellarConnection extends ExtensionConnection implements ServerConnection {
+  readonly kind = 'cellar' as const;
+  readonly native: ClusterConnection;
+  readonly #invoker: Invoker;
+
+  constructor(invoker: Invoker, native: ClusterConnection, serverId: string) {
+    super(invoker, serverId);
+    this.#invoker = invoker;
+    this.native = native;
+  }
+
+  withOptions(limits: OperationLimits): ServerConnection {
+    const invoker = this.#invoker.withLimits(parseLimits(this.#invoker.limits, limits));
+    return new CellarConnection(
+      invoker,
+      this.native.withOptions(limits),
+      this.transactions.serverId,
+    );
+  }
+
+  httpUrl(): Promise<string | null> {
+    return this.#invoker.read(CONNECTION, 'httpUrl');
   }
 }

@@ -1,5 +1,7 @@
 /** Calls methods of a Cellar server's embedded API through its extension of the RPC. */
-import { sharedBytes } from '../../io/index.ts';
+import type { Socket } from 'node:net';
+import { resolve } from 'node:path';
+import { sharedBytes, toError } from '../../io/index.ts';
 import { NO_BYTES } from '../../cell/index.ts';
 import {
   EXTENSION_METHOD,
@@ -10,9 +12,10 @@ import {
 import type { ExtensionTarget } from '../../wire/extension/index.ts';
 import type { ProtoReader } from '../../wire/index.ts';
 import { copyMessage } from '../cluster/registry.ts';
-import { reviveError } from '../errors.ts';
+import { ConnectionException, TimeoutException, reviveError } from '../errors.ts';
 import type { Address, Limits } from '../options.ts';
-import type { Repeatable, Session } from '../rpc/session.ts';
+import { Unanswered } from '../rpc/channel.ts';
+import type { Operation, Repeatable, Session } from '../rpc/session.ts';
 import type { ApiCredentials } from '../txn/index.ts';
 import { authorizationOf } from '../txn/api_client.ts';
 
@@ -22,14 +25,44 @@ const INVOKE: Uint8Array = Buffer.from(EXTENSION_METHOD);
 const decode = (reader: ProtoReader): unknown[] =>
   decodeValues(sharedBytes(copyMessage(reader)), reviveError);
 
+/** Calls a method of a store in this process. */
+export type LocalCall = (
+  target: ExtensionTarget,
+  method: string,
+  args: readonly unknown[],
+) => Promise<unknown>;
+
+/** A folder whose store is held by one of its callers, and by another when that one is gone. */
+export interface SharedFolder {
+  readonly path: string;
+  /** Set while this caller is the holder. */
+  readonly local: LocalCall | null;
+  /**
+   * Waits for a holder and returns a socket to it. Throws ConnectionException if this caller has
+   * become the holder, and otherwise the reason why it could not.
+   */
+  dial(signal: AbortSignal): Promise<Socket>;
+  /** Closes the store, if this caller holds it. */
+  close(): Promise<void>;
+}
+
 export class Invoker {
   readonly session: Session;
   readonly limits: Limits;
+  /** Null for a server. */
+  readonly folder: SharedFolder | null;
   readonly #address: Address;
   readonly #credentials: ApiCredentials;
   readonly #authorization: string | undefined;
 
-  constructor(session: Session, address: Address, credentials: ApiCredentials, limits: Limits) {
+  constructor(
+    session: Session,
+    address: Address,
+    credentials: ApiCredentials,
+    limits: Limits,
+    folder: SharedFolder | null = null,
+  ) {
+    this.folder = folder;
     this.session = session;
     this.limits = limits;
     this.#address = address;
@@ -38,7 +71,19 @@ export class Invoker {
   }
 
   withLimits(limits: Limits): Invoker {
-    return new Invoker(this.session, this.#address, this.#credentials, limits);
+    return new Invoker(this.session, this.#address, this.#credentials, limits, this.folder);
+  }
+
+  /** Whether a write needs a nonce: it is repeated if its response is lost. */
+  get repeatsWrites(): boolean {
+    return this.session.settings.retryWrites && (this.folder?.local ?? null) === null;
+  }
+
+  /** Returns a path as the other side must get it: a folder's holder has its own working directory. */
+  pathOf(given: string): string {
+    return this.folder !== null && typeof given === 'string' && given !== ''
+      ? resolve(given)
+      : given;
   }
 
   /** Calls a method that may be repeated if its response is lost. */
@@ -62,30 +107,52 @@ export class Invoker {
     await invoker.write(['session'], 'release', id).catch(() => undefined);
   }
 
-  async #invoke<T>(
+  #invoke<T>(
     target: ExtensionTarget,
     method: string,
     args: unknown[],
     isRepeatable: Repeatable,
   ): Promise<T> {
-    const message = encodeValues([this.#authorization, target, method, args]);
-    const request = { method: INVOKE, message, cells: NO_BYTES, priority: 0 };
-    const what = target[0] === 'table' ? `${method} on table '${target[1]}'` : method;
-    return this.session.run(what, this.limits, async (op) => {
-      for (; ; await op.pause()) {
-        let response: unknown[];
-        try {
-          // There is no other server to try, so one call may take the whole time.
-          response = await op.call(this.#address, EXTENSION_SERVICE, request, decode, Infinity);
-        } catch (failure) {
-          op.judge(failure, isRepeatable);
-          continue;
-        }
-        const [isOk, value] = response;
-        if (isOk !== true) throw value;
-        return value as T;
+    const local = this.folder?.local ?? null;
+    try {
+      this.session.checkOpen();
+      if (local !== null && this.limits.signal === undefined) {
+        return local(target, method, args) as Promise<T>;
       }
-    });
+      const message = encodeValues([this.#authorization, target, method, args]);
+      const what = target[0] === 'table' ? `${method} on table '${target[1]}'` : method;
+      const send = (op: Operation): Promise<unknown> => this.#send(op, message, isRepeatable);
+      return this.session.run(what, this.limits, send) as Promise<T>;
+    } catch (error) {
+      return Promise.reject(toError(error));
+    }
+  }
+
+  async #send(op: Operation, message: Uint8Array, isRepeatable: Repeatable): Promise<unknown> {
+    const request = { method: INVOKE, message, cells: NO_BYTES, priority: 0 };
+    for (;;) {
+      const local = this.folder?.local ?? null;
+      if (local !== null) {
+        // The caller may have reused its arguments by now.
+        const [, ...call] = decodeValues(sharedBytes(Buffer.from(message)), reviveError);
+        const answer = local(...(call as Parameters<LocalCall>));
+        return op.signal === undefined ? answer : op.within(answer);
+      }
+      let response: unknown[];
+      try {
+        // There is no other server to try, so one call may take the whole time.
+        response = await op.call(this.#address, EXTENSION_SERVICE, request, decode, Infinity);
+      } catch (failure) {
+        op.judge(failure, isRepeatable);
+        // A folder's `dial` does the waiting. A pause of each call's own would change their order.
+        if (this.folder === null || !(failure instanceof Unanswered)) await op.pause();
+        else if (!isLostCall(failure.reason)) throw failure.reason;
+        continue;
+      }
+      const [isOk, value] = response;
+      if (isOk !== true) throw value;
+      return value;
+    }
   }
 
   /** Returns an object with the listed methods, each `'read'` or `'write'`, of a server's object. */
@@ -97,3 +164,6 @@ export class Invoker {
     return Object.fromEntries(entries) as T;
   }
 }
+
+const isLostCall = (reason: unknown): boolean =>
+  reason instanceof ConnectionException || reason instanceof TimeoutException;

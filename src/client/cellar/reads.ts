@@ -18,6 +18,8 @@ export function sendableRead<T extends Pick<ReadOptions, 'filter'> | undefined>(
 interface Page {
   readonly id: string | null;
   readonly results: Result[];
+  /** In a first page that was asked for it: the moment that the scan reads. */
+  readonly asOf?: bigint;
 }
 
 export function scanRemotely(
@@ -72,7 +74,19 @@ class ServerScan implements PageSource {
       if (this.#position.isDone) return { id: null, results: [] };
       this.#options = resumed(this.#options, this.#position);
     }
-    return this.#invoker.read<Page>(['session'], 'scanOpen', this.#table, this.#options);
+    // A shared folder's scan reads one moment, whoever holds the folder.
+    const { asOf = 'now', isolation } = this.#options;
+    const wantsAsOf =
+      this.#invoker.folder !== null && asOf === 'now' && isolation !== 'READ_UNCOMMITTED';
+    const page = await this.#invoker.read<Page>(
+      ['session'],
+      'scanOpen',
+      this.#table,
+      this.#options,
+      wantsAsOf,
+    );
+    if (page.asOf !== undefined) this.#options = { ...this.#options, asOf: page.asOf };
+    return page;
   }
 
   close(): void {

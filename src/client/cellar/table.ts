@@ -1,5 +1,5 @@
 /** A table on a Cellar server. Each method is the embedded table's, run there. */
-import { isBytes } from '../../io/index.ts';
+import { isBytes, toError } from '../../io/index.ts';
 import type { HiddenPut, PutOptions, ReadOptions, Table } from '../../model/index.ts';
 import { batchWith } from '../../model/conveniences.ts';
 import type { Invoker } from './invoker.ts';
@@ -24,7 +24,13 @@ export function serverReads(
   const sent = (options: ReadOptions | undefined): unknown => sendableRead(adapt(options));
   return {
     name,
-    get: async (row, options) => invoker.read(target, 'get', row, sent(options)),
+    get: (row, options) => {
+      try {
+        return invoker.read(target, 'get', row, sent(options));
+      } catch (error) {
+        return Promise.reject(toError(error));
+      }
+    },
     getMany: async (rows, options) => invoker.read(target, 'getMany', rows, sent(options)),
     exists: async (row, options) => invoker.read(target, 'exists', row, sent(options)),
     count: async (options) => invoker.read(target, 'count', sent(options)),
@@ -42,9 +48,10 @@ export function serverReads(
 
 export function serverTable(invoker: Invoker, name: string): ServerTable {
   const target = ['table', name] as const;
+  const withNonces = (method: string, args: unknown[]): unknown[] | null =>
+    invoker.repeatsWrites ? addNonces(method, args, invoker.session) : null;
   const send = <T>(method: string, ...args: unknown[]): Promise<T> => {
-    const { session } = invoker;
-    const marked = session.settings.retryWrites ? addNonces(method, args, session) : null;
+    const marked = withNonces(method, args);
     if (marked === null) return invoker.write(target, method, ...args);
     return invoker.writeWithNonces(target, method, ...marked);
   };
@@ -53,13 +60,10 @@ export function serverTable(invoker: Invoker, name: string): ServerTable {
     const listeners: Listener[] = [];
     const sent = args.map((argument) => sendable(argument, listeners));
     if (listeners.length === 0) return send(method, ...sent);
-    const [value, hidden] = await invoker.write<[T, [number, HiddenPut][]]>(
-      ['session'],
-      'reporting',
-      name,
-      method,
-      sent,
-    );
+    const marked = withNonces(method, sent);
+    const [value, hidden] = await invoker[marked === null ? 'write' : 'writeWithNonces']<
+      [T, [number, HiddenPut][]]
+    >(['session'], 'reporting', name, method, marked ?? sent);
     for (const [index, put] of hidden) listeners[index]!(put);
     return value;
   };

@@ -4,7 +4,10 @@
  */
 import { IllegalArgumentException, shown } from '../../model/index.ts';
 import type {
+  Bytes,
   GroupTransaction,
+  IncrementOptions,
+  Nonce,
   TransactResult,
   TransactTable,
   WideTransaction,
@@ -12,18 +15,25 @@ import type {
 import { copyArgument } from '../../model/argument_copy.ts';
 import { toByteMutation } from '../../mutation/index.ts';
 import type { QueuedWrite, TransactStep } from '../../wire/extension/index.ts';
+import { ConnectionException } from '../errors.ts';
 import type { Invoker } from './invoker.ts';
 import { sendableRead } from './reads.ts';
 
 const SESSION = ['session'] as const;
+/** Work that makes its holder or server die must not do so for ever. */
+const LOSSES_MAX = 10;
 
 export class RemoteAttempt implements WideTransaction {
   readonly #invoker: Invoker;
   readonly #id: string;
   readonly #writes: QueuedWrite[] = [];
+  /** Those that the commit may have; undefined if a lost transaction is not run again. */
+  readonly #nonces: Nonce[] | undefined;
   #isOver = false;
 
-  constructor(invoker: Invoker, id: string) {
+  constructor(invoker: Invoker, id: string, nonce: Nonce | undefined) {
+    const own = nonce === undefined ? [] : [nonce];
+    this.#nonces = invoker.session.settings.retryWrites ? own : undefined;
     this.#invoker = invoker;
     this.#id = id;
   }
@@ -51,20 +61,26 @@ export class RemoteAttempt implements WideTransaction {
       this.#checkRunning();
       this.#writes.push(copyArgument(write));
     };
+    const noted = <T extends { readonly nonce?: Nonce } | undefined>(options: T): T => {
+      if (options?.nonce !== undefined) this.#nonces?.push({ ...options.nonce });
+      return options;
+    };
     return {
       get: async (row, options) => call('get', row, sendableRead(options)),
       exists: async (row, options) => call('exists', row, sendableRead(options)),
       scan: async (options) => call('scan', sendableRead(options)),
       check: (...args) => call('check', ...args),
-      increment: (...args: unknown[]) => call<never>('increment', ...args),
-      append: (...args: unknown[]) => call<never>('append', ...args),
+      increment: (row: Bytes, amounts: unknown, options?: IncrementOptions) =>
+        call<never>('increment', row, amounts, noted(options)),
+      append: (row: Bytes, values: unknown, options?: IncrementOptions) =>
+        call<never>('append', row, values, noted(options)),
       put(row, values, options = {}) {
         toByteMutation({ put: row, values, options });
-        queue([table, 'put', row, values, options]);
+        queue([table, 'put', row, values, noted(options)]);
       },
       delete(row, spec = {}) {
         toByteMutation({ delete: row, spec });
-        queue([table, 'delete', row, spec]);
+        queue([table, 'delete', row, noted(spec)]);
       },
     };
   }
@@ -76,12 +92,17 @@ export class RemoteAttempt implements WideTransaction {
   /** Ends the work, and returns what the server made of it. */
   finish(hasFailed: boolean): Promise<TransactStep> {
     this.#isOver = true;
-    if (hasFailed) return this.#invoker.read(SESSION, 'transactEnd', this.#id, null);
-    return this.#invoker.write(SESSION, 'transactEnd', this.#id, this.#writes);
+    const nonces = this.#nonces;
+    if (hasFailed) return this.#invoker.read(SESSION, 'transactEnd', this.#id, null, nonces && []);
+    const how = nonces === undefined ? 'write' : 'writeWithNonces';
+    return this.#invoker[how](SESSION, 'transactEnd', this.#id, this.#writes, nonces);
   }
 }
 
-/** Runs `work` until the server commits it. `begin` are the arguments of `transactBegin`. */
+/**
+ * Runs `work` until the server commits it. `begin` are the table, the target and the options. With
+ * `retryWrites`, work whose transaction was lost with its socket runs again.
+ */
 export async function transactRemotely<T, W>(
   invoker: Invoker,
   begin: readonly unknown[],
@@ -91,21 +112,30 @@ export async function transactRemotely<T, W>(
   if (typeof work !== 'function') {
     throw new IllegalArgumentException(`transact takes a function, not ${shown(work)}`);
   }
-  let step = await invoker.read<TransactStep>(SESSION, 'transactBegin', ...begin);
-  let outcome!: { value: T } | { error: unknown };
-  while (step.state === 'work') {
-    const { id } = step;
-    const attempt = new RemoteAttempt(invoker, id);
-    const run = async (): Promise<{ value: T }> => ({ value: await work(open(attempt)) });
-    outcome = await run().catch((error: unknown) => ({ error }));
-    try {
-      step = await attempt.finish('error' in outcome);
-    } catch (error) {
-      void invoker.release(id);
-      throw 'error' in outcome ? outcome.error : error;
+  let attempts = 0;
+  for (let losses = 0; losses < LOSSES_MAX; losses++) {
+    const nonce = invoker.repeatsWrites ? invoker.session.takeNonce() : undefined;
+    let step = await invoker.read<TransactStep>(SESSION, 'transactBegin', ...begin, nonce);
+    let outcome!: { value: T } | { error: unknown };
+    while (step.state === 'work') {
+      const { id } = step;
+      const attempt = new RemoteAttempt(invoker, id, nonce);
+      const run = async (): Promise<{ value: T }> => ({ value: await work(open(attempt)) });
+      attempts++;
+      outcome = await run().catch((error: unknown) => ({ error }));
+      try {
+        step = await attempt.finish('error' in outcome);
+      } catch (error) {
+        void invoker.release(id);
+        throw 'error' in outcome ? outcome.error : error;
+      }
     }
+    if (step.state === 'lost') continue;
+    if ('error' in outcome) throw outcome.error;
+    const { tso } = step as Extract<TransactStep, { state: 'committed' }>;
+    return { tso, value: outcome.value, attempts };
   }
-  if ('error' in outcome) throw outcome.error;
-  const { tso, attempts } = step as Extract<TransactStep, { state: 'committed' }>;
-  return { tso, value: outcome.value, attempts };
+  throw new ConnectionException(
+    `a transaction lost its connection ${LOSSES_MAX} times, and was not committed`,
+  );
 }

@@ -157,7 +157,8 @@ export class Channel {
 
   /** A server that needs TLS, or a client certificate, just closes the connection. */
   #lost(error: Error): void {
-    if (this.#responses > 0 || !(error instanceof ConnectionException)) return this.close(error);
+    const needsHint = this.#responses === 0 && this.#settings.dial === null;
+    if (!needsHint || !(error instanceof ConnectionException)) return this.close(error);
     const hint =
       this.#settings.tls === null
         ? `If it requires TLS, pass the option tls. ${this.#portHint}`
@@ -243,7 +244,9 @@ export class Channel {
     this.#responses++;
     const call = this.#calls.get(id);
     if (failure !== null && (id === CALL_ID_NONE || isSecurityRefusal(failure))) {
-      return this.close(this.#refusal(failure), this.#responses === 1);
+      // The holder of a shared folder says this last, when it has answered every call that it ran.
+      const isFarewell = failure.className.endsWith('.ServerNotRunningYetException');
+      return this.close(this.#refusal(failure), this.#responses === 1 || isFarewell);
     }
     if (call === undefined) return;
     if (failure !== null) call.reject(errorOfFailure(failure));

@@ -1,6 +1,7 @@
 /**
  * A client of a server's HTTP API. Error responses are thrown as the server's exception classes.
  */
+import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { Env } from '../../io/index.ts';
 import { StoreException } from '../../io/index.ts';
@@ -11,7 +12,7 @@ import type {
   TransactionPhase,
   TransactionStatus,
 } from '../../model/index.ts';
-import { fetchWithTls } from './tls_fetch.ts';
+import { fetchThrough, fetchWithTls } from './tls_fetch.ts';
 
 export interface ApiCredentials {
   readonly user?: string;
@@ -28,6 +29,8 @@ export interface ApiClientOptions {
   /** Longest time of one call. Default 30000. */
   readonly timeoutMs?: number;
   readonly env: Pick<Env, 'timers'>;
+  /** @internal Opens every socket. `url` then only names the server in errors. */
+  readonly dial?: (signal: AbortSignal) => Promise<Socket>;
 }
 
 /** No valid response arrived, so the outcome of the request is unknown. */
@@ -92,7 +95,10 @@ export class ApiClient {
   }
 
   async *#lines(answer: Promise<Response>): AsyncGenerator<string> {
-    const response = await answer;
+    const response = await answer.catch((cause: unknown) => {
+      if (!(cause instanceof TypeError)) throw cause;
+      throw new NoAnswerException(`${this.url}: ${reasonOf(cause)}`, { cause });
+    });
     if (!response.ok) throw refusalOf(response.status, await response.text());
     const decoder = new TextDecoder();
     let rest = '';
@@ -148,17 +154,19 @@ export class ApiClient {
     type: string,
     signal: AbortSignal,
   ): Promise<Response> {
-    const url = new URL(`${this.url}${path}`);
+    const { dial, tls = null } = this.#options;
+    const url = new URL(`${dial === undefined ? this.url : 'http://localhost'}${path}`);
     for (const [name, value] of Object.entries(query)) {
       if (value !== undefined && value !== null) url.searchParams.set(name, queryText(value));
     }
     const authorization = authorizationOf(this.#options.credentials ?? {});
-    return fetchWithTls(url, this.#options.tls ?? null, {
+    const request = {
       method,
       headers: { ...(authorization === undefined ? {} : { authorization }), 'content-type': type },
       ...(body === undefined ? {} : { body }),
       signal,
-    });
+    };
+    return dial === undefined ? fetchWithTls(url, tls, request) : fetchThrough(url, dial, request);
   }
 }
 

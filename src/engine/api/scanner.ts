@@ -2,7 +2,7 @@
  * A running scan of an embedded store: region after region, batch after batch. The iterator is written by hand over
  * batches: an async generator would cost several times more a row.
  */
-import { END, WAIT } from '../../cell/index.ts';
+import { END, WAIT, joinHalves } from '../../cell/index.ts';
 import { Mutex } from '../../io/index.ts';
 import { IllegalArgumentException, normalizeScan } from '../../model/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
@@ -59,6 +59,20 @@ export class EmbeddedScanner implements Scanner {
     this.#check = check;
     this.#spec = prepareScan(normalizeScan(options));
     this.#rowsLeft = this.#spec.limit;
+  }
+
+  /** Whether it is known that no row is left. */
+  get hasEnded(): boolean {
+    return this.#current === null && this.#walk?.isDone === true;
+  }
+
+  /** Returns a TSO as of which a read sees what this scan sees. Call it after the first batch. */
+  async asOf(): Promise<bigint> {
+    const seen = joinHalves(this.#moment!.high, this.#moment!.low);
+    if (this.#spec.asOf !== null) return seen;
+    // In an idle store the last commit may be older than the history, and than its cells' TTLs.
+    const now = await this.#server.tso().catch(() => seen);
+    return this.#server.readPoint.appliedTso === seen ? now : seen;
   }
 
   toArray(): Promise<Result[]> {

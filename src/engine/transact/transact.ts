@@ -17,6 +17,7 @@ import {
 } from '../../model/index.ts';
 import type {
   GroupTransaction,
+  Nonce,
   TransactOptions,
   TransactResult,
   TransactTable,
@@ -25,7 +26,7 @@ import type {
   WorkOptions,
 } from '../../model/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
-import { toDurability } from '../../mutation/index.ts';
+import { nonceBytes, toDurability } from '../../mutation/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
 import type { CommitPart } from '../commit/commit_queue.ts';
 import type { PastHold } from '../state/pins.ts';
@@ -37,12 +38,13 @@ import type { TableState } from '../state/table_state.ts';
 import { TransactMemory } from './memory.ts';
 import { TransactView } from './view.ts';
 
-const OPTION_NAMES: ReadonlySet<string> = new Set(['durability', 'attemptsMax']);
+const OPTION_NAMES: ReadonlySet<string> = new Set(['durability', 'attemptsMax', 'nonce']);
 const WORK_OPTION_NAMES: ReadonlySet<string> = new Set([
   'durability',
   'attemptsMax',
   'isolation',
   'label',
+  'nonce',
 ]);
 const ATTEMPTS_MAX = 50;
 const BACKOFF_MS_MAX = 10;
@@ -56,7 +58,16 @@ interface Plan<W> {
   readonly durability: number;
   readonly attemptsMax: number;
   readonly label: string | null;
+  readonly nonce: Uint8Array | null;
 }
+
+/** A client's nonce for the commit, unless a write has one. It asks by it after a lost response. */
+interface WithNonce {
+  readonly nonce?: Nonce;
+}
+
+const nonceOf = ({ nonce }: WithNonce): Uint8Array | null =>
+  nonce === undefined ? null : nonceBytes(nonce);
 
 /**
  * Over one region of a table. Runs `work` until it commits. Throws what it throws, WrongRegionException,
@@ -67,7 +78,7 @@ export async function transactInRegion<T>(
   tableName: string,
   target: TransactTarget,
   work: (tx: GroupTransaction) => Promise<T>,
-  options: TransactOptions,
+  options: TransactOptions & WithNonce,
 ): Promise<TransactResult<T>> {
   checkWork(work);
   checkOptionNames(options, OPTION_NAMES, 'transact');
@@ -82,6 +93,7 @@ export async function transactInRegion<T>(
     durability: toDurability(options.durability),
     attemptsMax: options.attemptsMax ?? ATTEMPTS_MAX,
     label: null,
+    nonce: nonceOf(options),
   });
 }
 
@@ -95,7 +107,7 @@ function checkWork(work: unknown): void {
 export async function transactOverAll<T>(
   server: RegionServer,
   work: (tx: WideTransaction) => Promise<T>,
-  options: WorkOptions,
+  options: WorkOptions & WithNonce,
 ): Promise<TransactResult<T>> {
   checkWork(work);
   checkOptionNames(options, WORK_OPTION_NAMES, 'transact');
@@ -112,6 +124,7 @@ export async function transactOverAll<T>(
     durability: toDurability(options.durability),
     attemptsMax: options.attemptsMax ?? ATTEMPTS_MAX,
     label: options.label ?? null,
+    nonce: nonceOf(options),
   });
 }
 
@@ -139,7 +152,7 @@ async function run<T, W>(
       } finally {
         tx.end();
       }
-      const tso = await tx.commit(plan.durability);
+      const tso = await tx.commit(plan.durability, plan.nonce);
       if (tso !== undefined) return { tso, value, attempts: attempt };
     } finally {
       tx.release();
@@ -257,7 +270,10 @@ class Attempt implements WideTransaction {
   }
 
   /** The commit's TSO; null if there was nothing to write; undefined: others wrote what counts, start over. */
-  async commit(durability: number): Promise<bigint | null | undefined> {
+  async commit(
+    durability: number,
+    ownNonce: Uint8Array | null,
+  ): Promise<bigint | null | undefined> {
     const server = this.#server;
     const writers = [...this.#views.values()].filter(({ hasWrites }) => hasWrites);
     if (writers.length === 0) {
@@ -266,7 +282,7 @@ class Attempt implements WideTransaction {
       return this.#hasSeenItsMoment() ? null : undefined;
     }
     const buffers: MutationBuffer[] = [];
-    const nonce = writers.find((view) => view.nonce !== null)?.nonce ?? null;
+    const nonce = writers.find((view) => view.nonce !== null)?.nonce ?? ownNonce;
     const commit = (): Promise<bigint> =>
       lockedCommit(server.queue, () => this.#plan(writers, durability, nonce, buffers));
     let tso: bigint;

@@ -40,7 +40,7 @@ export interface KernelLock {
 const O_EXLOCK = 0x20;
 const HAS_EXLOCK: ReadonlySet<string> = new Set(['darwin', 'freebsd', 'openbsd', 'netbsd']);
 /** Some versions of Node pad an abstract name to the size of `sun_path`; a full one suits all. */
-const SOCKET_NAME_SIZE = 108;
+export const SOCKET_NAME_SIZE = 108;
 const FLOCK_TIMEOUT_MS = 10_000;
 
 /** Takes the kernel lock of `folder`. Returns null if it is held. Throws the system's errors. */
@@ -65,7 +65,7 @@ async function takeAll(
   releases: (() => void)[],
 ): Promise<Omit<KernelLock, 'release'> | null> {
   if (process.platform === 'win32') {
-    const folderId = idOf(statSync(folder, { bigint: true }));
+    const folderId = folderIdOf(statSync(folder, { bigint: true }));
     const pipe = await listen(`\\\\.\\pipe\\cellar-lock-${folderId.replace(':', '-')}`, releases);
     if (pipe === 'busy') return null;
     const means = pipe === 'held' ? ['pipe'] : [];
@@ -77,7 +77,7 @@ async function takeAll(
   if (descriptor === null) return null;
   // While the directory is open, its inode number cannot be given to another one.
   releases.push(() => closeSync(descriptor));
-  const folderId = idOf(fstatSync(descriptor, { bigint: true }));
+  const folderId = folderIdOf(fstatSync(descriptor, { bigint: true }));
   const means = outcome === 'held' ? ['flock'] : [];
   if (process.platform !== 'linux') return { folderId, means };
   const name = `\0cellar-lock-${folderId}-`.padEnd(SOCKET_NAME_SIZE, '-');
@@ -89,7 +89,8 @@ async function takeAll(
   return flock === 'busy' ? null : { folderId, means };
 }
 
-const idOf = ({ dev, ino }: { dev: bigint; ino: bigint }): string => `${dev}:${ino}`;
+/** Returns a directory's `folderId`. */
+export const folderIdOf = ({ dev, ino }: { dev: bigint; ino: bigint }): string => `${dev}:${ino}`;
 
 /** Opens the directory, with its lock where open(2) can take one. No descriptor: it is busy. */
 function openDirectory(folder: string): { descriptor: number | null; outcome: Outcome } {

@@ -23,6 +23,7 @@ import { pause } from '../real/timers.ts';
 import { diskKindOf } from './disk_kind.ts';
 import { isHeldFile } from './held_file.ts';
 import { HeldLock } from './held_lock.ts';
+import { SHARED_ADDRESS } from './holder_file.ts';
 import { takeKernelLock, type KernelLock } from './kernel_lock.ts';
 import { livenessOf, ownIdentity } from './process_identity.ts';
 import {
@@ -216,11 +217,13 @@ async function publish(temp: string, file: string): Promise<boolean> {
 
 function lockedBy(folder: string, record: LockRecord | null, remedy = ''): FolderLockedException {
   const holder = { pid: record?.pid ?? 0, address: record?.address ?? null };
+  const isOwn = record?.pid === process.pid && livenessOf(record, ownIdentity()) === 'alive';
   const who =
     record === null
       ? 'another process'
-      : `process ${record.pid} since ${new Date(record.sinceMs).toISOString()}`;
-  const reachable = holder.address === null ? '' : `, reachable at ${holder.address}`;
+      : `process ${record.pid}${isOwn ? ' (this very process)' : ''} since ${new Date(record.sinceMs).toISOString()}`;
+  const isServed = holder.address !== null && holder.address !== SHARED_ADDRESS;
+  const reachable = isServed ? `, reachable at ${holder.address}` : '';
   const message = `${folder} is in use by ${who}${reachable}${remedy}`;
   return new FolderLockedException(message, folder, holder);
 }

@@ -1,13 +1,14 @@
 /** The scanners, pins, feeds, tasks and transactions of one client socket. They end with it. */
 import { isBytes } from '../../io/index.ts';
 import { ConnectionException } from '../../client/index.ts';
+import type { EmbeddedScanner } from '../../engine/index.ts';
 import type { Change, ChangesOptions } from '../../feed/index.ts';
-import { DoNotRetryIOException, RegionTooBusyException } from '../../model/index.ts';
+import { DoNotRetryIOException, RegionTooBusyException, requireObject } from '../../model/index.ts';
 import type {
   HiddenPut,
+  Nonce,
   Result,
   ScanOptions,
-  Scanner,
   SnapshotOptions,
   Table,
   TransactOptions,
@@ -23,6 +24,9 @@ const PAGE_ROWS = 10_000;
 const PAGE_CHANGES = 1000;
 const PAGE_CHANGE_CELLS = 10_000;
 const WAIT_MS_MAX = 10_000;
+const TABLES_KEPT = 16;
+
+export type SessionParts = Pick<ServerParts, 'connection' | 'env' | 'limits' | 'logger' | 'paths'>;
 
 interface Resource {
   close(): unknown;
@@ -31,6 +35,7 @@ interface Resource {
 interface Page {
   readonly id: string | null;
   readonly results: Result[];
+  readonly asOf?: bigint;
 }
 
 interface Pin {
@@ -46,7 +51,7 @@ interface Feed extends Resource {
 }
 
 export class ClientSession {
-  readonly #parts: ServerParts;
+  readonly #parts: SessionParts;
   readonly #ended: AbortSignal;
   readonly #resources = new Map<string, Resource>();
   /** Counts the resources of all sessions. */
@@ -54,9 +59,9 @@ export class ClientSession {
   /** Makes the ids of another socket unknown here. */
   readonly #prefix: string;
   #count = 0;
-  #table: Table | null = null;
+  readonly #tables = new Map<string, Table>();
 
-  constructor(parts: ServerParts, ended: AbortSignal, all: { count: number }) {
+  constructor(parts: SessionParts, ended: AbortSignal, all: { count: number }) {
     this.#all = all;
     this.#parts = parts;
     this.#ended = ended;
@@ -66,10 +71,14 @@ export class ClientSession {
     });
   }
 
-  /** Returns the table. The last one is kept, since it has buffers of its own. */
+  /** Returns the table. A few are kept, since each has buffers of its own. */
   table(name: string): Table {
-    if (this.#table?.name !== name) this.#table = this.#parts.connection.table(name);
-    return this.#table;
+    let table = this.#tables.get(name);
+    if (table !== undefined) return table;
+    table = this.#parts.connection.table(name);
+    if (this.#tables.size >= TABLES_KEPT) this.#tables.clear();
+    this.#tables.set(name, table);
+    return table;
   }
 
   #newId(kind: string): string {
@@ -107,25 +116,25 @@ export class ClientSession {
     }
   }
 
-  scanOpen(table: string, options: ScanOptions): Promise<Page> {
+  /** With `wantsAsOf`, a page that is not the last has the TSO at which to resume the scan. */
+  async scanOpen(table: string, options: ScanOptions, wantsAsOf?: boolean): Promise<Page> {
     const id = this.#newId('scan');
     const { scanBytesMax } = this.#parts.limits;
     const isTooLarge = (options.maxResultSizeBytes ?? 0) > scanBytesMax;
-    this.#keep(
-      id,
-      this.table(table).scan(
-        isTooLarge ? { ...options, maxResultSizeBytes: scanBytesMax } : options,
-      ),
-    );
-    return this.scanNext(id, options.limit);
+    const bounded = isTooLarge ? { ...options, maxResultSizeBytes: scanBytesMax } : options;
+    const scanner = this.table(table).scan(bounded) as EmbeddedScanner;
+    this.#keep(id, scanner);
+    const page = await this.scanNext(id, options.limit);
+    return wantsAsOf === true && page.id !== null ? { ...page, asOf: await scanner.asOf() } : page;
   }
 
-  /** A scan that reaches its limit in the first page ends there, which saves a round trip. */
+  /** A scan whose end is known ends with its last rows, which saves a round trip. */
   async scanNext(id: string, limit: number = Infinity): Promise<Page> {
     try {
-      const results = await this.#find<Scanner>('scan', id).nextBatch(PAGE_ROWS);
+      const scanner = this.#find<EmbeddedScanner>('scan', id);
+      const results = await scanner.nextBatch(PAGE_ROWS);
       const hasReachedLimit = results.length >= limit && results.every(({ partial }) => !partial);
-      if (results.length > 0 && !hasReachedLimit) return { id, results };
+      if (results.length > 0 && !hasReachedLimit && !scanner.hasEnded) return { id, results };
       await this.release(id);
       return { id: null, results };
     } catch (error) {
@@ -206,8 +215,11 @@ export class ClientSession {
   transactBegin(
     table: string | null,
     target: TransactTarget,
-    options?: TransactOptions,
+    given: TransactOptions = {},
+    nonce?: Nonce,
   ): Promise<TransactStep> {
+    requireObject(given, 'Options of transact');
+    const options = nonce === undefined ? given : { ...given, nonce };
     const id = this.#newId('transaction');
     const transaction = new DrivenTransaction(id);
     this.#keep(id, transaction);
@@ -229,8 +241,18 @@ export class ClientSession {
     return this.#find<DrivenTransaction>('transaction', id).call(writes, table, method, args);
   }
 
-  transactEnd(id: string, writes: QueuedWrite[] | null): Promise<TransactStep> {
+  /** With `nonces`, all that the commit may have had, the call may be repeated on a new socket. */
+  transactEnd(id: string, writes: QueuedWrite[] | null, nonces?: Nonce[]): Promise<TransactStep> {
+    if (nonces !== undefined && !this.#resources.has(id)) return this.#outcomeOf(nonces);
     return this.#step(id, this.#find<DrivenTransaction>('transaction', id).end(writes));
+  }
+
+  async #outcomeOf(nonces: readonly Nonce[]): Promise<TransactStep> {
+    for (const nonce of nonces) {
+      const tso = await this.#parts.connection.commitOf(nonce);
+      if (tso !== null) return { state: 'committed', tso, attempts: 0 };
+    }
+    return { state: 'lost' };
   }
 
   async #step(id: string, next: Promise<TransactStep>): Promise<TransactStep> {

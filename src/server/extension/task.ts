@@ -13,7 +13,7 @@ export class PolledTask {
   #isStopped = false;
 
   /** Starts the task. Throws IllegalArgumentException for another kind or a relative path. */
-  constructor({ connection, paths }: ServerParts, request: unknown) {
+  constructor({ connection, paths }: Pick<ServerParts, 'connection' | 'paths'>, request: unknown) {
     const task = taskOf(request);
     if (!KINDS.has(task.task)) {
       throw new IllegalArgumentException(`the task ${task.task} is served over HTTP only`);

@@ -47,6 +47,8 @@ export class RpcConnection implements BudgetUser {
   #isPaused = false;
   #isFlushing = false;
   #isClosing = false;
+  /** Cellar's own client is told that its unanswered calls were not run, so that it repeats any. */
+  #owesFarewell = false;
 
   /** Takes the socket over. `closed` is called when it has ended, never within this call. */
   constructor(accepted: Socket, context: ConnectionContext, closed: () => void) {
@@ -81,6 +83,7 @@ export class RpcConnection implements BudgetUser {
   close(): void {
     if (this.#isClosing) return;
     this.#isClosing = true;
+    this.#owesFarewell = this.#context.isLocal;
     if (this.#calls === 0) this.#finish();
   }
 
@@ -148,6 +151,10 @@ export class RpcConnection implements BudgetUser {
 
   #finish(): void {
     this.#isClosing = true;
+    if (this.#owesFarewell && this.#calls === 0) {
+      const farewell = new RemoteException('ServerNotRunningYetException', 'the holder is closing');
+      this.#output.raw(exceptionFrame(CALL_ID_NONE, exceptionOf(farewell)));
+    }
     this.#output.flush();
     // Further input is read and dropped: with unread input, the kernel would reset the connection
     // and discard the last response.

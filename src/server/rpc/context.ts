@@ -19,4 +19,6 @@ export interface ConnectionContext {
   /** See FrameInput. */
   readonly spares: Uint8Array[];
   readonly budget: TrafficBudget;
+  /** As in `ServerParts`. */
+  readonly isLocal: boolean;
 }

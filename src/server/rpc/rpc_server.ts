@@ -26,6 +26,7 @@ export class RpcServer implements ProtocolServer {
     readonly clusterId: string;
     readonly logger: Logger;
     readonly requests?: RequestLog;
+    readonly isLocal?: boolean;
   }) {
     const { env, limits, clusterId, logger } = parts;
     const services = new Map(parts.services.map((service) => [service.name, service]));
@@ -39,6 +40,7 @@ export class RpcServer implements ProtocolServer {
       requests: parts.requests ?? null,
       scratch,
       spares: [],
+      isLocal: parts.isLocal === true,
       budget: new TrafficBudget(env, limits, this.#connections),
     };
     this.#connectionsMax = connectionsAllowed(limits.connectionsMax, 'rpc');

@@ -89,6 +89,8 @@ export interface ServerParts {
   /** Every path that a request names must pass these checks. */
   readonly paths: AllowedPaths;
   readonly requests: RequestLog;
+  /** The clients come through a shared folder's socket, and have proved its secret. */
+  readonly isLocal?: boolean;
   /** Regions that are made up when they are read: hbase:meta and its like. ClientService serves them beside the store's. */
   readonly systemRegions: readonly SystemRegion[];
 }

@@ -6,6 +6,7 @@
  *     request    the values [authorization, target, method, arguments]
  *     response   the values [true, result] or [false, error]
  */
+export * from './local_handshake.ts';
 export * from './values.ts';
 
 /** On the wire: these never change. */
@@ -25,10 +26,13 @@ export type ExtensionTarget =
 /** A write of an interactive transaction; the table is null in `table.transact`. */
 export type QueuedWrite = readonly [table: string | null, method: 'put' | 'delete', ...unknown[]];
 
-/** The state of an interactive transaction: its work is to run (again), or it has ended. */
+/**
+ * The state of an interactive transaction: its work is to run (again), or it has ended. One that is
+ * `lost` ended with its socket, and did not commit.
+ */
 export type TransactStep =
   | { readonly state: 'work'; readonly id: string }
-  | { readonly state: 'failed' }
+  | { readonly state: 'failed' | 'lost' }
   | { readonly state: 'committed'; readonly tso: bigint | null; readonly attempts: number };
 
 /** The state of a task of `backups`: its latest progress and, once it is done, its result. */

@@ -67,16 +67,17 @@ describe.each(HBASE_URL === undefined ? [true, false] : [true])('native: %s', TI
     ]);
   });
 
-  test('retryWrites repeats no condition, and takes one version in a delete', async () => {
+  test('retryWrites repeats a condition only on Cellar, and takes one version in a delete', async () => {
     await using s = await retrying();
     const table = s.db.table(s.name);
     for (const ts of [1, 2, 3]) await table.put('a', { 'f:a': 'v' }, { ts });
     let losses = 1;
     using _losses = loseResponses(() => losses-- > 0);
     const put = { put: 'b', values: { 'f:a': 'v' }, options: { ts: 1 } };
-    await expect(table.checkAndMutate('b', { column: 'f:a', value: null }, put)).rejects.toThrow(
-      'may or may',
-    );
+    const condition = { column: 'f:a', value: null };
+    const checked = table.checkAndMutate('b', condition, put);
+    if (native) await expect(checked).rejects.toThrow('may or may');
+    else expect(await checked).toMatchObject({ processed: true });
     losses = 1;
     const deleted = await table.delete('a', { versions: ['f:a'] }).then(
       () => 'done',
@@ -85,6 +86,25 @@ describe.each(HBASE_URL === undefined ? [true, false] : [true])('native: %s', TI
     expect(deleted).toBe(native ? 'OutcomeUnknownException' : 'done');
     expect(await dump(s.there)).toEqual(['a/f/a/2/Put/v', 'a/f/a/1/Put/v', 'b/f/a/1/Put/v']);
   });
+
+  test.runIf(!native)(
+    'retryWrites repeats no batch that writes a row after reading it',
+    async () => {
+      await using s = await retrying();
+      const table = s.db.table(s.name);
+      let losses = 1;
+      using _losses = loseResponses(() => losses-- > 0);
+      const putOf = (put: string) => ({ put, values: { 'f:a': 'v' } });
+      await expect(table.batch([{ get: 'a' }, putOf('a')])).rejects.toThrow('may or may');
+      losses = 1;
+      const outcomes = await table.batch([{ get: 'b' }, putOf('c'), { get: 'c' }]);
+      expect(outcomes.map((one) => one.ok && one.result?.rowText)).toEqual([
+        undefined,
+        undefined,
+        'c',
+      ]);
+    },
+  );
 
   // HBase forgets a region's nonces when it moves.
   test.runIf(HBASE_URL === undefined)('retryWrites follows a row into a new region', async () => {

@@ -53,7 +53,7 @@ const API_FILES = [
 ];
 
 /** Parts of `Env`, of the folder lock and of the HTTP API, which only Cellar calls. */
-const INTERNAL = ['constructor', 'nowMs', 'monotonicMs', 'setAddress', 'followRows'];
+const INTERNAL = ['constructor', 'nowMs', 'monotonicMs', 'setAddress', 'followRows', 'commitOf'];
 
 test.each(API_FILES)('every method of %s is on some page', (file) => {
   const manual = PAGES.map(textOf).join('\n');

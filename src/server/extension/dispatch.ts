@@ -1,0 +1,82 @@
+/** Runs one call of the embedded API for a client. Only the listed methods can be called. */
+import type { StoreConnection } from '../../embedded/index.ts';
+import { IllegalArgumentException, requireText, shown } from '../../model/index.ts';
+import type { Bytes, ReadOptions, ScanOptions, TransactionName } from '../../model/index.ts';
+import { AccessDeniedException } from '../errors.ts';
+import { TABLE, callMethod, methodNames } from './methods.ts';
+import type { ClientSession, SessionParts } from './session.ts';
+
+const CONNECTION = methodNames('tso files regions status sync listPins releasePin knobs setKnob');
+const ADMIN = methodNames(`createNamespace dropNamespace listNamespaces createTable alterTable
+  addFamily modifyFamily dropFamily enableTable disableTable isEnabled truncateTable dropTable
+  tableExists describeTable flush compact snapshot listSnapshots deleteSnapshot cloneSnapshot
+  restoreSnapshot bulkLoad split mergeRegions isSwitchOn setSwitch normalize listTables
+  describeNamespace alterNamespace vacuum`);
+const TRANSACTIONS = methodNames('begin load prepare commit rollback status list fence');
+const XA = methodNames('start end load prepare commit rollback forget recover');
+const SESSION = methodNames(`scanOpen scanNext pin openPin feedOpen feedNext transactBegin
+  transactCall transactEnd reporting taskOpen taskNext release`);
+
+/** The names of all methods. */
+export const METHODS: ReadonlySet<unknown> = new Set([
+  ...[CONNECTION, ADMIN, TRANSACTIONS, XA, SESSION, TABLE].flatMap((names) => [...names]),
+  ...methodNames('serverId httpUrl scan'),
+]);
+
+/**
+ * Returns the result of a call on anything but a table. Throws what the method throws, and
+ * IllegalArgumentException for an unknown target or method.
+ */
+export function dispatch(
+  parts: SessionParts,
+  session: ClientSession,
+  kind: unknown,
+  method: unknown,
+  args: readonly unknown[],
+): unknown {
+  const { connection } = parts;
+  switch (kind) {
+    case 'session':
+      return callMethod(session, SESSION, method, args);
+    case 'admin':
+      if (method === 'bulkLoad') return bulkLoad(parts, args);
+      return callMethod(connection.admin, ADMIN, method, args);
+    case 'connection':
+      if (method === 'serverId') return connection.transactions.serverId;
+      return callMethod(connection, CONNECTION, method, args);
+    case 'transactions':
+      return callTransactions(connection, method, args);
+    case 'xa':
+      return callMethod(connection.xa, XA, method, args);
+    default:
+      throw new IllegalArgumentException(`the target ${shown(kind)} of a call is unknown`);
+  }
+}
+
+async function bulkLoad(
+  { connection, paths }: SessionParts,
+  args: readonly unknown[],
+): Promise<unknown> {
+  const [, dir, options] = args as [unknown, string, { move?: unknown } | undefined];
+  requireText('The folder of a bulk load', dir);
+  await paths.checkSource(dir);
+  if (options?.move === true && !(await paths.mayRemove(dir))) {
+    throw new AccessDeniedException(
+      `cannot move the files in ${dir}: the server removes files only inside its --allow-path folders. Load them without move`,
+    );
+  }
+  return callMethod(connection.admin, ADMIN, 'bulkLoad', args);
+}
+
+function callTransactions(
+  { transactions }: StoreConnection,
+  method: unknown,
+  args: readonly unknown[],
+): unknown {
+  const [name, table, first, second] = args as [TransactionName, string, unknown, ReadOptions];
+  if (method === 'get')
+    return transactions.read(name, table, (view) => view.get(first as Bytes, second));
+  if (method === 'scan')
+    return transactions.read(name, table, (view) => view.scan(first as ScanOptions));
+  return callMethod(transactions, TRANSACTIONS, method, args);
+}

@@ -1,0 +1,148 @@
+/**
+ * Shares an open store with the other users of its folder, through a local socket. They have proved
+ * that they may write the folder, so the users, tokens and TLS of network listeners do not apply.
+ */
+import type { Socket } from 'node:net';
+import type { LocalCall } from '../../client/index.ts';
+import type { StoreConnection } from '../../embedded/index.ts';
+import { IoException, newHolderRecord } from '../../io/index.ts';
+import { removeHolderRecord, writeHolderRecord } from '../../io/index.ts';
+import type { HolderRecord } from '../../io/index.ts';
+import type { LocalPurpose } from '../../wire/extension/index.ts';
+import { AllowedPaths } from '../allowed_paths.ts';
+import { DirectSession } from '../extension/direct.ts';
+import { Fixtures } from '../fixtures.ts';
+import { LazyHttpServer } from '../http/lazy.ts';
+import { HTTP_LIMITS } from '../http/limits.ts';
+import { ServerPlace, uuidOf } from '../place.ts';
+import type { ProtocolServer } from '../protocol_server.ts';
+import { RequestLog } from '../request_log.ts';
+import { RPC_LIMITS } from '../rpc/limits.ts';
+import { RpcServer } from '../rpc/rpc_server.ts';
+import type { ServerParts } from '../rpc/service.ts';
+import { serve } from '../services.ts';
+import { LocalListener } from './local_listener.ts';
+
+export interface LocalServerOptions {
+  /** As in `ServerOptions`. Default: callers may read, write and remove any path. */
+  readonly allowedPaths?: readonly string[] | undefined;
+  /** Called when a server asks for the folder. Absent: the request is refused. */
+  readonly onHandOver?: () => void;
+  /** Names the socket as on this platform. */
+  readonly platform?: string;
+}
+
+type Parts = Omit<ServerParts, 'systemRegions'>;
+
+export class LocalServer {
+  readonly #parts: Parts;
+  readonly #onHandOver: (() => void) | undefined;
+  readonly #record: HolderRecord;
+  readonly #listener: LocalListener;
+  readonly #direct: DirectSession;
+  /** Each is started by its first caller. */
+  #rpc: Promise<ProtocolServer> | null = null;
+  #http: ProtocolServer | null = null;
+  #closing: Promise<void> | null = null;
+
+  private constructor(parts: Parts, { onHandOver, platform }: LocalServerOptions) {
+    this.#parts = parts;
+    this.#onHandOver = onHandOver;
+    this.#record = newHolderRecord(parts.connection.transactions.serverId, platform);
+    this.#listener = new LocalListener(this.#record, parts.env, (purpose) => this.#admit(purpose));
+    this.#direct = new DirectSession(parts);
+  }
+
+  /**
+   * Starts to share a store that has a real folder. If that fails, on a full disk for example, the
+   * store's logger gets a warning and only `call` works. Throws IllegalArgumentException.
+   */
+  static async start(
+    connection: StoreConnection,
+    options: LocalServerOptions = {},
+  ): Promise<LocalServer> {
+    const engine = connection.service;
+    const { env, logger } = engine;
+    const { allowedPaths } = options;
+    const clusterId = uuidOf(engine.manifest.store.storeId);
+    const parts: Parts = {
+      connection,
+      engine,
+      env,
+      logger,
+      isLocal: true,
+      place: new ServerPlace({ startCode: env.clock.nowMs(), clusterId, advertised: null }),
+      // A caller connects when it opens the folder, and may make its first call much later.
+      limits: { ...RPC_LIMITS, setupTimeoutMs: Infinity },
+      paths:
+        allowedPaths === undefined
+          ? AllowedPaths.trusted(env.fs)
+          : await AllowedPaths.confined(env.fs, allowedPaths),
+      requests: new RequestLog(env.clock, { logger: undefined, slowMs: undefined }),
+    };
+    const server = new LocalServer(parts, options);
+    try {
+      await server.#listener.listen();
+      await writeHolderRecord(engine.layout.dir, server.#record);
+    } catch (error) {
+      server.#listener.close();
+      if (!(error instanceof IoException)) throw error;
+      logger.warn({ err: error }, 'failed to share the folder: other processes cannot use it');
+    }
+    return server;
+  }
+
+  /** Makes a call of the holder itself. */
+  get call(): LocalCall {
+    return this.#direct.call;
+  }
+
+  async #admit(purpose: LocalPurpose): Promise<((socket: Socket) => void) | null> {
+    if (this.#closing !== null) return null;
+    if (purpose === 'handOver') {
+      const onHandOver = this.#onHandOver;
+      return onHandOver === undefined ? null : (socket) => (socket.destroy(), onHandOver());
+    }
+    const protocol = await (purpose === 'rpc'
+      ? (this.#rpc ??= this.#startRpc())
+      : (this.#http ??= this.#startHttp()));
+    return (socket) => protocol.accept(socket);
+  }
+
+  async #startRpc(): Promise<ProtocolServer> {
+    const served = await serve(this.#parts);
+    const { place, ...parts } = this.#parts;
+    const rpc = new RpcServer({ ...parts, services: served.services, clusterId: place.clusterId });
+    return {
+      accept: (socket) => rpc.accept(socket),
+      close: () => rpc.close().then(() => served.close()),
+    };
+  }
+
+  #startHttp(): ProtocolServer {
+    const { connection, env, place, paths, requests } = this.#parts;
+    const fixtures = new Fixtures(connection);
+    const limits = HTTP_LIMITS;
+    return new LazyHttpServer({
+      connection,
+      env,
+      limits,
+      advertiser: place,
+      fixtures,
+      paths,
+      requests,
+    });
+  }
+
+  /** Lets running calls finish, and ends the callers' scans, pins and transactions. Idempotent. */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    await removeHolderRecord(this.#parts.engine.layout.dir, this.#record);
+    this.#listener.close();
+    const rpc = await this.#rpc?.catch(() => null);
+    await Promise.all([rpc?.close(), this.#http?.close(), this.#direct.close()]);
+  }
+}

@@ -1,0 +1,42 @@
+/** How a command reaches the holder of a shared folder: as it reaches a server, by HTTP and RPC. */
+import { ConnectionException, connect, dialHolder } from '../client/index.ts';
+import type { ConnectOptions, LocalSocket, RemoteConnection } from '../client/index.ts';
+import { ApiClient } from '../client/txn/index.ts';
+import { readHolderRecord } from '../io/index.ts';
+import type { Env } from '../io/index.ts';
+
+export interface FollowedHolder {
+  readonly api: ApiClient;
+  connect(): Promise<RemoteConnection>;
+}
+
+/**
+ * Returns the ways to the folder's holder, and to its successors; null if none answers before
+ * `signal` is aborted. Throws ReadOnlyException for a user who may not write the folder.
+ */
+export async function followHolder(
+  folder: string,
+  options: Pick<ConnectOptions, 'timeoutMs'> & { readonly env: Env },
+  signal: AbortSignal,
+): Promise<FollowedHolder | null> {
+  const first = await readHolderRecord(folder);
+  const probe = first === null ? null : await dialHolder(first, 'http', signal);
+  if (probe === null) return null;
+  probe.destroy();
+  const dialFor =
+    (purpose: 'rpc' | 'http') =>
+    async (ended: AbortSignal): Promise<LocalSocket> => {
+      const record = await readHolderRecord(folder);
+      const isSame = record !== null && record.serverId === first!.serverId;
+      const socket = isSame ? await dialHolder(record, purpose, ended) : null;
+      if (socket === null) throw new ConnectionException(`the holder of ${folder} has gone`);
+      ended.addEventListener('abort', () => socket.destroy());
+      return socket;
+    };
+  const { env, timeoutMs } = options;
+  const limit = timeoutMs === undefined ? {} : { timeoutMs };
+  return {
+    api: new ApiClient({ url: `the holder of ${folder}`, env, ...limit, dial: dialFor('http') }),
+    connect: () => connect('hbase+rpc://localhost', { ...options, dial: dialFor('rpc') }),
+  };
+}

@@ -1,0 +1,5 @@
+export { followHolder } from './follow.ts';
+export type { FollowedHolder } from './follow.ts';
+export { openFromHolder } from './hand_over.ts';
+export { openShared } from './open_shared.ts';
+export type { SharedOptions } from './open_shared.ts';

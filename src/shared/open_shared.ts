@@ -1,0 +1,50 @@
+/** `openShared`: one folder for several processes. */
+import { FolderConnection, parseTimeout } from '../client/index.ts';
+import type { SharedConnection } from '../client/index.ts';
+import type { StoreOptions } from '../embedded/index.ts';
+import { settingsOf } from '../engine/index.ts';
+import { realEnv } from '../io/index.ts';
+import { IllegalArgumentException, requireObject, shown } from '../model/index.ts';
+import { checkTransactionKnobs } from '../txn/index.ts';
+import { Membership } from './membership.ts';
+
+/** They describe one open, and a takeover could come at any time. */
+const ONLY_FOR_OPEN = ['address', 'env', 'salvage', 'tsoFloor'] as const;
+
+/** The options of `open` apply to all callers while this one is the holder. */
+export interface SharedOptions extends Omit<StoreOptions, (typeof ONLY_FOR_OPEN)[number]> {
+  /** How long the open, or an operation, waits for a holder in another process. Default 180,000. */
+  readonly timeoutMs?: number;
+}
+
+/**
+ * Opens the store in `folder` together with other callers, creating it if absent. The first caller
+ * holds the store and serves the later ones, of which one takes over when it closes or dies. An
+ * idle connection keeps no process alive. Throws as `open` does; FolderLockedException if the
+ * folder's holder does not share it or cannot be reached, and TimeoutException if it is stalled.
+ */
+export async function openShared(
+  folder: string,
+  options: SharedOptions = {},
+): Promise<SharedConnection> {
+  if (typeof folder !== 'string' || folder === '') {
+    throw new IllegalArgumentException(`The data folder must be a path, not ${shown(folder)}`);
+  }
+  requireObject(options, 'Options of openShared');
+  const { timeoutMs: given, ...storeOptions } = options;
+  const timeoutMs = parseTimeout(given);
+  checkStoreOptions(storeOptions);
+  const env = realEnv({ workersMax: 0 });
+  const membership = new Membership(env.fs.absolute!(folder), storeOptions, env);
+  return new FolderConnection(membership, await membership.join(timeoutMs), timeoutMs);
+}
+
+/** A caller that joins a holder must not learn of its mistake only when it takes over. */
+function checkStoreOptions({ transactions = {}, ...engine }: StoreOptions): void {
+  const name = ONLY_FOR_OPEN.find((one) => engine[one] !== undefined);
+  if (name !== undefined) {
+    throw new IllegalArgumentException(`openShared does not take the option ${name}: use open`);
+  }
+  settingsOf(engine);
+  checkTransactionKnobs(transactions);
+}

@@ -1,0 +1,35 @@
+/**
+ * The handshake on the local socket of a shared folder. Any user of the machine can connect to that
+ * socket, or take its name once the holder is dead, so both ends prove the folder's secret.
+ *
+ *     caller   16  challenge
+ *     holder   16  challenge
+ *              32  proof
+ *     caller   32  proof
+ *               1  purpose
+ *     holder    1  1: granted; 0: refused
+ *
+ * A proof is the HMAC-SHA-256 of the role's name and both challenges, the caller's first.
+ */
+import { createHmac, timingSafeEqual } from 'node:crypto';
+
+/** On the wire: these never change. */
+export const CHALLENGE_SIZE = 16;
+export const PROOF_SIZE = 32;
+/** By their byte. `handOver` asks the holder to give the folder up to a server. */
+export const LOCAL_PURPOSES = ['rpc', 'http', 'handOver'] as const;
+
+export type LocalPurpose = (typeof LOCAL_PURPOSES)[number];
+type Role = 'holder' | 'caller';
+
+/** Returns the proof that one end gives. */
+export const proofOf = (role: Role, secret: string, challenges: Uint8Array): Uint8Array =>
+  createHmac('sha256', secret).update(role).update(challenges).digest();
+
+/** Returns whether `given`, of PROOF_SIZE bytes, is the proof of that end. */
+export const isProof = (
+  given: Uint8Array,
+  role: Role,
+  secret: string,
+  challenges: Uint8Array,
+): boolean => timingSafeEqual(given, proofOf(role, secret, challenges));
