@@ -3,7 +3,7 @@ import { open } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
 import { folderlessEnv } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
-import { Fixtures } from '../server/fixtures.ts';
+import { Fixtures } from '../server/admin/fixtures.ts';
 import type { TestHooks } from '../server/index.ts';
 import type { TestClock } from './test_clock.ts';
 

@@ -70,6 +70,25 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'snapshot',
     'index.ts',
   ],
+  server: [
+    'errors.ts',
+    'net',
+    'access',
+    'metrics',
+    'rpc',
+    'meta',
+    'master',
+    'admin',
+    'registry',
+    'zookeeper',
+    'http',
+    'extension',
+    'gateway',
+    'tso',
+    'start',
+    'local',
+    'index.ts',
+  ],
 };
 /** A folder should have about 25 files at most; beyond this it needs sub-folders. */
 const FILES_MAX = 27;

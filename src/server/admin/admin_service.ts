@@ -20,7 +20,7 @@ import { regionLoads } from '../meta/loads.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
 import { replicaOf } from '../rpc/replicas.ts';
 import type { RpcService, ServerParts } from '../rpc/service.ts';
-import { slowLogHandlers } from '../slow_log.ts';
+import { slowLogHandlers } from './slow_log.ts';
 import { CompactionStates } from './compaction_states.ts';
 import { replicationSink } from './replication_sink.ts';
 

@@ -9,7 +9,7 @@ import { requireArray, shown } from '../../model/index.ts';
 import { EXTENSION_METHOD, EXTENSION_SERVICE, encodeValues } from '../../wire/extension/index.ts';
 import { Authenticator } from '../http/api/auth.ts';
 import type { ApiAuth } from '../http/api/auth.ts';
-import { isLoopback } from '../place.ts';
+import { isLoopback } from '../net/place.ts';
 import type { RpcAnswer, RpcCall, RpcPeer, RpcService, ServerParts } from '../rpc/service.ts';
 import { METHODS, dispatch } from './dispatch.ts';
 import { callTable } from './long_calls.ts';

@@ -3,8 +3,8 @@ import type { GatewayLimits } from '../../gateway/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { PortableConnection } from '../../model/index.ts';
 import type { ApiAuth } from '../http/api/index.ts';
-import type { ServerPlace } from '../place.ts';
-import type { RequestLog } from '../request_log.ts';
+import type { ServerPlace } from '../net/place.ts';
+import type { RequestLog } from '../metrics/request_log.ts';
 
 /** The dependencies of a gateway's listener, in a server and in `cellar gateway` alike. */
 export interface GatewayContext {

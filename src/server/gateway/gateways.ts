@@ -1,5 +1,5 @@
 /** The gateways that a server or `cellar gateway` can open. Flags and the banner come from this list. */
-import type { ProtocolServer } from '../protocol_server.ts';
+import type { ProtocolServer } from '../net/protocol_server.ts';
 import type { GatewayContext } from './context.ts';
 import { RestServer } from './rest/rest_server.ts';
 import { ThriftServer } from './thrift/thrift_server.ts';

@@ -11,8 +11,8 @@ import { credentialsRefusal } from '../../wire/extension/index.ts';
 import type { ApiClient } from '../../client/txn/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { Authenticator } from './api/index.ts';
-import { hostPortText, parseHostPort } from '../place.ts';
-import type { HostPort } from '../place.ts';
+import { hostPortText, parseHostPort } from '../net/place.ts';
+import type { HostPort } from '../net/place.ts';
 
 /** Where what is advertised is kept. */
 export interface Advertiser {

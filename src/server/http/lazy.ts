@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import { connectionsAllowed } from '../../io/index.ts';
-import type { ProtocolServer } from '../protocol_server.ts';
+import type { ProtocolServer } from '../net/protocol_server.ts';
 import { HttpServer } from './app.ts';
 import type { HttpServerOptions } from './app.ts';
 

@@ -2,14 +2,14 @@
 import type { FastifyInstance } from 'fastify';
 import { StoreConnection } from '../../embedded/index.ts';
 import type { Connection } from '../../model/index.ts';
-import { judgeHealth } from '../health.ts';
+import { judgeHealth } from '../metrics/health.ts';
 import { METRICS_CONTENT_TYPE, renderMetrics } from '../metrics/metric.ts';
 import type { Metric } from '../metrics/metric.ts';
 import type { ProcessWatch } from '../metrics/process_metrics.ts';
 import { requestMetrics } from '../metrics/request_metrics.ts';
 import { storeMetrics } from '../metrics/store_metrics.ts';
 import { transactionMetrics } from '../metrics/txn_metrics.ts';
-import type { RequestLog } from '../request_log.ts';
+import type { RequestLog } from '../metrics/request_log.ts';
 
 export function addMonitoringRoutes(
   app: FastifyInstance,

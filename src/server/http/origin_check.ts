@@ -6,7 +6,7 @@
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import type { FastifyInstance } from 'fastify';
-import { isLoopback } from '../place.ts';
+import { isLoopback } from '../net/place.ts';
 import type { Advertiser } from './advertise.ts';
 
 /** Monitors may call these by any name. */

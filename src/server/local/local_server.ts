@@ -9,18 +9,18 @@ import { IoException, newHolderRecord } from '../../io/index.ts';
 import { removeHolderRecord, writeHolderRecord } from '../../io/index.ts';
 import type { HolderRecord } from '../../io/index.ts';
 import type { LocalPurpose } from '../../wire/extension/index.ts';
-import { AllowedPaths } from '../allowed_paths.ts';
+import { AllowedPaths } from '../access/allowed_paths.ts';
 import { DirectSession } from '../extension/direct.ts';
-import { Fixtures } from '../fixtures.ts';
+import { Fixtures } from '../admin/fixtures.ts';
 import { LazyHttpServer } from '../http/lazy.ts';
 import { HTTP_LIMITS } from '../http/limits.ts';
-import { ServerPlace, uuidOf } from '../place.ts';
-import type { ProtocolServer } from '../protocol_server.ts';
-import { RequestLog } from '../request_log.ts';
+import { ServerPlace, uuidOf } from '../net/place.ts';
+import type { ProtocolServer } from '../net/protocol_server.ts';
+import { RequestLog } from '../metrics/request_log.ts';
 import { RPC_LIMITS } from '../rpc/limits.ts';
 import { RpcServer } from '../rpc/rpc_server.ts';
 import type { ServerParts } from '../rpc/service.ts';
-import { serve } from '../services.ts';
+import { serve } from '../start/services.ts';
 import { LocalListener } from './local_listener.ts';
 
 export interface LocalServerOptions {

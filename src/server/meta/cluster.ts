@@ -1,7 +1,7 @@
 /** The one process that stands for a cluster: its id, its tables of tables, and the address that clients are told. */
 import type { RegionService } from '../../engine/index.ts';
 import type { ServerName } from '../../wire/index.ts';
-import type { ServerPlace } from '../place.ts';
+import type { ServerPlace } from '../net/place.ts';
 import type { SystemRegion } from '../rpc/service.ts';
 import { Switches } from './switches.ts';
 import { SystemTables } from './system_tables.ts';

@@ -16,7 +16,7 @@ import type { RegionInfo, ServerName } from '../../wire/index.ts';
 import { fileRowOf } from './file_rows.ts';
 import { metaRowsOf, regionInfosOf } from './meta_rows.ts';
 import type { MetaRow, TableRows } from './meta_rows.ts';
-import type { ServerPlace } from '../place.ts';
+import type { ServerPlace } from '../net/place.ts';
 import type { RowScanner, SystemRegion } from '../rpc/service.ts';
 import { LateScanner, RunScanner, orderRows, runsOf } from './meta_scanner.ts';
 import type { OrderedRows } from './meta_scanner.ts';

@@ -1,6 +1,6 @@
 /** Latency and failures of requests, by protocol and operation. */
-import { REQUEST_BOUNDS_MS } from '../request_log.ts';
-import type { RequestLog } from '../request_log.ts';
+import { REQUEST_BOUNDS_MS } from './request_log.ts';
+import type { RequestLog } from './request_log.ts';
 import { counter, histogram } from './metric.ts';
 import type { Metric } from './metric.ts';
 

@@ -1,6 +1,6 @@
 /** Metrics of a store's status. */
 import type { HistoryStatus, StoreStatus } from '../../model/index.ts';
-import type { Health } from '../health.ts';
+import type { Health } from './health.ts';
 import { counter, gauge } from './metric.ts';
 import type { Metric } from './metric.ts';
 

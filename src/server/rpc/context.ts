@@ -1,6 +1,6 @@
 import type { Env } from '../../io/index.ts';
 import type { Logger } from '../../engine/index.ts';
-import type { RequestLog } from '../request_log.ts';
+import type { RequestLog } from '../metrics/request_log.ts';
 import type { TrafficBudget } from './budget.ts';
 import type { RpcLimits } from './limits.ts';
 import type { RpcService } from './service.ts';

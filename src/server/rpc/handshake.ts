@@ -8,7 +8,7 @@ import { PREAMBLE_REGISTRY, PREAMBLE_SECURITY, PREAMBLE_SIZE } from '../../wire/
 import { ProtoWriter, RPC_VERSION, cellCodecOf, compressorOf } from '../../wire/index.ts';
 import { exceptionFrame, frameOf, readConnectionHeader } from '../../wire/index.ts';
 import type { CellCodec, Compressor } from '../../wire/index.ts';
-import { TLS_IS_OFF, isTlsHello } from '../tls.ts';
+import { TLS_IS_OFF, isTlsHello } from '../net/tls.ts';
 import type { ConnectionContext } from './context.ts';
 import { RemoteException, exceptionOf } from './exceptions.ts';
 import type { FrameInput } from './frame_input.ts';

@@ -8,9 +8,9 @@ import type { StoreConnection } from '../../embedded/index.ts';
 import type { BatchLimits, CellBatch } from '../../region/index.ts';
 import type { SourceState } from '../../cell/index.ts';
 import type { ScanSpec } from '../../model/index.ts';
-import type { AllowedPaths } from '../allowed_paths.ts';
-import type { ServerPlace } from '../place.ts';
-import type { RequestLog } from '../request_log.ts';
+import type { AllowedPaths } from '../access/allowed_paths.ts';
+import type { ServerPlace } from '../net/place.ts';
+import type { RequestLog } from '../metrics/request_log.ts';
 import type { RpcLimits } from './limits.ts';
 
 /** The client at the other end of a connection. */

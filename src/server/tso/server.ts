@@ -12,11 +12,11 @@ import { BodyDeadlines } from '../http/deadlines.ts';
 import { HTTP_LIMITS } from '../http/limits.ts';
 import { addOriginCheck } from '../http/origin_check.ts';
 import { addWarnings } from '../http/warnings.ts';
-import { Listener } from '../listener.ts';
-import { hostPortText } from '../place.ts';
-import type { HostPort } from '../place.ts';
-import { ServerTls } from '../tls.ts';
-import type { TlsOptions } from '../tls.ts';
+import { Listener } from '../net/listener.ts';
+import { hostPortText } from '../net/place.ts';
+import type { HostPort } from '../net/place.ts';
+import { ServerTls } from '../net/tls.ts';
+import type { TlsOptions } from '../net/tls.ts';
 import { addOracleRoutes } from './routes.ts';
 
 export const TSO_PORT = 16040;

@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import type { Logger } from '../../engine/index.ts';
 import { connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { ProtocolServer } from '../protocol_server.ts';
+import type { ProtocolServer } from '../net/protocol_server.ts';
 import type { Cluster } from '../meta/index.ts';
 import { ZooKeeperSession } from './zookeeper_session.ts';
 

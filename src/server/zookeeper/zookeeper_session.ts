@@ -14,7 +14,7 @@ import {
 } from '../../wire/index.ts';
 import type { ZkRequest } from '../../wire/index.ts';
 import type { Cluster } from '../meta/index.ts';
-import { logIfTlsHello } from '../tls.ts';
+import { logIfTlsHello } from '../net/tls.ts';
 import { ZXID, respond } from './zookeeper_reads.ts';
 
 /** Requests of readers are short. */

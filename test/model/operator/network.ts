@@ -3,12 +3,12 @@ import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
-import { AllowedPaths } from '../../../src/server/allowed_paths.ts';
-import { ServerPlace, uuidOf } from '../../../src/server/place.ts';
-import { RequestLog } from '../../../src/server/request_log.ts';
+import { AllowedPaths } from '../../../src/server/access/allowed_paths.ts';
+import { ServerPlace, uuidOf } from '../../../src/server/net/place.ts';
+import { RequestLog } from '../../../src/server/metrics/request_log.ts';
 import { RpcServer } from '../../../src/server/rpc/rpc_server.ts';
 import { RPC_LIMITS } from '../../../src/server/rpc/limits.ts';
-import { serve } from '../../../src/server/services.ts';
+import { serve } from '../../../src/server/start/services.ts';
 
 /** No name is resolved: `dial` stands in for every connection. */
 export const FAR_URL = 'hbase+rpc://far.invalid:16020';

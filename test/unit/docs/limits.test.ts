@@ -53,13 +53,14 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Body of a put or delete': 'server/http/api/row_writes.ts#BODY_BYTES_MAX',
   'All JSON bodies that are arriving': 'server/http/api/body.ts#BODIES_BYTES_MAX',
   'Buffers of all loads': 'server/http/api/load_bodies.ts#HELD_BYTES_MAX',
-  'Operation labels of the metrics, for each protocol': 'server/request_log.ts#OPERATIONS_MAX',
-  'Slow requests that are kept': 'server/request_log.ts#SLOW_REQUESTS_MAX',
+  'Operation labels of the metrics, for each protocol':
+    'server/metrics/request_log.ts#OPERATIONS_MAX',
+  'Slow requests that are kept': 'server/metrics/request_log.ts#SLOW_REQUESTS_MAX',
   'ZooKeeper connections': 'server/zookeeper/zookeeper_server.ts#CONNECTIONS_MAX',
   'One packet': 'server/zookeeper/zookeeper_session.ts#PACKET_BYTES_MAX',
   'Partial packets of all connections': 'server/zookeeper/zookeeper_session.ts#INPUT_BYTES_MAX',
-  'Connections that have sent nothing': 'server/listener.ts#SILENT_MAX',
-  'TLS handshakes of a listener': 'server/listener.ts#HANDSHAKES_MAX',
+  'Connections that have sent nothing': 'server/net/listener.ts#SILENT_MAX',
+  'TLS handshakes of a listener': 'server/net/listener.ts#HANDSHAKES_MAX',
   'Elements in one Thrift request': 'gateway/thrift/transports.ts#REQUEST_ITEMS_MAX',
   'Requests above 64 KiB that are decoded or running':
     'server/gateway/run_queue.ts#RUNNING_BYTES_MAX',

@@ -45,7 +45,7 @@ const API_FILES = [
   'src/model/typed_table.ts',
   'src/embedded/open.ts',
   'src/embedded/backups.ts',
-  'src/server/server_api.ts',
+  'src/server/start/server_api.ts',
   'src/client/buffered_writer.ts',
   'src/client/exactly_once_writer.ts',
   'src/testing/test_clock.ts',

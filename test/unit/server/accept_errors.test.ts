@@ -1,7 +1,7 @@
 /** A system that has no descriptors left fails to accept, again and again. */
 import { Server } from 'node:net';
 import { expect, test, vi } from 'vitest';
-import { Listener } from '../../../src/server/listener.ts';
+import { Listener } from '../../../src/server/net/listener.ts';
 
 test('a listener outlives every failed accept', async () => {
   const listen = vi.spyOn(Server.prototype, 'listen');

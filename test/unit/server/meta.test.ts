@@ -7,7 +7,7 @@ import { normalizeScan } from '../../../src/model/index.ts';
 import type { ScanOptions } from '../../../src/model/index.ts';
 import { CellBatch } from '../../../src/region/index.ts';
 import { Cluster, compareMetaRows } from '../../../src/server/meta/index.ts';
-import { ServerPlace } from '../../../src/server/place.ts';
+import { ServerPlace } from '../../../src/server/net/place.ts';
 import type { RpcPeer, SystemRegion } from '../../../src/server/rpc/service.ts';
 
 let connection: StoreConnection;

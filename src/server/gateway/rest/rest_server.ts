@@ -13,11 +13,11 @@ import { RestError, RestGateway, errorResponse } from '../../../gateway/rest/ind
 import type { RestOutcome, RestRequest } from '../../../gateway/rest/index.ts';
 import { toError } from '../../../io/index.ts';
 import type { Timer } from '../../../io/index.ts';
-import type { ProtocolServer } from '../../protocol_server.ts';
+import type { ProtocolServer } from '../../net/protocol_server.ts';
 import { Authenticator } from '../../http/api/index.ts';
 import { crossOriginRefusal } from '../../http/origin_check.ts';
 import { HBASE_VERSION } from '../../meta/index.ts';
-import { logIfTlsHello } from '../../tls.ts';
+import { logIfTlsHello } from '../../net/tls.ts';
 import type { GatewayContext } from '../context.ts';
 import { RunQueue } from '../run_queue.ts';
 import { Bodies } from './body.ts';

@@ -9,7 +9,7 @@ import { Session, detectFormat } from '../../../gateway/thrift/index.ts';
 import type { CallContext, OpenScan, Protocol, Protocols } from '../../../gateway/thrift/index.ts';
 import type { Response, ServiceName } from '../../../gateway/thrift/index.ts';
 import { exceptionOf } from '../../rpc/exceptions.ts';
-import { logIfTlsHello } from '../../tls.ts';
+import { logIfTlsHello } from '../../net/tls.ts';
 import type { GatewayContext } from '../context.ts';
 import type { RunQueue } from '../run_queue.ts';
 import { ALLOWANCE_BYTES } from './budget.ts';

@@ -4,7 +4,7 @@ import { ScannerLeases } from '../../../gateway/index.ts';
 import { loadProtocols } from '../../../gateway/thrift/index.ts';
 import type { OpenScan, Protocols, ServiceName } from '../../../gateway/thrift/index.ts';
 import type { Timer } from '../../../io/index.ts';
-import type { ProtocolServer } from '../../protocol_server.ts';
+import type { ProtocolServer } from '../../net/protocol_server.ts';
 import type { GatewayContext } from '../context.ts';
 import { RunQueue } from '../run_queue.ts';
 import { Budget } from './budget.ts';

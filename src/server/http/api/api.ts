@@ -1,9 +1,9 @@
 /** The routes under /api. Each handler reads its own body, within its own limit. */
 import type { FastifyInstance } from 'fastify';
 import type { Env } from '../../../io/index.ts';
-import type { Fixtures } from '../../fixtures.ts';
-import type { RequestLog } from '../../request_log.ts';
-import type { ServerTls } from '../../tls.ts';
+import type { Fixtures } from '../../admin/fixtures.ts';
+import type { RequestLog } from '../../metrics/request_log.ts';
+import type { ServerTls } from '../../net/tls.ts';
 import { Callers } from '../callers.ts';
 import { shownError } from './answers.ts';
 import type { Answer } from './answers.ts';

@@ -9,8 +9,8 @@ import {
   RegionTooBusyException,
   checkOptionNames,
 } from '../../../model/index.ts';
-import { matchesHash, parsePasswordHash } from '../../password_hash.ts';
-import type { PasswordHash } from '../../password_hash.ts';
+import { matchesHash, parsePasswordHash } from '../../access/password_hash.ts';
+import type { PasswordHash } from '../../access/password_hash.ts';
 
 /** A user has either `password` or `passwordHash`. */
 export interface ApiUser {

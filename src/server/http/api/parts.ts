@@ -4,7 +4,7 @@ import type { ConnectionOptions } from 'node:tls';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { StoreConnection } from '../../../embedded/index.ts';
 import type { Env } from '../../../io/index.ts';
-import type { AllowedPaths } from '../../allowed_paths.ts';
+import type { AllowedPaths } from '../../access/allowed_paths.ts';
 import type { BodyDeadlines } from '../deadlines.ts';
 import type { Answer } from './answers.ts';
 import type { ApiAuth, Authenticator, Caller } from './auth.ts';

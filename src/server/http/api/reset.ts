@@ -7,7 +7,7 @@
  * The fixture may stand in a JSON body instead. A store in a folder is refused unless the server was told otherwise.
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import type { Fixtures } from '../../fixtures.ts';
+import type { Fixtures } from '../../admin/fixtures.ts';
 import { HttpRefusal } from './answers.ts';
 import type { ApiParts } from './parts.ts';
 import { badRequest, jsonBody } from './request.ts';

@@ -1,8 +1,8 @@
 /** `GET /api/status`: health, memory, counters, request latency and slow requests. */
 import type { FastifyInstance } from 'fastify';
-import { judgeHealth } from '../../health.ts';
-import { REQUEST_BOUNDS_MS } from '../../request_log.ts';
-import type { RequestLog } from '../../request_log.ts';
+import { judgeHealth } from '../../metrics/health.ts';
+import { REQUEST_BOUNDS_MS } from '../../metrics/request_log.ts';
+import type { RequestLog } from '../../metrics/request_log.ts';
 import type { Caller } from './auth.ts';
 import type { ApiParts } from './parts.ts';
 import type { StatusJson } from './shapes.ts';

@@ -11,7 +11,7 @@ import type { RegionService } from '../../../engine/index.ts';
 import type { FileSystem } from '../../../io/index.ts';
 import { WrongRegionException } from '../../../model/index.ts';
 import { ProtoReader, ProtoWriter, latin1 } from '../../../wire/index.ts';
-import type { AllowedPaths } from '../../allowed_paths.ts';
+import type { AllowedPaths } from '../../access/allowed_paths.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall } from '../service.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';

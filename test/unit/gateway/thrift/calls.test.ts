@@ -6,7 +6,7 @@ import { PART_ITEMS_MAX } from '../../../../src/gateway/thrift/operations.ts';
 import { ROW_LIST } from '../../../../src/gateway/thrift/results.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
-import { RequestLog } from '../../../../src/server/request_log.ts';
+import { RequestLog } from '../../../../src/server/metrics/request_log.ts';
 import { FORMATS, ThriftClient } from './client.ts';
 import { put, served } from './support.ts';
 

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { open } from '../../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import type { SimFs } from '../../../../src/io/index.ts';
-import { RequestLog } from '../../../../src/server/request_log.ts';
+import { RequestLog } from '../../../../src/server/metrics/request_log.ts';
 import { MessageWriter } from '../../../../src/wire/index.ts';
 import { RpcTestClient } from '../rpc_client.ts';
 import { capturedLog, serverWithTable } from '../../../support/security.ts';

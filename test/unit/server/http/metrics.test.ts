@@ -3,7 +3,7 @@ import { connect } from '../../../../src/client/index.ts';
 import { renderMetrics } from '../../../../src/server/metrics/metric.ts';
 import { requestMetrics } from '../../../../src/server/metrics/request_metrics.ts';
 import { storeMetrics } from '../../../../src/server/metrics/store_metrics.ts';
-import { RequestLog } from '../../../../src/server/request_log.ts';
+import { RequestLog } from '../../../../src/server/metrics/request_log.ts';
 import { STATUS } from '../fake_connection.ts';
 import { RpcTestClient } from '../rpc_client.ts';
 import { serverWithTable } from '../../../support/security.ts';

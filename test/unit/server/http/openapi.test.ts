@@ -3,7 +3,7 @@ import { fastify } from 'fastify';
 import { expect, onTestFinished, test } from 'vitest';
 import { open } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
-import { Fixtures } from '../../../../src/server/fixtures.ts';
+import { Fixtures } from '../../../../src/server/admin/fixtures.ts';
 import { HttpServer } from '../../../../src/server/http/app.ts';
 import { HTTP_LIMITS } from '../../../../src/server/http/limits.ts';
 import { operations } from '../../../../src/server/http/openapi/operations.ts';

@@ -4,7 +4,7 @@ import { open } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import type { StatusJson } from '../../../../src/server/http/api/shapes.ts';
 import { startServer } from '../../../../src/server/index.ts';
-import { REQUEST_BOUNDS_MS, RequestLog } from '../../../../src/server/request_log.ts';
+import { REQUEST_BOUNDS_MS, RequestLog } from '../../../../src/server/metrics/request_log.ts';
 import { FrameClient } from '../rpc/frame_client.ts';
 import { getRequest } from '../rpc/messages.ts';
 

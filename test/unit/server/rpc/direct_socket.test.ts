@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { Socket, connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Listener } from '../../../../src/server/listener.ts';
+import { Listener } from '../../../../src/server/net/listener.ts';
 import { DirectSocket, READ_SIZE } from '../../../../src/server/rpc/direct_socket.ts';
 import { FrameOutput } from '../../../../src/server/rpc/frame_output.ts';
 

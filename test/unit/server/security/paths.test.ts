@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { connect } from '../../../../src/client/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
-import { AllowedPaths } from '../../../../src/server/allowed_paths.ts';
+import { AllowedPaths } from '../../../../src/server/access/allowed_paths.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { RunningServer } from '../../../../src/server/index.ts';
 import { MessageWriter } from '../../../../src/wire/index.ts';

@@ -1,6 +1,6 @@
 /** Counts and times the requests of all protocols of one server, and keeps the latest slow ones. */
-import type { Logger } from '../engine/index.ts';
-import type { Clock } from '../io/index.ts';
+import type { Logger } from '../../engine/index.ts';
+import type { Clock } from '../../io/index.ts';
 
 /** By default a request that takes this long is slow. */
 export const SLOW_REQUEST_MS = 100;

@@ -6,7 +6,7 @@
  * Salt and key are base64 without padding. The password is hashed as UTF-8.
  */
 import { scrypt, timingSafeEqual } from 'node:crypto';
-import type { Random } from '../io/index.ts';
+import type { Random } from '../../io/index.ts';
 
 export interface PasswordHash {
   readonly cost: { readonly N: number; readonly r: number; readonly p: number };

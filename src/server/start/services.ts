@@ -1,14 +1,14 @@
 /** Creates a server's RPC services and its ZooKeeper handler, which share one view of the cluster. */
-import { adminService } from './admin/index.ts';
-import type { ProtocolServer } from './protocol_server.ts';
-import { extensionService } from './extension/index.ts';
-import type { ApiAuth } from './http/api/auth.ts';
-import { masterServices } from './master/index.ts';
-import { Cluster } from './meta/index.ts';
-import { bootstrapNodeService, registryService } from './registry/index.ts';
-import { clientService } from './rpc/client_service/index.ts';
-import type { RpcService, RpcServiceFactory, ServerParts } from './rpc/service.ts';
-import { ZooKeeperServer } from './zookeeper/index.ts';
+import { adminService } from '../admin/index.ts';
+import type { ProtocolServer } from '../net/protocol_server.ts';
+import { extensionService } from '../extension/index.ts';
+import type { ApiAuth } from '../http/api/auth.ts';
+import { masterServices } from '../master/index.ts';
+import { Cluster } from '../meta/index.ts';
+import { bootstrapNodeService, registryService } from '../registry/index.ts';
+import { clientService } from '../rpc/client_service/index.ts';
+import type { RpcService, RpcServiceFactory, ServerParts } from '../rpc/service.ts';
+import { ZooKeeperServer } from '../zookeeper/index.ts';
 
 /** Services made of the parts alone, in no particular order. */
 const SERVICES: readonly RpcServiceFactory[] = [clientService];

@@ -1,17 +1,17 @@
 /** Gateways without a store of their own, in front of a Cellar server or Apache HBase. */
 import type { RemoteConnection } from '../../client/index.ts';
 import { resolveGatewayLimits } from '../../gateway/index.ts';
-import type { ProtocolServer } from '../protocol_server.ts';
+import type { ProtocolServer } from '../net/protocol_server.ts';
 import { Authenticator } from '../http/api/index.ts';
-import { Listener } from '../listener.ts';
-import { RequestLog } from '../request_log.ts';
-import type { GatewayOptions } from '../server_api.ts';
-import { ServerTls } from '../tls.ts';
-import type { TlsOptions } from '../tls.ts';
-import { watchCluster } from './cluster_watch.ts';
-import type { GatewayContext } from './context.ts';
-import { GATEWAYS } from './gateways.ts';
-import type { GatewayName } from './gateways.ts';
+import { Listener } from '../net/listener.ts';
+import { RequestLog } from '../metrics/request_log.ts';
+import type { GatewayOptions } from './server_api.ts';
+import { ServerTls } from '../net/tls.ts';
+import type { TlsOptions } from '../net/tls.ts';
+import { watchCluster } from '../gateway/cluster_watch.ts';
+import type { GatewayContext } from '../gateway/context.ts';
+import { GATEWAYS } from '../gateway/gateways.ts';
+import type { GatewayName } from '../gateway/gateways.ts';
 
 export interface StandaloneOptions extends Pick<GatewayContext, 'env' | 'logger' | 'auth'> {
   /** Stays open when the gateways close. */

@@ -1,13 +1,13 @@
 /** The public options and interface of a server. */
 import type { FastifyBaseLogger } from 'fastify';
-import type { GatewayLimits } from '../gateway/index.ts';
-import type { Env } from '../io/index.ts';
-import type { Connection } from '../model/index.ts';
-import type { ApiAuth, ApiOptions } from './http/api/index.ts';
-import type { HttpLimits } from './http/limits.ts';
-import type { HostPort } from './place.ts';
-import type { RpcLimits } from './rpc/limits.ts';
-import type { TlsOptions } from './tls.ts';
+import type { GatewayLimits } from '../../gateway/index.ts';
+import type { Env } from '../../io/index.ts';
+import type { Connection } from '../../model/index.ts';
+import type { ApiAuth, ApiOptions } from '../http/api/index.ts';
+import type { HttpLimits } from '../http/limits.ts';
+import type { HostPort } from '../net/place.ts';
+import type { RpcLimits } from '../rpc/limits.ts';
+import type { TlsOptions } from '../net/tls.ts';
 
 /** Where one protocol listens. */
 export interface DoorOptions {

@@ -4,12 +4,12 @@
  * a root and swaps a link in between.
  */
 import { posix } from 'node:path';
-import { readHBaseTable } from '../rootdir/index.ts';
-import { IoException } from '../io/index.ts';
-import type { FileSystem } from '../io/index.ts';
-import { IllegalArgumentException, requireArray, requireText } from '../model/index.ts';
-import type { Task } from '../tasks/index.ts';
-import { AccessDeniedException } from './errors.ts';
+import { readHBaseTable } from '../../rootdir/index.ts';
+import { IoException } from '../../io/index.ts';
+import type { FileSystem } from '../../io/index.ts';
+import { IllegalArgumentException, requireArray, requireText } from '../../model/index.ts';
+import type { Task } from '../../tasks/index.ts';
+import { AccessDeniedException } from '../errors.ts';
 
 const isBelow = (path: string, root: string): boolean =>
   path !== root && path.startsWith(root.endsWith('/') ? root : `${root}/`);

@@ -1,12 +1,12 @@
 /** Listening sockets, with or without TLS, and the sharing of one port among protocols. */
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
-import type { Logger } from '../engine/index.ts';
-import { FORMAT_HEAD_SIZE, detectFormat } from '../gateway/thrift/index.ts';
-import { connectionsAllowed } from '../io/index.ts';
-import type { Env } from '../io/index.ts';
+import type { Logger } from '../../engine/index.ts';
+import { FORMAT_HEAD_SIZE, detectFormat } from '../../gateway/thrift/index.ts';
+import { connectionsAllowed } from '../../io/index.ts';
+import type { Env } from '../../io/index.ts';
 import type { ProtocolServer } from './protocol_server.ts';
-import { bindException } from './errors.ts';
+import { bindException } from '../errors.ts';
 import { hostPortText, isLoopback } from './place.ts';
 import type { ServerTls } from './tls.ts';
 

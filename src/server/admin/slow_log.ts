@@ -6,10 +6,10 @@
  *                             6 filter_by_operator (AND 0, OR 1) · 7 log_type (SLOW_LOG 0, LARGE_LOG 1)
  *     SlowLogResponses        1 slow_log_payloads
  */
-import { Fields, MessageWriter } from '../wire/index.ts';
-import { boolMessage, noLogEntries } from './meta/handlers.ts';
-import type { Handlers } from './meta/handlers.ts';
-import type { RequestLog, SlowRequest } from './request_log.ts';
+import { Fields, MessageWriter } from '../../wire/index.ts';
+import { boolMessage, noLogEntries } from '../meta/handlers.ts';
+import type { Handlers } from '../meta/handlers.ts';
+import type { RequestLog, SlowRequest } from '../metrics/request_log.ts';
 
 const LIMIT_DEFAULT = 10;
 const OPERATOR_OR = 1;

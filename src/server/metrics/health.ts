@@ -1,7 +1,7 @@
 /** Judges a store's health. `/health`, `/api/status` and the metrics all report this one judgement. */
-import { StoreConnection } from '../embedded/index.ts';
-import { listStalls } from '../migration/index.ts';
-import type { Connection, StoreStatus } from '../model/index.ts';
+import { StoreConnection } from '../../embedded/index.ts';
+import { listStalls } from '../../migration/index.ts';
+import type { Connection, StoreStatus } from '../../model/index.ts';
 
 export interface Health {
   /** `read-only`: writes are refused until an operator acts. `degraded`: it serves, with problems. */

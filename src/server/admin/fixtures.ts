@@ -2,10 +2,10 @@
  * Bringing a store back between tests: to nothing, or to what it held when a fixture was named. A fixture is a snapshot of all
  * tables, so nothing is copied, and naming it or returning to it takes milliseconds.
  */
-import { Mutex } from '../io/index.ts';
-import { StoreConnection } from '../embedded/index.ts';
-import { IllegalArgumentException } from '../model/index.ts';
-import type { Connection } from '../model/index.ts';
+import { Mutex } from '../../io/index.ts';
+import { StoreConnection } from '../../embedded/index.ts';
+import { IllegalArgumentException } from '../../model/index.ts';
+import type { Connection } from '../../model/index.ts';
 
 const RESERVED: ReadonlySet<string> = new Set(['default', 'hbase']);
 

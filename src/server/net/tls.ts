@@ -2,9 +2,9 @@
 import { X509Certificate } from 'node:crypto';
 import type { ConnectionOptions, Server, TLSSocket } from 'node:tls';
 import type * as NodeTls from 'node:tls';
-import type { Logger } from '../engine/index.ts';
-import { isBytes, toError } from '../io/index.ts';
-import { IllegalArgumentException, checkOptionNames } from '../model/index.ts';
+import type { Logger } from '../../engine/index.ts';
+import { isBytes, toError } from '../../io/index.ts';
+import { IllegalArgumentException, checkOptionNames } from '../../model/index.ts';
 
 /** The contents of PEM files, not their paths. */
 export interface TlsOptions {
