@@ -2,7 +2,7 @@
 import { backupDetail } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import type { BackupRecord } from '../../manifest/index.ts';
-import { hasTables } from '../chain/chains.ts';
+import { hasTables, readBackups } from '../chain/chains.ts';
 import { branchKey, storeText } from '../chain/copies.ts';
 import { BACKUP_MANIFEST } from '../chain/format.ts';
 import type { Backup } from '../chain/format.ts';
@@ -11,8 +11,9 @@ import { closedInLog, firstReadable, rivalIn } from './own_backups.ts';
 import type { Survey } from './own_backups.ts';
 
 /**
- * Returns the store's newest backup in the folder that has the tables `wanted`. For null, a chain
- * of all tables is preferred. Throws BackupException, which asks for a full backup.
+ * Returns the store's newest backup in the folder that has the tables `wanted`. For null that is a
+ * backup of all tables, or of some if the folder has no chain of all. Throws BackupException, which
+ * asks for a full backup.
  */
 export async function chooseParent(
   server: BackupHost,
@@ -41,6 +42,7 @@ export async function chooseParent(
       `backup ${parent.id} in ${dest} is from before this store and a copy of it parted: take a full backup`,
     );
   }
+  if (wanted === null && !parent.all) await refuseEndedChainOfAll(server, survey, parent);
   // Earlier releases, which wrote no `storeDir`, also recorded the increments of other copies.
   const isUnproved = parent.storeDir === undefined && parent.parts.at(-1)?.kind === 'log';
   if (isUnproved && (await closedInLog(server, parent.toTso, [parent])).length === 0) {
@@ -75,6 +77,22 @@ export async function requireChain(
     if (link.parentId === null) return;
     [id, tso] = [link.parentId, link.fromTso];
   }
+}
+
+/** A job that backed up all tables must not go on with some, after their chain has ended. */
+async function refuseEndedChainOfAll(
+  { env }: BackupHost,
+  { dest, ids, own }: Survey,
+  parent: Backup,
+): Promise<void> {
+  const recorded = new Set(own.map(({ id }) => id));
+  const unrecorded = ids.filter((id) => !recorded.has(id));
+  const { backups } = await readBackups(env, dest, unrecorded);
+  const ended = backups.findLast(({ all, storeId }) => all && storeId === parent.storeId);
+  if (ended === undefined) return;
+  throw new BackupException(
+    `cannot back up all tables incrementally: this store has no record of backup ${ended.id} in ${dest}, and backup ${parent.id} has only ${parent.tables.join(', ')}: take a full backup, or name those with --tables`,
+  );
 }
 
 function refuseRival(survey: Survey): void {

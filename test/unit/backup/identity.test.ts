@@ -147,6 +147,36 @@ test(
   }),
 );
 
+describe('an incremental backup that names no tables', () => {
+  const SOME = { tables: ['t'] };
+
+  test(
+    'does not fall back to some tables when the chain of all has ended',
+    onSite(async (site) => {
+      const { id } = await site.backUp('/db', 'a');
+      // A repair ends the chains in this way.
+      await site.with('/db', ({ server }) => server.manifest.commit([remove('backup', id)]));
+      await site.backUp('/db', 'b', SOME);
+      const before = await treeOf(site.env, '/b');
+      await expect(site.backUp('/db', 'c', INCREMENTAL)).rejects.toThrow(FULL_WANTED);
+      expect(await treeOf(site.env, '/b')).toEqual(before);
+      expect((await site.backUp('/db', 'd', { ...INCREMENTAL, ...SOME })).all).toBe(false);
+      await site.backUp('/db', 'e');
+      expect((await site.backUp('/db', 'f', INCREMENTAL)).all).toBe(true);
+    }),
+  );
+
+  test(
+    "continues a chain of some tables that is the store's only one",
+    onSite(async (site) => {
+      await site.backUp('/other', 'x');
+      await site.backUp('/db', 'a', { standalone: true });
+      const { id } = await site.backUp('/db', 'b', SOME);
+      expect(await site.backUp('/db', 'c', INCREMENTAL)).toMatchObject({ parentId: id, ...SOME });
+    }),
+  );
+});
+
 describe('two copies that run on', () => {
   test(
     'get a branch each, and keep their own backups',
