@@ -318,8 +318,6 @@ export class Stager {
     if (runs.length > 0) {
       await removeRuns(this.#server.env.fs, this.#server.layout, txn.facts.id);
     }
-    // A damaged file in the archive would fail the next open and every incremental backup.
-    await this.#checkFiles(txn);
     const isArchived = txn.preparedMs !== null && txn.corrupt === null;
     await this.#discardFiles(txn.facts.id, files, isArchived ? tso : null);
     txn.staged = null;
@@ -333,7 +331,9 @@ export class Stager {
   ): Promise<void> {
     const { manifest, archive } = this.#server;
     const edits: Edit[] = files.map((file) => remove('file', file.id));
-    const kept = abortedTso === null ? [] : archivedStaged(id, files, abortedTso);
+    // A damaged file in the archive would fail the next open and every incremental backup.
+    const isKept = abortedTso !== null && (await this.#findDamage(files)) === null;
+    const kept = isKept ? archivedStaged(id, files, abortedTso) : [];
     for (const record of archive.copiesOf(kept)) edits.push(put('file', record));
     if (manifest.get('transaction', id) !== undefined) edits.push(remove('transaction', id));
     if (edits.length === 0) return;
@@ -423,15 +423,19 @@ export class Stager {
   }
 
   async #checkFiles(txn: Txn): Promise<void> {
+    txn.corrupt = (await this.#findDamage(txn.staged?.files ?? [])) ?? txn.corrupt;
+  }
+
+  /** Describes the first file that is missing or has a wrong size. Returns null if there is none. */
+  async #findDamage(files: readonly FileRecord[]): Promise<string | null> {
     const { env, layout } = this.#server;
-    for (const { path, sizeBytes } of txn.staged?.files ?? []) {
+    for (const { path, sizeBytes } of files) {
       const stat = await env.fs.stat(layout.resolve(path));
-      if (stat?.sizeBytes === sizeBytes) continue;
-      txn.corrupt =
-        stat === null
-          ? `its file ${path} is missing`
-          : `its file ${path} has ${stat.sizeBytes} bytes, not ${sizeBytes}`;
+      if (stat === null) return `its file ${path} is missing`;
+      if (stat.sizeBytes === sizeBytes) continue;
+      return `its file ${path} has ${stat.sizeBytes} bytes, not ${sizeBytes}`;
     }
+    return null;
   }
 
   /** Installs the files of a commit that is in the WAL but not yet in the manifest. */
