@@ -80,6 +80,9 @@ async function planSalvage(plan: RepairPlan, file: DamagedFile): Promise<void> {
     if (isLostHistory || salvaged.cellCount === 0) forget(plan, record);
     else kept.push(record);
   }
+  // An incremental backup needs the archive's files, also if the table has compacted them since.
+  const isArchived = records.some(({ regionId }) => regionId === null);
+  if (isArchived && salvaged.lost.length > 0) plan.endsBackupChains = true;
   plan.fileSteps.push(async () => {
     const remainder = kept.length === 0 ? null : await rewrite(plan, file, salvaged, kept);
     if (salvaged.lost.length > 0) remember(plan, file, remainder);
