@@ -28,6 +28,8 @@ const SLICE_BYTES: number = 32 << 20;
 const PACED_SLICE_BYTES: number = 2 << 20;
 /** Jobs in flight: enough to keep the workers and the disk busy. */
 const JOBS_MAX = 4;
+/** After a crash, the manifest may list the files of a committed transaction as staged. */
+const STAGED_FILE_REMEDY = `${STAGED_REMEDY}; if it is already committed, stop the store and run 'cellar check --repair'`;
 
 interface SliceInput extends VerifyRange {
   readonly path: string;
@@ -173,7 +175,7 @@ export async function checkFiles(
       if (![...manifest.all('file')].some((record) => record.path === relative)) return;
       const isRepairable = !records.some((record) => isTransactionFile(manifest, record));
       const isStaged = records.some(({ kind }) => kind === 'staged');
-      const remedy = isRepairable ? REPAIR_REMEDY : isStaged ? STAGED_REMEDY : LEDGER_REMEDY;
+      const remedy = isRepairable ? REPAIR_REMEDY : isStaged ? STAGED_FILE_REMEDY : LEDGER_REMEDY;
       const problem = error.message;
       damaged.push({ ...file, part: 'store files', problem, remedy, isRepairable });
     }

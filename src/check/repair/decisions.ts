@@ -53,8 +53,12 @@ export class Decisions {
     );
     if (fitting.length !== 1) return null;
     const [id, { state }] = fitting[0]!;
-    if (state === 'ABORTED') return 'aborted';
-    return state === 'COMMITTED' ? (this.#commitTsos.get(id) ?? null) : null;
+    return state === 'ABORTED' ? 'aborted' : this.commitTsoOf(id);
+  }
+
+  /** Returns null unless the transaction is staged, and known to be committed. */
+  commitTsoOf(id: bigint): bigint | null {
+    return this.#staged.get(id)?.state === 'COMMITTED' ? (this.#commitTsos.get(id) ?? null) : null;
   }
 }
 

@@ -77,7 +77,7 @@ export async function readOrphan(
 export const isStaged = (path: string): boolean => path.endsWith('.staged');
 
 /** Returns a loaded or staged file with its cells in the commit `tso`. */
-export function committedAt(file: OrphanFile, tso: bigint): OrphanFile {
+export function committedAt<File extends Pick<OrphanFile, 'facts'>>(file: File, tso: bigint): File {
   const { minTimestamp, maxTimestamp, flags } = file.facts;
   // One below LATEST stands for the millisecond before the commit.
   const hasLatest = maxTimestamp >= LATEST - 1n;

@@ -8,7 +8,7 @@ import { canonicalTableName, IllegalArgumentException } from '../../model/index.
 import type { LogRecord } from '../../wal/index.ts';
 import { isKnownGroup } from '../log_check.ts';
 import { liveTables } from '../region_check.ts';
-import { Decisions } from './decisions.ts';
+import type { Decisions } from './decisions.ts';
 import { committedAt, familyOf, isStaged, type OrphanFile, readOrphan } from './orphan_file.ts';
 import type { RepairPlan } from './plan.ts';
 import { addTable, ensureFamily, placeFile } from './tables.ts';
@@ -26,19 +26,21 @@ type Orphan = Trace & OrphanFile;
 
 export class Orphans {
   readonly #plan: RepairPlan;
+  readonly #decisions: Decisions;
   readonly #files: Orphan[] = [];
   readonly #staged: Orphan[] = [];
   /** Files that cannot be read, and the marks of clones: their tables may lack rows. */
   readonly #doubts: Trace[] = [];
-  readonly #decisions = new Decisions();
   /** Family names by id, by table id, of log records that the manifest cannot place. */
   readonly #logged = new Map<number, Map<number, string>>();
   /** Table names by the newest commit of a file; the log then tells the table's id. */
   readonly #tableByTso = new Map<bigint, string>();
   readonly #nameById = new Map<number, string>();
 
-  constructor(plan: RepairPlan) {
+  /** `decisions` is given the status table's cells, from its files and from the log. */
+  constructor(plan: RepairPlan, decisions: Decisions) {
     this.#plan = plan;
+    this.#decisions = decisions;
   }
 
   /** Reads the store files that no record names. Call it before `noteRecord`. */

@@ -19,6 +19,8 @@ import { requireManifest } from '../check_store.ts';
 import { checkFiles } from '../file_check.ts';
 import { liveTables, regionFault } from '../region_check.ts';
 import type { CheckContext, Finding, Loss, RepairReport } from '../report.ts';
+import { installIfCommitted } from './committed.ts';
+import { Decisions } from './decisions.ts';
 import { planFileRepairs } from './files.ts';
 import { beginReport, distinctLosses, endReport, readUnfinished } from './journal.ts';
 import { planLogRepair } from './log.ts';
@@ -107,14 +109,16 @@ async function planRepair(plan: RepairPlan, found: FoundManifest): Promise<Findi
   planRegionRepairs(plan, found);
   if (!found.isUnbroken) forgetOwnerless(plan);
   await takeBackReturned(plan);
-  const orphans = new Orphans(plan);
+  const decisions = new Decisions();
+  const orphans = new Orphans(plan, decisions);
   await orphans.findFiles();
   await planLogRepair(plan, (record) => orphans.noteRecord(record));
   if (found.paths.length === 0 && !orphans.hasFiles && !(await hasLog(plan))) {
     throw new FileNotFoundException(`${layout.dir} holds no store`, layout.dir);
   }
   if (await hasLostRecords(plan, found, orphans)) acceptManifestLoss(plan, orphans);
-  const { damaged } = await checkFiles(context, layout, state);
+  const checked = await checkFiles(context, layout, state);
+  const damaged = checked.damaged.map((file) => installIfCommitted(plan, decisions, file));
   await planFileRepairs(plan, damaged);
   plan.losses = distinctLosses(plan.losses);
   // No backup can carry such a change: a restore of its chain would have other rows than the store.
