@@ -143,9 +143,11 @@ class Script {
   }
 
   #changeFamily(name: string) {
-    if (!this.#content.get(name)!.families.includes('g')) {
-      const change = (content: Content) => content.get(name)!.families.push('g');
-      return this.#add(`add ${name} g`, (db) => db.admin.addFamily(name, 'g'), change);
+    // A repair that has lost the catalog may leave a table with g alone.
+    const lacking = ['g', 'f'].find((one) => !this.#content.get(name)!.families.includes(one));
+    if (lacking !== undefined) {
+      const change = (content: Content) => content.get(name)!.families.push(lacking);
+      return this.#add(`add ${name} ${lacking}`, (db) => db.admin.addFamily(name, lacking), change);
     }
     this.#add(
       `drop ${name} g`,
