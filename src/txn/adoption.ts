@@ -36,7 +36,7 @@ export interface Adoption {
   readonly place: () => Promise<void>;
 }
 
-export interface AdopterParts {
+export interface AdopterDependencies {
   readonly server: TransactionHost;
   readonly ledger: Ledger;
   readonly registry: Registry;
@@ -48,15 +48,15 @@ export interface AdopterParts {
 const ROWS_MAX = 500;
 
 export class Adopter {
-  readonly #parts: AdopterParts;
+  readonly #deps: AdopterDependencies;
 
-  constructor(parts: AdopterParts) {
-    this.#parts = parts;
+  constructor(deps: AdopterDependencies) {
+    this.#deps = deps;
   }
 
   /** Those whose label or id this store knows, in whatever state. */
   async known(names: readonly AdoptedName[]): Promise<AdoptedName[]> {
-    const { registry, ledger } = this.#parts;
+    const { registry, ledger } = this.#deps;
     const known: AdoptedName[] = [];
     for (const name of names) {
       const { namespace, label, id } = name;
@@ -72,11 +72,11 @@ export class Adopter {
   /** Throws LABEL_ALREADY_EXISTS, and what `place` throws; then nothing has changed. */
   adopt(adoption: Adoption): Promise<void> {
     const keys = adoption.names.map(({ namespace, label }) => keyOf(namespace, label));
-    return this.#parts.queue.runAll(keys, () => this.#adopt(adoption));
+    return this.#deps.queue.runAll(keys, () => this.#adopt(adoption));
   }
 
   async #adopt({ names, transactions, rows, place }: Adoption): Promise<void> {
-    const { registry, decider, ledger } = this.#parts;
+    const { registry, decider, ledger } = this.#deps;
     const [known] = await this.known(names);
     if (known !== undefined) {
       throw new TransactionException('LABEL_ALREADY_EXISTS', `label ${known.label} is used`);
@@ -111,7 +111,7 @@ export class Adopter {
   }
 
   async #commit(puts: readonly LedgerPut[]): Promise<void> {
-    const { server, ledger } = this.#parts;
+    const { server, ledger } = this.#deps;
     await commitTransaction(server, ledger, {
       puts,
       groups: [],
@@ -124,7 +124,7 @@ export class Adopter {
 
   /** Erases an adopted record. If that fails it keeps its slot, and the next open erases it. */
   async #undo(record: LedgerRecord, txn: Txn): Promise<void> {
-    const { server, ledger, registry } = this.#parts;
+    const { server, ledger, registry } = this.#deps;
     try {
       await ledger.erase(record, txn.slot!);
       registry.giveSlot(txn);

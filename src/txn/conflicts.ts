@@ -54,9 +54,9 @@ export class ConflictCheck {
   #clearTo: bigint;
   #looks = 0;
 
-  constructor(parts: { readonly server: TransactionHost; readonly registry: Registry }, txn: Txn) {
-    this.#server = parts.server;
-    this.#registry = parts.registry;
+  constructor(deps: { readonly server: TransactionHost; readonly registry: Registry }, txn: Txn) {
+    this.#server = deps.server;
+    this.#registry = deps.registry;
     this.#txn = txn;
     this.#clearTo = txn.facts.startTso ?? 0n;
   }

@@ -28,7 +28,7 @@ import { isXaBranch } from './xid.ts';
 /** The source of a decision: XA's verbs, or anything else (another interface, a timeout, a drop). */
 export type DecidedBy = 'xa' | 'other';
 
-export interface DeciderParts {
+export interface DeciderDependencies {
   readonly memory: SharedMemory;
   readonly server: TransactionHost;
   readonly ledger: Ledger;
@@ -41,11 +41,11 @@ export interface DeciderParts {
 const NOTHING: Uint8Array = new Uint8Array(0);
 
 export class Decider {
-  readonly #parts: DeciderParts;
+  readonly #deps: DeciderDependencies;
   #movedDeadlines = new Set<Txn>();
 
-  constructor(parts: DeciderParts) {
-    this.#parts = parts;
+  constructor(deps: DeciderDependencies) {
+    this.#deps = deps;
   }
 
   // ---- prepare ------------------------------------------------------------------------------------------------------
@@ -53,9 +53,9 @@ export class Decider {
   /** Makes the folded transaction PREPARED, durably. Throws TXN_CONFLICT and TXN_ABORTED, having aborted it. */
   async prepare(txn: Txn, timeoutMs: number): Promise<void> {
     noteTouched(txn);
-    const nowMs = this.#parts.server.oracle.nowMs();
+    const nowMs = this.#deps.server.oracle.nowMs();
     const change = { state: 'PREPARED', preparedMs: nowMs, expiresMs: nowMs + timeoutMs } as const;
-    const conflicts = new ConflictCheck(this.#parts, txn);
+    const conflicts = new ConflictCheck(this.#deps, txn);
     try {
       for (;;) {
         await conflicts.look();
@@ -87,7 +87,7 @@ export class Decider {
     conflicts: ConflictCheck,
     applied: () => void,
   ): Promise<void> {
-    const { server, ledger, registry } = this.#parts;
+    const { server, ledger, registry } = this.#deps;
     const { id } = txn.facts;
     const slot = registry.takeSlot(txn);
     await commitTransaction(server, ledger, {
@@ -111,7 +111,7 @@ export class Decider {
   /** Runs in the commit step. Throws if a table or family is gone, or is being changed. */
   #checkTables(txn: Txn): void {
     for (const [tableId, familyIds] of txn.touched) {
-      const table = this.#parts.server.catalog.byId(tableId);
+      const table = this.#deps.server.catalog.byId(tableId);
       if (table === undefined) throw new TableGone(txn);
       if (table.gate !== null) throw new LookAgain(table.gate);
       const known = new Set(table.families.map(({ id }) => id));
@@ -120,7 +120,7 @@ export class Decider {
   }
 
   #takeIntents(txn: Txn): void {
-    const { server, knobs } = this.#parts;
+    const { server, knobs } = this.#deps;
     const intents: IntentRows[] = [];
     for (const group of txn.groups) {
       const table = server.catalog.byId(group.tableId);
@@ -142,7 +142,7 @@ export class Decider {
 
   #dropIntents(txn: Txn): void {
     for (const { tableId, rows } of txn.intents) {
-      const held = this.#parts.server.catalog.byId(tableId)?.intents;
+      const held = this.#deps.server.catalog.byId(tableId)?.intents;
       for (const row of rows) held?.remove(row, txn.facts.id);
     }
     txn.intents = [];
@@ -152,7 +152,7 @@ export class Decider {
   #release(txn: Txn): void {
     if (txn.state !== 'OPEN') return;
     this.#dropIntents(txn);
-    this.#parts.registry.giveSlot(txn);
+    this.#deps.registry.giveSlot(txn);
   }
 
   // ---- the decision -------------------------------------------------------------------------------------------------
@@ -161,7 +161,7 @@ export class Decider {
   async commit(txn: Txn, by: DecidedBy): Promise<void> {
     if (txn.corrupt !== null) throw dataCorrupt(txn, txn.corrupt);
     if (txn.state === 'OPEN') noteTouched(txn);
-    const conflicts = txn.state === 'OPEN' ? new ConflictCheck(this.#parts, txn) : null;
+    const conflicts = txn.state === 'OPEN' ? new ConflictCheck(this.#deps, txn) : null;
     for (;;) {
       try {
         if (conflicts !== null) await conflicts.look();
@@ -179,12 +179,12 @@ export class Decider {
         await error.gate;
       }
     }
-    this.#parts.metrics.commits++;
+    this.#deps.metrics.commits++;
     this.#finished(txn);
   }
 
   async #writeCommitted(txn: Txn, isHeuristic: boolean, check: () => void): Promise<void> {
-    const { server, ledger, stager } = this.#parts;
+    const { server, ledger, stager } = this.#deps;
     const commit = {
       txnId: txn.facts.id,
       label: txn.facts.label,
@@ -219,7 +219,7 @@ export class Decider {
 
   /** Aborts an undecided transaction. Throws TXN_COMMITTED if a commit came first. */
   async abort(txn: Txn, reason: AbortReason, by: DecidedBy = 'other'): Promise<void> {
-    const { server, ledger, metrics, stager } = this.#parts;
+    const { server, ledger, metrics, stager } = this.#deps;
     if (txn.state === 'ABORTED') return;
     const nowMs = server.oracle.nowMs();
     const isHeuristic = isHeuristicDecision(txn, by);
@@ -265,7 +265,7 @@ export class Decider {
 
   /** Drops a transaction from memory once its decision is on disk. */
   #finished(txn: Txn): void {
-    this.#parts.registry.remove(txn);
+    this.#deps.registry.remove(txn);
     txn.hold?.release();
     txn.groups = [];
     txn.block = null;
@@ -273,7 +273,7 @@ export class Decider {
   }
 
   #forgetLoads(txn: Txn): void {
-    this.#parts.memory.give(txn.batches);
+    this.#deps.memory.give(txn.batches);
     txn.batches = [];
     txn.batchBytes = 0;
     txn.requests.clear();
@@ -286,7 +286,7 @@ export class Decider {
    * the table's write barrier.
    */
   async guardDrop(table: TableState, familyIds: readonly number[], force: boolean): Promise<void> {
-    const holders = [...this.#parts.registry.all()].filter(
+    const holders = [...this.#deps.registry.all()].filter(
       (txn) => txn.state === 'PREPARED' && txn.touches(table.id, familyIds),
     );
     if (holders.length === 0) return;
@@ -308,7 +308,7 @@ export class Decider {
    * has read all rows that it needs.
    */
   async recover(downSinceMs: number | null): Promise<void> {
-    const { server, ledger, registry, stager } = this.#parts;
+    const { server, ledger, registry, stager } = this.#deps;
     const found = await ledger.slots();
     const forgottenTo = await ledger.forgottenTo();
     const fates = await stager.fates();
@@ -329,7 +329,7 @@ export class Decider {
 
   /** Loads the transactions that a restore has written. They already have their slots. */
   async takeOver(ids: ReadonlySet<string>): Promise<void> {
-    const { ledger, registry, stager } = this.#parts;
+    const { ledger, registry, stager } = this.#deps;
     const { slots } = await ledger.slots(ids);
     for (const slot of slots) {
       const txn = this.#recovered(slot, 0);
@@ -343,11 +343,11 @@ export class Decider {
     noteTouched(txn);
     // Not from the record: a restore may have renamed them, and release 0.1 stored none.
     for (const tableId of txn.touched.keys()) {
-      const table = this.#parts.server.catalog.byId(tableId);
+      const table = this.#deps.server.catalog.byId(tableId);
       if (table !== undefined) txn.tables.add(table.name);
     }
     if (txn.corrupt !== null) {
-      this.#parts.server.logger.error({ label: txn.facts.label }, txn.corrupt);
+      this.#deps.server.logger.error({ label: txn.facts.label }, txn.corrupt);
     } else if (txn.facts.isolation === 'snapshot') this.#takeIntents(txn);
   }
 
@@ -356,7 +356,7 @@ export class Decider {
    * tables, so it was interrupted if none of those tables exists.
    */
   async #withoutBrokenOff(slots: readonly LedgerSlot[]): Promise<LedgerSlot[]> {
-    const { server, ledger } = this.#parts;
+    const { server, ledger } = this.#deps;
     const kept: LedgerSlot[] = [];
     for (const found of slots) {
       const { origins } = found.record;
@@ -394,7 +394,7 @@ export class Decider {
   async saveDeadlines(): Promise<void> {
     try {
       for (const txn of this.#movedDeadlines) {
-        if (this.#parts.server.oracle.refusal() !== null) return;
+        if (this.#deps.server.oracle.refusal() !== null) return;
         if (txn.state === 'PREPARED') await this.#saveDeadline(txn);
         this.#movedDeadlines.delete(txn);
       }
@@ -404,7 +404,7 @@ export class Decider {
   }
 
   async #saveDeadline(txn: Txn): Promise<void> {
-    const { server, ledger } = this.#parts;
+    const { server, ledger } = this.#deps;
     await commitTransaction(server, ledger, {
       puts: [{ row: slotRow(txn.slot!), columns: { 'p:h': recordBytes(recordOfTxn(txn)) } }],
       groups: [],

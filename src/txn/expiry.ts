@@ -20,7 +20,7 @@ const TICK_MS = 500;
 const SWEEP_TICKS = 120;
 const SWEEP_RECORDS = 2000;
 
-export interface ExpiryParts {
+export interface ExpiryDependencies {
   readonly server: TransactionHost;
   readonly ledger: Ledger;
   readonly registry: Registry;
@@ -33,7 +33,7 @@ export interface ExpiryParts {
 }
 
 export class Expiry {
-  readonly #parts: ExpiryParts;
+  readonly #deps: ExpiryDependencies;
   #timer: Timer | null = null;
   #running: Promise<void> | null = null;
   #isStopped = false;
@@ -44,12 +44,12 @@ export class Expiry {
   /** The number of decided records at open; null until the first sweep has counted them. */
   #keptAtFirst: number | null = null;
 
-  constructor(parts: ExpiryParts) {
-    this.#parts = parts;
+  constructor(deps: ExpiryDependencies) {
+    this.#deps = deps;
   }
 
   start(): void {
-    const { server } = this.#parts;
+    const { server } = this.#deps;
     this.#startWallMs = server.oracle.nowMs();
     this.#startMonotonicMs = server.env.clock.monotonicMs();
     this.#schedule();
@@ -57,7 +57,7 @@ export class Expiry {
 
   #schedule(): void {
     if (this.#isStopped) return;
-    this.#timer = this.#parts.server.env.timers.after(TICK_MS, () => {
+    this.#timer = this.#deps.server.env.timers.after(TICK_MS, () => {
       this.#running ??= this.tick().finally(() => {
         this.#running = null;
         this.#schedule();
@@ -73,7 +73,7 @@ export class Expiry {
 
   /** Aborts the expired transactions. Never rejects: a failure is logged, and retried next time. */
   async tick(): Promise<void> {
-    const { server, registry } = this.#parts;
+    const { server, registry } = this.#deps;
     if (this.#clockRan()) return;
     const nowMs = server.oracle.nowMs();
     this.#ticks++;
@@ -84,7 +84,7 @@ export class Expiry {
         else this.#warnAtHalf(txn, nowMs);
         if (this.#isStopped) return;
       }
-      await this.#parts.decider.saveDeadlines();
+      await this.#deps.decider.saveDeadlines();
       if (this.#ticks % SWEEP_TICKS === 0) await this.sweep();
     } catch (error) {
       if (this.#isStopped || server.fatal !== null) return;
@@ -94,7 +94,7 @@ export class Expiry {
   }
 
   async #end(txn: Txn, reason: AbortReason): Promise<void> {
-    const { exclusively, decider, server } = this.#parts;
+    const { exclusively, decider, server } = this.#deps;
     await exclusively(txn, async () => {
       // An earlier operation in the queue may have decided it or loaded more.
       if (txn.isDecided || dueReason(txn, server.oracle.nowMs()) === null) return;
@@ -110,7 +110,7 @@ export class Expiry {
     if (txn.state !== 'PREPARED' || txn.warnedAtHalf || txn.preparedMs === null) return;
     if (nowMs < (txn.preparedMs + txn.expiresMs) / 2) return;
     txn.warnedAtHalf = true;
-    this.#parts.server.logger.warn(
+    this.#deps.server.logger.warn(
       { label: txn.facts.label, txnId: String(txn.facts.id), expiresMs: txn.expiresMs },
       'a prepared transaction is undecided after half of its time-out',
     );
@@ -118,7 +118,7 @@ export class Expiry {
 
   /** Returns whether the wall clock has jumped ahead by more than the threshold since `start`. */
   #clockRan(): boolean {
-    const { server } = this.#parts;
+    const { server } = this.#deps;
     const wall = server.oracle.nowMs() - this.#startWallMs;
     const monotonic = server.env.clock.monotonicMs() - this.#startMonotonicMs;
     const isAhead = wall - monotonic > server.oracle.knobs.tso_clock_backward_startup_threshold_ms;
@@ -134,7 +134,7 @@ export class Expiry {
 
   /** Forgets terminal records that are too old, or too many; the oldest first. */
   async sweep(): Promise<void> {
-    const { ledger, registry, metrics, stager } = this.#parts;
+    const { ledger, registry, metrics, stager } = this.#deps;
     await stager.sweep();
     for (let after = 0n; ;) {
       const due = await this.#dueRecords(after);
@@ -153,7 +153,7 @@ export class Expiry {
    * it selects only by age.
    */
   async #dueRecords(after: bigint): Promise<LedgerRecord[]> {
-    const { server, ledger, knobs } = this.#parts;
+    const { server, ledger, knobs } = this.#deps;
     const { label_keep_max_second: keep, label_num_threshold: most } = knobs();
     const before = server.oracle.nowMs() - keep * 1000;
     const isCount = this.#keptAtFirst === null;
@@ -178,7 +178,7 @@ export class Expiry {
 
   /** Returns the records decided since the open, minus those forgotten since. */
   #keptSince(): number {
-    const { ledger, metrics } = this.#parts;
+    const { ledger, metrics } = this.#deps;
     let made = metrics.commits;
     for (const count of metrics.aborts.values()) made += count;
     return made - ledger.forgotten;

@@ -24,17 +24,17 @@ export function requireWholeLedger({ manifest }: Pick<TransactionHost, 'manifest
   );
 }
 
-export interface LedgerDamageParts {
+export interface LedgerDamageDependencies {
   readonly server: TransactionHost;
   readonly stager: Stager;
 }
 
 export class LedgerDamage {
-  readonly #parts: LedgerDamageParts;
+  readonly #deps: LedgerDamageDependencies;
   #refusal: TransactionException | null = null;
 
-  constructor(parts: LedgerDamageParts) {
-    this.#parts = parts;
+  constructor(deps: LedgerDamageDependencies) {
+    this.#deps = deps;
   }
 
   /** The TXN_LEDGER_CORRUPT that recovery met; null if it could read the status table. */
@@ -54,7 +54,7 @@ export class LedgerDamage {
    * open found damage; null if none did.
    */
   async guard(recover: (downSinceMs: number | null) => Promise<void>): Promise<void> {
-    const { server } = this.#parts;
+    const { server } = this.#deps;
     const since = server.manifest.get('setting', SINCE_SETTING);
     try {
       await recover(since === undefined ? null : Number(since.value));
@@ -70,7 +70,7 @@ export class LedgerDamage {
   }
 
   async #refuse(refusal: TransactionException, isNew: boolean): Promise<void> {
-    const { server, stager } = this.#parts;
+    const { server, stager } = this.#deps;
     this.#refusal = refusal;
     const { path, offset } = refusal.facts;
     server.logger.error(

@@ -90,7 +90,7 @@ export class TransactionManager implements Transactions {
     this.registry = new Registry(server, this.ledger);
     const memory = this.#memory;
     this.#stager = new Stager({ server, ledger: this.ledger, memory, knobs: () => this.#knobs });
-    const parts = {
+    const deps = {
       memory,
       server,
       ledger: this.ledger,
@@ -99,11 +99,11 @@ export class TransactionManager implements Transactions {
       stager: this.#stager,
       knobs: () => this.#knobs,
     };
-    this.#loading = { ...parts, buffers: new LoadBuffers() };
-    this.#damage = new LedgerDamage(parts);
-    this.decider = new Decider(parts);
+    this.#loading = { ...deps, buffers: new LoadBuffers() };
+    this.#damage = new LedgerDamage(deps);
+    this.decider = new Decider(deps);
     this.#fences = new Fences(server, this.ledger);
-    const deciding = { ...parts, decider: this.decider, queue: this.#queue };
+    const deciding = { ...deps, decider: this.decider, queue: this.#queue };
     this.#adopter = new Adopter(deciding);
     this.#runs = new Runs({
       ...deciding,
@@ -111,7 +111,7 @@ export class TransactionManager implements Transactions {
       fence: (producer, epochMin) =>
         this.#queue.run(`@${producer}`, () => this.#fence(producer, epochMin)),
     });
-    this.expiry = new Expiry({ ...parts, decider: this.decider, exclusively: this.#exclusively });
+    this.expiry = new Expiry({ ...deps, decider: this.decider, exclusively: this.#exclusively });
   }
 
   /** Recovers the prepared transactions, and starts to enforce time-outs. */

@@ -59,7 +59,7 @@ export class LogArchive {
   /** Below this TSO the archive did not fit into `binlog_max_bytes` at the last pass. */
   #feedFloor = 0n;
 
-  constructor(parts: {
+  constructor(deps: {
     readonly env: Env;
     readonly layout: DataLayout;
     readonly manifest: Manifest;
@@ -67,12 +67,12 @@ export class LogArchive {
     readonly log: LogWriter | null;
     readonly oracle: Oracle;
   }) {
-    this.#env = parts.env;
-    this.#layout = parts.layout;
-    this.#manifest = parts.manifest;
-    this.#files = parts.files;
-    this.#log = parts.log;
-    this.#oracle = parts.oracle;
+    this.#env = deps.env;
+    this.#layout = deps.layout;
+    this.#manifest = deps.manifest;
+    this.#files = deps.files;
+    this.#log = deps.log;
+    this.#oracle = deps.oracle;
   }
 
   /** Keeps the log above `tso`, live and archived, while this process reads it. */

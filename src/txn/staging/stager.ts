@@ -35,7 +35,7 @@ const RUN_BYTES: number = 8 * 1024 * 1024;
 /** All open transactions together may keep the memstore limit divided by this in memory. */
 const MEMORY_SHARE = 4;
 
-export interface StagerParts {
+export interface StagerDependencies {
   readonly memory: SharedMemory;
   readonly server: TransactionHost;
   readonly ledger: Ledger;
@@ -49,7 +49,7 @@ export class Stager {
   readonly #knobs: () => TransactionKnobs;
   #runs = 0;
 
-  constructor({ server, ledger, memory, knobs }: StagerParts) {
+  constructor({ server, ledger, memory, knobs }: StagerDependencies) {
     this.#server = server;
     this.#ledger = ledger;
     this.#memory = memory;
