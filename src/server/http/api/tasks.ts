@@ -1,20 +1,20 @@
 /**
- * `POST /api/admin/tasks`: exports, imports, backups, restores and forks of the running store, for administrators. The body is
- * a task (tasks/tasks.ts); the answer is lines of JSON as the work goes on:
+ * `POST /api/admin/tasks` runs a task (tasks/task_types.ts) for an administrator. The response is
+ * lines of JSON:
  *
- *     {"progress":{"what":…,"bytes":…,"bytesTotal":…,"rows":…,"cells":…}}     now and then
- *     {"item":…}                                                             what a comparison or a read finds, one by one
- *     {"result":…}   or   {"error":"Class","message":…,"retryable":…}         the last line
+ *     {"progress":{"what":…,"bytes":…,"bytesTotal":…,"rows":…,"cells":…}}   twice a second
+ *     {"item":…}                                                            of a diff or a read
+ *     {"result":…}   or   {"error":"Class","message":…,"retryable":…}       the last line
  *
  * If the client disconnects, the task is cancelled. Its partial work is rolled back or can be resumed.
  */
-import { Readable } from 'node:stream';
+import { PassThrough } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { plainOf, richOf } from '../../../codec/index.ts';
 import { runTask, taskOf } from '../../../tasks/index.ts';
 import type { WorkFigures } from '../../../work/index.ts';
 import type { Task, TaskWork } from '../../../tasks/index.ts';
-import { StoreException, toError, within } from '../../../io/index.ts';
+import { StoreException, toError } from '../../../io/index.ts';
 import { warningsMember } from '../warnings.ts';
 import { shownError } from './answers.ts';
 import { sendAnswer } from './parts.ts';
@@ -23,9 +23,6 @@ import { jsonBody } from './request.ts';
 
 const BODY_BYTES_MAX: number = 1024 * 1024;
 const PROGRESS_EVERY_MS = 500;
-/** Items that wait for their reader. */
-const ITEMS_MAX = 1000;
-const ITEM_CHARACTERS_MAX = 1024 * 1024;
 
 export function addTaskRoute(app: FastifyInstance, parts: ApiParts): void {
   app.post('/api/admin/tasks', async (request, reply) => {
@@ -39,117 +36,51 @@ export function addTaskRoute(app: FastifyInstance, parts: ApiParts): void {
       if (answer.status === 401) reply.header('www-authenticate', 'Basic realm="cellar"');
       return sendAnswer(reply, answer);
     }
-    const gone = { yes: false };
-    // Of this answer: its connection may carry many.
-    reply.raw.once('close', () => (gone.yes = true));
+    // Fastify destroys the stream when the client disconnects.
+    const lines = new PassThrough();
+    const closing = warningsMember(request);
+    void report(parts, task, lines).then((last) => lines.end(lineOf({ ...last, ...closing })));
     reply.header('content-type', 'application/x-ndjson; charset=utf-8');
-    reply.header('cache-control', 'no-store');
-    return reply.send(
-      Readable.from(
-        linesOf(parts, task, () => gone.yes, warningsMember(request)),
-        { objectMode: false },
-      ),
-    );
+    return reply.header('cache-control', 'no-store').send(lines);
   });
 }
 
-async function* linesOf(
-  parts: ApiParts,
+const lineOf = (members: object): string => `${JSON.stringify(members)}\n`;
+
+/** Runs the task and writes its progress and items. Returns the members of the last line. */
+async function report(
+  { connection, env }: ApiParts,
   task: Task,
-  isStopped: () => boolean,
-  closing: object,
-): AsyncGenerator<string> {
-  const { timers } = parts.env;
-  let figures: WorkFigures | null = null;
-  const answer: { last: string | null } = { last: null };
-  const { connection } = parts;
-  const items = new ItemQueue();
+  lines: PassThrough,
+): Promise<object> {
+  const { service } = connection;
+  let progress: WorkFigures | null = null;
+  const tick = (): void => {
+    if (progress !== null && !lines.writableNeedDrain) lines.write(lineOf({ progress }));
+    timer = env.timers.after(PROGRESS_EVERY_MS, tick, true);
+  };
+  let timer = env.timers.after(PROGRESS_EVERY_MS, tick, true);
+  let resume = (): void => undefined;
+  lines.on('drain', () => resume()).on('close', () => resume());
   const work: TaskWork = {
-    isStopped,
-    onProgress: (now) => (figures = now),
+    isStopped: () => lines.destroyed,
+    onProgress: (figures) => (progress = figures),
     onItem: async (item) => {
-      await items.put(`${JSON.stringify({ item: plainOf(item) })}\n`);
-      return !isStopped();
+      lines.write(lineOf({ item: plainOf(item) }));
+      if (lines.writableNeedDrain) await new Promise<void>((resolve) => (resume = resolve));
+      return !lines.destroyed;
     },
   };
-  // Nobody could fetch an export from the files of a store in memory.
-  const env = connection.service.isInMemory ? parts.env : connection.service.env;
-  const done = runTask(connection, task, work, env).then(
-    (result) => {
-      answer.last = JSON.stringify({ result: plainOf(result), ...closing });
-    },
-    (error: unknown) => {
-      if (!(error instanceof StoreException)) {
-        connection.service.logger.error({ err: error }, 'a task failed');
-      }
-      answer.last = JSON.stringify({ ...errorOf(error), ...closing });
-    },
-  );
   try {
-    while (answer.last === null) {
-      await within(timers, PROGRESS_EVERY_MS, Promise.race([done, items.whenAny()]), undefined);
-      yield* items.take();
-      if (answer.last === null && figures !== null)
-        yield `${JSON.stringify({ progress: figures })}\n`;
-    }
-    yield* items.take();
-    yield `${answer.last}\n`;
+    // Nobody could fetch an export from the files of a store in memory.
+    const files = service.isInMemory ? env : service.env;
+    return { result: plainOf(await runTask(connection, task, work, files)) };
+  } catch (error) {
+    const isExpected = error instanceof StoreException;
+    if (!isExpected) service.logger.error({ err: error }, 'a task failed');
+    const { name, message } = toError(error);
+    return { error: name, message, retryable: isExpected && error.retryable };
   } finally {
-    items.close();
+    timer.cancel();
   }
-}
-
-interface Signal {
-  readonly given: Promise<void>;
-  readonly give: () => void;
-}
-
-function signal(): Signal {
-  let give: () => void = () => undefined;
-  const given = new Promise<void>((resolve) => (give = resolve));
-  return { given, give };
-}
-
-/** Lines on their way to a reader that may be slow: who puts them waits for it. */
-class ItemQueue {
-  #lines: string[] = [];
-  #characters = 0;
-  #wanted = signal();
-  #taken = signal();
-  #isClosed = false;
-
-  put(line: string): Promise<void> {
-    if (this.#isClosed) return Promise.resolve();
-    this.#lines.push(line);
-    this.#characters += line.length;
-    this.#wanted.give();
-    const hasRoom = this.#lines.length < ITEMS_MAX && this.#characters < ITEM_CHARACTERS_MAX;
-    return hasRoom ? Promise.resolve() : this.#taken.given;
-  }
-
-  /** Settles when there is a line. */
-  whenAny(): Promise<void> {
-    return this.#wanted.given;
-  }
-
-  take(): readonly string[] {
-    const lines = this.#lines;
-    this.#lines = [];
-    this.#characters = 0;
-    this.#wanted = signal();
-    this.#taken.give();
-    this.#taken = signal();
-    return lines;
-  }
-
-  /** Nobody reads any more: nobody waits. */
-  close(): void {
-    this.#isClosed = true;
-    this.#taken.give();
-  }
-}
-
-function errorOf(error: unknown): Readonly<Record<string, unknown>> {
-  const { name, message } = toError(error);
-  return { error: name, message, retryable: error instanceof StoreException && error.retryable };
 }
