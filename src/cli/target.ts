@@ -1,6 +1,10 @@
 /**
  * What a command works on: a data folder, the server or program that has it open, or the server
  * or cluster of --server. `withTarget` is the one place that decides.
+ *
+ * A server is reached by a connection or by plain HTTP requests, and neither can replace the other.
+ * Its HTTP port may be off. The tunnel through that port may be off too, admits only
+ * administrators, and does not pass a reverse proxy.
  */
 import { Option, type Command } from 'commander';
 

@@ -1,5 +1,4 @@
 /** Runs a task on any target: in this process, or on the server through its task route. */
-import path from 'node:path';
 import { plainOf, richOf } from '../codec/index.ts';
 import { InterruptedIOException } from '../work/index.ts';
 import type { WorkFigures } from '../work/index.ts';
@@ -7,7 +6,7 @@ import type { RemoteConnection } from '../client/index.ts';
 import { ApiException, NoAnswerException } from '../client/txn/index.ts';
 import type { ApiClient } from '../client/txn/index.ts';
 import { EmbeddedConnection } from '../engine/index.ts';
-import { isMigration, isPortable, runPortableTask, runTask } from '../tasks/index.ts';
+import { isPortable, resolvePaths, runPortableTask, runTask } from '../tasks/index.ts';
 import type { PortableTask, Task, TaskResults, TaskWork } from '../tasks/index.ts';
 import { UsageError } from './context.ts';
 import type { CliContext, StoreAccess } from './context.ts';
@@ -107,7 +106,8 @@ async function runRemotely(
 /** Returns null if `onItem` stopped the task. Throws the task's error as an ApiException. */
 async function ask(client: ApiClient, task: Task, work: RunningWork): Promise<unknown> {
   const stop = new AbortController();
-  const body = plainOf(absolute(task)) as Readonly<Record<string, unknown>>;
+  // The server has another working directory.
+  const body = plainOf(resolvePaths(task)) as Readonly<Record<string, unknown>>;
   for await (const line of client.postLines('/api/admin/tasks', body, stop.signal)) {
     const answer = JSON.parse(line) as Readonly<Record<string, unknown>>;
     if ('progress' in answer) work.onProgress(answer['progress'] as WorkFigures);
@@ -125,31 +125,4 @@ async function ask(client: ApiClient, task: Task, work: RunningWork): Promise<un
     throw new InterruptedIOException('interrupted');
   }
   throw new NoAnswerException(`${client.url}: the response was cut off`);
-}
-
-/** The server has another working directory, so paths are made absolute here. */
-function absolute(task: Task): Task {
-  if (isMigration(task)) return task;
-  switch (task.task) {
-    case 'export':
-    case 'snapshot-export':
-      return { ...task, out: path.resolve(task.out) };
-    case 'check':
-    case 'explain':
-    case 'read':
-    case 'archive':
-    case 'diff':
-    case 'snapshot':
-      return task;
-    case 'replay': {
-      const { src, hfiles } = task;
-      const out = hfiles === undefined ? {} : { hfiles: path.resolve(hfiles) };
-      return { ...task, src: path.resolve(src), ...out };
-    }
-    case 'import':
-    case 'fork':
-      return { ...task, dir: path.resolve(task.dir) };
-    default:
-      return { ...task, dest: path.resolve(task.dest) };
-  }
 }

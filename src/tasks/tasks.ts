@@ -1,4 +1,5 @@
 /** Runs a task on an open store, and checks a task that came from outside. */
+import { resolve } from 'node:path';
 import {
   createBackup,
   diffMoments,
@@ -153,8 +154,7 @@ export function taskOf(value: unknown): Task {
   if (kind === 'snapshot-export' && typeof task!['snapshot'] !== 'string') {
     throw new IllegalArgumentException('snapshot must be a name');
   }
-  const place = PLACES[kind] ?? 'dest';
-  for (const name of [place, ...(task!['hfiles'] === undefined ? [] : ['hfiles'])]) {
+  for (const name of pathMembers(task!)) {
     const path = task![name];
     if (typeof path === 'string' && isAbsolutePath(path)) continue;
     throw new IllegalArgumentException(`${name} must be an absolute path on the server's machine`);
@@ -171,14 +171,29 @@ export function taskOf(value: unknown): Task {
   return { ...task, tables, options } as object as Task;
 }
 
-/** The member that names the folder. */
-const PLACES: Readonly<Record<string, string>> = {
+/** For each task that has a folder, the member that names it. */
+const FOLDERS: Readonly<Record<string, string>> = {
   export: 'out',
   'snapshot-export': 'out',
   import: 'dir',
   fork: 'dir',
   replay: 'src',
+  backup: 'dest',
+  restore: 'dest',
+  reconcile: 'dest',
 };
+
+function pathMembers({ task, hfiles }: Readonly<Record<string, unknown>>): string[] {
+  const folder = FOLDERS[task as string];
+  return folder === undefined ? [] : hfiles === undefined ? [folder] : [folder, 'hfiles'];
+}
+
+/** Returns the task with absolute paths, as `taskOf` requires. */
+export function resolvePaths(task: Task): Task {
+  const members: Record<string, unknown> = { ...task };
+  for (const name of pathMembers(members)) members[name] = resolve(members[name] as string);
+  return members as Task;
+}
 
 function archiveOf({ keep = null }: Readonly<Record<string, unknown>>): Task {
   if (keep !== null && typeof keep !== 'boolean') {

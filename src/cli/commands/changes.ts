@@ -4,22 +4,15 @@ import type { Command } from 'commander';
 import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../feed/index.ts';
 import type { FeedEncoding, FeedFormat, FeedMode } from '../../feed/index.ts';
 import { notOnHBase } from '../../client/index.ts';
-import type { ServerConnection } from '../../client/index.ts';
-import type { ApiClient } from '../../client/txn/index.ts';
-import type { StoreConnection } from '../../embedded/index.ts';
 import { composeTso } from '../../tso/index.ts';
-import { addTargetOptions, engineOf, withTarget } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
+import { addTargetOptions, engineOf, isHBase, withTarget } from '../target.ts';
+import type { Target, TargetOptions } from '../target.ts';
 import { parseAsOf } from '../arguments.ts';
 import { UsageError } from '../context.ts';
 import type { CliContext } from '../context.ts';
-import type { Printer } from '../output.ts';
 
 const HEARTBEAT_MS = 1_000;
 const PROGRESS = /^\{"(?:watermark|next_from_tso)":/;
-
-/** Takes a line of the feed. False: nobody reads any more. */
-type Sink = (line: string) => Promise<boolean>;
 
 interface ChangesFlags extends TargetOptions {
   readonly from?: bigint;
@@ -66,14 +59,22 @@ export function addChangesCommand(program: Command, context: CliContext): void {
 }
 
 async function changes(flags: ChangesFlags, context: CliContext): Promise<void> {
-  if (flags.mode === 'MIN_DELTA' && flags.follow === true) {
+  const { mode, format, follow = false } = flags;
+  if (mode === 'MIN_DELTA' && follow) {
     throw new UsageError('cannot follow in mode MIN_DELTA: it needs a range with an end');
   }
   const printer = context.printer(flags);
   const stop = new AbortController();
   const release = context.io.onInterrupt(() => stop.abort());
   try {
-    await changesFrom(flags, context, (line) => show(line, flags, context, printer), stop.signal);
+    await withTarget(context, flags, async (target) => {
+      for await (const line of readFeed(target, flags, stop.signal)) {
+        const isGap = format === 'debezium' && line.startsWith('{"gap":');
+        if (isGap) await context.io.stderr.write(`${line}\n`);
+        else if (format === 'cell' || !PROGRESS.test(line)) printer.line(line);
+        if (!(await (follow ? printer.flush() : printer.flushIfFull()))) return;
+      }
+    });
   } catch (error) {
     if (!stop.signal.aborted) throw error;
   } finally {
@@ -82,65 +83,28 @@ async function changes(flags: ChangesFlags, context: CliContext): Promise<void> 
   await printer.flush();
 }
 
-function changesFrom(
-  flags: ChangesFlags,
-  context: CliContext,
-  sink: Sink,
+/** Returns the feed's lines. Throws UnsupportedOperationException on Apache HBase. */
+async function* readFeed(
+  target: Target,
+  { from, to, table, format, mode, encoding, follow = false }: ChangesFlags,
   signal: AbortSignal,
-): Promise<void> {
-  return withTarget(context, flags, (target) => {
-    if (target.kind === 'http') return changesOfServer(target.api, flags, sink, signal);
-    if (target.kind === 'folder') return changesOfConnection(engineOf(target), flags, sink, signal);
-    if (target.store.kind === 'hbase') throw notOnHBase('changes', "use HBase's replication");
-    return changesOfConnection(target.store, flags, sink, signal);
-  });
-}
-
-async function changesOfServer(
-  client: ApiClient,
-  flags: ChangesFlags,
-  sink: Sink,
-  signal: AbortSignal,
-): Promise<void> {
-  const { from, to, table, format, mode, encoding, follow } = flags;
-  const query = { from_tso: from, to_tso: to, table, format, mode, encoding, follow };
-  // `fetch` gives up an answer that is silent for five minutes.
-  const heartbeat = follow === true ? HEARTBEAT_MS : 0;
-  for await (const line of client.lines('/api/changes', { ...query, heartbeat }, signal)) {
-    if (!(await sink(line))) return;
+): AsyncGenerator<string> {
+  if (target.kind === 'http') {
+    const query = { from_tso: from, to_tso: to, table, format, mode, encoding, follow };
+    // `fetch` gives up a response that is silent for five minutes.
+    const heartbeat = follow ? HEARTBEAT_MS : 0;
+    return yield* target.api.lines('/api/changes', { ...query, heartbeat }, signal);
   }
-}
-
-async function changesOfConnection(
-  connection: StoreConnection | ServerConnection,
-  flags: ChangesFlags,
-  sink: Sink,
-  signal: AbortSignal,
-): Promise<void> {
-  const { from, to, table, format, mode, encoding, follow } = flags;
-  const { serverId } = connection.transactions;
+  const store = target.kind === 'folder' ? engineOf(target) : target.store;
+  if (isHBase(store)) throw notOnHBase('changes', "use HBase's replication");
+  const { serverId } = store.transactions;
   const formatter = new FeedFormatter({ format, mode, encoding, heartbeats: true, serverId });
   const options = {
     ...(from === undefined ? {} : { from }),
     ...(to === undefined ? {} : { to }),
     ...(table === undefined ? {} : { tables: table.split(',') }),
-    follow: follow === true,
+    follow,
     signal,
   };
-  for await (const change of connection.changes(options)) {
-    for (const line of formatter.lines(change)) if (!(await sink(line))) return;
-  }
-}
-
-/** What follows is shown at once. */
-async function show(
-  line: string,
-  { format, follow }: ChangesFlags,
-  context: CliContext,
-  printer: Printer,
-): Promise<boolean> {
-  if (format === 'debezium' && line.startsWith('{"gap":'))
-    await context.io.stderr.write(`${line}\n`);
-  else if (format === 'cell' || !PROGRESS.test(line)) printer.line(line);
-  return follow === true ? printer.flush() : printer.flushIfFull();
+  for await (const change of store.changes(options)) yield* formatter.lines(change);
 }
