@@ -11,17 +11,17 @@ import {
   encodeTableName,
   encodeTableState,
 } from '../../../src/wire/index.ts';
-import { RemoteError, RpcTestClient } from './rpc_client.ts';
+import { FrameClient, RemoteError } from './rpc/frame_client.ts';
 
 let server: RunningServer;
-let hbck: RpcTestClient;
+let hbck: FrameClient;
 let region: string;
 
 beforeAll(async () => {
   server = await startServer({ port: 0 });
   await server.connection.admin.createTable({ name: 't', families: ['f'] });
   region = (await server.connection.regions('t'))[0]!.encodedName;
-  hbck = await RpcTestClient.connect(server.addresses.rpc!, 'HbckService');
+  hbck = await FrameClient.connect(server.addresses.rpc!, { service: 'HbckService' });
 });
 
 afterAll(async () => {
@@ -41,7 +41,7 @@ async function failure(call: Promise<unknown>): Promise<string> {
     (thrown: unknown) => thrown,
   );
   expect(error).toBeInstanceOf(RemoteError);
-  return (error as RemoteError).className.replace('org.apache.hadoop.hbase.', '');
+  return (error as RemoteError).qualifiedName.replace('org.apache.hadoop.hbase.', '');
 }
 
 const isEnabled = (): boolean =>
@@ -53,7 +53,7 @@ describe('HbckService', () => {
       .bytes(1, encodeTableName('t'))
       .bytes(2, encodeTableState(enabled))
       .finish();
-    return (await hbck.call('SetTableStateInMeta', request)).message(1)!.int(1, -1);
+    return (await hbck.fields('SetTableStateInMeta', request)).message(1)!.int(1, -1);
   };
 
   test("a table's state is set, and the one before is told", async () => {
@@ -66,12 +66,16 @@ describe('HbckService', () => {
       .bytes(1, encodeTableName('t'))
       .bytes(2, message().int(1, 3).finish())
       .finish();
-    expect(await failure(hbck.call('SetTableStateInMeta', enabling))).toBe('DoNotRetryIOException');
+    expect(await failure(hbck.fields('SetTableStateInMeta', enabling))).toBe(
+      'DoNotRetryIOException',
+    );
     const unknown = message()
       .bytes(1, encodeTableName('none'))
       .bytes(2, encodeTableState(true))
       .finish();
-    expect(await failure(hbck.call('SetTableStateInMeta', unknown))).toBe('TableNotFoundException');
+    expect(await failure(hbck.fields('SetTableStateInMeta', unknown))).toBe(
+      'TableNotFoundException',
+    );
   });
 
   test('a region is open with its table, and is not made otherwise', async () => {
@@ -79,25 +83,25 @@ describe('HbckService', () => {
       message()
         .bytes(1, message().bytes(1, specifier(region)).int(2, state).finish())
         .finish();
-    const answer = await hbck.call('SetRegionStateInMeta', request(3));
+    const answer = await hbck.fields('SetRegionStateInMeta', request(3));
     expect(answer.messages(1).map((one) => [one.message(1)!.text(2), one.int(2, -1)])).toEqual([
       [region, 3],
     ]);
-    expect(await failure(hbck.call('SetRegionStateInMeta', request(9)))).toBe(
+    expect(await failure(hbck.fields('SetRegionStateInMeta', request(9)))).toBe(
       'DoNotRetryIOException',
     );
   });
 
   test('assigning and unassigning: a finished procedure, or none', async () => {
     const none = 'f'.repeat(32);
-    const assigned = await hbck.call('Assigns', regions([region, none]));
+    const assigned = await hbck.fields('Assigns', regions([region, none]));
     expect(assigned.ints(1)).toEqual([-1, -1]);
-    const overridden = (await hbck.call('Assigns', regions([region, none], true))).ints(1);
-    const unassigned = (await hbck.call('Unassigns', regions([region]))).ints(1);
+    const overridden = (await hbck.fields('Assigns', regions([region, none], true))).ints(1);
+    const unassigned = (await hbck.fields('Unassigns', regions([region]))).ints(1);
     expect(overridden[1]).toBe(-1);
-    const master = await RpcTestClient.connect(server.addresses.rpc!, 'MasterService');
+    const master = await FrameClient.connect(server.addresses.rpc!, { service: 'MasterService' });
     for (const id of [overridden[0]!, unassigned[0]!]) {
-      const result = await master.call('getProcedureResult', message().int(1, id).finish());
+      const result = await master.fields('getProcedureResult', message().int(1, id).finish());
       expect(result.int(1, -1)).toBe(2);
     }
     master.close();
@@ -106,29 +110,32 @@ describe('HbckService', () => {
 
   test('what a single server has not: nothing was begun, nothing is wrong', async () => {
     const name = encodeServerName({ host: 'gone', port: 1, startCode: 2 });
-    const scheduled = await hbck.call(
+    const scheduled = await hbck.fields(
       'ScheduleServerCrashProcedure',
       message().allBytes(1, [name, name]).finish(),
     );
     expect(scheduled.ints(1)).toEqual([-1, -1]);
-    expect((await hbck.call('ScheduleSCPsForUnknownServers')).ints(1)).toEqual([]);
-    expect((await hbck.call('RunHbckChore')).bool(1, false)).toBe(true);
-    await hbck.call('FixMeta');
+    expect((await hbck.fields('ScheduleSCPsForUnknownServers')).ints(1)).toEqual([]);
+    expect((await hbck.fields('RunHbckChore')).bool(1, false)).toBe(true);
+    await hbck.fields('FixMeta');
     const bypass = message().int(1, 7).int(1, 8).int(2, 100).finish();
-    expect((await hbck.call('BypassProcedure', bypass)).ints(1)).toEqual([0, 0]);
+    expect((await hbck.fields('BypassProcedure', bypass)).ints(1)).toEqual([0, 0]);
   });
 });
 
 describe('LockService', () => {
   test('over a socket: a lock, one that waits for it, and what is listed', async () => {
-    const locks = await RpcTestClient.connect(server.addresses.rpc!, 'LockService');
-    const master = await RpcTestClient.connect(server.addresses.rpc!, 'MasterService');
+    const locks = await FrameClient.connect(server.addresses.rpc!, { service: 'LockService' });
+    const master = await FrameClient.connect(server.addresses.rpc!, { service: 'MasterService' });
     const request = (type: number, nonce: number): Uint8Array =>
       message().int(1, type).bytes(3, encodeTableName('t')).text(5, 'why').int(7, nonce).finish();
     const ask = async (type: number, nonce: number): Promise<number> =>
-      (await locks.call('RequestLock', request(type, nonce))).int(1, -1);
+      (await locks.fields('RequestLock', request(type, nonce))).int(1, -1);
     const beat = async (id: number, keep = true): Promise<number[]> => {
-      const answer = await locks.call('LockHeartbeat', message().int(1, id).bool(2, keep).finish());
+      const answer = await locks.fields(
+        'LockHeartbeat',
+        message().int(1, id).bool(2, keep).finish(),
+      );
       return [answer.int(1, -1), answer.int(2, -1)];
     };
     const first = await ask(1, 11);
@@ -136,7 +143,7 @@ describe('LockService', () => {
     expect(await ask(1, 11)).toBe(first);
     expect(await beat(first)).toEqual([2, LOCK_TIMEOUT_MS]);
     expect(await beat(second)).toEqual([1, -1]);
-    const listed = (await master.call('GetLocks')).messages(1);
+    const listed = (await master.fields('GetLocks')).messages(1);
     expect(
       listed.map((one) => [one.int(1, 0), one.text(2), one.int(3, 0), one.messages(6).length]),
     ).toEqual([
@@ -148,12 +155,12 @@ describe('LockService', () => {
     expect(await beat(second)).toEqual([2, LOCK_TIMEOUT_MS]);
     expect(await beat(9999)).toEqual([1, -1]);
     expect(await beat(second, false)).toEqual([1, -1]);
-    expect((await master.call('GetLocks')).messages(1)).toEqual([]);
-    expect(await failure(locks.call('RequestLock', message().int(1, 1).finish()))).toBe(
+    expect((await master.fields('GetLocks')).messages(1)).toEqual([]);
+    expect(await failure(locks.fields('RequestLock', message().int(1, 1).finish()))).toBe(
       'DoNotRetryIOException',
     );
     const endless = message().int(1, 1).text(2, 'n'.repeat(256)).finish();
-    expect(await failure(locks.call('RequestLock', endless))).toBe('DoNotRetryIOException');
+    expect(await failure(locks.fields('RequestLock', endless))).toBe('DoNotRetryIOException');
     locks.close();
     master.close();
   });

@@ -14,7 +14,7 @@ import {
   PACKET_BYTES_MAX,
 } from '../../../src/server/zookeeper/zookeeper_session.ts';
 import { Fields, JuteWriter, decodeServerName } from '../../../src/wire/index.ts';
-import { RpcTestClient } from './rpc_client.ts';
+import { FrameClient } from './rpc/frame_client.ts';
 
 let server: RunningServer;
 
@@ -32,9 +32,9 @@ function connectPacket(readOnly: boolean): Uint8Array {
 const request = (xid: number, type: number, path: string): Uint8Array =>
   new JuteWriter().int(xid).int(type).text(path).bool(false).packet();
 
-async function session(readOnly = true): Promise<RpcTestClient> {
-  const client = await RpcTestClient.open(server.addresses.zookeeper!);
-  client.send(connectPacket(readOnly));
+async function session(readOnly = true): Promise<FrameClient> {
+  const client = await FrameClient.open(server.addresses.zookeeper!);
+  client.socket.write(connectPacket(readOnly));
   await client.frame();
   return client;
 }
@@ -52,8 +52,8 @@ describe('sessions', () => {
     { readOnly: true, length: 37 },
     { readOnly: false, length: 36 },
   ])('a connect with the last byte: $readOnly', async ({ readOnly, length }) => {
-    const client = await RpcTestClient.open(server.addresses.zookeeper!);
-    client.send(connectPacket(readOnly));
+    const client = await FrameClient.open(server.addresses.zookeeper!);
+    client.socket.write(connectPacket(readOnly));
     const answer = await client.frame();
     expect(answer).toHaveLength(length);
     expect(answer.readInt32BE(0)).toBe(0);
@@ -65,17 +65,17 @@ describe('sessions', () => {
 
   test('ping, close', async () => {
     const client = await session();
-    client.send(new JuteWriter().int(-2).int(11).packet());
+    client.socket.write(new JuteWriter().int(-2).int(11).packet());
     expect((await client.frame()).subarray(0, 4).readInt32BE()).toBe(-2);
-    client.send(new JuteWriter().int(3).int(-11).packet());
+    client.socket.write(new JuteWriter().int(3).int(-11).packet());
     expect(await client.frame()).toHaveLength(16);
     expect(await client.receive(1)).toHaveLength(0);
   });
 
   test('packets cut at every byte', async () => {
-    const client = await RpcTestClient.open(server.addresses.zookeeper!);
+    const client = await FrameClient.open(server.addresses.zookeeper!);
     const bytes = Buffer.concat([connectPacket(true), request(1, 8, '/hbase/rs')]);
-    for (const byte of bytes) client.send(Uint8Array.of(byte));
+    for (const byte of bytes) client.socket.write(Uint8Array.of(byte));
     await client.frame();
     expect((await client.frame()).readInt32BE(0)).toBe(1);
     client.close();
@@ -126,17 +126,17 @@ describe('sessions', () => {
   });
 
   test('four letters', async () => {
-    const client = await RpcTestClient.open(server.addresses.zookeeper!);
-    client.send(Buffer.from('ruok'));
+    const client = await FrameClient.open(server.addresses.zookeeper!);
+    client.socket.write(Buffer.from('ruok'));
     expect((await client.receive(100)).toString()).toBe('imok');
   });
 
   test('a packet that is too long, or cut short within, ends the connection', async () => {
     const client = await session();
-    client.send(new JuteWriter().int(1).int(4).int(1000).packet());
+    client.socket.write(new JuteWriter().int(1).int(4).int(1000).packet());
     expect(await client.receive(1)).toHaveLength(0);
-    const other = await RpcTestClient.open(server.addresses.zookeeper!);
-    other.send(Buffer.from('00ffffff00000000', 'hex'));
+    const other = await FrameClient.open(server.addresses.zookeeper!);
+    other.socket.write(Buffer.from('00ffffff00000000', 'hex'));
     expect(await other.receive(1)).toHaveLength(0);
   });
 });
@@ -144,7 +144,7 @@ describe('sessions', () => {
 describe('znodes', () => {
   async function getData(path: string): Promise<Buffer> {
     const client = await session();
-    client.send(request(1, 4, path));
+    client.socket.write(request(1, 4, path));
     const reply = await client.frame();
     client.close();
     expect(reply.readInt32BE(12)).toBe(0);
@@ -170,16 +170,16 @@ describe('znodes', () => {
   test('children in both forms, exists, and what is not there', async () => {
     await server.connection.admin.createTable({ name: 't', families: ['f'] });
     const client = await session();
-    client.send(request(1, 8, '/hbase'));
+    client.socket.write(request(1, 8, '/hbase'));
     const plain = await client.frame();
     expect(plain.toString('latin1')).toContain('meta-region-server');
-    client.send(request(2, 12, '/hbase'));
+    client.socket.write(request(2, 12, '/hbase'));
     expect(await client.frame()).toHaveLength(plain.length + 68);
-    client.send(request(3, 3, '/hbase/table/t'));
+    client.socket.write(request(3, 3, '/hbase/table/t'));
     expect(await client.frame()).toHaveLength(16 + 68);
-    client.send(request(4, 4, '/hbase/table/missing'));
+    client.socket.write(request(4, 4, '/hbase/table/missing'));
     expect((await client.frame()).readInt32BE(12)).toBe(-101);
-    client.send(request(5, 1, '/hbase/new'));
+    client.socket.write(request(5, 1, '/hbase/new'));
     expect((await client.frame()).readInt32BE(12)).toBe(-119);
     client.close();
   });
@@ -201,7 +201,7 @@ describe('response bodies, as ZooKeeper 3.8 sends them', () => {
     ],
   ])('%s', async (_name, asked, expected) => {
     const client = await session();
-    client.send(asked.packet());
+    client.socket.write(asked.packet());
     const reply = await client.frame();
     client.close();
     expect(reply.readInt32BE(12)).toBe(0);
@@ -210,7 +210,7 @@ describe('response bodies, as ZooKeeper 3.8 sends them', () => {
 
   test('getACL', async () => {
     const client = await session();
-    client.send(start(6).text('/hbase/master').packet());
+    client.socket.write(start(6).text('/hbase/master').packet());
     const reply = await client.frame();
     client.close();
     expect(reply.subarray(16, -68)).toEqual(

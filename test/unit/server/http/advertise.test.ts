@@ -5,7 +5,7 @@ import { realEnv } from '../../../../src/io/index.ts';
 import { advertiseAt, parseHostPort, startServer } from '../../../../src/server/index.ts';
 import type { RunningServer } from '../../../../src/server/index.ts';
 import { decodeServerName } from '../../../../src/wire/index.ts';
-import { RpcTestClient } from '../rpc_client.ts';
+import { FrameClient } from '../rpc/frame_client.ts';
 
 let server: RunningServer;
 beforeAll(async () => {
@@ -17,8 +17,10 @@ const clientOf = ({ addresses }: RunningServer, credentials = {}): ApiClient =>
   new ApiClient({ url: addresses.http!, credentials, env: realEnv() });
 
 async function told(): Promise<string> {
-  const registry = await RpcTestClient.connect(server.addresses.rpc!, 'ClientMetaService');
-  const { host, port } = decodeServerName((await registry.call('GetActiveMaster')).message(1)!);
+  const registry = await FrameClient.connect(server.addresses.rpc!, {
+    service: 'ClientMetaService',
+  });
+  const { host, port } = decodeServerName((await registry.fields('GetActiveMaster')).message(1)!);
   registry.close();
   return `${host}:${port}`;
 }

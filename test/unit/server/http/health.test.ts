@@ -5,7 +5,7 @@ import { memoryEnv } from '../../../../src/io/index.ts';
 import type { SimFs } from '../../../../src/io/index.ts';
 import { RequestLog } from '../../../../src/server/metrics/request_log.ts';
 import { MessageWriter } from '../../../../src/wire/index.ts';
-import { RpcTestClient } from '../rpc_client.ts';
+import { FrameClient } from '../rpc/frame_client.ts';
 import { capturedLog, serverWithTable } from '../../../support/security.ts';
 import { served } from './served.ts';
 
@@ -79,12 +79,12 @@ test("slow requests are logged, and HBase's calls filter and clear them", async 
     await (await fetch(`${addresses.http}/api/tables/${table}`)).text();
   }
   await vi.waitFor(() => expect(text().split('"msg":"slow request"')).toHaveLength(4));
-  const admin = await RpcTestClient.connect(addresses.rpc!, 'AdminService');
+  const admin = await FrameClient.connect(addresses.rpc!, { service: 'AdminService' });
   const ask = async (filter: MessageWriter): Promise<unknown[]> => {
     const request = new MessageWriter()
       .text(1, 'x.SlowLogResponseRequest')
       .bytes(2, filter.finish());
-    const entry = await admin.call('GetLogEntries', request.finish());
+    const entry = await admin.fields('GetLogEntries', request.finish());
     expect(entry.text(1)).toBe('x.SlowLogResponses');
     return (entry.message(2)?.messages(1) ?? []).map((payload) => payload.text(7));
   };
@@ -94,7 +94,7 @@ test("slow requests are logged, and HBase's calls filter and clear them", async 
   expect(await ask(ofTable('u').text(4, 'nobody'))).toEqual(['GET /api/tables/u']);
   expect(await ask(ofTable('u').text(4, 'nobody').int(6, 0))).toEqual([]);
   expect(await ask(ofTable('t').int(7, 1))).toEqual([]);
-  await admin.call('ClearSlowLogsResponses');
+  await admin.fields('ClearSlowLogsResponses');
   expect(await ask(ofTable('t'))).toEqual([]);
   admin.close();
 });

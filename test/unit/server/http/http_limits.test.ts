@@ -10,7 +10,7 @@ import { HTTP_LIMITS, startServer } from '../../../../src/server/index.ts';
 import type { HttpLimits, RunningServer, ServerOptions } from '../../../../src/server/index.ts';
 import { LazyHttpServer } from '../../../../src/server/http/lazy.ts';
 import { FakeConnection } from '../fake_connection.ts';
-import { RpcTestClient } from '../rpc_client.ts';
+import { FrameClient } from '../rpc/frame_client.ts';
 
 const BODY = '{"label":"a"}';
 const HEAD =
@@ -28,15 +28,15 @@ async function sent(
   text: string,
   limits: Partial<HttpLimits>,
   options: ServerOptions = {},
-): Promise<RpcTestClient> {
+): Promise<FrameClient> {
   server = await startServer({ ...options, http: { port: 0, limits } });
-  const client = await RpcTestClient.open(new URL(server.addresses.http!).host);
-  client.send(Buffer.from(text));
+  const client = await FrameClient.open(new URL(server.addresses.http!).host);
+  client.socket.write(Buffer.from(text));
   return client;
 }
 
 /** All that comes until the connection ends. */
-const rest = async (client: RpcTestClient): Promise<string> =>
+const rest = async (client: FrameClient): Promise<string> =>
   (await client.receive(Infinity)).toString();
 
 test.each([
@@ -53,7 +53,7 @@ test('closing lets a running request finish', async () => {
   await client.receive(CONTINUE.length);
   const closed = server!.close();
   await expect(fetch(`${server!.addresses.http}/health`)).rejects.toThrow();
-  client.send(Buffer.from(BODY));
+  client.socket.write(Buffer.from(BODY));
   expect(await rest(client)).toContain('"state":"OPEN"');
   await closed;
 });

@@ -5,7 +5,7 @@ import { requestMetrics } from '../../../../src/server/metrics/request_metrics.t
 import { storeMetrics } from '../../../../src/server/metrics/store_metrics.ts';
 import { RequestLog } from '../../../../src/server/metrics/request_log.ts';
 import { STATUS } from '../fake_connection.ts';
-import { RpcTestClient } from '../rpc_client.ts';
+import { FrameClient } from '../rpc/frame_client.ts';
 import { serverWithTable } from '../../../support/security.ts';
 
 test('values, labels and counter names', async () => {
@@ -48,8 +48,8 @@ test("requests are labelled by operation, never by a client's text", async () =>
   const { addresses } = await serverWithTable({ port: 0 });
   await using remote = await connect(`hbase+rpc://${addresses.rpc}`);
   await remote.table('t').put('r', { 'f:q': 'v' });
-  const client = await RpcTestClient.connect(addresses.rpc!, 'ClientService');
-  await expect(client.call('Invented')).rejects.toThrow();
+  const client = await FrameClient.connect(addresses.rpc!, { service: 'ClientService' });
+  await expect(client.fields('Invented')).rejects.toThrow();
   client.close();
   await (await fetch(`${addresses.http}/api/tables/Invented`)).text();
   const text = await (await fetch(`${addresses.http}/metrics`)).text();

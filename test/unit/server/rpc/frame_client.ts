@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { u32 } from '../../../../src/cell/index.ts';
-import { ProtoReader, ProtoWriter } from '../../../../src/wire/index.ts';
+import { Fields, ProtoReader, ProtoWriter } from '../../../../src/wire/index.ts';
 
 export interface Answer {
   readonly message: Uint8Array;
@@ -11,11 +11,14 @@ export interface Answer {
 
 /** An answer that was an exception. */
 export class RemoteError extends Error {
+  /** With its Java package. */
+  readonly qualifiedName: string;
   readonly className: string;
   readonly doNotRetry: boolean;
 
   constructor(className: string, text: string, doNotRetry: boolean) {
     super(text);
+    this.qualifiedName = className;
     this.className = className.slice(className.lastIndexOf('.') + 1);
     this.doNotRetry = doNotRetry;
   }
@@ -43,6 +46,7 @@ export class FrameClient {
   input: Buffer = Buffer.alloc(0);
   readonly #waiting = new Map<number, Waiting>();
   #callId = 0;
+  #onInput = (): void => undefined;
 
   private constructor(socket: Socket) {
     this.socket = socket;
@@ -51,9 +55,11 @@ export class FrameClient {
     socket.on('data', (chunk: Buffer) => {
       this.input = Buffer.concat([this.input, chunk]);
       this.#frames();
+      this.#onInput();
     });
     socket.once('close', () => {
       for (const { reject } of this.#waiting.values()) reject(new Error('connection closed'));
+      this.#onInput();
     });
   }
 
@@ -77,6 +83,26 @@ export class FrameClient {
     const callId = ++this.#callId;
     this.socket.write(requestFrame(callId, method, param, cells));
     return this.answerTo(callId);
+  }
+
+  /** As `call`, and returns the fields of the response. */
+  async fields(method: string, param: Uint8Array = new Uint8Array(0)): Promise<Fields> {
+    return new Fields((await this.call(method, param)).message);
+  }
+
+  /** Returns the next `size` bytes, or fewer if the server closes. No call may be waiting. */
+  async receive(size: number): Promise<Buffer> {
+    while (this.input.length < size && !this.socket.closed) {
+      await new Promise<void>((resolve) => (this.#onInput = resolve));
+    }
+    const bytes = this.input.subarray(0, size);
+    this.input = this.input.subarray(bytes.length);
+    return bytes;
+  }
+
+  /** Returns the next frame without its length. */
+  async frame(): Promise<Buffer> {
+    return this.receive((await this.receive(4)).readUInt32BE());
   }
 
   answerTo(callId: number): Promise<Answer> {

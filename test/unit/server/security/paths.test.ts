@@ -8,7 +8,7 @@ import { AllowedPaths } from '../../../../src/server/access/allowed_paths.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import type { RunningServer } from '../../../../src/server/index.ts';
 import { MessageWriter } from '../../../../src/wire/index.ts';
-import { RpcTestClient } from '../rpc_client.ts';
+import { FrameClient } from '../rpc/frame_client.ts';
 import { scratchFolder, serverWithTable } from '../../../support/security.ts';
 
 const dir = scratchFolder();
@@ -95,8 +95,8 @@ describe('a bulk load', () => {
     const request = new MessageWriter()
       .bytes(1, new MessageWriter().int(1, 2).text(2, region!.encodedName).finish())
       .bytes(2, new MessageWriter().text(1, 'f').text(2, `file:${path}`).finish());
-    const client = await RpcTestClient.connect(server.addresses.rpc!, 'ClientService');
-    const response = await client.call(method, request.finish()).finally(() => client.close());
+    const client = await FrameClient.connect(server.addresses.rpc!, { service: 'ClientService' });
+    const response = await client.fields(method, request.finish()).finally(() => client.close());
     return method === 'PrepareBulkLoad' ? response.text(1)!.replace('file:', '') : '';
   }
 
