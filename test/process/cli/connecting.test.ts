@@ -123,6 +123,8 @@ test("over HTTP, a server's users guard the commands", async () => {
   }
   expect(await target.ok('create t f --user root:a')).toBe('Created table t\n');
   expect(await target.ok('txn list --user job:b')).toBe('0 transactions\n');
+  await target.store.table('t').put('r', { 'f:q': 'v' });
+  expect(await target.ok('changes --user job:b')).toContain('"row":"r"');
 });
 
 test('a served folder is followed whatever address its server advertises', async () => {
@@ -163,4 +165,15 @@ test('Ctrl-C ends an export over the network, and leaves neither files nor a pin
   expect(ran).toEqual({ status: 130, stdout: '', stderr: 'Interrupted\n' });
   expect(await target.cli.env.fs.stat('/out/_cellar.json')).toBeNull();
   expect(target.store.status().history.oldestReader).toBeNull();
+});
+
+test('where the tunnel is off, plain requests still serve their commands', async () => {
+  await using target = await onServer({ http: { port: 0 } }, ({ http }) => http!);
+  await target.store.admin.createTable({ name: 't', families: ['f'] });
+  await target.store.table('t').put('r', { 'f:q': 'v' });
+  expect((await target.run('put t r f:q w')).stderr).toContain('needs RPC, which is off');
+  expect(await target.ok('scan t --format value')).toBe('v\n');
+  expect(await target.ok('changes --table t')).toContain('"row":"r"');
+  expect(await target.ok('backup create /backups')).toMatch(/^Created /);
+  expect(await target.ok('config list')).toContain('binlog_ttl_seconds');
 });

@@ -35,6 +35,17 @@ async function ok(command: string): Promise<string> {
   return ran.stdout;
 }
 
+const startTask = (body: object, signal: AbortSignal): Promise<Response> =>
+  fetch(`${address}/api/admin/tasks`, {
+    method: 'POST',
+    headers: {
+      authorization: `Basic ${Buffer.from('root:secret').toString('base64')}`,
+      'content-type': 'application/json',
+    },
+    body: JSON.stringify(body),
+    signal,
+  });
+
 test('a folder that a server has open is worked on through it', async () => {
   expect(await ok('export --all out --format jsonl')).toContain('t: 1 row(s), 1 cell(s)');
   const created = await ok('backup create backups');
@@ -143,18 +154,37 @@ test('who goes away ends a comparison', async () => {
   );
   const leaving = new AbortController();
   const body = { task: 'diff', table: 't', from: { $n: String(before) }, to: 'now' };
-  const answer = await fetch(`${address}/api/admin/tasks`, {
-    method: 'POST',
-    headers: {
-      authorization: `Basic ${Buffer.from('root:secret').toString('base64')}`,
-      'content-type': 'application/json',
-    },
-    body: JSON.stringify(body),
-    signal: leaving.signal,
-  });
+  const answer = await startTask(body, leaving.signal);
   expect(answer.status).toBe(200);
   leaving.abort();
   // The task is over, or closing the server would wait for it.
+});
+
+test('a scan waits for a client that does not read, and ends when it disconnects', async () => {
+  // More than the sockets' buffers and the scanner's first batches hold.
+  const value = 'v'.repeat(40_000);
+  for (let i = 0; i < 500; i++) await store.table('t').put(`s${i}`, { 'f:q': value });
+  const leaving = new AbortController();
+  const response = await startTask({ task: 'read', table: 't', scan: {} }, leaving.signal);
+  const oldestReader = () => store.status().history.oldestReader;
+  expect(await ok('count t')).toBe('501 row(s)\n');
+  expect([response.status, oldestReader()]).toEqual([200, expect.anything()]);
+  leaving.abort();
+  await expect.poll(oldestReader, { timeout: 30_000 }).toBeNull();
+});
+
+test('a long task reports its progress, and is cancelled by a disconnect', async () => {
+  const value = 'v'.repeat(10_000);
+  for (let i = 0; i < 300; i++) await store.table('t').put(`s${i}`, { 'f:q': value });
+  const leaving = new AbortController();
+  const options = { bytesPerSecondMax: 10_000 };
+  const response = await startTask({ task: 'export', out: '/slow', options }, leaving.signal);
+  const { value: first } = await response.body!.getReader().read();
+  expect(Buffer.from(first).toString()).toMatch(/^\{"progress":\{/);
+  expect(store.status().history.oldestReader).not.toBeNull();
+  leaving.abort();
+  await expect.poll(() => store.status().history.oldestReader, { timeout: 30_000 }).toBeNull();
+  expect(await cli.env.fs.stat('/slow/_cellar.json')).toBeNull();
 });
 
 test('only administrators may, and paths are absolute', async () => {
