@@ -1,21 +1,32 @@
-/** The flags and settings of the gateways, which `cellar serve` and `cellar gateway` share. */
+/** The settings that `cellar serve` and `cellar gateway` share: gateways and request memory. */
 import type { Command } from 'commander';
+import { REQUEST_MEMORY_BYTES } from '../budget/index.ts';
+import type { RequestMemory } from '../budget/index.ts';
 import { parseAmount } from '../embedded/index.ts';
 import type { OptionDescription } from '../embedded/index.ts';
 import { GATEWAY_LIMITS, checkGatewayLimits } from '../gateway/index.ts';
 import type { GatewayLimits } from '../gateway/index.ts';
 import { IllegalArgumentException, shown } from '../model/index.ts';
-import { GATEWAYS } from '../server/index.ts';
-import type { GatewayName, GatewayOptions } from '../server/index.ts';
+import { GATEWAYS, createRequestMemory } from '../server/index.ts';
+import type { GatewayName, GatewayOptions, ServerOptions } from '../server/index.ts';
 
 type Port = number | 'off';
 
-export type GatewayFlags = { readonly [name in GatewayName as `${name}Port`]?: Port };
+export type GatewayFlags = { readonly [name in GatewayName as `${name}Port`]?: Port } & {
+  readonly requestMemoryBytes?: number;
+};
 
 export interface GatewayConfig {
   readonly ports: GatewayFlags;
   readonly limits: Partial<GatewayLimits>;
+  readonly requestMemoryBytes?: number;
 }
+
+const MEMORY_SETTING = {
+  name: 'request_memory_bytes',
+  default: REQUEST_MEMORY_BYTES,
+  what: 'memory for the requests of all protocols together',
+};
 
 /** `thriftPort` by `thrift_port`. */
 const PORT_SETTINGS = new Map(GATEWAYS.map(({ name }) => [`${name}_port`, `${name}Port`]));
@@ -31,6 +42,7 @@ const LIMIT_SETTINGS = new Map(
 export const GATEWAY_SETTINGS: readonly string[] = [
   ...PORT_SETTINGS.keys(),
   ...LIMIT_SETTINGS.keys(),
+  MEMORY_SETTING.name,
 ];
 
 const LIMIT_MEANINGS: Readonly<Record<keyof GatewayLimits, string>> = {
@@ -62,7 +74,7 @@ export function describeGatewaySettings(): GatewaySetting[] {
     default: GATEWAY_LIMITS[limit],
     what: LIMIT_MEANINGS[limit],
   }));
-  return [...ports, ...limits].map((setting) => ({
+  return [...ports, ...limits, MEMORY_SETTING].map((setting) => ({
     ...setting,
     type: 'int',
     unit: unitOf(setting.name),
@@ -74,15 +86,20 @@ export function describeGatewaySettings(): GatewaySetting[] {
 export function parseGatewayConfig(values: Iterable<readonly [string, unknown]>): GatewayConfig {
   const ports: Record<string, Port> = {};
   const limits: Record<string, unknown> = {};
+  let memory = {};
   for (const [name, given] of values) {
+    if (name === MEMORY_SETTING.name) memory = { requestMemoryBytes: parseMemory(given) };
     const [port, limit] = [PORT_SETTINGS.get(name), LIMIT_SETTINGS.get(name)];
     if (port !== undefined) ports[port] = parsePortSetting(name, given);
     if (limit === undefined) continue;
     limits[limit] = typeof given === 'string' ? parseAmount(name, unitOf(name), given) : given;
   }
   checkGatewayLimits(limits);
-  return { ports, limits };
+  return { ports, limits, ...memory };
 }
+
+const parseMemory = (given: unknown): number =>
+  parseAmount(MEMORY_SETTING.name, 'bytes', typeof given === 'string' ? given : shown(given));
 
 function parsePortSetting(name: string, given: unknown): Port {
   if (given === 'off') return given;
@@ -91,12 +108,17 @@ function parsePortSetting(name: string, given: unknown): Port {
   throw new IllegalArgumentException(`${name} must be 0 … 65535 or off, not ${shown(given)}`);
 }
 
-/** Adds `--<gateway>-port` for each gateway. */
+/** Adds `--<gateway>-port` for each gateway, and `--request-memory-bytes`. */
 export function addGatewayFlags(command: Command, parsePort: (text: string) => Port): void {
   for (const { name, title, defaultPort } of GATEWAYS) {
     const help = `${title}, usually ${defaultPort}; 0 takes any free port`;
     command.option(`--${name}-port <N>`, help, parsePort);
   }
+  command.option(
+    '--request-memory-bytes <BYTES>',
+    `${MEMORY_SETTING.what} (default: 512m)`,
+    parseMemory,
+  );
 }
 
 /** Returns a gateway's port from the flags or else the settings; undefined if neither names one. */
@@ -117,6 +139,16 @@ export function gatewaysOf(
       return port === 'off' ? [] : [[name, { port, limits: config.limits }]];
     }),
   );
+}
+
+/** Returns the request memory for these listeners. Throws IllegalArgumentException. */
+export function requestMemoryOf(
+  flags: GatewayFlags,
+  config: GatewayConfig,
+  listeners: ServerOptions,
+): RequestMemory {
+  const requestMemoryBytes = flags.requestMemoryBytes ?? config.requestMemoryBytes;
+  return createRequestMemory(requestMemoryBytes === undefined ? listeners : { requestMemoryBytes });
 }
 
 /** Returns a line of the banner for each gateway that is on. */

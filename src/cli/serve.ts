@@ -12,7 +12,7 @@ import {
   ZOOKEEPER_PORT,
   hostPortText,
   parseHostPort,
-  startServer,
+  startServerWithin,
 } from '../server/index.ts';
 import { OPEN_OPTIONS, StoreConnection } from '../embedded/index.ts';
 import type { HostPort, ServerOptions } from '../server/index.ts';
@@ -20,7 +20,7 @@ import { openFromHolder } from '../shared/index.ts';
 import { demoCommands, loadDemo } from './demo/demo.ts';
 import { misspeltVariables, readConfig } from './config_file.ts';
 import { demoProgress } from './demo/progress.ts';
-import { addGatewayFlags, gatewayPort, gatewaysOf } from './gateway_options.ts';
+import { addGatewayFlags, gatewayPort, gatewaysOf, requestMemoryOf } from './gateway_options.ts';
 import type { GatewayConfig, GatewayFlags } from './gateway_options.ts';
 import { addListenerTlsOptions, listenerTlsOf } from './listener_tls.ts';
 import type { ListenerTlsFlags } from './listener_tls.ts';
@@ -233,6 +233,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
   });
   for (const warning of misspeltVariables(host.variables ?? {})) logger.warn({}, warning);
   const listeners = buildListeners(options, config.gateways);
+  const memory = requestMemoryOf(options, config.gateways, listeners);
   const tls = await listenerTlsOf(options, host, '');
   const { allowPath: allowedPaths, rpcTunnel, slowRequestMs } = options;
   const write = (line: string): void => void host.stderr.write(`${line}\n`);
@@ -249,13 +250,15 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
   let local: LocalServer | null = null;
   try {
     // First, because the programs that shared the folder are waiting.
-    if (hasRealFolder(connection)) local = await LocalServer.start(connection, { allowedPaths });
+    if (hasRealFolder(connection)) {
+      local = await LocalServer.start(connection, { allowedPaths, memory });
+    }
     if (options.demo) await loadDemoShown(connection, host, stop.signal);
     const sync = options.dir === undefined ? null : await measureIfRoom(host.env, options.dir);
     const banner = await describeStore(connection, sync);
     banner.push(...suggestCommands(options, host.program));
     stop.signal.throwIfAborted();
-    const server = await startServer({
+    const server = await startServerWithin(memory, {
       connection,
       env: host.env,
       host: options.host,

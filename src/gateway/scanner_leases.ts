@@ -1,6 +1,8 @@
-/** The open scanners of a gateway: a bounded number, each closed when its lease expires. */
+/** The open scanners of a gateway: their ids, and the order of the calls on each. */
+import { LeaseTable } from '../budget/index.ts';
+import type { Lease, RequestMemory } from '../budget/index.ts';
 import { StoreException } from '../io/index.ts';
-import type { Env, Timer } from '../io/index.ts';
+import type { Env } from '../io/index.ts';
 import type { GatewayLimits } from './limits.ts';
 
 /** The gateway has as many open scanners as it allows. */
@@ -19,13 +21,10 @@ interface Closable {
   close(): Promise<void>;
 }
 
-interface Lease<T> {
+interface OpenScanner<T> extends Lease {
   readonly scanner: T;
-  readonly weight: number;
-  timer: Timer | null;
-  /** Calls that are running or waiting. */
-  users: number;
-  /** Settles when the last of them has finished. */
+  isBusy: boolean;
+  /** Settles when the last call on it has finished. */
   turn: Promise<unknown>;
 }
 
@@ -40,43 +39,42 @@ const SCANNER_BYTES = 16 * 1024;
 const ignore = (): void => undefined;
 
 export class ScannerLeases<T extends Closable> {
-  readonly #env: Pick<Env, 'timers'>;
-  readonly #limits: LeaseLimits;
-  readonly #leases = new Map<number, Lease<T>>();
+  readonly #leases: LeaseTable<OpenScanner<T>>;
+  readonly #leaseMs: number;
   #lastId: number;
-  #weight = 0;
 
-  constructor(env: Pick<Env, 'timers' | 'random'>, limits: LeaseLimits) {
-    this.#env = env;
-    this.#limits = limits;
+  constructor(
+    env: Pick<Env, 'clock' | 'timers' | 'random'>,
+    memory: RequestMemory,
+    { scannersMax, scannerLeaseMs: leaseMs }: LeaseLimits,
+  ) {
+    this.#leases = new LeaseTable(env, memory, {
+      countMax: scannersMax,
+      bytesPerCount: SCANNER_BYTES,
+      expiry: { leaseMs, expire: (lease) => void this.#close(lease).catch(ignore) },
+    });
+    this.#leaseMs = leaseMs;
     // An id from before a restart must not name another client's scanner.
     this.#lastId = env.random.int(ID_MAX);
-  }
-
-  get size(): number {
-    return this.#leases.size;
   }
 
   /**
    * Takes over a scanner and returns its id, a positive 32-bit integer. Throws
    * TooManyScannersException, and then closes the scanner.
    */
-  add(scanner: T, requestBytes = 1): number {
-    const { scannersMax } = this.#limits;
-    const weight = Math.ceil(requestBytes / SCANNER_BYTES);
-    if (this.#leases.size > 0 && this.#weight + weight > scannersMax) {
+  add(scanner: T, requestBytes: number): number {
+    const refusal = this.#leases.findRefusal(requestBytes);
+    if (refusal !== null) {
       scanner.close().catch(ignore);
       throw new TooManyScannersException(
-        `cannot open a scanner: ${this.#leases.size} are open, and the limit is ${scannersMax} of ordinary size; close those that are finished`,
+        `cannot open a scanner: ${refusal}; close those that are finished`,
       );
     }
     do this.#lastId = (this.#lastId % ID_MAX) + 1;
-    while (this.#leases.has(this.#lastId));
-    const lease: Lease<T> = { scanner, weight, timer: null, users: 0, turn: Promise.resolve() };
-    this.#leases.set(this.#lastId, lease);
-    this.#weight += weight;
-    this.#renew(this.#lastId, lease);
-    return this.#lastId;
+    while (this.#leases.get(this.#lastId) !== undefined);
+    const [id, turn] = [this.#lastId, Promise.resolve()];
+    this.#leases.add({ id, scanner, requestBytes, isBusy: false, renewedMs: 0, turn });
+    return id;
   }
 
   /**
@@ -85,42 +83,39 @@ export class ScannerLeases<T extends Closable> {
    */
   async use<R>(id: number, work: (scanner: T) => Promise<R>): Promise<R> {
     const lease = this.#find(id);
-    lease.timer?.cancel();
-    lease.users++;
     const result = lease.turn.then(() => work(lease.scanner));
-    lease.turn = result.then(ignore, ignore);
+    const turn = (lease.turn = result.then(ignore, ignore));
+    lease.isBusy = true;
     try {
       return await result;
     } finally {
-      if (--lease.users === 0 && this.#leases.get(id) === lease) this.#renew(id, lease);
+      lease.isBusy = lease.turn !== turn;
+      this.#leases.renew(lease);
     }
   }
 
   /** Closes the scanner after the calls that are running on it. Throws UnknownScannerException. */
   async release(id: number): Promise<void> {
-    const lease = this.#find(id);
-    this.#leases.delete(id);
-    this.#weight -= lease.weight;
-    lease.timer?.cancel();
-    await lease.turn;
-    await lease.scanner.close();
+    await this.#close(this.#find(id));
   }
 
   /** Closes all scanners. */
   async close(): Promise<void> {
-    await Promise.allSettled([...this.#leases.keys()].map((id) => this.release(id)));
+    this.#leases.stop();
+    await Promise.allSettled([...this.#leases.values()].map((lease) => this.#close(lease)));
   }
 
-  #find(id: number): Lease<T> {
+  async #close(lease: OpenScanner<T>): Promise<void> {
+    this.#leases.delete(lease);
+    await lease.turn;
+    await lease.scanner.close();
+  }
+
+  #find(id: number): OpenScanner<T> {
     const lease = this.#leases.get(id);
     if (lease !== undefined) return lease;
     throw new UnknownScannerException(
-      `scanner ${id} is not open: it was closed, or not used for ${this.#limits.scannerLeaseMs} ms; open another after the last row read`,
+      `scanner ${id} is not open: it was closed, or not used for ${this.#leaseMs} ms; open another after the last row read`,
     );
-  }
-
-  #renew(id: number, lease: Lease<T>): void {
-    const expire = (): void => void this.release(id).catch(ignore);
-    lease.timer = this.#env.timers.after(this.#limits.scannerLeaseMs, expire);
   }
 }

@@ -10,7 +10,8 @@ export { hostPortText, parseHostPort } from './net/place.ts';
 export type { HostPort } from './net/place.ts';
 export { RPC_LIMITS } from './rpc/limits.ts';
 export type { RpcLimits } from './rpc/limits.ts';
-export { RPC_PORT, ZOOKEEPER_PORT, startServer } from './start/server.ts';
+export { createRequestMemory } from './start/request_memory.ts';
+export { RPC_PORT, ZOOKEEPER_PORT, startServer, startServerWithin } from './start/server.ts';
 export type {
   DoorOptions,
   GatewayOptions,

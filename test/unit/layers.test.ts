@@ -16,6 +16,7 @@ const LAYERS = [
   'mutation',
   'wire',
   'client',
+  'budget',
   'gateway',
   'wal',
   'hfile',

@@ -7,7 +7,13 @@ import { addConnectOptions, connectTo } from '../connect_options.ts';
 import type { ConnectFlags } from '../connect_options.ts';
 import { UsageError } from '../context.ts';
 import type { CliContext, GlobalOptions } from '../context.ts';
-import { addGatewayFlags, describeGateways, gatewayPort, gatewaysOf } from '../gateway_options.ts';
+import {
+  addGatewayFlags,
+  describeGateways,
+  gatewayPort,
+  gatewaysOf,
+  requestMemoryOf,
+} from '../gateway_options.ts';
 import type { GatewayConfig, GatewayFlags } from '../gateway_options.ts';
 import { addListenerTlsOptions, exposureWarnings, listenerTlsOf } from '../listener_tls.ts';
 import type { ListenerTlsFlags } from '../listener_tls.ts';
@@ -75,6 +81,7 @@ async function serve(url: string, flags: Flags, context: CliContext): Promise<vo
     ...(flags.config === undefined ? {} : { file: flags.config }),
   });
   const gateways = gatewaysOf(withDefaultPorts(flags, config.gateways), config.gateways);
+  const memory = requestMemoryOf(flags, config.gateways, gateways);
   const tls = await listenerTlsOf(flags, io, 'listen-');
   const logger = createLogger(flags.logLevel, (line) => io.stderr.write(line));
   await using connection = await connectTo(url, flags, io);
@@ -84,7 +91,7 @@ async function serve(url: string, flags: Flags, context: CliContext): Promise<vo
   });
   try {
     const { host, slowRequestMs } = flags;
-    const shared = { connection, env: io.env, logger, auth: config.api.auth };
+    const shared = { connection, env: io.env, memory, logger, auth: config.api.auth };
     await using running = await startGateways({ ...shared, host, gateways, tls, slowRequestMs });
     const banner = [
       `Cellar: gateways to ${connection.kind === 'hbase' ? 'Apache HBase' : 'the server'} at ${url}`,

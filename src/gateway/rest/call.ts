@@ -47,6 +47,8 @@ export class Call {
   name = '';
   /** What follows the resource's name in the path, still percent-encoded. */
   tail = '';
+  /** The size of the body, once `read` has read it. */
+  bodyBytes = 0;
   /** When the request began, in Unix milliseconds. */
   readonly startMs: number;
   readonly #query: readonly string[];
@@ -104,6 +106,7 @@ export class Call {
   async read<T>(message: Message<T>, absent?: T): Promise<T> {
     const type = this.bodyType;
     const body = bufferOf(await this.request.readBody());
+    this.bodyBytes = body.length;
     if (body.length === 0 && absent !== undefined) return absent;
     if (!MESSAGE_TYPES.includes(type)) {
       throw new RestError(415, `send a ${message.name} as ${MESSAGE_TYPES.join(', ')}`);

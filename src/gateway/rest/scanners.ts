@@ -94,9 +94,9 @@ export class Scanners {
   readonly #deps: RestDependencies;
   readonly #leases: ScannerLeases<CellScanner>;
 
-  constructor(deps: RestDependencies, env: Pick<Env, 'timers' | 'random'>) {
+  constructor(deps: RestDependencies, env: Pick<Env, 'clock' | 'timers' | 'random'>) {
     this.#deps = deps;
-    this.#leases = new ScannerLeases(env, deps.limits);
+    this.#leases = new ScannerLeases(env, deps.memory, deps.limits);
   }
 
   /** `PUT /table/scanner`. As in HBase, a missing table is reported by the first read. */
@@ -109,7 +109,7 @@ export class Scanners {
       batch: positive(spec.batch, Infinity),
       rowBytesMax: limits.responseBytesMax,
     });
-    const id = this.#leases.add(scanner);
+    const id = this.#leases.add(scanner, call.bodyBytes);
     return { status: 201, headers: { Location: `${call.url}/${id.toString(16)}` } };
   }
 

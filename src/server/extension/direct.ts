@@ -3,7 +3,7 @@ import type { LocalCall } from '../../client/index.ts';
 import { toError } from '../../io/index.ts';
 import { dispatch } from './dispatch.ts';
 import { TABLE, callMethod } from './methods.ts';
-import { ClientSession } from './session.ts';
+import { ClientSession, createResources } from './session.ts';
 import type { SessionParts } from './session.ts';
 
 export class DirectSession {
@@ -15,7 +15,7 @@ export class DirectSession {
 
   constructor(parts: SessionParts) {
     this.#parts = parts;
-    this.#session = new ClientSession(parts, this.#ended.signal, { count: 0 });
+    this.#session = new ClientSession(parts, this.#ended.signal, createResources(parts));
   }
 
   /** Begins the method before it returns, as an embedded store does. */

@@ -15,7 +15,7 @@ import { METHODS, dispatch } from './dispatch.ts';
 import { callTable } from './long_calls.ts';
 import { RequestDecoder, encodeResult } from './messages.ts';
 import { methodNames } from './methods.ts';
-import { ClientSession } from './session.ts';
+import { ClientSession, createResources } from './session.ts';
 
 const FOR_ADMINISTRATORS = methodNames('tso knobs setKnob taskOpen vacuum');
 
@@ -31,7 +31,7 @@ export function extensionService(parts: ServerParts, auth: ApiAuth | undefined):
   const { logger } = parts;
   const authenticator = new Authenticator(auth);
   const sessions = new WeakMap<RpcPeer, ClientSession>();
-  const resources = { count: 0 };
+  const resources = createResources(parts);
   const decoder = new RequestDecoder(parts.env.timers);
   const sessionOf = ({ peer, signal }: RpcCall): ClientSession => {
     if (!sessions.has(peer)) sessions.set(peer, new ClientSession(parts, signal, resources));
@@ -39,8 +39,11 @@ export function extensionService(parts: ServerParts, auth: ApiAuth | undefined):
   };
   const run = (call: RpcCall, { kind, table, method, args }: Invocation): unknown => {
     if (kind === 'connection' && method === 'httpUrl') return parts.place.httpUrlFor(call.peer);
-    if (kind !== 'table') return dispatch(parts, sessionOf(call), kind, method, args);
-    return callTable(sessionOf(call).table(table as string), method, args, parts.env.timers);
+    const session = sessionOf(call);
+    if (kind === 'table')
+      return callTable(session.table(table as string), method, args, parts.env.timers);
+    session.requestBytes = call.param.length;
+    return dispatch(parts, session, kind, method, args);
   };
   const invoke = async (call: RpcCall): Promise<RpcAnswer> => {
     let logged: Partial<RpcAnswer> = {};

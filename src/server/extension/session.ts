@@ -1,4 +1,6 @@
 /** The scanners, pins, feeds, tasks and transactions of one client socket. They end with it. */
+import { LeaseTable } from '../../budget/index.ts';
+import type { Lease } from '../../budget/index.ts';
 import { isBytes } from '../../io/index.ts';
 import { ConnectionException } from '../../client/index.ts';
 import type { EmbeddedScanner } from '../../engine/index.ts';
@@ -26,10 +28,25 @@ const PAGE_CHANGE_CELLS = 10_000;
 const WAIT_MS_MAX = 10_000;
 const TABLES_KEPT = 16;
 
-export type SessionParts = Pick<ServerParts, 'connection' | 'env' | 'limits' | 'logger' | 'paths'>;
+export type SessionParts = Pick<
+  ServerParts,
+  'connection' | 'env' | 'limits' | 'memory' | 'logger' | 'paths'
+>;
 
 interface Resource {
   close(): unknown;
+}
+
+interface KeptResource extends Lease {
+  readonly resource: Resource;
+}
+
+export type Resources = LeaseTable<KeptResource>;
+
+/** Returns the table that the sessions of one listener share. */
+export function createResources({ env, memory, limits }: SessionParts): Resources {
+  const { scannersMax: countMax, scanMessageBytesMax: bytesMax } = limits;
+  return new LeaseTable(env, memory, { countMax, bytesMax });
 }
 
 interface Page {
@@ -51,17 +68,18 @@ interface Feed extends Resource {
 }
 
 export class ClientSession {
+  /** The size of the call that is being dispatched. A scanner that it opens counts as much. */
+  requestBytes = 0;
   readonly #parts: SessionParts;
   readonly #ended: AbortSignal;
-  readonly #resources = new Map<string, Resource>();
-  /** Counts the resources of all sessions. */
-  readonly #all: { count: number };
+  readonly #resources = new Map<string, KeptResource>();
+  readonly #all: Resources;
   /** Makes the ids of another socket unknown here. */
   readonly #prefix: string;
   #count = 0;
   readonly #tables = new Map<string, Table>();
 
-  constructor(parts: SessionParts, ended: AbortSignal, all: { count: number }) {
+  constructor(parts: SessionParts, ended: AbortSignal, all: Resources) {
     this.#all = all;
     this.#parts = parts;
     this.#ended = ended;
@@ -81,12 +99,13 @@ export class ClientSession {
     return table;
   }
 
-  #newId(kind: string): string {
+  #newId(kind: string, requestBytes = 0): string {
+    const refusal = this.#all.findRefusal(requestBytes);
+    if (refusal === null) return `${kind} ${this.#prefix}-${++this.#count}`;
     const { scannersMax } = this.#parts.limits;
-    if (this.#all.count < scannersMax) return `${kind} ${this.#prefix}-${++this.#count}`;
     if (this.#resources.size < scannersMax) {
       throw new RegionTooBusyException(
-        `cannot open a ${kind}: the server's clients have ${scannersMax} scanners, pins, feeds and transactions open. Try again later`,
+        `cannot open a ${kind}: of the scanners, pins, feeds and transactions of all clients, ${refusal}. Try again later`,
       );
     }
     throw new DoNotRetryIOException(
@@ -94,23 +113,26 @@ export class ClientSession {
     );
   }
 
-  #keep(id: string, resource: Resource): void {
-    this.#resources.set(id, resource);
-    this.#all.count++;
+  #keep(id: string, resource: Resource, requestBytes = 0): void {
+    const kept = { id, resource, requestBytes, isBusy: false, renewedMs: 0 };
+    this.#resources.set(id, kept);
+    this.#all.add(kept);
     if (this.#ended.aborted) void this.release(id);
   }
 
   #find<T extends Resource>(kind: string, id: string): T {
     const found = this.#resources.get(id);
-    if (found !== undefined && id.startsWith(kind)) return found as T;
+    if (found !== undefined && id.startsWith(kind)) return found.resource as T;
     throw new ConnectionException(`the ${kind} ended when its connection to the server was lost`);
   }
 
   async release(id: string): Promise<void> {
-    const resource = this.#resources.get(id);
-    if (this.#resources.delete(id)) this.#all.count--;
+    const kept = this.#resources.get(id);
+    if (kept === undefined) return;
+    this.#resources.delete(id);
+    this.#all.delete(kept);
     try {
-      await resource?.close();
+      await kept.resource.close();
     } catch (error) {
       this.#parts.logger.warn({ err: error, id }, "failed to release a client's resource");
     }
@@ -118,12 +140,12 @@ export class ClientSession {
 
   /** With `wantsAsOf`, a page that is not the last has the TSO at which to resume the scan. */
   async scanOpen(table: string, options: ScanOptions, wantsAsOf?: boolean): Promise<Page> {
-    const id = this.#newId('scan');
+    const id = this.#newId('scan', this.requestBytes);
     const { scanBytesMax } = this.#parts.limits;
     const isTooLarge = (options.maxResultSizeBytes ?? 0) > scanBytesMax;
     const bounded = isTooLarge ? { ...options, maxResultSizeBytes: scanBytesMax } : options;
     const scanner = this.table(table).scan(bounded) as EmbeddedScanner;
-    this.#keep(id, scanner);
+    this.#keep(id, scanner, this.requestBytes);
     const page = await this.scanNext(id, options.limit);
     return wantsAsOf === true && page.id !== null ? { ...page, asOf: await scanner.asOf() } : page;
   }

@@ -1,4 +1,5 @@
 import type { FastifyBaseLogger } from 'fastify';
+import type { RequestMemory } from '../../budget/index.ts';
 import type { GatewayLimits } from '../../gateway/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { PortableConnection } from '../../model/index.ts';
@@ -12,6 +13,7 @@ export interface GatewayContext {
   readonly connection: PortableConnection;
   readonly env: Env;
   readonly limits: GatewayLimits;
+  readonly memory: RequestMemory;
   readonly requests: RequestLog;
   readonly logger: FastifyBaseLogger | undefined;
   /** The users and tokens of the HTTP API, which also guard REST. */

@@ -2,10 +2,9 @@
  * Bounds the large requests of a gateway that are decoded or running. A decoded request can take 30
  * times its size in the heap, and keeps that while it yields to other requests.
  */
+import { SMALL_REQUEST_BYTES } from '../../budget/index.ts';
 
 export const RUNNING_BYTES_MAX: number = 4 * 1024 * 1024;
-/** A request up to this size never waits, and is not counted. */
-const SMALL_REQUEST_BYTES = 64 * 1024;
 
 export class RunQueue {
   readonly #running = new Map<object, number>();
@@ -13,8 +12,8 @@ export class RunQueue {
   #runningBytes = 0;
 
   /**
-   * Returns null if the request may run at once, and otherwise a promise of its turn. One request
-   * alone always runs. `leave` must follow, after that promise.
+   * Returns null if the request may run at once, and otherwise a promise of its turn. A small request
+   * never waits, and one alone always runs. `leave` must follow, after that promise.
    */
   enter(request: object, bytes: number): Promise<void> | null {
     if (bytes <= SMALL_REQUEST_BYTES) return null;

@@ -5,6 +5,7 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FastifyBaseLogger, FastifyInstance } from 'fastify';
+import type { RequestMemory } from '../../budget/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
 import { StoreException, toError } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
@@ -33,6 +34,7 @@ export interface HttpServerOptions {
   readonly connection: Connection;
   readonly env: Env;
   readonly limits: HttpLimits;
+  readonly memory: RequestMemory;
   /** The users and settings of the routes under /api. */
   readonly api?: ApiOptions;
   /** Holds the advertised address. Absent: there is no route for it. */
@@ -76,7 +78,7 @@ export class HttpServer implements ProtocolServer {
     app.addHook('onRoute', ({ method, url }) => {
       routes.push(...[method].flat().map((name) => `${name} ${url}`));
     });
-    const parts = routeParts(options.env, options.api ?? {}, options.tls ?? null);
+    const parts = routeParts(options.env, options.api ?? {}, options.tls ?? null, options.memory);
     const { authenticator } = parts;
     addOriginCheck(app, authenticator, options.advertiser);
     addRpcTunnel(app.server, authenticator, options.acceptRpc);

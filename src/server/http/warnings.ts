@@ -50,7 +50,7 @@ function warningsOf(request: FastifyRequest): string[] {
     }
   };
   collect(request.query ?? {}, query, 'in the query');
-  // A body that was not read as JSON is still a stream.
+  // A body that was not read as JSON is still an `UnreadBody`.
   if (isPlainObject(request.body)) collect(request.body, body, 'in the body');
   return [...found];
 }

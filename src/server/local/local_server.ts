@@ -3,6 +3,7 @@
  * that they may write the folder, so the users, tokens and TLS of network listeners do not apply.
  */
 import type { Socket } from 'node:net';
+import { RequestMemory } from '../../budget/index.ts';
 import type { LocalCall } from '../../client/index.ts';
 import type { StoreConnection } from '../../embedded/index.ts';
 import { IoException, newHolderRecord } from '../../io/index.ts';
@@ -26,6 +27,8 @@ import { LocalListener } from './local_listener.ts';
 export interface LocalServerOptions {
   /** As in `ServerOptions`. Default: callers may read, write and remove any path. */
   readonly allowedPaths?: readonly string[] | undefined;
+  /** That of the process's server, if it has one. */
+  readonly memory?: RequestMemory;
   /** Called when a server asks for the folder. Absent: the request is refused. */
   readonly onHandOver?: () => void;
   /** Names the socket as on this platform. */
@@ -63,13 +66,14 @@ export class LocalServer {
   ): Promise<LocalServer> {
     const engine = connection.service;
     const { env, logger } = engine;
-    const { allowedPaths } = options;
+    const { allowedPaths, memory = new RequestMemory() } = options;
     const clusterId = uuidOf(engine.manifest.store.storeId);
     const parts: Parts = {
       connection,
       engine,
       env,
       logger,
+      memory,
       isLocal: true,
       place: new ServerPlace({ startCode: env.clock.nowMs(), clusterId, advertised: null }),
       // A caller connects when it opens the folder, and may make its first call much later.
@@ -120,13 +124,14 @@ export class LocalServer {
   }
 
   #startHttp(): ProtocolServer {
-    const { connection, env, place, paths, requests } = this.#parts;
+    const { connection, env, memory, place, paths, requests } = this.#parts;
     const fixtures = new Fixtures(connection);
     const limits = HTTP_LIMITS;
     return new LazyHttpServer({
       connection,
       env,
       limits,
+      memory,
       advertiser: place,
       fixtures,
       paths,

@@ -7,7 +7,9 @@
  *
  * Buffers (parts of requests, and responses that were not taken): above `bufferBytesMax`, no call
  * begins for a client that has a response to take, and clients that make no progress are dropped.
+ * The same holds while calls and responses have more than the server's request memory leaves them.
  */
+import type { Pool, RequestMemory } from '../../budget/index.ts';
 import type { Env, Timer } from '../../io/index.ts';
 import type { RpcLimits } from './limits.ts';
 
@@ -38,6 +40,11 @@ export class TrafficBudget {
   inputBytes = 0;
   /** Bytes of responses that clients have not taken. */
   outputBytes = 0;
+  /** Large frames that are arriving. They have their own reserve, which running calls cannot use up. */
+  readonly frames: Pool;
+  readonly #calls: Pool;
+  /** Of `callBytes` and `outputBytes`, what `#calls` has counted. */
+  #countedBytes = 0;
   readonly #env: Pick<Env, 'timers' | 'clock'>;
   readonly #limits: RpcLimits;
   readonly #users: ReadonlySet<BudgetUser>;
@@ -55,14 +62,21 @@ export class TrafficBudget {
     env: Pick<Env, 'timers' | 'clock'>,
     limits: RpcLimits,
     users: ReadonlySet<BudgetUser>,
+    memory: RequestMemory,
   ) {
+    this.frames = memory.pool('rpcFrames');
+    this.#calls = memory.pool('rpcCalls');
     this.#env = env;
     this.#limits = limits;
     this.#users = users;
   }
 
   get hasFullBuffers(): boolean {
-    return this.inputBytes + this.outputBytes > this.#limits.bufferBytesMax;
+    return (
+      this.inputBytes + this.outputBytes > this.#limits.bufferBytesMax ||
+      this.#calls.ceilingFreeBytes < 0 ||
+      this.frames.ceilingFreeBytes < 0
+    );
   }
 
   /** Returns whether a request may be read now. If not, `takeTurn` is called when it may. */
@@ -117,8 +131,11 @@ export class TrafficBudget {
     });
   }
 
-  /** Starts to look for stalled clients if the buffers are full. */
+  /** Updates the request memory, and starts to look for stalled clients if the buffers are full. */
   checkBuffers(): void {
+    const added = this.callBytes + this.outputBytes - this.#countedBytes;
+    this.#countedBytes += added;
+    if (added !== 0) this.#calls.add(added);
     if (this.#sweep !== null || !this.hasFullBuffers) return;
     const periodMs = this.#limits.overloadTimeoutMs / SWEEPS_PER_TIMEOUT;
     this.#sweep = this.#env.timers.after(periodMs, () => {

@@ -4,6 +4,8 @@
  * never reads makes the server hold a bounded number of bytes.
  */
 import type { Socket } from 'node:net';
+import { SMALL_REQUEST_BYTES } from '../../budget/index.ts';
+import type { Hold } from '../../budget/index.ts';
 import { nextTick } from '../../io/index.ts';
 import type { Timer } from '../../io/index.ts';
 import { CALL_ID_NONE, exceptionFrame } from '../../wire/index.ts';
@@ -18,8 +20,6 @@ import { FrameOutput } from './frame_output.ts';
 import { Handshake } from './handshake.ts';
 import type { Session } from './handshake.ts';
 
-/** A frame up to this size may arrive even when the budget is exhausted. */
-const SMALL_FRAME_MAX = 64 * 1024;
 /** Bytes of a refused frame that are read for the sake of its header. */
 const REFUSED_START = 1024;
 
@@ -30,6 +30,8 @@ export class RpcConnection implements BudgetUser {
   readonly #input: FrameInput;
   readonly #output: FrameOutput;
   readonly #handshake: Handshake;
+  /** The part of a large frame that has arrived. */
+  readonly #frame: Hold;
   readonly #ended: AbortController = new AbortController();
   /** Null until the handshake is complete. */
   #runner: CallRunner | null = null;
@@ -53,6 +55,7 @@ export class RpcConnection implements BudgetUser {
   /** Takes the socket over. `closed` is called when it has ended, never within this call. */
   constructor(accepted: Socket, context: ConnectionContext, closed: () => void) {
     this.#input = new FrameInput(context.spares);
+    this.#frame = context.budget.frames.hold();
     const direct = new DirectSocket(accepted, context.scratch, (bytes, length) => {
       if (this.#isClosing) return;
       this.#input.push(bytes, length, context.env.clock.monotonicMs());
@@ -146,6 +149,7 @@ export class RpcConnection implements BudgetUser {
   #dropInput(): void {
     if (!this.#isReading) this.#context.budget.inputBytes -= this.#input.size;
     this.#input.clear();
+    this.#frame.set(0);
     this.#context.budget.release(this);
   }
 
@@ -226,22 +230,29 @@ export class RpcConnection implements BudgetUser {
     const length = this.#input.peekU32();
     const { frameBytesMax, callBytesMax } = this.#context.limits;
     if (length > frameBytesMax) {
-      return this.#refuseFrame(length, 'RequestTooBigException', frameBytesMax);
+      return this.#refuseFrame(
+        length,
+        'RequestTooBigException',
+        `is greater than max allowed ${frameBytesMax}`,
+      );
     }
     if (!this.#isAdmitted && !this.#admit(length)) return false;
     if (this.#input.size < 4 + length) {
-      if (length <= SMALL_FRAME_MAX) return false;
+      if (length <= SMALL_REQUEST_BYTES) return false;
       const { callBytes, inputBytes } = this.#context.budget;
-      if (callBytes + inputBytes > callBytesMax) {
-        return this.#refuseFrame(length, 'CallQueueTooBigException', callBytesMax);
+      this.#frame.set(this.#input.size);
+      if (callBytes + inputBytes > callBytesMax || !this.#frame.mayGrow()) {
+        const cause = 'does not fit beside the requests under way: try again';
+        return this.#refuseFrame(length, 'CallQueueTooBigException', cause);
       }
       if (this.#timer === null) this.#watchArrival(this.#input.size);
       return false;
     }
-    if (length > SMALL_FRAME_MAX) {
+    if (length > SMALL_REQUEST_BYTES) {
       this.#stopTimer();
       if (!this.#context.budget.admitArrived(this, this.#hasTurn)) return this.#queue();
       this.#isAdmitted = false;
+      this.#frame.set(0);
       this.#context.budget.release(this);
     }
     this.#input.skip(4);
@@ -254,7 +265,7 @@ export class RpcConnection implements BudgetUser {
   /** Returns whether the next request may be read. If not, the connection pauses until it may. */
   #admit(length: number): boolean {
     const { budget } = this.#context;
-    const isLarge = length > SMALL_FRAME_MAX;
+    const isLarge = length > SMALL_REQUEST_BYTES;
     const isBulk = isLarge || this.#calls > 0 || this.#hasCalled;
     if (isBulk && !budget.admit(this, this.#hasTurn)) return this.#queue();
     if (isLarge) budget.reserve(this, length);
@@ -274,11 +285,11 @@ export class RpcConnection implements BudgetUser {
   }
 
   /** Refuses a frame once its header has arrived, and closes the connection, as HBase does. */
-  #refuseFrame(length: number, type: string, max: number): boolean {
+  #refuseFrame(length: number, type: string, cause: string): boolean {
     const want = Math.min(length, REFUSED_START);
     if (this.#input.size < 4 + want) return false;
     this.#input.skip(4);
-    const message = `RPC data length of ${length} received from ${this.#socket.remoteAddress} is greater than max allowed ${max}`;
+    const message = `RPC data length of ${length} received from ${this.#socket.remoteAddress} ${cause}`;
     this.#runner!.reject(this.#input.take(want), new RemoteException(type, message));
     this.#finish();
     return false;

@@ -1,5 +1,6 @@
 /** The server of HBase's native RPC. */
 import type { Socket } from 'node:net';
+import type { RequestMemory } from '../../budget/index.ts';
 import { connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Logger } from '../../engine/index.ts';
@@ -23,6 +24,7 @@ export class RpcServer implements ProtocolServer {
     readonly services: readonly RpcService[];
     readonly env: Pick<Env, 'timers' | 'clock'>;
     readonly limits: RpcLimits;
+    readonly memory: RequestMemory;
     readonly clusterId: string;
     readonly logger: Logger;
     readonly requests?: RequestLog;
@@ -41,7 +43,7 @@ export class RpcServer implements ProtocolServer {
       scratch,
       spares: [],
       isLocal: parts.isLocal === true,
-      budget: new TrafficBudget(env, limits, this.#connections),
+      budget: new TrafficBudget(env, limits, this.#connections, parts.memory),
     };
     this.#connectionsMax = connectionsAllowed(limits.connectionsMax, 'rpc');
   }

@@ -2,6 +2,7 @@
  * What a service of the native RPC looks like to the connection that carries its calls. A service is a table of methods;
  * a method gets the bytes of its request message and gives the bytes of its response message, with cells beside both.
  */
+import type { RequestMemory } from '../../budget/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Logger, RegionService } from '../../engine/index.ts';
 import type { StoreConnection } from '../../embedded/index.ts';
@@ -86,6 +87,7 @@ export interface ServerParts {
   readonly place: ServerPlace;
   readonly logger: Logger;
   readonly limits: RpcLimits;
+  readonly memory: RequestMemory;
   /** Every path that a request names must pass these checks. */
   readonly paths: AllowedPaths;
   readonly requests: RequestLog;

@@ -20,12 +20,13 @@ const NAMES = Object.keys({
   tls: true,
   allowedPaths: true,
   slowRequestMs: true,
+  requestMemoryBytes: true,
   advertise: true,
   logger: true,
 } satisfies Record<keyof ServerOptions, true>);
 
 /** Two edits turn a short name into another word: `path` into `auth`, `ttl` into `tls`. */
-const LONG_NAMES = ['allowedPaths', 'slowRequestMs'];
+const LONG_NAMES = ['allowedPaths', 'slowRequestMs', 'requestMemoryBytes'];
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['ssl', 'tls'],
   ['allowPath', 'allowedPaths'],

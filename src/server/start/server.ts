@@ -1,5 +1,6 @@
 /** Starts and stops the listeners that serve one store. */
 import type { Socket } from 'node:net';
+import type { RequestMemory } from '../../budget/index.ts';
 import { StoreConnection, open } from '../../embedded/index.ts';
 import type { Logger } from '../../engine/index.ts';
 import { checkGatewayLimits, resolveGatewayLimits } from '../../gateway/index.ts';
@@ -26,6 +27,7 @@ import { RequestLog } from '../metrics/request_log.ts';
 import { RpcServer } from '../rpc/rpc_server.ts';
 import { RPC_LIMITS } from '../rpc/limits.ts';
 import type { RpcLimits } from '../rpc/limits.ts';
+import { createRequestMemory } from './request_memory.ts';
 import type { DoorOptions, RunningServer, ServerAddresses, ServerOptions } from './server_api.ts';
 import { serve } from './services.ts';
 import type { Served } from './services.ts';
@@ -41,6 +43,14 @@ export const ZOOKEEPER_PORT = 2181;
  */
 export async function startServer(options: ServerOptions = {}): Promise<RunningServer> {
   checkOptionNames(options);
+  return startServerWithin(createRequestMemory(options), options);
+}
+
+/** As `startServer`, with a request memory that other listeners of the process share. */
+export async function startServerWithin(
+  memory: RequestMemory,
+  options: ServerOptions,
+): Promise<RunningServer> {
   const env = options.env ?? realEnv();
   const { slowRequestMs = 0 } = options;
   if (typeof slowRequestMs !== 'number' || !(slowRequestMs >= 0)) {
@@ -49,7 +59,7 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
   // Not with the machine's `env`: a store in memory would put its files on the disk.
   const own = options.env === undefined ? {} : { env };
   const connection = options.connection ?? (await open(undefined, own));
-  const server = new Server(connection, env, options);
+  const server = new Server(connection, env, memory, options);
   try {
     await server.start();
   } catch (error) {
@@ -70,6 +80,7 @@ class Server implements RunningServer {
   readonly exposed: string[] = [];
   readonly connection: Connection;
   readonly #env: Env;
+  readonly #memory: RequestMemory;
   readonly #options: ServerOptions;
   readonly #place: ServerPlace;
   readonly #fixtures: Fixtures;
@@ -90,7 +101,7 @@ class Server implements RunningServer {
   #isAnnounced = false;
   #closing: Promise<void> | null = null;
 
-  constructor(connection: Connection, env: Env, options: ServerOptions) {
+  constructor(connection: Connection, env: Env, memory: RequestMemory, options: ServerOptions) {
     this.connection = connection;
     this.#fixtures = new Fixtures(connection);
     const store = connection instanceof StoreConnection ? connection.service : null;
@@ -104,6 +115,7 @@ class Server implements RunningServer {
       slowMs: options.slowRequestMs,
     });
     this.#env = env;
+    this.#memory = memory;
     this.#options = options;
     this.#place = new ServerPlace({
       startCode: env.clock.nowMs(),
@@ -204,6 +216,7 @@ class Server implements RunningServer {
         connection: this.connection,
         env: this.#env,
         limits: resolveGatewayLimits(options.limits),
+        memory: this.#memory,
         requests: this.#requests,
         logger: this.#options.logger,
         auth: this.#auth,
@@ -284,6 +297,7 @@ class Server implements RunningServer {
         logger: this.#options.logger ?? connection.service.logger,
         limits: this.#rpcLimits(),
         paths: this.#paths,
+        memory: this.#memory,
         requests: this.#requests,
       },
       this.#auth,
@@ -304,6 +318,7 @@ class Server implements RunningServer {
       env: this.#env,
       limits: this.#rpcLimits(),
       clusterId: this.#place.clusterId,
+      memory: this.#memory,
       requests: this.#requests,
       logger: this.#options.logger ?? (connection as StoreConnection).service.logger,
     });
@@ -325,6 +340,7 @@ class Server implements RunningServer {
       ...((http?.rpcTunnel ?? isRpcOn) ? { acceptRpc } : {}),
       tls: this.#tls,
       paths: this.#paths,
+      memory: this.#memory,
       requests: this.#requests,
       ...(logger === undefined ? {} : { logger }),
     });

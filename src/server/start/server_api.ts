@@ -64,6 +64,11 @@ export interface ServerOptions {
   readonly allowedPaths?: readonly string[];
   /** A request that takes this long is logged and kept in the slow log. Default 100. */
   readonly slowRequestMs?: number;
+  /**
+   * Bytes that the requests, scans and untaken responses of all protocols may hold together; at
+   * least 1 MiB. Default: 512 MiB, or twice the largest such limit that is given for one protocol.
+   */
+  readonly requestMemoryBytes?: number;
   /** The address that clients are sent to. Default: the one that each client connected to. */
   readonly advertise?: HostPort;
   /** pino or alike. Absent: nothing is logged. */

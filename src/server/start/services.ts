@@ -37,7 +37,7 @@ export async function serve(
   ];
   return {
     services,
-    zookeeper: new ZooKeeperServer(cluster, bare.env, bare.logger),
+    zookeeper: new ZooKeeperServer(cluster, bare.env, bare.logger, bare.memory),
     close: async () => {
       for (const service of services) service.close?.();
       await cluster.close();

@@ -13,7 +13,10 @@ import type { GatewayContext } from '../gateway/context.ts';
 import { GATEWAYS } from '../gateway/gateways.ts';
 import type { GatewayName } from '../gateway/gateways.ts';
 
-export interface StandaloneOptions extends Pick<GatewayContext, 'env' | 'logger' | 'auth'> {
+export interface StandaloneOptions extends Pick<
+  GatewayContext,
+  'env' | 'memory' | 'logger' | 'auth'
+> {
   /** Stays open when the gateways close. */
   readonly connection: RemoteConnection;
   readonly host: string;
@@ -30,7 +33,7 @@ export interface RunningGateways extends AsyncDisposable {
 
 /** Opens the gateways. Throws BindException, or IllegalArgumentException for bad TLS options. */
 export async function startGateways(options: StandaloneOptions): Promise<RunningGateways> {
-  const { connection, env, logger, auth, host } = options;
+  const { connection, env, memory, logger, auth, host } = options;
   const tls = options.tls === undefined ? null : await ServerTls.create(options.tls);
   const requests = new RequestLog(env.clock, { logger, slowMs: options.slowRequestMs });
   const hasUsers = !new Authenticator(auth ?? {}).isOpen;
@@ -51,7 +54,8 @@ export async function startGateways(options: StandaloneOptions): Promise<Running
       const own = options.gateways[kind.name];
       if (own === undefined) continue;
       const limits = resolveGatewayLimits(own.limits);
-      const protocol = kind.open({ connection, env, limits, requests, logger, auth, place: null });
+      const context = { connection, env, limits, memory, requests, logger, auth, place: null };
+      const protocol = kind.open(context);
       protocols.push(protocol);
       const port = own.port ?? kind.defaultPort;
       const accept: ProtocolServer['accept'] = (socket) => protocol.accept(socket);

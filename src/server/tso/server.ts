@@ -1,6 +1,7 @@
 /** Starts and stops one process of an oracle that fails over: its table, its lease and its port. */
 import { hostname } from 'node:os';
 import type { FastifyBaseLogger } from 'fastify';
+import { RequestMemory } from '../../budget/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { PortableConnection, PortableTable } from '../../model/index.ts';
 import { FailoverOracle, LEASE_FAMILY } from '../../tso/index.ts';
@@ -94,7 +95,7 @@ export async function startTsoServer(options: TsoServerOptions): Promise<TsoServ
       floor: options.floor ?? 0n,
       warn: (text) => logger?.warn({}, text),
     });
-    const parts = routeParts(env, options.api ?? {}, tls);
+    const parts = routeParts(env, options.api ?? {}, tls, new RequestMemory());
     addOriginCheck(app, parts.authenticator, { advertised });
     new BodyDeadlines(app.server, env, HTTP_LIMITS);
     addWarnings(app);

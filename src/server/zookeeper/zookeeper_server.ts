@@ -1,8 +1,9 @@
 /**
- * A ZooKeeper that knows nothing but this server: clients read the registry and keep a session. Nothing is written, nothing
- * changes, no watch fires, and a session is as long as its connection; who comes back with one is let in.
+ * A read-only ZooKeeper that knows only this server. No watch fires, and a session lasts as long as
+ * its connection; a client that returns with an old session is accepted.
  */
 import type { Socket } from 'node:net';
+import type { Pool, RequestMemory } from '../../budget/index.ts';
 import type { Logger } from '../../engine/index.ts';
 import { connectionsAllowed } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
@@ -11,6 +12,9 @@ import type { Cluster } from '../meta/index.ts';
 import { ZooKeeperSession } from './zookeeper_session.ts';
 
 export const CONNECTIONS_MAX = 4096;
+/** Parts of packets of all sessions. Above it, a session inside a large packet is dropped. */
+export const INPUT_BYTES_MAX: number = 16 * 1024 * 1024;
+const SMALL_PACKET_BYTES = 4096;
 
 export class ZooKeeperServer implements ProtocolServer {
   readonly #cluster: Cluster;
@@ -18,10 +22,16 @@ export class ZooKeeperServer implements ProtocolServer {
   readonly #logger: Logger;
   readonly #sockets = new Set<Socket>();
   readonly #connectionsMax: number = connectionsAllowed(CONNECTIONS_MAX, 'zookeeper');
-  readonly #input = { bytes: 0 };
+  readonly #pool: Pool;
   #isClosed = false;
 
-  constructor(cluster: Cluster, env: Pick<Env, 'timers' | 'random'>, logger: Logger) {
+  constructor(
+    cluster: Cluster,
+    env: Pick<Env, 'timers' | 'random'>,
+    logger: Logger,
+    memory: RequestMemory,
+  ) {
+    this.#pool = memory.pool('zookeeper', INPUT_BYTES_MAX, SMALL_PACKET_BYTES);
     this.#logger = logger;
     this.#cluster = cluster;
     this.#env = env;
@@ -34,7 +44,7 @@ export class ZooKeeperServer implements ProtocolServer {
     }
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
-    new ZooKeeperSession(socket, this.#cluster, this.#env, this.#logger, this.#input).begin();
+    new ZooKeeperSession(socket, this.#cluster, this.#env, this.#logger, this.#pool.hold()).begin();
   }
 
   close(): Promise<void> {

@@ -1,5 +1,6 @@
 /** One connection to the ZooKeeper endpoint: framing, the handshake and the session timeout. */
 import type { Socket } from 'node:net';
+import type { Hold } from '../../budget/index.ts';
 import type { Logger } from '../../engine/index.ts';
 import { StoreException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
@@ -19,9 +20,6 @@ import { ZXID, respond } from './zookeeper_reads.ts';
 
 /** Requests of readers are short. */
 export const PACKET_BYTES_MAX: number = 1024 * 1024;
-/** Parts of packets of all sessions. Above it, a session inside a large packet is dropped. */
-export const INPUT_BYTES_MAX: number = 16 * 1024 * 1024;
-const SMALL_PACKET_BYTES = 4096;
 const SETUP_TIMEOUT_MS = 20_000;
 /** Bounds of the time-out that a client may ask for. */
 const TIMEOUT_MS_MIN = 4_000;
@@ -32,9 +30,7 @@ export class ZooKeeperSession {
   readonly #cluster: Cluster;
   readonly #env: Pick<Env, 'timers' | 'random'>;
   readonly #logger: Logger;
-  /** Of all sessions, and this one's part. */
-  readonly #allInput: { bytes: number };
-  #countedBytes = 0;
+  readonly #hold: Hold;
   #input: Buffer = Buffer.alloc(0);
   #isConnected = false;
   #timeoutMs = SETUP_TIMEOUT_MS;
@@ -45,9 +41,9 @@ export class ZooKeeperSession {
     cluster: Cluster,
     env: Pick<Env, 'timers' | 'random'>,
     logger: Logger,
-    allInput: { bytes: number },
+    hold: Hold,
   ) {
-    this.#allInput = allInput;
+    this.#hold = hold;
     this.#logger = logger;
     this.#socket = socket;
     this.#cluster = cluster;
@@ -63,7 +59,7 @@ export class ZooKeeperSession {
     socket.once('end', () => socket.end());
     socket.once('close', () => {
       this.#timer.cancel();
-      this.#countInput(0);
+      this.#hold.set(0);
     });
     this.#wait();
     socket.resume();
@@ -87,16 +83,10 @@ export class ZooKeeperSession {
       if (!(error instanceof StoreException)) throw error;
       this.#socket.destroy();
     }
-    this.#countInput(this.#input.length);
-    if (this.#allInput.bytes > INPUT_BYTES_MAX && this.#input.length > SMALL_PACKET_BYTES)
-      this.#socket.destroy();
+    this.#hold.set(this.#input.length);
+    if (!this.#hold.mayGrow()) this.#socket.destroy();
     // A client that takes no answers is not heard either, so its session runs out.
     if (this.#socket.writableNeedDrain) this.#socket.pause();
-  }
-
-  #countInput(bytes: number): void {
-    this.#allInput.bytes += bytes - this.#countedBytes;
-    this.#countedBytes = bytes;
   }
 
   /** Four letters ask how the server is, before any session. */

@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
+import { RequestMemory } from '../../../src/budget/index.ts';
 import { SILENT } from '../../../src/engine/logger.ts';
 import { ServerPlace } from '../../../src/server/net/place.ts';
 import { RpcServer } from '../../../src/server/rpc/rpc_server.ts';
@@ -49,6 +50,7 @@ async function startOnSimulatedDisk() {
   const logger = { ...SILENT, error: (fields: { err?: unknown }) => bugs.push(fields.err) };
   const place = new ServerPlace({ startCode: 1, clusterId: 'id', advertised: null });
   const limits = { ...RPC_LIMITS, closeTimeoutMs: 0 };
+  const memory = new RequestMemory();
   const served = await serve({
     connection,
     engine: connection.service,
@@ -56,10 +58,11 @@ async function startOnSimulatedDisk() {
     place,
     logger,
     limits,
+    memory,
   });
   // Cellar's own extension stays out: its calls may open connections.
   const services = served.services.filter(({ name }) => name !== EXTENSION_SERVICE);
-  const rpc = new RpcServer({ services, env, limits, clusterId: 'id', logger });
+  const rpc = new RpcServer({ services, env, limits, memory, clusterId: 'id', logger });
   const close = async (): Promise<void> => {
     await Promise.all([rpc.close(), served.zookeeper.close()]);
     await served.close();

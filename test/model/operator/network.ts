@@ -1,6 +1,7 @@
 /** A Cellar server that speaks HBase's RPC over sockets in virtual time, so that a seed replays. */
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
+import { RequestMemory } from '../../../src/budget/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
 import { AllowedPaths } from '../../../src/server/access/allowed_paths.ts';
@@ -87,7 +88,8 @@ export async function serveFar(env: SimEnv, connection: StoreConnection) {
   const place = new ServerPlace({ startCode: env.clock.nowMs(), clusterId, advertised: null });
   place.rpcPort = 16_020;
   const requests = new RequestLog(env.clock, {});
-  const common = { env, limits: RPC_LIMITS, logger: engine.logger, requests };
+  const memory = new RequestMemory();
+  const common = { env, limits: RPC_LIMITS, memory, logger: engine.logger, requests };
   const paths = AllowedPaths.unconfined(env.fs);
   const served = await serve({ ...common, connection, engine, place, paths }, {});
   const listener = new RpcServer({ ...common, services: served.services, clusterId });

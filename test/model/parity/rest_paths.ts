@@ -1,4 +1,5 @@
 /** The path through the REST gateway's resources, with JSON bodies. */
+import { RequestMemory } from '../../../src/budget/index.ts';
 import { GATEWAY_LIMITS } from '../../../src/gateway/index.ts';
 import { RestGateway } from '../../../src/gateway/rest/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
@@ -66,7 +67,13 @@ function requestOf({ tableName, row, mutations: [mutation], condition }) {
 }
 
 async function run({ store }, call) {
-  const deps = { connection: store, limits: GATEWAY_LIMITS, hbaseVersion: '', startedMs: 0 };
+  const deps = {
+    connection: store,
+    limits: GATEWAY_LIMITS,
+    memory: new RequestMemory(),
+    hbaseVersion: '',
+    startedMs: 0,
+  };
   const { body = '', ...line } = requestOf(call);
   const { response } = await new RestGateway(deps, memoryEnv()).handle({
     ...line,

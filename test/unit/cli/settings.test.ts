@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { misspeltVariables, readConfig } from '../../../src/cli/config_file.ts';
-import { GATEWAY_SETTINGS } from '../../../src/cli/gateway_options.ts';
+import { GATEWAY_SETTINGS, requestMemoryOf } from '../../../src/cli/gateway_options.ts';
 import { processHost, serveCommand } from '../../../src/cli/serve.ts';
 import { OPEN_OPTIONS } from '../../../src/embedded/index.ts';
 import { memoryEnv, simEnv } from '../../../src/io/index.ts';
@@ -39,6 +39,7 @@ test.each([
   ['\nmemstore_bytes', '/c:2: expected name = value'],
   ['memstore_bytes = 5 hours', 'memstore_bytes must be a whole number'],
   ['memstore_bytes = 5', 'at least 1048576'],
+  ['request_memory_bytes = much', 'request_memory_bytes must be a whole number'],
   ['salvage = yes', 'true or false'],
   ['memstore = 5', 'memstore'],
   ['memstore_byte = 2m', 'memstore_byte in /c; did you mean memstore_bytes?'],
@@ -64,6 +65,21 @@ test('serve hands its flags to open', async () => {
     tsoFloor: 7n,
     logger: null,
   });
+});
+
+test('the request memory comes from its flag, or else from its setting', async () => {
+  const { gateways } = await configOf('request_memory_bytes = 64m');
+  // One protocol may take three quarters of it.
+  const freeOf = (flags: object) => requestMemoryOf(flags, gateways, {}).pool('rest').freeBytes;
+  expect([freeOf({}), freeOf({ requestMemoryBytes: 4 << 20 })]).toEqual([48 << 20, 3 << 20]);
+  const host = processHost(memoryEnv(), () => Promise.reject(new Error('not opened')));
+  const quiet = { ...host, variables: {}, onStop: () => () => undefined };
+  const run = (value: string) =>
+    serveCommand(quiet, () => undefined).parseAsync(['--request-memory-bytes', value], {
+      from: 'user',
+    });
+  await expect(run('256')).rejects.toThrow('1 MiB or more, not 256');
+  await expect(run('256m')).rejects.toThrow('not opened');
 });
 
 test('config list names every option', async () => {

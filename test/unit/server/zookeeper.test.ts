@@ -3,16 +3,17 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { RequestMemory } from '../../../src/budget/index.ts';
 import { SILENT } from '../../../src/engine/logger.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import type { RunningServer } from '../../../src/server/index.ts';
 import type { Cluster } from '../../../src/server/meta/index.ts';
-import { ZooKeeperServer } from '../../../src/server/zookeeper/index.ts';
 import {
   INPUT_BYTES_MAX,
-  PACKET_BYTES_MAX,
-} from '../../../src/server/zookeeper/zookeeper_session.ts';
+  ZooKeeperServer,
+} from '../../../src/server/zookeeper/zookeeper_server.ts';
+import { PACKET_BYTES_MAX } from '../../../src/server/zookeeper/zookeeper_session.ts';
 import { Fields, JuteWriter, decodeServerName } from '../../../src/wire/index.ts';
 import { FrameClient } from './rpc/frame_client.ts';
 
@@ -91,7 +92,7 @@ describe('sessions', () => {
       },
     });
     socket.cork();
-    const protocol = new ZooKeeperServer({} as Cluster, realEnv(), SILENT);
+    const protocol = new ZooKeeperServer({} as Cluster, realEnv(), SILENT, new RequestMemory());
     protocol.accept(Object.assign(socket, { setNoDelay: () => socket }) as unknown as Socket);
     socket.push(connectPacket(true));
     const ping = new JuteWriter().int(-2).int(11).packet();
@@ -104,7 +105,7 @@ describe('sessions', () => {
   });
 
   test('a client inside a large packet is dropped while partial packets fill the budget', async () => {
-    const protocol = new ZooKeeperServer({} as Cluster, realEnv(), SILENT);
+    const protocol = new ZooKeeperServer({} as Cluster, realEnv(), SILENT, new RequestMemory());
     const large = Buffer.alloc(PACKET_BYTES_MAX);
     large.writeInt32BE(PACKET_BYTES_MAX);
     const send = async (bytes: Uint8Array): Promise<Duplex> => {

@@ -8,6 +8,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type Negotiator from 'negotiator';
+import type { Hold, Pool } from '../../../budget/index.ts';
 import { credentialsRefusal } from '../../../wire/extension/index.ts';
 import { RestError, RestGateway, errorResponse } from '../../../gateway/rest/index.ts';
 import type { RestOutcome, RestRequest } from '../../../gateway/rest/index.ts';
@@ -20,7 +21,7 @@ import { HBASE_VERSION } from '../../meta/index.ts';
 import { logIfTlsHello } from '../../net/tls.ts';
 import type { GatewayContext } from '../context.ts';
 import { RunQueue } from '../run_queue.ts';
-import { Bodies } from './body.ts';
+import { readRestBody } from './body.ts';
 import { RestConnection } from './connection.ts';
 import { send } from './response.ts';
 
@@ -34,7 +35,7 @@ export class RestServer implements ProtocolServer {
   readonly #context: GatewayContext;
   readonly #gateway: RestGateway;
   readonly #authenticator: Authenticator;
-  readonly #bodies: Bodies;
+  readonly #pool: Pool;
   readonly #queue = new RunQueue();
   readonly #server: Server;
   readonly #connections = new Map<Socket, RestConnection>();
@@ -43,14 +44,14 @@ export class RestServer implements ProtocolServer {
   #closing: Promise<void> | null = null;
 
   constructor(context: GatewayContext) {
-    const { connection, limits, env } = context;
+    const { connection, limits, memory, env } = context;
     this.#context = context;
     this.#gateway = new RestGateway(
-      { connection, limits, hbaseVersion: HBASE_VERSION, startedMs: env.clock.nowMs() },
+      { connection, limits, memory, hbaseVersion: HBASE_VERSION, startedMs: env.clock.nowMs() },
       env,
     );
     this.#authenticator = new Authenticator(context.auth);
-    this.#bodies = new Bodies(limits);
+    this.#pool = memory.pool('rest', limits.pendingBytesMax);
     this.#server = createServer({
       maxHeaderSize: HEADER_BYTES_MAX,
       requestTimeout: 0,
@@ -110,14 +111,17 @@ export class RestServer implements ProtocolServer {
     const { env, requests, logger } = this.#context;
     const startMs = env.clock.monotonicMs();
     const address = request.socket.remoteAddress ?? '';
+    const hold = this.#pool.hold();
     client.isWorking = true;
-    const { response, operation, table } = await this.#handle(client, request).catch((error) => ({
-      response: errorResponse(error),
-      operation: 'unknown',
-      table: null,
-    }));
+    const { response, operation, table } = await this.#handle(client, request, hold).catch(
+      (error) => ({
+        response: errorResponse(error),
+        operation: 'unknown',
+        table: null,
+      }),
+    );
     client.isWorking = false;
-    this.#bodies.release(request);
+    hold.set(0);
     this.#queue.leave(request);
     let { failure } = response;
     try {
@@ -141,10 +145,14 @@ export class RestServer implements ProtocolServer {
     }
   }
 
-  async #handle(client: RestConnection, request: IncomingMessage): Promise<RestOutcome> {
+  async #handle(
+    client: RestConnection,
+    request: IncomingMessage,
+    hold: Hold,
+  ): Promise<RestOutcome> {
     const Negotiator = (this.#negotiator ??= (await import('negotiator')).default);
     const { method = '', url: target = '', headers } = request;
-    const { place } = this.#context;
+    const { place, limits } = this.#context;
     const advertised = place?.advertised?.host ?? null;
     const refusal = crossOriginRefusal(request, this.#authenticator.isOpen, advertised);
     if (refusal !== null) throw new RestError(403, refusal);
@@ -155,7 +163,9 @@ export class RestServer implements ProtocolServer {
     }
     const readBody: RestRequest['readBody'] = async () => {
       client.isWorking = false;
-      const body = await this.#bodies.read(request).finally(() => (client.isWorking = true));
+      const body = await readRestBody(request, limits.requestBytesMax, hold).finally(
+        () => (client.isWorking = true),
+      );
       await this.#queue.enter(request, body.length);
       return body;
     };

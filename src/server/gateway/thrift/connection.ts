@@ -3,6 +3,8 @@
  * the previous response, so responses are in order and a slow reader holds one at most.
  */
 import type { Socket } from 'node:net';
+import { SMALL_REQUEST_BYTES } from '../../../budget/index.ts';
+import type { Hold, Pool } from '../../../budget/index.ts';
 import type { ScannerLeases } from '../../../gateway/index.ts';
 import { FORMAT_HEAD_SIZE, Pace, RequestSplitter } from '../../../gateway/thrift/index.ts';
 import { Session, detectFormat } from '../../../gateway/thrift/index.ts';
@@ -12,15 +14,13 @@ import { exceptionOf } from '../../rpc/exceptions.ts';
 import { logIfTlsHello } from '../../net/tls.ts';
 import type { GatewayContext } from '../context.ts';
 import type { RunQueue } from '../run_queue.ts';
-import { ALLOWANCE_BYTES } from './budget.ts';
-import type { Budget, Holder } from './budget.ts';
 
 export interface Shared {
   readonly service: ServiceName;
   readonly protocols: Protocols;
   readonly scanners: ScannerLeases<OpenScan>;
   readonly scansAhead: Set<OpenScan>;
-  readonly budget: Budget;
+  readonly pool: Pool;
   readonly queue: RunQueue;
 }
 
@@ -34,10 +34,11 @@ const WRITE_SIZE = 256 * 1024;
 /** The first byte of a SASL negotiation. */
 const SASL_START = 1;
 
-export class ThriftConnection implements Holder {
+export class ThriftConnection {
   readonly #socket: Socket;
   readonly #context: GatewayContext;
   readonly #shared: Shared;
+  readonly #hold: Hold;
   /** The first bytes, until they show the format. */
   #head: Buffer = Buffer.alloc(0);
   #stream: Stream | null = null;
@@ -53,6 +54,7 @@ export class ThriftConnection implements Holder {
     this.#socket = socket;
     this.#context = context;
     this.#shared = shared;
+    this.#hold = shared.pool.hold();
     this.#progressMs = context.env.clock.monotonicMs();
     // A client may end its side after its last request, and still read the responses.
     socket.allowHalfOpen = true;
@@ -62,7 +64,7 @@ export class ThriftConnection implements Holder {
     socket.resume();
   }
 
-  readonly wake: () => void = () => this.#regulate();
+  readonly #wake = (): void => this.#regulate();
 
   /** Closes the connection if the client has stalled, or has been idle for longer than allowed. */
   checkTimeouts(nowMs: number): void {
@@ -134,7 +136,7 @@ export class ThriftConnection implements Holder {
 
   #callContext(protocol: Protocol): CallContext {
     const { connection, env, limits, place } = this.#context;
-    const { scanners, scansAhead, budget } = this.#shared;
+    const { scanners, scansAhead, pool } = this.#shared;
     const peer = { localAddress: this.#socket.localAddress ?? '' };
     return {
       connection,
@@ -148,7 +150,8 @@ export class ThriftConnection implements Holder {
         address: () => place.addressFor(peer),
       },
       requestBytes: () => this.#callBytes,
-      responseBytesMax: () => Math.min(limits.responseBytesMax, budget.free),
+      responseBytesMax: () =>
+        Math.min(limits.responseBytesMax, Math.max(pool.freeBytes, SMALL_REQUEST_BYTES)),
     };
   }
 
@@ -192,14 +195,14 @@ export class ThriftConnection implements Holder {
     this.#progressMs = this.#context.env.clock.monotonicMs();
   }
 
-  /** Charges the budget, and stops or resumes reading. */
+  /** Counts the bytes that are held, and stops or resumes reading. */
   #regulate(): void {
     const socket = this.#socket;
-    const { budget } = this.#shared;
     const waiting = socket.destroyed ? 0 : (this.#stream?.splitter.size ?? 0);
     const isDone = socket.destroyed && this.#state !== 'running';
-    budget.set(this, isDone ? 0 : waiting + this.#callBytes);
-    const mayRead = this.#state === 'reading' ? budget.mayRead(this) : waiting <= ALLOWANCE_BYTES;
+    this.#hold.set(isDone ? 0 : waiting + this.#callBytes);
+    const mayRead =
+      this.#state === 'reading' ? this.#hold.mayGrow(this.#wake) : waiting <= SMALL_REQUEST_BYTES;
     if (mayRead !== socket.isPaused()) return;
     if (!mayRead) return void socket.pause();
     // The time of the pause was not the client's.
@@ -211,7 +214,7 @@ export class ThriftConnection implements Holder {
   #write(bytes: Buffer): Promise<void> | null {
     const socket = this.#socket;
     if (socket.destroyed) return null;
-    if (socket.writableLength + bytes.length > ALLOWANCE_BYTES) return this.#writePieces(bytes);
+    if (socket.writableLength + bytes.length > SMALL_REQUEST_BYTES) return this.#writePieces(bytes);
     socket.write(bytes);
     return null;
   }

@@ -1,5 +1,6 @@
-/** The connections of one Thrift service, with their scanners and their shared memory budget. */
+/** The connections of one Thrift service, with their scanners and their pool of memory. */
 import type { Socket } from 'node:net';
+import type { Pool } from '../../../budget/index.ts';
 import { ScannerLeases } from '../../../gateway/index.ts';
 import { loadProtocols } from '../../../gateway/thrift/index.ts';
 import type { OpenScan, Protocols, ServiceName } from '../../../gateway/thrift/index.ts';
@@ -7,7 +8,6 @@ import type { Timer } from '../../../io/index.ts';
 import type { ProtocolServer } from '../../net/protocol_server.ts';
 import type { GatewayContext } from '../context.ts';
 import { RunQueue } from '../run_queue.ts';
-import { Budget } from './budget.ts';
 import { ThriftConnection } from './connection.ts';
 
 const KEEP_ALIVE_MS = 60_000;
@@ -18,7 +18,7 @@ export class ThriftServer implements ProtocolServer {
   readonly #context: GatewayContext;
   readonly #scanners: ScannerLeases<OpenScan>;
   readonly #scansAhead = new Set<OpenScan>();
-  readonly #budget: Budget;
+  readonly #pool: Pool;
   readonly #queue = new RunQueue();
   /** A connection is null until the protocols are loaded. */
   readonly #connections = new Map<Socket, ThriftConnection | null>();
@@ -29,8 +29,8 @@ export class ThriftServer implements ProtocolServer {
   constructor(service: ServiceName, context: GatewayContext) {
     this.#service = service;
     this.#context = context;
-    this.#scanners = new ScannerLeases(context.env, context.limits);
-    this.#budget = new Budget(context.limits.pendingBytesMax);
+    this.#scanners = new ScannerLeases(context.env, context.memory, context.limits);
+    this.#pool = context.memory.pool(service, context.limits.pendingBytesMax);
   }
 
   accept(socket: Socket): void {
@@ -58,7 +58,7 @@ export class ThriftServer implements ProtocolServer {
       service: this.#service,
       scanners: this.#scanners,
       scansAhead: this.#scansAhead,
-      budget: this.#budget,
+      pool: this.#pool,
       queue: this.#queue,
     };
     const connection = new ThriftConnection(socket, this.#context, { ...shared, protocols });

@@ -1,5 +1,6 @@
 /** The routes under /api. Each handler reads its own body, within its own limit. */
 import type { FastifyInstance } from 'fastify';
+import type { RequestMemory } from '../../../budget/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { Fixtures } from '../../admin/fixtures.ts';
 import type { RequestLog } from '../../metrics/request_log.ts';
@@ -8,10 +9,10 @@ import { Callers } from '../callers.ts';
 import { shownError } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { Authenticator } from './auth.ts';
+import { addBodyHooks } from './body.ts';
 import { addCellPageRoute } from './bulk/cell_pages.ts';
 import { addChangesRoute } from './changes.ts';
 import { addConfigRoutes } from './config.ts';
-import { LoadBodies } from './load_bodies.ts';
 import { sendAnswer, sendBytes } from './parts.ts';
 import type { ApiOptions, ApiParts, RouteParts } from './parts.ts';
 import { addPinRoutes } from './bulk/pins.ts';
@@ -29,14 +30,10 @@ import { addXaRoutes } from './xa.ts';
 /** Adds the API to an app, in a scope of its own. */
 export function addApi(
   app: FastifyInstance,
-  dependencies: Omit<ApiParts, 'loadBodies'>,
+  parts: ApiParts,
   fixtures: Fixtures | undefined,
   requests: RequestLog,
 ): void {
-  const parts: ApiParts = {
-    ...dependencies,
-    loadBodies: new LoadBodies(),
-  };
   addApiScope(app, parts, (scope) => {
     addStatusRoute(scope, parts, requests);
     addTsoRoutes(scope, parts, storeTsoSource(parts));
@@ -62,19 +59,24 @@ export function addApiScope(
   addRoutes: (scope: FastifyInstance) => void,
 ): void {
   void app.register(async (scope) => {
-    scope.removeAllContentTypeParsers();
-    scope.addContentTypeParser('*', (_request, payload, done) => done(null, payload));
+    addBodyHooks(scope, parts.memory);
     scope.addHook('onRequest', (request) => parts.identify(request));
     addRoutes(scope);
   });
 }
 
 /** Returns the checks of callers and the JSON answers that all routes use. */
-export function routeParts(env: Env, options: ApiOptions, tls: ServerTls | null): RouteParts {
+export function routeParts(
+  env: Env,
+  options: ApiOptions,
+  tls: ServerTls | null,
+  memory: RequestMemory,
+): RouteParts {
   const authenticator = new Authenticator(options.auth);
   const callers = new Callers(authenticator);
   const parts: RouteParts = {
     env,
+    memory,
     options,
     authenticator,
     peerTls: tls?.peerOptions() ?? null,

@@ -2,69 +2,61 @@
  * Streams the body of a load into its transaction, in pieces of about 1 MiB that end where a
  * record (a line, or a cell) ends. Only the bytes of the piece in progress are buffered here.
  */
+import type { RequestMemory } from '../../../budget/index.ts';
 import { u32 } from '../../../cell/index.ts';
 import { TransactionException } from '../../../model/index.ts';
 import type { LoadResult } from '../../../model/index.ts';
 import type { LoadPiece, LoadStream } from '../../../txn/index.ts';
-import { readBody } from './body.ts';
+import { readBody } from '../body_reader.ts';
+import type { BodySource } from '../body_reader.ts';
+import { bodyOf, refuse } from './body.ts';
 import type { BodyRequest } from './body.ts';
 import { bodyDecoder, parseLines } from './load_lines.ts';
 import type { LineEncoding } from './load_lines.ts';
 
 const PIECE_BYTES: number = 1024 * 1024;
+/** Bytes that the loads of all connections buffer. */
 const HELD_BYTES_MAX: number = 256 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
 /** JSON lines with rows and values in this encoding, or KeyValues each behind its u32 length. */
 export type LoadFormat = LineEncoding | 'cells';
 
-/** Bounds the bytes that all connections buffer. They count as they arrive, not as announced. */
-export class LoadBodies {
-  readonly #heldBytesMax: number;
-  #heldBytes = 0;
+interface LoadBodyOptions {
+  readonly format: LoadFormat;
+  readonly bytesMax: number;
+  readonly memory: RequestMemory;
+}
 
-  constructor(heldBytesMax: number = HELD_BYTES_MAX) {
-    this.#heldBytesMax = heldBytesMax;
-  }
+const refuseLoad: BodySource['refuse'] = (reason, message) =>
+  reason === 'busy' ? new TransactionException('STAGING_FULL', message) : refuse(reason, message);
 
-  /**
-   * Rejects as `readBody` and `load` do, and with STAGING_FULL while other loads use up the
-   * budget; a single load always fits. After a rejection nothing of the body is kept.
-   */
-  async stream(
-    request: BodyRequest,
-    { format, bytesMax }: { readonly format: LoadFormat; readonly bytesMax: number },
-    load: LoadStream,
-  ): Promise<LoadResult> {
-    const cutter = new PieceCutter(format);
-    const decode = format === 'cells' ? null : bodyDecoder();
-    let ownBytes = 0;
-    const hold = (bytes: number): void => {
-      this.#heldBytes += bytes - ownBytes;
-      ownBytes = bytes;
-    };
-    try {
-      await readBody(request, bytesMax, (chunk) => {
-        hold(ownBytes + chunk.length);
-        if (this.#heldBytes > Math.max(this.#heldBytesMax, ownBytes)) throw this.#full();
-        const piece = cutter.add(decode?.(chunk) ?? chunk);
-        return piece === null ? null : load.add(piece).then(() => hold(cutter.sizeBytes));
-      });
-      decode?.(null); // Refuses a body that ends inside a character.
-      return await load.finish(cutter.rest());
-    } catch (error) {
-      await load.discard();
-      throw error;
-    } finally {
-      hold(0);
-    }
-  }
-
-  #full(): Error {
-    return new TransactionException(
-      'STAGING_FULL',
-      `the loads under way hold more than ${this.#heldBytesMax} bytes: send this one again`,
-    );
+/**
+ * Rejects as `readBody` and `load` do, and with STAGING_FULL while other requests use up the
+ * memory. After a rejection nothing of the body is kept.
+ */
+export async function streamLoad(
+  request: BodyRequest,
+  { format, bytesMax, memory }: LoadBodyOptions,
+  load: LoadStream,
+): Promise<LoadResult> {
+  const cutter = new PieceCutter(format);
+  const decode = format === 'cells' ? null : bodyDecoder();
+  const hold = memory.pool('loads', HELD_BYTES_MAX).hold();
+  const take = (chunk: Uint8Array): Promise<void> | null => {
+    const piece = cutter.add(decode?.(chunk) ?? chunk);
+    return piece === null ? null : load.add(piece).then(() => hold.set(cutter.sizeBytes));
+  };
+  try {
+    const body = bodyOf(request, bytesMax);
+    if (body !== null) await readBody({ ...body, hold, refuse: refuseLoad }, take);
+    decode?.(null); // Refuses a body that ends inside a character.
+    return await load.finish(cutter.rest());
+  } catch (error) {
+    await load.discard();
+    throw error;
+  } finally {
+    hold.set(0);
   }
 }
 

@@ -2,13 +2,13 @@
 import type { Readable } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { RequestMemory } from '../../../budget/index.ts';
 import type { StoreConnection } from '../../../embedded/index.ts';
 import type { Env } from '../../../io/index.ts';
 import type { AllowedPaths } from '../../access/allowed_paths.ts';
 import type { BodyDeadlines } from '../deadlines.ts';
 import type { Answer } from './answers.ts';
 import type { ApiAuth, Authenticator, Caller } from './auth.ts';
-import type { LoadBodies } from './load_bodies.ts';
 
 export interface ApiOptions {
   readonly auth?: ApiAuth;
@@ -24,7 +24,6 @@ export interface ApiOptions {
 export interface ApiParts extends RouteParts {
   readonly connection: StoreConnection;
   readonly paths: AllowedPaths;
-  readonly loadBodies: LoadBodies;
   readonly deadlines: BodyDeadlines;
 }
 
@@ -32,6 +31,7 @@ export interface ApiParts extends RouteParts {
 export interface RouteParts {
   /** The machine's, also where the store is in memory. */
   readonly env: Env;
+  readonly memory: RequestMemory;
   readonly options: ApiOptions;
   readonly authenticator: Authenticator;
   /** For forwarding a request to another server over HTTPS. Null: Node's defaults. */

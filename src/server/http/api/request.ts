@@ -2,8 +2,9 @@
 import type { FastifyRequest } from 'fastify';
 import { TransactionException } from '../../../model/index.ts';
 import type { TransactionName } from '../../../model/index.ts';
+import { readWholeBody } from '../body_reader.ts';
 import { HttpRefusal } from './answers.ts';
-import { bodyBytes } from './body.ts';
+import { bodyOf } from './body.ts';
 
 export type Parameters = Readonly<Record<string, unknown>>;
 
@@ -29,7 +30,9 @@ export function headerParameters(request: FastifyRequest): Parameters {
 
 /** Returns the JSON object of a body, empty for none, and leaves it in `request.body`. */
 export async function jsonBody(request: FastifyRequest, bytesMax: number): Promise<Parameters> {
-  const bytes = await bodyBytes(request, bytesMax);
+  const body = bodyOf(request, bytesMax);
+  if (body === null) return {};
+  const bytes = await readWholeBody(body);
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('utf8').trim();
   if (text === '') return {};
   let value: unknown;

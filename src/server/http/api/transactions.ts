@@ -11,6 +11,7 @@ import type {
 } from '../../../model/index.ts';
 import { given, shownAnswer, shownError, shownRollback, shownStatus } from './answers.ts';
 import type { Answer } from './answers.ts';
+import { streamLoad } from './load_bodies.ts';
 import type { ApiParts } from './parts.ts';
 import type { Caller } from './auth.ts';
 import {
@@ -308,7 +309,8 @@ export async function loadBody(
   const isCells = request.headers['content-type']?.startsWith(CELLS_TYPE) === true;
   const load = transactions.streamLoad(name, seq, options);
   parts.deadlines.allowStreaming(request.raw);
-  return parts.loadBodies.stream(request, { format: isCells ? 'cells' : encoding, bytesMax }, load);
+  const format = isCells ? 'cells' : encoding;
+  return streamLoad(request, { format, bytesMax, memory: parts.memory }, load);
 }
 
 /** A refused load says how the transaction stands. */

@@ -14,7 +14,7 @@ import { Scanners } from './scanners.ts';
 export function clientService(parts: ServerParts): RpcService {
   const { engine, env, limits, systemRegions } = parts;
   const regions = new RegionFinder(engine, systemRegions);
-  const scanners = new Scanners(env, limits);
+  const scanners = new Scanners(env, parts.memory, limits);
   const gets = new Gets(engine, regions);
   const mutates = new Mutates(engine, regions);
   const endpoints = new Endpoints(engine, regions, mutates);

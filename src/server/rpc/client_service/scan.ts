@@ -103,7 +103,7 @@ export class Scans {
     call: RpcCall,
     found: FoundRegion | SystemRegion,
     message: ScanMessage,
-    messageBytes: number,
+    requestBytes: number,
   ): { client: ClientScanner; moment: ReadMoment } {
     const { spec } = message;
     const moment = this.#moment(found, message);
@@ -135,14 +135,14 @@ export class Scans {
       batch: this.#spares.take(layout),
       hold,
       maxResultSizeBytes: Math.min(spec.maxResultSizeBytes, this.#limits.scanBytesMax),
-      messageBytes,
+      requestBytes,
       needCursor: message.needCursor,
       nextCallSeq: 0,
       isBusy: false,
       unsent: 0,
       rowsScannedTold: 0,
       rowsFilteredTold: 0,
-      untilMs: 0,
+      renewedMs: 0,
     };
     if (isStoreRegion(found)) client.batch.rowBytesMax = found.table.settings.maxRowSizeBytes;
     this.#scanners.add(client);

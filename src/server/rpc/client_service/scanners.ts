@@ -1,6 +1,8 @@
 /** The open scanners of all clients, each with a lease that every call renews. */
+import { LeaseTable } from '../../../budget/index.ts';
+import type { Lease, RequestMemory } from '../../../budget/index.ts';
 import type { PastHold } from '../../../engine/index.ts';
-import type { Env, Timer } from '../../../io/index.ts';
+import type { Env } from '../../../io/index.ts';
 import type { CellBatch } from '../../../region/index.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcLimits } from '../limits.ts';
@@ -9,72 +11,66 @@ import type { FoundRegion } from './regions.ts';
 import type { ScanAhead } from './scan_ahead.ts';
 
 /** A client's scan of one region. */
-export interface ClientScanner {
+export interface ClientScanner extends Lease {
   readonly id: number;
   readonly found: FoundRegion | SystemRegion;
   scanner: RowScanner;
   /** Null where no page can be read before it is asked for. */
   readonly ahead: ScanAhead | null;
   readonly batch: CellBatch;
-  /** Keeps what it sees; null for a system region. */
+  /** Keeps the history that it reads; null for a system region. */
   readonly hold: PastHold | null;
   readonly maxResultSizeBytes: number;
-  /** Of the scan that it keeps. */
-  readonly messageBytes: number;
   readonly needCursor: boolean;
   /** What the next call must carry as its `next_call_seq`. */
   nextCallSeq: number;
-  /** A call is running. */
   isBusy: boolean;
-  /** Answers that still refer to the bytes of `batch`. */
+  /** Responses that still refer to the bytes of `batch`. */
   unsent: number;
-  /** Figures of the scanner that clients were told. */
+  /** The scanner's counters, as last reported to the client. */
   rowsScannedTold: number;
   rowsFilteredTold: number;
-  /** End of the lease on the steady clock. */
-  untilMs: number;
 }
 
-/** Ids of scanners closed of late that are remembered: a close that comes after is no error. */
+/** So many ids of closed scanners are remembered, so that a late close is no error. */
 const CLOSED_KEPT = 1000;
 /**
  * A scanner outlives a client that vanishes, until its lease ends. So only this many keep their page
- * buffer and the blocks under their cursors, for `WARM_MS` after a call. The others keep a position.
+ * buffer and the blocks under their cursors, until they are idle. The others keep a position.
  */
 export const WARM_SCANNERS_MAX = 128;
-export const WARM_MS = 500;
 
 export class Scanners {
-  readonly #env: Pick<Env, 'clock' | 'timers' | 'random'>;
-  readonly #limits: RpcLimits;
-  readonly #open = new Map<number, ClientScanner>();
-  /** Closed of late, and the `next_call_seq` that would have been next. */
+  readonly #open: LeaseTable<ClientScanner>;
+  /** The `next_call_seq` that each recently closed scanner would have expected. */
   readonly #closed = new Map<number, number>();
   /** The scanners that keep their buffers, the least recently used first. */
   readonly #warm = new Set<ClientScanner>();
-  #messageBytes = 0;
   #nextId: number;
-  #sweep: Timer | null = null;
 
-  constructor(env: Pick<Env, 'clock' | 'timers' | 'random'>, limits: RpcLimits) {
-    this.#env = env;
-    this.#limits = limits;
-    // A server started anew does not take the scanners of the last one for its own.
+  constructor(
+    env: Pick<Env, 'clock' | 'timers' | 'random'>,
+    memory: RequestMemory,
+    limits: RpcLimits,
+  ) {
+    this.#open = new LeaseTable(env, memory, {
+      countMax: limits.scannersMax,
+      bytesMax: limits.scanMessageBytesMax,
+      expiry: {
+        leaseMs: limits.scannerLeaseMs,
+        expire: (scanner) => this.abandon(scanner),
+        idle: (scanner) => this.#releaseBuffers(scanner),
+      },
+    });
+    // An id from before a restart must not name another client's scanner.
     this.#nextId = env.random.int(0x40000000) * 0x100000 + 1;
   }
 
-  get size(): number {
-    return this.#open.size;
-  }
-
   /** Throws RegionTooBusyException with too many open, or too large ones. */
-  checkRoom(messageBytes: number): void {
-    const { size } = this.#open;
-    const { scannersMax, scanMessageBytesMax } = this.#limits;
-    const fits = size === 0 || this.#messageBytes + messageBytes <= scanMessageBytesMax;
-    if (size < scannersMax && fits) return;
-    const text = `${size} scanners are open, with scans of ${this.#messageBytes} bytes`;
-    throw new RemoteException('RegionTooBusyException', text);
+  checkRoom(requestBytes: number): void {
+    const refusal = this.#open.findRefusal(requestBytes);
+    if (refusal === null) return;
+    throw new RemoteException('RegionTooBusyException', `cannot open a scanner: ${refusal}`);
   }
 
   takeId(): number {
@@ -82,21 +78,19 @@ export class Scanners {
   }
 
   add(scanner: ClientScanner): void {
-    this.#open.set(scanner.id, scanner);
-    this.#messageBytes += scanner.messageBytes;
+    this.#open.add(scanner);
     this.renew(scanner);
-    this.#sweep ??= this.#sweepLater();
   }
 
   renew(scanner: ClientScanner): void {
-    scanner.untilMs = this.#env.clock.monotonicMs() + this.#limits.scannerLeaseMs;
+    this.#open.renew(scanner);
     const warm = this.#warm;
     warm.delete(scanner);
-    if (this.#open.has(scanner.id)) warm.add(scanner);
+    if (this.#open.get(scanner.id) === scanner) warm.add(scanner);
     if (warm.size > WARM_SCANNERS_MAX) this.#releaseBuffers(warm.values().next().value!);
   }
 
-  /** Throws UnknownScannerException; for one that was closed of late OutOfOrderScannerNextException. */
+  /** Throws UnknownScannerException, or OutOfOrderScannerNextException if it was just closed. */
   get(id: number): ClientScanner {
     const scanner = this.#open.get(id);
     if (scanner !== undefined) return scanner;
@@ -115,8 +109,8 @@ export class Scanners {
   }
 
   /**
-   * Whether the scanner was closed of late, and the call is one that its client may still make: a close, or one more next of
-   * a client that does not know how a region's end is told. It gets no rows.
+   * Returns whether the scanner was recently closed and its client may still make this call: a
+   * close, or one more next from an old client that misses the region's end. It gets no rows.
    */
   wasClosed(id: number, nextCallSeq: number | null): boolean {
     const expected = this.#closed.get(id);
@@ -129,8 +123,7 @@ export class Scanners {
     scanner.ahead?.stop();
     scanner.hold?.release();
     this.#warm.delete(scanner);
-    if (!this.#open.delete(scanner.id)) return;
-    this.#messageBytes -= scanner.messageBytes;
+    if (!this.#open.delete(scanner)) return;
     this.#closed.set(scanner.id, scanner.nextCallSeq);
     if (this.#closed.size <= CLOSED_KEPT) return;
     for (const oldest of this.#closed.keys()) {
@@ -139,30 +132,15 @@ export class Scanners {
     }
   }
 
-  /** Closes a scanner that has not come to its end. Who asks again is told that it is unknown, not that there are no more rows. */
+  /** Closes a scanner before its end. A later call must fail, or the client would miss rows. */
   abandon(scanner: ClientScanner): void {
     this.close(scanner);
     this.#closed.delete(scanner.id);
   }
 
   closeAll(): void {
-    this.#sweep?.cancel();
-    this.#sweep = null;
+    this.#open.stop();
     for (const scanner of this.#open.values()) this.close(scanner);
-  }
-
-  #sweepLater(): Timer {
-    const everyMs = Math.min(WARM_MS, this.#limits.scannerLeaseMs);
-    return this.#env.timers.after(everyMs, () => {
-      const nowMs = this.#env.clock.monotonicMs();
-      for (const scanner of this.#open.values()) {
-        if (scanner.isBusy) continue;
-        const idleMs = nowMs - scanner.untilMs + this.#limits.scannerLeaseMs;
-        if (scanner.untilMs <= nowMs) this.abandon(scanner);
-        else if (idleMs >= everyMs) this.#releaseBuffers(scanner);
-      }
-      this.#sweep = this.#open.size === 0 ? null : this.#sweepLater();
-    });
   }
 
   #releaseBuffers(scanner: ClientScanner): void {

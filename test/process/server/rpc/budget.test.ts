@@ -1,5 +1,6 @@
 /** The budget that all connections share: turns for requests, and no room for stalled clients. */
 import { expect, test, vi } from 'vitest';
+import { RequestMemory } from '../../../../src/budget/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import { TrafficBudget } from '../../../../src/server/rpc/budget.ts';
 import type { BudgetUser } from '../../../../src/server/rpc/budget.ts';
@@ -76,7 +77,12 @@ test('a client that makes progress, or holds little, is not dropped', async () =
     measureBuffers: () => ({ bytes, progress: progress() }),
   });
   const users = [user(1e8, () => 0), user(1e8, () => moved++), user(KIB, () => 0)];
-  const budget = new TrafficBudget(env, RPC_LIMITS, new Set<BudgetUser>(users));
+  const budget = new TrafficBudget(
+    env,
+    RPC_LIMITS,
+    new Set<BudgetUser>(users),
+    new RequestMemory(),
+  );
   budget.outputBytes = 2e8;
   budget.checkBuffers();
   await env.drive(env.timers.sleep(2 * RPC_LIMITS.overloadTimeoutMs));

@@ -7,6 +7,7 @@ import type { Socket } from 'node:net';
 import path from 'node:path';
 import { Duplex } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { RequestMemory } from '../../../../src/budget/index.ts';
 import { u32 } from '../../../../src/cell/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
@@ -48,8 +49,9 @@ beforeAll(async () => {
   const place = new ServerPlace({ startCode: 1, clusterId: 'id', advertised: null });
   const parts = { connection, engine: connection.service, env, place, logger, limits: RPC_LIMITS };
   const [paths, requests] = [AllowedPaths.unconfined(env.fs), new RequestLog(env.clock)];
-  const services = [clientService({ ...parts, paths, requests, systemRegions: [] })];
-  protocol = new RpcServer({ services, env, limits: RPC_LIMITS, clusterId: 'id', logger });
+  const memory = new RequestMemory();
+  const services = [clientService({ ...parts, memory, paths, requests, systemRegions: [] })];
+  protocol = new RpcServer({ services, env, limits: RPC_LIMITS, memory, clusterId: 'id', logger });
 });
 
 afterAll(async () => {

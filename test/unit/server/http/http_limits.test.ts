@@ -4,6 +4,7 @@ import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { RequestMemory } from '../../../../src/budget/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { HTTP_LIMITS, startServer } from '../../../../src/server/index.ts';
@@ -83,6 +84,7 @@ test('a connection that breaks while the framework loads harms nobody', async ()
     connection: new FakeConnection(),
     env: realEnv(),
     limits: HTTP_LIMITS,
+    memory: new RequestMemory(),
   });
   const socket = new Socket();
   protocol.accept(socket);

@@ -1,6 +1,7 @@
 /** The OpenAPI document against the registered routes and against real responses. */
 import { fastify } from 'fastify';
 import { expect, onTestFinished, test } from 'vitest';
+import { RequestMemory } from '../../../../src/budget/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { Fixtures } from '../../../../src/server/admin/fixtures.ts';
@@ -29,6 +30,7 @@ test('the document has exactly the registered routes, and describes each paramet
     connection,
     env: realEnv({ workersMax: 0 }),
     limits: HTTP_LIMITS,
+    memory: new RequestMemory(),
     advertiser: { advertised: null },
     fixtures: new Fixtures(connection),
   });

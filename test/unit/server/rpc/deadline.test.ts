@@ -2,6 +2,7 @@
 import { createServer } from 'node:net';
 import type { AddressInfo, Server } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { RequestMemory } from '../../../../src/budget/index.ts';
 import { SILENT } from '../../../../src/engine/logger.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { RpcServer } from '../../../../src/server/rpc/rpc_server.ts';
@@ -42,6 +43,7 @@ beforeAll(async () => {
     services: [{ name: 'TestService', methods }],
     env: { timers, clock: { ...clock, monotonicMs: () => nowMs } },
     limits: { ...RPC_LIMITS, callsMax: 1 },
+    memory: new RequestMemory(),
     clusterId: '',
     logger: SILENT,
   });

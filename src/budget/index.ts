@@ -1,0 +1,4 @@
+export { LeaseTable } from './lease_table.ts';
+export type { Lease } from './lease_table.ts';
+export { REQUEST_MEMORY_BYTES, RequestMemory, SMALL_REQUEST_BYTES } from './request_memory.ts';
+export type { Hold, Pool } from './request_memory.ts';
