@@ -201,6 +201,7 @@ export type {
   TruncateOptions,
   TypedTable,
   Value,
+  ValueType,
   Values,
   WideTransaction,
   WithOptionalTso,

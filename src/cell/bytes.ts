@@ -1,4 +1,5 @@
 /** Big-endian numbers in byte arrays, and unsigned byte order. Offsets are trusted: callers check lengths first. */
+import { unescapeInPlace } from './string_binary.ts';
 
 export function u16(buf: Uint8Array, at: number): number {
   return (buf[at]! << 8) | buf[at + 1]!;
@@ -71,40 +72,10 @@ export function toBytes(value: Uint8Array | string): Uint8Array {
   return typeof value === 'string' ? Buffer.from(value, 'utf8') : value;
 }
 
-const HEX = '0123456789ABCDEF';
-
-/**
- * HBase's readable form (`Bytes.toStringBinary`): printable ASCII as it is, every other byte and the backslash as `\xNN`.
- */
-export function toStringBinary(buf: Uint8Array): string {
-  let text = '';
-  for (const byte of buf) {
-    const plain = byte >= 0x20 && byte <= 0x7e && byte !== 0x5c;
-    text += plain ? String.fromCharCode(byte) : `\\x${HEX[byte >> 4]}${HEX[byte & 15]}`;
-  }
-  return text;
-}
-
 /** Reverses `toStringBinary` (`Bytes.toBytesBinary`): `\xNN` becomes a byte, other text its UTF-8. */
 export function fromStringBinary(text: string): Uint8Array {
-  // In place: in UTF-8 no byte of another character looks like one of an escape.
   const bytes = Buffer.from(text, 'utf8');
-  if (!text.includes('\\x')) return bytes;
-  let to = 0;
-  for (let at = 0; at < bytes.length; to++) {
-    const isEscape = bytes[at] === 0x5c && at + 3 < bytes.length && bytes[at + 1] === 0x78;
-    const escaped = isEscape ? (hexDigit(bytes[at + 2]!) << 4) | hexDigit(bytes[at + 3]!) : -1;
-    bytes[to] = escaped < 0 ? bytes[at]! : escaped;
-    at += escaped < 0 ? 1 : 4;
-  }
-  return bytes.subarray(0, to);
-}
-
-/** The value of a character as a hexadecimal digit; -1 if it is none. */
-function hexDigit(code: number): number {
-  if (code >= 0x30 && code <= 0x39) return code - 0x30;
-  const small = code | 0x20;
-  return small >= 0x61 && small <= 0x66 ? small - 0x57 : -1;
+  return text.includes('\\x') ? unescapeInPlace(bytes) : bytes;
 }
 
 /** The bytes of a range as a view: the array itself if that is all of it, since a view takes as long as a copy of some 100 bytes. */

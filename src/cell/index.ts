@@ -5,3 +5,4 @@ export * from './cell_source.ts';
 export * from './words.ts';
 export * from './halves.ts';
 export * from './kept_key.ts';
+export * from './string_binary.ts';

@@ -1,6 +1,6 @@
 /** Creates and aligns the table that receives a copy, on either side. */
 import { withoutFaults } from '../engine/index.ts';
-import { familySettings, parseTableName } from '../model/index.ts';
+import { TYPES_ATTRIBUTE, familySettings, parseTableName } from '../model/index.ts';
 import type { FamilySchema, PortableConnection, TableSchema, TableSpec } from '../model/index.ts';
 
 /** The table attribute that holds the id of the push which owns the table, until its cut-over. */
@@ -25,7 +25,8 @@ export function retentionOf(family: FamilySchema): Record<string, string> {
 export function specOf({ name, attributes, configuration, families }: TableSchema): TableSpec {
   return {
     name,
-    METADATA: { ...attributes, READONLY: null },
+    // Column types that a replaced table had would misread the cells of the copy.
+    METADATA: { [TYPES_ATTRIBUTE]: null, ...attributes, READONLY: null },
     CONFIGURATION: configuration,
     families: families.map((family) => ({
       name: family.name,

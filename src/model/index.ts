@@ -21,3 +21,6 @@ export * from './read_spec.ts';
 export * from './typed_table.ts';
 export * from './vacuum.ts';
 export * from './while_disabled.ts';
+export * from './column_types/attribute.ts';
+export * from './column_types/save.ts';
+export * from './column_types/values.ts';

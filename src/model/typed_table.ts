@@ -3,6 +3,10 @@ import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
 import msgpack from 'msgpack-lite';
 import type { Table } from './api.ts';
+import { toUtf8 } from '../cell/index.ts';
+import { columnName, familyOfName } from './column_types/attribute.ts';
+import { saveColumnTypes, toValueType, type TypesAdmin } from './column_types/save.ts';
+import { booleanBytes, decodeValue, numberBytes, type ValueType } from './column_types/values.ts';
 import { IllegalArgumentException } from './errors.ts';
 import type { Bytes, CellInput, PutOptions, ReadOptions, ScanOptions } from './requests.ts';
 import { splitColumn, type Result } from './result.ts';
@@ -10,6 +14,8 @@ import { shown, toValueBytes } from './values.ts';
 
 /** Converts values of one type to the bytes of a cell, and back. Both throw for what does not fit. */
 export interface Codec<T> {
+  /** The type that `saveTypes` records. Without one, the column is left out. */
+  readonly columnType?: ValueType;
   encode(value: T): Uint8Array;
   decode(bytes: Uint8Array): T;
 }
@@ -21,23 +27,20 @@ function refuse(value: unknown, type: string): never {
   throw new IllegalArgumentException(`${shown(value)} is not of type ${type}`);
 }
 
-function fixedSize<T>(
-  type: string,
-  size: number,
+function fixedSize<T extends bigint | number | boolean>(
+  type: 'int' | 'long' | 'double' | 'boolean',
   fits: (value: T) => boolean,
-  write: (bytes: Buffer, value: T) => unknown,
-  read: (bytes: Buffer) => T,
 ): Codec<T> {
   return {
+    columnType: type,
     encode(value) {
       if (!fits(value)) refuse(value, type);
-      const bytes = Buffer.alloc(size);
-      write(bytes, value);
-      return bytes;
+      if (type === 'boolean') return view(booleanBytes(value === true));
+      return view(numberBytes(value as bigint | number, type));
     },
     decode(bytes) {
-      if (bytes.length === size) return read(view(bytes));
-      throw new RangeError(`the value has ${bytes.length} bytes, but type ${type} has ${size}`);
+      const value = decodeValue(bytes, type);
+      return (type === 'int' ? Number(value) : value) as T;
     },
   };
 }
@@ -112,43 +115,25 @@ export interface Codecs {
 
 export const codecs: Codecs = {
   text: {
+    columnType: 'text',
     encode: (value) => (typeof value === 'string' ? toValueBytes(value) : refuse(value, 'text')),
     decode: decodeText,
   },
-  bytes: { encode: (value) => toValueBytes(value), decode: (bytes) => bytes },
-  int: fixedSize<number>(
-    'int',
-    4,
-    (value) => typeof value === 'number' && (value | 0) === value,
-    (bytes, value) => bytes.writeInt32BE(value),
-    (bytes) => bytes.readInt32BE(),
-  ),
+  bytes: { columnType: 'binary', encode: (value) => toValueBytes(value), decode: (bytes) => bytes },
+  int: fixedSize<number>('int', (value) => typeof value === 'number' && (value | 0) === value),
   long: fixedSize<bigint>(
     'long',
-    8,
     (value) => typeof value === 'bigint' && BigInt.asIntN(64, value) === value,
-    (bytes, value) => bytes.writeBigInt64BE(value),
-    (bytes) => bytes.readBigInt64BE(),
   ),
-  double: fixedSize<number>(
-    'double',
-    8,
-    (value) => typeof value === 'number',
-    (bytes, value) => bytes.writeDoubleBE(value),
-    (bytes) => bytes.readDoubleBE(),
-  ),
-  boolean: fixedSize<boolean>(
-    'boolean',
-    1,
-    (value) => typeof value === 'boolean',
-    (bytes, value) => bytes.fill(value ? 0xff : 0),
-    (bytes) => bytes[0] !== 0,
-  ),
+  double: fixedSize<number>('double', (value) => typeof value === 'number'),
+  boolean: fixedSize<boolean>('boolean', (value) => typeof value === 'boolean'),
   json: <T>(): Codec<T> => ({
+    columnType: 'json',
     encode: encodeJson,
     decode: (bytes) => JSON.parse(decodeText(bytes)) as T,
   }),
   msgpack: <T>(): Codec<T> => ({
+    columnType: 'binary',
     encode: encodeMsgpack,
     decode: (bytes) => decodeMsgpack(bytes) as T,
   }),
@@ -180,6 +165,21 @@ export interface TypedTable<C extends ColumnCodecs> {
   scan(
     options?: Omit<ScanOptions, 'batch' | 'raw'>,
   ): AsyncIterable<TypedRow<C>> & { toArray(): Promise<TypedRow<C>[]> };
+  /**
+   * Records the codecs' types in the table, for the console and the command line. It alters the
+   * table only if a type differs. Throws NoSuchColumnFamilyException and what `alterTable` throws.
+   */
+  saveTypes(admin: TypesAdmin): Promise<void>;
+}
+
+function typesOf(codecOf: ReadonlyMap<string, Codec<unknown>>): Map<string, ValueType> {
+  const found = new Map<string, ValueType>();
+  for (const [column, { columnType }] of codecOf) {
+    const family = familyOfName(column);
+    const name = columnName(family, toUtf8(column.slice(family.length + 1)));
+    if (columnType !== undefined) found.set(name, toValueType(columnType));
+  }
+  return found;
 }
 
 function checkCodec(column: string, codec: Partial<Codec<unknown>> | undefined): void {
@@ -236,6 +236,7 @@ export function typedTable<C extends ColumnCodecs>(table: Table, columns: C): Ty
   }
   return {
     raw: table,
+    saveTypes: async (admin) => saveColumnTypes(admin, table.name, typesOf(codecOf)),
     async put(row, values, options) {
       const given = Object.entries(values).filter(([, value]) => value !== undefined);
       return table.put(row, given.map(encode), options);

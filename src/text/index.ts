@@ -1,3 +1,4 @@
+export { csvLine, escapeFormulas } from './csv_line.ts';
 export {
   SEPARATORS,
   announcedSeparator,
@@ -8,7 +9,6 @@ export {
 export type { Sampled } from './dialect.ts';
 export { sniffEncoding, unicodeConverter, type Converter } from './encoding.ts';
 export { UnreadableFileException } from './errors.ts';
-export { escapeFormulas } from './formulas.ts';
 export { TextReader, decodeText, readLines, type TextLine, type TextOptions } from './reader.ts';
 export {
   RECORD_LENGTH_MAX,

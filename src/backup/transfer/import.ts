@@ -20,10 +20,12 @@ import type { CellFilter } from '../../filter/index.ts';
 import { CorruptionException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { put, remove } from '../../manifest/index.ts';
+import { familySpecOf } from '../../model/descriptors/changes.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
   NoSuchColumnFamilyException,
+  withCurrentTypes,
   TableNotEnabledException,
   TableNotFoundException,
   canonicalTableName,
@@ -213,18 +215,17 @@ async function createTable({ admin }: PortableConnection, spec: TableSpec): Prom
 }
 
 function specOf(schema: TableSchema, options: ImportOptions): TableSpec {
-  const families = new Map(Object.entries(options.renameFamilies ?? {}));
-  // A read-only table would refuse the import. A push leaves its tables so at the cut-over.
-  const attributes = Object.entries(schema.attributes).filter(([key]) => key !== 'READONLY');
+  const renamed = new Map(Object.entries(options.renameFamilies ?? {}));
+  const families = schema.families.map((family) =>
+    familySpecOf({ ...family, name: renamed.get(family.name) ?? family.name }),
+  );
+  const attributes = withCurrentTypes({ attributes: schema.attributes, families }, renamed);
   return {
-    ...Object.fromEntries(attributes),
     name: schema.name,
-    configuration: schema.configuration,
-    families: schema.families.map(({ name, attributes, configuration }) => ({
-      ...attributes,
-      name: families.get(name) ?? name,
-      configuration,
-    })),
+    // A read-only table would refuse the import. A push leaves its tables so at the cut-over.
+    METADATA: { ...attributes, READONLY: null },
+    CONFIGURATION: schema.configuration,
+    families,
   };
 }
 

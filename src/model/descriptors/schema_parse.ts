@@ -13,6 +13,7 @@ import {
   plainText,
   type Attribute,
 } from './attributes.ts';
+import { withCurrentTypes } from '../column_types/attribute.ts';
 import { IllegalArgumentException, InvalidFamilyOperationException } from '../errors.ts';
 import { canonicalTableName, checkFamilyName } from '../names.ts';
 import { checkTable } from './sanity.ts';
@@ -118,7 +119,9 @@ export function withoutFamily(table: TableSchema, name: string): TableSchema {
       `Family '${name}' is the only column family in the table, so it cannot be deleted`,
     );
   }
-  return { ...table, families: table.families.filter((family) => family.name !== name) };
+  const next = { ...table, families: table.families.filter((family) => family.name !== name) };
+  // A family that is added under this name later must not inherit the column types.
+  return { ...next, attributes: withCurrentTypes(next) };
 }
 
 const hasFamily = (table: TableSchema, name: string): boolean =>

@@ -1,5 +1,8 @@
-/** Keeps a spreadsheet from running the fields of a CSV file as formulas. */
-import { toStringBinary } from '../cell/index.ts';
+/**
+ * Writes lines of CSV whose fields a spreadsheet does not run as formulas. The web console bundles
+ * this file, so it uses no Node API.
+ */
+import { escapeBytes, toUtf8 } from '../cell/string_binary.ts';
 
 /**
  * A formula's first character, also in its full-width form, wherever a cell may begin. A spreadsheet
@@ -15,9 +18,16 @@ const NUMBER = /^[+-]?[.,]?\d[\d., ]*(?:[eE][+-]?\d+|%)?$/;
  */
 export function escapeFormulas(field: string): string {
   if (field.search(FORMULA_START) < 0 || NUMBER.test(field)) return field;
-  return field.replace(FORMULA_START, (_, before: string, start: string) => {
-    const isAscii = start < '\x80';
-    const hex = start.charCodeAt(0).toString(16).toUpperCase();
-    return before + (isAscii ? `\\x${hex}` : toStringBinary(Buffer.from(start)));
-  });
+  return field.replace(
+    FORMULA_START,
+    (_, before: string, start: string) => before + escapeBytes(toUtf8(start)),
+  );
+}
+
+/** Returns the fields as a line without its end, with formulas escaped and RFC 4180 quotes. */
+export function csvLine(fields: readonly string[]): string {
+  return fields
+    .map(escapeFormulas)
+    .map((field) => (/[",\r\n]|^\s|\s$/.test(field) ? `"${field.replaceAll('"', '""')}"` : field))
+    .join(',');
 }
