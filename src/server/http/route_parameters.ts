@@ -16,7 +16,7 @@ const BEGIN = [
 const START = ['job_id', 'table', 'prefix', 'from', 'allow_replay', 'server_id'];
 const SUBTASK = ['subtask', 'parallelism', 'checkpoint'];
 const READ = ['column', 'filter', 'versions', 'as_of', 'encoding'];
-const PAGE = ['prefix', 'start', 'stop', 'after', 'limit'];
+const PAGE = ['prefix', 'start', 'stop', 'after', 'limit', 'reversed'];
 const BLOCK = ['column', 'values', 'encoding', 'server_id'];
 const CUT = ['max_cells', 'max_value_bytes'];
 
@@ -38,7 +38,7 @@ export const ROUTE_PARAMETERS: Readonly<Record<string, RouteParameters>> = {
   '/api/admin/tasks': {
     body: [
       ...['task', 'table', 'tables', 'options', 'out', 'dir', 'dest', 'src', 'hfiles', 'keep'],
-      ...['from', 'to', 'target', 'get', 'scan', 'count', 'action', 'snapshot'],
+      ...['from', 'to', 'target', 'get', 'scan', 'count', 'action', 'snapshot', 'types'],
     ],
   },
   '/api/changes': {
@@ -55,6 +55,7 @@ export const ROUTE_PARAMETERS: Readonly<Record<string, RouteParameters>> = {
   '/api/tables/:table': { query: ['server_id'] },
   '/api/tables/:table/cells': { body: ['start', 'stop', 'limit', 'pin', ...BLOCK] },
   '/api/tables/:table/changes': { body: ['after_tso', 'after', 'ignore_ttl', ...BLOCK] },
+  '/api/tables/:table/create': { body: ['families', 'splits', 'encoding'] },
   '/api/tables/:table/delete': { body: ['row', 'columns', 'ts', 'encoding'] },
   '/api/tables/:table/explain': { query: ['row', ...PAGE, ...READ] },
   '/api/tables/:table/files': { query: ['encoding'] },
@@ -62,6 +63,7 @@ export const ROUTE_PARAMETERS: Readonly<Record<string, RouteParameters>> = {
   '/api/tables/:table/regions': { query: ['encoding'] },
   '/api/tables/:table/row': { query: ['row', ...READ, ...CUT] },
   '/api/tables/:table/rows': { query: [...PAGE, ...READ, ...CUT] },
+  '/api/tables/:table/types': { body: ['types'] },
   '/api/transaction/begin': anywhere('label', 'namespace', 'db', 'server_id', ...BEGIN),
   '/api/transaction/check': { body: START },
   '/api/transaction/commit': decision('one_phase'),

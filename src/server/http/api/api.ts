@@ -21,6 +21,7 @@ import { addRowChangesRoute } from './bulk/row_changes.ts';
 import { addRowReadRoutes } from './row_reads.ts';
 import { addRowWriteRoutes } from './row_writes.ts';
 import { addStatusRoute } from './status.ts';
+import { addTableWriteRoutes } from './table_writes.ts';
 import { addTableRoutes } from './tables.ts';
 import { addTaskRoute } from './tasks.ts';
 import { addTransactionRoutes } from './transactions.ts';
@@ -42,6 +43,7 @@ export function addApi(
     addChangesRoute(scope, parts);
     addConfigRoutes(scope, parts);
     addTableRoutes(scope, parts);
+    addTableWriteRoutes(scope, parts);
     addRowReadRoutes(scope, parts);
     addRowWriteRoutes(scope, parts);
     addPinRoutes(scope, parts);

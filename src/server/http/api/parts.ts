@@ -18,6 +18,8 @@ export interface ApiOptions {
   readonly tsoMasterUrl?: string;
   /** /api/admin/reset may destroy what a store in a folder holds. Default: only one in memory. */
   readonly allowReset?: boolean;
+  /** The view on which the console opens, as the fragment of its URL: `#/rows?table=t`. */
+  readonly consoleView?: string;
 }
 
 /** What the routes of a store share. */

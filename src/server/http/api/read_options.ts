@@ -4,7 +4,7 @@ import { TIME_FORMS, parseTime } from '../../../model/index.ts';
 import type { AsOf, ReadOptions, ScanOptions } from '../../../model/index.ts';
 import { byteTextOf, bytesOf, selectionOf } from './byte_text.ts';
 import type { Selection } from './byte_text.ts';
-import { badRequest, numberOf, textOf } from './request.ts';
+import { badRequest, flagOf, numberOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
 
 const PAGE_ROWS = 100;
@@ -50,14 +50,17 @@ export function scanOptionsOf(
   if (limit < 1 || limit > PAGE_ROWS_MAX) throw badRequest(`limit is from 1 to ${PAGE_ROWS_MAX}`);
   const key = (name: string): Uint8Array => bytesOf(query, name) ?? NO_BYTES;
   const [prefix, after] = [key('prefix'), key('after')];
-  const start = [prefix, key('start'), after].reduce((a, b) => (compareBytes(a, b) > 0 ? a : b));
-  return {
-    ...readOptionsOf(query, nowMs),
-    start,
-    startInclusive: after.length === 0 || start !== after,
-    stop: lesserEnd(afterPrefix(prefix), key('stop')),
-    limit,
-  };
+  const greater = (a: Uint8Array, b: Uint8Array): Uint8Array => (compareBytes(a, b) > 0 ? a : b);
+  const from = greater(prefix, key('start'));
+  const to = lesserEnd(afterPrefix(prefix), key('stop'));
+  const options = { ...readOptionsOf(query, nowMs), limit };
+  if (flagOf(query, 'reversed')) {
+    // The range is the same in both directions, whereas the library's `start` is the upper end.
+    const ends = { start: lesserEnd(to, after), startInclusive: false, stop: from };
+    return { ...options, ...ends, stopInclusive: true, reversed: true };
+  }
+  const start = greater(from, after);
+  return { ...options, start, startInclusive: after.length === 0 || start !== after, stop: to };
 }
 
 function asOfOf(query: Parameters, nowMs: number): AsOf | undefined {

@@ -9,7 +9,7 @@ import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { isBytes } from '../../../io/index.ts';
 import { Work, scanFor } from '../../../work/index.ts';
-import type { Cell, Result } from '../../../model/index.ts';
+import type { AsOf, Cell, Result } from '../../../model/index.ts';
 import { byteTextOf, rowOf } from './byte_text.ts';
 import type { ByteText } from './byte_text.ts';
 import type { ApiParts } from './parts.ts';
@@ -71,8 +71,14 @@ async function readPage({ connection, env }: ApiParts, request: FastifyRequest):
   return {
     rows,
     ...(mayGoOn ? { next_after: rows.at(-1)!.row } : {}),
+    ...asOfJson(options.asOf),
     elapsed_ms: env.clock.monotonicMs() - startMs,
   };
+}
+
+function asOfJson(asOf: AsOf | undefined): { as_of?: string } {
+  if (asOf === undefined || asOf === 'now') return {};
+  return { as_of: typeof asOf === 'bigint' ? String(asOf) : asOf.toISOString() };
 }
 
 interface RowFormat {

@@ -34,8 +34,11 @@ export function addRowWriteRoutes(app: FastifyInstance, parts: ApiParts): void {
   });
 }
 
-/** Refuses unknown parameters: with a misspelt `columns`, a delete would take the whole row. */
-async function checkedBody(parts: ApiParts, request: FastifyRequest): Promise<Parameters> {
+/**
+ * Returns the body of an administrator's write. Refuses unknown parameters: with a misspelt
+ * `columns`, a delete would take the whole row.
+ */
+export async function checkedBody(parts: ApiParts, request: FastifyRequest): Promise<Parameters> {
   parts.callerOf(request, true);
   const body = await jsonBody(request, BODY_BYTES_MAX);
   const known = ROUTE_PARAMETERS[request.routeOptions.url!]!.body!;

@@ -25,7 +25,20 @@ export interface RowsJson {
   readonly rows: readonly RowJson[];
   /** The `after` of the next page. Absent on the last page. */
   readonly next_after?: string;
+  /** The request's `as_of` as a TSO or an ISO time, with which later pages read the same state. */
+  readonly as_of?: string;
   readonly elapsed_ms: number;
+}
+
+export interface SettingsJson {
+  readonly name: string;
+  readonly attributes: Readonly<Record<string, string>>;
+  readonly configuration: Readonly<Record<string, string>>;
+}
+
+export interface TableJson extends SettingsJson {
+  readonly enabled: boolean;
+  readonly families: readonly SettingsJson[];
 }
 
 export interface RegionJson {
@@ -79,6 +92,8 @@ export interface StatusJson {
   /** `name` is null on a server without users. */
   readonly caller: { readonly name: string | null; readonly admin: boolean };
   readonly now_ms: number;
+  /** The fragment of the view on which the console opens, if the server names one. */
+  readonly console_view?: string;
   /** Empty while the store is healthy. */
   readonly problems: readonly string[];
   readonly writable: boolean;

@@ -37,12 +37,14 @@ export function addStatusRoute(app: FastifyInstance, parts: ApiParts, requests: 
 
 function collectStatus(parts: ApiParts, requests: RequestLog, caller: Caller): StatusJson {
   const { connection, authenticator } = parts;
+  const { consoleView } = parts.options;
   const status = connection.status();
   const { transactions, counters } = status;
   const health = judgeHealth(connection, status);
   return {
     caller: { name: authenticator.isOpen ? null : caller.name, admin: caller.isAdmin },
     now_ms: parts.env.clock.nowMs(),
+    ...(consoleView === undefined ? {} : { console_view: consoleView }),
     problems: health.problems,
     writable: health.status !== 'read-only',
     data: status.data,

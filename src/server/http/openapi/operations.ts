@@ -70,6 +70,8 @@ function tableOperations(): Operations {
   return {
     'GET /api/tables': user('List the tables', 'Tables'),
     'GET /api/tables/:table': user('Describe a table', 'Table'),
+    'POST /api/tables/:table/create': admin('Create a table', 'Ok', { required: ['families'] }),
+    'POST /api/tables/:table/types': admin('Set column types', 'Ok', { required: ['types'] }),
     'GET /api/tables/:table/regions': user('List the regions in key order', 'Regions'),
     'GET /api/tables/:table/files': user('List the store files', 'Files'),
     'GET /api/tables/:table/history': user('How far back the table can be read', 'History'),

@@ -1,5 +1,6 @@
 /** Types and meanings of the parameters that route_parameters.ts lists, as JSON Schema. */
 import { FEED_FORMATS, FEED_MODES } from '../../../feed/index.ts';
+import { VALUE_TYPES } from '../../../model/index.ts';
 
 export type Schema = Readonly<Record<string, unknown>>;
 
@@ -47,7 +48,7 @@ function commonSchemas(): Record<string, Schema> {
 function rowSchemas(): Record<string, Schema> {
   const names = { items: { type: 'string' } };
   return {
-    after: text('Only rows above this key: the next_after of the previous page.'),
+    after: text('Only rows beyond this key: the next_after of the previous page.'),
     after_tso: decimal('The TSO of a pin or of a frame. With after, that commit is resumed.'),
     as_of: text('Reads as of now, a TSO, milliseconds, an ISO 8601 time, or a time ago: -5m.'),
     cells: object('Values by family:qualifier.', { additionalProperties: { type: 'string' } }),
@@ -57,15 +58,23 @@ function rowSchemas(): Record<string, Schema> {
     ),
     columns: list('Families and family:qualifier columns to delete. Absent: the row.', names),
     encoding: oneOf('Default text: UTF-8, with \\xNN for other bytes.', 'text', 'base64'),
+    families: list('Names, or objects such as {"name":"f","VERSIONS":3}.', {
+      items: { type: ['string', 'object'] },
+    }),
     filter: text("A filter in HBase's filter language."),
     ignore_ttl: flag('Follows cells with a time to live, whose expiry is not reported.'),
     limit: integer('Rows of a page. In JSON 1 to 1000, default 100.'),
     max_cells: integer('Cells of a row at most; more_cells counts the others.'),
     max_value_bytes: integer('Longer values are cut, and their cell has a size.'),
     prefix: text('Only rows whose key starts with this.'),
-    start: text('First row key, inclusive.'),
-    stop: text('Last row key, exclusive.'),
+    reversed: flag('Returns the same range in descending order.'),
+    splits: list('Start keys of the regions after the first.', names),
+    start: text('Lowest row key, inclusive.'),
+    stop: text('Highest row key, exclusive.'),
     ts: decimal('Cell timestamp in milliseconds. Default: the time of the commit.'),
+    types: object('Types by family:qualifier, family or HBASE_ROW_KEY. Null removes one.', {
+      additionalProperties: { enum: [...VALUE_TYPES, null] },
+    }),
     values: list('The family:qualifier columns whose cells are sent. Default: all.', names),
     versions: integer('Versions of each column at most. Default 1.'),
   };
@@ -91,6 +100,7 @@ function taskSchemas(): Record<string, Schema> {
     target: object('The get or scan to explain.'),
     task: text('For example backup, restore, export, import, fork, diff, check or read.'),
     to: { description: 'The later time of a diff.' },
+    types: flag("A read first sends the table's column types."),
   };
 }
 

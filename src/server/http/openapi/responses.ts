@@ -108,7 +108,7 @@ function tableSchemas(): Members {
     Row: ok(row, { more_cells: number }),
     Rows: ok(
       { rows: list(object(row, { more_cells: number })), elapsed_ms: number },
-      { next_after: text },
+      all(text, 'next_after as_of'),
     ),
     Explanation: ok({ explanation: object({ regions: list(anyObject), totals: anyObject }) }),
     Commit: ok({ tso: decimal }, { hidden: list(text) }),

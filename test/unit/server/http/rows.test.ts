@@ -24,35 +24,41 @@ async function filled() {
 const keysOf = (page: Record<string, unknown>) =>
   (page['rows'] as { row: string }[]).map(({ row }) => row.replace('\\x00', '\0'));
 
-test('paging returns each row that prefix, start and stop select, once', async () => {
-  const { get } = await filled();
-  for (const [prefix, start, stop] of [
-    ['', '', ''],
-    ['b', '', ''],
-    ['b', 'b1', ''],
-    ['b', 'a', 'b2'],
-    ['b', 'c', ''],
-    ['', 'b', 'b'],
-    ['', 'c', 'b'],
-    ['m', '', 'z'],
-  ] as const) {
-    const found = [];
-    for (let after: string | undefined = ''; after !== undefined;) {
-      const page: Record<string, never> = await get('rows', {
-        prefix,
-        start,
-        stop,
-        after,
-        limit: '2',
-      });
-      if (after !== '') expect(keysOf(page)).not.toEqual([]);
-      found.push(...keysOf(page));
-      after = page['next_after'];
+test.each(['false', 'true'])(
+  'paging returns each selected row once; reversed: %s',
+  async (reversed) => {
+    const { get } = await filled();
+    for (const [prefix, start, stop] of [
+      ['', '', ''],
+      ['b', '', ''],
+      ['b', 'b1', ''],
+      ['b', 'a', 'b2'],
+      ['b', 'c', ''],
+      ['', 'b', 'b'],
+      ['', 'c', 'b'],
+      ['m', '', 'z'],
+    ] as const) {
+      const found = [];
+      for (let after: string | undefined = ''; after !== undefined;) {
+        const page: Record<string, never> = await get('rows', {
+          prefix,
+          start,
+          stop,
+          after,
+          reversed,
+          limit: '2',
+        });
+        if (after !== '') expect(keysOf(page)).not.toEqual([]);
+        found.push(...keysOf(page));
+        after = page['next_after'];
+      }
+      const wanted = (key: string) =>
+        key.startsWith(prefix) && key >= start && (!stop || key < stop);
+      if (reversed === 'true') found.reverse();
+      expect(found, `${prefix} ${start} ${stop}`).toEqual(KEYS.filter(wanted));
     }
-    const wanted = (key: string) => key.startsWith(prefix) && key >= start && (!stop || key < stop);
-    expect(found, `${prefix} ${start} ${stop}`).toEqual(KEYS.filter(wanted));
-  }
-});
+  },
+);
 
 test('filters, columns, versions and as_of apply', async () => {
   const { get, table } = await filled();
@@ -72,6 +78,12 @@ test('filters, columns, versions and as_of apply', async () => {
   for (const form of ['now', '-0s', String(second >> 18n), as_of.replace('T', ' ').slice(0, -1)]) {
     expect(await get('rows', { limit: '1', as_of: form }), form).toMatchObject({ code: 200 });
   }
+  const resolved = async (form: string) => (await get('rows', { as_of: form }))['as_of'];
+  expect(await resolved('-0s')).toMatch(/^\d{4}-.*Z$/);
+  expect([await resolved(String(first)), await resolved('now')]).toEqual([
+    String(first),
+    undefined,
+  ]);
   expect(await get('row', { row: 'YQ==', encoding: 'base64', as_of })).toMatchObject({
     cells: [{ value: 'dGhyZWU=' }, { value: 'w6k=' }],
   });
@@ -248,4 +260,39 @@ test('commas separate columns, and \\x2C is a comma in a name', async () => {
   expect(await valuesOf('f:a,f:b')).toEqual(['v1', 'v2']);
   expect(await valuesOf('f:a%5Cx2Cb,g')).toEqual(['v3', 'v4']);
   expect(await send('GET', '/api/tables/t/rows?column=f:a,b')).toMatchObject({ code: 400 });
+});
+
+test('a table is created and given column types; bad requests change nothing', async () => {
+  const { send, connection } = await served();
+  const post = (route: string, body: object) => send('POST', `/api/tables/n/${route}`, body);
+  for (const body of [
+    {},
+    { families: 'f' },
+    { families: [null] },
+    { families: ['f'], splits: 'm' },
+    { families: ['f'], split: ['m'] },
+  ]) {
+    expect(await post('create', body), JSON.stringify(body)).toMatchObject({ code: 400 });
+  }
+  expect(await post('types', { types: { f: 'int' } })).toMatchObject({ code: 404 });
+  for (const [name, error] of [
+    ['hbase:meta', 'TableExistsException'],
+    ['absent:t', 'NAMESPACE_NOT_FOUND'],
+  ]) {
+    const refusal = await send('POST', `/api/tables/${name}/create`, { families: ['f'] });
+    expect([refusal['error'], Number(refusal['code']) < 500]).toEqual([error, true]);
+  }
+  const table = { families: ['f', { name: 'g', VERSIONS: 3 }], splits: ['\\x80'] };
+  expect(await post('create', table)).toMatchObject({ code: 200 });
+  expect(await post('create', table)).toMatchObject({ error: 'TableExistsException' });
+  expect(await post('types', { types: { f: 'int', 'g:n': 'long' } })).toMatchObject({ code: 200 });
+  for (const types of [['f'], { f: 'integer' }, { f: null, h: 'int' }]) {
+    expect(await post('types', { types }), JSON.stringify(types)).toMatchObject({ code: 400 });
+  }
+  await post('types', { types: { 'g:n': null } });
+  expect(await connection.admin.describeTable('n')).toMatchObject({
+    attributes: { CELLAR_TYPES: '{"version":1,"columns":{"f":"int"}}' },
+    families: [{ name: 'f' }, { name: 'g', attributes: { VERSIONS: '3' } }],
+    splits: [{ length: 0 }, { 0: 0x80, length: 1 }],
+  });
 });
