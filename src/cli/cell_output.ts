@@ -1,15 +1,17 @@
 /** Prints the results of gets and scans in each of the command line's formats. */
-import { isUtf8 } from 'node:buffer';
-import { toStringBinary } from '../cell/index.ts';
-import type { Cell, Result } from '../model/index.ts';
+import { exactText, toStringBinary } from '../cell/index.ts';
+import { columnName, decodeValue, fitsType, misfitText, typeOfColumn } from '../model/index.ts';
+import { valueText } from '../model/index.ts';
+import type { Cell, ColumnTypes, Result, TypedValue, ValueType } from '../model/index.ts';
 import { JsonInteger, cellJson, twoColumns, type Printer } from './output.ts';
-import { decodeValue, type TypedValue, type ValueType } from './value_types.ts';
 
 export const FORMATS = ['cells', 'table', 'csv', 'jsonl', 'value'] as const;
 export type Format = (typeof FORMATS)[number];
 
 /** The text of each part of a cell. */
 export class CellStyle {
+  /** The table's own types, for output that a person reads. The constructor's types win. */
+  hints: ColumnTypes = new Map();
   readonly #printer: Printer;
   readonly #types: ReadonlyMap<string, ValueType>;
   readonly #unused: Set<string>;
@@ -46,9 +48,19 @@ export class CellStyle {
     return decodeValue(cell.value, type, `${name} of row ${toStringBinary(cell.row)}`);
   }
 
+  /** Returns the text of a value by `hints`; null if it is shown like any other. Never throws. */
+  hinted({ family, qualifier, value }: Cell): string | null {
+    if (this.hints.size === 0) return null;
+    const type = typeOfColumn(this.hints, columnName(family, qualifier));
+    if (type === undefined || type === 'text' || type === 'json') return null;
+    if (fitsType(value, type)) return valueText(decodeValue(value, type));
+    return misfitText(value, type, this.#printer.readable(value));
+  }
+
   value(cell: Cell): string {
     const typed = this.typed(cell);
-    return typed === null ? this.#printer.bytes(cell.value) : this.#printer.text(String(typed));
+    if (typed !== null) return this.#printer.text(String(typed));
+    return this.hinted(cell) ?? this.#printer.bytes(cell.value);
   }
 
   /** Returns `timestamp=5, value=v`, or `timestamp=5, type=DeleteColumn` for a marker. */
@@ -88,17 +100,6 @@ export function cellPrinter(printer: Printer, read: 'get' | 'scan', style: CellS
     },
   };
 }
-
-/** A zero byte marks binary data, such as a stored number, that happens to be valid UTF-8. */
-const isText = (bytes: Uint8Array): boolean => isUtf8(bytes) && !bytes.includes(0);
-
-/** Returns the text of UTF-8 bytes, and HBase's `\xNN` form of any others. */
-export const exactText = (bytes: Uint8Array): string =>
-  isText(bytes) ? Buffer.from(bytes).toString('utf8') : toStringBinary(bytes);
-
-/** As `exactText`, but a literal `\x` is escaped too, so that `fromStringBinary` returns the bytes. */
-export const reversibleText = (bytes: Uint8Array): string =>
-  isText(bytes) ? exactText(bytes).replaceAll('\\x', '\\x5Cx') : toStringBinary(bytes);
 
 /** Returns a typed value for `toJson`. JSON has no NaN or Infinity, so these are strings. */
 export function jsonValue(value: TypedValue | null): unknown {

@@ -60,6 +60,11 @@ export class Printer {
     this.json = json;
   }
 
+  /** True if a person reads the output: it is a terminal, and not JSON. */
+  get isForPerson(): boolean {
+    return this.#output.isTerminal === true && !this.json;
+  }
+
   line(text: string): void {
     this.#text += `${text}\n`;
   }

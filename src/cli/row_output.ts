@@ -1,13 +1,8 @@
 /** The formats of `get` and `scan` that print a row, or a bare value, a line. */
+import { exactText, reversibleText } from '../cell/index.ts';
 import type { Cell, Result } from '../model/index.ts';
-import { escapeFormulas } from '../text/index.ts';
-import {
-  exactText,
-  jsonValue,
-  reversibleText,
-  type CellPrinter,
-  type CellStyle,
-} from './cell_output.ts';
+import { csvLine } from '../text/index.ts';
+import { jsonValue, type CellPrinter, type CellStyle } from './cell_output.ts';
 import { UsageError } from './context.ts';
 import { escapeControls, toJson, type Printer } from './output.ts';
 
@@ -28,7 +23,8 @@ export function rowPrinter(
   columns: readonly string[],
 ): CellPrinter {
   const show = format === 'value' ? exactText : reversibleText;
-  const text = (cell: Cell): string => String(style.typed(cell) ?? show(cell.value));
+  const text = (cell: Cell): string =>
+    String(style.typed(cell) ?? style.hinted(cell) ?? show(cell.value));
   switch (format) {
     case 'value':
       return {
@@ -97,14 +93,7 @@ function csvPage(
   named: readonly string[],
 ): (rows: readonly Row[]) => void {
   let header: string[] | null = null;
-  const line = (fields: readonly string[]): void => {
-    const quoted = fields
-      .map(escapeFormulas)
-      .map((field) =>
-        /[",\r\n]|^\s|\s$/.test(field) ? `"${field.replaceAll('"', '""')}"` : field,
-      );
-    printer.line(printer.text(quoted.join(',')));
-  };
+  const line = (fields: readonly string[]): void => printer.line(printer.text(csvLine(fields)));
   return (rows) => {
     const columns = columnsOf(rows, header ?? named);
     if (header === null) line(['row', ...columns]);
@@ -133,7 +122,9 @@ function printTable(
   const value = (cell: Cell | undefined): string => {
     if (cell === undefined) return '';
     const typed = style.typed(cell);
-    return shown(typed === null ? cell.value : Buffer.from(String(typed)));
+    return typed === null
+      ? (style.hinted(cell) ?? shown(cell.value))
+      : shown(Buffer.from(String(typed)));
   };
   const lines = [
     ['ROW', ...columns.map(escapeControls)],

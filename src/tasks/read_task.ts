@@ -1,7 +1,7 @@
 /** Gets, scans and counts as tasks: what they find goes out in pieces of whole results, so that a reader far away is sent them as they come. */
 import type { Env } from '../io/index.ts';
-import { Result } from '../model/index.ts';
-import type { PortableConnection, ReadOptions, ScanOptions } from '../model/index.ts';
+import { Result, recordedTypes } from '../model/index.ts';
+import type { PortableConnection, ReadOptions, ScanOptions, ValueType } from '../model/index.ts';
 import { Work, countFor, scanFor } from '../work/index.ts';
 import type { WorkOptions } from '../work/index.ts';
 
@@ -9,13 +9,18 @@ import type { WorkOptions } from '../work/index.ts';
 const PIECE_BYTES = 64 * 1024;
 const RESULTS_AT_ONCE = 100;
 
-export type ReadTask =
+export type ReadTask = (
   | { readonly get: Uint8Array; readonly options: ReadOptions }
   | { readonly scan: ScanOptions }
-  | { readonly count: ScanOptions };
+  | { readonly count: ScanOptions }
+) & {
+  /** Sends the table's column types ahead of the results. */
+  readonly types?: boolean;
+};
 
 /** Results as they are sent: their packed cells. */
 export interface ReadRows {
+  readonly types?: readonly (readonly [string, ValueType])[];
   readonly results: readonly {
     readonly packed: Uint8Array;
     readonly size: number;
@@ -44,6 +49,9 @@ export async function readFor(
   work.begin(tableName);
   const table = connection.table(tableName);
   if ('count' in read) return { rows: await countFor(work, table, read.count) };
+  if (read.types === true) {
+    await onItem?.({ results: [], types: [...(await recordedTypes(connection.admin, tableName))] });
+  }
   const send = async (results: readonly Result[]): Promise<boolean> =>
     (await onItem?.({
       results: results.map(({ packed, size, partial }) => ({ packed, size, partial })),

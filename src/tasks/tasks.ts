@@ -218,10 +218,11 @@ function diffOf(task: Readonly<Record<string, unknown>>): Task {
 function readOf(task: Readonly<Record<string, unknown>>): Task {
   const { table, get, scan, count, options } = task;
   if (typeof table !== 'string') throw new IllegalArgumentException('table must be a name');
+  const types = task['types'] === true ? { types: true } : {};
   if (get instanceof Uint8Array) {
-    return { task: 'read', table, get, options: options ?? {} };
+    return { task: 'read', table, get, options: options ?? {}, ...types };
   }
-  if (typeof scan === 'object' && scan !== null) return { task: 'read', table, scan };
+  if (typeof scan === 'object' && scan !== null) return { task: 'read', table, scan, ...types };
   if (typeof count === 'object' && count !== null) return { task: 'read', table, count };
   throw new IllegalArgumentException('a read is a get of bytes, a scan or a count with options');
 }

@@ -13,16 +13,17 @@ export interface Reached extends AsyncDisposable {
   readonly cli: CliHarness;
   /** Begins the name of every table, snapshot and namespace; `@` stands for it in both directions. */
   readonly prefix: string;
-  run(command: string): Promise<Ran>;
+  run(command: string, isTerminal?: boolean): Promise<Ran>;
   /** Returns the output of a command that must succeed without a word on standard error. */
   ok(command: string): Promise<string>;
 }
 
 function reached(cli: CliHarness, flags: string[], close: (prefix: string) => Promise<void>) {
   const prefix = `commands_${randomBytes(4).toString('hex')}`;
-  const run = async (command: string): Promise<Ran> => {
+  const run = async (command: string, isTerminal = false): Promise<Ran> => {
     const ran = await cli.run([...words(command.replaceAll('@', prefix)), ...flags], {
       variables: {},
+      isTerminal,
     });
     const [stdout, stderr] = [ran.stdout, ran.stderr].map((text) => text.replaceAll(prefix, '@'));
     return { status: ran.status, stdout: stdout!, stderr: stderr! };

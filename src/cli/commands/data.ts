@@ -189,14 +189,16 @@ async function printRead(
   const results = resultPrinter(printer, 'get' in task ? 'get' : 'scan', style, flags);
   results.begin();
   const shown = { isRead: true };
+  const withTypes = printer.isForPerson && flags.format !== 'csv' && flags.format !== 'jsonl';
   const done = await runOrAsk(
     context,
     flags,
-    task,
+    withTypes ? { ...task, types: true } : task,
     'reading',
     { mustExist: true },
     async (item) => {
       if (!('results' in item)) return true;
+      if (item.types !== undefined) style.hints = new Map(item.types);
       for (const result of resultsOf(item)) results.print(result);
       shown.isRead = await printer.flushIfFull();
       return shown.isRead;

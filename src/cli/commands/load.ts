@@ -5,9 +5,12 @@ import {
   IllegalArgumentException,
   NoSuchColumnFamilyException,
   TableNotFoundException,
+  VALUE_TYPES,
+  readColumnTypes,
+  saveColumnTypes,
   whileDisabled,
 } from '../../model/index.ts';
-import type { PortableConnection } from '../../model/index.ts';
+import type { PortableConnection, ValueType } from '../../model/index.ts';
 import { separatorName } from '../../text/index.ts';
 import { parseCount, parseInteger } from '../arguments.ts';
 import { EXIT_FAILED, EXIT_INTERRUPTED, UsageError, type CliContext } from '../context.ts';
@@ -16,8 +19,9 @@ import { LoadFile, checkLines } from '../load/file.ts';
 import { loadLines, type LoadFigures } from '../load/loader.ts';
 import { givenDialect, type Detected, type FileFlags } from '../load/plan.ts';
 import { loadProgress } from '../load/progress.ts';
+import { planTypes, type LoadedTypes } from '../load/types.ts';
 import { errorText, escapeControls, toJson, type Printer } from '../output.ts';
-import { VALUE_TYPES, parseTypes, type ValueType } from '../value_types.ts';
+import { parseTypes } from '../value_types.ts';
 import { targetCommand, withStore } from '../target.ts';
 import type { TargetOptions } from '../target.ts';
 
@@ -71,7 +75,7 @@ export function addLoadCommand(program: Command, context: CliContext): void {
 function addLoadOptions(command: Command): Command {
   const byHeader = (flags: string, description: string): Option =>
     new Option(flags, description).conflicts('columns');
-  const types = byHeader('--types <NAME=TYPE,...>', `store as ${VALUE_TYPES.join(', ')}`);
+  const types = byHeader('--types <NAME=TYPE,...>', `store and show as ${VALUE_TYPES.join(', ')}`);
   return command
     .option('--create', 'create the table if it does not exist')
     .addOption(byHeader('--key <NAME,...>', 'columns of the row key; default: the first'))
@@ -161,8 +165,27 @@ async function run(
   }
 }
 
+const hasRows = async (store: PortableConnection, table: string): Promise<boolean> =>
+  (await store.table(table).scan({ limit: 1 }).toArray()).length > 0;
+
+/** Records the types of a load in its table, and returns warnings. The load stands if that fails. */
+async function recordTypes(
+  { store: { admin }, table }: LoadTarget,
+  loaded: LoadedTypes,
+  hadRows: boolean,
+): Promise<readonly string[]> {
+  try {
+    const recorded = readColumnTypes(await admin.describeTable(table));
+    const { changes, warnings } = planTypes(recorded, loaded, hadRows);
+    if (changes.size > 0) await saveColumnTypes(admin, table, changes);
+    return warnings;
+  } catch (error) {
+    return [`the column types were not recorded in table ${table}: ${errorText(error, false)}`];
+  }
+}
+
 async function dropIfEmpty(store: PortableConnection, table: string): Promise<void> {
-  if ((await store.table(table).scan({ limit: 1 }).toArray()).length > 0) return;
+  if (await hasRows(store, table)) return;
   await whileDisabled(store.admin, table, () => store.admin.dropTable(table));
 }
 
@@ -180,9 +203,10 @@ async function load(
     const line = printer.json ? toJson(object) : escapeControls(text);
     reported = reported.then(() => stderr.write(`${line}\n`));
   };
-  const { input, plan } = await target.file.read(defaultFamily, (warning) =>
-    report({ warning, file }, `warning: ${file}: ${warning}`),
-  );
+  const warn = (warning: string): void => report({ warning, file }, `warning: ${file}: ${warning}`);
+  // A user of HBase may be allowed to write a table, but not to read it.
+  const hadRows = flags.types === undefined || (await hasRows(store, table).catch(() => true));
+  const { input, plan } = await target.file.read(defaultFamily, warn);
   const progress = loadProgress(input, env.clock, stderr, progressStream);
   let isAsked = false;
   const release = context.io.onInterrupt(() => {
@@ -204,14 +228,22 @@ async function load(
         isStopped: () => isAsked,
       },
     );
+    if (figures.lines > 0 && plan.types !== undefined) {
+      (await recordTypes(target, plan.types(), hadRows)).forEach(warn);
+    }
   } finally {
     release();
     await reported;
     await progress.stop();
   }
   printSummary(target, figures, Math.round(env.clock.monotonicMs() - beganMs), plan.detected());
+  await conclude(target, figures);
+}
+
+/** Reports the lines that were left out, and sets the exit status. */
+async function conclude({ context, printer }: LoadTarget, figures: LoadFigures): Promise<void> {
   const { lines, badLines, isStopped } = figures;
-  if (badLines > 0) await stderr.write(`${badLinesText(figures, printer.json)}\n`);
+  if (badLines > 0) await context.io.stderr.write(`${badLinesText(figures, printer.json)}\n`);
   if (isStopped) context.exitStatus = EXIT_INTERRUPTED;
   else if (lines === 0 && badLines > 0) context.exitStatus = EXIT_FAILED;
 }

@@ -1,12 +1,26 @@
 /** Commands on tables and namespaces: create, list, describe, alter, drop, disable, enable, truncate, exists, … */
 import type { Command } from 'commander';
-import { describeLines, splitKeysOf, whileDisabled } from '../../model/index.ts';
+import { fromStringBinary } from '../../cell/index.ts';
+import {
+  ROW_KEY_NAME,
+  TYPES_ATTRIBUTE,
+  VALUE_TYPES,
+  describeLines,
+  hasUnreadableTypes,
+  readColumnTypes,
+  saveColumnTypes,
+  splitKeysOf,
+  toValueType,
+  whileDisabled,
+} from '../../model/index.ts';
+import type { ValueType } from '../../model/index.ts';
 import type { PortableConnection, FamilySpec, TableDescription } from '../../model/index.ts';
 import { parseDescription } from '../arguments.ts';
 import { EXIT_FAILED, UsageError, type CliContext } from '../context.ts';
 import { readSplitKeys } from '../split_file.ts';
 import { targetCommand, withStore } from '../target.ts';
 import type { TargetOptions } from '../target.ts';
+import { splitType } from '../value_types.ts';
 
 const ATTRIBUTE_HELP = `
 A family takes HBase's attributes after its name; the table's own come before the first family:
@@ -20,12 +34,19 @@ Attributes not named stay as they are; an empty value takes one away; a family t
   cellar alter t READONLY=true info VERSIONS=5 TTL=
   cellar alter t --delete raw`;
 
+const TYPES_HELP = `
+  cellar types t info:visits=long readings=double info:old=
+A name is a column, a family or ${ROW_KEY_NAME}. An empty type removes one; the others stay.
+The types are ${VALUE_TYPES.join(', ')}.
+They are a hint for the console and for get and scan on a terminal. No write is checked.`;
+
 /** Adds the commands to the program. */
 export function addTableCommands(program: Command, context: CliContext): void {
   addCreate(program, context);
   addList(program, context);
   addDescribe(program, context);
   addAlter(program, context);
+  addTypes(program, context);
   addExists(program, context);
   addDrop(program, context);
   addChange(program, context, 'disable', 'take a table out of service', (store, table) =>
@@ -112,6 +133,48 @@ function addAlter(program: Command, context: CliContext): void {
         printer.either({ altered: true, table }, `Altered table ${table}`);
       });
     });
+}
+
+function addTypes(program: Command, context: CliContext): void {
+  targetCommand(program, 'types <TABLE> [COLUMN=TYPE...]')
+    .description("print or set the types of a table's columns")
+    .option('--clear', 'remove all types')
+    .addHelpText('after', TYPES_HELP)
+    .action(async (table: string, words: string[], _: unknown, command: Command) => {
+      const options = command.optsWithGlobals<TargetOptions & { clear?: boolean }>();
+      const changes = parseTypeChanges(words);
+      if (options.clear === true && changes.size > 0) {
+        throw new UsageError('--clear takes no types: set them with a second command');
+      }
+      await withStore(context, options, async ({ admin }, printer) => {
+        if (changes.size > 0) await saveColumnTypes(admin, table, changes);
+        if (options.clear === true) {
+          await admin.alterTable({ name: table, METADATA: { [TYPES_ATTRIBUTE]: null } });
+        }
+        const description = await admin.describeTable(table);
+        if (hasUnreadableTypes(description)) {
+          await context.io.stderr.write(
+            `warning: the attribute ${TYPES_ATTRIBUTE} of table ${table} cannot be read; ` +
+              '--clear removes it\n',
+          );
+        }
+        const types = [...readColumnTypes(description)];
+        const lines = types.map(
+          ([name, type]) => `${printer.bytes(fromStringBinary(name))}=${type}`,
+        );
+        printer.either({ table, types: Object.fromEntries(types) }, lines);
+      });
+    });
+}
+
+/** Parses words of `NAME=TYPE,…`, in which an empty type is null. Throws UsageError. */
+function parseTypeChanges(words: readonly string[]): Map<string, ValueType | null> {
+  try {
+    const items = words.flatMap((word) => word.split(',')).map(splitType);
+    return new Map(items.map(([name, type]) => [name, type === '' ? null : toValueType(type)]));
+  } catch (cause) {
+    throw new UsageError((cause as Error).message, { cause });
+  }
 }
 
 function addExists(program: Command, context: CliContext): void {

@@ -45,6 +45,7 @@ export async function planHeader(
   }
   return {
     lines: lines(),
+    types: () => rows.types,
     detected: () => ({
       format: 'delimited',
       encoding: reader.encoding,

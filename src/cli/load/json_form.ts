@@ -39,6 +39,7 @@ export function planJson(
   }
   return {
     lines: lines(),
+    types: () => rows?.types ?? new Map(),
     detected: () => ({
       format: 'jsonl',
       encoding: reader.encoding,

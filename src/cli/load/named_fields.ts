@@ -1,11 +1,12 @@
 /** Turns fields that have names, from a header or a JSON object, into puts. */
 import { fromStringBinary } from '../../cell/index.ts';
 import { IllegalArgumentException, checkFamilyName, toRow } from '../../model/index.ts';
-import type { CellInput } from '../../model/index.ts';
+import { ROW_KEY_NAME, columnName, encodeValue, isNumberType } from '../../model/index.ts';
+import type { CellInput, ValueType } from '../../model/index.ts';
 import { UnreadableFileException } from '../../text/index.ts';
-import { encodeValue, isNumberType, type ValueType } from '../value_types.ts';
 import { parseTimestamp } from './columns.ts';
 import type { FileFlags, LinePut } from './plan.ts';
+import type { LoadedTypes } from './types.ts';
 
 /** Row keys that are remembered to find repeats. This bounds the memory of a load. */
 const KEYS_MAX = 1_000_000;
@@ -65,6 +66,17 @@ export class NamedRows {
     return [...this.#columns.values()].map(
       ({ family, qualifier }) => `${family}:${Buffer.from(qualifier).toString()}`,
     );
+  }
+
+  /** The types of the row key and of the columns that lines have filled so far. */
+  get types(): LoadedTypes {
+    const parts = this.key.map((name) => this.#typeOf(name));
+    const isText = parts.every((type) => type === undefined || type === 'text');
+    const joined = isText ? undefined : 'binary';
+    const columns = [...this.#columns.values()].map(
+      ({ family, qualifier, type }) => [columnName(family, qualifier), type] as const,
+    );
+    return new Map([[ROW_KEY_NAME, parts.length === 1 ? parts[0] : joined], ...columns]);
   }
 
   /** Throws UnreadableFileException if --types names a field that no line had. */
@@ -134,11 +146,13 @@ export class NamedRows {
   }
 
   #encode(name: string, text: string, type: ValueType = 'text'): Uint8Array {
+    // Buffer's pool makes this much faster than the portable encoder, for nearly every field.
+    if (type === 'text') return Buffer.from(text);
     const isNumber = isNumberType(type);
     try {
       return encodeValue(isNumber ? this.#plainNumber(text.trim(), type) : text, type);
     } catch (error) {
-      if (!(error instanceof IllegalArgumentException)) throw error;
+      if (!(error instanceof RangeError)) throw error;
       const mayBeDecimal = isNumber && this.#flags.decimalComma !== true && /\d,\d+$/.test(text);
       const hint = mayBeDecimal ? '; if its comma is a decimal mark, give --decimal-comma' : '';
       throw new IllegalArgumentException(`column ${name}: ${error.message}${hint}`);
@@ -149,9 +163,7 @@ export class NamedRows {
     let plain = text;
     if (this.#flags.decimalComma === true) {
       if (!/^[+-]?(?:\d*|\d{1,3}(?:[.\s]\d{3})+)(?:,\d+)?(?:e[+-]?\d+)?$/i.test(text)) {
-        throw new IllegalArgumentException(
-          `'${text.slice(0, 40)}' is not a number such as 1.234,5`,
-        );
+        throw new RangeError(`'${text.slice(0, 40)}' is not a number such as 1.234,5`);
       }
       plain = text.replaceAll(/[.\s]/g, '').replace(',', '.');
     }

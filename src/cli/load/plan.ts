@@ -1,10 +1,10 @@
 /** What the forms of `cellar load` have in common: their flags, and the lines that they yield. */
 import { fromStringBinary } from '../../cell/index.ts';
 import { IllegalArgumentException, type CellInput } from '../../model/index.ts';
-import type { MutationOptions } from '../../model/index.ts';
+import type { MutationOptions, ValueType } from '../../model/index.ts';
 import type { Dialect } from '../../text/index.ts';
 import { UsageError } from '../context.ts';
-import type { ValueType } from '../value_types.ts';
+import type { LoadedTypes } from './types.ts';
 
 /** The flags that say how a file is read. */
 export interface FileFlags {
@@ -55,6 +55,8 @@ export interface LoadPlan {
   readonly lines: AsyncIterable<readonly LoadLine[]>;
   /** Returns what was detected up to now; null for `--columns`, which reports by warnings. */
   detected(): Detected | null;
+  /** Returns the types of the columns that were filled up to now. Absent for `--columns`. */
+  types?(): LoadedTypes;
 }
 
 /** Returns the put that `build` makes, or the reason of its IllegalArgumentException. */

@@ -1,4 +1,5 @@
 /** The shell's commands that read data: get, scan, count and get_counter. */
+import { recordedTypes } from '../../model/index.ts';
 import type { Cell, Result, ScanOptions } from '../../model/index.ts';
 import { cellPrinter, type CellStyle } from '../cell_output.ts';
 import { ShellStyle } from './cell_format.ts';
@@ -25,8 +26,16 @@ class MetaStyle extends ShellStyle {
   }
 }
 
-const styleOf = ({ printer }: ShellSession, table: string, read: ShellRead<unknown>): CellStyle =>
-  table === META_TABLE ? new MetaStyle(printer, read) : new ShellStyle(printer, read);
+async function styleOf(
+  { printer, store }: ShellSession,
+  table: string,
+  read: ShellRead<unknown>,
+): Promise<CellStyle> {
+  if (table === META_TABLE) return new MetaStyle(printer, read);
+  const style = new ShellStyle(printer, read);
+  if (printer.isForPerson) style.hints = await recordedTypes(store.admin, table);
+  return style;
+}
 
 /** Yields the results of a scan in batches, until its end or Ctrl-C. */
 export async function* scanBatches(
@@ -57,7 +66,7 @@ const get: ShellCommand = {
     const table = textArgument(args, 0, 'table');
     const row = bytesArgument(args, 1, 'row');
     const read = parseGet(args.slice(2));
-    const cells = cellPrinter(printer, 'get', styleOf(session, table, read));
+    const cells = cellPrinter(printer, 'get', await styleOf(session, table, read));
     const [result = null] =
       table === META_TABLE
         ? await scanMeta(store, { ...read.options, start: row, stop: row, stopInclusive: true })
@@ -78,7 +87,7 @@ const scan: ShellCommand = {
     requireArgumentCount(args, 1, 2);
     const table = textArgument(args, 0, 'table');
     const read = parseScan(hashArgument(args, 1), 'scan');
-    const cells = cellPrinter(printer, 'scan', styleOf(session, table, read));
+    const cells = cellPrinter(printer, 'scan', await styleOf(session, table, read));
     let rows = 0;
     let hasBegun = false;
     for await (const results of scanBatches(session, table, read.options)) {

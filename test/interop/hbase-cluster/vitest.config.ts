@@ -17,7 +17,7 @@ const SHORT = { rpc: [...API, PAGES], faults: FAULTS };
 const LONG = {
   rpc: [
     ...API,
-    'test/process/{client/conformance,cli/targets,migration/push,migration/ownership}.test.ts',
+    'test/process/{client/conformance,cli/targets,cli/column_types,migration/push,migration/ownership}.test.ts',
     'test/unit/client/copying.test.ts',
   ],
   zk: [...API, PAGES],

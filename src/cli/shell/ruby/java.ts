@@ -1,6 +1,7 @@
 /** The Java that scripts for HBase's shell call: `Bytes`, a few constants, and filter classes. */
 import { fromStringBinary, toStringBinary } from '../../../cell/index.ts';
-import { decodeNumber, encodeNumber, isNumberType, NUMBER_SIZES } from '../../value_types.ts';
+import { IllegalArgumentException, NUMBER_SIZES } from '../../../model/index.ts';
+import { decodeNumber, encodeValue, isNumberType } from '../../../model/index.ts';
 import { NameError } from './errors.ts';
 import {
   FilterPart,
@@ -52,7 +53,11 @@ export function javaConstant(path: string): ShellValue | undefined {
 export function toJava(value: number | bigint | Float, type: string | null): JavaNumber {
   const name = type ?? (value instanceof Float ? 'double' : 'long');
   if (!isNumberType(name)) throw new NameError(`to_java(:${name}) is not supported`);
-  return new JavaNumber(inspect(value), encodeNumber(inspect(value), name));
+  try {
+    return new JavaNumber(inspect(value), encodeValue(inspect(value), name));
+  } catch (cause) {
+    throw new IllegalArgumentException((cause as RangeError).message, { cause });
+  }
 }
 
 /** Calls a static method or a constructor. Throws NameError if it is not supported. */
