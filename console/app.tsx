@@ -10,6 +10,7 @@ import { Overview } from './overview/page.tsx';
 import { useSamples } from './overview/samples.ts';
 import { Rows } from './rows/page.tsx';
 import { SignIn } from './sign_in.tsx';
+import { CreateTable } from './tables/create.tsx';
 import { Tables } from './tables/page.tsx';
 import { ThemeChoice } from './theme.tsx';
 import { Transactions } from './transactions/page.tsx';
@@ -31,9 +32,7 @@ export function App(): JSX.Element {
   const isKnown = Object.hasOwn(PAGES, route.page);
   useEffect(() => {
     document.title = isKnown ? `${PAGES[route.page]} · Cellar` : 'Cellar';
-    // A store with a single table, such as the demo, opens onto its rows.
-    if (!isKnown && status !== null)
-      navigate(linkTo(status.tables === 1 ? 'rows' : 'overview'), true);
+    if (!isKnown && status !== null) navigate(firstView(status), true);
   }, [route.page, status === null]);
   const [tableCount, isAdmin] = [status?.tables ?? 0, status?.caller.admin ?? false];
   // A large grid must not render again with each poll of the status.
@@ -76,6 +75,11 @@ export function App(): JSX.Element {
   );
 }
 
+/** Returns the view that the server names, as the demo does, or else the rows of a single table. */
+function firstView({ console_view: named, tables }: StatusJson): string {
+  return named?.startsWith('#/') === true ? named : linkTo(tables === 1 ? 'rows' : 'overview');
+}
+
 function signOut(): void {
   setAuthorization(null);
   location.reload();
@@ -112,7 +116,7 @@ function Health({ status, isOffline }: { status: StatusJson; isOffline: boolean 
 /** Shows a page that is about one table: the one in the URL, or the first. */
 function TablePage(props: { route: Route; tableCount: number; isAdmin: boolean }): JSX.Element {
   const { route, tableCount, isAdmin } = props;
-  const { data, error } = useApi<{ tables: { name: string }[] }>('tables', 0, tableCount);
+  const { data, error, reload } = useApi<{ tables: { name: string }[] }>('tables', 0, tableCount);
   if (data === null) return <Problem error={error} />;
   const names = data.tables.map(({ name }) => name);
   const table = route.parameters['table'] ?? names[0];
@@ -124,9 +128,18 @@ function TablePage(props: { route: Route; tableCount: number; isAdmin: boolean }
           There are no tables yet. Create one with any client, or with{' '}
           <code>cellar load people people.csv --create</code>.
         </Empty>
+        {isAdmin && (
+          <div class="centred">
+            <CreateTable onCreated={reload} />
+          </div>
+        )}
       </>
     );
   }
-  if (route.page === 'tables') return <Tables table={table} names={names} />;
-  return <Rows table={table} names={names} parameters={route.parameters} isAdmin={isAdmin} />;
+  if (route.page === 'tables') {
+    return <Tables table={table} names={names} isAdmin={isAdmin} onCreated={reload} />;
+  }
+  return (
+    <Rows key={table} table={table} names={names} parameters={route.parameters} isAdmin={isAdmin} />
+  );
 }

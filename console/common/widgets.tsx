@@ -93,7 +93,7 @@ export function List<T>(props: {
   );
 }
 
-/** A text input. It keeps what is typed until `value` changes. */
+/** A text input, or with `lines` a text area. It keeps what is typed until `value` changes. */
 export function Field(props: {
   label: string;
   name: string;
@@ -101,64 +101,94 @@ export function Field(props: {
   hint?: string;
   class?: string;
   required?: boolean;
+  lines?: number | undefined;
+  /** The id of a datalist. */
+  list?: string;
+  onInput?: (value: string) => void;
 }): JSX.Element {
-  const input = useRef<HTMLInputElement>(null);
+  const label = useRef<HTMLLabelElement>(null);
+  const { value = '', lines } = props;
   useLayoutEffect(() => {
-    input.current!.value = props.value ?? '';
-  }, [props.value]);
+    const control = label.current!.control as HTMLInputElement;
+    if (control.value !== value) control.value = value;
+  }, [value, lines]);
+  const common = {
+    name: props.name,
+    placeholder: props.hint,
+    required: props.required,
+    autocomplete: 'off',
+    autocapitalize: 'off',
+    spellcheck: false,
+    onInput: (event: Event) => props.onInput?.((event.currentTarget as HTMLInputElement).value),
+  } as const;
   return (
-    <label class={`field ${props.class ?? ''}`}>
+    <label ref={label} class={`field ${props.class ?? ''}`}>
       <span>{props.label}</span>
-      <input
-        ref={input}
-        name={props.name}
-        placeholder={props.hint}
-        required={props.required}
-        autocomplete="off"
-        autocapitalize="off"
-        spellcheck={false}
-      />
+      {lines === undefined ? (
+        <input {...common} list={props.list} />
+      ) : (
+        <textarea {...common} rows={lines} />
+      )}
     </label>
   );
 }
 
-export function Choice<T extends string>(props: {
-  label: string;
-  value: T;
-  options: readonly T[];
-  onChange: (value: T) => void;
-}): JSX.Element {
+interface Options<T extends string> {
+  readonly label: string;
+  readonly value: T;
+  readonly options: readonly T[];
+  readonly onChange: (value: T) => void;
+}
+
+/** A choice whose label only assistive technology and the tooltip show. */
+export function Select<T extends string>(
+  props: Options<T> & { id?: string; class?: string; tabIndex?: number | undefined },
+): JSX.Element {
+  return (
+    <select
+      id={props.id}
+      class={props.class}
+      title={props.label}
+      aria-label={props.label}
+      tabIndex={props.tabIndex}
+      value={props.value}
+      onChange={(event) => props.onChange(event.currentTarget.value as T)}
+    >
+      {props.options.map((option) => (
+        <option key={option} value={option}>
+          {option}
+        </option>
+      ))}
+    </select>
+  );
+}
+
+export function Choice<T extends string>(props: Options<T>): JSX.Element {
   const id = useId();
   return (
     <span class="choice">
       <label for={id}>{props.label}</label>
-      <select
-        id={id}
-        value={props.value}
-        onChange={(event) => props.onChange(event.currentTarget.value as T)}
-      >
-        {props.options.map((option) => (
-          <option key={option} value={option}>
-            {option}
-          </option>
-        ))}
-      </select>
+      <Select {...props} id={id} />
     </span>
   );
 }
 
 export type FormValues = Readonly<Record<string, string>>;
 
+export const valuesOf = (form: HTMLFormElement): FormValues =>
+  Object.fromEntries(new FormData(form)) as FormValues;
+
 /** Returns the values of a submitted form, and keeps the browser from sending it. */
 export function submitted(event: Event): FormValues {
   event.preventDefault();
-  return Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as FormValues;
+  return valuesOf(event.currentTarget as HTMLFormElement);
 }
 
 /** A modal form. It closes when `onSubmit` resolves, and shows the error if that rejects. */
 export function Dialog(props: {
   title: string;
   action: string;
+  isWide?: boolean;
   onSubmit: (values: FormValues) => Promise<void>;
   onClose: () => void;
   children: Children;
@@ -178,7 +208,12 @@ export function Dialog(props: {
       .finally(() => (isBusy.current = false));
   };
   return (
-    <dialog ref={dialog} aria-label={props.title} onClose={props.onClose}>
+    <dialog
+      ref={dialog}
+      class={props.isWide === true ? 'roomy' : undefined}
+      aria-label={props.title}
+      onClose={props.onClose}
+    >
       <form onSubmit={submit}>
         <h2>{props.title}</h2>
         {props.children}

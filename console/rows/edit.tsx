@@ -1,69 +1,156 @@
 /** The dialogs with which an administrator puts and deletes. */
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
+import { unescapedBytes } from '../../src/cell/string_binary.ts';
+import { canonicalName, typeOfColumn } from '../../src/model/column_types/attribute.ts';
+import { DECIMAL, VALUE_TYPES, fitsType, sizeOfType } from '../../src/model/column_types/values.ts';
+import type { ValueType } from '../../src/model/column_types/values.ts';
+import type { CellJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath } from '../common/api.ts';
+import { plural, size, tsoMs } from '../common/format.ts';
+import { visibleKey } from '../common/keys.ts';
 import { Choice, Dialog, Field } from '../common/widgets.tsx';
-import type { FormValues } from '../common/widgets.tsx';
-import { INPUT_TYPES, encodeValue } from './values.ts';
-import type { InputType } from './values.ts';
+import { encodeInput, inputHint, inputText, typeOfValue } from './values.ts';
+import { readCell } from './view.ts';
 import type { Edit, View } from './view.ts';
 
-interface Props {
+/** A longer value is not offered for editing, because a part of it must not be written back. */
+export const EDIT_BYTES_MAX = 1024 * 1024;
+
+interface Props<Kind extends Edit['kind'] = Edit['kind']> {
   readonly view: View;
-  readonly edit: Edit;
+  readonly edit: Extract<Edit, { kind: Kind }>;
   /** Called after the commit. */
   readonly onDone: () => void;
   readonly onClose: () => void;
 }
 
-export function EditDialog({ view, edit, onDone, onClose }: Props): JSX.Element {
-  const [type, setType] = useState<InputType>('text');
-  if (edit.kind === 'delete') {
-    const { row, column } = edit;
-    const remove = async (): Promise<void> => {
-      await call(
-        tablePath(view.table, '/delete'),
-        column === undefined ? { row } : { row, columns: [column] },
-      );
-      onDone();
-    };
-    return (
-      <Dialog
-        title={column === undefined ? 'Delete the row?' : 'Delete the column?'}
-        action="Delete"
-        onSubmit={remove}
-        onClose={onClose}
-      >
-        <p>
-          This deletes all versions of{' '}
-          {column === undefined ? 'every column' : <code>{column}</code>} in row <code>{row}</code>{' '}
-          of table <code>{view.table}</code>.
-        </p>
-      </Dialog>
-    );
-  }
-  const put = async ({ row = '', column = '', value = '' }: FormValues): Promise<void> => {
-    const cells = { [column]: encodeValue(value, type) };
-    const { hidden } = await call<{ hidden: string[] }>(tablePath(view.table, '/put'), {
-      row,
-      cells,
-    });
+export function EditDialog({ edit, ...rest }: Props): JSX.Element {
+  return edit.kind === 'put' ? <Put edit={edit} {...rest} /> : <Delete edit={edit} {...rest} />;
+}
+
+function Delete({ view, edit: { row, column }, onDone, onClose }: Props<'delete'>): JSX.Element {
+  const remove = async (): Promise<void> => {
+    const body = column === undefined ? { row } : { row, columns: [column] };
+    await call(tablePath(view.table, '/delete'), body);
     onDone();
-    if (hidden.length > 0)
-      throw new Error('The cell was written, but a delete marker with a later timestamp hides it.');
-    view.change({ row, column });
+  };
+  const title = column === undefined ? 'Delete the row?' : 'Delete the column?';
+  return (
+    <Dialog title={title} action="Delete" onSubmit={remove} onClose={onClose}>
+      <p>
+        This deletes all versions of{' '}
+        {column === undefined ? 'every column' : <code>{visibleKey(column)}</code>} in row{' '}
+        <code>{visibleKey(row)}</code> of table <code>{view.table}</code>.
+      </p>
+    </Dialog>
+  );
+}
+
+/** Returns the type in which a cell is edited, or in which a column gets a new cell. */
+function typeToKeep(view: View, column: string, cell: CellJson | undefined): ValueType {
+  const shown = view.formatOf(column);
+  // Showing all columns as text must not turn a number into text.
+  const recorded = typeOfColumn(view.types, canonicalName(column));
+  const format = shown === 'text' ? (recorded ?? 'auto') : shown;
+  if (cell !== undefined && cell.size === undefined) return typeOfValue(cell.value, format);
+  return format === 'auto' ? 'text' : format;
+}
+
+const isBytes = (type: ValueType): boolean => type === 'hex' || type === 'binary';
+
+function Put({ view, edit, onDone, onClose }: Props<'put'>): JSX.Element {
+  const [row, setRow] = useState(visibleKey(edit.row ?? ''));
+  const [column, setColumn] = useState(visibleKey(edit.column ?? ''));
+  const [found, setFound] = useState(edit.cell);
+  const stored = edit.cell?.size === undefined ? edit.cell?.value : undefined;
+  const [chosen, setChosen] = useState<ValueType | null>(null);
+  // The view knows the edited column by the API's spelling.
+  const name = column === visibleKey(edit.column ?? '') ? (edit.column ?? '') : column;
+  const type = chosen ?? typeToKeep(view, name, found);
+  const offered = (as: ValueType): string | null =>
+    stored !== undefined && fitsType(unescapedBytes(stored), as) ? inputText(stored, as) : null;
+  const [text, setText] = useState(() => offered(type) ?? '');
+  const lookUp = (): Promise<CellJson | undefined> => readCell(view, row, column, EDIT_BYTES_MAX);
+  useEffect(() => {
+    let isCurrent = true;
+    const show = (cell?: CellJson): void => void (isCurrent && setFound(cell));
+    if (row !== '' && column.includes(':')) lookUp().then(show, () => show());
+    return () => void (isCurrent = false);
+  }, [row, column]);
+  const choose = (next: ValueType): void => {
+    // To and from bytes, an untouched value is the same cell in another notation.
+    if (text === offered(type) && (isBytes(type) || isBytes(next))) setText(offered(next) ?? text);
+    setChosen(next);
+  };
+  const put = async (): Promise<void> => {
+    // The look-up above may be under way still.
+    const old = column.includes(':') ? await lookUp() : undefined;
+    setFound(old);
+    const as = chosen ?? typeToKeep(view, name, old);
+    if (chosen === null && as === 'binary' && old !== undefined && DECIMAL.test(text.trim())) {
+      throw new Error(`The cell is binary, and ${text} would be text. Choose how to store it.`);
+    }
+    await writeCell(view, row, column, text === offered(as) ? stored! : encodeInput(text, as), old);
+    onDone();
+    view.change({ row: row === visibleKey(edit.row ?? '') ? edit.row! : row, column: name });
   };
   return (
     <Dialog title={`Put a cell into ${view.table}`} action="Put" onSubmit={put} onClose={onClose}>
-      <Field label="Row key" name="row" value={edit.row} required />
-      <Field label="Column" name="column" value={edit.column} hint="family:qualifier" required />
+      <Field label="Row key" name="row" value={row} onInput={setRow} required />
+      <Field
+        label="Column"
+        name="column"
+        value={column}
+        onInput={setColumn}
+        hint="family:qualifier"
+        required
+      />
+      <Choice label="Store as" value={type} options={VALUE_TYPES} onChange={choose} />
       <Field
         label="Value"
         name="value"
-        value={edit.value}
-        hint={type === 'text' ? 'text, with \\xNN for other bytes' : ''}
+        value={text}
+        onInput={setText}
+        hint={inputHint(type)}
+        lines={sizeOfType(type) === null ? 8 : undefined}
       />
-      <Choice label="Store as" value={type} options={INPUT_TYPES} onChange={setType} />
+      <p class="muted" role="status">
+        {noteOn(view, name, found, type)}
+      </p>
     </Dialog>
   );
+}
+
+/** Returns what the user should know before storing a value of this type in place of `cell`. */
+function noteOn(view: View, column: string, cell: CellJson | undefined, type: ValueType): string {
+  if (cell?.size !== undefined) {
+    return `The cell has ${size(cell.size)}, too much to edit here. Put replaces all of it.`;
+  }
+  const recorded = typeOfColumn(view.types, canonicalName(column));
+  if (recorded !== undefined && recorded !== type && !isBytes(type)) {
+    return `The table records type ${recorded} for this column.`;
+  }
+  if (cell === undefined) return '';
+  const kept = typeToKeep(view, column, cell);
+  const length = plural(unescapedBytes(cell.value).length, 'byte');
+  if (kept === 'binary') return `The cell has ${length}. If it is a number, choose its type.`;
+  return kept === type || isBytes(type) ? '' : `This changes the cell from ${kept} to ${type}.`;
+}
+
+/** Puts a cell. Throws ApiError, and an Error if reads will not return the cell. */
+async function writeCell(
+  view: View,
+  row: string,
+  column: string,
+  value: string,
+  old: CellJson | undefined,
+): Promise<void> {
+  const body = { row, cells: { [column]: value } };
+  const path = tablePath(view.table, '/put');
+  const { hidden, tso } = await call<{ hidden: string[]; tso: string }>(path, body);
+  const isOlder = old !== undefined && Number(old.ts) > tsoMs(tso);
+  if (hidden.length === 0 && !isOlder) return;
+  const hider = isOlder ? 'version' : 'delete marker';
+  throw new Error(`The cell was written, but a ${hider} with a later timestamp hides it.`);
 }

@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import { tablePath, useApi } from '../common/api.ts';
 import type { Query } from '../common/api.ts';
 import { count, duration } from '../common/format.ts';
+import { visibleKey } from '../common/keys.ts';
 import { Card, Facts, List, Problem } from '../common/widgets.tsx';
 import type { View } from './view.ts';
 
@@ -75,7 +76,11 @@ function Report({ totals, regions, elapsedMs, waitedMs }: Explanation): JSX.Elem
           items={sources}
           empty="No region was read."
           columns={[
-            { title: 'Region', class: 'mono', cell: (one) => one.startKey || '(first)' },
+            {
+              title: 'Region',
+              class: 'mono',
+              cell: (one) => visibleKey(one.startKey) || '(first)',
+            },
             { title: 'Family', class: 'mono', cell: (one) => one.family },
             {
               title: 'Source',

@@ -1,103 +1,167 @@
 /** A page of rows as a grid, with the most common columns first. */
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
+import { unescapedBytes } from '../../src/cell/string_binary.ts';
+import { decodeValue } from '../../src/model/column_types/values.ts';
 import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
+import { count } from '../common/format.ts';
+import { distinctKeys } from '../common/keys.ts';
+import { FormatChoice } from './formats.tsx';
 import { columnOf, showValue } from './values.ts';
 import type { Format } from './values.ts';
 import type { View } from './view.ts';
 
 const COLUMNS_MAX = 40;
+/** Filters that pass a row with all its cells, or not at all. */
+const ROW_FILTERS = /\b(?:SingleColumnValue|Prefix|Row|Page|InclusiveStop)Filter\b/g;
 
-export function Value({ cell, format }: { cell: CellJson; format: Format }): JSX.Element {
-  const { text, fits } = showValue(cell, format);
+export function Value(props: { cell: CellJson; format: Format; hasLines?: boolean }): JSX.Element {
+  const { text, fits } = showValue(props.cell, props.format, props.hasLines);
   if (text === '') return <span class="unfit">(empty)</span>;
   return fits ? (
     <>{text}</>
   ) : (
-    <span class="unfit" title={`Not readable as ${format}`}>
+    <span class="unfit" title={`Not of type ${props.format}, so shown as bytes`}>
       {text}
     </span>
   );
 }
 
+interface Layout {
+  readonly columns: readonly string[];
+  readonly formats: readonly Format[];
+  /** The filter may have left out cells of the rows that it passed. */
+  readonly isFiltered: boolean;
+  /** Some row has cells beyond these columns. */
+  readonly hasMore: boolean;
+}
+
 export function Grid({ view, rows }: { view: View; rows: readonly RowJson[] }): JSX.Element {
-  const { row: selected, after } = view.parameters;
+  const { row: selected, after, filter = '' } = view.parameters;
   const box = useRef<HTMLDivElement>(null);
   useEffect(() => box.current!.scrollTo({ top: 0 }), [after]);
   const all = useMemo(() => columnsOf(rows), [rows]);
+  const keys = useMemo(() => distinctKeys(rows.map(({ row }) => row)), [rows]);
   const columns = all.slice(0, COLUMNS_MAX);
-  const isCut = all.length > COLUMNS_MAX || rows.some((row) => row.more_cells !== undefined);
+  const layout = {
+    columns,
+    formats: columns.map(view.formatOf),
+    isFiltered: /Filter\s*\(/.test(filter.replace(/'[^']*'/g, '').replace(ROW_FILTERS, '')),
+    hasMore: all.length > COLUMNS_MAX || rows.some((row) => row.more_cells !== undefined),
+  };
   const tabStop = rows.find(({ row }) => row === selected) ?? rows[0];
   return (
     <>
       <div class="scroll grid" ref={box}>
         <table aria-label={`Rows of ${view.table}`}>
-          <thead>
-            <tr>
-              <th scope="col">Row key</th>
-              {columns.map((column) => (
-                <th scope="col" key={column}>
-                  <span class="family">{column.slice(0, column.indexOf(':') + 1)}</span>
-                  {column.slice(column.indexOf(':') + 1)}
-                </th>
-              ))}
-            </tr>
-          </thead>
+          <GridHead view={view} layout={layout} />
           <tbody onKeyDown={moveFocus}>
             {rows.map((row) => (
               <GridRow
                 key={row.row}
                 view={view}
                 row={row}
-                columns={columns}
+                shownKey={keys.get(row.row)!}
+                layout={layout}
                 isTabStop={row === tabStop}
               />
             ))}
           </tbody>
         </table>
       </div>
-      {isCut && (
+      {layout.hasMore && (
         <p class="muted">Some columns are not shown. Open a row, or name the columns above.</p>
       )}
+      {layout.isFiltered && (
+        <p class="muted">The filter may leave out cells. Open a row to see all that it has.</p>
+      )}
     </>
+  );
+}
+
+function GridHead({ view, layout }: { view: View; layout: Layout }): JSX.Element {
+  return (
+    <thead>
+      <tr>
+        <th scope="col">Row key</th>
+        {[...distinctKeys(layout.columns)].map(([column, name]) => (
+          <th scope="col" key={column}>
+            <span class="family">{name.slice(0, name.indexOf(':') + 1)}</span>
+            {name.slice(name.indexOf(':') + 1)}
+          </th>
+        ))}
+        {layout.hasMore && <th scope="col">Further cells</th>}
+      </tr>
+      <tr>
+        <td />
+        {layout.columns.map((column) => (
+          // The keyboard reaches the same choice in the row's panel.
+          <td key={column}>
+            <FormatChoice view={view} column={column} tabIndex={-1} />
+          </td>
+        ))}
+        {layout.hasMore && <td />}
+      </tr>
+    </thead>
   );
 }
 
 function GridRow(props: {
   view: View;
   row: RowJson;
-  columns: readonly string[];
+  shownKey: string;
+  layout: Layout;
   isTabStop: boolean;
 }): JSX.Element {
-  const { view, columns } = props;
-  const { row } = props.row;
+  const { view, layout } = props;
+  const { row, more_cells: cut = 0 } = props.row;
   const cells = new Map(props.row.cells.map((cell) => [columnOf(cell), cell]));
   const isSelected = row === view.parameters['row'];
+  const isUnknown = (column: string): boolean =>
+    layout.isFiltered || (cut > 0 && orderOf(column) > orderOf(columnOf(props.row.cells.at(-1)!)));
+  const further = cells.size + cut - layout.columns.filter((column) => cells.has(column)).length;
   return (
     <tr class={isSelected ? 'selected' : undefined}>
       <th scope="row">
         <button
-          class="link"
+          class="link key"
           tabIndex={props.isTabStop ? 0 : -1}
           aria-current={isSelected}
           onClick={() => view.change({ row, column: '' })}
         >
-          {row}
+          {props.shownKey}
         </button>
       </th>
-      {columns.map((column) => {
+      {layout.columns.map((column, index) => {
         const cell = cells.get(column);
         return (
           <td key={column} onClick={() => view.change({ row, column })}>
-            {cell !== undefined && <Value cell={cell} format={view.format} />}
+            {cell !== undefined && <Value cell={cell} format={layout.formats[index]!} />}
+            {cell === undefined && isUnknown(column) && (
+              <span class="unfit" title="This scan did not read the cell. Open it to see.">
+                (not read)
+              </span>
+            )}
           </td>
         );
       })}
+      {layout.hasMore && (
+        <td class="unfit" onClick={() => view.change({ row, column: '' })}>
+          {further > 0 && `${count(further)} more`}
+        </td>
+      )}
     </tr>
   );
 }
 
-function columnsOf(rows: readonly RowJson[]): string[] {
+/** Returns a text that sorts as HBase sorts columns: by family, then by the qualifier's bytes. */
+function orderOf(column: string): string {
+  const colon = column.indexOf(':');
+  return `${column.slice(0, colon)}\0${decodeValue(unescapedBytes(column.slice(colon + 1)), 'hex')}`;
+}
+
+/** Returns the columns of these rows, the most common first. */
+export function columnsOf(rows: readonly RowJson[]): string[] {
   const counts = new Map<string, number>();
   for (const column of rows.flatMap(({ cells }) => cells.map(columnOf))) {
     counts.set(column, (counts.get(column) ?? 0) + 1);

@@ -1,19 +1,23 @@
 /** The rows of a table, a page at a time. Pages go by key, so a table's size does not matter. */
 import type { JSX } from 'preact';
-import { useRef, useState } from 'preact/hooks';
-import type { RowsJson } from '../../src/server/http/api/shapes.ts';
+import { useMemo, useRef, useState } from 'preact/hooks';
+import { readColumnTypes } from '../../src/model/column_types/attribute.ts';
+import type { RowsJson, TableJson } from '../../src/server/http/api/shapes.ts';
 import { tablePath, useApi } from '../common/api.ts';
-import type { Loaded, Query } from '../common/api.ts';
+import type { Loaded } from '../common/api.ts';
 import { duration, plural } from '../common/format.ts';
 import { linkTo, navigate } from '../common/route.ts';
 import type { Parameters } from '../common/route.ts';
-import { Choice, Empty, Field, Problem, submitted } from '../common/widgets.tsx';
+import { Choice, Empty, Problem } from '../common/widgets.tsx';
 import { AsOfSlider } from './as_of.tsx';
+import { DownloadDialog } from './download.tsx';
 import { EditDialog } from './edit.tsx';
 import { Explain } from './explain.tsx';
+import { COMMON_FORMATS, ChosenFormats, commonFormat, formatOf } from './formats.tsx';
 import { Grid } from './grid.tsx';
 import { RowPanel } from './row_panel.tsx';
-import { FORMATS } from './values.ts';
+import { ScanForm } from './scan_form.tsx';
+import { scanOf } from './view.ts';
 import type { Edit, View } from './view.ts';
 
 const PAGE_SIZES = ['25', '50', '100', '500'];
@@ -27,57 +31,48 @@ interface Props {
   readonly isAdmin: boolean;
 }
 
-export function Rows({ table, names, parameters, isAdmin }: Props): JSX.Element {
+export function Rows(props: Props): JSX.Element {
+  const { table, parameters, isAdmin } = props;
   const [version, setVersion] = useState(0);
   const [edit, setEdit] = useState<Edit | null>(null);
   const refresh = (): void => setVersion((last) => last + 1);
+  const schema = useApi<TableJson>(tablePath(table), 0, version);
+  const types = useMemo(
+    () => readColumnTypes(schema.data ?? { attributes: {}, families: [] }),
+    [schema.data],
+  );
+  const path = tablePath(table, '/rows', { ...scanOf(parameters), ...GRID_CUT });
+  const page = useApi<RowsJson>(path, 0, version);
   const view: View = {
     table,
     parameters,
-    format: FORMATS.find((one) => one === parameters['format']) ?? 'auto',
+    types,
+    formatOf: (column) => formatOf(parameters, types, column),
     version,
     change: (next, replace) => navigate(linkTo('rows', { table, ...parameters, ...next }), replace),
     edit: isAdmin && parameters['as_of'] === undefined ? setEdit : null,
   };
-  const explains = parameters['explain'] !== undefined;
+  // Without the types, cells would first be shown in guessed formats.
+  const hasTypes = schema.data !== null || schema.error !== null;
+  const rows = hasTypes && page.error === null ? page.data?.rows : undefined;
   return (
     <>
-      <div class="title">
-        <h1>Rows</h1>
-        <Choice
-          label="Table"
-          value={table}
-          options={names}
-          onChange={(name) => navigate(linkTo('rows', { table: name }))}
-        />
-        <Choice
-          label="Values as"
-          value={view.format}
-          options={FORMATS}
-          onChange={(format) => view.change({ format }, true)}
-        />
-        <button
-          class="push"
-          aria-pressed={explains}
-          onClick={() => view.change({ explain: explains ? '' : 'on' }, true)}
-        >
-          Explain
-        </button>
-        {isAdmin && (
-          <button disabled={view.edit === null} onClick={() => setEdit({ kind: 'put' })}>
-            Put a cell
-          </button>
-        )}
-      </div>
-      <div class="card" key={table}>
-        <ScanForm view={view} onScan={refresh} />
+      <Toolbar {...props} view={view} />
+      <div class="card">
+        <ScanForm view={view} rows={rows ?? []} onScan={refresh} />
         <AsOfSlider view={view} />
       </div>
-      {explains && <Explain view={view} scan={scanOf(parameters)} />}
+      {parameters['explain'] !== undefined && <Explain view={view} scan={scanOf(parameters)} />}
       <div class="with-panel">
-        <Page key={table} view={view} />
-        {parameters['row'] !== undefined && (
-          <RowPanel key={`${table} ${parameters['row']}`} view={view} row={parameters['row']} />
+        <section class="card results" aria-label="Results" aria-busy={page.isLoading}>
+          <Pager view={view} page={page} />
+          <ChosenFormats view={view} onSaved={isAdmin ? refresh : null} />
+          <Problem error={page.error} />
+          {rows?.length === 0 && <Empty>No rows match.</Empty>}
+          {rows !== undefined && rows.length > 0 && <Grid view={view} rows={rows} />}
+        </section>
+        {hasTypes && parameters['row'] !== undefined && (
+          <RowPanel key={parameters['row']} view={view} row={parameters['row']} />
         )}
       </div>
       {edit !== null && (
@@ -87,47 +82,39 @@ export function Rows({ table, names, parameters, isAdmin }: Props): JSX.Element 
   );
 }
 
-function scanOf(parameters: Parameters): Query {
-  const { prefix, start, stop, after, filter, as_of, columns = '', limit = '50' } = parameters;
-  const column = columns.split(',').map((name) => name.trim());
-  return { prefix, start, stop, after, filter, as_of, column, limit };
-}
-
-function ScanForm({ view, onScan }: { view: View; onScan: () => void }): JSX.Element {
-  const { prefix, start, stop, columns, filter } = view.parameters;
-  const submit = (event: Event): void => {
-    view.change({ ...submitted(event), after: '', row: '', column: '' });
-    onScan();
-  };
+function Toolbar({ view, names, isAdmin }: Props & { view: View }): JSX.Element {
+  const [isDownloading, setDownloading] = useState(false);
+  const explains = view.parameters['explain'] !== undefined;
   return (
-    <form class="scan" onSubmit={submit} aria-label="Scan">
-      <Field label="Prefix" name="prefix" value={prefix} hint="text or \x00" />
-      <Field label="Start row" name="start" value={start} hint="inclusive" />
-      <Field label="Stop row" name="stop" value={stop} hint="exclusive" />
-      <Field label="Columns" name="columns" value={columns} hint="f, g:q" />
-      <Field
-        label="Filter"
-        name="filter"
-        value={filter}
-        class="grow"
-        hint="ValueFilter(=, 'substring:Alaska')"
+    <div class="title">
+      <h1>Rows</h1>
+      <Choice
+        label="Table"
+        value={view.table}
+        options={names}
+        onChange={(name) => navigate(linkTo('rows', { table: name }))}
       />
-      <button class="primary">Scan</button>
-    </form>
-  );
-}
-
-function Page({ view }: { view: View }): JSX.Element {
-  const path = tablePath(view.table, '/rows', { ...scanOf(view.parameters), ...GRID_CUT });
-  const page = useApi<RowsJson>(path, 0, view.version);
-  const rows = page.error === null ? page.data?.rows : undefined;
-  return (
-    <section class="card results" aria-label="Results" aria-busy={page.isLoading}>
-      <Pager view={view} page={page} />
-      <Problem error={page.error} />
-      {rows?.length === 0 && <Empty>No rows match.</Empty>}
-      {rows !== undefined && rows.length > 0 && <Grid view={view} rows={rows} />}
-    </section>
+      <Choice
+        label="Values as"
+        value={commonFormat(view.parameters)}
+        options={COMMON_FORMATS}
+        onChange={(format) => view.change({ format: format === 'by column' ? '' : format }, true)}
+      />
+      <button
+        class="push"
+        aria-pressed={explains}
+        onClick={() => view.change({ explain: explains ? '' : 'on' }, true)}
+      >
+        Explain
+      </button>
+      <button onClick={() => setDownloading(true)}>Download rows</button>
+      {isAdmin && (
+        <button disabled={view.edit === null} onClick={() => view.edit!({ kind: 'put' })}>
+          Put a cell
+        </button>
+      )}
+      {isDownloading && <DownloadDialog view={view} onClose={() => setDownloading(false)} />}
+    </div>
   );
 }
 

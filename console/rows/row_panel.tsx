@@ -1,13 +1,18 @@
 /** One row: its columns, and the versions of one of them as a plot and a list. */
 import type { JSX } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
 import { tablePath, useApi } from '../common/api.ts';
 import { Chart } from '../common/chart.tsx';
 import { plural, time } from '../common/format.ts';
+import { distinctKeys, visibleKey } from '../common/keys.ts';
 import { Empty, List, Problem } from '../common/widgets.tsx';
+import { downloadCell } from './download.tsx';
+import { EDIT_BYTES_MAX } from './edit.tsx';
+import { FormatChoice } from './formats.tsx';
 import { Value } from './grid.tsx';
-import { columnOf, numberOf } from './values.ts';
+import { columnOf, columnParameter, numberOf } from './values.ts';
+import { readCell } from './view.ts';
 import type { View } from './view.ts';
 
 const ROW_CUT = { max_cells: 2000, max_value_bytes: 200 };
@@ -19,7 +24,9 @@ export function RowPanel({ view, row }: { view: View; row: string }): JSX.Elemen
   const path = tablePath(view.table, '/row', { row, as_of, ...ROW_CUT });
   const { data, error } = useApi<RowJson>(path, 0, view.version);
   const cells = error === null ? (data?.cells ?? []) : [];
-  const first = cells.find((cell) => numberOf(cell, 'auto') !== null) ?? cells[0];
+  const names = useMemo(() => distinctKeys(cells.map(columnOf)), [data, error]);
+  const first =
+    cells.find((cell) => numberOf(cell, view.formatOf(columnOf(cell))) !== null) ?? cells[0];
   const column = named ?? (first === undefined ? null : columnOf(first));
   const panel = useRef<HTMLElement>(null);
   const opener = useRef(document.activeElement as HTMLElement | null);
@@ -34,7 +41,7 @@ export function RowPanel({ view, row }: { view: View; row: string }): JSX.Elemen
       aria-current={columnOf(cell) === column}
       onClick={() => view.change({ column: columnOf(cell) }, true)}
     >
-      {columnOf(cell)}
+      {names.get(columnOf(cell))}
     </button>
   );
   return (
@@ -46,7 +53,7 @@ export function RowPanel({ view, row }: { view: View; row: string }): JSX.Elemen
       onKeyDown={(event) => event.key === 'Escape' && close()}
     >
       <div class="title">
-        <h2 class="mono">{row}</h2>
+        <h2 class="mono">{visibleKey(row)}</h2>
         <span class="push" />
         {view.edit !== null && cells.length > 0 && (
           <button onClick={() => view.edit!({ kind: 'delete', row })}>Delete row</button>
@@ -64,13 +71,15 @@ export function RowPanel({ view, row }: { view: View; row: string }): JSX.Elemen
             {
               title: 'Newest value',
               class: 'mono wide clip',
-              cell: (cell) => <Value cell={cell} format={view.format} />,
+              cell: (cell) => <Value cell={cell} format={view.formatOf(columnOf(cell))} />,
             },
           ]}
         />
       )}
       {data?.more_cells !== undefined && (
-        <p class="muted">{plural(data.more_cells, 'further column')} not listed.</p>
+        <p class="muted">
+          {plural(data.more_cells, 'further column')} not listed. Name one in Columns to see it.
+        </p>
       )}
       {column !== null && cells.length > 0 && (
         <Versions key={column} view={view} row={row} column={column} />
@@ -87,13 +96,11 @@ const whenOf = ({ ts, tso }: CellJson): JSX.Element => (
 );
 
 function Versions({ view, row, column }: { view: View; row: string; column: string }): JSX.Element {
-  const { format, edit } = view;
+  const format = view.formatOf(column);
   const { as_of } = view.parameters;
-  // The route takes a plain comma for the end of a name.
-  const name = column.replaceAll(',', '\\x2C');
   const query = {
     row,
-    column: name,
+    column: columnParameter(column),
     as_of,
     versions: VERSIONS_MAX,
     max_value_bytes: VALUE_BYTES_MAX,
@@ -102,24 +109,9 @@ function Versions({ view, row, column }: { view: View; row: string; column: stri
   if (data === null || error !== null) return <Problem error={error} />;
   const { cells } = data;
   const points = cells.filter((cell) => numberOf(cell, format) !== null).reverse();
-  // A value that was cut must not be written back.
-  const value = cells[0]?.size === undefined ? (cells[0]?.value ?? '') : '';
   return (
     <>
-      <div class="title">
-        <h3 class="mono">{column}</h3>
-        <span class="muted">
-          {cells.length === VERSIONS_MAX && 'newest '}
-          {plural(cells.length, 'version')}
-        </span>
-        <span class="push" />
-        {edit !== null && (
-          <button onClick={() => edit({ kind: 'put', row, column, value })}>Put</button>
-        )}
-        {edit !== null && cells.length > 0 && (
-          <button onClick={() => edit({ kind: 'delete', row, column })}>Delete</button>
-        )}
-      </div>
+      <CellTitle view={view} row={row} column={column} versions={cells.length} />
       {points.length > 1 && (
         <Chart
           label={`Plot of the versions of ${column}`}
@@ -139,11 +131,48 @@ function Versions({ view, row, column }: { view: View; row: string; column: stri
             {
               title: 'Value',
               class: 'mono wide whole',
-              cell: (cell) => <Value cell={cell} format={format} />,
+              cell: (cell) => <Value cell={cell} format={format} hasLines />,
             },
           ]}
         />
       )}
+    </>
+  );
+}
+
+function CellTitle(props: {
+  view: View;
+  row: string;
+  column: string;
+  versions: number;
+}): JSX.Element {
+  const { view, row, column, versions } = props;
+  const { edit } = view;
+  const [error, setError] = useState<Error | null>(null);
+  const run = (work: Promise<void>): void => void work.then(() => setError(null), setError);
+  // The list may be stale, and cuts long values.
+  const put = async (): Promise<void> =>
+    edit!({ kind: 'put', row, column, cell: await readCell(view, row, column, EDIT_BYTES_MAX) });
+  return (
+    <>
+      <div class="title">
+        <h3 class="mono">{visibleKey(column)}</h3>
+        <FormatChoice view={view} column={column} />
+        <span class="muted">
+          {versions === VERSIONS_MAX && 'newest '}
+          {plural(versions, 'version')}
+        </span>
+        <span class="actions push">
+          {versions > 0 && (
+            <button onClick={() => run(downloadCell(view, row, column))}>Download</button>
+          )}
+          {edit !== null && <button onClick={() => run(put())}>Put</button>}
+          {edit !== null && versions > 0 && (
+            <button onClick={() => edit({ kind: 'delete', row, column })}>Delete</button>
+          )}
+        </span>
+      </div>
+      <Problem error={error} />
     </>
   );
 }

@@ -1,61 +1,53 @@
-/** Shows and enters cell values. The API sends them as text with `\xNN` for other bytes. */
+/** Shows and enters cell values. The API sends and takes them as text with `\xNN` for other bytes. */
+import { asText, toStringBinary, unescapedBytes } from '../../src/cell/string_binary.ts';
+import {
+  DECIMAL,
+  VALUE_TYPES,
+  decodeValue,
+  encodeValue,
+  fitsType,
+  isJson,
+  isNumberType,
+  misfitText,
+  sizeOfType,
+  valueText,
+} from '../../src/model/column_types/values.ts';
+import type { ValueType } from '../../src/model/column_types/values.ts';
 import type { CellJson } from '../../src/server/http/api/shapes.ts';
 import { size } from '../common/format.ts';
+import { visibleValue } from '../common/keys.ts';
 
-export const FORMATS = ['auto', 'text', 'number', 'double', 'JSON', 'hex'] as const;
-export type Format = (typeof FORMATS)[number];
-
-export const INPUT_TYPES = ['text', 'long', 'double', 'JSON', 'hex'] as const;
-export type InputType = (typeof INPUT_TYPES)[number];
-
-const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
+/** How a column is shown: in a type, or with `auto` as each cell's bytes suggest. */
+export type Format = ValueType | 'auto';
+export const FORMATS: readonly Format[] = ['auto', ...VALUE_TYPES];
 
 export const columnOf = (cell: CellJson): string => `${cell.family}:${cell.qualifier}`;
 
-function bytesOf(text: string): Uint8Array {
-  const encoder = new TextEncoder();
-  const parts = text.split(/\\x([\da-f]{2})/i);
-  return Uint8Array.from(
-    parts.flatMap((part, index) =>
-      index % 2 === 1 ? [parseInt(part, 16)] : [...encoder.encode(part)],
-    ),
-  );
+/** Returns a column as the parameter `column` takes it, in which a plain comma ends a name. */
+export const columnParameter = (column: string): string => column.replaceAll(',', '\\x2C');
+
+/** Returns the type that bytes suggest. Only a long of ordinary size is known: no text starts so. */
+export function guessType(bytes: Uint8Array): ValueType {
+  if (bytes.length === 8 && (bytes[0] === 0 || bytes[0] === 0xff)) return 'long';
+  const text = asText(bytes);
+  if (text === null || /(?![\t\n\r])\p{Cc}/u.test(text)) return 'binary';
+  return /^\s*[[{]/.test(text) && isJson(text) ? 'json' : 'text';
 }
 
-const hexOf = (bytes: Uint8Array): string[] =>
-  Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0'));
-
-/** Returns the value as a number in a format, or null if it is none. Binary is big-endian. */
-function numberText(value: string, format: Format): string | null {
-  if (format !== 'double' && DECIMAL.test(value)) return value;
-  if (value.length > 32) return null;
-  const view = new DataView(bytesOf(value).buffer);
-  const length = view.byteLength;
-  if (format === 'double') {
-    if (length === 4) return String(Number(view.getFloat32(0).toPrecision(7)));
-    return length === 8 ? String(view.getFloat64(0)) : null;
-  }
-  if (format === 'number' && length === 2) return String(view.getInt16(0));
-  if (format === 'number' && length === 4) return String(view.getInt32(0));
-  // Unasked, only a long of ordinary size is recognized: no text starts like one.
-  const isLong = length === 8 && (format === 'number' || [0, -1].includes(view.getInt8(0)));
-  return isLong ? String(view.getBigInt64(0)) : null;
+/** Returns the type of a whole value: its column's format if it fits, or else a guess. */
+export function typeOfValue(value: string, format: Format): ValueType {
+  const bytes = unescapedBytes(value);
+  return format !== 'auto' && fitsType(bytes, format) ? format : guessType(bytes);
 }
 
 /** Returns the number to plot, or null. */
 export function numberOf(cell: CellJson, format: Format): number | null {
-  const number = cell.size === undefined ? Number(numberText(cell.value, format) ?? NaN) : NaN;
-  return Number.isFinite(number) ? number : null;
+  const { text, fits } = showValue(cell, format === 'hex' ? 'auto' : format);
+  return fits && DECIMAL.test(text) && Number.isFinite(Number(text)) ? Number(text) : null;
 }
 
 /** Indents JSON without parsing its numbers, which would round those above 2^53. */
-function jsonText(value: string): string | null {
-  const text = new TextDecoder().decode(bytesOf(value));
-  try {
-    JSON.parse(text);
-  } catch {
-    return null;
-  }
+function indentJson(text: string): string {
   let depth = 0;
   const line = (): string => `\n${'  '.repeat(Math.min(depth, 20))}`;
   return text.replace(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
@@ -66,38 +58,56 @@ function jsonText(value: string): string | null {
   });
 }
 
-/** Returns a value in a format. One that does not fit the format is returned as text. */
-export function showValue(cell: CellJson, format: Format): { text: string; fits: boolean } {
-  const { value } = cell;
-  const rest = cell.size === undefined ? '' : `… (${size(cell.size)})`;
-  if (format === 'hex') return { text: hexOf(bytesOf(value)).join(' ') + rest, fits: true };
-  if (format === 'text' || rest !== '') return { text: value + rest, fits: true };
-  const text = format === 'JSON' ? jsonText(value) : numberText(value, format);
-  return { text: text ?? value, fits: text !== null || format === 'auto' };
+const hexText = (bytes: Uint8Array): string =>
+  String(decodeValue(bytes, 'hex')).replace(/..(?!$)/g, '$& ');
+
+const withLines = (value: string): string =>
+  value.replaceAll('\\x0A', '\n').replaceAll('\\x09', '\t');
+
+/**
+ * Returns a value in a format, or as bytes if it does not fit. With `hasLines`, text keeps its line
+ * ends and JSON is indented.
+ */
+export function showValue(
+  cell: CellJson,
+  format: Format,
+  hasLines: boolean = false,
+): { text: string; fits: boolean } {
+  const bytes = unescapedBytes(cell.value);
+  const plain = visibleValue(format === 'binary' ? toStringBinary(bytes) : cell.value);
+  if (cell.size !== undefined) {
+    const text = `${format === 'hex' ? hexText(bytes) : plain}… (${size(cell.size)})`;
+    return { text, fits: format === 'auto' || sizeOfType(format) === null };
+  }
+  const type = format === 'auto' ? guessType(bytes) : format;
+  if (!fitsType(bytes, type)) return { text: misfitText(bytes, type, plain), fits: false };
+  if (type === 'hex' || sizeOfType(type) !== null) {
+    return { text: inputText(cell.value, type), fits: true };
+  }
+  if (!hasLines || type === 'binary') return { text: plain, fits: true };
+  if (type === 'json') return { text: indentJson(asText(bytes)!), fits: true };
+  // A line end that nothing follows would not be seen.
+  return { text: withLines(plain).replace(/\n$/, '\\x0A'), fits: true };
 }
 
-/** Returns typed input as the API takes it. Throws an Error if it is not of the type. */
-export function encodeValue(input: string, type: InputType): string {
-  if (type === 'text') return input;
-  if (type === 'JSON') {
-    JSON.parse(input);
-    return input.replaceAll('\\', '\\x5C');
-  }
-  const text = input.trim();
-  const view = new DataView(new ArrayBuffer(8));
-  if (type === 'hex') {
-    const digits = text.replace(/\s/g, '');
-    if (/^(?:[\da-f]{2})*$/i.test(digits)) return digits.replace(/../g, '\\x$&');
-    throw new Error('Hex is pairs of the digits 0-9 and a-f.');
-  }
-  if (type === 'double') {
-    if (!DECIMAL.test(text) || !Number.isFinite(Number(text)))
-      throw new Error(`"${text}" is not a double.`);
-    view.setFloat64(0, Number(text));
-  } else {
-    const isLong = /^-?\d+$/.test(text) && BigInt.asIntN(64, BigInt(text)) === BigInt(text);
-    if (!isLong) throw new Error(`"${text}" is not a 64-bit integer.`);
-    view.setBigInt64(0, BigInt(text));
-  }
-  return `\\x${hexOf(new Uint8Array(view.buffer)).join('\\x')}`;
+/** Returns the text that an editor offers for a value that fits the type. */
+export function inputText(value: string, type: ValueType): string {
+  if (type === 'text') return withLines(value);
+  const bytes = unescapedBytes(value);
+  return type === 'hex' ? hexText(bytes) : valueText(decodeValue(bytes, type));
+}
+
+/** Returns typed input as the API takes it. Throws RangeError if it is not of the type. */
+export function encodeInput(input: string, type: ValueType): string {
+  if (type === 'text' || type === 'binary') return input;
+  const bytes = encodeValue(type === 'hex' ? input.replace(/\s/g, '') : input, type);
+  return type === 'json' ? input.replaceAll('\\x', '\\x5Cx') : toStringBinary(bytes);
+}
+
+/** Returns a placeholder for input of a type. */
+export function inputHint(type: ValueType): string {
+  if (isNumberType(type)) return `a number, stored in ${sizeOfType(type)} bytes`;
+  if (type === 'boolean') return 'true or false';
+  if (type === 'hex') return 'pairs of hexadecimal digits';
+  return type === 'json' ? 'JSON' : 'text, with \\xNN for other bytes';
 }

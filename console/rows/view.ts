@@ -1,5 +1,10 @@
-/** What the parts of the rows page share. */
+/** The state that the parts of the rows page share. */
+import type { ColumnTypes } from '../../src/model/column_types/attribute.ts';
+import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
+import { call, tablePath } from '../common/api.ts';
+import type { Query } from '../common/api.ts';
 import type { Parameters } from '../common/route.ts';
+import { columnParameter } from './values.ts';
 import type { Format } from './values.ts';
 
 export type Edit =
@@ -7,7 +12,8 @@ export type Edit =
       readonly kind: 'put';
       readonly row?: string;
       readonly column?: string;
-      readonly value?: string;
+      /** The cell that is edited. */
+      readonly cell?: CellJson | undefined;
     }
   | { readonly kind: 'delete'; readonly row: string; readonly column?: string };
 
@@ -15,11 +21,33 @@ export interface View {
   readonly table: string;
   /** Of the URL. */
   readonly parameters: Parameters;
-  readonly format: Format;
+  /** The types that the table records. */
+  readonly types: ColumnTypes;
+  /** Returns the format that the URL chooses for a column, or else the table's type for it. */
+  readonly formatOf: (column: string) => Format;
   /** Grows when the rows must be read again. */
   readonly version: number;
   /** Changes parameters of the URL; an empty value removes one. */
   readonly change: (parameters: Parameters, replace?: boolean) => void;
   /** Opens a dialog. Null if the user may not write, or looks at an earlier time. */
   readonly edit: ((edit: Edit) => void) | null;
+}
+
+/** Returns the scan of the page that the URL describes. */
+export function scanOf(parameters: Parameters): Query {
+  const { prefix, start, stop, after, filter, as_of, reversed, limit = '50' } = parameters;
+  const column = (parameters['columns'] ?? '').split(',').map((name) => name.trim());
+  return { prefix, start, stop, after, filter, as_of, reversed, column, limit };
+}
+
+/** Returns the newest cell of a column, or undefined. Throws ApiError. */
+export async function readCell(
+  view: View,
+  row: string,
+  column: string,
+  valueBytesMax?: number,
+): Promise<CellJson | undefined> {
+  const { as_of } = view.parameters;
+  const query = { row, column: columnParameter(column), as_of, max_value_bytes: valueBytesMax };
+  return (await call<RowJson>(tablePath(view.table, '/row', query))).cells[0];
 }

@@ -1,46 +1,68 @@
-/** One table: its schema, regions and store files. */
+/** The list of tables, and one table's schema, column types, regions and store files. */
 import type { JSX } from 'preact';
-import type { FileJson, RegionJson } from '../../src/server/http/api/shapes.ts';
+import { useState } from 'preact/hooks';
+import { TYPES_ATTRIBUTE, hasUnreadableTypes } from '../../src/model/column_types/attribute.ts';
+import type {
+  FileJson,
+  RegionJson,
+  SettingsJson,
+  TableJson,
+} from '../../src/server/http/api/shapes.ts';
 import { tablePath, useApi } from '../common/api.ts';
-import { linkTo } from '../common/route.ts';
-import { Card, Facts, List, Problem } from '../common/widgets.tsx';
+import { linkTo, navigate } from '../common/route.ts';
+import { Card, Facts, Field, List, Problem } from '../common/widgets.tsx';
+import { CreateTable } from './create.tsx';
 import { Files } from './files.tsx';
 import { Regions } from './regions.tsx';
+import { Types } from './types.tsx';
 
 const REFRESH_MS = 5000;
 
-interface Settings {
-  readonly name: string;
-  readonly attributes: Readonly<Record<string, string>>;
-  readonly configuration: Readonly<Record<string, string>>;
+interface Props {
+  readonly table: string;
+  readonly names: readonly string[];
+  readonly isAdmin: boolean;
+  readonly onCreated: () => void;
 }
 
-interface Schema extends Settings {
-  readonly enabled: boolean;
-  readonly families: readonly Settings[];
-}
-
-export function Tables({ table, names }: { table: string; names: readonly string[] }): JSX.Element {
+export function Tables({ table, names, isAdmin, onCreated }: Props): JSX.Element {
+  const [search, setSearch] = useState('');
+  const found = names.filter((name) => name.toLowerCase().includes(search.trim().toLowerCase()));
+  const openFirst = (event: Event): void => {
+    event.preventDefault();
+    if (found.length > 0) navigate(linkTo('tables', { table: found[0] }));
+  };
+  const created = (): void => {
+    setSearch('');
+    onCreated();
+  };
   return (
     <div class="with-list">
-      <nav class="card table-list" aria-label="Tables">
-        {names.map((name) => (
-          <a
-            key={name}
-            href={linkTo('tables', { table: name })}
-            aria-current={name === table ? 'true' : undefined}
-          >
-            {name}
-          </a>
-        ))}
-      </nav>
-      <Table key={table} table={table} />
+      <div class="card table-picker">
+        <form role="search" onSubmit={openFirst}>
+          <Field label="Find a table" name="search" value={search} onInput={setSearch} />
+        </form>
+        <nav class="table-list" aria-label="Tables">
+          {found.map((name) => (
+            <a
+              key={name}
+              href={linkTo('tables', { table: name })}
+              aria-current={name === table ? 'true' : undefined}
+            >
+              {name}
+            </a>
+          ))}
+          {found.length === 0 && <span class="muted">No table matches.</span>}
+        </nav>
+        {isAdmin && <CreateTable onCreated={created} />}
+      </div>
+      <Table key={table} table={table} isAdmin={isAdmin} />
     </div>
   );
 }
 
-function Table({ table }: { table: string }): JSX.Element {
-  const schema = useApi<Schema>(tablePath(table), REFRESH_MS);
+function Table({ table, isAdmin }: { table: string; isAdmin: boolean }): JSX.Element {
+  const schema = useApi<TableJson>(tablePath(table), REFRESH_MS);
   const regions = useApi<{ regions: RegionJson[] }>(tablePath(table, '/regions'), REFRESH_MS);
   const files = useApi<{ files: FileJson[] }>(tablePath(table, '/files'), REFRESH_MS);
   return (
@@ -54,19 +76,25 @@ function Table({ table }: { table: string }): JSX.Element {
       </div>
       <Problem error={schema.error ?? regions.error ?? files.error} />
       {schema.data !== null && <Families schema={schema.data} />}
+      {schema.data !== null && (
+        <Types schema={schema.data} onChanged={isAdmin ? schema.reload : null} />
+      )}
       {regions.data !== null && <Regions table={table} regions={regions.data.regions} />}
       {files.data !== null && <Files files={files.data.files} />}
     </div>
   );
 }
 
-const settingsOf = (holder: Settings): Record<string, string> => ({
+const settingsOf = (holder: SettingsJson): Record<string, string> => ({
   ...holder.attributes,
   ...holder.configuration,
 });
 
-function Families({ schema }: { schema: Schema }): JSX.Element {
-  const tags = (family: Settings): JSX.Element[] =>
+function Families({ schema }: { schema: TableJson }): JSX.Element {
+  const { [TYPES_ATTRIBUTE]: _types, ...others } = settingsOf(schema);
+  // The types have a card of their own.
+  const facts = hasUnreadableTypes(schema) ? settingsOf(schema) : others;
+  const tags = (family: SettingsJson): JSX.Element[] =>
     Object.entries(settingsOf(family)).map(([name, value]) => (
       <span class="tag" key={name}>
         {name} = {value}
@@ -86,7 +114,7 @@ function Families({ schema }: { schema: Schema }): JSX.Element {
           },
         ]}
       />
-      {tags(schema).length > 0 && <Facts facts={settingsOf(schema)} />}
+      {Object.keys(facts).length > 0 && <Facts facts={facts} />}
     </Card>
   );
 }

@@ -2,6 +2,7 @@
 import type { JSX } from 'preact';
 import type { RegionJson } from '../../src/server/http/api/shapes.ts';
 import { count, plural, size } from '../common/format.ts';
+import { visibleKey } from '../common/keys.ts';
 import { linkTo } from '../common/route.ts';
 import { Card, List } from '../common/widgets.tsx';
 
@@ -21,7 +22,7 @@ interface Props {
 
 export function Regions({ table, regions }: Props): JSX.Element {
   const startLink = ({ start_key: start, end_key: stop }: RegionJson): JSX.Element => (
-    <a href={linkTo('rows', { table, start, stop })}>{start || '(first)'}</a>
+    <a href={linkTo('rows', { table, start, stop })}>{visibleKey(start) || '(first)'}</a>
   );
   return (
     <Card
@@ -37,7 +38,7 @@ export function Regions({ table, regions }: Props): JSX.Element {
         items={regions}
         columns={[
           { title: 'Start key', class: 'mono', cell: startLink },
-          { title: 'End key', class: 'mono', cell: (one) => one.end_key || '(last)' },
+          { title: 'End key', class: 'mono', cell: (one) => visibleKey(one.end_key) || '(last)' },
           {
             title: 'Region',
             class: 'mono',
@@ -70,11 +71,11 @@ function RegionMap({ table, regions }: Props): JSX.Element {
       {segments.map((segment) => {
         const [start, stop] = [segment[0]!.start_key, segment.at(-1)!.end_key];
         const [bytes, requests] = [sum(segment, bytesOf), sum(segment, requestsOf)];
-        const label = `${start || '(first)'} to ${stop || '(last)'}: ${size(bytes)}, ${plural(requests, 'request')}`;
+        const label = `${visibleKey(start) || '(first)'} to ${visibleKey(stop) || '(last)'}: ${size(bytes)}, ${plural(requests, 'request')}`;
         const style = { flexGrow: bytes + 1, '--heat': `${10 + (35 * requests) / busiest}%` };
         return (
           <a key={start} href={linkTo('rows', { table, start, stop })} style={style} title={label}>
-            <span class="mono">{start || '(first)'}</span>
+            <span class="mono">{visibleKey(start) || '(first)'}</span>
             <span>{size(bytes)}</span>
           </a>
         );

@@ -17,6 +17,7 @@ import {
 import { OPEN_OPTIONS, StoreConnection } from '../embedded/index.ts';
 import type { HostPort, ServerOptions } from '../server/index.ts';
 import { openFromHolder } from '../shared/index.ts';
+import { DEMO_VIEW } from './demo/data.ts';
 import { demoCommands, loadDemo } from './demo/demo.ts';
 import { misspeltVariables, readConfig } from './config_file.ts';
 import { demoProgress } from './demo/progress.ts';
@@ -263,7 +264,11 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       env: host.env,
       host: options.host,
       ...withHttp(listeners, {
-        api: { ...config.api, allowReset: options.allowReset === true },
+        api: {
+          ...config.api,
+          allowReset: options.allowReset === true,
+          ...(options.demo ? { consoleView: DEMO_VIEW } : {}),
+        },
         ...(rpcTunnel === undefined ? {} : { rpcTunnel }),
       }),
       auth: config.api.auth ?? {},
@@ -277,13 +282,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       const advertised = options.advertise === undefined ? null : hostPortText(options.advertise);
       const { users = [], tokens = [] } = config.api.auth ?? {};
       const hasUsers = users.length + tokens.length > 0;
-      const facts = {
-        advertised,
-        isDemo: options.demo,
-        tls,
-        allowedPaths: allowedPaths ?? [],
-        hasUsers,
-      };
+      const facts = { advertised, tls, allowedPaths: allowedPaths ?? [], hasUsers };
       for (const line of [...banner, ...describeListeners(server, facts)]) write(line);
       if (options.json) host.stdout.write(`${readyLine(server, advertised, sync)}\n`);
       await stop.stopAsked;

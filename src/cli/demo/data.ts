@@ -13,11 +13,13 @@
  * time is counted down (9999999999999 minus milliseconds) so that the newest quake of an area is met first. The id
  * keeps apart what happened at once.
  */
-import type { CellInput, FamilySpec, Operation } from '../../model/index.ts';
+import type { CellInput, ColumnTypes, FamilySpec, Operation } from '../../model/index.ts';
 import { geohash } from './geohash.ts';
 
 /** The demo's table. */
 export const DEMO_TABLE = 'quakes';
+/** The console's view of the README's picture: an area, and the versions of its magnitude. */
+export const DEMO_VIEW: string = `#/rows?table=${DEMO_TABLE}&prefix=9qbs&row=9qbs`;
 /** Row that says where the set is from; it is written last, so its presence means that all is there. */
 export const SOURCE_ROW = '~source';
 /** Versions of an area's columns, hence latest quakes that an area's row remembers. */
@@ -32,6 +34,12 @@ export const DEMO_FAMILIES: readonly FamilySpec[] = [
   { name: 'event', VERSIONS: EVENT_VERSIONS },
   { name: 'feed', VERSIONS: 1, TTL: FEED_TTL_SECONDS },
 ];
+
+export const DEMO_TYPES: ColumnTypes = new Map([
+  ['event', 'text'],
+  ['feed', 'text'],
+  ['feed:felt', 'long'],
+]);
 
 /** Properties that go to `event`, stamped with the time of the quake. */
 const HAPPENED = ['mag', 'magType', 'place', 'type'] as const;

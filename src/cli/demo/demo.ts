@@ -3,11 +3,12 @@ import { gunzip } from 'node:zlib';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { Env } from '../../io/index.ts';
-import { DoNotRetryIOException, TableExistsException } from '../../model/index.ts';
+import { DoNotRetryIOException, TableExistsException, saveColumnTypes } from '../../model/index.ts';
 import type { Connection, Operation, Table } from '../../model/index.ts';
 import {
   DEMO_FAMILIES,
   DEMO_TABLE,
+  DEMO_TYPES,
   SOURCE_ROW,
   parseQuakes,
   quakeOperations,
@@ -47,6 +48,7 @@ export async function loadDemo(
   } else {
     await createDemoTable(connection);
   }
+  await saveColumnTypes(connection.admin, DEMO_TABLE, DEMO_TYPES);
   const set = await readDemoSet(env);
   await loadQuakes(table, set, progress, signal);
   await table.put(SOURCE_ROW, sourceCells(set));

@@ -2,7 +2,6 @@
 import type { SyncMeasure } from '../../io/index.ts';
 import type { Connection } from '../../model/index.ts';
 import type { RunningServer } from '../../server/index.ts';
-import { DEMO_TABLE } from '../demo/data.ts';
 import { describeHoldings } from '../demo/demo.ts';
 import { describeGateways } from '../gateway_options.ts';
 import { exposureWarnings } from '../listener_tls.ts';
@@ -17,7 +16,6 @@ const GUARANTEES: Readonly<Record<string, string>> = {
 
 export interface ListenerFacts {
   readonly advertised: string | null;
-  readonly isDemo: boolean;
   readonly hasUsers: boolean;
   readonly tls: { readonly clientCa?: unknown } | undefined;
   readonly allowedPaths: readonly string[];
@@ -55,10 +53,9 @@ function describeSync({ medianMs, reallySyncs }: SyncMeasure): string {
 /** Returns the lines about the listeners. */
 export function describeListeners(
   { addresses, exposed }: RunningServer,
-  { advertised, isDemo, hasUsers, tls, allowedPaths }: ListenerFacts,
+  { advertised, hasUsers, tls, allowedPaths }: ListenerFacts,
 ): string[] {
   const { rpc, zookeeper, http } = addresses;
-  const page = isDemo ? `#/rows?table=${DEMO_TABLE}` : '';
   const clients = tls?.clientCa === undefined ? 'not required' : 'required';
   return [
     ...section('listening', [
@@ -71,7 +68,7 @@ export function describeListeners(
     ...section('users', hasUsers ? [describeUsers(addresses)] : []),
     ...section('paths', allowedPaths),
     ...section('advertised', advertised === null ? [] : [advertised]),
-    ...section('console', http === null ? [] : [`${http}/${page}`]),
+    ...section('console', http === null ? [] : [`${http}/`]),
     ...exposureWarnings(exposed, ''),
     ...section('stop', ['Ctrl-C; press it twice to exit at once']),
   ];

@@ -60,3 +60,10 @@ export async function checkPage(page: Page, name: string) {
     .soft(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), name)
     .toBeLessThanOrEqual(0);
 }
+
+export const keys = (page: Page) =>
+  expect.poll(() => page.locator('.grid tbody th').allTextContents());
+export const firstRow = (page: Page) =>
+  expect.poll(() => page.locator('.grid tbody tr:first-child td').allTextContents());
+export const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+export const field = (page: Page, name: string) => page.getByRole('textbox', { name, exact: true });

@@ -11,7 +11,7 @@ import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import type { ApiOptions } from '../../../src/server/index.ts';
-import { checkPage, openPage } from './browser.ts';
+import { button, checkPage, field, firstRow, keys, openPage } from './browser.ts';
 
 const MARKUP = '<img src=x onerror="document.title=1"><script>document.title=1</script>';
 
@@ -41,11 +41,6 @@ async function shop(api: ApiOptions = {}) {
   return { store, table, server, prepare, transaction, url: `${server.addresses.http}/` };
 }
 
-const keys = (page: Page) => expect.poll(() => page.locator('.grid tbody th').allTextContents());
-const firstRow = (page: Page) =>
-  expect.poll(() => page.locator('.grid tbody tr:first-child td').allTextContents());
-const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
-const field = (page: Page, name: string) => page.getByRole('textbox', { name, exact: true });
 const go = (page: Page, name: string) => page.getByRole('link', { name, exact: true }).click();
 
 async function scan(page: Page, fields: Record<string, string>) {
@@ -55,7 +50,7 @@ async function scan(page: Page, fields: Record<string, string>) {
   await button(page, 'Scan').click();
 }
 
-test("the demo's banner leads to the earthquakes, and the manual's calls work on them", async () => {
+test("the demo's banner leads to the view of the README's picture", async () => {
   const dir = mkdtempSync(path.join(tmpdir(), 'cellar-console-'));
   const main = path.join(import.meta.dirname, '../../../dist/cli/main.cjs');
   const child = spawn(process.execPath, [
@@ -80,12 +75,7 @@ test("the demo's banner leads to the earthquakes, and the manual's calls work on
   }
   const page = await openPage(url);
   await keys(page).toHaveLength(50);
-  await scan(page, { Prefix: '9qbs' });
-  await page
-    .locator('.grid tbody tr', { has: button(page, '9qbs') })
-    .locator('td')
-    .first()
-    .click();
+  expect(await field(page, 'Prefix').inputValue()).toBe('9qbs');
   await page.getByText('5 versions').waitFor();
   await page
     .getByRole('img', { name: 'Plot of the versions of event:mag' })
@@ -120,9 +110,14 @@ test('rows are paged, narrowed, formatted and explained', async () => {
   await button(page, 'Explain').click();
   await page.getByText('2 read, 1 ruled out').first().waitFor();
   await checkPage(page, 'explain');
-  await page.getByLabel('Values as').selectOption('JSON');
+  await page.getByLabel('Values as').selectOption('by column');
   await scan(page, { Columns: 'e' });
-  await firstRow(page).toEqual(['{\n  "a": [\n    9007199254740993\n  ]\n}']);
+  await button(page, 'r000').click();
+  await page.getByRole('heading', { name: 'd:n' }).waitFor();
+  await button(page, 'e:json').click();
+  await expect
+    .poll(() => page.locator('td.whole').allTextContents())
+    .toEqual(['{\n  "a": [\n    9007199254740993\n  ]\n}']);
   await scan(page, { Filter: 'Nonsense(' });
   await page.getByRole('alert').filter({ hasText: 'Filter' }).first().waitFor();
 });
@@ -161,7 +156,7 @@ test('an administrator puts and deletes, and stored markup stays text', async ()
   await field(page, 'Value').fill(MARKUP);
   await page.getByLabel('Store as').selectOption('long');
   await button(page, 'Put').click();
-  await page.getByRole('alert').getByText('not a 64-bit integer').waitFor();
+  await page.getByRole('alert').getByText('not a number of type long').waitFor();
   await checkPage(page, 'put');
   await page.getByLabel('Store as').selectOption('text');
   await button(page, 'Put').click();
@@ -258,6 +253,9 @@ test('a server with users asks for one, and a reader gets no controls that write
   await signIn('zoë', 'pässword');
   await keys(page).toHaveLength(50);
   expect(await button(page, 'Put a cell').count()).toBe(0);
+  await go(page, 'Tables');
+  await page.getByText('The table records no types.').waitFor();
+  expect(await page.getByRole('button', { name: /Create a table|Set type/ }).count()).toBe(0);
   await go(page, 'Transactions');
   await page.getByText('Only administrators may see the oracle.').waitFor();
   await page.getByRole('cell', { name: 'load-1' }).waitFor();

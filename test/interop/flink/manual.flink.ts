@@ -2,6 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+import { flinkTable } from '../../../console/tables/flink.ts';
+import { encodeValue, saveColumnTypes } from '../../../src/model/index.ts';
 import { textOf } from '../../support/pages.ts';
 import { until, useCluster } from './cluster.ts';
 import { numbers, serveTables } from './tables.ts';
@@ -15,6 +17,50 @@ test('the job of the manual writes its rows', async () => {
   writeFileSync(file, script.replace('cellar://localhost', cellar.url));
   await cluster.script('sql-client.sh', '-Dtable.dml-sync=true', '-f', file);
   expect(await cellar.rows('orders')).toHaveLength(10_000);
+});
+
+test("the console's CREATE TABLE reads each column type as it was stored", async () => {
+  const cellar = await serveTables(
+    { name: 'typed', families: ['d'] },
+    { name: 'shown', families: ['d'] },
+  );
+  const cells = [
+    ['short', '-2', '-2'],
+    ['int', '6', '6'],
+    ['long', '9007199254740993', '9007199254740993'],
+    ['float', '0.1', '0.1'],
+    ['double', '-2.5', '-2.5'],
+    ['boolean', 'true', 'TRUE'],
+    ['text', 'null', 'null'],
+    ['json', '["é"]', '["é"]'],
+  ] as const;
+  await cellar.connected(async (db) => {
+    const values = cells.map(([type, text]) => [`d:${type}`, encodeValue(text, type)]);
+    const more = { 'd:a `b`, é': 'x', 'd:raw': Uint8Array.of(0, 255) };
+    await db
+      .table('typed')
+      .put(encodeValue('-7', 'long'), { ...Object.fromEntries(values), ...more });
+    const types = cells.map(([type]) => [`d:${type}`, type] as const);
+    await saveColumnTypes(db.admin, 'typed', new Map([['HBASE_ROW_KEY', 'long'], ...types]));
+  });
+  const server = new URL(`http://${cellar.address}/api/tables/typed`);
+  const get = async (route: string) => JSON.parse(await (await fetch(server.href + route)).text());
+  const { sql } = flinkTable(await get(''), (await get('/rows')).rows, server);
+  const fields = [
+    ...cells.map(([type]) => `CAST(t.d.\`${type}\` AS STRING)`),
+    't.d.`a ``b``, é`',
+    'TO_BASE64(t.d.`raw`)',
+  ];
+  const job = await cluster.submit([
+    sql!,
+    cellar.declare('shown', 'k STRING, d ROW<v STRING>'),
+    `INSERT INTO shown SELECT CAST(rowkey AS STRING), ROW(v) FROM
+       (SELECT rowkey, CONCAT_WS('|', ${fields.join(', ')}) AS v FROM typed t)`,
+  ]);
+  expect(await job.ended()).toBe('FINISHED');
+  expect((await cellar.rows('shown')).map((row) => [row.rowText, row.text('d:v')])).toEqual([
+    ['-7', [...cells.map(([, , shown]) => shown), 'x', 'AP8='].join('|')],
+  ]);
 });
 
 test('each record arrives once while the TaskManager and the server are killed', async () => {

@@ -102,7 +102,7 @@ test('one line when ready, a banner beside it, a clean end', async () => {
   expect(run.err).toContain('FSYNC_WAL: a commit is on the disk before it is acknowledged');
   expect(run.err).toMatch(/disk +a write with its sync takes \d+\.\d{3} ms/);
   expect(run.err).toMatch(/tables +quakes: 2,367 rows/);
-  expect(run.err).toMatch(/console +http:\/\/127.0.0.1:\d+\/#\/rows\?table=quakes\n/);
+  expect(run.err).toMatch(/console +http:\/\/127.0.0.1:\d+\/\n/);
   expect(run.err).toContain(`cellar count quakes --data ${dir}`);
   expect(run.err).toMatch(
     /try it.*:\n.* count .*\n.* get .*\n.* scan .*\n.* describe .*\n.* shell /,

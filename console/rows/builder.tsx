@@ -1,0 +1,149 @@
+/** A dialog that builds a filter from conditions on columns, and shows the filter's text. */
+import type { JSX } from 'preact';
+import { useId } from 'preact/hooks';
+import { VALUE_TYPES } from '../../src/model/column_types/values.ts';
+import type { ValueType } from '../../src/model/column_types/values.ts';
+import type { RowJson } from '../../src/server/http/api/shapes.ts';
+import { Choice, Dialog, Field, Select } from '../common/widgets.tsx';
+import { filterText, noteOn, operatorsOf } from './conditions.ts';
+import type { Condition } from './conditions.ts';
+import { columnsOf } from './grid.tsx';
+import { columnOf, inputHint, typeOfValue } from './values.ts';
+import type { View } from './view.ts';
+
+export interface Draft {
+  readonly match: 'all' | 'any';
+  readonly conditions: readonly Condition[];
+}
+
+const BLANK: Condition = { column: '', type: 'text', operator: '=', value: '' };
+export const EMPTY_DRAFT: Draft = { match: 'all', conditions: [BLANK] };
+
+interface Props {
+  readonly view: View;
+  /** The rows on the page, which suggest columns and their types. */
+  readonly rows: readonly RowJson[];
+  readonly draft: Draft;
+  readonly onDraft: (draft: Draft) => void;
+  readonly onUse: (filter: string) => void;
+  readonly onClose: () => void;
+}
+
+export function FilterBuilder({ view, rows, draft, onDraft, onUse, onClose }: Props): JSX.Element {
+  const { match, conditions } = draft;
+  const list = useId();
+  const known = [...columnsOf(rows), ...[...view.types.keys()].filter((one) => one.includes(':'))];
+  const set = (next: readonly Condition[]): void => onDraft({ match, conditions: next });
+  const use = async (): Promise<void> => onUse(filterText(conditions, match));
+  return (
+    <Dialog title="Build a filter" action="Use filter" isWide onSubmit={use} onClose={onClose}>
+      <datalist id={list}>
+        {[...new Set(known)].map((column) => (
+          <option key={column} value={column} />
+        ))}
+      </datalist>
+      {conditions.map((condition, index) => (
+        <ConditionRow
+          key={index}
+          number={index + 1}
+          condition={condition}
+          list={list}
+          typeOf={(column) => likelyType(view, rows, column)}
+          onChange={(next) => set(conditions.with(index, next))}
+          onRemove={conditions.length > 1 ? () => set(conditions.toSpliced(index, 1)) : null}
+        />
+      ))}
+      <div class="title">
+        <button type="button" onClick={() => set([...conditions, BLANK])}>
+          Add a condition
+        </button>
+        {conditions.length > 1 && (
+          <Choice
+            label="Rows must satisfy"
+            value={match}
+            options={['all', 'any']}
+            onChange={(next) => onDraft({ match: next, conditions })}
+          />
+        )}
+      </div>
+      <output class="code" aria-label="Filter text">
+        {previewOf(draft)}
+      </output>
+      <p class="muted">
+        This replaces the scan's filter. A row that lacks a column does not satisfy its condition.
+      </p>
+    </Dialog>
+  );
+}
+
+function previewOf({ conditions, match }: Draft): string {
+  if (conditions.some(({ column }) => column === '')) return 'Name a column for each condition.';
+  try {
+    return filterText(conditions, match);
+  } catch (error) {
+    return (error as RangeError).message;
+  }
+}
+
+/** Returns the column's format, or without one the type of its first cell on the page. */
+function likelyType(view: View, rows: readonly RowJson[], column: string): ValueType {
+  const format = view.formatOf(column);
+  if (format !== 'auto') return format;
+  const cell = rows.flatMap(({ cells }) => cells).find((one) => columnOf(one) === column);
+  return cell === undefined ? 'text' : typeOfValue(cell.value, format);
+}
+
+function ConditionRow(props: {
+  number: number;
+  condition: Condition;
+  list: string;
+  typeOf: (column: string) => ValueType;
+  onChange: (condition: Condition) => void;
+  onRemove: (() => void) | null;
+}): JSX.Element {
+  const { column, type, operator, value } = props.condition;
+  const change = (part: Partial<Condition>): void => {
+    const next = { ...props.condition, ...part };
+    const isOffered = operatorsOf(next.type).includes(next.operator);
+    props.onChange(isOffered ? next : { ...next, operator: '=' });
+  };
+  const note = noteOn(props.condition);
+  return (
+    <div class="form-row" role="group" aria-label={`Condition ${props.number}`}>
+      <Field
+        label="Column"
+        name="column"
+        value={column}
+        hint="family:qualifier"
+        list={props.list}
+        required
+        onInput={(next) => change({ column: next, type: props.typeOf(next) })}
+      />
+      <Select
+        label="Type"
+        value={type}
+        options={VALUE_TYPES}
+        onChange={(next) => change({ type: next })}
+      />
+      <Select
+        label="Operator"
+        value={operator}
+        options={operatorsOf(type)}
+        onChange={(next) => change({ operator: next })}
+      />
+      <Field
+        label="Value"
+        name="value"
+        value={value}
+        hint={inputHint(type)}
+        onInput={(next) => change({ value: next })}
+      />
+      {props.onRemove !== null && (
+        <button type="button" onClick={props.onRemove}>
+          Remove
+        </button>
+      )}
+      {note !== null && <p class="muted">{note}</p>}
+    </div>
+  );
+}

@@ -1,0 +1,66 @@
+/**
+ * Rows as CSV or JSON lines, in the forms of `cellar scan --format`. No byte is lost: what is not
+ * text, or does not fit its column's type, is written with `\xNN`.
+ */
+import { reversibleText, unescapedBytes } from '../../src/cell/string_binary.ts';
+import {
+  decodeValue,
+  fitsType,
+  misfitText,
+  sizeOfType,
+  valueText,
+} from '../../src/model/column_types/values.ts';
+import type { TypedValue } from '../../src/model/column_types/values.ts';
+import type { RowJson } from '../../src/server/http/api/shapes.ts';
+import { csvLine } from '../../src/text/csv_line.ts';
+import { columnOf } from './values.ts';
+import type { Format } from './values.ts';
+
+/** A row's values by column, with its key under `row`. */
+export type FileRow = ReadonlyMap<string, TypedValue>;
+
+const fileText = (text: string): string => reversibleText(unescapedBytes(text));
+
+/** Returns a row with its values in their columns' formats. `auto` guesses nothing here. */
+export function fileRow({ row, cells }: RowJson, formatOf: (column: string) => Format): FileRow {
+  const values = new Map<string, TypedValue>([['row', fileText(row)]]);
+  for (const cell of cells) {
+    const name = `${cell.family}:${fileText(cell.qualifier)}`;
+    values.set(name, fileValue(unescapedBytes(cell.value), formatOf(columnOf(cell))));
+  }
+  return values;
+}
+
+function fileValue(bytes: Uint8Array, format: Format): TypedValue {
+  if (format === 'auto' || (format !== 'hex' && sizeOfType(format) === null)) {
+    return reversibleText(bytes);
+  }
+  if (fitsType(bytes, format)) return decodeValue(bytes, format);
+  return misfitText(bytes, format, reversibleText(bytes));
+}
+
+/** Returns the lines of a CSV file. An absent cell is an empty field, and an empty value is `""`. */
+export function csvLines(rows: readonly FileRow[]): string[] {
+  const names = new Set<string>();
+  for (const row of rows) for (const name of row.keys()) if (name !== 'row') names.add(name);
+  const header = ['row', ...[...names].sort()];
+  const field = (value: TypedValue | undefined): string =>
+    value === undefined ? '' : csvLine([valueText(value)]) || '""';
+  const lines = rows.map((row) => header.map((name) => field(row.get(name))).join(','));
+  return [csvLine(header), ...lines].map((line) => `${line}\n`);
+}
+
+export function jsonLines(rows: readonly FileRow[]): string[] {
+  const member = ([name, value]: [string, TypedValue]): string =>
+    `${JSON.stringify(name)}:${jsonText(value)}`;
+  return rows.map((row) => `{${[...row].map(member).join(',')}}\n`);
+}
+
+/** Readers of JSON round integers above 2^53, and it has no NaN or Infinity: these are strings. */
+function jsonText(value: TypedValue): string {
+  const isBare =
+    typeof value === 'bigint'
+      ? Number.isSafeInteger(Number(value))
+      : typeof value === 'boolean' || Number.isFinite(value);
+  return isBare ? valueText(value) : JSON.stringify(String(value));
+}

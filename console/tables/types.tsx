@@ -1,0 +1,100 @@
+/** The column types that a table records, and the Flink table that follows from them. */
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import {
+  ROW_KEY_NAME,
+  TYPES_ATTRIBUTE,
+  hasUnreadableTypes,
+  readColumnTypes,
+} from '../../src/model/column_types/attribute.ts';
+import { VALUE_TYPES } from '../../src/model/column_types/values.ts';
+import type { ValueType } from '../../src/model/column_types/values.ts';
+import type { RowsJson, TableJson } from '../../src/server/http/api/shapes.ts';
+import { call, tablePath, useApi } from '../common/api.ts';
+import { visibleKey } from '../common/keys.ts';
+import { Card, Field, List, Problem, Select, submitted } from '../common/widgets.tsx';
+import { flinkTable } from './flink.ts';
+
+const SAMPLE = { limit: 100, max_cells: 1000, max_value_bytes: 200 };
+
+interface Props {
+  readonly schema: TableJson;
+  /** Null if the user may not change the types. */
+  readonly onChanged: (() => void) | null;
+}
+
+export function Types({ schema, onChanged }: Props): JSX.Element {
+  const [error, setError] = useState<Error | null>(null);
+  const [added, setAdded] = useState<ValueType>('long');
+  const [showsFlink, setShowsFlink] = useState(false);
+  const set = async (name: string, type: ValueType | null): Promise<void> => {
+    await call(tablePath(schema.name, '/types'), { types: { [name]: type } });
+    setError(null);
+    onChanged!();
+  };
+  const add = (event: Event): void => {
+    const form = event.currentTarget as HTMLFormElement;
+    set(submitted(event)['name']!.trim(), added).then(() => form.reset(), setError);
+  };
+  const typeCell = ([name, type]: [string, ValueType]): JSX.Element | string =>
+    onChanged === null ? (
+      type
+    ) : (
+      <Select
+        label={`Type of ${name}`}
+        value={type}
+        options={[...VALUE_TYPES, 'none']}
+        onChange={(next) => void set(name, next === 'none' ? null : next).catch(setError)}
+      />
+    );
+  return (
+    <Card title="Column types" aside="a hint for showing cells; no write is checked">
+      {hasUnreadableTypes(schema) && (
+        <Problem error={{ message: `The attribute ${TYPES_ATTRIBUTE} cannot be read.` }} />
+      )}
+      <List
+        label="Column types"
+        items={[...readColumnTypes(schema)]}
+        empty="The table records no types."
+        columns={[
+          { title: 'Column or family', class: 'mono', cell: ([name]) => visibleKey(name) },
+          { title: 'Type', class: 'wide', cell: typeCell },
+        ]}
+      />
+      <Problem error={error} />
+      {onChanged !== null && (
+        <form class="form-row" onSubmit={add} aria-label="Set a type">
+          <Field label="Column or family" name="name" hint={`f:q, f or ${ROW_KEY_NAME}`} required />
+          <Select label="Type" value={added} options={VALUE_TYPES} onChange={setAdded} />
+          <button>Set type</button>
+        </form>
+      )}
+      <details onToggle={(event) => setShowsFlink(event.currentTarget.open)}>
+        <summary>Flink CREATE TABLE</summary>
+        {showsFlink && <Flink schema={schema} />}
+      </details>
+    </Card>
+  );
+}
+
+function Flink({ schema }: { schema: TableJson }): JSX.Element {
+  const { data, error } = useApi<RowsJson>(tablePath(schema.name, '/rows', SAMPLE));
+  if (data === null) return <Problem error={error} />;
+  const { sql, notes } = flinkTable(schema, data.rows, new URL(location.href));
+  return (
+    <div class="stack">
+      {sql === null ? (
+        <p>No column is known yet. Write a row, or set a column's type.</p>
+      ) : (
+        <pre class="code">{sql}</pre>
+      )}
+      {notes.map((note) => (
+        <p key={note}>{note}</p>
+      ))}
+      <p class="muted">
+        It has the columns with a type, and those of the first {SAMPLE.limit} rows. For a server
+        with users, add <code>token</code>, or <code>username</code> and <code>password</code>.
+      </p>
+    </div>
+  );
+}
