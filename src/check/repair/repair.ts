@@ -16,7 +16,7 @@ import { replaceManifest, salvageManifest, setAside } from '../../manifest/index
 import { type Edit, LOG_FLUSHED, type SalvagedManifest } from '../../manifest/index.ts';
 import { segmentNumber, storeIdOfLog } from '../../wal/index.ts';
 import { requireManifest } from '../check_store.ts';
-import { checkFiles } from '../file_check.ts';
+import { checkFiles, type DamagedFile } from '../file_check.ts';
 import { liveTables, regionFault } from '../region_check.ts';
 import type { CheckContext, Finding, Loss, RepairReport } from '../report.ts';
 import { installIfCommitted } from './committed.ts';
@@ -116,9 +116,9 @@ async function planRepair(plan: RepairPlan, found: FoundManifest): Promise<Findi
   if (found.paths.length === 0 && !orphans.hasFiles && !(await hasLog(plan))) {
     throw new FileNotFoundException(`${layout.dir} holds no store`, layout.dir);
   }
-  if (await hasLostRecords(plan, found, orphans)) acceptManifestLoss(plan, orphans);
-  const checked = await checkFiles(context, layout, state);
-  const damaged = checked.damaged.map((file) => installIfCommitted(plan, decisions, file));
+  const isBehind = await hasLostRecords(plan, found, orphans);
+  if (isBehind) acceptManifestLoss(plan, orphans);
+  const damaged = await findDamagedFiles(plan, decisions, isBehind && found.isDamaged);
   await planFileRepairs(plan, damaged);
   plan.losses = distinctLosses(plan.losses);
   // No backup can carry such a change: a restore of its chain would have other rows than the store.
@@ -129,6 +129,25 @@ async function planRepair(plan: RepairPlan, found: FoundManifest): Promise<Findi
   return damaged
     .filter(({ isRepairable }) => !isRepairable)
     .map(({ part, path, problem, remedy }) => ({ part, path, problem, remedy }));
+}
+
+/**
+ * Returns the damaged files. A transaction's file is repairable only if it is committed, or if it is
+ * missing and `isManifestCut`: a compaction or rollback whose record is lost may have deleted it,
+ * and then no copy of it can be restored.
+ */
+async function findDamagedFiles(
+  plan: RepairPlan,
+  decisions: Decisions,
+  isManifestCut: boolean,
+): Promise<DamagedFile[]> {
+  const files: DamagedFile[] = [];
+  for (const damaged of (await checkFiles(plan.context, plan.layout, plan.state)).damaged) {
+    const file = installIfCommitted(plan, decisions, damaged);
+    const mayBeDeleted = isManifestCut && (await plan.fs.stat(file.path)) === null;
+    files.push(mayBeDeleted ? { ...file, isRepairable: true } : file);
+  }
+  return files;
 }
 
 const changesRows = ({ kind }: Loss): boolean => kind !== 'history' && kind !== 'snapshot';

@@ -1,7 +1,9 @@
 /** Damaged files of large transactions, whose cells are in no WAL record. */
 import { describe, expect, test } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
+import { hiddenName } from '../../../src/engine/index.ts';
 import { type SimEnv, simEnv } from '../../../src/io/index.ts';
+import { LEDGER_TABLE } from '../../../src/manifest/index.ts';
 import { on, openOn, session } from '../../support/machine.ts';
 import { findings, key, keysIn, offsetOf, repair, unreported } from '../../support/sim_check.ts';
 
@@ -107,4 +109,25 @@ test('a missing file of a rollback that only the WAL has does not get into the a
   await harm(env, 'missing');
   expect(await keysIn(env)).toEqual([]);
   expect(await findings(env)).toEqual([]);
+});
+
+test('a manifest that has lost a compaction of the status table leaves transactions working', async () => {
+  const env = simEnv({ seed: 1 });
+  const [manifest, copy] = ['/db/manifest/MANIFEST-000001', '/db/cellar-manifest.copy'];
+  const endAt = await on(env, async () => {
+    await using db = await prepare(env);
+    await db.admin.flush(hiddenName(LEDGER_TABLE));
+    await db.transactions.commit(NAME);
+    await db.admin.flush(hiddenName(LEDGER_TABLE));
+    const { length } = env.fs.peek(copy);
+    await db.admin.compact(hiddenName(LEDGER_TABLE), { major: true });
+    return length;
+  });
+  for (const path of [manifest, copy]) env.fs.cut(path, endAt);
+  expect((await repair(env)).remaining).toEqual([]);
+  expect(await keysIn(env)).toEqual(KEYS);
+  expect(await findings(env)).toEqual([]);
+  expect(await session(env, (db) => db.transactions.status(NAME))).toMatchObject({
+    state: 'COMMITTED',
+  });
 });
