@@ -1,11 +1,11 @@
 /** The command line in the world of this process. */
 import { realEnv } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
-import { EXIT_INTERRUPTED, type CliIo } from './context.ts';
-import type { Output } from './output.ts';
+import { EXIT_INTERRUPTED, type CliIo } from './runtime/context.ts';
+import type { Output } from './runtime/output.ts';
 import { runCli } from './run.ts';
-import { processHost } from './serve.ts';
-import { cliLogger, openFolder, openForServe } from './store.ts';
+import { processHost } from './server/serve.ts';
+import { cliLogger, openFolder, openForServe } from './server/store.ts';
 
 function outputTo(stream: NodeJS.WriteStream): Output {
   // A reader that has gone (`cellar scan … | head`) is told to the writer by `write`'s callback.

@@ -3,7 +3,14 @@ import { Command, CommanderError } from 'commander';
 import { ApiException } from '../client/txn/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
 import { addBackupCommands } from './commands/backup.ts';
-import { CliContext, EXIT_FAILED, EXIT_OK, EXIT_USAGE, UsageError, type CliIo } from './context.ts';
+import {
+  CliContext,
+  EXIT_FAILED,
+  EXIT_OK,
+  EXIT_USAGE,
+  UsageError,
+  type CliIo,
+} from './runtime/context.ts';
 import { addChangesCommand } from './commands/changes.ts';
 import { addCompletionCommand } from './commands/completion.ts';
 import { addConfigCommands } from './commands/config.ts';
@@ -16,13 +23,13 @@ import { addForkCommands } from './commands/fork.ts';
 import { addLoadCommand } from './commands/load.ts';
 import { addNamespaceCommands } from './commands/namespace.ts';
 import { groupCommands, groupItems } from './help_groups.ts';
-import { errorText, guardTerminal, toJson } from './output.ts';
+import { errorText, guardTerminal, toJson } from './runtime/output.ts';
 import { addPullCommand } from './commands/migration/pull.ts';
 import { addPushCommand } from './commands/migration/push.ts';
 import { addRegionCommands } from './commands/region.ts';
 import { addResetCommands } from './commands/reset.ts';
 import { addAdvertiseCommand } from './commands/advertise.ts';
-import { serveCommand } from './serve.ts';
+import { serveCommand } from './server/serve.ts';
 import { addHashPasswordCommand } from './server/hash_password.ts';
 import { addGatewayCommand } from './server/gateway.ts';
 import { ShellSyntaxError } from './shell/ruby/index.ts';
@@ -35,7 +42,7 @@ import { addCheckCommand } from './commands/check.ts';
 import { addTxnCommands } from './commands/txn.ts';
 import { addUnlockCommand } from './commands/unlock.ts';
 import { addVerifyCommand } from './commands/verify.ts';
-import { VERSION } from './version.ts';
+import { VERSION } from './runtime/version.ts';
 import { addVacuumCommand } from './commands/vacuum.ts';
 import { addWalCommands } from './commands/wal.ts';
 

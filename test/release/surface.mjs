@@ -109,7 +109,8 @@ async function listCommands() {
     listCommand('command', this);
   };
   const { runCli } = await load('cli/run.js');
-  const { processHost } = await load('cli/serve.js');
+  // The second path is that of the releases up to bb5429d.
+  const { processHost } = await load('cli/runtime/host.js').catch(() => load('cli/serve.js'));
   const env = library.realEnv();
   const { stdout, stderr } = process;
   const serveHost = processHost(env, () => null);

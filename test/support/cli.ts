@@ -1,9 +1,9 @@
 /** The command line in process: a world of memory, text gathered, golden scripts. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import type { CliIo } from '../../src/cli/context.ts';
+import type { CliIo } from '../../src/cli/runtime/context.ts';
 import { runCli } from '../../src/cli/run.ts';
-import { processHost } from '../../src/cli/serve.ts';
+import { processHost } from '../../src/cli/server/serve.ts';
 import { open } from '../../src/engine/index.ts';
 import { memoryEnv, type Env } from '../../src/io/index.ts';
 

@@ -90,6 +90,21 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'local',
     'index.ts',
   ],
+  cli: [
+    'runtime',
+    'options',
+    'results',
+    'target',
+    'load',
+    'shell',
+    'demo',
+    'server',
+    'commands',
+    'help_groups.ts',
+    'run.ts',
+    'program.ts',
+    'main.ts',
+  ],
 };
 /** A folder should have about 25 files at most; beyond this it needs sub-folders. */
 const FILES_MAX = 27;

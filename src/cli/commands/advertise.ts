@@ -1,9 +1,9 @@
 /** `cellar advertise`: tells a running server which address its clients shall be told. */
 import type { Command } from 'commander';
 import { advertiseAt } from '../../server/index.ts';
-import { serverApi, serverCommand } from '../server_api.ts';
-import type { TargetOptions } from '../target.ts';
-import type { CliContext } from '../context.ts';
+import { serverApi, serverCommand } from '../target/server_api.ts';
+import type { TargetOptions } from '../target/target.ts';
+import type { CliContext } from '../runtime/context.ts';
 
 export function addAdvertiseCommand(program: Command, context: CliContext): void {
   serverCommand(program, 'advertise [HOST:PORT]')

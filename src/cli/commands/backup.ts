@@ -24,16 +24,16 @@ import type { RegionServer } from '../../engine/index.ts';
 import { FolderLockedException } from '../../io/index.ts';
 import type { AsOf, Connection } from '../../model/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
-import { addTargetOptions } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
-import { parseAsOf } from '../arguments.ts';
-import { EXIT_FAILED, UsageError } from '../context.ts';
-import type { CliContext, GlobalOptions } from '../context.ts';
+import { addTargetOptions } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
+import { parseAsOf } from '../options/arguments.ts';
+import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
+import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { addBandwidth, addParallel, parsePairs } from './export.ts';
-import type { Printer } from '../output.ts';
-import { runOrAsk } from '../task.ts';
+import type { Printer } from '../runtime/output.ts';
+import { runOrAsk } from '../target/task.ts';
 import { printFaults } from './verify.ts';
-import { guarded, workProgress } from '../work_progress.ts';
+import { guarded, workProgress } from '../runtime/work_progress.ts';
 
 const CREATE_HELP = `
 A full backup copies the store files as of one TSO; an incremental one takes the commits since the newest

@@ -5,11 +5,12 @@ import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../feed/index.ts';
 import type { FeedEncoding, FeedFormat, FeedMode } from '../../feed/index.ts';
 import { notOnHBase } from '../../client/index.ts';
 import { composeTso } from '../../tso/index.ts';
-import { addTargetOptions, engineOf, isHBase, withTarget } from '../target.ts';
-import type { Target, TargetOptions } from '../target.ts';
-import { parseAsOf } from '../arguments.ts';
-import { UsageError } from '../context.ts';
-import type { CliContext } from '../context.ts';
+import { isHBase } from '../target/hbase.ts';
+import { addTargetOptions, engineOf, withTarget } from '../target/target.ts';
+import type { Target, TargetOptions } from '../target/target.ts';
+import { parseAsOf } from '../options/arguments.ts';
+import { UsageError } from '../runtime/context.ts';
+import type { CliContext } from '../runtime/context.ts';
 
 const HEARTBEAT_MS = 1_000;
 const PROGRESS = /^\{"(?:watermark|next_from_tso)":/;

@@ -1,6 +1,6 @@
 /** `cellar completion`: a script for bash or zsh, generated from the commands and their options. */
 import { Argument, type Command } from 'commander';
-import type { CliContext } from '../context.ts';
+import type { CliContext } from '../runtime/context.ts';
 
 const COMPLETION_HELP = `
   source <(cellar completion bash)    # in ~/.bashrc

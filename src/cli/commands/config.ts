@@ -9,11 +9,11 @@ import {
 } from '../../embedded/index.ts';
 import type { KnobValue, OptionDescription, OptionValue } from '../../embedded/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
-import { GATEWAY_SETTINGS, describeGatewaySettings } from '../gateway_options.ts';
-import type { GatewaySetting } from '../gateway_options.ts';
-import { addTargetOptions, apiOf, engineOf, withTarget } from '../target.ts';
-import type { Target, TargetOptions } from '../target.ts';
-import type { CliContext } from '../context.ts';
+import { GATEWAY_SETTINGS, describeGatewaySettings } from '../server/gateway_options.ts';
+import type { GatewaySetting } from '../server/gateway_options.ts';
+import { addTargetOptions, apiOf, engineOf, withTarget } from '../target/target.ts';
+import type { Target, TargetOptions } from '../target/target.ts';
+import type { CliContext } from '../runtime/context.ts';
 
 const HELP = `
 A value comes from these sources, of which the later wins: the default; the store (\`config set\`); a config file

@@ -3,10 +3,10 @@ import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../../cell/index.ts';
 import type { CellInput, DeleteSpec, Durability, MutationOptions } from '../../model/index.ts';
 import { splitColumn } from '../../model/index.ts';
-import { parseColumn, parseCount, parseInteger } from '../arguments.ts';
-import { CellStyle } from '../cell_output.ts';
-import { EXIT_OK, UsageError, type CliContext } from '../context.ts';
-import { addOutputOptions, resultPrinter, type OutputFlags } from '../output_options.ts';
+import { parseColumn, parseCount, parseInteger } from '../options/arguments.ts';
+import { CellStyle } from '../results/cell_output.ts';
+import { EXIT_OK, UsageError, type CliContext } from '../runtime/context.ts';
+import { addOutputOptions, resultPrinter, type OutputFlags } from '../results/output_options.ts';
 import {
   addReadOptions,
   addScanOptions,
@@ -14,11 +14,11 @@ import {
   scanOptionsOf,
   type ReadFlags,
   type ScanFlags,
-} from '../read_options.ts';
-import { runOrAsk } from '../task.ts';
+} from '../options/read_options.ts';
+import { runOrAsk } from '../target/task.ts';
 import { resultsOf, type Task } from '../../tasks/index.ts';
-import { addTargetOptions, targetCommand, withStore } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
+import { addTargetOptions, targetCommand, withStore } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
 
 export const DURABILITIES: readonly string[] = [
   'USE_DEFAULT',

@@ -5,16 +5,16 @@ import { Work, scanBytes } from '../../work/index.ts';
 import type { Difference, TableDifference } from '../../backup/index.ts';
 import type { EmbeddedConnection } from '../../engine/index.ts';
 import type { AsOf } from '../../model/index.ts';
-import { addTargetOptions } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
-import { parseAsOf, parseVersions } from '../arguments.ts';
-import { CellStyle } from '../cell_output.ts';
-import { EXIT_FAILED, EXIT_OK, UsageError } from '../context.ts';
-import type { CliContext } from '../context.ts';
-import { cellJson, toJson, type Printer } from '../output.ts';
-import { runOrAsk } from '../task.ts';
-import { guarded, workProgress } from '../work_progress.ts';
-import type { WorkProgress } from '../work_progress.ts';
+import { addTargetOptions } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
+import { parseAsOf, parseVersions } from '../options/arguments.ts';
+import { CellStyle } from '../results/cell_output.ts';
+import { EXIT_FAILED, EXIT_OK, UsageError } from '../runtime/context.ts';
+import type { CliContext } from '../runtime/context.ts';
+import { cellJson, toJson, type Printer } from '../runtime/output.ts';
+import { runOrAsk } from '../target/task.ts';
+import { guarded, workProgress } from '../runtime/work_progress.ts';
+import type { WorkProgress } from '../runtime/work_progress.ts';
 
 const DIFF_HELP = `
   cellar diff people --from 2026-05-01T12:00:00Z --to now --data DIR    what changed in a table

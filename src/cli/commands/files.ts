@@ -5,10 +5,11 @@ import { READY, WAIT, toStringBinary, u64 } from '../../cell/index.ts';
 import type { CellSource, CellView } from '../../cell/index.ts';
 import { BlockCache, HFileReader, describeHFile, hfileText } from '../../hfile/index.ts';
 import type { BulkLoadResult, FileDescription } from '../../model/index.ts';
-import type { CliContext, GlobalOptions } from '../context.ts';
-import { JsonInteger, toJson, type Printer } from '../output.ts';
-import { isHBase, requireCellar, targetCommand, withStore } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
+import type { CliContext, GlobalOptions } from '../runtime/context.ts';
+import { JsonInteger, toJson, type Printer } from '../runtime/output.ts';
+import { isHBase, requireCellar } from '../target/hbase.ts';
+import { targetCommand, withStore } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
 
 const BULKLOAD_HELP = `
 DIR holds HFiles as HBase's tools write them, DIR/<family>/<file>. They are checked and become visible as one

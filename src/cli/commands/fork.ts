@@ -5,13 +5,13 @@ import type { ForkOptions } from '../../backup/index.ts';
 import type { EmbeddedConnection } from '../../engine/index.ts';
 import { FolderLockedException } from '../../io/index.ts';
 import type { AsOf } from '../../model/index.ts';
-import { addTargetOptions } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
-import { parseAsOf } from '../arguments.ts';
-import { UsageError } from '../context.ts';
-import type { CliContext, CliIo, GlobalOptions } from '../context.ts';
-import { runOrAsk } from '../task.ts';
-import { guarded, workProgress } from '../work_progress.ts';
+import { addTargetOptions } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
+import { parseAsOf } from '../options/arguments.ts';
+import { UsageError } from '../runtime/context.ts';
+import type { CliContext, CliIo, GlobalOptions } from '../runtime/context.ts';
+import { runOrAsk } from '../target/task.ts';
+import { guarded, workProgress } from '../runtime/work_progress.ts';
 
 const FORK_HELP = `
 One folder alone is NEWDIR: the store is then that of --data or --server.

@@ -12,18 +12,18 @@ import {
 } from '../../model/index.ts';
 import type { PortableConnection, ValueType } from '../../model/index.ts';
 import { separatorName } from '../../text/index.ts';
-import { parseCount, parseInteger } from '../arguments.ts';
-import { EXIT_FAILED, EXIT_INTERRUPTED, UsageError, type CliContext } from '../context.ts';
+import { parseCount, parseInteger } from '../options/arguments.ts';
+import { EXIT_FAILED, EXIT_INTERRUPTED, UsageError, type CliContext } from '../runtime/context.ts';
 import { familiesOf, parseColumns, type FieldRole } from '../load/columns.ts';
 import { LoadFile, checkLines } from '../load/file.ts';
 import { loadLines, type LoadFigures } from '../load/loader.ts';
 import { givenDialect, type Detected, type FileFlags } from '../load/plan.ts';
 import { loadProgress } from '../load/progress.ts';
 import { planTypes, type LoadedTypes } from '../load/types.ts';
-import { errorText, escapeControls, toJson, type Printer } from '../output.ts';
-import { parseTypes } from '../value_types.ts';
-import { targetCommand, withStore } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
+import { errorText, escapeControls, toJson, type Printer } from '../runtime/output.ts';
+import { parseTypes } from '../options/value_types.ts';
+import { targetCommand, withStore } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
 
 const LOAD_HELP = `
   cellar load people people.csv --create

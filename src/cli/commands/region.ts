@@ -2,10 +2,11 @@
 import type { Command } from 'commander';
 import { fromStringBinary, toStringBinary } from '../../cell/index.ts';
 import type { ClusterRegion } from '../../client/index.ts';
-import type { NormalizeResult, PortableRegion, RegionDescription } from '../../model/index.ts';
-import type { CliContext, Store } from '../context.ts';
-import { requireCellar, targetCommand, withStore } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
+import type { PortableRegion, RegionDescription } from '../../model/index.ts';
+import type { CliContext } from '../runtime/context.ts';
+import { normalize } from '../target/hbase.ts';
+import { targetCommand, withStore } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
 
 /** Adds the commands to the program. */
 export function addRegionCommands(program: Command, context: CliContext): void {
@@ -46,12 +47,6 @@ function addNormalize(program: Command, context: CliContext): void {
         printer.either({ splits, merges }, `${splits} regions split, ${merges} merged`);
       });
     });
-}
-
-/** Runs the normalizer once. Throws UnsupportedOperationException on Apache HBase. */
-export function normalize(store: Store, table: string | undefined): Promise<NormalizeResult> {
-  const remedy = "the master's normalizer runs in the background";
-  return requireCellar(store, 'normalize', remedy).admin.normalize(table);
 }
 
 const bordersOf = ({ table, encodedName, startKey, endKey }: PortableRegion): string =>

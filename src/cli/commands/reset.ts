@@ -1,9 +1,9 @@
 /** `cellar fixture` and `cellar reset`: bring the store of a running server back between tests. */
 import type { Command } from 'commander';
-import { serverApi, serverCommand } from '../server_api.ts';
-import type { TargetOptions } from '../target.ts';
-import { UsageError } from '../context.ts';
-import type { CliContext } from '../context.ts';
+import { serverApi, serverCommand } from '../target/server_api.ts';
+import type { TargetOptions } from '../target/target.ts';
+import { UsageError } from '../runtime/context.ts';
+import type { CliContext } from '../runtime/context.ts';
 
 export function addResetCommands(program: Command, context: CliContext): void {
   serverCommand(program, 'fixture <NAME>')

@@ -1,10 +1,10 @@
 /** `cellar shell`: HBase's shell, at a terminal, from a pipe, or one `-e` after the other. */
 import type { Command } from 'commander';
-import { UsageError, type CliContext } from '../context.ts';
+import { UsageError, type CliContext } from '../runtime/context.ts';
 import { linesOf, runInteractive, runScript } from '../shell/repl.ts';
 import type { ShellSession } from '../shell/session.ts';
-import { targetCommand, withStore } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
+import { targetCommand, withStore } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
 
 const SHELL_HELP = `
   cellar shell DIR -e "create 't', 'f'" -e "put 't', 'r', 'f:q', 'v'"

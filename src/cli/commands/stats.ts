@@ -1,12 +1,12 @@
 /** `cellar stats`: figures of the store. */
 import type { Command } from 'commander';
-import type { ClusterConnection } from '../../client/index.ts';
 import type { PendingTransactions, StoreStatus } from '../../model/index.ts';
-import type { CliContext } from '../context.ts';
+import type { CliContext } from '../runtime/context.ts';
 import { fileLines } from './files.ts';
 import { regionLines } from './region.ts';
-import { isHBase, requireCellar, targetCommand, withStore } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
+import { clusterCounts, isHBase, requireCellar } from '../target/hbase.ts';
+import { targetCommand, withStore } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
 
 /** Adds the command to the program. */
 export function addStatsCommand(program: Command, context: CliContext): void {
@@ -38,16 +38,6 @@ export function addStatsCommand(program: Command, context: CliContext): void {
         printer.either({ ...status }, statusLines(status));
       });
     });
-}
-
-/** Returns the numbers of a cluster's user tables, their regions, and the servers that hold these. */
-export async function clusterCounts(
-  store: ClusterConnection,
-): Promise<{ tables: number; regions: number; servers: number }> {
-  const tables = new Set(await store.admin.listTables());
-  const regions = (await store.regions()).filter(({ table }) => tables.has(table));
-  const servers = new Set(regions.flatMap(({ server }) => server ?? []));
-  return { tables: tables.size, regions: regions.length, servers: servers.size };
 }
 
 const figureLines = (figures: readonly [string, unknown][]): string[] =>

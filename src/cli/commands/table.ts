@@ -15,12 +15,12 @@ import {
 } from '../../model/index.ts';
 import type { ValueType } from '../../model/index.ts';
 import type { PortableConnection, FamilySpec, TableDescription } from '../../model/index.ts';
-import { parseDescription } from '../arguments.ts';
-import { EXIT_FAILED, UsageError, type CliContext } from '../context.ts';
-import { readSplitKeys } from '../split_file.ts';
-import { targetCommand, withStore } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
-import { splitType } from '../value_types.ts';
+import { parseDescription } from './table_description.ts';
+import { EXIT_FAILED, UsageError, type CliContext } from '../runtime/context.ts';
+import { readSplitKeys } from '../options/split_file.ts';
+import { targetCommand, withStore } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
+import { splitType } from '../options/value_types.ts';
 
 const ATTRIBUTE_HELP = `
 A family takes HBase's attributes after its name; the table's own come before the first family:

@@ -2,11 +2,11 @@
 import type { Command } from 'commander';
 import { formatTso, logicalOf, physicalMsOf } from '../../tso/index.ts';
 import type { OracleSnapshot } from '../../tso/index.ts';
-import { addTargetOptions, apiOf, engineOf, withTarget } from '../target.ts';
-import type { Target, TargetOptions } from '../target.ts';
-import { parseCount, parseInteger } from '../arguments.ts';
-import type { CliContext } from '../context.ts';
-import { addTsoServeCommand } from './tso_serve.ts';
+import { addTargetOptions, apiOf, engineOf, withTarget } from '../target/target.ts';
+import type { Target, TargetOptions } from '../target/target.ts';
+import { parseCount, parseInteger } from '../options/arguments.ts';
+import type { CliContext } from '../runtime/context.ts';
+import { addTsoServeCommand } from '../server/tso_serve.ts';
 
 interface TsoFlags extends TargetOptions {
   readonly allocate?: number;

@@ -5,12 +5,12 @@
 import type { Command } from 'commander';
 import { RemoteTransactions } from '../../client/txn/index.ts';
 import type { TransactionPhase, TransactionStatus, Transactions } from '../../model/index.ts';
-import { addTargetOptions, apiOf, engineOf, withTarget } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
-import { parseCount, parseInteger } from '../arguments.ts';
-import { UsageError } from '../context.ts';
-import type { CliContext } from '../context.ts';
-import { toJson } from '../output.ts';
+import { addTargetOptions, apiOf, engineOf, withTarget } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
+import { parseCount, parseInteger } from '../options/arguments.ts';
+import { UsageError } from '../runtime/context.ts';
+import type { CliContext } from '../runtime/context.ts';
+import { toJson } from '../runtime/output.ts';
 
 const PHASES: readonly string[] = ['OPEN', 'PREPARED', 'COMMITTED', 'ABORTED'];
 

@@ -1,7 +1,7 @@
 /** `cellar unlock`: frees a folder on a network disk whose holder ran on another host. */
 import type { Command } from 'commander';
 import { FileNotFoundException } from '../../io/index.ts';
-import type { CliContext, GlobalOptions } from '../context.ts';
+import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 
 const HELP = `
 On a local disk this is never needed: the lock ends with its holder. On a network disk, Cellar cannot see

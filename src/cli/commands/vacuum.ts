@@ -1,9 +1,10 @@
 /** `cellar vacuum`. */
 import type { Command } from 'commander';
 import type { VacuumResult } from '../../model/index.ts';
-import type { CliContext } from '../context.ts';
-import { requireCellar, targetCommand, withStore } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
+import type { CliContext } from '../runtime/context.ts';
+import { requireCellar } from '../target/hbase.ts';
+import { targetCommand, withStore } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
 
 const HELP = `
 Flushes all tables, compacts TABLE, gives up its history, deletes the old WAL segments and rewrites

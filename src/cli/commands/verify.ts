@@ -2,10 +2,10 @@
 import type { Command } from 'commander';
 import { holdsBackups, verifyBackups, verifyExport } from '../../backup/index.ts';
 import type { VerifyReport } from '../../backup/index.ts';
-import { EXIT_FAILED } from '../context.ts';
-import type { CliContext, GlobalOptions } from '../context.ts';
-import { escapeControls, type Printer } from '../output.ts';
-import { guarded, workProgress } from '../work_progress.ts';
+import { EXIT_FAILED } from '../runtime/context.ts';
+import type { CliContext, GlobalOptions } from '../runtime/context.ts';
+import { escapeControls, type Printer } from '../runtime/output.ts';
+import { guarded, workProgress } from '../runtime/work_progress.ts';
 
 interface VerifyFlags extends GlobalOptions {
   readonly quick?: boolean;

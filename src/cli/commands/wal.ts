@@ -15,15 +15,15 @@ import {
   withKnownEnd,
 } from '../../wal/index.ts';
 import type { LogPlace, LogRecord, SegmentVerdict } from '../../wal/index.ts';
-import { addTargetOptions } from '../target.ts';
-import type { TargetOptions } from '../target.ts';
-import { parseAsOf, parseCount } from '../arguments.ts';
-import { EXIT_FAILED, UsageError } from '../context.ts';
-import type { CliContext, GlobalOptions } from '../context.ts';
+import { addTargetOptions } from '../target/target.ts';
+import type { TargetOptions } from '../target/target.ts';
+import { parseAsOf, parseCount } from '../options/arguments.ts';
+import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
+import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { parsePairs } from './export.ts';
-import { escapeLines, toJson, type Printer } from '../output.ts';
-import { runOrAsk } from '../task.ts';
-import { guarded, workProgress } from '../work_progress.ts';
+import { escapeLines, toJson, type Printer } from '../runtime/output.ts';
+import { runOrAsk } from '../target/task.ts';
+import { guarded, workProgress } from '../runtime/work_progress.ts';
 
 const ARCHIVE_HELP = `
 The log is kept beyond what recovery needs while backups or feeds need it, or from now on with --on, until --off.`;

@@ -1,7 +1,7 @@
 /** The input of a load: opens it for a pass in the form that fits, and checks it before the load. */
 import { TextReader, UnreadableFileException } from '../../text/index.ts';
-import type { CliIo } from '../context.ts';
-import { escapeControls } from '../output.ts';
+import type { CliIo } from '../runtime/context.ts';
+import { escapeControls } from '../runtime/output.ts';
 import type { FieldRole } from './columns.ts';
 import { columnsEncoding, planColumns } from './columns_form.ts';
 import { planHeader } from './header_form.ts';

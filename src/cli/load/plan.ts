@@ -3,7 +3,7 @@ import { fromStringBinary } from '../../cell/index.ts';
 import { IllegalArgumentException, type CellInput } from '../../model/index.ts';
 import type { MutationOptions, ValueType } from '../../model/index.ts';
 import type { Dialect } from '../../text/index.ts';
-import { UsageError } from '../context.ts';
+import { UsageError } from '../runtime/context.ts';
 import type { LoadedTypes } from './types.ts';
 
 /** The flags that say how a file is read. */

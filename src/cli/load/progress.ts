@@ -1,7 +1,7 @@
 /** Progress of a load on standard error: a bar on a terminal, a plain line every few seconds elsewhere. */
 import type { Clock } from '../../io/index.ts';
-import type { Output } from '../output.ts';
-import { progressDisplay } from '../work_progress.ts';
+import type { Output } from '../runtime/output.ts';
+import { progressDisplay } from '../runtime/work_progress.ts';
 import type { LoadFigures } from './loader.ts';
 import type { Input } from './source.ts';
 

@@ -3,8 +3,8 @@ import type { SyncMeasure } from '../../io/index.ts';
 import type { Connection } from '../../model/index.ts';
 import type { RunningServer } from '../../server/index.ts';
 import { describeHoldings } from '../demo/demo.ts';
-import { describeGateways } from '../gateway_options.ts';
-import { exposureWarnings } from '../listener_tls.ts';
+import { describeGateways } from './gateway_options.ts';
+import { exposureWarnings } from './listener_tls.ts';
 
 /** What an acknowledged commit survives, by durability. */
 const GUARANTEES: Readonly<Record<string, string>> = {

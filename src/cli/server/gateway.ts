@@ -1,26 +1,26 @@
 /** `cellar gateway URL`: Thrift and REST in front of Apache HBase or a Cellar server. */
 import { Option, type Command } from 'commander';
 import { GATEWAYS, HTTP_HOST, startGateways } from '../../server/index.ts';
-import { parseCount } from '../arguments.ts';
-import { readConfig } from '../config_file.ts';
-import { addConnectOptions, connectTo } from '../connect_options.ts';
-import type { ConnectFlags } from '../connect_options.ts';
-import { UsageError } from '../context.ts';
-import type { CliContext, GlobalOptions } from '../context.ts';
+import { parseCount } from '../options/arguments.ts';
+import { readConfig } from './config_file.ts';
+import { addConnectOptions, connectTo } from '../target/connect_options.ts';
+import type { ConnectFlags } from '../target/connect_options.ts';
+import { UsageError } from '../runtime/context.ts';
+import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import {
   addGatewayFlags,
   describeGateways,
   gatewayPort,
   gatewaysOf,
   requestMemoryOf,
-} from '../gateway_options.ts';
-import type { GatewayConfig, GatewayFlags } from '../gateway_options.ts';
-import { addListenerTlsOptions, exposureWarnings, listenerTlsOf } from '../listener_tls.ts';
-import type { ListenerTlsFlags } from '../listener_tls.ts';
-import { LOG_LEVELS, parsePortOrOff } from '../serve.ts';
-import { createLogger } from '../store.ts';
+} from './gateway_options.ts';
+import type { GatewayConfig, GatewayFlags } from './gateway_options.ts';
+import { addListenerTlsOptions, exposureWarnings, listenerTlsOf } from './listener_tls.ts';
+import type { ListenerTlsFlags } from './listener_tls.ts';
+import { LOG_LEVELS, parsePortOrOff } from './serve.ts';
+import { createLogger } from './store.ts';
 import { section } from './banner.ts';
-import { onHangup } from './hangup.ts';
+import { onHangup } from '../runtime/hangup.ts';
 
 const HELP = `
 Name the ports of the gateways that you want. If you name none, all listen on their usual ports.

@@ -3,8 +3,8 @@ import { isUtf8 } from 'node:buffer';
 import { createInterface } from 'node:readline';
 import type { Command } from 'commander';
 import { hashPassword } from '../../server/index.ts';
-import { EXIT_INTERRUPTED, UsageError } from '../context.ts';
-import type { CliContext, CliIo, GlobalOptions, Terminal } from '../context.ts';
+import { EXIT_INTERRUPTED, UsageError } from '../runtime/context.ts';
+import type { CliContext, CliIo, GlobalOptions, Terminal } from '../runtime/context.ts';
 
 const HELP = `
 It asks for the password on a terminal, and otherwise reads one line from standard input. The

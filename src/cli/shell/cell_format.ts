@@ -1,7 +1,7 @@
 /** How the shell shows cells: FORMATTER, MAXLENGTH and formatters such as `f:q:toInt`. */
 import { IllegalArgumentException, type Cell } from '../../model/index.ts';
-import { CellStyle } from '../cell_output.ts';
-import { escapeControls, type Printer } from '../output.ts';
+import { CellStyle } from '../results/cell_output.ts';
+import { escapeControls, type Printer } from '../runtime/output.ts';
 import { numberOf, type ShellRead } from './read_arguments.ts';
 import { findFormatter, rubyString, textOf } from './ruby/index.ts';
 

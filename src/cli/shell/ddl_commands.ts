@@ -1,7 +1,7 @@
 /** The shell's commands on tables and namespaces. */
 import { toStringBinary } from '../../cell/index.ts';
 import { IllegalArgumentException, describeLines, whileDisabled } from '../../model/index.ts';
-import { readSplitKeys } from '../split_file.ts';
+import { readSplitKeys } from '../options/split_file.ts';
 import { META_TABLE } from './meta_table.ts';
 import { TableReference, inspect, textOf } from './ruby/index.ts';
 import { alterSpec, createSpec } from './table_arguments.ts';

@@ -1,5 +1,5 @@
 /** The shell's commands on store files and snapshots. */
-import { twoColumns } from '../output.ts';
+import { twoColumns } from '../runtime/output.ts';
 import {
   hashArgument,
   requireArgumentCount,

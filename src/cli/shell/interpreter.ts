@@ -1,5 +1,5 @@
 /** Runs lines of the shell: evaluates them, times their commands and prints their errors. */
-import { errorText, toJson } from '../output.ts';
+import { errorText, toJson } from '../runtime/output.ts';
 import { closest } from '../../model/index.ts';
 import { DDL_COMMANDS } from './ddl_commands.ts';
 import { FILE_COMMANDS } from './file_commands.ts';
@@ -17,9 +17,8 @@ import type { Node, ShellValue } from './ruby/index.ts';
 import { integerArgument, requireArgumentCount } from './session.ts';
 import type { ShellArguments, ShellCommand, ShellSession } from './session.ts';
 import { WRITE_COMMANDS } from './write_commands.ts';
-import { VERSION } from '../version.ts';
-import { clusterCounts } from '../commands/stats.ts';
-import { isHBase } from '../target.ts';
+import { VERSION } from '../runtime/version.ts';
+import { clusterCounts, isHBase } from '../target/hbase.ts';
 
 const GENERAL = 'general';
 

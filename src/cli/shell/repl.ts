@@ -1,9 +1,9 @@
 /** The shell's two ways of running: at a terminal with history and completion, and from a script. */
 import { createInterface } from 'node:readline';
 import { StoreException } from '../../io/index.ts';
-import type { CliIo, Terminal } from '../context.ts';
-import { EXIT_FAILED, EXIT_OK } from '../context.ts';
-import { errorText } from '../output.ts';
+import type { CliIo, Terminal } from '../runtime/context.ts';
+import { EXIT_FAILED, EXIT_OK } from '../runtime/context.ts';
+import { errorText } from '../runtime/output.ts';
 import { complete } from './completion.ts';
 import { HISTORY_MAX, historyPath, readHistory, writeHistory } from './history.ts';
 import { Interpreter } from './interpreter.ts';

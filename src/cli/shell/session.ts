@@ -1,7 +1,7 @@
 /** State that the shell's commands share, and checks of their arguments. */
 import { IllegalArgumentException, closest } from '../../model/index.ts';
-import type { CliIo, Store } from '../context.ts';
-import type { Printer } from '../output.ts';
+import type { CliIo, Store } from '../runtime/context.ts';
+import type { Printer } from '../runtime/output.ts';
 import { isHash, isInteger, isList, rubyString, textOf } from './ruby/index.ts';
 import type { ShellHash, ShellValue } from './ruby/index.ts';
 

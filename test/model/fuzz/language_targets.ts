@@ -1,6 +1,6 @@
 /** Fuzz targets for filters, regular expressions and the shell. */
-import type { CliIo } from '../../../src/cli/context.ts';
-import { Printer } from '../../../src/cli/output.ts';
+import type { CliIo } from '../../../src/cli/runtime/context.ts';
+import { Printer } from '../../../src/cli/runtime/output.ts';
 import { SHELL_COMMANDS } from '../../../src/cli/shell/interpreter.ts';
 import {
   Evaluator,

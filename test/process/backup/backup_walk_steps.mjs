@@ -4,7 +4,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { open, realEnv } from '../../../dist/index.js';
 import { runCli as run } from '../../../dist/cli/run.js';
-import { cliLogger, openFolder } from '../../../dist/cli/store.js';
+import { cliLogger, openFolder } from '../../../dist/cli/server/store.js';
 import { cellOfJson, cellsOfExport, cellsOfStore, linesOf, runCli } from './backup_driver.mjs';
 import { SUM, TABLES, sameCells, sumOf } from './backup_model.mjs';
 

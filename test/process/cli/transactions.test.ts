@@ -1,13 +1,13 @@
 /** `cellar tso`, `txn`, `changes`, `config` on a folder and on a server, which say the same. */
 import { afterEach, describe, expect, test } from 'vitest';
-import { GATEWAY_SETTINGS } from '../../../src/cli/gateway_options.ts';
+import { GATEWAY_SETTINGS } from '../../../src/cli/server/gateway_options.ts';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { runCli } from '../../../src/cli/run.ts';
-import { openFolder, cliLogger } from '../../../src/cli/store.ts';
+import { openFolder, cliLogger } from '../../../src/cli/server/store.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import { OPEN_OPTIONS } from '../../../src/embedded/index.ts';
 import { startServer } from '../../../src/server/index.ts';

@@ -5,7 +5,7 @@ import { hiddenName } from '../../../src/engine/index.ts';
 import { Manifest, ONLY, put, remove } from '../../../src/manifest/index.ts';
 import { LEDGER_TABLE } from '../../../src/txn/index.ts';
 import { runCli } from '../../../src/cli/run.ts';
-import { cliLogger, openFolder } from '../../../src/cli/store.ts';
+import { cliLogger, openFolder } from '../../../src/cli/server/store.ts';
 import { memoryEnv, simEnv } from '../../../src/io/index.ts';
 import type { Env, SimFs } from '../../../src/io/index.ts';
 import { words } from '../../support/cli.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../src/cli/config_file.ts';
+import { readConfig } from '../../../src/cli/server/config_file.ts';
 import { TextReader } from '../../../src/text/index.ts';
 import { CliHarness } from '../../support/cli.ts';
 

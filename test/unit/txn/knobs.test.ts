@@ -1,6 +1,6 @@
 /** Every knob of oracle and transactions: from a file, the environment and a flag, and changed while the store is open, with its effect. */
 import { describe, expect, test } from 'vitest';
-import { readConfig } from '../../../src/cli/config_file.ts';
+import { readConfig } from '../../../src/cli/server/config_file.ts';
 import { KNOBS, open } from '../../../src/embedded/index.ts';
 import type { KnobDescription, StoreConnection } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';

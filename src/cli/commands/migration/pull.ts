@@ -2,13 +2,13 @@
 import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../../../cell/index.ts';
 import type { PeerOptions, PeerStatus, PullStatus } from '../../../migration/index.ts';
-import { UsageError } from '../../context.ts';
-import type { CliContext } from '../../context.ts';
+import { UsageError } from '../../runtime/context.ts';
+import type { CliContext } from '../../runtime/context.ts';
 import { PEERS_HELP, addMigrationOptions, clusterOptionsOf } from './options.ts';
 import { copyOptionsOf, storeFlagsOf } from './options.ts';
 import type { MigrationFlags } from './options.ts';
-import type { Printer } from '../../output.ts';
-import { runOrAsk } from '../../task.ts';
+import type { Printer } from '../../runtime/output.ts';
+import { runOrAsk } from '../../target/task.ts';
 
 const PULL_HELP = `
 Repeat an interrupted pull to resume it.

@@ -1,11 +1,11 @@
 /** `cellar push`: moves the store to an HBase cluster. */
 import { Option, type Command } from 'commander';
 import type { PushAction, PushReport, PushStatus } from '../../../migration/index.ts';
-import { UsageError } from '../../context.ts';
-import type { CliContext } from '../../context.ts';
+import { UsageError } from '../../runtime/context.ts';
+import type { CliContext } from '../../runtime/context.ts';
 import { PEERS_HELP, addMigrationOptions, copyOptionsOf, storeFlagsOf } from './options.ts';
 import type { MigrationFlags } from './options.ts';
-import { runOrAsk } from '../../task.ts';
+import { runOrAsk } from '../../target/task.ts';
 
 const PUSH_HELP = `
 Creates the tables on the cluster, copies them as of one TSO, sends the change feed until it has

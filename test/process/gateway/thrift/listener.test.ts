@@ -5,7 +5,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { pino } from 'pino';
 import { expect, test, vi } from 'vitest';
-import { readConfig } from '../../../../src/cli/config_file.ts';
+import { readConfig } from '../../../../src/cli/server/config_file.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import { startServer } from '../../../../src/server/index.ts';
 import { BUFFERED_BINARY, ThriftClient, encodeCall } from '../../../unit/gateway/thrift/client.ts';

@@ -1,6 +1,6 @@
 /** Password hashes, the config file's users, the RPC tunnel and pages of other origins. */
 import { describe, expect, test } from 'vitest';
-import { readConfig } from '../../../../src/cli/config_file.ts';
+import { readConfig } from '../../../../src/cli/server/config_file.ts';
 import { connect, connectOverHttp } from '../../../../src/client/index.ts';
 import { Authenticator } from '../../../../src/server/http/api/index.ts';
 import { startServer } from '../../../../src/server/index.ts';

@@ -1,8 +1,8 @@
 /** What an operator is told about a wrong port, a wrong password, a lost cluster and a hangup. */
 import { pino } from 'pino';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { errorText } from '../../../../src/cli/output.ts';
-import { onHangup } from '../../../../src/cli/server/hangup.ts';
+import { errorText } from '../../../../src/cli/runtime/output.ts';
+import { onHangup } from '../../../../src/cli/runtime/hangup.ts';
 import { connectOverHttp } from '../../../../src/client/http_tunnel.ts';
 import { ConnectionException, connect } from '../../../../src/client/index.ts';
 import { ApiClient } from '../../../../src/client/txn/index.ts';

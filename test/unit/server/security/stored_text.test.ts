@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { fromStringBinary } from '../../../../src/cell/index.ts';
-import { createLogger } from '../../../../src/cli/store.ts';
+import { createLogger } from '../../../../src/cli/server/store.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import { escapeFormulas } from '../../../../src/text/index.ts';
 import { CliHarness } from '../../../support/cli.ts';

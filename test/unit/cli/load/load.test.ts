@@ -1,8 +1,8 @@
 /** Loading beyond what the golden script shows: gzip, standard input, Ctrl-C, errors that are not one line's. */
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { lineToPut, parseColumns } from '../../../src/cli/load/columns.ts';
-import { CliHarness } from '../../support/cli.ts';
+import { lineToPut, parseColumns } from '../../../../src/cli/load/columns.ts';
+import { CliHarness } from '../../../support/cli.ts';
 
 const COLUMNS = ['--columns', 'HBASE_ROW_KEY,f:a'];
 

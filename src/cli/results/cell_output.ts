@@ -1,9 +1,9 @@
 /** Prints the results of gets and scans in each of the command line's formats. */
-import { exactText, toStringBinary } from '../cell/index.ts';
-import { columnName, decodeValue, fitsType, misfitText, typeOfColumn } from '../model/index.ts';
-import { valueText } from '../model/index.ts';
-import type { Cell, ColumnTypes, Result, TypedValue, ValueType } from '../model/index.ts';
-import { JsonInteger, cellJson, twoColumns, type Printer } from './output.ts';
+import { exactText, toStringBinary } from '../../cell/index.ts';
+import { columnName, decodeValue, fitsType, misfitText, typeOfColumn } from '../../model/index.ts';
+import { valueText } from '../../model/index.ts';
+import type { Cell, ColumnTypes, Result, TypedValue, ValueType } from '../../model/index.ts';
+import { JsonInteger, cellJson, twoColumns, type Printer } from '../runtime/output.ts';
 
 export const FORMATS = ['cells', 'table', 'csv', 'jsonl', 'value'] as const;
 export type Format = (typeof FORMATS)[number];

@@ -1,13 +1,13 @@
 /** What only a terminal sees: completion and history. */
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { complete } from '../../../src/cli/shell/completion.ts';
-import { historyPath, readHistory, writeHistory } from '../../../src/cli/shell/history.ts';
-import { runInteractive } from '../../../src/cli/shell/repl.ts';
-import { Printer } from '../../../src/cli/output.ts';
-import type { CliIo } from '../../../src/cli/context.ts';
-import { open } from '../../../src/engine/index.ts';
-import { memoryEnv } from '../../../src/io/index.ts';
+import { complete } from '../../../../src/cli/shell/completion.ts';
+import { historyPath, readHistory, writeHistory } from '../../../../src/cli/shell/history.ts';
+import { runInteractive } from '../../../../src/cli/shell/repl.ts';
+import { Printer } from '../../../../src/cli/runtime/output.ts';
+import type { CliIo } from '../../../../src/cli/runtime/context.ts';
+import { open } from '../../../../src/engine/index.ts';
+import { memoryEnv } from '../../../../src/io/index.ts';
 
 test.each([
   { line: 'cre', want: [['create', 'create_namespace'], 'cre'] },

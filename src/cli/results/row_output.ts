@@ -1,10 +1,10 @@
 /** The formats of `get` and `scan` that print a row, or a bare value, a line. */
-import { exactText, reversibleText } from '../cell/index.ts';
-import type { Cell, Result } from '../model/index.ts';
-import { csvLine } from '../text/index.ts';
+import { exactText, reversibleText } from '../../cell/index.ts';
+import type { Cell, Result } from '../../model/index.ts';
+import { csvLine } from '../../text/index.ts';
 import { jsonValue, type CellPrinter, type CellStyle } from './cell_output.ts';
-import { UsageError } from './context.ts';
-import { escapeControls, toJson, type Printer } from './output.ts';
+import { UsageError } from '../runtime/context.ts';
+import { escapeControls, toJson, type Printer } from '../runtime/output.ts';
 
 /** Rows that are held back to find the columns and their widths. */
 const PAGE_ROWS = 1000;

@@ -1,9 +1,9 @@
 /** The TLS flags and the exposure warning of the commands that listen. */
 import type { Command } from 'commander';
-import type { Env } from '../io/index.ts';
-import type { TlsOptions } from '../server/index.ts';
-import { readPem } from './connect_options.ts';
-import { UsageError } from './context.ts';
+import type { Env } from '../../io/index.ts';
+import type { TlsOptions } from '../../server/index.ts';
+import { readPem } from '../target/connect_options.ts';
+import { UsageError } from '../runtime/context.ts';
 
 /** A command that is also a client uses `--tls-cert` for its client certificate, and needs the prefix. */
 type FlagPrefix = '' | 'listen-';

@@ -10,16 +10,16 @@ import {
   knobSet,
   knobsOfEnvironment,
   parseOptions,
-} from '../embedded/index.ts';
-import type { KnobSet } from '../embedded/index.ts';
-import type { OpenOptions } from '../engine/index.ts';
-import type { Env } from '../io/index.ts';
-import { closest, IllegalArgumentException } from '../model/index.ts';
-import type { ApiOptions } from '../server/index.ts';
-import { decodeText } from '../text/index.ts';
+} from '../../embedded/index.ts';
+import type { KnobSet } from '../../embedded/index.ts';
+import type { OpenOptions } from '../../engine/index.ts';
+import type { Env } from '../../io/index.ts';
+import { closest, IllegalArgumentException } from '../../model/index.ts';
+import type { ApiOptions } from '../../server/index.ts';
+import { decodeText } from '../../text/index.ts';
 import { GATEWAY_SETTINGS, parseGatewayConfig } from './gateway_options.ts';
 import type { GatewayConfig } from './gateway_options.ts';
-import { parseHttpConfig } from './server/http_config.ts';
+import { parseHttpConfig } from './http_config.ts';
 
 export interface Config {
   readonly knobs: KnobSet;

@@ -1,14 +1,14 @@
 /** The settings that `cellar serve` and `cellar gateway` share: gateways and request memory. */
 import type { Command } from 'commander';
-import { REQUEST_MEMORY_BYTES } from '../budget/index.ts';
-import type { RequestMemory } from '../budget/index.ts';
-import { parseAmount } from '../embedded/index.ts';
-import type { OptionDescription } from '../embedded/index.ts';
-import { GATEWAY_LIMITS, checkGatewayLimits } from '../gateway/index.ts';
-import type { GatewayLimits } from '../gateway/index.ts';
-import { IllegalArgumentException, shown } from '../model/index.ts';
-import { GATEWAYS, createRequestMemory } from '../server/index.ts';
-import type { GatewayName, GatewayOptions, ServerOptions } from '../server/index.ts';
+import { REQUEST_MEMORY_BYTES } from '../../budget/index.ts';
+import type { RequestMemory } from '../../budget/index.ts';
+import { parseAmount } from '../../embedded/index.ts';
+import type { OptionDescription } from '../../embedded/index.ts';
+import { GATEWAY_LIMITS, checkGatewayLimits } from '../../gateway/index.ts';
+import type { GatewayLimits } from '../../gateway/index.ts';
+import { IllegalArgumentException, shown } from '../../model/index.ts';
+import { GATEWAYS, createRequestMemory } from '../../server/index.ts';
+import type { GatewayName, GatewayOptions, ServerOptions } from '../../server/index.ts';
 
 type Port = number | 'off';
 

@@ -1,8 +1,8 @@
 /** What `get` and `scan` print: on a terminal, in each format, and by type. */
 import { execFileSync } from 'node:child_process';
 import { beforeAll, expect, test } from 'vitest';
-import { parseAsOf } from '../../../src/cli/arguments.ts';
-import { CliHarness, words, type RunOptions } from '../../support/cli.ts';
+import { parseAsOf } from '../../../../src/cli/options/arguments.ts';
+import { CliHarness, words, type RunOptions } from '../../../support/cli.ts';
 
 const harness = new CliHarness();
 const run = (command: string, options?: RunOptions) => harness.run(words(command), options);

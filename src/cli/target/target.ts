@@ -8,21 +8,21 @@
  */
 import { Option, type Command } from 'commander';
 
-import { UnsupportedOperationException, connectOverHttp, notOnHBase } from '../client/index.ts';
-import type { ClusterConnection, RemoteConnection, ServerConnection } from '../client/index.ts';
-import { ApiClient, ApiException } from '../client/txn/index.ts';
-import { StoreConnection } from '../embedded/index.ts';
-import { FolderLockedException, SHARED_ADDRESS } from '../io/index.ts';
-import { ONLY, readManifest } from '../manifest/index.ts';
-import type { Connection } from '../model/index.ts';
-import { servedCertificatePath } from '../server/index.ts';
-import { followHolder } from '../shared/index.ts';
+import { UnsupportedOperationException, connectOverHttp, notOnHBase } from '../../client/index.ts';
+import type { RemoteConnection } from '../../client/index.ts';
+import { ApiClient, ApiException } from '../../client/txn/index.ts';
+import { StoreConnection } from '../../embedded/index.ts';
+import { FolderLockedException, SHARED_ADDRESS } from '../../io/index.ts';
+import { ONLY, readManifest } from '../../manifest/index.ts';
+import type { Connection } from '../../model/index.ts';
+import { servedCertificatePath } from '../../server/index.ts';
+import { followHolder } from '../../shared/index.ts';
 import { CONNECTION_GROUP, addConnectOptions, connectOptionsOf } from './connect_options.ts';
 import { connectTo, credentialsOf, flagsForServedFolder, readPem } from './connect_options.ts';
 import type { ConnectFlags } from './connect_options.ts';
-import { UsageError } from './context.ts';
-import type { CliContext, CliIo, GlobalOptions, Store, StoreAccess } from './context.ts';
-import type { Printer } from './output.ts';
+import { UsageError } from '../runtime/context.ts';
+import type { CliContext, CliIo, GlobalOptions, Store, StoreAccess } from '../runtime/context.ts';
+import type { Printer } from '../runtime/output.ts';
 import { withNewStore } from './new_store.ts';
 
 export interface TargetOptions extends GlobalOptions, ConnectFlags {
@@ -245,19 +245,6 @@ async function apiClientAt(url: string, flags: ConnectFlags, io: CliIo): Promise
     ...limit,
     ...(typeof tls === 'object' ? { tls } : {}),
   });
-}
-
-export const isHBase = (store: Store): store is ClusterConnection =>
-  'kind' in store && store.kind === 'hbase';
-
-/** Returns the store. Throws UnsupportedOperationException if it is Apache HBase. */
-export function requireCellar(
-  store: Store,
-  what: string,
-  remedy: string,
-): Connection | ServerConnection {
-  if (isHBase(store)) throw notOnHBase(what, remedy);
-  return store;
 }
 
 /**

@@ -3,7 +3,7 @@ import type { KnobSet } from '../../embedded/index.ts';
 import type { OpenOptions } from '../../engine/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Connection } from '../../model/index.ts';
-import { programName } from '../program_name.ts';
+import { programName } from './program_name.ts';
 import { onHangup } from './hangup.ts';
 
 /** How a store is opened; without a folder it is in memory. */

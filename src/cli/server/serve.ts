@@ -1,9 +1,9 @@
 /** `cellar serve`: opens a store, prints a banner, and listens until it is stopped. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { DiskFullException, RealFs, measureSync } from '../io/index.ts';
-import type { Env, SyncMeasure } from '../io/index.ts';
-import { IllegalArgumentException } from '../model/index.ts';
-import type { Connection, Durability } from '../model/index.ts';
+import { DiskFullException, RealFs, measureSync } from '../../io/index.ts';
+import type { Env, SyncMeasure } from '../../io/index.ts';
+import { IllegalArgumentException } from '../../model/index.ts';
+import type { Connection, Durability } from '../../model/index.ts';
 import {
   HTTP_HOST,
   HTTP_PORT,
@@ -13,25 +13,25 @@ import {
   hostPortText,
   parseHostPort,
   startServerWithin,
-} from '../server/index.ts';
-import { OPEN_OPTIONS, StoreConnection } from '../embedded/index.ts';
-import type { HostPort, ServerOptions } from '../server/index.ts';
-import { openFromHolder } from '../shared/index.ts';
-import { DEMO_VIEW } from './demo/data.ts';
-import { demoCommands, loadDemo } from './demo/demo.ts';
+} from '../../server/index.ts';
+import { OPEN_OPTIONS, StoreConnection } from '../../embedded/index.ts';
+import type { HostPort, ServerOptions } from '../../server/index.ts';
+import { openFromHolder } from '../../shared/index.ts';
+import { DEMO_VIEW } from '../demo/data.ts';
+import { demoCommands, loadDemo } from '../demo/demo.ts';
 import { misspeltVariables, readConfig } from './config_file.ts';
-import { demoProgress } from './demo/progress.ts';
+import { demoProgress } from '../demo/progress.ts';
 import { addGatewayFlags, gatewayPort, gatewaysOf, requestMemoryOf } from './gateway_options.ts';
 import type { GatewayConfig, GatewayFlags } from './gateway_options.ts';
 import { addListenerTlsOptions, listenerTlsOf } from './listener_tls.ts';
 import type { ListenerTlsFlags } from './listener_tls.ts';
-import { shellWord } from './program_name.ts';
-import { describeListeners, describeStore, readyLine } from './server/banner.ts';
-import type { ServeHost } from './server/host.ts';
+import { shellWord } from '../runtime/program_name.ts';
+import { describeListeners, describeStore, readyLine } from './banner.ts';
+import type { ServeHost } from '../runtime/host.ts';
 import { createLogger } from './store.ts';
 
-export { processHost } from './server/host.ts';
-export type { OpenStore, ServeHost } from './server/host.ts';
+export { processHost } from '../runtime/host.ts';
+export type { OpenStore, ServeHost } from '../runtime/host.ts';
 
 const DURABILITIES = ['SKIP_WAL', 'ASYNC_WAL', 'SYNC_WAL', 'FSYNC_WAL'] as const;
 export const LOG_LEVELS: readonly string[] = ['trace', 'debug', 'info', 'warn', 'error', 'silent'];

@@ -1,7 +1,7 @@
 /** Options that get, scan and count share, and what they become. */
 import { Option, type Command } from 'commander';
-import { fromStringBinary } from '../cell/index.ts';
-import type { AsOf, Column, ReadOptions, ScanOptions, TimeRange } from '../model/index.ts';
+import { fromStringBinary } from '../../cell/index.ts';
+import type { AsOf, Column, ReadOptions, ScanOptions, TimeRange } from '../../model/index.ts';
 import {
   parseAsOf,
   parseColumn,
@@ -10,7 +10,7 @@ import {
   parseTimeRange,
   parseVersions,
 } from './arguments.ts';
-import type { GlobalOptions } from './context.ts';
+import type { GlobalOptions } from '../runtime/context.ts';
 
 export interface ReadFlags extends GlobalOptions {
   readonly columns?: string[];

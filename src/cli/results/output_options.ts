@@ -1,14 +1,14 @@
 /** `--format` and `--as` of `get` and `scan`. */
 import { Option, type Command } from 'commander';
-import { fromStringBinary, reversibleText } from '../cell/index.ts';
-import { VALUE_TYPES, type ValueType } from '../model/index.ts';
+import { fromStringBinary, reversibleText } from '../../cell/index.ts';
+import { VALUE_TYPES, type ValueType } from '../../model/index.ts';
 import { FORMATS, cellPrinter } from './cell_output.ts';
 import type { CellPrinter, CellStyle, Format } from './cell_output.ts';
-import { UsageError } from './context.ts';
-import type { Printer } from './output.ts';
-import type { ScanFlags } from './read_options.ts';
+import { UsageError } from '../runtime/context.ts';
+import type { Printer } from '../runtime/output.ts';
+import type { ScanFlags } from '../options/read_options.ts';
 import { rowPrinter } from './row_output.ts';
-import { parseTypes } from './value_types.ts';
+import { parseTypes } from '../options/value_types.ts';
 
 export interface OutputFlags {
   readonly format?: Format;

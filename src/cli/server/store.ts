@@ -1,12 +1,12 @@
 /** How the command line opens stores. */
 import { pino, type Logger } from 'pino';
-import { open } from '../embedded/index.ts';
-import type { Env } from '../io/index.ts';
-import type { Connection } from '../model/index.ts';
+import { open } from '../../embedded/index.ts';
+import type { Env } from '../../io/index.ts';
+import type { Connection } from '../../model/index.ts';
 import { readConfig } from './config_file.ts';
-import type { StoreAccess } from './context.ts';
-import { escapeJsonControls } from './output.ts';
-import type { OpenStore } from './server/host.ts';
+import type { StoreAccess } from '../runtime/context.ts';
+import { escapeJsonControls } from '../runtime/output.ts';
+import type { OpenStore } from '../runtime/host.ts';
 
 /** Opens the store in `folder`, telling what goes wrong on the way to `logger`. */
 export async function openFolder(

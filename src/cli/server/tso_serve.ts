@@ -4,16 +4,16 @@ import { HTTP_HOST, TSO_LEASE_MS, TSO_PORT, TSO_TABLE } from '../../server/index
 import { startTsoServer } from '../../server/index.ts';
 import type { HostPort } from '../../server/index.ts';
 import { PHYSICAL_LIMIT_MS, tsoFrom } from '../../tso/index.ts';
-import { parseCount, parseInteger } from '../arguments.ts';
-import { readConfig } from '../config_file.ts';
-import { connectTo } from '../connect_options.ts';
-import type { ConnectFlags } from '../connect_options.ts';
-import { UsageError } from '../context.ts';
-import type { CliContext, GlobalOptions } from '../context.ts';
-import { addListenerTlsOptions, exposureWarnings, listenerTlsOf } from '../listener_tls.ts';
-import type { ListenerTlsFlags } from '../listener_tls.ts';
-import { parseAdvertised, parsePort } from '../serve.ts';
-import { createLogger } from '../store.ts';
+import { parseCount, parseInteger } from '../options/arguments.ts';
+import { readConfig } from './config_file.ts';
+import { connectTo } from '../target/connect_options.ts';
+import type { ConnectFlags } from '../target/connect_options.ts';
+import { UsageError } from '../runtime/context.ts';
+import type { CliContext, GlobalOptions } from '../runtime/context.ts';
+import { addListenerTlsOptions, exposureWarnings, listenerTlsOf } from './listener_tls.ts';
+import type { ListenerTlsFlags } from './listener_tls.ts';
+import { parseAdvertised, parsePort } from './serve.ts';
+import { createLogger } from './store.ts';
 
 const LEASE_MS_MIN = 100;
 const LEASE_MS_MAX = 3_600_000;

@@ -1,10 +1,10 @@
 /** Commands that name a folder which a server has open, without --server: snapshots, `at`, `restore DEST DIR`, `wal replay --hfiles`. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { open } from '../../../src/embedded/index.ts';
-import type { StoreConnection } from '../../../src/embedded/index.ts';
-import { startServer } from '../../../src/server/index.ts';
-import type { RunningServer } from '../../../src/server/index.ts';
-import { CliHarness, words } from '../../support/cli.ts';
+import { open } from '../../../../src/embedded/index.ts';
+import type { StoreConnection } from '../../../../src/embedded/index.ts';
+import { startServer } from '../../../../src/server/index.ts';
+import type { RunningServer } from '../../../../src/server/index.ts';
+import { CliHarness, words } from '../../../support/cli.ts';
 
 let cli: CliHarness;
 let store: StoreConnection;

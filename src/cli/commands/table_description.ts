@@ -1,62 +1,10 @@
-/** Words of the command line as values: numbers, bytes, columns, time ranges, descriptions of tables. */
-import { fromStringBinary } from '../cell/index.ts';
-import { realEnv } from '../io/index.ts';
-import {
-  TABLE_ATTRIBUTES,
-  SPLIT_KEYS,
-  TIME_FORMS,
-  findAttribute,
-  parseTime,
-} from '../model/index.ts';
-import type { AsOf, Column, FamilySpec, TableSpec, TimeRange } from '../model/index.ts';
-import { UsageError } from './context.ts';
-import { constantValue, isHash, parseProgram } from './shell/ruby/index.ts';
-import { hashObject } from './shell/table_arguments.ts';
-
-/** A 64-bit number in decimal digits. */
-export function parseInteger(text: string): bigint {
-  if (!/^[+-]?\d{1,19}$/.test(text)) throw new UsageError(`'${text}' is not an integer`);
-  return BigInt(text);
-}
-
-/** An integer from `min` up. */
-export function parseCount(text: string, min: number = 0): number {
-  const number = Number(text);
-  if (!/^\d{1,15}$/.test(text) || number < min) {
-    throw new UsageError(`'${text}' is not an integer of at least ${min}`);
-  }
-  return number;
-}
-
-/** `ALL` or an integer from 1 up. */
-export function parseVersions(text: string): number {
-  return text.toUpperCase() === 'ALL' ? 0x7fffffff : parseCount(text, 1);
-}
-
-/** `MIN,MAX`: [MIN, MAX); either may be left out. */
-export function parseTimeRange(text: string): TimeRange {
-  const parts = text.split(',');
-  if (parts.length !== 2) throw new UsageError(`'${text}' is not a time range: MIN,MAX`);
-  const [min, max] = parts.map((part) => part.trim());
-  return {
-    ...(min === '' ? {} : { min: parseInteger(min!) }),
-    ...(max === '' ? {} : { max: parseInteger(max!) }),
-  };
-}
-
-/** Parses a TSO or a time, which is local unless it has a zone. Throws UsageError. */
-export function parseAsOf(text: string): AsOf {
-  const time = parseTime(text, realEnv().clock.nowMs(), 'local');
-  if (time !== null) return time;
-  throw new UsageError(`'${text}' is neither a TSO nor a time: give ${TIME_FORMS}`);
-}
-
-/** `fam:qual` with `\xNN` in the qualifier; `fam` alone stays as it is (the whole family where that makes sense). */
-export function parseColumn(text: string): Column {
-  const colon = text.indexOf(':');
-  if (colon < 0 || !text.includes('\\x')) return text;
-  return [text.slice(0, colon), fromStringBinary(text.slice(colon + 1))];
-}
+/** Parses the words of `create` and `alter` that describe a table. */
+import { fromStringBinary } from '../../cell/index.ts';
+import { SPLIT_KEYS, TABLE_ATTRIBUTES, findAttribute } from '../../model/index.ts';
+import type { FamilySpec, TableSpec } from '../../model/index.ts';
+import { UsageError } from '../runtime/context.ts';
+import { constantValue, isHash, parseProgram } from '../shell/ruby/index.ts';
+import { hashObject } from '../shell/table_arguments.ts';
 
 interface Description {
   name: string;

@@ -1,9 +1,9 @@
 /** The target of the commands that only a running server can do: advertise, fixture and reset. */
 import type { Command } from 'commander';
-import type { ApiClient } from '../client/txn/index.ts';
-import { HTTP_PORT } from '../server/index.ts';
-import { UsageError } from './context.ts';
-import type { CliContext } from './context.ts';
+import type { ApiClient } from '../../client/txn/index.ts';
+import { HTTP_PORT } from '../../server/index.ts';
+import { UsageError } from '../runtime/context.ts';
+import type { CliContext } from '../runtime/context.ts';
 import { addTargetOptions, apiOf, withTarget } from './target.ts';
 import type { TargetOptions } from './target.ts';
 

@@ -1,19 +1,19 @@
 /** Runs a task on any target: in this process, or on the server through its task route. */
-import { plainOf, richOf } from '../codec/index.ts';
-import { InterruptedIOException } from '../work/index.ts';
-import type { WorkFigures } from '../work/index.ts';
-import type { RemoteConnection } from '../client/index.ts';
-import { ApiException, NoAnswerException } from '../client/txn/index.ts';
-import type { ApiClient } from '../client/txn/index.ts';
-import { EmbeddedConnection } from '../engine/index.ts';
-import { isPortable, resolvePaths, runPortableTask, runTask } from '../tasks/index.ts';
-import type { PortableTask, Task, TaskResults, TaskWork } from '../tasks/index.ts';
-import { UsageError } from './context.ts';
-import type { CliContext, StoreAccess } from './context.ts';
+import { plainOf, richOf } from '../../codec/index.ts';
+import { InterruptedIOException } from '../../work/index.ts';
+import type { WorkFigures } from '../../work/index.ts';
+import type { RemoteConnection } from '../../client/index.ts';
+import { ApiException, NoAnswerException } from '../../client/txn/index.ts';
+import type { ApiClient } from '../../client/txn/index.ts';
+import { EmbeddedConnection } from '../../engine/index.ts';
+import { isPortable, resolvePaths, runPortableTask, runTask } from '../../tasks/index.ts';
+import type { PortableTask, Task, TaskResults, TaskWork } from '../../tasks/index.ts';
+import { UsageError } from '../runtime/context.ts';
+import type { CliContext, StoreAccess } from '../runtime/context.ts';
 import { apiOf, withTarget } from './target.ts';
 import type { Target, TargetOptions } from './target.ts';
-import { guarded, quietProgress, workProgress } from './work_progress.ts';
-import type { WorkProgress } from './work_progress.ts';
+import { guarded, quietProgress, workProgress } from '../runtime/work_progress.ts';
+import type { WorkProgress } from '../runtime/work_progress.ts';
 
 /** Takes each item of a read or a diff; false stops the task. Clear `progress` before printing. */
 export type TaskItem = (

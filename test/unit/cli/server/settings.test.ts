@@ -1,13 +1,13 @@
 /** Options of `open` from config files, the environment and flags, and those that the store keeps. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { misspeltVariables, readConfig } from '../../../src/cli/config_file.ts';
-import { GATEWAY_SETTINGS, requestMemoryOf } from '../../../src/cli/gateway_options.ts';
-import { processHost, serveCommand } from '../../../src/cli/serve.ts';
-import { OPEN_OPTIONS } from '../../../src/embedded/index.ts';
-import { memoryEnv, simEnv } from '../../../src/io/index.ts';
-import { createFilled, session } from '../../support/machine.ts';
-import { CliHarness } from '../../support/cli.ts';
+import { misspeltVariables, readConfig } from '../../../../src/cli/server/config_file.ts';
+import { GATEWAY_SETTINGS, requestMemoryOf } from '../../../../src/cli/server/gateway_options.ts';
+import { processHost, serveCommand } from '../../../../src/cli/server/serve.ts';
+import { OPEN_OPTIONS } from '../../../../src/embedded/index.ts';
+import { memoryEnv, simEnv } from '../../../../src/io/index.ts';
+import { createFilled, session } from '../../../support/machine.ts';
+import { CliHarness } from '../../../support/cli.ts';
 
 async function configOf(text: string, variables = {}, flags: string[] = []) {
   const env = memoryEnv();
@@ -16,7 +16,7 @@ async function configOf(text: string, variables = {}, flags: string[] = []) {
 }
 
 test('the config file of docs/settings.md', async () => {
-  const page = readFileSync(new URL('../../../docs/settings.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../../docs/settings.md', import.meta.url), 'utf8');
   const text = /```ini\n(.*?)```/s.exec(page)![1]!;
   expect(await configOf(`\ufeff${text.replaceAll('\n', '\r\n')}`)).toMatchObject({
     options: {

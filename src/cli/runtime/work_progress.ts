@@ -1,8 +1,8 @@
 /** Progress of long work on standard error: a bar with rate and time left on a terminal, a plain line now and then elsewhere. */
 import { SingleBar } from 'cli-progress';
-import type { Clock } from '../io/index.ts';
-import { InterruptedIOException } from '../work/index.ts';
-import type { WorkFigures, WorkOptions } from '../work/index.ts';
+import type { Clock } from '../../io/index.ts';
+import { InterruptedIOException } from '../../work/index.ts';
+import type { WorkFigures, WorkOptions } from '../../work/index.ts';
 import { EXIT_INTERRUPTED } from './context.ts';
 import type { CliContext } from './context.ts';
 import type { Output } from './output.ts';
