@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bytes, openSocket, startTarget } from '../soak/harness.mjs';
+import { isThriftOk, list, struct, text, thriftCall } from '../soak/protocols.mjs';
 
 let heldMs = 0;
 const gateways = { thrift: { port: 0 }, thrift2: { port: 0 }, rest: { port: 0 } };
@@ -16,24 +17,14 @@ await client.admin.createTable({ name: 't', families: ['f'], SPLIT_ENABLED: fals
 
 const times = (length, make) => Array.from({ length }, (_, index) => make(`r${1e6 + index}`));
 
-// Thrift's binary protocol, as latin1 text. A value is its type and its bytes.
-const u32 = (n) => String.fromCharCode(n >>> 24, (n >> 16) & 255, (n >> 8) & 255, n & 255);
-const text = (value) => ['\x0b', u32(value.length) + value];
-const list = (values) => [
-  '\x0f',
-  values[0][0] + u32(values.length) + values.map((v) => v[1]).join(''),
-];
-const field = (value, i) => (value ? `${value[0]}\0${String.fromCharCode(i + 1)}${value[1]}` : '');
-const struct = (...fields) => ['\x0c', `${fields.map(field).join('')}\0`];
 const mutation = (qualifier) => struct(null, text(`f:${qualifier}`), text('v'));
 
 async function thrift(service, method, ...args) {
   const socket = openSocket(Number(addresses[service].split(':')[1]));
-  const header = `\x80\x01\0\x01${text(method)[1]}${u32(0)}`;
-  socket.write(header + struct(text('t'), ...args)[1], 'latin1');
+  socket.write(thriftCall(method, text('t'), ...args), 'latin1');
   const [reply] = await once(socket, 'data');
   socket.destroy();
-  return reply[3] === 2 && !reply.includes('Exception') ? 'done' : 'refused';
+  return isThriftOk(reply) ? 'done' : 'refused';
 }
 
 async function rest(type, body) {

@@ -1,17 +1,26 @@
-/** The budgets of `docs/limits.md` that the soak's load can fill, and the memory that follows. */
+/** The settings of the soak's server, the shape of its load, and the memory that follows. */
 import { flags } from './flags.mjs';
+
+const MIB = 2 ** 20;
+
+/** The largest request of any client. */
+export const UPLOAD_BYTES = 4 * MIB;
+/** The most connections that the load has open: writers, slow readers, and clients that stall. */
+export const SOCKETS_FILLED = 448;
 
 export const BUDGETS_MIB = {
   memstores: 64,
   flushedMemstores: 16,
   /** Not the default, which grows with the machine: a short run would never fill that. */
   blockCache: 32,
-  rpcRequests: 16,
-  rpcBuffers: 64,
+  /** Not the default either. The stalled uploads alone offer three times as much. */
+  requestMemory: 96,
+  // What `docs/limits.md` allows beyond the request memory.
+  oneRequest: UPLOAD_BYTES / MIB,
+  admittedRpcCalls: 16,
+  smallRequests: (SOCKETS_FILLED * 65_536) / MIB,
   /** 128 scanners keep a page buffer, of 64 KiB or one row. */
-  scannerBuffers: (128 * Math.max(65_536, flags.valueBytes)) / 2 ** 20,
-  httpBodies: 64,
-  zookeeperPackets: 16,
+  scannerBuffers: (128 * Math.max(65_536, flags.valueBytes)) / MIB,
 };
 
 const ALL_MIB = Object.values(BUDGETS_MIB).reduce((sum, mib) => sum + mib);

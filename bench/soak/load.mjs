@@ -1,6 +1,7 @@
 /** The clients of the soak. A `start` function returns the function that stops its clients. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { UPLOAD_BYTES } from './budgets.mjs';
 import { flags } from './flags.mjs';
 import { bytes, multi, number, openRpc, openSocket, putFields } from './harness.mjs';
 import { regionField, request } from './harness.mjs';
@@ -13,6 +14,8 @@ const WRITERS = 200;
 export const BACKLOG_ROWS = WRITERS * BATCH_ROWS;
 const NODE_WRITERS = 4;
 const SLOW_READERS = 40;
+/** Of `UPLOAD_BYTES` each, at any time, to HTTP, REST and Thrift. */
+const STALLED_UPLOADS = 72;
 /** A client sheds what it cannot send, rather than keep more than this. */
 const CLIENT_BUFFER_BYTES = 256 * 1024;
 const CLIENT_BATCHES_MAX = 16;
@@ -113,7 +116,7 @@ function vanish(socket) {
 }
 
 /** Slow readers, and clients of every protocol that stop or vanish within their work. */
-export function startBadClients({ port, region }) {
+export function startBadClients({ port, region, protocols }) {
   const scan = (rows) =>
     request(
       'Scan',
@@ -139,6 +142,17 @@ export function startBadClients({ port, region }) {
     (ms) => linger(openSocket(port), ms, Buffer.of(0, 8, 0, 0), json),
     (ms) => linger(openSocket(port), ms),
   ];
+  const filler = 'v'.repeat(UPLOAD_BYTES - 1000);
+  const uploads = Object.values(protocols).flatMap(({ port: to, write }) =>
+    write === undefined
+      ? []
+      : [{ to, start: Buffer.from(write(filler).slice(0, -1000), 'latin1') }],
+  );
+  let uploaded = 0;
+  const stallUpload = () => {
+    const { to, start } = uploads[uploaded++ % uploads.length];
+    linger(openSocket(to), LINGER_MS, start);
+  };
   const readSlowly = () => {
     const socket = linger(openRpc(port), LINGER_MS, ...Array.from({ length: 3 }, () => scan(2000)));
     const sip = setInterval(() => socket.read(16_384), 500);
@@ -147,6 +161,7 @@ export function startBadClients({ port, region }) {
   let turn = 0;
   const timers = [
     setInterval(() => kinds[turn++ % kinds.length](turn % 2 === 0 ? 200 : LINGER_MS), 50),
+    setInterval(stallUpload, LINGER_MS / STALLED_UPLOADS),
     setInterval(readSlowly, LINGER_MS / SLOW_READERS),
   ];
   return () => {

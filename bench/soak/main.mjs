@@ -1,31 +1,34 @@
 /**
  * The soak: `npm run suite -- soak [--seconds 300] [--value-bytes 500] [--plot FILE]`, on Linux. It
- * measures the sustainable write rate, offers ten times as much beside slow readers and clients that
- * vanish, and returns to the first load. It exits with 1 unless every check holds. The checks of
- * time leave wide margins, so that they hold on a slow, shared machine.
+ * measures the sustainable write rate, offers ten times as much beside slow readers and clients of
+ * all protocols that write, stall or vanish, and returns to the first load. It exits with 1 unless
+ * every check holds. The checks of time leave wide margins, so that they hold on a slow machine.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BUDGETS_MIB, RESTING_BUFFERS_MIB, RSS_MIB_FILLED, RSS_MIB_MAX } from './budgets.mjs';
+import { SOCKETS_FILLED, UPLOAD_BYTES } from './budgets.mjs';
 import { flags } from './flags.mjs';
 import { startTarget } from './harness.mjs';
 import { BACKLOG_ROWS, prepareBatches, startBadClients, startFlood } from './load.mjs';
 import { BATCH_ROWS, connectSteadyWriters, startReader } from './load.mjs';
 import { plot } from './plot.mjs';
+import { LOAD_LABEL, connectTo, describeProtocols, startRepeating } from './protocols.mjs';
 
 const OVERLOAD = 10;
 /** Compiled code, and the positions of abandoned scanners until their leases end. */
 const HEAP_GROWTH_MIB_MAX = 16;
 /** A shorter run may still be filling its budgets when it ends: growth up to the floors is flat. */
 const FILLING_SECONDS = 200;
-const SOCKETS_FILLED = 384;
 const FILES_FILLED = 96;
 const WAIT_MS_MAX = 10_000;
 /** Rows before the rate is measured, by which the server's code is compiled. */
 const WARM_ROWS = 25 * BATCH_ROWS;
 const SLOWDOWN_MAX = 10;
+/** The value that each other protocol writes four times a second during the overload. */
+const WRITE_BYTES = 100_000;
 const POINTS_MAX = 300;
 
 const { seconds } = flags;
@@ -34,13 +37,38 @@ const calmSeconds = Math.min(0.15 * seconds, 60);
 const counts = { offered: 0, written: 0, refused: 0 };
 const samples = [];
 const reads = [];
+/** The small requests and the writes of the other protocols. */
+const probes = [];
+const writes = [];
 let startMs = null;
 const now = () => (performance.now() - startMs) / 1000;
 const onSample = (sample) => {
   if (startMs !== null) samples.push({ ...sample, ...counts, second: now() });
 };
 const store = { blockCacheBytes: BUDGETS_MIB.blockCache * 2 ** 20 };
-const target = await startTarget(onSample, { store });
+const server = {
+  requestMemoryBytes: BUDGETS_MIB.requestMemory * 2 ** 20,
+  thrift2: { port: 0 },
+  rest: { port: 0 },
+};
+const target = await startTarget(onSample, { store, server });
+const protocols = describeProtocols(target);
+
+/** Begins or ends the transaction that takes the loads. */
+async function decide(verb, parameters = {}) {
+  const body = JSON.stringify({ label: LOAD_LABEL, ...parameters });
+  const url = `${target.addresses.http}/api/transaction/${verb}`;
+  const response = await fetch(url, { method: 'POST', body });
+  if (!response.ok) throw new Error(`${verb} failed: ${await response.text()}`);
+}
+
+/** Connects a client of each protocol that has this kind of request. */
+function connectAll(kind) {
+  const able = Object.entries(protocols).filter(([, protocol]) => kind in protocol);
+  return Promise.all(
+    able.map(async ([name, protocol]) => ({ name, ...protocol, ...(await connectTo(protocol)) })),
+  );
+}
 
 /** Returns the rows written a second while `ms` pass. */
 async function measureRate(ms) {
@@ -66,14 +94,19 @@ async function run() {
   const table = client.table('soak');
   await table.put('probe', { 'f:a': 'here' });
   const [{ name: region }] = await client.regions('soak');
-  const load = { ...target, region, counts, nextBatch: prepareBatches(region) };
+  const load = { ...target, region, counts, protocols, nextBatch: prepareBatches(region) };
   const readerTable = (await target.connectClient()).table('soak');
-  // The server loads HTTP at its first request.
-  await fetch(`http://127.0.0.1:${target.port}/health`);
+  await decide('begin', { timeout: 600 + seconds });
+  const [probers, writers] = [await connectAll('small'), await connectAll('write')];
+  // The server loads a protocol's libraries at its first request.
+  for (const { send, small } of probers) await send(small);
   const calmMs = calmSeconds * 1000;
   startMs = performance.now();
   const stopReader = startReader(readerTable, 'probe', (ms, isOk) =>
     reads.push({ second: now(), ms, isOk }),
+  );
+  const stopProbes = probers.map(({ name, send, small }) =>
+    startRepeating(send, small, (ms, isOk) => probes.push({ name, second: now(), ms, isOk })),
   );
   const steady = connectSteadyWriters(load);
   steady.start();
@@ -83,6 +116,10 @@ async function run() {
   steady.pause();
   const before = await target.measureLive();
   const stops = [await startFlood(load, OVERLOAD * sustainable), startBadClients(load)];
+  for (const { name, send, write } of writers) {
+    const request = write('v'.repeat(WRITE_BYTES));
+    stops.push(startRepeating(send, request, (ms, isOk) => writes.push({ name, isOk })));
+  }
   const from = now();
   const overloaded = await measureRate(seconds * 1000 - 2 * calmMs);
   stops.forEach((stop) => stop());
@@ -97,8 +134,15 @@ async function run() {
   // Connections of the overload may still be in the accept queue.
   for (const until = now() + 20; samples.at(-1).sockets > socketsAtRest() && now() < until;)
     await sleep(250);
+  let failedUploads = 0;
+  for (const { send, write, close } of await connectAll('write')) {
+    if (!(await send(write('v'.repeat(UPLOAD_BYTES - 1000))))) failedUploads++;
+    close();
+  }
+  for (const { close } of writers) close();
+  await decide('commit', { one_phase: true });
   const after = await measureAtRest();
-  stopReader();
+  [stopReader, ...stopProbes].forEach((stop) => stop());
   return {
     before,
     after,
@@ -106,6 +150,7 @@ async function run() {
     overloaded,
     recovered,
     recoveryMs,
+    failedUploads,
     from,
     to,
     dropped: steady.countDropped(),
@@ -113,6 +158,7 @@ async function run() {
 }
 
 const between = (list, from, to) => list.filter(({ second }) => second > from && second <= to);
+const named = (list, name) => list.filter((item) => item.name === name);
 const maxOf = (list, key) => list.reduce((max, item) => Math.max(max, item[key]), 0);
 const socketsAtRest = () => maxOf(between(samples, 0, calmSeconds), 'sockets') + 8;
 const quantile = (list, key, share) =>
@@ -131,6 +177,7 @@ function judge(result) {
   };
   // The server may have to run one batch of each writer before it learns that the writer is gone.
   const drainMs = Math.max(WAIT_MS_MAX, (3000 * BACKLOG_ROWS) / sustainable);
+  const gapsMs = Object.keys(protocols).map((name) => longestGapMs(named(probes, name)));
   return [
     ['peak memory, MiB', maxOf(samples, 'rssMib'), RSS_MIB_MAX],
     [
@@ -149,15 +196,18 @@ function judge(result) {
     ['well-behaved writers that were dropped', dropped, 0],
     ['failed gets', reads.filter(({ isOk }) => !isOk).length, 0],
     ['longest get, ms', maxOf(reads, 'ms'), WAIT_MS_MAX],
-    ['longest time without a get, ms', longestGapMs(), WAIT_MS_MAX],
+    ['longest time without a get, ms', longestGapMs(reads), WAIT_MS_MAX],
+    ['failed small requests of the other protocols', probes.filter(({ isOk }) => !isOk).length, 0],
+    ['longest time without one, in any protocol, ms', Math.max(...gapsMs), WAIT_MS_MAX],
+    ['protocols that refuse a large write afterwards', result.failedUploads, 0],
     ['sustainable rate over the rate under overload', sustainable / overloaded, 10],
     ['first large write after the overload, ms', recoveryMs, drainMs],
     ['sustainable rate over the rate afterwards', sustainable / recovered, SLOWDOWN_MAX],
   ];
 }
 
-function longestGapMs() {
-  const times = [0, ...reads.map(({ second }) => second), samples.at(-1).second];
+function longestGapMs(responses) {
+  const times = [0, ...responses.map(({ second }) => second), samples.at(-1).second];
   return 1000 * times.reduce((max, time, i) => Math.max(max, time - (times[i - 1] ?? 0)), 0);
 }
 
@@ -193,13 +243,18 @@ console.log(
 console.log(
   `gets during the overload: ${during.length}, median ${quantile(during, 'ms', 0.5).toFixed(0)} ms, 99% within ${quantile(during, 'ms', 0.99).toFixed(0)} ms`,
 );
+for (const name of Object.keys(protocols).filter((each) => 'write' in protocols[each])) {
+  const own = named(writes, name);
+  const done = own.filter(({ isOk }) => isOk).length;
+  console.log(`${name} during the overload: ${done} writes, ${own.length - done} refused`);
+}
 const checks = judge(result);
 for (const [name, value, max] of checks) {
   console.log(
     `${value <= max ? 'ok  ' : 'FAIL'} ${name}: ${+value.toFixed(1)} (at most ${Math.round(max)})`,
   );
 }
-const caption = `204 writers, 40 slow readers, 20 vanishing clients a second. Node ${process.versions.node}, ${availableParallelism()} cores for server and clients.`;
+const caption = `204 writers, 40 slow readers, 72 stalled uploads, 20 vanishing clients a second. Node ${process.versions.node}, ${availableParallelism()} cores for server and clients.`;
 mkdirSync(dirname(flags.plot), { recursive: true });
 writeFileSync(flags.plot, plot(toPoints(), [from, to], caption));
 console.log(`plot: ${flags.plot}`);
