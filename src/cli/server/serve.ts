@@ -251,9 +251,8 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
   let local: LocalServer | null = null;
   try {
     // First, because the programs that shared the folder are waiting.
-    if (hasRealFolder(connection)) {
+    if (hasRealFolder(connection))
       local = await LocalServer.start(connection, { allowedPaths, memory });
-    }
     if (options.demo) await loadDemoShown(connection, host, stop.signal);
     const sync = options.dir === undefined ? null : await measureIfRoom(host.env, options.dir);
     const banner = await describeStore(connection, sync);

@@ -1,5 +1,6 @@
 /** The REST gateway over a network connection, by Cellar's protocol and by HBase's. */
 import { expect, test } from 'vitest';
+import { RequestMemory } from '../../../../src/budget/index.ts';
 import { connect } from '../../../../src/client/index.ts';
 import { realEnv } from '../../../../src/io/index.ts';
 import { startGateways } from '../../../../src/server/index.ts';
@@ -13,6 +14,7 @@ test.each([false, true])('native: %s', async (native) => {
   await using front = await startGateways({
     connection,
     env: realEnv(),
+    memory: new RequestMemory(),
     host: '127.0.0.1',
     gateways,
   });
