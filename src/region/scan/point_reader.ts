@@ -47,7 +47,7 @@ export class PointReader {
    * other settings, memstores or files.
    */
   constructor(stores: readonly PointStoreDependencies[]) {
-    this.#stores = stores.map((parts) => new PointStore(parts, this.#row, this.#target));
+    this.#stores = stores.map((deps) => new PointStore(deps, this.#row, this.#target));
     this.#batch.begin(LIMITS, Infinity);
   }
 

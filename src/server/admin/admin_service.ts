@@ -19,21 +19,21 @@ import type { Cluster } from '../meta/index.ts';
 import { regionLoads } from '../meta/loads.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
 import { replicaOf } from '../rpc/replicas.ts';
-import type { RpcService, ServerParts } from '../rpc/service.ts';
+import type { RpcService, ServerDependencies } from '../rpc/service.ts';
 import { slowLogHandlers } from './slow_log.ts';
 import { CompactionStates } from './compaction_states.ts';
 import { replicationSink } from './replication_sink.ts';
 
 /** Returns the service. A call for a region that is not online throws NotServingRegionException. */
-export function adminService(cluster: Cluster, parts: ServerParts): RpcService {
+export function adminService(cluster: Cluster, deps: ServerDependencies): RpcService {
   const handlers = {
     ...regionHandlers(cluster),
     ...serverHandlers(cluster),
-    ReplicateWALEntry: replicationSink(parts),
+    ReplicateWALEntry: replicationSink(deps),
   };
   return schemaService('AdminService', handlers, {
     ...fixedHandlers(),
-    ...slowLogHandlers(parts.requests),
+    ...slowLogHandlers(deps.requests),
   });
 }
 

@@ -10,7 +10,7 @@ import type { ByteMutation } from '../../mutation/index.ts';
 import type { Decoded } from '../../wire/admin/schema.ts';
 import { CellBlock, MalformedMessageException } from '../../wire/index.ts';
 import type { AdminHandler } from '../master/service.ts';
-import type { ServerParts } from '../rpc/service.ts';
+import type { ServerDependencies } from '../rpc/service.ts';
 
 /** The family of the log's own markers, such as those of bulk loads (HBase: WALEdit.METAFAMILY). */
 const META_FAMILY: Uint8Array = Buffer.from('METAFAMILY');
@@ -22,7 +22,7 @@ export function replicationSink({
   env,
   place,
   logger,
-}: ServerParts): AdminHandler<'ReplicateWALEntry'> {
+}: ServerDependencies): AdminHandler<'ReplicateWALEntry'> {
   const ownId = place.clusterId.replaceAll('-', '');
   return async (request, call) => {
     const block = new CellBlock(call.cells);

@@ -4,18 +4,18 @@ import { toError } from '../../io/index.ts';
 import { dispatch } from './dispatch.ts';
 import { TABLE, callMethod } from './methods.ts';
 import { ClientSession, createResources } from './session.ts';
-import type { SessionParts } from './session.ts';
+import type { SessionDependencies } from './session.ts';
 
 export class DirectSession {
-  readonly #parts: SessionParts;
+  readonly #deps: SessionDependencies;
   readonly #ended: AbortController = new AbortController();
   readonly #session: ClientSession;
   #running = 0;
   #whenIdle: (() => void) | null = null;
 
-  constructor(parts: SessionParts) {
-    this.#parts = parts;
-    this.#session = new ClientSession(parts, this.#ended.signal, createResources(parts));
+  constructor(deps: SessionDependencies) {
+    this.#deps = deps;
+    this.#session = new ClientSession(deps, this.#ended.signal, createResources(deps));
   }
 
   /** Begins the method before it returns, as an embedded store does. */
@@ -25,7 +25,7 @@ export class DirectSession {
       result =
         target[0] === 'table'
           ? callMethod(this.#session.table(target[1]), TABLE, method, args)
-          : dispatch(this.#parts, this.#session, target[0], method, args);
+          : dispatch(this.#deps, this.#session, target[0], method, args);
     } catch (error) {
       return Promise.reject(toError(error));
     }

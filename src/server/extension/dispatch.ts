@@ -4,7 +4,7 @@ import { IllegalArgumentException, requireText, shown } from '../../model/index.
 import type { Bytes, ReadOptions, ScanOptions, TransactionName } from '../../model/index.ts';
 import { AccessDeniedException } from '../errors.ts';
 import { TABLE, callMethod, methodNames } from './methods.ts';
-import type { ClientSession, SessionParts } from './session.ts';
+import type { ClientSession, SessionDependencies } from './session.ts';
 
 const CONNECTION = methodNames('tso files regions status sync listPins releasePin knobs setKnob');
 const ADMIN = methodNames(`createNamespace dropNamespace listNamespaces createTable alterTable
@@ -28,18 +28,18 @@ export const METHODS: ReadonlySet<unknown> = new Set([
  * IllegalArgumentException for an unknown target or method.
  */
 export function dispatch(
-  parts: SessionParts,
+  deps: SessionDependencies,
   session: ClientSession,
   kind: unknown,
   method: unknown,
   args: readonly unknown[],
 ): unknown {
-  const { connection } = parts;
+  const { connection } = deps;
   switch (kind) {
     case 'session':
       return callMethod(session, SESSION, method, args);
     case 'admin':
-      if (method === 'bulkLoad') return bulkLoad(parts, args);
+      if (method === 'bulkLoad') return bulkLoad(deps, args);
       return callMethod(connection.admin, ADMIN, method, args);
     case 'connection':
       if (method === 'serverId') return connection.transactions.serverId;
@@ -54,7 +54,7 @@ export function dispatch(
 }
 
 async function bulkLoad(
-  { connection, paths }: SessionParts,
+  { connection, paths }: SessionDependencies,
   args: readonly unknown[],
 ): Promise<unknown> {
   const [, dir, options] = args as [unknown, string, { move?: unknown } | undefined];

@@ -10,7 +10,13 @@ import { EXTENSION_METHOD, EXTENSION_SERVICE, encodeValues } from '../../wire/ex
 import { Authenticator } from '../http/api/auth.ts';
 import type { ApiAuth } from '../http/api/auth.ts';
 import { isLoopback } from '../net/place.ts';
-import type { RpcAnswer, RpcCall, RpcPeer, RpcService, ServerParts } from '../rpc/service.ts';
+import type {
+  RpcAnswer,
+  RpcCall,
+  RpcPeer,
+  RpcService,
+  ServerDependencies,
+} from '../rpc/service.ts';
 import { METHODS, dispatch } from './dispatch.ts';
 import { callTable } from './long_calls.ts';
 import { RequestDecoder, encodeResult } from './messages.ts';
@@ -27,23 +33,23 @@ interface Invocation {
   readonly args: readonly unknown[];
 }
 
-export function extensionService(parts: ServerParts, auth: ApiAuth | undefined): RpcService {
-  const { logger } = parts;
+export function extensionService(deps: ServerDependencies, auth: ApiAuth | undefined): RpcService {
+  const { logger } = deps;
   const authenticator = new Authenticator(auth);
   const sessions = new WeakMap<RpcPeer, ClientSession>();
-  const resources = createResources(parts);
-  const decoder = new RequestDecoder(parts.env.timers);
+  const resources = createResources(deps);
+  const decoder = new RequestDecoder(deps.env.timers);
   const sessionOf = ({ peer, signal }: RpcCall): ClientSession => {
-    if (!sessions.has(peer)) sessions.set(peer, new ClientSession(parts, signal, resources));
+    if (!sessions.has(peer)) sessions.set(peer, new ClientSession(deps, signal, resources));
     return sessions.get(peer)!;
   };
   const run = (call: RpcCall, { kind, table, method, args }: Invocation): unknown => {
-    if (kind === 'connection' && method === 'httpUrl') return parts.place.httpUrlFor(call.peer);
+    if (kind === 'connection' && method === 'httpUrl') return deps.place.httpUrlFor(call.peer);
     const session = sessionOf(call);
     if (kind === 'table')
-      return callTable(session.table(table as string), method, args, parts.env.timers);
+      return callTable(session.table(table as string), method, args, deps.env.timers);
     session.requestBytes = call.param.length;
-    return dispatch(parts, session, kind, method, args);
+    return dispatch(deps, session, kind, method, args);
   };
   const invoke = async (call: RpcCall): Promise<RpcAnswer> => {
     let logged: Partial<RpcAnswer> = {};
@@ -52,8 +58,8 @@ export function extensionService(parts: ServerParts, auth: ApiAuth | undefined):
       const invocation = readInvocation(values instanceof Promise ? await values : values);
       logged = describeInvocation(invocation);
       if (!authenticator.isOpen) await authorize(authenticator, invocation);
-      else if (invocation.method === 'taskOpen' && parts.isLocal !== true) requireLocal(call.peer);
-      const message = encodeResult(await run(call, invocation), parts.env.timers);
+      else if (invocation.method === 'taskOpen' && deps.isLocal !== true) requireLocal(call.peer);
+      const message = encodeResult(await run(call, invocation), deps.env.timers);
       return { message: message instanceof Promise ? await message : message, ...logged };
     } catch (error) {
       if (!(error instanceof StoreException))

@@ -17,7 +17,7 @@ import type {
   TransactTarget,
 } from '../../model/index.ts';
 import type { QueuedWrite, TaskStep, TransactStep } from '../../wire/extension/index.ts';
-import type { ServerParts } from '../rpc/service.ts';
+import type { ServerDependencies } from '../rpc/service.ts';
 import { callTable } from './long_calls.ts';
 import { PolledTask } from './task.ts';
 import { DrivenTransaction } from './transact.ts';
@@ -28,8 +28,8 @@ const PAGE_CHANGE_CELLS = 10_000;
 const WAIT_MS_MAX = 10_000;
 const TABLES_KEPT = 16;
 
-export type SessionParts = Pick<
-  ServerParts,
+export type SessionDependencies = Pick<
+  ServerDependencies,
   'connection' | 'env' | 'limits' | 'memory' | 'logger' | 'paths'
 >;
 
@@ -44,7 +44,7 @@ interface KeptResource extends Lease {
 export type Resources = LeaseTable<KeptResource>;
 
 /** Returns the table that the sessions of one listener share. */
-export function createResources({ env, memory, limits }: SessionParts): Resources {
+export function createResources({ env, memory, limits }: SessionDependencies): Resources {
   const { scannersMax: countMax, scanMessageBytesMax: bytesMax } = limits;
   return new LeaseTable(env, memory, { countMax, bytesMax });
 }
@@ -70,7 +70,7 @@ interface Feed extends Resource {
 export class ClientSession {
   /** The size of the call that is being dispatched. A scanner that it opens counts as much. */
   requestBytes = 0;
-  readonly #parts: SessionParts;
+  readonly #deps: SessionDependencies;
   readonly #ended: AbortSignal;
   readonly #resources = new Map<string, KeptResource>();
   readonly #all: Resources;
@@ -79,11 +79,11 @@ export class ClientSession {
   #count = 0;
   readonly #tables = new Map<string, Table>();
 
-  constructor(parts: SessionParts, ended: AbortSignal, all: Resources) {
+  constructor(deps: SessionDependencies, ended: AbortSignal, all: Resources) {
     this.#all = all;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#ended = ended;
-    this.#prefix = Buffer.from(parts.env.random.bytes(8)).toString('hex');
+    this.#prefix = Buffer.from(deps.env.random.bytes(8)).toString('hex');
     ended.addEventListener('abort', () => {
       for (const id of this.#resources.keys()) void this.release(id);
     });
@@ -93,7 +93,7 @@ export class ClientSession {
   table(name: string): Table {
     let table = this.#tables.get(name);
     if (table !== undefined) return table;
-    table = this.#parts.connection.table(name);
+    table = this.#deps.connection.table(name);
     if (this.#tables.size >= TABLES_KEPT) this.#tables.clear();
     this.#tables.set(name, table);
     return table;
@@ -102,7 +102,7 @@ export class ClientSession {
   #newId(kind: string, requestBytes = 0): string {
     const refusal = this.#all.findRefusal(requestBytes);
     if (refusal === null) return `${kind} ${this.#prefix}-${++this.#count}`;
-    const { scannersMax } = this.#parts.limits;
+    const { scannersMax } = this.#deps.limits;
     if (this.#resources.size < scannersMax) {
       throw new RegionTooBusyException(
         `cannot open a ${kind}: of the scanners, pins, feeds and transactions of all clients, ${refusal}. Try again later`,
@@ -134,14 +134,14 @@ export class ClientSession {
     try {
       await kept.resource.close();
     } catch (error) {
-      this.#parts.logger.warn({ err: error, id }, "failed to release a client's resource");
+      this.#deps.logger.warn({ err: error, id }, "failed to release a client's resource");
     }
   }
 
   /** With `wantsAsOf`, a page that is not the last has the TSO at which to resume the scan. */
   async scanOpen(table: string, options: ScanOptions, wantsAsOf?: boolean): Promise<Page> {
     const id = this.#newId('scan', this.requestBytes);
-    const { scanBytesMax } = this.#parts.limits;
+    const { scanBytesMax } = this.#deps.limits;
     const isTooLarge = (options.maxResultSizeBytes ?? 0) > scanBytesMax;
     const bounded = isTooLarge ? { ...options, maxResultSizeBytes: scanBytesMax } : options;
     const scanner = this.table(table).scan(bounded) as EmbeddedScanner;
@@ -167,20 +167,20 @@ export class ClientSession {
 
   async pin(options?: SnapshotOptions): Promise<Pin> {
     const id = this.#newId('pin');
-    const pin = await this.#parts.connection.snapshot(options);
+    const pin = await this.#deps.connection.snapshot(options);
     if (pin.name === null) this.#keep(id, { close: () => pin.release() });
     return { id, tso: pin.tso, name: pin.name };
   }
 
   async openPin(name: string): Promise<Pin> {
-    const { tso } = await this.#parts.connection.openSnapshot(name);
+    const { tso } = await this.#deps.connection.openSnapshot(name);
     return { id: '', tso, name };
   }
 
   feedOpen(options: ChangesOptions): string {
     const id = this.#newId('feed');
     const stop = new AbortController();
-    const changes = this.#parts.connection.changes({ ...options, signal: stop.signal });
+    const changes = this.#deps.connection.changes({ ...options, signal: stop.signal });
     const close = (): Promise<unknown> => {
       stop.abort();
       return changes.return();
@@ -214,7 +214,7 @@ export class ClientSession {
 
   taskOpen(request: unknown): string {
     const id = this.#newId('task');
-    this.#keep(id, new PolledTask(this.#parts, request));
+    this.#keep(id, new PolledTask(this.#deps, request));
     return id;
   }
 
@@ -229,7 +229,7 @@ export class ClientSession {
   async #within<T>(work: Promise<T>, ms: number): Promise<T | null> {
     let expire!: (value: null) => void;
     const expired = new Promise<null>((resolve) => (expire = resolve));
-    const timer = this.#parts.env.timers.after(ms, () => expire(null));
+    const timer = this.#deps.env.timers.after(ms, () => expire(null));
     return Promise.race([work, expired]).finally(() => timer.cancel());
   }
 
@@ -247,7 +247,7 @@ export class ClientSession {
     this.#keep(id, transaction);
     const step = transaction.begin(async (work) =>
       table === null
-        ? this.#parts.connection.transact(work, options)
+        ? this.#deps.connection.transact(work, options)
         : this.table(table).transact(target, work, options),
     );
     return this.#step(id, step);
@@ -271,7 +271,7 @@ export class ClientSession {
 
   async #outcomeOf(nonces: readonly Nonce[]): Promise<TransactStep> {
     for (const nonce of nonces) {
-      const tso = await this.#parts.connection.commitOf(nonce);
+      const tso = await this.#deps.connection.commitOf(nonce);
       if (tso !== null) return { state: 'committed', tso, attempts: 0 };
     }
     return { state: 'lost' };
@@ -297,6 +297,6 @@ export class ClientSession {
       else part.onHidden = (put) => void hidden.push([listener, put]);
     };
     listen(args);
-    return [await callTable(this.table(table), method, args, this.#parts.env.timers), hidden];
+    return [await callTable(this.table(table), method, args, this.#deps.env.timers), hidden];
   }
 }

@@ -2,7 +2,7 @@
 import type { WorkFigures } from '../../work/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import { runTask, taskOf } from '../../tasks/index.ts';
-import type { ServerParts } from '../rpc/service.ts';
+import type { ServerDependencies } from '../rpc/service.ts';
 
 const KINDS: ReadonlySet<string> = new Set(['export', 'import', 'backup', 'restore', 'fork']);
 
@@ -13,7 +13,10 @@ export class PolledTask {
   #isStopped = false;
 
   /** Starts the task. Throws IllegalArgumentException for another kind or a relative path. */
-  constructor({ connection, paths }: Pick<ServerParts, 'connection' | 'paths'>, request: unknown) {
+  constructor(
+    { connection, paths }: Pick<ServerDependencies, 'connection' | 'paths'>,
+    request: unknown,
+  ) {
     const task = taskOf(request);
     if (!KINDS.has(task.task)) {
       throw new IllegalArgumentException(`the task ${task.task} is served over HTTP only`);

@@ -22,7 +22,7 @@ import type { ServerTls } from '../net/tls.ts';
 import { addConsoleRoutes } from './console.ts';
 import { BodyDeadlines } from './deadlines.ts';
 import { addOriginCheck } from './origin_check.ts';
-import { addApi, routeParts } from './api/index.ts';
+import { addApi, routeDependencies } from './api/index.ts';
 import type { ApiOptions } from './api/index.ts';
 import type { HttpLimits } from './limits.ts';
 import { addMonitoringRoutes } from './monitoring.ts';
@@ -62,11 +62,11 @@ export class HttpServer implements ProtocolServer {
   readonly #sockets: Sockets;
   readonly #options: HttpServerOptions;
 
-  private constructor(parts: HttpServerParts, options: HttpServerOptions) {
-    this.routes = parts.routes;
-    this.#app = parts.app;
-    this.#watch = parts.watch;
-    this.#sockets = parts.sockets;
+  private constructor(deps: HttpServerDependencies, options: HttpServerOptions) {
+    this.routes = deps.routes;
+    this.#app = deps.app;
+    this.#watch = deps.watch;
+    this.#sockets = deps.sockets;
     this.#options = options;
   }
 
@@ -78,8 +78,13 @@ export class HttpServer implements ProtocolServer {
     app.addHook('onRoute', ({ method, url }) => {
       routes.push(...[method].flat().map((name) => `${name} ${url}`));
     });
-    const parts = routeParts(options.env, options.api ?? {}, options.tls ?? null, options.memory);
-    const { authenticator } = parts;
+    const deps = routeDependencies(
+      options.env,
+      options.api ?? {},
+      options.tls ?? null,
+      options.memory,
+    );
+    const { authenticator } = deps;
     addOriginCheck(app, authenticator, options.advertiser);
     addRpcTunnel(app.server, authenticator, options.acceptRpc);
     addWarnings(app);
@@ -91,7 +96,7 @@ export class HttpServer implements ProtocolServer {
     addMonitoringRoutes(app, connection, watch, requests);
     const deadlines = new BodyDeadlines(app.server, env, options.limits);
     if (connection instanceof StoreConnection)
-      addApi(app, { ...parts, connection, deadlines, paths }, fixtures, requests);
+      addApi(app, { ...deps, connection, deadlines, paths }, fixtures, requests);
     if (options.advertiser !== undefined)
       addAdvertiseRoutes(app, options.advertiser, authenticator);
     try {
@@ -119,7 +124,7 @@ export class HttpServer implements ProtocolServer {
   }
 }
 
-interface HttpServerParts {
+interface HttpServerDependencies {
   readonly app: FastifyInstance;
   readonly watch: ProcessWatch;
   readonly sockets: Sockets;

@@ -20,7 +20,7 @@ import type { ProtocolServer } from '../net/protocol_server.ts';
 import { RequestLog } from '../metrics/request_log.ts';
 import { RPC_LIMITS } from '../rpc/limits.ts';
 import { RpcServer } from '../rpc/rpc_server.ts';
-import type { ServerParts } from '../rpc/service.ts';
+import type { ServerDependencies } from '../rpc/service.ts';
 import { serve } from '../start/services.ts';
 import { LocalListener } from './local_listener.ts';
 
@@ -35,10 +35,10 @@ export interface LocalServerOptions {
   readonly platform?: string;
 }
 
-type Parts = Omit<ServerParts, 'systemRegions'>;
+type Dependencies = Omit<ServerDependencies, 'systemRegions'>;
 
 export class LocalServer {
-  readonly #parts: Parts;
+  readonly #deps: Dependencies;
   readonly #onHandOver: (() => void) | undefined;
   readonly #record: HolderRecord;
   readonly #listener: LocalListener;
@@ -48,12 +48,12 @@ export class LocalServer {
   #http: ProtocolServer | null = null;
   #closing: Promise<void> | null = null;
 
-  private constructor(parts: Parts, { onHandOver, platform }: LocalServerOptions) {
-    this.#parts = parts;
+  private constructor(deps: Dependencies, { onHandOver, platform }: LocalServerOptions) {
+    this.#deps = deps;
     this.#onHandOver = onHandOver;
-    this.#record = newHolderRecord(parts.connection.transactions.serverId, platform);
-    this.#listener = new LocalListener(this.#record, parts.env, (purpose) => this.#admit(purpose));
-    this.#direct = new DirectSession(parts);
+    this.#record = newHolderRecord(deps.connection.transactions.serverId, platform);
+    this.#listener = new LocalListener(this.#record, deps.env, (purpose) => this.#admit(purpose));
+    this.#direct = new DirectSession(deps);
   }
 
   /**
@@ -68,7 +68,7 @@ export class LocalServer {
     const { env, logger } = engine;
     const { allowedPaths, memory = new RequestMemory() } = options;
     const clusterId = uuidOf(engine.manifest.store.storeId);
-    const parts: Parts = {
+    const deps: Dependencies = {
       connection,
       engine,
       env,
@@ -84,7 +84,7 @@ export class LocalServer {
           : await AllowedPaths.confined(env.fs, allowedPaths),
       requests: new RequestLog(env.clock, { logger: undefined, slowMs: undefined }),
     };
-    const server = new LocalServer(parts, options);
+    const server = new LocalServer(deps, options);
     try {
       await server.#listener.listen();
       await writeHolderRecord(engine.layout.dir, server.#record);
@@ -114,9 +114,9 @@ export class LocalServer {
   }
 
   async #startRpc(): Promise<ProtocolServer> {
-    const served = await serve(this.#parts);
-    const { place, ...parts } = this.#parts;
-    const rpc = new RpcServer({ ...parts, services: served.services, clusterId: place.clusterId });
+    const served = await serve(this.#deps);
+    const { place, ...deps } = this.#deps;
+    const rpc = new RpcServer({ ...deps, services: served.services, clusterId: place.clusterId });
     return {
       accept: (socket) => rpc.accept(socket),
       close: () => rpc.close().then(() => served.close()),
@@ -124,7 +124,7 @@ export class LocalServer {
   }
 
   #startHttp(): ProtocolServer {
-    const { connection, env, memory, place, paths, requests } = this.#parts;
+    const { connection, env, memory, place, paths, requests } = this.#deps;
     const fixtures = new Fixtures(connection);
     const limits = HTTP_LIMITS;
     return new LazyHttpServer({
@@ -145,7 +145,7 @@ export class LocalServer {
   }
 
   async #close(): Promise<void> {
-    await removeHolderRecord(this.#parts.engine.layout.dir, this.#record);
+    await removeHolderRecord(this.#deps.engine.layout.dir, this.#record);
     this.#listener.close();
     const rpc = await this.#rpc?.catch(() => null);
     await Promise.all([rpc?.close(), this.#http?.close(), this.#direct.close()]);

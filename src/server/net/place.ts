@@ -19,14 +19,14 @@ export class ServerPlace {
   /** The listeners use TLS. */
   isSecure = false;
 
-  constructor(parts: {
+  constructor(deps: {
     readonly startCode: number;
     readonly clusterId: string;
     readonly advertised: HostPort | null;
   }) {
-    this.startCode = parts.startCode;
-    this.clusterId = parts.clusterId;
-    this.advertised = parts.advertised;
+    this.startCode = deps.startCode;
+    this.clusterId = deps.clusterId;
+    this.advertised = deps.advertised;
   }
 
   /** Where a client whose connection arrived at `localAddress` finds the native RPC. */

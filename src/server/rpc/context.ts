@@ -19,6 +19,6 @@ export interface ConnectionContext {
   /** See FrameInput. */
   readonly spares: Uint8Array[];
   readonly budget: TrafficBudget;
-  /** As in `ServerParts`. */
+  /** As in `ServerDependencies`. */
   readonly isLocal: boolean;
 }

@@ -20,7 +20,7 @@ export class RpcServer implements ProtocolServer {
   #closing: Promise<void> | null = null;
   #whenEmpty: (() => void) | null = null;
 
-  constructor(parts: {
+  constructor(deps: {
     readonly services: readonly RpcService[];
     readonly env: Pick<Env, 'timers' | 'clock'>;
     readonly limits: RpcLimits;
@@ -30,8 +30,8 @@ export class RpcServer implements ProtocolServer {
     readonly requests?: RequestLog;
     readonly isLocal?: boolean;
   }) {
-    const { env, limits, clusterId, logger } = parts;
-    const services = new Map(parts.services.map((service) => [service.name, service]));
+    const { env, limits, clusterId, logger } = deps;
+    const services = new Map(deps.services.map((service) => [service.name, service]));
     const scratch = new Uint8Array(READ_SIZE);
     this.#context = {
       services,
@@ -39,11 +39,11 @@ export class RpcServer implements ProtocolServer {
       limits,
       clusterId,
       logger,
-      requests: parts.requests ?? null,
+      requests: deps.requests ?? null,
       scratch,
       spares: [],
-      isLocal: parts.isLocal === true,
-      budget: new TrafficBudget(env, limits, this.#connections, parts.memory),
+      isLocal: deps.isLocal === true,
+      budget: new TrafficBudget(env, limits, this.#connections, deps.memory),
     };
     this.#connectionsMax = connectionsAllowed(limits.connectionsMax, 'rpc');
   }

@@ -78,7 +78,7 @@ export interface RpcService {
 }
 
 /** What services are made of. One for each running server. */
-export interface ServerParts {
+export interface ServerDependencies {
   readonly connection: StoreConnection;
   /** `connection.service`. */
   readonly engine: RegionService;
@@ -97,7 +97,7 @@ export interface ServerParts {
   readonly systemRegions: readonly SystemRegion[];
 }
 
-export type RpcServiceFactory = (parts: ServerParts) => RpcService;
+export type RpcServiceFactory = (deps: ServerDependencies) => RpcService;
 
 /** Reads rows into a batch; as RegionScanner does. */
 export interface RowScanner {

@@ -7,10 +7,10 @@ import { masterServices } from '../master/index.ts';
 import { Cluster } from '../meta/index.ts';
 import { bootstrapNodeService, registryService } from '../registry/index.ts';
 import { clientService } from '../rpc/client_service/index.ts';
-import type { RpcService, RpcServiceFactory, ServerParts } from '../rpc/service.ts';
+import type { RpcService, RpcServiceFactory, ServerDependencies } from '../rpc/service.ts';
 import { ZooKeeperServer } from '../zookeeper/index.ts';
 
-/** Services made of the parts alone, in no particular order. */
+/** Services that need only the common dependencies, in no particular order. */
 const SERVICES: readonly RpcServiceFactory[] = [clientService];
 
 export interface Served {
@@ -22,18 +22,18 @@ export interface Served {
 
 /** Makes them all. The caller closes what it gets. */
 export async function serve(
-  bare: Omit<ServerParts, 'systemRegions'>,
+  bare: Omit<ServerDependencies, 'systemRegions'>,
   auth?: ApiAuth,
 ): Promise<Served> {
   const cluster = await Cluster.start(bare.engine, bare.place);
-  const parts: ServerParts = { ...bare, systemRegions: cluster.systemRegions };
+  const deps: ServerDependencies = { ...bare, systemRegions: cluster.systemRegions };
   const services = [
-    ...SERVICES.map((make) => make(parts)),
+    ...SERVICES.map((make) => make(deps)),
     registryService(cluster),
     bootstrapNodeService(cluster),
     ...masterServices(cluster),
-    adminService(cluster, parts),
-    extensionService(parts, auth),
+    adminService(cluster, deps),
+    extensionService(deps, auth),
   ];
   return {
     services,

@@ -9,18 +9,18 @@ import type { Answer } from '../http/api/answers.ts';
 import { addApiScope } from '../http/api/api.ts';
 import { readKnobChange } from '../http/api/config.ts';
 import { forward, isForwardedTo } from '../http/api/forward.ts';
-import type { RouteParts } from '../http/api/parts.ts';
+import type { RouteDependencies } from '../http/api/dependencies.ts';
 import { addTsoRoutes } from '../http/api/tso.ts';
 import { addMetricsRoute } from '../http/monitoring.ts';
 import { oracleMetrics } from '../metrics/txn_metrics.ts';
 
-export interface OracleParts extends RouteParts {
+export interface OracleDependencies extends RouteDependencies {
   readonly oracle: FailoverOracle;
   readonly logger?: Logger | undefined;
 }
 
-export function addOracleRoutes(app: FastifyInstance, parts: OracleParts): void {
-  const { oracle } = parts;
+export function addOracleRoutes(app: FastifyInstance, deps: OracleDependencies): void {
+  const { oracle } = deps;
   app.get('/health', (_request, reply) => {
     const { role, term, problem } = oracle.membership();
     return reply
@@ -29,13 +29,13 @@ export function addOracleRoutes(app: FastifyInstance, parts: OracleParts): void 
       .send({ status: problem === null ? 'ok' : 'failing', reason: problem, role, term });
   });
   addMetricsRoute(app, () => oracleMetrics(oracle.metrics, oracle.localSnapshot()));
-  addApiScope(app, parts, (scope) => {
-    addTsoRoutes(scope, parts, oracle);
-    parts.add(scope, ['GET'], '/api/config', async (request) => {
-      parts.callerOf(request, true);
+  addApiScope(app, deps, (scope) => {
+    addTsoRoutes(scope, deps, oracle);
+    deps.add(scope, ['GET'], '/api/config', async (request) => {
+      deps.callerOf(request, true);
       return { status: 200, body: { status: 'OK', knobs: listKnobs(oracle) } };
     });
-    parts.add(scope, ['POST', 'PUT'], '/api/config', (request) => changeKnob(parts, request));
+    deps.add(scope, ['POST', 'PUT'], '/api/config', (request) => changeKnob(deps, request));
   });
 }
 
@@ -48,9 +48,9 @@ function listKnobs({ knobs }: FailoverOracle): KnobValue[] {
 }
 
 /** As in Doris, a master-only knob is changed on the master, and any other where it is asked. */
-async function changeKnob(parts: OracleParts, request: FastifyRequest): Promise<Answer> {
-  const { oracle } = parts;
-  const caller = parts.callerOf(request, true);
+async function changeKnob(deps: OracleDependencies, request: FastifyRequest): Promise<Answer> {
+  const { oracle } = deps;
+  const caller = deps.callerOf(request, true);
   const { name, value, keep } = await readKnobChange(request);
   const find = (): KnobValue | undefined => listKnobs(oracle).find((knob) => knob.name === name);
   const { masterOnly } = findKnob(name);
@@ -65,11 +65,11 @@ async function changeKnob(parts: OracleParts, request: FastifyRequest): Promise<
   const master = masterOnly && !isForwardedTo(request, oracle.id) ? oracle.remoteMaster() : null;
   if (master !== null) {
     const call = { path: '/api/config', body: { name, value } };
-    const { status, text } = await forward(parts, master, request, call);
+    const { status, text } = await forward(deps, master, request, call);
     const body = JSON.parse(text) as Answer['body'];
     return { status, body: { ...body, master_fe_addr: new URL(master.url).host } };
   }
   oracle.setKnob(name, knobValue(name, value));
-  parts.logger?.warn({ who: caller.name, knob: name, value }, 'changed a setting');
+  deps.logger?.warn({ who: caller.name, knob: name, value }, 'changed a setting');
   return { status: 200, body: { status: 'OK', ...find() } };
 }

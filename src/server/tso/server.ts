@@ -6,7 +6,7 @@ import type { Env } from '../../io/index.ts';
 import type { PortableConnection, PortableTable } from '../../model/index.ts';
 import { FailoverOracle, LEASE_FAMILY } from '../../tso/index.ts';
 import type { TsoKnobs } from '../../tso/index.ts';
-import { routeParts } from '../http/api/api.ts';
+import { routeDependencies } from '../http/api/api.ts';
 import type { ApiOptions } from '../http/api/index.ts';
 import { Sockets, makeApp } from '../http/app.ts';
 import { BodyDeadlines } from '../http/deadlines.ts';
@@ -95,11 +95,11 @@ export async function startTsoServer(options: TsoServerOptions): Promise<TsoServ
       floor: options.floor ?? 0n,
       warn: (text) => logger?.warn({}, text),
     });
-    const parts = routeParts(env, options.api ?? {}, tls, new RequestMemory());
-    addOriginCheck(app, parts.authenticator, { advertised });
+    const deps = routeDependencies(env, options.api ?? {}, tls, new RequestMemory());
+    addOriginCheck(app, deps.authenticator, { advertised });
     new BodyDeadlines(app.server, env, HTTP_LIMITS);
     addWarnings(app);
-    addOracleRoutes(app, { ...parts, oracle, logger });
+    addOracleRoutes(app, { ...deps, oracle, logger });
     await app.ready();
     app.server.emit('listening'); // Starts Node's watch over slow headers.
     isReady = true;

@@ -13,8 +13,8 @@ import { addBodyHooks } from './body.ts';
 import { addCellPageRoute } from './bulk/cell_pages.ts';
 import { addChangesRoute } from './changes.ts';
 import { addConfigRoutes } from './config.ts';
-import { sendAnswer, sendBytes } from './parts.ts';
-import type { ApiOptions, ApiParts, RouteParts } from './parts.ts';
+import { sendAnswer, sendBytes } from './dependencies.ts';
+import type { ApiOptions, ApiDependencies, RouteDependencies } from './dependencies.ts';
 import { addPinRoutes } from './bulk/pins.ts';
 import { addResetRoutes } from './reset.ts';
 import { addRowChangesRoute } from './bulk/row_changes.ts';
@@ -31,52 +31,52 @@ import { addXaRoutes } from './xa.ts';
 /** Adds the API to an app, in a scope of its own. */
 export function addApi(
   app: FastifyInstance,
-  parts: ApiParts,
+  deps: ApiDependencies,
   fixtures: Fixtures | undefined,
   requests: RequestLog,
 ): void {
-  addApiScope(app, parts, (scope) => {
-    addStatusRoute(scope, parts, requests);
-    addTsoRoutes(scope, parts, storeTsoSource(parts));
-    addTransactionRoutes(scope, parts);
-    addXaRoutes(scope, parts);
-    addChangesRoute(scope, parts);
-    addConfigRoutes(scope, parts);
-    addTableRoutes(scope, parts);
-    addTableWriteRoutes(scope, parts);
-    addRowReadRoutes(scope, parts);
-    addRowWriteRoutes(scope, parts);
-    addPinRoutes(scope, parts);
-    addCellPageRoute(scope, parts);
-    addRowChangesRoute(scope, parts);
-    addTaskRoute(scope, parts);
-    if (fixtures !== undefined) addResetRoutes(scope, parts, fixtures);
+  addApiScope(app, deps, (scope) => {
+    addStatusRoute(scope, deps, requests);
+    addTsoRoutes(scope, deps, storeTsoSource(deps));
+    addTransactionRoutes(scope, deps);
+    addXaRoutes(scope, deps);
+    addChangesRoute(scope, deps);
+    addConfigRoutes(scope, deps);
+    addTableRoutes(scope, deps);
+    addTableWriteRoutes(scope, deps);
+    addRowReadRoutes(scope, deps);
+    addRowWriteRoutes(scope, deps);
+    addPinRoutes(scope, deps);
+    addCellPageRoute(scope, deps);
+    addRowChangesRoute(scope, deps);
+    addTaskRoute(scope, deps);
+    if (fixtures !== undefined) addResetRoutes(scope, deps, fixtures);
   });
 }
 
 /** Calls `addRoutes` with a scope whose handlers read their bodies, whatever the content type. */
 export function addApiScope(
   app: FastifyInstance,
-  parts: RouteParts,
+  deps: RouteDependencies,
   addRoutes: (scope: FastifyInstance) => void,
 ): void {
   void app.register(async (scope) => {
-    addBodyHooks(scope, parts.memory);
-    scope.addHook('onRequest', (request) => parts.identify(request));
+    addBodyHooks(scope, deps.memory);
+    scope.addHook('onRequest', (request) => deps.identify(request));
     addRoutes(scope);
   });
 }
 
 /** Returns the checks of callers and the JSON answers that all routes use. */
-export function routeParts(
+export function routeDependencies(
   env: Env,
   options: ApiOptions,
   tls: ServerTls | null,
   memory: RequestMemory,
-): RouteParts {
+): RouteDependencies {
   const authenticator = new Authenticator(options.auth);
   const callers = new Callers(authenticator);
-  const parts: RouteParts = {
+  const deps: RouteDependencies = {
     env,
     memory,
     options,
@@ -91,7 +91,7 @@ export function routeParts(
         handler: async (request, reply) => {
           let answer: Answer;
           try {
-            const result = await handler(request, parts.callerOf(request, false), reply);
+            const result = await handler(request, deps.callerOf(request, false), reply);
             if ('bytes' in result) return await sendBytes(reply, result);
             answer = result;
           } catch (error) {
@@ -104,5 +104,5 @@ export function routeParts(
       });
     },
   };
-  return parts;
+  return deps;
 }

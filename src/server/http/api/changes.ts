@@ -6,8 +6,8 @@ import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../../feed/index.ts'
 import type { ChangesOptions, FormatOptions } from '../../../feed/index.ts';
 import { warningsMember } from '../warnings.ts';
 import { shownError } from './answers.ts';
-import { sendAnswer } from './parts.ts';
-import type { ApiParts } from './parts.ts';
+import { sendAnswer } from './dependencies.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, bigintOf, flagOf, numberOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
 
@@ -15,7 +15,7 @@ import type { Parameters } from './request.ts';
 const PIECE_LENGTH: number = 64 * 1024;
 const HEARTBEAT_MS = 1_000;
 
-export function addChangesRoute(app: FastifyInstance, parts: ApiParts): void {
+export function addChangesRoute(app: FastifyInstance, deps: ApiDependencies): void {
   // A followed feed never ends by itself, so a server that closes does not wait for it.
   const followers = new Set<FastifyReply>();
   app.addHook('preClose', (done) => {
@@ -24,12 +24,12 @@ export function addChangesRoute(app: FastifyInstance, parts: ApiParts): void {
   });
   app.get('/api/changes', async (request, reply) => {
     try {
-      parts.callerOf(request, false);
+      deps.callerOf(request, false);
       if (flagOf(request.query as Parameters, 'follow')) {
         followers.add(reply);
         reply.raw.once('close', () => followers.delete(reply));
       }
-      return await send(parts, request, reply);
+      return await send(deps, request, reply);
     } catch (error) {
       const answer = shownError(error);
       if (answer.status === 401) reply.header('www-authenticate', 'Basic realm="cellar"');
@@ -39,7 +39,7 @@ export function addChangesRoute(app: FastifyInstance, parts: ApiParts): void {
 }
 
 async function send(
-  parts: ApiParts,
+  deps: ApiDependencies,
   request: FastifyRequest,
   reply: FastifyReply,
 ): Promise<FastifyReply> {
@@ -48,7 +48,7 @@ async function send(
   // Of this answer: its connection may carry many.
   reply.raw.once('close', () => stop.abort());
   const options = changesOptionsOf(query, stop.signal);
-  const { service } = parts.connection;
+  const { service } = deps.connection;
   const formatter = new FeedFormatter(formatOptionsOf(query, service.manifest.store.serverId));
   const page: Page = {
     next: null,
@@ -58,7 +58,7 @@ async function send(
   };
   // MIN_DELTA has its lines only at the window's end.
   const limit = query['mode'] === 'MIN_DELTA' ? undefined : numberOf(query, 'limit');
-  const pieces = piecesOf(parts, options, formatter, limit, page);
+  const pieces = piecesOf(deps, options, formatter, limit, page);
   // What is wrong with the request shows at the first step, while a status can still be sent.
   const first = await pieces.next();
   reply.header('content-type', 'application/x-ndjson; charset=utf-8');
@@ -137,7 +137,7 @@ interface Page {
 
 /** Lines in pieces; a page ends after the commit that reaches `limit` lines, and says where to go on. */
 async function* piecesOf(
-  parts: ApiParts,
+  deps: ApiDependencies,
   options: ChangesOptions,
   formatter: FeedFormatter,
   limit: number | undefined,
@@ -145,13 +145,13 @@ async function* piecesOf(
 ): AsyncGenerator<string, void, void> {
   let text = '';
   let count = 0;
-  for await (const change of parts.connection.changes(options)) {
+  for await (const change of deps.connection.changes(options)) {
     const lines = formatter.lines(change);
     for (const line of lines) text += `${line}\n`;
     count += lines.length;
     // Once a request: a followed feed has no trailers, and its reader would never know.
     if (change.kind === 'gap' && ++page.gaps === 1 && lines.length === 0) {
-      parts.connection.service.logger.warn(
+      deps.connection.service.logger.warn(
         { first: String(change.first), last: String(change.last), tables: change.tables },
         'the change feed skipped a gap that its format cannot report',
       );

@@ -1,24 +1,24 @@
 /** `GET` and `POST /api/config`: the knobs, and changes of those that may change. For administrators. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { optionValues } from '../../../embedded/index.ts';
-import type { ApiParts } from './parts.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, flagOf, jsonBody, textOf } from './request.ts';
 
 const BODY_BYTES_MAX: number = 64 * 1024;
 
-export function addConfigRoutes(app: FastifyInstance, parts: ApiParts): void {
-  parts.add(app, ['GET'], '/api/config', async (request) => {
-    parts.callerOf(request, true);
-    const options = optionValues(parts.connection.service.settings);
-    return { status: 200, body: { status: 'OK', knobs: parts.connection.knobs(), options } };
+export function addConfigRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+  deps.add(app, ['GET'], '/api/config', async (request) => {
+    deps.callerOf(request, true);
+    const options = optionValues(deps.connection.service.settings);
+    return { status: 200, body: { status: 'OK', knobs: deps.connection.knobs(), options } };
   });
-  parts.add(app, ['POST', 'PUT'], '/api/config', async (request) => {
-    const caller = parts.callerOf(request, true);
+  deps.add(app, ['POST', 'PUT'], '/api/config', async (request) => {
+    const caller = deps.callerOf(request, true);
     const { name, value, keep } = await readKnobChange(request);
-    await parts.connection.setKnob(name, value, { keep });
-    const { logger } = parts.connection.service;
+    await deps.connection.setKnob(name, value, { keep });
+    const { logger } = deps.connection.service;
     logger.warn({ who: caller.name, knob: name, value }, 'changed a setting');
-    const knob = parts.connection.knobs().find((one) => one.name === name);
+    const knob = deps.connection.knobs().find((one) => one.name === name);
     return { status: 200, body: { status: 'OK', ...knob } };
   });
 }

@@ -3,7 +3,7 @@ import type { FastifyRequest } from 'fastify';
 import { fetchWithTls } from '../../../client/txn/index.ts';
 import { toError } from '../../../io/index.ts';
 import { HttpRefusal } from './answers.ts';
-import type { RouteParts } from './parts.ts';
+import type { RouteDependencies } from './dependencies.ts';
 import type { Parameters } from './request.ts';
 
 const TIMEOUT_MS = 5_000;
@@ -39,7 +39,7 @@ export function isForwardedTo(request: FastifyRequest, serverId: string): boolea
 
 /** Asks the master with the caller's credentials. Throws HttpRefusal 502, or 504 after 5 s. */
 export async function forward(
-  { env: { timers }, peerTls }: RouteParts,
+  { env: { timers }, peerTls }: RouteDependencies,
   master: Master,
   request: FastifyRequest,
   { path, body }: { readonly path: string; readonly body?: Parameters },

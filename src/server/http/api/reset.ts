@@ -9,32 +9,36 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Fixtures } from '../../admin/fixtures.ts';
 import { HttpRefusal } from './answers.ts';
-import type { ApiParts } from './parts.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, jsonBody } from './request.ts';
 import type { Parameters } from './request.ts';
 
 const BODY_BYTES_MAX = 4096;
 
-export function addResetRoutes(app: FastifyInstance, parts: ApiParts, fixtures: Fixtures): void {
-  parts.add(app, ['POST'], '/api/admin/fixture', async (request) => {
-    checkAllowed(request, parts);
+export function addResetRoutes(
+  app: FastifyInstance,
+  deps: ApiDependencies,
+  fixtures: Fixtures,
+): void {
+  deps.add(app, ['POST'], '/api/admin/fixture', async (request) => {
+    checkAllowed(request, deps);
     const fixture = await fixtureOf(request);
     if (fixture === undefined) throw badRequest('fixture is missing');
     await fixtures.keep(fixture);
     return { status: 200, body: { status: 'OK', fixture } };
   });
-  parts.add(app, ['POST'], '/api/admin/reset', async (request, caller) => {
-    checkAllowed(request, parts);
+  deps.add(app, ['POST'], '/api/admin/reset', async (request, caller) => {
+    checkAllowed(request, deps);
     const fixture = await fixtureOf(request);
     await fixtures.reset(fixture);
-    parts.connection.service.logger.info({ who: caller.name, fixture }, 'the store was reset');
+    deps.connection.service.logger.info({ who: caller.name, fixture }, 'the store was reset');
     return { status: 200, body: { status: 'OK', fixture: fixture ?? null } };
   });
 }
 
-function checkAllowed(request: FastifyRequest, parts: ApiParts): void {
-  parts.callerOf(request, true);
-  if (parts.connection.status().data === null || parts.options.allowReset === true) return;
+function checkAllowed(request: FastifyRequest, deps: ApiDependencies): void {
+  deps.callerOf(request, true);
+  if (deps.connection.status().data === null || deps.options.allowReset === true) return;
   throw new HttpRefusal(
     403,
     'RESET_NOT_ALLOWED',

@@ -12,7 +12,7 @@ import { Work, scanFor } from '../../../work/index.ts';
 import type { AsOf, Cell, Result } from '../../../model/index.ts';
 import { byteTextOf, rowOf } from './byte_text.ts';
 import type { ByteText } from './byte_text.ts';
-import type { ApiParts } from './parts.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import { readOptionsOf, scanOptionsOf } from './read_options.ts';
 import { numberOf } from './request.ts';
 import type { Parameters } from './request.ts';
@@ -22,13 +22,13 @@ import { tableNameOf } from './tables.ts';
 /** A page ends with the row that reaches this many stored bytes. */
 const PAGE_BYTES: number = 8 * 1024 * 1024;
 
-export function addRowReadRoutes(app: FastifyInstance, parts: ApiParts): void {
-  const { connection, env } = parts;
-  parts.add(app, ['GET'], '/api/tables/:table/rows', async (request) => ({
+export function addRowReadRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+  const { connection, env } = deps;
+  deps.add(app, ['GET'], '/api/tables/:table/rows', async (request) => ({
     status: 200,
-    body: { status: 'OK', ...(await readPage(parts, request)) },
+    body: { status: 'OK', ...(await readPage(deps, request)) },
   }));
-  parts.add(app, ['GET'], '/api/tables/:table/row', async (request) => {
+  deps.add(app, ['GET'], '/api/tables/:table/row', async (request) => {
     const query = request.query as Parameters;
     const format = formatOf(query);
     const row = rowOf(query);
@@ -38,7 +38,7 @@ export function addRowReadRoutes(app: FastifyInstance, parts: ApiParts): void {
     const json = rowJson(row, result?.cells ?? [], format);
     return { status: 200, body: { status: 'OK', ...json } };
   });
-  parts.add(app, ['GET'], '/api/tables/:table/explain', async (request) => {
+  deps.add(app, ['GET'], '/api/tables/:table/explain', async (request) => {
     const query = request.query as Parameters;
     const target =
       query['row'] === undefined
@@ -50,7 +50,10 @@ export function addRowReadRoutes(app: FastifyInstance, parts: ApiParts): void {
   });
 }
 
-async function readPage({ connection, env }: ApiParts, request: FastifyRequest): Promise<RowsJson> {
+async function readPage(
+  { connection, env }: ApiDependencies,
+  request: FastifyRequest,
+): Promise<RowsJson> {
   const query = request.query as Parameters;
   const format = formatOf(query);
   const options = scanOptionsOf(query, env.clock.nowMs());

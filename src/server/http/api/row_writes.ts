@@ -8,17 +8,17 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { CellInput, DeleteSpec, HiddenPut } from '../../../model/index.ts';
 import { ROUTE_PARAMETERS } from '../route_parameters.ts';
 import { byteTextOf, rowOf, selectionOf } from './byte_text.ts';
-import type { ApiParts } from './parts.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import { badRequest, bigintOf, jsonBody } from './request.ts';
 import type { Parameters } from './request.ts';
 import { tableNameOf } from './tables.ts';
 
 const BODY_BYTES_MAX: number = 16 * 1024 * 1024;
 
-export function addRowWriteRoutes(app: FastifyInstance, parts: ApiParts): void {
-  const { connection } = parts;
-  parts.add(app, ['POST'], '/api/tables/:table/put', async (request) => {
-    const body = await checkedBody(parts, request);
+export function addRowWriteRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+  const { connection } = deps;
+  deps.add(app, ['POST'], '/api/tables/:table/put', async (request) => {
+    const body = await checkedBody(deps, request);
     const hidden: string[] = [];
     const onHidden = ({ family, qualifier }: HiddenPut): void => {
       hidden.push(`${family}:${byteTextOf(body).write(qualifier)}`);
@@ -27,8 +27,8 @@ export function addRowWriteRoutes(app: FastifyInstance, parts: ApiParts): void {
     const tso = await table.put(rowOf(body), cellsOf(body), { ...timestampOf(body), onHidden });
     return { status: 200, body: { status: 'OK', tso: String(tso), hidden } };
   });
-  parts.add(app, ['POST'], '/api/tables/:table/delete', async (request) => {
-    const body = await checkedBody(parts, request);
+  deps.add(app, ['POST'], '/api/tables/:table/delete', async (request) => {
+    const body = await checkedBody(deps, request);
     const tso = await connection.table(tableNameOf(request)).delete(rowOf(body), deleteOf(body));
     return { status: 200, body: { status: 'OK', tso: String(tso) } };
   });
@@ -38,8 +38,11 @@ export function addRowWriteRoutes(app: FastifyInstance, parts: ApiParts): void {
  * Returns the body of an administrator's write. Refuses unknown parameters: with a misspelt
  * `columns`, a delete would take the whole row.
  */
-export async function checkedBody(parts: ApiParts, request: FastifyRequest): Promise<Parameters> {
-  parts.callerOf(request, true);
+export async function checkedBody(
+  deps: ApiDependencies,
+  request: FastifyRequest,
+): Promise<Parameters> {
+  deps.callerOf(request, true);
   const body = await jsonBody(request, BODY_BYTES_MAX);
   const known = ROUTE_PARAMETERS[request.routeOptions.url!]!.body!;
   const unknown =

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from 'fastify';
 import { RUN_NAMES } from '../../../txn/index.ts';
 import type { Origin, StartRequest, Subtask } from '../../../txn/index.ts';
-import type { ApiParts } from './parts.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import {
   badRequest,
   bigintOf,
@@ -16,10 +16,10 @@ import type { Parameters } from './request.ts';
 
 const BODY_BYTES_MAX: number = 4 * 1024 * 1024;
 
-export function addRunRoutes(app: FastifyInstance, parts: ApiParts): void {
-  const { transactions } = parts.connection;
+export function addRunRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+  const { transactions } = deps.connection;
   const route = (name: string, run: (body: Parameters) => Promise<object | void>): void => {
-    parts.add(app, ['POST'], `/api/transaction/${name}`, async (request) => {
+    deps.add(app, ['POST'], `/api/transaction/${name}`, async (request) => {
       const body = await jsonBody(request, BODY_BYTES_MAX);
       checkServer(body, transactions.serverId);
       return { status: 200, body: { status: 'OK', ...(await run(body)) } };

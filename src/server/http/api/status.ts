@@ -4,7 +4,7 @@ import { judgeHealth } from '../../metrics/health.ts';
 import { REQUEST_BOUNDS_MS } from '../../metrics/request_log.ts';
 import type { RequestLog } from '../../metrics/request_log.ts';
 import type { Caller } from './auth.ts';
-import type { ApiParts } from './parts.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import type { StatusJson } from './shapes.ts';
 
 /** Routes that monitors poll, and streams, which last as long as their client wants. */
@@ -12,8 +12,12 @@ const UNCOUNTED = ['/api/status', '/api/changes', '/api/tables/:table/changes', 
 const SLOW_SHOWN_MAX = 50;
 
 /** Adds the route, and counts the requests of all API routes in `requests`. */
-export function addStatusRoute(app: FastifyInstance, parts: ApiParts, requests: RequestLog): void {
-  const { clock } = parts.env;
+export function addStatusRoute(
+  app: FastifyInstance,
+  deps: ApiDependencies,
+  requests: RequestLog,
+): void {
+  const { clock } = deps.env;
   app.addHook('onRequest', (request, reply, done) => {
     if (UNCOUNTED.includes(request.routeOptions.url ?? '')) return done();
     const startMs = clock.monotonicMs();
@@ -29,21 +33,21 @@ export function addStatusRoute(app: FastifyInstance, parts: ApiParts, requests: 
     });
     done();
   });
-  parts.add(app, ['GET'], '/api/status', async (_request, caller) => ({
+  deps.add(app, ['GET'], '/api/status', async (_request, caller) => ({
     status: 200,
-    body: { status: 'OK', ...collectStatus(parts, requests, caller) },
+    body: { status: 'OK', ...collectStatus(deps, requests, caller) },
   }));
 }
 
-function collectStatus(parts: ApiParts, requests: RequestLog, caller: Caller): StatusJson {
-  const { connection, authenticator } = parts;
-  const { consoleView } = parts.options;
+function collectStatus(deps: ApiDependencies, requests: RequestLog, caller: Caller): StatusJson {
+  const { connection, authenticator } = deps;
+  const { consoleView } = deps.options;
   const status = connection.status();
   const { transactions, counters } = status;
   const health = judgeHealth(connection, status);
   return {
     caller: { name: authenticator.isOpen ? null : caller.name, admin: caller.isAdmin },
-    now_ms: parts.env.clock.nowMs(),
+    now_ms: deps.env.clock.nowMs(),
     ...(consoleView === undefined ? {} : { console_view: consoleView }),
     problems: health.problems,
     writable: health.status !== 'read-only',

@@ -9,16 +9,16 @@ import { canonicalTableName, saveColumnTypes, toValueType } from '../../../model
 import type { FamilySpec, ValueType } from '../../../model/index.ts';
 import { checkNewTable } from '../../master/master.ts';
 import { byteTextOf } from './byte_text.ts';
-import type { ApiParts } from './parts.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import { badRequest } from './request.ts';
 import type { Parameters } from './request.ts';
 import { checkedBody } from './row_writes.ts';
 import { tableNameOf } from './tables.ts';
 
-export function addTableWriteRoutes(app: FastifyInstance, parts: ApiParts): void {
-  const { admin } = parts.connection;
-  parts.add(app, ['POST'], '/api/tables/:table/create', async (request) => {
-    const body = await checkedBody(parts, request);
+export function addTableWriteRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+  const { admin } = deps.connection;
+  deps.add(app, ['POST'], '/api/tables/:table/create', async (request) => {
+    const body = await checkedBody(deps, request);
     const name = canonicalTableName(tableNameOf(request));
     checkNewTable(name);
     // `createTable` checks the families.
@@ -26,8 +26,8 @@ export function addTableWriteRoutes(app: FastifyInstance, parts: ApiParts): void
     await admin.createTable({ name, families, ...splitsOf(body) });
     return { status: 200, body: { status: 'OK' } };
   });
-  parts.add(app, ['POST'], '/api/tables/:table/types', async (request) => {
-    const changes = typesOf(await checkedBody(parts, request));
+  deps.add(app, ['POST'], '/api/tables/:table/types', async (request) => {
+    const changes = typesOf(await checkedBody(deps, request));
     await saveColumnTypes(admin, tableNameOf(request), changes);
     return { status: 200, body: { status: 'OK' } };
   });

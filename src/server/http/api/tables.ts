@@ -18,7 +18,7 @@ import type {
 import { given } from './answers.ts';
 import { byteTextOf } from './byte_text.ts';
 import type { ByteText } from './byte_text.ts';
-import type { ApiParts } from './parts.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import { checkServer, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
 import type { FileJson, HistoryJson, RegionJson } from './shapes.ts';
@@ -27,10 +27,10 @@ import type { FileJson, HistoryJson, RegionJson } from './shapes.ts';
 export const tableNameOf = (request: FastifyRequest): string =>
   (request.params as { table: string }).table;
 
-export function addTableRoutes(app: FastifyInstance, parts: ApiParts): void {
-  const { admin, transactions } = parts.connection;
+export function addTableRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+  const { admin, transactions } = deps.connection;
   const { serverId } = transactions;
-  parts.add(app, ['GET'], '/api/tables', async (request) => {
+  deps.add(app, ['GET'], '/api/tables', async (request) => {
     const query = request.query as Parameters;
     checkServer(query, serverId);
     const names = await admin.listTables(
@@ -44,7 +44,7 @@ export function addTableRoutes(app: FastifyInstance, parts: ApiParts): void {
     }));
     return { status: 200, body: { status: 'OK', tables, server_id: serverId } };
   });
-  parts.add(app, ['GET'], '/api/tables/:table', async (request) => {
+  deps.add(app, ['GET'], '/api/tables/:table', async (request) => {
     checkServer(request.query as Parameters, serverId);
     const { splits, ...schema } = await admin.describeTable(tableNameOf(request));
     const startKeys = splits.map((key) => Buffer.from(key).toString('base64'));
@@ -53,13 +53,13 @@ export function addTableRoutes(app: FastifyInstance, parts: ApiParts): void {
       body: { status: 'OK', ...schema, start_keys: startKeys, server_id: serverId },
     };
   });
-  addStorageRoutes(app, parts);
+  addStorageRoutes(app, deps);
 }
 
-function addStorageRoutes(app: FastifyInstance, parts: ApiParts): void {
-  const { connection } = parts;
+function addStorageRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+  const { connection } = deps;
   const add = (path: string, describe: (table: string, text: ByteText) => Promise<object>): void =>
-    parts.add(app, ['GET'], `/api/tables/:table/${path}`, async (request) => {
+    deps.add(app, ['GET'], `/api/tables/:table/${path}`, async (request) => {
       const { name } = await connection.admin.describeTable(tableNameOf(request));
       const body = await describe(name, byteTextOf(request.query as Parameters));
       return { status: 200, body: { status: 'OK', ...body } };

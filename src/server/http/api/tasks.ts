@@ -17,20 +17,20 @@ import type { Task, TaskWork } from '../../../tasks/index.ts';
 import { StoreException, toError } from '../../../io/index.ts';
 import { warningsMember } from '../warnings.ts';
 import { shownError } from './answers.ts';
-import { sendAnswer } from './parts.ts';
-import type { ApiParts } from './parts.ts';
+import { sendAnswer } from './dependencies.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import { jsonBody } from './request.ts';
 
 const BODY_BYTES_MAX: number = 1024 * 1024;
 const PROGRESS_EVERY_MS = 500;
 
-export function addTaskRoute(app: FastifyInstance, parts: ApiParts): void {
+export function addTaskRoute(app: FastifyInstance, deps: ApiDependencies): void {
   app.post('/api/admin/tasks', async (request, reply) => {
     let task: Task;
     try {
-      parts.callerOf(request, true);
+      deps.callerOf(request, true);
       task = taskOf(richOf(await jsonBody(request, BODY_BYTES_MAX)));
-      await parts.paths.checkTask(task);
+      await deps.paths.checkTask(task);
     } catch (error) {
       const answer = shownError(error);
       if (answer.status === 401) reply.header('www-authenticate', 'Basic realm="cellar"');
@@ -39,7 +39,7 @@ export function addTaskRoute(app: FastifyInstance, parts: ApiParts): void {
     // Fastify destroys the stream when the client disconnects.
     const lines = new PassThrough();
     const closing = warningsMember(request);
-    void report(parts, task, lines).then((last) => lines.end(lineOf({ ...last, ...closing })));
+    void report(deps, task, lines).then((last) => lines.end(lineOf({ ...last, ...closing })));
     reply.header('content-type', 'application/x-ndjson; charset=utf-8');
     return reply.header('cache-control', 'no-store').send(lines);
   });
@@ -49,7 +49,7 @@ const lineOf = (members: object): string => `${JSON.stringify(members)}\n`;
 
 /** Runs the task and writes its progress and items. Returns the members of the last line. */
 async function report(
-  { connection, env }: ApiParts,
+  { connection, env }: ApiDependencies,
   task: Task,
   lines: PassThrough,
 ): Promise<object> {

@@ -12,7 +12,7 @@ import type {
 import { given, shownAnswer, shownError, shownRollback, shownStatus } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { streamLoad } from './load_bodies.ts';
-import type { ApiParts } from './parts.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import type { Caller } from './auth.ts';
 import {
   badRequest,
@@ -38,10 +38,10 @@ const CELLS_TYPE = 'application/octet-stream';
 
 type Verb = (parameters: Parameters, caller: Caller) => Promise<Answer>;
 
-export function addTransactionRoutes(app: FastifyInstance, parts: ApiParts): void {
-  const { transactions } = parts.connection;
+export function addTransactionRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+  const { transactions } = deps.connection;
   const verb = (name: string, run: Verb, takesItems: boolean = false): void => {
-    parts.add(app, ['POST', 'PUT'], `/api/transaction/${name}`, async (request, caller) => {
+    deps.add(app, ['POST', 'PUT'], `/api/transaction/${name}`, async (request, caller) => {
       const header = headerParameters(request);
       const isStarRocks = Object.keys(header).length > 0;
       const query = request.query as Parameters;
@@ -71,7 +71,7 @@ export function addTransactionRoutes(app: FastifyInstance, parts: ApiParts): voi
     checkServer(parameters, transactions.serverId);
     const onePhase = flagOf(parameters, 'one_phase');
     const answer = await transactions.commit(nameOf(parameters), { onePhase });
-    audit(parts, 'commit', parameters, caller, answer);
+    audit(deps, 'commit', parameters, caller, answer);
     return shownAnswer(answer, transactions.serverId);
   };
   verb('commit', commit, true);
@@ -79,18 +79,18 @@ export function addTransactionRoutes(app: FastifyInstance, parts: ApiParts): voi
     checkServer(parameters, transactions.serverId);
     const tombstone = flagOf(parameters, 'tombstone');
     const answer = await transactions.rollback(nameOf(parameters), { tombstone });
-    audit(parts, 'rollback', parameters, caller, answer.status);
+    audit(deps, 'rollback', parameters, caller, answer.status);
     return shownRollback(answer);
   };
   verb('rollback', rollback, true);
-  parts.add(app, ['POST', 'PUT'], '/api/transaction/load', (request) => load(parts, request));
-  addRunRoutes(app, parts);
-  addQuestions(app, parts);
+  deps.add(app, ['POST', 'PUT'], '/api/transaction/load', (request) => load(deps, request));
+  addRunRoutes(app, deps);
+  addQuestions(app, deps);
 }
 
 /** A decision by hand leaves a line in the server's log, at a level that is on by default; those of programs are many. */
 function audit(
-  { connection, env }: ApiParts,
+  { connection, env }: ApiDependencies,
   what: 'commit' | 'rollback',
   parameters: Parameters,
   caller: Caller,
@@ -116,9 +116,9 @@ function audit(
 }
 
 /** What changes nothing. */
-function addQuestions(app: FastifyInstance, parts: ApiParts): void {
-  const { transactions } = parts.connection;
-  parts.add(app, ['GET'], '/api/transaction/status', async (request) => {
+function addQuestions(app: FastifyInstance, deps: ApiDependencies): void {
+  const { transactions } = deps.connection;
+  deps.add(app, ['GET'], '/api/transaction/status', async (request) => {
     const query = request.query as Parameters;
     checkServer(query, transactions.serverId);
     const status = await transactions.status(nameOf(query));
@@ -127,10 +127,10 @@ function addQuestions(app: FastifyInstance, parts: ApiParts): void {
       body: { status: 'OK', ...shownStatus(status), server_id: transactions.serverId },
     };
   });
-  parts.add(app, ['GET'], '/api/transaction/get', (request) =>
-    getRow(parts, request.query as Parameters),
+  deps.add(app, ['GET'], '/api/transaction/get', (request) =>
+    getRow(deps, request.query as Parameters),
   );
-  parts.add(app, ['GET'], '/api/transaction/list', async (request) => {
+  deps.add(app, ['GET'], '/api/transaction/list', async (request) => {
     const query = request.query as Parameters;
     checkServer(query, transactions.serverId);
     const filter = filterOf(query);
@@ -150,8 +150,8 @@ function addQuestions(app: FastifyInstance, parts: ApiParts): void {
 }
 
 /** The newest cells of a row as a snapshot transaction sees them. Row, qualifiers and values are in the request's encoding. */
-async function getRow(parts: ApiParts, query: Parameters): Promise<Answer> {
-  const { transactions } = parts.connection;
+async function getRow(deps: ApiDependencies, query: Parameters): Promise<Answer> {
+  const { transactions } = deps.connection;
   checkServer(query, transactions.serverId);
   const encoding = encodingOf(query);
   const table = textOf(query, 'table');
@@ -269,31 +269,31 @@ export function filterOf(query: Parameters): TransactionFilter {
 }
 
 /** The body is lines of JSON, or cells; everything else is in the query or in headers. */
-async function load(parts: ApiParts, request: FastifyRequest): Promise<Answer> {
+async function load(deps: ApiDependencies, request: FastifyRequest): Promise<Answer> {
   const header = headerParameters(request);
   const isStarRocks = Object.keys(header).length > 0;
   const parameters = { ...header, ...(request.query as Parameters) };
-  const { transactions } = parts.connection;
+  const { transactions } = deps.connection;
   const answer = await answerOf(async () => {
     checkServer(parameters, transactions.serverId);
-    const result = await loadBody(parts, request, parameters);
+    const result = await loadBody(deps, request, parameters);
     return { status: 200, body: { status: 'OK', ...result } };
   });
   const { body } = answer;
   const withState =
     answer.status >= 400 && body['state'] === undefined
-      ? { ...answer, body: { ...body, ...(await stateOf(parts, parameters)) } }
+      ? { ...answer, body: { ...body, ...(await stateOf(deps, parameters)) } }
       : answer;
   return isStarRocks ? starrocksAnswer(withState, parameters) : withState;
 }
 
 /** Loads the body of a request into the transaction that the parameters name. */
 export async function loadBody(
-  parts: ApiParts,
+  deps: ApiDependencies,
   request: FastifyRequest,
   parameters: Parameters,
 ): Promise<LoadResult> {
-  const { transactions } = parts.connection;
+  const { transactions } = deps.connection;
   const encoding = encodingOf(parameters);
   const seq = numberOf(parameters, 'seq') ?? null;
   const table = textOf(parameters, 'table');
@@ -308,15 +308,15 @@ export async function loadBody(
   const bytesMax = transactions.knobs.txn_max_request_bytes * 2 + 1024;
   const isCells = request.headers['content-type']?.startsWith(CELLS_TYPE) === true;
   const load = transactions.streamLoad(name, seq, options);
-  parts.deadlines.allowStreaming(request.raw);
+  deps.deadlines.allowStreaming(request.raw);
   const format = isCells ? 'cells' : encoding;
-  return streamLoad(request, { format, bytesMax, memory: parts.memory }, load);
+  return streamLoad(request, { format, bytesMax, memory: deps.memory }, load);
 }
 
 /** A refused load says how the transaction stands. */
-async function stateOf(parts: ApiParts, parameters: Parameters): Promise<Parameters> {
+async function stateOf(deps: ApiDependencies, parameters: Parameters): Promise<Parameters> {
   try {
-    const { state } = await parts.connection.transactions.status(nameOf(parameters));
+    const { state } = await deps.connection.transactions.status(nameOf(parameters));
     return { state };
   } catch (error) {
     if (error instanceof TransactionException) return {};

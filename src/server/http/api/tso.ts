@@ -10,7 +10,7 @@ import type { Membership, OracleSnapshot } from '../../../tso/index.ts';
 import { HttpRefusal } from './answers.ts';
 import { forward, isForwardedTo } from './forward.ts';
 import type { Master, TextAnswer } from './forward.ts';
-import type { ApiParts, RouteParts } from './parts.ts';
+import type { ApiDependencies, RouteDependencies } from './dependencies.ts';
 import { badRequest, jsonBody, numberOf } from './request.ts';
 
 const COUNT_MAX = 10_000;
@@ -28,7 +28,7 @@ export interface TsoSource {
 }
 
 /** Returns a store's oracle. It always allocates itself; `tsoMasterUrl` redirects only reads. */
-export function storeTsoSource({ connection, options }: ApiParts): TsoSource {
+export function storeTsoSource({ connection, options }: ApiDependencies): TsoSource {
   const { tsoMasterUrl: url } = options;
   const snapshot = (): OracleSnapshot => {
     connection.service.checkOpen();
@@ -48,7 +48,11 @@ export function storeTsoSource({ connection, options }: ApiParts): TsoSource {
   };
 }
 
-export function addTsoRoutes(app: FastifyInstance, parts: RouteParts, source: TsoSource): void {
+export function addTsoRoutes(
+  app: FastifyInstance,
+  deps: RouteDependencies,
+  source: TsoSource,
+): void {
   const route = (
     method: 'GET' | 'POST',
     handler: (request: FastifyRequest) => Promise<TextAnswer>,
@@ -59,12 +63,12 @@ export function addTsoRoutes(app: FastifyInstance, parts: RouteParts, source: Ts
       handler: async (request, reply) => {
         let envelope: TextAnswer;
         try {
-          parts.callerOf(request, true);
+          deps.callerOf(request, true);
           envelope = await handler(request);
         } catch (error) {
           envelope = failure(error);
         }
-        return send(reply, envelope, parts.options.dorisStatusCodes === true);
+        return send(reply, envelope, deps.options.dorisStatusCodes === true);
       },
     });
   };
@@ -77,7 +81,7 @@ export function addTsoRoutes(app: FastifyInstance, parts: RouteParts, source: Ts
     if (master === null) return state(await source.snapshot());
     // A master without an id is not told that the request was forwarded.
     const path = master.id === undefined ? '/api/tso?local=true' : '/api/tso';
-    return withAddress(await forward(parts, master, request, { path }), master);
+    return withAddress(await forward(deps, master, request, { path }), master);
   });
   route('POST', async (request) => {
     const count = numberOf(await jsonBody(request, BODY_BYTES_MAX), 'count') ?? 1;
@@ -85,7 +89,7 @@ export function addTsoRoutes(app: FastifyInstance, parts: RouteParts, source: Ts
     const master = isForwardedTo(request, source.id) ? null : source.remoteMaster('POST');
     if (master !== null) {
       const call = { path: '/api/tso', body: { count } };
-      return withAddress(await forward(parts, master, request, call), master);
+      return withAddress(await forward(deps, master, request, call), master);
     }
     const { first, last } = await source.allocate(count);
     return success(`{"first":"${first}","last":"${last}"}`);

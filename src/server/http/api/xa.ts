@@ -5,7 +5,7 @@ import type { TransactionStatus, XaCode, Xid } from '../../../model/index.ts';
 import { XaVerbs, labelOfXid, xaExceptionOf } from '../../../txn/index.ts';
 import { shownError, shownStatus } from './answers.ts';
 import type { Answer } from './answers.ts';
-import type { ApiParts } from './parts.ts';
+import type { ApiDependencies } from './dependencies.ts';
 import { bigintOf, checkServer, flagOf, jsonBody, numberOf, textOf } from './request.ts';
 import type { Parameters } from './request.ts';
 import { beginOf, loadBody } from './transactions.ts';
@@ -27,11 +27,11 @@ const STATUS_OF: Readonly<Record<XaCode, number>> = {
 
 type Verb = (xid: Xid, parameters: Parameters) => Promise<Readonly<Record<string, unknown>>>;
 
-export function addXaRoutes(app: FastifyInstance, parts: ApiParts): void {
-  const { transactions } = parts.connection;
+export function addXaRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+  const { transactions } = deps.connection;
   const xa = new XaVerbs(transactions);
   const verb = (name: string, run: Verb): void => {
-    parts.add(app, ['POST', 'PUT'], `/api/xa/${name}`, async (request) => {
+    deps.add(app, ['POST', 'PUT'], `/api/xa/${name}`, async (request) => {
       return answerOf(async () => {
         const parameters = await jsonBody(request, BODY_BYTES_MAX);
         checkServer(parameters, transactions.serverId);
@@ -66,16 +66,16 @@ export function addXaRoutes(app: FastifyInstance, parts: ApiParts): void {
     await xa.forget(xid);
     return { xa: 'XA_OK' };
   });
-  parts.add(app, ['POST', 'PUT'], '/api/xa/load', async (request) => {
+  deps.add(app, ['POST', 'PUT'], '/api/xa/load', async (request) => {
     const query = request.query as Parameters;
     return answerOf(async () => {
       checkServer(query, transactions.serverId);
       const name = { label: labelOfXid(xidOf(query)), namespace: 'default' };
-      const result = await loadBody(parts, request, { ...query, ...name });
+      const result = await loadBody(deps, request, { ...query, ...name });
       return { xa: 'XA_OK', ...result };
     });
   });
-  parts.add(app, ['GET'], '/api/xa/recover', async (request) => {
+  deps.add(app, ['GET'], '/api/xa/recover', async (request) => {
     const query = request.query as Parameters;
     return answerOf(async () => {
       checkServer(query, transactions.serverId);

@@ -1,6 +1,6 @@
 /** ClientService: reads and writes of HBase's clients (Client.proto). */
 import { RemoteException } from '../exceptions.ts';
-import type { RpcMethod, RpcService, ServerParts } from '../service.ts';
+import type { RpcMethod, RpcService, ServerDependencies } from '../service.ts';
 import { BulkLoads } from './bulk_load.ts';
 import { Endpoints } from './endpoints.ts';
 import { Gets } from './get.ts';
@@ -11,17 +11,17 @@ import { Scans } from './scan.ts';
 import { Scanners } from './scanners.ts';
 
 /** The service of a running server; `close` ends its scanners. */
-export function clientService(parts: ServerParts): RpcService {
-  const { engine, env, limits, systemRegions } = parts;
+export function clientService(deps: ServerDependencies): RpcService {
+  const { engine, env, limits, systemRegions } = deps;
   const regions = new RegionFinder(engine, systemRegions);
-  const scanners = new Scanners(env, parts.memory, limits);
+  const scanners = new Scanners(env, deps.memory, limits);
   const gets = new Gets(engine, regions);
   const mutates = new Mutates(engine, regions);
   const endpoints = new Endpoints(engine, regions, mutates);
   const answerBytesMax = limits.scanBytesMax;
   const multi = new Multi({ engine, regions, gets, mutates, endpoints, answerBytesMax });
   const scans = new Scans({ engine, env, regions, scanners, limits });
-  const bulkLoads = new BulkLoads(engine, regions, env.fs, parts.paths);
+  const bulkLoads = new BulkLoads(engine, regions, env.fs, deps.paths);
   const methods: [string, RpcMethod][] = [
     ['Get', (call) => gets.get(call)],
     ['Mutate', (call) => mutates.mutate(call)],

@@ -108,7 +108,7 @@ export class Multi {
   readonly #endpoints: Endpoints;
   readonly #answerBytesMax: number;
 
-  constructor(parts: {
+  constructor(deps: {
     readonly engine: RegionService;
     readonly regions: RegionFinder;
     readonly gets: Gets;
@@ -116,12 +116,12 @@ export class Multi {
     readonly endpoints: Endpoints;
     readonly answerBytesMax: number;
   }) {
-    this.#engine = parts.engine;
-    this.#regions = parts.regions;
-    this.#gets = parts.gets;
-    this.#mutates = parts.mutates;
-    this.#endpoints = parts.endpoints;
-    this.#answerBytesMax = parts.answerBytesMax;
+    this.#engine = deps.engine;
+    this.#regions = deps.regions;
+    this.#gets = deps.gets;
+    this.#mutates = deps.mutates;
+    this.#endpoints = deps.endpoints;
+    this.#answerBytesMax = deps.answerBytesMax;
   }
 
   multi(call: RpcCall): Promise<RpcAnswer> | RpcAnswer {

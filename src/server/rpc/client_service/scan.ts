@@ -61,19 +61,19 @@ export class Scans {
   readonly #aheadRoom: AheadRoom;
   readonly #spares: SpareBatches = new SpareBatches();
 
-  constructor(parts: {
+  constructor(deps: {
     readonly engine: RegionService;
     readonly env: Env;
     readonly regions: RegionFinder;
     readonly scanners: Scanners;
     readonly limits: RpcLimits;
   }) {
-    this.#engine = parts.engine;
-    this.#env = parts.env;
-    this.#regions = parts.regions;
-    this.#scanners = parts.scanners;
-    this.#limits = parts.limits;
-    this.#aheadRoom = { bytesLeft: parts.limits.scanAheadBytesMax };
+    this.#engine = deps.engine;
+    this.#env = deps.env;
+    this.#regions = deps.regions;
+    this.#scanners = deps.scanners;
+    this.#limits = deps.limits;
+    this.#aheadRoom = { bytesLeft: deps.limits.scanAheadBytesMax };
   }
 
   scan(call: RpcCall): RpcAnswer | Promise<RpcAnswer> {

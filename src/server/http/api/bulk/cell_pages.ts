@@ -13,7 +13,7 @@ import { CellBatch } from '../../../../region/index.ts';
 import type { RegionScanner } from '../../../../region/index.ts';
 import { bytesOf } from '../byte_text.ts';
 import { project, projectionOf } from './cell_blocks.ts';
-import type { ApiParts } from '../parts.ts';
+import type { ApiDependencies } from '../dependencies.ts';
 import { selectedColumns } from '../read_options.ts';
 import { badRequest, bigintOf, checkServer, jsonBody, numberOf, refuse } from '../request.ts';
 import type { Parameters } from '../request.ts';
@@ -32,9 +32,9 @@ interface Page {
   readonly nextStart: Uint8Array | null;
 }
 
-export function addCellPageRoute(app: FastifyInstance, parts: ApiParts): void {
-  const { service, leasedPins, transactions } = parts.connection;
-  parts.add(app, ['POST'], '/api/tables/:table/cells', async (request) => {
+export function addCellPageRoute(app: FastifyInstance, deps: ApiDependencies): void {
+  const { service, leasedPins, transactions } = deps.connection;
+  deps.add(app, ['POST'], '/api/tables/:table/cells', async (request) => {
     const body = await jsonBody(request, BODY_BYTES_MAX);
     checkServer(body, transactions.serverId);
     const spec = specOf(body);

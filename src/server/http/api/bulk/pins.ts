@@ -9,7 +9,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { PinDescription } from '../../../../model/index.ts';
 import type { Answer } from '../answers.ts';
-import type { ApiParts } from '../parts.ts';
+import type { ApiDependencies } from '../dependencies.ts';
 import { badRequest, bigintOf, checkServer, jsonBody, secondsOf, textOf } from '../request.ts';
 import type { Parameters } from '../request.ts';
 
@@ -18,8 +18,8 @@ const OWNER_LENGTH_MAX = 300;
 const LEASE_MS: number = 3600 * 1000;
 const LEASE_MS_MAX: number = 7 * 24 * LEASE_MS;
 
-export function addPinRoutes(app: FastifyInstance, parts: ApiParts): void {
-  const { leasedPins: pins, transactions } = parts.connection;
+export function addPinRoutes(app: FastifyInstance, deps: ApiDependencies): void {
+  const { leasedPins: pins, transactions } = deps.connection;
   const { serverId } = transactions;
   const ok = (members: object): Answer => ({
     status: 200,
@@ -31,18 +31,18 @@ export function addPinRoutes(app: FastifyInstance, parts: ApiParts): void {
     checkServer(parameters, serverId);
     return parameters;
   };
-  parts.add(app, ['GET'], '/api/pins', async (request) => {
+  deps.add(app, ['GET'], '/api/pins', async (request) => {
     checkServer(request.query as Parameters, serverId);
     return ok({ pins: pins.list().map(pinJson) });
   });
-  parts.add(app, ['POST'], '/api/pins', async (request) =>
+  deps.add(app, ['POST'], '/api/pins', async (request) =>
     ok(pinJson(await pins.create(leaseOf(await parametersOf(request))))),
   );
-  parts.add(app, ['POST'], '/api/pins/renew', async (request) => {
+  deps.add(app, ['POST'], '/api/pins/renew', async (request) => {
     const parameters = await parametersOf(request);
     return ok(pinJson(await pins.renew(pinOf(parameters), leaseOf(parameters))));
   });
-  parts.add(app, ['POST'], '/api/pins/release', async (request) => {
+  deps.add(app, ['POST'], '/api/pins/release', async (request) => {
     await pins.release(pinOf(await parametersOf(request)));
     return ok({});
   });

@@ -18,7 +18,7 @@ import { shownError } from '../answers.ts';
 import { bytesOf } from '../byte_text.ts';
 import { encodeRow, project, projectionOf } from './cell_blocks.ts';
 import type { Projection } from './cell_blocks.ts';
-import type { ApiParts } from '../parts.ts';
+import type { ApiDependencies } from '../dependencies.ts';
 import { columnsOf } from '../read_options.ts';
 import { badRequest, bigintOf, checkServer, flagOf, jsonBody } from '../request.ts';
 import type { Parameters } from '../request.ts';
@@ -30,15 +30,15 @@ const KIND_ERROR = 2;
 
 const BODY_BYTES_MAX: number = 1024 * 1024;
 
-export function addRowChangesRoute(app: FastifyInstance, parts: ApiParts): void {
-  const { connection } = parts;
+export function addRowChangesRoute(app: FastifyInstance, deps: ApiDependencies): void {
+  const { connection } = deps;
   // These responses never end, so a server that closes does not wait for them.
   const closers = new Set<() => void>();
   app.addHook('preClose', (done) => {
     for (const close of closers) close();
     done();
   });
-  parts.add(app, ['POST'], '/api/tables/:table/changes', async (request, _caller, reply) => {
+  deps.add(app, ['POST'], '/api/tables/:table/changes', async (request, _caller, reply) => {
     const stop = new AbortController();
     const close = (): void => void reply.raw.destroy();
     closers.add(close);

@@ -23,14 +23,14 @@ export interface ApiOptions {
 }
 
 /** What the routes of a store share. */
-export interface ApiParts extends RouteParts {
+export interface ApiDependencies extends RouteDependencies {
   readonly connection: StoreConnection;
   readonly paths: AllowedPaths;
   readonly deadlines: BodyDeadlines;
 }
 
 /** What every route needs, with or without a store. */
-export interface RouteParts {
+export interface RouteDependencies {
   /** The machine's, also where the store is in memory. */
   readonly env: Env;
   readonly memory: RequestMemory;
