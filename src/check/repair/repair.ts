@@ -97,7 +97,7 @@ async function findManifest(env: Env, layout: DataLayout): Promise<FoundManifest
 
 /** Fills the plan, and returns the damage that a repair leaves alone. Writes nothing. */
 async function planRepair(plan: RepairPlan, found: FoundManifest): Promise<Finding[]> {
-  const { context, layout, state } = plan;
+  const { layout, state } = plan;
   const unfinished = await readUnfinished(plan.fs, layout);
   if (unfinished !== null) {
     plan.actions.push('finish an interrupted repair, whose losses are listed again');
