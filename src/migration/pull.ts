@@ -63,24 +63,25 @@ export async function pullTables(
     replace: options.replace === true,
     isFollowing: follow !== undefined,
   };
-  const pull = (): Promise<PullReport> =>
-    withCluster(store, { url, options: options.connection }, work, async (cluster) => {
-      const targets = new PullTargets(store);
-      const clusterId = await readClusterId(cluster);
-      try {
-        return await pullFrom({ ...request, store, cluster, work, targets, clusterId }, options);
-      } catch (error) {
-        const isRefusal =
-          error instanceof MigrationException || error instanceof TableNotFoundException;
-        // A repeat with `replace` begins again, and so does one whose peer was removed.
-        const kept =
-          isRefusal || request.replace || request.isFollowing ? await targets.undo() : [];
-        if (kept.length > 0 && isError(error)) {
-          error.message += `. Local writes during the pull are kept in snapshot ${kept.join(', ')}`;
-        }
-        throw error;
+  const pull = async (): Promise<PullReport> => {
+    const targets = new PullTargets(store);
+    const link = { url, options: options.connection };
+    try {
+      return await withCluster(store, link, work, async (cluster) => {
+        const clusterId = await readClusterId(cluster);
+        return pullFrom({ ...request, store, cluster, work, targets, clusterId }, options);
+      });
+    } catch (error) {
+      const isRefusal =
+        error instanceof MigrationException || error instanceof TableNotFoundException;
+      // A repeat with `replace` begins again, and so does one whose peer was removed.
+      const kept = isRefusal || request.replace || request.isFollowing ? await targets.undo() : [];
+      if (kept.length > 0 && isError(error)) {
+        error.message += `. Local writes during the pull are kept in snapshot ${kept.join(', ')}`;
       }
-    });
+      throw error;
+    }
+  };
   if (follow === undefined) return pull();
   checkFollow(store, follow, range);
   return exclusively(store.server, 'pull --follow', pull);

@@ -321,7 +321,8 @@ describe('pull', TIMEOUT, () => {
     expect(await dump(s.store.table(s.name))).toEqual(THEIRS);
   });
 
-  test.each(['begins again', 'fails'])('keeps local writes when it %s', async (how) => {
+  const ENDS = ['begins again', 'fails', 'has its connection aborted'];
+  test.each(ENDS)('keeps local writes when it %s', async (how) => {
     await using s = await sides();
     await create(s.cluster, s.name);
     let isWritten = false;
@@ -329,8 +330,11 @@ describe('pull', TIMEOUT, () => {
       await putTheirs(s.store, s.name);
       isWritten = true;
       if (how === 'begins again') await s.cluster.admin.truncateTable(s.name);
+      // While the copy waits here, only the connection's watch asks whether to stop.
+      if (how === ENDS[2])
+        await vi.waitFor(() => expect(isStopped).toHaveReturnedWith(true), 30_000);
     });
-    const isStopped = () => isWritten && how === 'fails';
+    const isStopped = vi.fn(() => isWritten && how !== 'begins again');
     const pulled = pullTables(s.store, s.url, { tables: [s.name], replace: true, isStopped });
     await expect(pulled).rejects.toThrow(`kept in snapshot ${s.name}-replaced-1`);
     expect(await s.store.admin.listTables()).toEqual([]);
