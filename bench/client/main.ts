@@ -23,7 +23,7 @@ const HELP = `npm run bench -- client [options]   (Linux, JDK 17, Maven)
   --seconds 1.2           of a turn
   --warm-up 4             seconds of each client in each workload before the turns
   --callers 16            concurrent callers or threads; scans have one
-  --save                  write bench/results/client.json and the table of docs/cluster.md`;
+  --save                  write bench/results/client.json and the table of docs/bench.md`;
 
 const { values: options } = parseArgs({
   options: {

@@ -1,9 +1,9 @@
-/** Prints the benchmark's samples as a table, and saves them with the table of docs/cluster.md. */
+/** Prints the benchmark's samples as a table, and saves them with the table of docs/bench.md. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import { JAVA_CLIENT, REST_CLIENT } from './contestants.ts';
 
-const PAGE = 'docs/cluster.md';
+const PAGE = 'docs/bench.md';
 const RESULTS = 'bench/results/client.json';
 const FIGURES = /(?<=<!-- bench:client -->\n)[^]*(?=<!-- \/bench:client -->)/;
 

@@ -4,7 +4,7 @@
 # the last build.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
-. "$root/test/interop/recipes/blocks.sh"
+. "$root/test/interop/kits/blocks.sh"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 version=$(node -p 'require(process.argv[1]).version' "$root/package.json")

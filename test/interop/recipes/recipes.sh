@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the Go recipe of docs/testing-hbase.md as the page has it. Needs a build and Go.
+# Runs the Go recipe of examples/. Needs a build and Go.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 work=$(mktemp -d)
@@ -9,9 +9,7 @@ mkdir -p node_modules/.bin
 ln -s "$root" node_modules/cellardb
 ln -s "$root/dist/cli/main.cjs" node_modules/.bin/cellardb
 
-. "$root/test/interop/recipes/blocks.sh"
-
-block go 1 >orders_test.go
+cp "$root/examples/cellar_test.go" orders_test.go
 cat >>orders_test.go <<'GO'
 
 func TestReset(t *testing.T) {

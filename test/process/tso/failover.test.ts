@@ -136,11 +136,11 @@ test.skipIf(process.platform === 'win32')(
   },
 );
 
-test('the example of docs/oracle.md, and a handover at SIGTERM', async () => {
-  const page = readFileSync(new URL('../../../docs/oracle.md', import.meta.url), 'utf8');
+test('the example of docs/cluster.md, and a handover at SIGTERM', async () => {
+  const page = readFileSync(new URL('../../../docs/cluster.md', import.meta.url), 'utf8');
   const nodes: Served[] = [];
   let output = '';
-  for (const line of /```sh\n([^`]*)```/.exec(page)![1]!.trim().split('\n')) {
+  for (const line of /```sh\n(cellar tso [^`]*)```/.exec(page)![1]!.trim().split('\n')) {
     const args = line
       .replace(/^cellar |\s*[&#].*$/g, '')
       .replace('hbase+zk://localhost:2181/hbase', `${url} --table ${table}_docs`)

@@ -100,31 +100,56 @@ function commands(): string {
 }
 
 /** What the engine does with each attribute. A new attribute must be added here. */
-const TREATMENTS = {
-  honoured: `VERSIONS MIN_VERSIONS TTL KEEP_DELETED_CELLS NEW_VERSION_BEHAVIOR DATA_BLOCK_ENCODING
-    BLOOMFILTER IN_MEMORY COMPRESSION BLOCKSIZE DURABILITY FILE_LAYOUT STORE_FILE_SYNC READONLY CHANGE_BEFORE
-    MAX_FILESIZE MEMSTORE_FLUSHSIZE SPLIT_POLICY COMPACTION_ENABLED SPLIT_ENABLED MERGE_ENABLED
-    REGION_REPLICATION NORMALIZATION_ENABLED NORMALIZER_TARGET_REGION_COUNT
-    NORMALIZER_TARGET_REGION_SIZE_MB`,
-  ignored: `INDEX_BLOCK_ENCODING REPLICATION_SCOPE BLOCKCACHE CACHE_DATA_ON_WRITE
-    CACHE_INDEX_ON_WRITE CACHE_BLOOMS_ON_WRITE EVICT_BLOCKS_ON_CLOSE PREFETCH_BLOCKS_ON_OPEN
-    COMPRESS_TAGS COMPRESSION_COMPACT COMPRESSION_COMPACT_MAJOR COMPRESSION_COMPACT_MINOR
-    DFS_REPLICATION STORAGE_POLICY IN_MEMORY_COMPACTION IS_MOB MOB_THRESHOLD
-    MOB_COMPACT_PARTITION_POLICY ENCRYPTION_KEY FLUSH_POLICY REGION_MEMSTORE_REPLICATION PRIORITY
-    IS_META OWNER ERASURE_CODING_POLICY`,
-  refused: 'ENCRYPTION',
+const HONOURED = {
+  VERSIONS: 'versions that a column keeps',
+  MIN_VERSIONS: 'versions that outlive the TTL',
+  TTL: 'seconds for which a cell lives',
+  KEEP_DELETED_CELLS: '`TRUE` or `TTL` keeps deleted cells for reads by time range',
+  NEW_VERSION_BEHAVIOR: 'a delete hides only earlier writes',
+  BLOOMFILTER: '`NONE`, `ROW`, `ROWCOL` or `ROWPREFIX_FIXED_LENGTH`',
+  IN_MEMORY: 'the cache prefers its blocks',
+  COMPRESSION: '`GZ`, `SNAPPY`, `LZ4` or `ZSTD`',
+  DATA_BLOCK_ENCODING: '`PREFIX`, `DIFF`, `FAST_DIFF` or `ROW_INDEX_V1`',
+  BLOCKSIZE: 'bytes of a block, at most',
+  FILE_LAYOUT: '* `HBASE` takes those two [literally](concepts.md#store-files)',
+  DURABILITY: 'see [Durability](concepts.md#durability); * of a family',
+  STORE_FILE_SYNC: '* whether a flush waits for its sync',
+  CHANGE_BEFORE: '* logs old rows for [the feed](changes.md#formats)',
+  READONLY: 'refuses writes',
+  MAX_FILESIZE: 'bytes at which a region splits',
+  MEMSTORE_FLUSHSIZE: 'only sets the sizes of the first splits',
+  SPLIT_POLICY: "one of HBase's own policies",
+  COMPACTION_ENABLED: 'applies to requested compactions too',
+  SPLIT_ENABLED: 'whether regions split',
+  MERGE_ENABLED: 'whether regions merge',
+  REGION_REPLICATION: 'each replica is the region itself',
+  NORMALIZATION_ENABLED: 'whether the normalizer splits and merges',
+  NORMALIZER_TARGET_REGION_COUNT: 'its aim',
+  NORMALIZER_TARGET_REGION_SIZE_MB: 'its aim',
 };
+const IGNORED = `INDEX_BLOCK_ENCODING REPLICATION_SCOPE BLOCKCACHE CACHE_DATA_ON_WRITE
+  CACHE_INDEX_ON_WRITE CACHE_BLOOMS_ON_WRITE EVICT_BLOCKS_ON_CLOSE PREFETCH_BLOCKS_ON_OPEN
+  COMPRESS_TAGS COMPRESSION_COMPACT COMPRESSION_COMPACT_MAJOR COMPRESSION_COMPACT_MINOR
+  DFS_REPLICATION STORAGE_POLICY IN_MEMORY_COMPACTION IS_MOB MOB_THRESHOLD
+  MOB_COMPACT_PARTITION_POLICY ENCRYPTION_KEY FLUSH_POLICY REGION_MEMSTORE_REPLICATION PRIORITY
+  IS_META OWNER ERASURE_CODING_POLICY`.split(/\s+/);
 
 function attributes(): string {
-  const lists = [FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES].map((list) => list.map(({ name }) => name));
-  expect(Object.values(TREATMENTS).join(' ').split(/\s+/).sort()).toEqual(
-    [...new Set(lists.flat())].sort(),
+  const all = [
+    ...FAMILY_ATTRIBUTES.map((one) => ({ ...one, of: 'family' })),
+    ...TABLE_ATTRIBUTES.map((one) => ({ ...one, of: 'table' })),
+  ];
+  expect([...Object.keys(HONOURED), ...IGNORED, 'ENCRYPTION'].sort()).toEqual(
+    [...new Set(all.map(({ name }) => name))].sort(),
   );
-  const rows = Object.entries(TREATMENTS).map(([treatment, names]) => {
-    const isTreated = (name: string): boolean => names.split(/\s+/).includes(name);
-    return [treatment, ...lists.map((list) => list.filter(isTreated).sort().map(code).join(' '))];
+  const rows = Object.entries(HONOURED).map(([name, meaning]) => {
+    const found = all.filter((one) => one.name === name);
+    const initial = name === 'TTL' ? 'FOREVER' : (found.at(-1)!.default ?? '');
+    return [code(name), found.length > 1 ? 'both' : found[0]!.of, initial, meaning];
   });
-  return table(['', 'of a family', 'of a table'], rows);
+  const ignored = IGNORED.toSorted().map(code).join(' ');
+  return `${table(['attribute', 'of', 'default', 'meaning'], rows)}
+\`ENCRYPTION\` is refused. These are stored and reported, and have no other effect: ${ignored}.`;
 }
 
 test.each([

@@ -20,10 +20,15 @@ function table(first: string): Record<string, string>[] {
   return rows.map((row) => Object.fromEntries(headings!.map((name, i) => [name, row[i]!])));
 }
 
-const ROWS = new Map(table('filter').map((row) => [row['filter']!, row]));
-const EXAMPLES = table('filter and arguments').map((row) => ({
-  type: row['filter and arguments']!.split('(')[0]!,
-  spec: parseFilter(row['for example']!.slice(1, -1)),
+const ROWS = table('filter').map((row) => ({
+  type: row['filter']!.replace(/[¹²]$/, ''),
+  hints: row['filter']!.endsWith('¹'),
+  isOnWholeRows: row['filter']!.endsWith('²'),
+  example: row['arguments in the language']?.slice(1, -1),
+}));
+const EXAMPLES = ROWS.filter(({ example }) => example).map(({ type, example }) => ({
+  type,
+  spec: parseFilter(`${type}${example}`),
 }));
 const OTHERS: FilterSpec[] = [
   // It gives hints only with a column offset, which the language cannot express.
@@ -36,13 +41,9 @@ const OTHERS: FilterSpec[] = [
   { type: 'SkipFilter', filter: { type: 'FirstKeyOnlyFilter' } },
   { type: 'WhileMatchFilter', filter: { type: 'FirstKeyOnlyFilter' } },
 ];
-const yesOrNo = (value: boolean): string => (value ? 'yes' : 'no');
 
-test('every filter has a row, which says whether the language knows it', () => {
-  expect([...ROWS.keys()]).toEqual([...FILTER_TYPES].sort());
-  for (const [type, row] of ROWS) {
-    expect(row['language'], type).toBe(yesOrNo(LANGUAGE_FILTERS.has(type)));
-  }
+test('every filter has a row', () => {
+  expect(ROWS.map(({ type }) => type)).toEqual([...FILTER_TYPES].sort());
 });
 
 const SAMPLES = new Map(
@@ -51,9 +52,9 @@ const SAMPLES = new Map(
 
 test.each([...SAMPLES.values()])('the row of $type', (spec) => {
   const filter = filterMaker(spec)({ reversed: false, random: () => 0 });
-  expect(ROWS.get(spec.type)).toMatchObject({
-    hint: yesOrNo(filter.nextCellHint !== BaseFilter.prototype.nextCellHint),
-    'whole rows': yesOrNo(filter.hasFilterRow()),
+  expect(ROWS.find(({ type }) => type === spec.type)).toMatchObject({
+    hints: filter.nextCellHint !== BaseFilter.prototype.nextCellHint,
+    isOnWholeRows: filter.hasFilterRow(),
   });
 });
 

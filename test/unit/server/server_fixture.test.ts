@@ -1,4 +1,4 @@
-/** The ready-made fixture, used as docs/server.md shows it. */
+/** The ready-made fixture, used as docs/testing.md describes it. */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { serverFixture } from '../../../src/index.ts';
 

@@ -1,4 +1,4 @@
-# Sourced by the suites that run docs/testing-hbase.md. Needs `root`.
+# Sourced by run.sh, to run docs/testing-hbase.md. Needs `root`.
 
 # block LANGUAGE N: prints the page's Nth block of that language.
 block() {
