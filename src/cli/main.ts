@@ -9,7 +9,7 @@
  */
 import { fileURLToPath } from 'node:url';
 // Not by way of the folder's index, which would load all that the bundle is there to replace.
-import { runCompiled } from '../io/compiled_program.ts';
+import { hasModules, runCompiled } from '../io/compiled_program.ts';
 import type { CompiledProgram } from '../io/compiled_program.ts';
 
 /** A server that was talked to has compiled more of the program than any other command. */
@@ -21,7 +21,7 @@ const isForDebugging =
   process.execArgv.some((flag) => /^--(inspect|enable-source-maps)/.test(flag));
 
 function bundled(): CompiledProgram | null {
-  if (isForDebugging) return null;
+  if (isForDebugging && hasModules()) return null;
   return runCompiled(fileURLToPath(new URL('../bundle/cellar.cjs', import.meta.url)));
 }
 

@@ -16,7 +16,7 @@
  *         56     n  code    V8's; it is refused by another version of V8 or under other flags
  */
 import { createHash } from 'node:crypto';
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -140,3 +140,6 @@ function readCode(file: string): Buffer | null {
     return null; // Not there yet, or not to be read: the program starts without.
   }
 }
+
+/** Returns whether the single modules lie beside the bundles: in a checkout, not in the package. */
+export const hasModules = (): boolean => existsSync(new URL('../index.js', import.meta.url));

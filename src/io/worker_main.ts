@@ -3,7 +3,7 @@
  * the build has made it (scripts/bundle.mjs), which spares two thirds of the time, else from the modules.
  */
 import { fileURLToPath } from 'node:url';
-import { runCompiled } from './compiled_program.ts';
+import { hasModules, runCompiled } from './compiled_program.ts';
 import type { WorkerOptions } from './worker_jobs.ts';
 
 /** What the file of jobs exports. */
@@ -15,7 +15,7 @@ interface JobsBundle {
 
 const root = new URL('../', import.meta.url);
 const bundle =
-  process.env['CELLAR_BUNDLE'] === 'off'
+  process.env['CELLAR_BUNDLE'] === 'off' && hasModules()
     ? null
     : runCompiled(fileURLToPath(new URL('bundle/jobs.cjs', root)));
 if (bundle === null) {

@@ -68,6 +68,15 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
     expect(packed.filter((file) => file.startsWith('bench/'))).toEqual([]);
   });
 
+  test('has bundles instead of modules, and its command runs them under any flag', async () => {
+    expect(packed.filter((file) => /\.map$|^dist\/engine\//.test(file))).toEqual([]);
+    const main = path.join(app, 'node_modules/cellardb/dist/cli/main.cjs');
+    const script = ["create 't', 'f'", "put 't', 'r', 'f:q', 'v'", "flush 't'", "count 't'"];
+    const command = [main, 'shell', 'store', ...script.flatMap((line) => ['-e', line])];
+    const args = ['CELLAR_BUNDLE=off', process.execPath, '--enable-source-maps', ...command];
+    expect((await run('env', args)).out).toContain('1 row(s)');
+  });
+
   test.each([
     { kind: 'CommonJS', flags: [], match: 'cjs', count: 8 },
     { kind: 'ES modules', flags: ['--experimental-vm-modules'], match: 'mjs', count: 6 },
