@@ -156,7 +156,7 @@ test.each([
   { page: 'docs/differences.md', name: 'attributes', generate: attributes },
   { page: 'docs/settings.md', name: 'options', generate: options },
   { page: 'docs/settings.md', name: 'knobs', generate: knobs },
-  { page: 'docs/http.md', name: 'routes', generate: routes },
+  { page: 'docs/reference.md', name: 'routes', generate: routes },
   { page: 'docs/commands.md', name: 'commands', generate: commands },
 ])('the $name of $page are current', ({ page, name, generate }) => {
   const part = new RegExp(`(?<=<!-- generated: ${name} -->\n)[^]*?(?=<!-- /generated -->)`);
