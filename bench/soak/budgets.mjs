@@ -15,7 +15,7 @@ export const BUDGETS_MIB = {
   blockCache: 32,
   /** Not the default either. The stalled uploads alone offer three times as much. */
   requestMemory: 96,
-  // What `docs/limits.md` allows beyond the request memory.
+  // What `docs/bench.md` allows beyond the request memory.
   oneRequest: UPLOAD_BYTES / MIB,
   admittedRpcCalls: 16,
   smallRequests: (SOCKETS_FILLED * 65_536) / MIB,

@@ -1,4 +1,4 @@
-/** The limits of HBase's RPC and of `connect()`. `docs/limits.md` says what happens at each. */
+/** The limits of HBase's RPC and of `connect()`. `docs/reference.md` says what happens at each. */
 export interface RpcLimits {
   /** Lowered to a quarter of the process's limit of file descriptors. */
   readonly connectionsMax: number;

@@ -1,4 +1,4 @@
-/** The table of `docs/limits.md` has the code's numbers, and every limit of a listener. */
+/** The table of `docs/reference.md` has the code's numbers, and every limit of a listener. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { settingsOf } from '../../../src/engine/options.ts';
@@ -94,7 +94,7 @@ const SETTINGS = new Map([
   ...prefixed('', { ...settingsOf({}), ...TRANSACTION_KNOB_DEFAULTS }),
 ]);
 
-const ROWS = read('docs/limits.md')
+const ROWS = read('docs/reference.md')
   .match(/^\| Limit [^]*?\n\n/m)![0]
   .trim()
   .split('\n')
@@ -127,6 +127,17 @@ test('every default in the table is the one in the code', () => {
     return evaluate(amount) * (UNITS[unit] ?? 1) !== actual;
   });
   expect(wrong).toEqual([]);
+});
+
+test('docs/limits.md repeats rows of the table', () => {
+  const rows = [...read('docs/limits.md').matchAll(/^\| .+ \| (\d.*?) \|(.*)\|$/gm)];
+  expect(rows.length).toBeGreaterThan(10);
+  const unknown = rows.filter(([, amount, settings]) => {
+    const name = /`(.*?)`/.exec(settings!)?.[1] ?? '';
+    const stated = amount!.replace(' bytes', '');
+    return !ROWS.some((row) => row.stated === stated && row.setting.includes(name));
+  });
+  expect(unknown.map(([row]) => row)).toEqual([]);
 });
 
 test('the table has every limit of the listeners, and every constant above', () => {
