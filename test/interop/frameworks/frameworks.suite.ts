@@ -1,0 +1,171 @@
+/** The packed library in Next, Vite and y-leveldb. Needs a build and the npm registry. */
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { ROOT } from '../../support/pages.ts';
+
+const FRAMEWORKS = {
+  next: '16.5.3',
+  react: '19.3.1',
+  'react-dom': '19.3.1',
+  vite: '8.4.6',
+  'y-leveldb': '0.2.0',
+  yjs: '13.6.33',
+};
+const NEXT = 'node_modules/next/dist/bin/next';
+const PATIENCE = { timeout: 150_000, interval: 250 };
+/** Without the test runner's NODE_ENV, which the frameworks would follow. */
+const env = {
+  ...Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !/^(?:VITEST|NODE_ENV$|TEST$)/.test(name)),
+  ),
+  NEXT_TELEMETRY_DISABLED: '1',
+};
+
+let app = '';
+
+const run = (command: string, args: string[], cwd = app) =>
+  promisify(execFile)(command, args, { cwd, env });
+
+function write(name: string, text: string): void {
+  mkdirSync(path.dirname(path.join(app, name)), { recursive: true });
+  writeFileSync(path.join(app, name), text);
+}
+
+beforeAll(async () => {
+  app = mkdtempSync(path.join(tmpdir(), 'cellar-frameworks-'));
+  const pack = ['pack', '--ignore-scripts', '--json', '--pack-destination', app];
+  const [{ filename }] = JSON.parse((await run('npm', pack, ROOT)).stdout);
+  const dependencies = { ...FRAMEWORKS, cellardb: `file:${filename}` };
+  write('package.json', JSON.stringify({ private: true, dependencies }));
+  await run('npm', ['install', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund']);
+});
+
+afterAll(() => rmSync(app, { recursive: true, force: true, maxRetries: 10 }));
+
+/** A module that opens the store whenever it is evaluated and never closes it, as applications do. */
+const counterModule = (folder: string, version: number) => `
+  import { openShared } from 'cellardb';
+  const db = await openShared('${folder}');
+  const families = [{ name: 'f', COMPRESSION: 'LZ4' }];
+  await db.admin.createTable({ name: 't', families }, { ifNotExists: true });
+  export async function hit() {
+    const { result } = await db.table('t').increment('hits', { 'f:n': 1 });
+    await db.admin.flush('t');
+    return { version: ${version}, hits: Number(result.int64('f:n')) };
+  }`;
+
+/** Each route is bundled apart, with a copy of the module. */
+function writeNextRoutes(): void {
+  rmSync(path.join(app, '.next'), { recursive: true, force: true });
+  const route = `
+    import { hit } from '../../counter.js';
+    export const dynamic = 'force-dynamic';
+    export const GET = async () => Response.json(await hit());`;
+  for (const name of ['a', 'b']) write(`app/${name}/route.js`, route);
+}
+
+/** Starts a server and returns a function that counts a hit and checks that none was lost. */
+async function serve(argsFor: (port: string) => string[]) {
+  const probe = createServer().listen(0, '127.0.0.1');
+  await once(probe, 'listening');
+  const { port } = probe.address() as AddressInfo;
+  await once(probe.close(), 'close');
+  const child = spawn(process.execPath, argsFor(String(port)), { cwd: app, env, detached: true });
+  const closed = once(child, 'close');
+  onTestFinished(async () => {
+    process.kill(-child.pid!, 'SIGKILL');
+    await closed;
+  });
+  let log = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (log += text));
+  await vi.waitFor(() => expect(log).toMatch(/ready/i), PATIENCE);
+  let hits = 0;
+  return async (route: string): Promise<number> => {
+    const response = await fetch(`http://127.0.0.1:${port}/${route}`);
+    expect(response.status, log).toBe(200);
+    const body = (await response.json()) as { version: number; hits: number };
+    expect(body.hits).toBe(++hits);
+    return body.version;
+  };
+}
+
+async function editAndReload(folder: string, hit: (route: string) => Promise<number>) {
+  for (let version = 1; version <= 4; version++) {
+    if (version > 1) write('counter.js', counterModule(folder, version));
+    for (const route of ['a', 'b']) {
+      await vi.waitUntil(async () => (await hit(route)) === version, PATIENCE);
+    }
+  }
+  const cellar = ['node_modules/cellardb/dist/cli/main.cjs', 'count', 't', '--data', folder];
+  expect((await run(process.execPath, [...cellar, '--json'])).stdout).toContain('"count":1');
+}
+
+test.each(['--turbopack', '--webpack'])('next build %s, then next start', async (bundler) => {
+  writeNextRoutes();
+  write('counter.js', counterModule(`built${bundler}`, 1));
+  const { stdout, stderr } = await run(process.execPath, [NEXT, 'build', bundler]);
+  expect(stdout + stderr).not.toMatch(/warning|module not found/i);
+  const hit = await serve((port) => [NEXT, 'start', '-H', '127.0.0.1', '-p', port]);
+  expect([await hit('a'), await hit('b')]).toEqual([1, 1]);
+});
+
+test('next dev reloads a module that has the store open', async () => {
+  writeNextRoutes();
+  write('counter.js', counterModule('next-dev', 1));
+  const hit = await serve((port) => [NEXT, 'dev', '-H', '127.0.0.1', '-p', port]);
+  await editAndReload('next-dev', hit);
+});
+
+test('vite reloads a module that has the store open', async () => {
+  write('counter.js', counterModule('vite-dev', 1));
+  write(
+    'vite_server.mjs',
+    `import http from 'node:http';
+    import { createServer } from 'vite';
+    const vite = await createServer({ appType: 'custom', server: { middlewareMode: true, ws: false } });
+    http.createServer(async (request, response) => {
+      const { hit } = await vite.ssrLoadModule('/counter.js');
+      response.end(JSON.stringify(await hit()));
+    }).listen(Number(process.argv[2]), '127.0.0.1', () => console.log('ready'));`,
+  );
+  await editAndReload('vite-dev', await serve((port) => ['vite_server.mjs', port]));
+});
+
+test('y-leveldb loads a document of 14 MiB that was written edit by edit', async () => {
+  write(
+    'document.mjs',
+    `import { CellarLevel } from 'cellardb/level';
+    import { LeveldbPersistence, getLevelUpdates } from 'y-leveldb';
+    import * as Y from 'yjs';
+    const persistence = new LeveldbPersistence('documents', { Level: CellarLevel });
+    const parts = Array.from({ length: 896 }, (_, i) => String(i).padEnd(16 * 1024, '.'));
+    if (process.argv[2] === 'write') {
+      const doc = new Y.Doc();
+      doc.on('update', (update) => persistence.storeUpdate('d', update));
+      for (const part of parts) doc.getArray().push([part]);
+    } else {
+      const text = (await persistence.getYDoc('d')).getArray().toArray().join('');
+      const updates = await persistence._transact((db) => getLevelUpdates(db, 'd'));
+      console.log(text === parts.join(''), text.length, updates.length);
+    }
+    await persistence.destroy();`,
+  );
+  // y-leveldb reports a failed write only by a warning.
+  expect(await run(process.execPath, ['document.mjs', 'write'])).toEqual({
+    stdout: '',
+    stderr: '',
+  });
+  // The first load merges the edits into one value, which the second reads.
+  for (const load of ['first', 'second']) {
+    expect(await run(process.execPath, ['document.mjs', load])).toEqual({
+      stdout: `true ${14 * 1024 * 1024} 1\n`,
+      stderr: '',
+    });
+  }
+});
