@@ -1,5 +1,5 @@
 /** Turns fields that have names, from a header or a JSON object, into puts. */
-import { fromStringBinary } from '../../cell/index.ts';
+import { exactText, fromStringBinary } from '../../cell/index.ts';
 import { IllegalArgumentException, checkFamilyName, toRow } from '../../model/index.ts';
 import { ROW_KEY_NAME, columnName, encodeValue, isNumberType } from '../../model/index.ts';
 import type { CellInput, ValueType } from '../../model/index.ts';
@@ -101,9 +101,14 @@ export class NamedRows {
       this.#tsName === undefined
         ? this.#flags.ts
         : parseTime(this.#tsName, required(fields, this.#tsName));
+    const names = [...fields.keys()].filter(
+      (one) => one !== this.#tsName && !this.key.includes(one),
+    );
+    // A bad value must not hide the later columns from `checkTypes`.
+    for (const name of names) this.#column(name);
     const values: CellInput[] = [];
-    for (const [name, text] of fields) {
-      if (name === this.#tsName || this.key.includes(name)) continue;
+    for (const name of names) {
+      const text = fields.get(name) ?? null;
       const { family, qualifier, type } = this.#column(name);
       const hasType = type !== undefined && type !== 'text';
       if (text === null || (text === '' && (skipEmpty === true || hasType))) continue;
@@ -120,7 +125,7 @@ export class NamedRows {
     const earlier = this.#lineOfKey.get(identity);
     if (earlier !== undefined) {
       throw new IllegalArgumentException(
-        `row key '${Buffer.from(row).toString('utf8', 0, 60)}' repeats line ${earlier}: ` +
+        `row key '${exactText(row).slice(0, 60)}' repeats line ${earlier}: ` +
           'give another --key, or --duplicates to let the later line win',
       );
     }

@@ -101,3 +101,15 @@ test('cellar types refuses what it cannot record, and reports a damaged attribut
   expect(await printed('types t f:é=int,f=json --json')).toContain('"types":{"f":"json",');
   expect(await printed('types t f=', true)).toBe('f:é=int\n');
 });
+
+test.each([
+  ['id;a;b\n1;2,5;7\n', 'a=double,b=int', "column a: '2,5' is not a number of type double"],
+  ['id,a\n-1,x\n-1,y\n', 'id=short', String.raw`row key '\xFF\xFF' repeats line 2`],
+])('a typed load of %j is refused with its cause', async (text, types, cause) => {
+  const harness = new CliHarness();
+  await harness.writeFile('a.csv', text);
+  expect(await harness.run(words(`load t a.csv --create --types ${types}`))).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining(cause),
+  });
+});
