@@ -1,6 +1,6 @@
 /** The headings under which `cellar --help` lists the commands, and a command its options. */
 import { Help, type Command, type Option } from 'commander';
-import { CONNECTION_GROUP } from './target/connect_options.ts';
+import { CONNECTION_GROUP } from './targets/connect_options.ts';
 
 const GROUPS: Readonly<Record<string, string>> = {
   'Tables:': 'create list describe alter types exists drop disable enable truncate namespace',

@@ -94,7 +94,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'runtime',
     'options',
     'results',
-    'target',
+    'targets',
     'load',
     'shell',
     'demo',

@@ -1,8 +1,8 @@
 /** `cellar advertise`: tells a running server which address its clients shall be told. */
 import type { Command } from 'commander';
 import { advertiseAt } from '../../server/index.ts';
-import { serverApi, serverCommand } from '../target/server_api.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { serverApi, serverCommand } from '../targets/server_api.ts';
+import type { TargetOptions } from '../targets/target.ts';
 import type { CliContext } from '../runtime/context.ts';
 
 export function addAdvertiseCommand(program: Command, context: CliContext): void {

@@ -24,14 +24,14 @@ import type { RegionServer } from '../../engine/index.ts';
 import { FolderLockedException } from '../../io/index.ts';
 import type { AsOf, Connection } from '../../model/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
-import { addTargetOptions } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { addTargetOptions } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf } from '../options/arguments.ts';
 import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { addBandwidth, addParallel, parsePairs } from './export.ts';
 import type { Printer } from '../runtime/output.ts';
-import { runOrAsk } from '../target/task.ts';
+import { runOrAsk } from '../targets/task.ts';
 import { printFaults } from './verify.ts';
 import { guarded, workProgress } from '../runtime/work_progress.ts';
 

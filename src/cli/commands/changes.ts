@@ -5,9 +5,9 @@ import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../feed/index.ts';
 import type { FeedEncoding, FeedFormat, FeedMode } from '../../feed/index.ts';
 import { notOnHBase } from '../../client/index.ts';
 import { composeTso } from '../../tso/index.ts';
-import { isHBase } from '../target/hbase.ts';
-import { addTargetOptions, engineOf, withTarget } from '../target/target.ts';
-import type { Target, TargetOptions } from '../target/target.ts';
+import { isHBase } from '../targets/hbase.ts';
+import { addTargetOptions, engineOf, withTarget } from '../targets/target.ts';
+import type { Target, TargetOptions } from '../targets/target.ts';
 import { parseAsOf } from '../options/arguments.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
@@ -89,12 +89,13 @@ async function* readFeed(
   target: Target,
   { from, to, table, format, mode, encoding, follow = false }: ChangesFlags,
   signal: AbortSignal,
-): AsyncGenerator<string> {
+): AsyncGenerator<string, void> {
   if (target.kind === 'http') {
     const query = { from_tso: from, to_tso: to, table, format, mode, encoding, follow };
     // `fetch` gives up a response that is silent for five minutes.
     const heartbeat = follow ? HEARTBEAT_MS : 0;
-    return yield* target.api.lines('/api/changes', { ...query, heartbeat }, signal);
+    yield* target.api.lines('/api/changes', { ...query, heartbeat }, signal);
+    return;
   }
   const store = target.kind === 'folder' ? engineOf(target) : target.store;
   if (isHBase(store)) throw notOnHBase('changes', "use HBase's replication");

@@ -12,11 +12,11 @@ import { type FolderLock, isDamage } from '../../io/index.ts';
 import { DataLayout, readManifest } from '../../manifest/index.ts';
 import { type CheckLine, checkLines, engineLines } from '../../tasks/index.ts';
 import { plannedRepair } from '../../tso/index.ts';
-import { addTargetOptions, type TargetOptions } from '../target/target.ts';
+import { addTargetOptions, type TargetOptions } from '../targets/target.ts';
 import { parseInteger } from '../options/arguments.ts';
 import { type CliContext, EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
-import { runOrAsk } from '../target/task.ts';
+import { runOrAsk } from '../targets/task.ts';
 import { guarded, type WorkProgress, workProgress } from '../runtime/work_progress.ts';
 import { addBandwidth } from './export.ts';
 

@@ -11,8 +11,8 @@ import type { KnobValue, OptionDescription, OptionValue } from '../../embedded/i
 import { IllegalArgumentException } from '../../model/index.ts';
 import { GATEWAY_SETTINGS, describeGatewaySettings } from '../server/gateway_options.ts';
 import type { GatewaySetting } from '../server/gateway_options.ts';
-import { addTargetOptions, apiOf, engineOf, withTarget } from '../target/target.ts';
-import type { Target, TargetOptions } from '../target/target.ts';
+import { addTargetOptions, apiOf, engineOf, withTarget } from '../targets/target.ts';
+import type { Target, TargetOptions } from '../targets/target.ts';
 import type { CliContext } from '../runtime/context.ts';
 
 const HELP = `

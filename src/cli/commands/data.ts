@@ -15,10 +15,10 @@ import {
   type ReadFlags,
   type ScanFlags,
 } from '../options/read_options.ts';
-import { runOrAsk } from '../target/task.ts';
+import { runOrAsk } from '../targets/task.ts';
 import { resultsOf, type Task } from '../../tasks/index.ts';
-import { addTargetOptions, targetCommand, withStore } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { addTargetOptions, targetCommand, withStore } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 
 export const DURABILITIES: readonly string[] = [
   'USE_DEFAULT',

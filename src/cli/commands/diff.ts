@@ -5,14 +5,14 @@ import { Work, scanBytes } from '../../work/index.ts';
 import type { Difference, TableDifference } from '../../backup/index.ts';
 import type { EmbeddedConnection } from '../../engine/index.ts';
 import type { AsOf } from '../../model/index.ts';
-import { addTargetOptions } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { addTargetOptions } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf, parseVersions } from '../options/arguments.ts';
 import { CellStyle } from '../results/cell_output.ts';
 import { EXIT_FAILED, EXIT_OK, UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
 import { cellJson, toJson, type Printer } from '../runtime/output.ts';
-import { runOrAsk } from '../target/task.ts';
+import { runOrAsk } from '../targets/task.ts';
 import { guarded, workProgress } from '../runtime/work_progress.ts';
 import type { WorkProgress } from '../runtime/work_progress.ts';
 

@@ -12,13 +12,13 @@ import type {
   RegionExplanation,
   SourceExplanation,
 } from '../../model/index.ts';
-import { addTargetOptions } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { addTargetOptions } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
 import { addScanOptions, readOptionsOf, scanOptionsOf } from '../options/read_options.ts';
 import type { ScanFlags } from '../options/read_options.ts';
-import { runOrAsk } from '../target/task.ts';
+import { runOrAsk } from '../targets/task.ts';
 
 const HELP = `
 With a ROW it is a get, else a scan; the options are those of get and scan. The read is really done, its results are counted.

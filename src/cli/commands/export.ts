@@ -10,13 +10,13 @@ import type {
   ImportOptions,
 } from '../../backup/index.ts';
 import type { AsOf } from '../../model/index.ts';
-import { addTargetOptions } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { addTargetOptions } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf, parseColumn, parseCount, parseVersions } from '../options/arguments.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
-import { runOrAsk } from '../target/task.ts';
+import { runOrAsk } from '../targets/task.ts';
 
 const EXPORT_HELP = `
 All tables are exported as of one TSO: that of the start, or --as-of. sequencefile is what HBase's Export writes and

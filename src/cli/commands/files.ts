@@ -7,9 +7,9 @@ import { BlockCache, HFileReader, describeHFile, hfileText } from '../../hfile/i
 import type { BulkLoadResult, FileDescription } from '../../model/index.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { JsonInteger, toJson, type Printer } from '../runtime/output.ts';
-import { isHBase, requireCellar } from '../target/hbase.ts';
-import { targetCommand, withStore } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { isHBase, requireCellar } from '../targets/hbase.ts';
+import { targetCommand, withStore } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 
 const BULKLOAD_HELP = `
 DIR holds HFiles as HBase's tools write them, DIR/<family>/<file>. They are checked and become visible as one

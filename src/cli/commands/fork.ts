@@ -5,12 +5,12 @@ import type { ForkOptions } from '../../backup/index.ts';
 import type { EmbeddedConnection } from '../../engine/index.ts';
 import { FolderLockedException } from '../../io/index.ts';
 import type { AsOf } from '../../model/index.ts';
-import { addTargetOptions } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { addTargetOptions } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf } from '../options/arguments.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext, CliIo, GlobalOptions } from '../runtime/context.ts';
-import { runOrAsk } from '../target/task.ts';
+import { runOrAsk } from '../targets/task.ts';
 import { guarded, workProgress } from '../runtime/work_progress.ts';
 
 const FORK_HELP = `

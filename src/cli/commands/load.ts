@@ -22,8 +22,8 @@ import { loadProgress } from '../load/progress.ts';
 import { planTypes, type LoadedTypes } from '../load/types.ts';
 import { errorText, escapeControls, toJson, type Printer } from '../runtime/output.ts';
 import { parseTypes } from '../options/value_types.ts';
-import { targetCommand, withStore } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { targetCommand, withStore } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 
 const LOAD_HELP = `
   cellar load people people.csv --create

@@ -1,8 +1,8 @@
 /** Commands on namespaces. */
 import type { Command } from 'commander';
 import type { CliContext } from '../runtime/context.ts';
-import { targetCommand, withStore } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { targetCommand, withStore } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 
 /** Adds the group `namespace` to the program. */
 export function addNamespaceCommands(program: Command, context: CliContext): void {

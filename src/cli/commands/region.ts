@@ -4,9 +4,9 @@ import { fromStringBinary, toStringBinary } from '../../cell/index.ts';
 import type { ClusterRegion } from '../../client/index.ts';
 import type { PortableRegion, RegionDescription } from '../../model/index.ts';
 import type { CliContext } from '../runtime/context.ts';
-import { normalize } from '../target/hbase.ts';
-import { targetCommand, withStore } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { normalize } from '../targets/hbase.ts';
+import { targetCommand, withStore } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 
 /** Adds the commands to the program. */
 export function addRegionCommands(program: Command, context: CliContext): void {

@@ -1,7 +1,7 @@
 /** `cellar fixture` and `cellar reset`: bring the store of a running server back between tests. */
 import type { Command } from 'commander';
-import { serverApi, serverCommand } from '../target/server_api.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { serverApi, serverCommand } from '../targets/server_api.ts';
+import type { TargetOptions } from '../targets/target.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
 

@@ -3,8 +3,8 @@ import type { Command } from 'commander';
 import { UsageError, type CliContext } from '../runtime/context.ts';
 import { linesOf, runInteractive, runScript } from '../shell/repl.ts';
 import type { ShellSession } from '../shell/session.ts';
-import { targetCommand, withStore } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { targetCommand, withStore } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 
 const SHELL_HELP = `
   cellar shell DIR -e "create 't', 'f'" -e "put 't', 'r', 'f:q', 'v'"

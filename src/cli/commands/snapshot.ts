@@ -2,11 +2,11 @@
 import type { Command } from 'commander';
 import type { Task, TaskResults } from '../../tasks/index.ts';
 import type { PortableSnapshot, SnapshotDescription } from '../../model/index.ts';
-import { addTargetOptions } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { addTargetOptions } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 import { UsageError, type CliContext } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
-import { runOrAsk } from '../target/task.ts';
+import { runOrAsk } from '../targets/task.ts';
 
 const CLONE_HELP = `
   cellar snapshot clone monday copy

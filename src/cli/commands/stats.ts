@@ -4,9 +4,9 @@ import type { PendingTransactions, StoreStatus } from '../../model/index.ts';
 import type { CliContext } from '../runtime/context.ts';
 import { fileLines } from './files.ts';
 import { regionLines } from './region.ts';
-import { clusterCounts, isHBase, requireCellar } from '../target/hbase.ts';
-import { targetCommand, withStore } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { clusterCounts, isHBase, requireCellar } from '../targets/hbase.ts';
+import { targetCommand, withStore } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 
 /** Adds the command to the program. */
 export function addStatsCommand(program: Command, context: CliContext): void {

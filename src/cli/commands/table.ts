@@ -18,8 +18,8 @@ import type { PortableConnection, FamilySpec, TableDescription } from '../../mod
 import { parseDescription } from './table_description.ts';
 import { EXIT_FAILED, UsageError, type CliContext } from '../runtime/context.ts';
 import { readSplitKeys } from '../options/split_file.ts';
-import { targetCommand, withStore } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { targetCommand, withStore } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 import { splitType } from '../options/value_types.ts';
 
 const ATTRIBUTE_HELP = `

@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import { formatTso, logicalOf, physicalMsOf } from '../../tso/index.ts';
 import type { OracleSnapshot } from '../../tso/index.ts';
-import { addTargetOptions, apiOf, engineOf, withTarget } from '../target/target.ts';
-import type { Target, TargetOptions } from '../target/target.ts';
+import { addTargetOptions, apiOf, engineOf, withTarget } from '../targets/target.ts';
+import type { Target, TargetOptions } from '../targets/target.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';
 import type { CliContext } from '../runtime/context.ts';
 import { addTsoServeCommand } from '../server/tso_serve.ts';

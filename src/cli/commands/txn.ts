@@ -5,8 +5,8 @@
 import type { Command } from 'commander';
 import { RemoteTransactions } from '../../client/txn/index.ts';
 import type { TransactionPhase, TransactionStatus, Transactions } from '../../model/index.ts';
-import { addTargetOptions, apiOf, engineOf, withTarget } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { addTargetOptions, apiOf, engineOf, withTarget } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 import { parseCount, parseInteger } from '../options/arguments.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';

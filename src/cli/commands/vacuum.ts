@@ -2,9 +2,9 @@
 import type { Command } from 'commander';
 import type { VacuumResult } from '../../model/index.ts';
 import type { CliContext } from '../runtime/context.ts';
-import { requireCellar } from '../target/hbase.ts';
-import { targetCommand, withStore } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { requireCellar } from '../targets/hbase.ts';
+import { targetCommand, withStore } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 
 const HELP = `
 Flushes all tables, compacts TABLE, gives up its history, deletes the old WAL segments and rewrites

@@ -15,14 +15,14 @@ import {
   withKnownEnd,
 } from '../../wal/index.ts';
 import type { LogPlace, LogRecord, SegmentVerdict } from '../../wal/index.ts';
-import { addTargetOptions } from '../target/target.ts';
-import type { TargetOptions } from '../target/target.ts';
+import { addTargetOptions } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf, parseCount } from '../options/arguments.ts';
 import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { parsePairs } from './export.ts';
 import { escapeLines, toJson, type Printer } from '../runtime/output.ts';
-import { runOrAsk } from '../target/task.ts';
+import { runOrAsk } from '../targets/task.ts';
 import { guarded, workProgress } from '../runtime/work_progress.ts';
 
 const ARCHIVE_HELP = `

@@ -3,8 +3,8 @@ import { Option, type Command } from 'commander';
 import { GATEWAYS, HTTP_HOST, startGateways } from '../../server/index.ts';
 import { parseCount } from '../options/arguments.ts';
 import { readConfig } from './config_file.ts';
-import { addConnectOptions, connectTo } from '../target/connect_options.ts';
-import type { ConnectFlags } from '../target/connect_options.ts';
+import { addConnectOptions, connectTo } from '../targets/connect_options.ts';
+import type { ConnectFlags } from '../targets/connect_options.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import {

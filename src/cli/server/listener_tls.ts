@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { Env } from '../../io/index.ts';
 import type { TlsOptions } from '../../server/index.ts';
-import { readPem } from '../target/connect_options.ts';
+import { readPem } from '../targets/connect_options.ts';
 import { UsageError } from '../runtime/context.ts';
 
 /** A command that is also a client uses `--tls-cert` for its client certificate, and needs the prefix. */

@@ -18,7 +18,7 @@ import { integerArgument, requireArgumentCount } from './session.ts';
 import type { ShellArguments, ShellCommand, ShellSession } from './session.ts';
 import { WRITE_COMMANDS } from './write_commands.ts';
 import { VERSION } from '../runtime/version.ts';
-import { clusterCounts, isHBase } from '../target/hbase.ts';
+import { clusterCounts, isHBase } from '../targets/hbase.ts';
 
 const GENERAL = 'general';
 

@@ -2,7 +2,7 @@
 import { toStringBinary } from '../../cell/index.ts';
 import { IllegalArgumentException, UnknownRegionException } from '../../model/index.ts';
 import type { RegionSwitch } from '../../model/index.ts';
-import { normalize as normalizeOnce } from '../target/hbase.ts';
+import { normalize as normalizeOnce } from '../targets/hbase.ts';
 import { bytesArgument, requireArgumentCount, textArgument, type ShellCommand } from './session.ts';
 
 const TOOLS = 'tools';

@@ -6,7 +6,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { connectOptionsOf } from '../../../src/cli/target/connect_options.ts';
+import { connectOptionsOf } from '../../../src/cli/targets/connect_options.ts';
 import type { CliIo } from '../../../src/cli/runtime/context.ts';
 import { open } from '../../../src/embedded/index.ts';
 import { proxiedServer } from '../../support/proxy.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Command, Option } from 'commander';
 import { expect, test } from 'vitest';
-import { CONNECTION_GROUP } from '../../../src/cli/target/connect_options.ts';
+import { CONNECTION_GROUP } from '../../../src/cli/targets/connect_options.ts';
 import { CliContext, type CliIo } from '../../../src/cli/runtime/context.ts';
 import { programOf } from '../../../src/cli/run.ts';
 import { processHost } from '../../../src/cli/server/serve.ts';

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import { taskOf } from '../../../src/tasks/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
-import { withNewStore } from '../../../src/cli/target/new_store.ts';
+import { withNewStore } from '../../../src/cli/targets/new_store.ts';
 import { OWN_PORTS, onServer } from '../../support/cli_targets.ts';
 import { TIMEOUT, dump, fill, sides } from '../../support/migration.ts';
 

@@ -3,10 +3,10 @@ import type { Command } from 'commander';
 import { parseClusterUrl } from '../../../client/index.ts';
 import type { ClusterOptions } from '../../../migration/index.ts';
 import { addBandwidth } from '../export.ts';
-import { connectOptionsOf } from '../../target/connect_options.ts';
+import { connectOptionsOf } from '../../targets/connect_options.ts';
 import type { CliIo } from '../../runtime/context.ts';
-import { addTargetOptions } from '../../target/target.ts';
-import type { TargetOptions } from '../../target/target.ts';
+import { addTargetOptions } from '../../targets/target.ts';
+import type { TargetOptions } from '../../targets/target.ts';
 
 export interface MigrationFlags extends TargetOptions {
   readonly tables?: string;

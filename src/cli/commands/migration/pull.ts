@@ -8,7 +8,7 @@ import { PEERS_HELP, addMigrationOptions, clusterOptionsOf } from './options.ts'
 import { copyOptionsOf, storeFlagsOf } from './options.ts';
 import type { MigrationFlags } from './options.ts';
 import type { Printer } from '../../runtime/output.ts';
-import { runOrAsk } from '../../target/task.ts';
+import { runOrAsk } from '../../targets/task.ts';
 
 const PULL_HELP = `
 Repeat an interrupted pull to resume it.

@@ -5,7 +5,7 @@ import { UsageError } from '../../runtime/context.ts';
 import type { CliContext } from '../../runtime/context.ts';
 import { PEERS_HELP, addMigrationOptions, copyOptionsOf, storeFlagsOf } from './options.ts';
 import type { MigrationFlags } from './options.ts';
-import { runOrAsk } from '../../target/task.ts';
+import { runOrAsk } from '../../targets/task.ts';
 
 const PUSH_HELP = `
 Creates the tables on the cluster, copies them as of one TSO, sends the change feed until it has
