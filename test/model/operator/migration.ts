@@ -1,10 +1,11 @@
 /** Push and pull, with a far server that other people write to, and that may be replaced. */
 import type { StoreConnection } from '../../../src/embedded/index.ts';
+import { PULL_POSITION_PREFIX } from '../../../src/manifest/index.ts';
 import { cancelPush, pullTables, pushStore } from '../../../src/migration/index.ts';
 import { describe, differences, filtered, overlaid, readContent } from './content.ts';
 import { FAR_DIR, type Process } from './machine.ts';
 import { FAR_URL, serveFar } from './network.ts';
-import { check, isPlain, TABLES, type Draw, type World } from './world.ts';
+import { check, isPlain, TABLES, type Command, type Draw, type World } from './world.ts';
 
 /** So slow that positions, which are saved every second, are saved within a copy. */
 const BYTES_PER_SECOND = 200;
@@ -143,11 +144,41 @@ export const cancel: Draw = (world) => {
   return { text: `push --cancel ${dir}`, targets: [dir], run };
 };
 
+/** Whether a pull has saved a position after some rows, so that its repeat will skip them. */
+const hasPulledRows = ({ server }: StoreConnection) =>
+  [...server.manifest.all('setting')].some(
+    ({ name, value }) =>
+      name.startsWith(PULL_POSITION_PREFIX) && /"start"|"passes":\[\]/.test(value),
+  );
+
 export const pull: Draw = (world) => {
   const dir = world.pickStore((store) => store.damage === null && store.push === null);
   if (dir === undefined || world.far.content.size === 0) return null;
   const tables = world.random.chance(0.3) ? [world.pick(world.far.content.keys())!] : null;
-  let replace = world.random.chance(0.8);
+  return pulling(world, dir, { tables, replace: world.random.chance(0.8), isCutLate: false });
+};
+
+/** Kills a pull that has copied rows, and resumes it when the far table is another one. */
+export const pullReplacedTable: Draw = (world) => {
+  const dir = world.pickStore(isPlain);
+  if (dir === undefined) return null;
+  const name = world.pick(TABLES)!;
+  const command = pulling(world, dir, { tables: [name], replace: true, isCutLate: true });
+  const run = async () => {
+    for (let runs = 0; runs < 2; runs++) {
+      await createForeign(world, name);
+      await command.run();
+    }
+    world.wasInterrupted = false;
+  };
+  return { ...command, text: `${command.text}, and resume it on another table`, run };
+};
+
+function pulling(
+  world: World,
+  dir: string,
+  { tables, replace, isCutLate }: { tables: string[] | null; replace: boolean; isCutLate: boolean },
+): Command {
   const run = async () => {
     const store = world.stores.get(dir);
     if (store?.damage !== null) return;
@@ -162,9 +193,17 @@ export const pull: Draw = (world) => {
       (name) => source.get(name)?.isEnabled && (replace || !before.has(name)),
     );
     const options = { replace, ...(tables === null ? {} : { tables }) };
+    const opened = new Map<Process, StoreConnection>();
+    if (isCutLate && replace) {
+      world.interruption = 'kill';
+      world.aim = (_, process) => opened.has(process) && hasPulledRows(opened.get(process)!);
+    }
     const outcome = await world.attemptOn(
       dir,
-      (db, process) => withFar(process, (link) => pullTables(db, FAR_URL, { ...options, ...link })),
+      (db, process) => {
+        opened.set(process, db);
+        return withFar(process, (link) => pullTables(db, FAR_URL, { ...options, ...link }));
+      },
       isPlain(store) && names.length > 0 && fits,
     );
     await expectFar(world, () => false);
@@ -189,4 +228,4 @@ export const pull: Draw = (world) => {
   };
   const text = `pull into ${dir}, tables ${tables?.join() ?? 'all'}, replace ${replace}`;
   return { text, targets: [dir, FAR_DIR], run };
-};
+}

@@ -18,7 +18,7 @@ import { createStore, truncateInShell, work } from './application.ts';
 import { backup, prune, restore, restoreAfterPartial, tidy } from './backups.ts';
 import * as folders from './folders.ts';
 import { INTERRUPTIONS } from './machine.ts';
-import { cancel, othersWrite, pull, push, replaceFar } from './migration.ts';
+import { cancel, othersWrite, pull, pullReplacedTable, push, replaceFar } from './migration.ts';
 import { exportTables, fork, importTable } from './transfers.ts';
 import { check, World, type Command, type Draw } from './world.ts';
 
@@ -67,10 +67,14 @@ const THEMES: Record<string, Draw[]> = {
     replaceFar,
     cancel,
     createStore,
+    pullReplacedTable,
   ],
   transfers: [backup, restore, repair, fork, exportTables, importTable, truncateInShell],
 };
-const EVERYTHING = [...new Set([...Object.values(THEMES).flat(), removeStore])];
+/** `pullReplacedTable` takes four or five processes, so only its own theme pays for it. */
+const EVERYTHING = [...new Set([...Object.values(THEMES).flat(), removeStore])].filter(
+  (draw) => draw !== pullReplacedTable,
+);
 
 interface OperatorOptions {
   readonly seed: number;
