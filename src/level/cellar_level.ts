@@ -32,6 +32,7 @@ import type { Range } from './entries.ts';
 import { throwLevelError } from './errors.ts';
 import { CellarIterator } from './iterator.ts';
 import type { IteratorOptions } from './iterator.ts';
+import { refuseLevelDbFolder } from './leveldb_folder.ts';
 import type {
   CacheOption,
   CellarLevelOptions,
@@ -184,6 +185,7 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
 
   /** @internal */
   async _open({ createIfMissing, errorIfExists, compression }: LevelOpenOptions): Promise<void> {
+    await refuseLevelDbFolder(this.location, this.#storeOptions);
     const mustExist = createIfMissing === false;
     const missing = `cannot open ${this.location}: the database does not exist and createIfMissing is false`;
     const connection = await open(this.location, { ...this.#storeOptions, mustExist }).catch(

@@ -100,6 +100,32 @@ test('a locked folder and a failing disk have the codes of Level', async () => {
   await db.close().catch(() => undefined);
 });
 
+test("LevelDB's folder is refused and left as it is, unless it has a store already", async () => {
+  const machine = new TestMachine();
+  const { fs } = machine.env;
+  const names = ['000003.log', 'CURRENT', 'LOG', 'MANIFEST-000002'];
+  const addLevelDb = async (folder: string) => {
+    await fs.ensureFolder(folder);
+    for (const name of names) await (await fs.open(`${folder}/${name}`, 'create')).close();
+  };
+  await addLevelDb('/old');
+  for (const createIfMissing of [true, false]) {
+    const db = new CellarLevel('/old', { createIfMissing, store: storeOn(machine) });
+    await expect(db.open()).rejects.toMatchObject({
+      cause: { message: expect.stringContaining('holds a LevelDB database') },
+    });
+  }
+  expect(await fs.list('/old')).toEqual(names);
+
+  const both = new CellarLevel('/both', { store: storeOn(machine) });
+  await both.put('a', '1');
+  await both.close();
+  await addLevelDb('/both');
+  await both.open();
+  expect(await both.get('a')).toBe('1');
+  await both.close();
+});
+
 test('puts after deletes gain no lead over the clock', async () => {
   const machine = new TestMachine();
   // Only a wait of the adapter lets time pass.
