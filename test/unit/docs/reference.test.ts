@@ -111,7 +111,7 @@ const HONOURED = {
   COMPRESSION: '`GZ`, `SNAPPY`, `LZ4` or `ZSTD`',
   DATA_BLOCK_ENCODING: '`PREFIX`, `DIFF`, `FAST_DIFF` or `ROW_INDEX_V1`',
   BLOCKSIZE: 'bytes of a block, at most',
-  FILE_LAYOUT: '* `HBASE` takes those two [literally](concepts.md#store-files)',
+  FILE_LAYOUT: '* `HBASE`: [exactly](concepts.md#store-files) that encoding and block size',
   DURABILITY: 'see [Durability](concepts.md#durability); * of a family',
   STORE_FILE_SYNC: '* whether a flush waits for its sync',
   CHANGE_BEFORE: '* logs old rows for [the feed](changes.md#formats)',
@@ -119,13 +119,13 @@ const HONOURED = {
   MAX_FILESIZE: 'bytes at which a region splits',
   MEMSTORE_FLUSHSIZE: 'only sets the sizes of the first splits',
   SPLIT_POLICY: "one of HBase's own policies",
-  COMPACTION_ENABLED: 'applies to requested compactions too',
+  COMPACTION_ENABLED: 'whether compactions run, even requested ones',
   SPLIT_ENABLED: 'whether regions split',
   MERGE_ENABLED: 'whether regions merge',
   REGION_REPLICATION: 'each replica is the region itself',
   NORMALIZATION_ENABLED: 'whether the normalizer splits and merges',
-  NORMALIZER_TARGET_REGION_COUNT: 'its aim',
-  NORMALIZER_TARGET_REGION_SIZE_MB: 'its aim',
+  NORMALIZER_TARGET_REGION_COUNT: "the normalizer's target",
+  NORMALIZER_TARGET_REGION_SIZE_MB: 'the same, by size',
 };
 const IGNORED = `INDEX_BLOCK_ENCODING REPLICATION_SCOPE BLOCKCACHE CACHE_DATA_ON_WRITE
   CACHE_INDEX_ON_WRITE CACHE_BLOOMS_ON_WRITE EVICT_BLOCKS_ON_CLOSE PREFETCH_BLOCKS_ON_OPEN
