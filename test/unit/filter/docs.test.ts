@@ -24,7 +24,7 @@ const ROWS = table('filter').map((row) => ({
   type: row['filter']!.replace(/[¹²]$/, ''),
   hints: row['filter']!.endsWith('¹'),
   isOnWholeRows: row['filter']!.endsWith('²'),
-  example: row['arguments in the language']?.slice(1, -1),
+  example: row['arguments, if the language has it']?.slice(1, -1),
 }));
 const EXAMPLES = ROWS.filter(({ example }) => example).map(({ type, example }) => ({
   type,
