@@ -5,7 +5,7 @@ import type { StoreOptions } from '../embedded/index.ts';
 import { settingsOf } from '../engine/index.ts';
 import { realEnv } from '../io/index.ts';
 import { IllegalArgumentException, requireObject, shown } from '../model/index.ts';
-import { toDurability } from '../mutation/index.ts';
+import { durabilityNumber, toDurability } from '../mutation/index.ts';
 import { checkTransactionKnobs } from '../txn/index.ts';
 import { Membership } from './membership.ts';
 
@@ -56,7 +56,7 @@ async function checkDurability(
 ): Promise<void> {
   if (wanted === undefined || connection.isHolder) return;
   const { durability } = await connection.status();
-  if (toDurability(durability) >= toDurability(wanted)) return;
+  if (durabilityNumber(durability) >= toDurability(wanted)) return;
   throw new IllegalArgumentException(
     `cannot open ${folder} with durability ${wanted}: its holder has ${durability}, which applies to all callers. Give all the same`,
   );
