@@ -79,7 +79,9 @@ test('both stages have a Node that the package takes, and the image has what the
   expect(copied).toEqual(
     expect.arrayContaining(['package.json', 'node_modules', 'dist', 'data', HEALTH_CHECK]),
   );
-  expect(files).toEqual(expect.arrayContaining(['dist', 'data']));
+  const shipped = files.filter((name) => !name.startsWith('!')).map((name) => name.split('/')[0]!);
+  const notCopied = new Set(shipped.filter((name) => !copied.includes(name)));
+  expect([...notCopied]).toEqual(['docs', 'examples', 'README.md', 'CHANGELOG.md']);
   expect(entry.slice(0, 2)).toEqual(['node', bin.cellar]);
 });
 

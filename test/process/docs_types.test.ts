@@ -2,7 +2,7 @@
 import path from 'node:path';
 import ts from 'typescript';
 import { expect, test } from 'vitest';
-import { PAGES, ROOT, blocksOf } from '../support/pages.ts';
+import { PAGES, ROOT, blocksOf, textOf } from '../support/pages.ts';
 
 const OPTIONS: ts.CompilerOptions = {
   strict: true,
@@ -36,7 +36,10 @@ function collectPrograms(): Map<string, string> {
 
 test('every example of the manual passes tsc', { timeout: 240_000 }, () => {
   const programs = collectPrograms();
-  expect(programs.size).toBeGreaterThan(15);
+  const pages = new Set([...programs.keys()].map((name) => /[^/]+\.md/.exec(name)![0]));
+  const withCode = PAGES.filter((page) => /^```[jt]s$/m.test(textOf(page)));
+  expect(withCode).toContain('README.md');
+  expect([...pages]).toEqual(withCode.map((page) => path.basename(page)));
   const host = ts.createCompilerHost(OPTIONS);
   host.readFile = (name) => programs.get(name) ?? ts.sys.readFile(name);
   const program = ts.createProgram([...programs.keys()], OPTIONS, host);
