@@ -29,12 +29,12 @@ export class Orphans {
   readonly #decisions: Decisions;
   readonly #files: Orphan[] = [];
   readonly #staged: Orphan[] = [];
-  /** Files that cannot be read, and the marks of clones: their tables may lack rows. */
+  /** Files that cannot be read or dated, and the marks of clones: their tables may be wrong. */
   readonly #doubts: Trace[] = [];
   /** Family names by id, by table id, of log records that the manifest cannot place. */
   readonly #logged = new Map<number, Map<number, string>>();
   /** Table names by the newest commit of a file; the log then tells the table's id. */
-  readonly #tableByTso = new Map<bigint, string>();
+  readonly #tablesByTso = new Map<bigint, Set<string>>();
   readonly #nameById = new Map<number, string>();
 
   /** `decisions` is given the status table's cells, from its files and from the log. */
@@ -70,7 +70,10 @@ export class Orphans {
     else if (isStaged(trace.path)) this.#staged.push({ ...trace, ...file });
     else {
       this.#files.push({ ...trace, ...file });
-      this.#tableByTso.set(file.facts.maxWriteNumber, trace.table);
+      const { maxWriteNumber: tso, stamp } = file.facts;
+      this.#tablesByTso.set(tso, (this.#tablesByTso.get(tso) ?? new Set()).add(trace.table));
+      // Its cells took their timestamp from the lost record, and a guess can hide newer ones.
+      if ((stamp?.timestamp ?? null) !== null) this.#doubts.push(trace);
     }
   }
 
@@ -87,6 +90,7 @@ export class Orphans {
   noteRecord(record: LogRecord): void {
     const { state } = this.#plan;
     const tableIds = new Set<number>();
+    let ledgerId: number | null = null;
     while (record.nextGroup()) {
       const { tableId, familyId } = record;
       const isKnown = isKnownGroup(state, record);
@@ -98,12 +102,18 @@ export class Orphans {
         tableIds.add(tableId);
       }
       do {
-        const isStatus = this.#decisions.note(record.buf, record.cellAt);
-        if (isStatus) this.#nameById.set(tableId, LEDGER_TABLE);
+        if (this.#decisions.note(record.buf, record.cellAt)) ledgerId = tableId;
       } while (record.nextCell());
     }
-    const name = tableIds.size === 1 ? this.#tableByTso.get(record.tso) : undefined;
-    if (name !== undefined) this.#nameById.set([...tableIds][0]!, name);
+    const names = new Set(this.#tablesByTso.get(record.tso));
+    // A decision shares its TSO with the cells of other tables, which may be staged in files.
+    if (ledgerId !== null) {
+      this.#nameById.set(ledgerId, LEDGER_TABLE);
+      tableIds.delete(ledgerId);
+      names.delete(LEDGER_TABLE);
+    }
+    if (tableIds.size === 1 && names.size === 1)
+      this.#nameById.set([...tableIds][0]!, [...names][0]!);
   }
 
   /** Whether the log has cells of tables or families that the manifest does not know. */

@@ -131,3 +131,47 @@ test('a manifest that has lost a compaction of the status table leaves transacti
     state: 'COMMITTED',
   });
 });
+
+describe('without the manifest and its copy', () => {
+  async function loseManifest(env: SimEnv) {
+    for (const path of ['/db/manifest', '/db/cellar-manifest.copy'])
+      await env.drive(env.fs.remove(path));
+  }
+
+  test('the status table is not taken for the table that has its commit', async () => {
+    const env = simEnv({ seed: 1 });
+    await on(env, async () => {
+      await using db = await prepare(env);
+      await db.transactions.commit(NAME);
+      await db.admin.compact('t', { major: true });
+    });
+    await loseManifest(env);
+    await repair(env);
+    expect(await keysIn(env)).toEqual(KEYS);
+    expect(await session(env, (db) => db.admin.listTables())).toEqual(['t']);
+    const status = await session(env, (db) => db.transactions.status(NAME));
+    expect(status).toMatchObject({ state: 'COMMITTED' });
+  });
+
+  test('a table is named if the timestamps of a salvaged file must be guessed', async () => {
+    const env = simEnv({ seed: 1 });
+    await on(env, async () => {
+      await using db = await prepare(env);
+      await db.transactions.commit(NAME);
+    });
+    await harm(env, 'flipped');
+    await repair(env);
+    await loseManifest(env);
+    const { losses } = await repair(env);
+    const path = expect.stringMatching(/\/f\/[0-9a-f]+$/);
+    expect(losses).toContainEqual(expect.objectContaining({ kind: 'rows', table: 't', path }));
+  });
+
+  test("an open names the damage, and not another program's file", async () => {
+    const env = simEnv({ seed: 1 });
+    await on(env, async () => (await prepare(env)).close());
+    await loseManifest(env);
+    env.fs.plant('/db/manifest/notes.txt', Buffer.from('notes'));
+    await expect(keysIn(env)).rejects.toMatchObject({ code: 'CorruptionException' });
+  });
+});
