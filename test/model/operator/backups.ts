@@ -118,7 +118,12 @@ function backingUp(
     await world.expectUnchanged(dir);
     const listed = await list(world, dest);
     const added = listed.filter(({ toTso }) => !models.has(toTso));
-    check(listed.length - added.length === models.size, 'a backup removed another');
+    // An interrupted merge leaves two backups with one end.
+    const ends = new Set(listed.map(({ toTso }) => toTso));
+    check(
+      [...models.keys()].every((tso) => ends.has(tso)),
+      'a backup removed another',
+    );
     if (outcome.kind !== 'interrupted') {
       const count = outcome.kind === 'done' ? 1 : 0;
       check(added.length === count, `the backup was ${outcome.kind} and added ${added.length}`);

@@ -173,6 +173,20 @@ function followRows(store: Store, table: string, cells: readonly string[]) {
   }
 }
 
+/** Returns the values of all versions in all tables, hidden or not. Each write has its own. */
+const storedValues = (world: World, dir: string) =>
+  world.machine.inspect(async (process) => {
+    const db = await process.open(dir);
+    const values = new Set<string>();
+    for (const name of await db.admin.listTables()) {
+      if (!(await db.admin.describeTable(name)).enabled) await db.admin.enableTable(name);
+      for await (const { cells } of db.table(name).scan({ raw: true, versions: 1000 })) {
+        for (const { value } of cells) values.add(Buffer.from(value).toString());
+      }
+    }
+    return values;
+  });
+
 /** Runs a repair and, once one is done, holds the store against the losses that were reported. */
 async function repairStore(world: World, dir: string) {
   const store = world.stores.get(dir)!;
@@ -194,11 +208,19 @@ async function repairStore(world: World, dir: string) {
   // Logged cells whose table cannot be named are in a table of their own.
   const recovered = [...found].filter(([name]) => name.startsWith('recovered_'));
   const saved = new Set(recovered.flatMap(([, { cells }]) => [...cells.values()]));
+  // A later repair may be able to name their table, where newer versions then hide them.
+  const hadRecovered = [...store.content.keys()].some((name) => name.startsWith('recovered_'));
+  const stored = hadRecovered ? await storedValues(world, dir) : new Set<string>();
+  const isKept = ({ table, expected }: Difference) =>
+    saved.has(expected!) || (table.startsWith('recovered_') && stored.has(expected!));
   const unreported = differences(store.content, found).filter(
     (one) =>
-      wasWhole ||
-      !(saved.has(one.expected!) || damage.losses.some((loss) => accountsFor(store, loss, one))),
+      wasWhole || !(isKept(one) || damage.losses.some((loss) => accountsFor(store, loss, one))),
   );
+  for (const [name, { families }] of found) {
+    const isOwn = families.every((family) => family === 'f' || family === 'g');
+    check(isOwn, `after the repair of ${dir}, ${name} has the families ${families.join()}`);
+  }
   check(unreported.length === 0, `after the repair of ${dir}, ${describe(unreported)}`);
   for (const [name, { cells }] of recovered) followRows(store, name, [...cells.keys()]);
   const reset = { points: [], pins: [], damage: null };
