@@ -22,7 +22,7 @@ export interface BudgetUser {
   dropStalled(): void;
 }
 
-/** About the heap that an unanswered call takes beside its bytes. */
+/** About the heap that an unanswered call, or a waiting action of a batch, takes beside its bytes. */
 export const CALL_OVERHEAD_BYTES = 2048;
 /** Milliseconds after which a turn of the event loop begins no further bulk request. */
 export const TURN_MS = 10;
@@ -35,6 +35,7 @@ const SWEEPS_PER_TIMEOUT = 4;
 export class TrafficBudget {
   /** Bytes of requests that are not answered yet. */
   callBytes = 0;
+  /** These requests, and the actions that wait within them. */
   callCount = 0;
   /** Bytes that have arrived and were not read yet, mostly parts of requests. */
   inputBytes = 0;

@@ -46,9 +46,10 @@ export interface RpcCall {
   readonly peer: RpcPeer;
   /**
    * While `hasFullBuffers`, a response that may be short should be. A call that waits while it
-   * builds a large response adds that part to `outputBytes`, and subtracts it when it ends.
+   * builds a large response adds that part to `outputBytes`, and subtracts it when it ends. A batch
+   * adds its actions to `callCount` while they wait.
    */
-  readonly budget?: { readonly hasFullBuffers: boolean; outputBytes: number };
+  readonly budget?: { readonly hasFullBuffers: boolean; outputBytes: number; callCount: number };
 }
 
 export interface RpcAnswer {

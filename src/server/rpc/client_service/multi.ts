@@ -192,7 +192,7 @@ export class Multi {
 
   /** Waiting actions cost far more than their bytes, so no more are begun while some wait. */
   async #yield(batch: Batch): Promise<void> {
-    await Promise.all(batch.pending.splice(0));
+    await counted(batch.call, batch.pending.splice(0));
     await nextTurn(this.#engine.env.timers);
   }
 
@@ -201,6 +201,7 @@ export class Multi {
     const { pending, hasCommitted } = batch;
     batch.pending = [];
     batch.hasCommitted = false;
+    const waited = counted(batch.call, pending);
     if (hasCommitted) {
       try {
         await this.#engine.whenCommitsVisible(undefined);
@@ -208,7 +209,7 @@ export class Multi {
         for (const outcome of batch.outcomes) failWrites(outcome, error);
       }
     }
-    await Promise.all(pending);
+    await waited;
   }
 
   /** Reads a RegionAction. Its mutations take their cells from the cell block when they run. */
@@ -515,6 +516,16 @@ export class Multi {
     return isOneRow
       ? rows.mutateRow(region.table.name, mutations, condition, 0, room)
       : rows.mutateRows(region.table.name, mutations, condition === null ? [] : [condition], null);
+  }
+}
+
+/** Waits for actions. Meanwhile they count against the budget, which then admits fewer batches. */
+async function counted({ budget }: RpcCall, pending: readonly Promise<void>[]): Promise<void> {
+  if (budget) budget.callCount += pending.length;
+  try {
+    await Promise.all(pending);
+  } finally {
+    if (budget) budget.callCount -= pending.length;
   }
 }
 

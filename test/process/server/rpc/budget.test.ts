@@ -1,6 +1,7 @@
 /** The budget that all connections share: turns for requests, and no room for stalled clients. */
 import { expect, test, vi } from 'vitest';
 import { RequestMemory } from '../../../../src/budget/index.ts';
+import { ByteRows } from '../../../../src/engine/write/rows.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import { TrafficBudget } from '../../../../src/server/rpc/budget.ts';
 import type { BudgetUser } from '../../../../src/server/rpc/budget.ts';
@@ -9,6 +10,7 @@ import { RPC_LIMITS } from '../../../../src/server/rpc/limits.ts';
 import { batchOf, tally } from '../../../unit/server/rpc/batches.ts';
 import { FrameClient, requestFrame } from '../../../unit/server/rpc/frame_client.ts';
 import {
+  INCREMENT,
   PUT,
   getRequest,
   mutateRequest,
@@ -108,4 +110,37 @@ test('a batch longer than one turn applies its puts in order', async () => {
   expect(tally((await server.client.call('Multi', batch)).message)).toEqual({ answered: count });
   const last = await server.store.table('t').get(`r${(count - 1) % 1000}`);
   expect(Buffer.from(last!.cells[0]!.value).toString()).toBe(`${count - 1}`);
+});
+
+test('the waiting actions of a small batch keep large requests out until they end', async () => {
+  await using server = await served({ limits: { requestBytesMax: 300 * KIB } });
+  const mutateRow = Reflect.get(ByteRows.prototype, 'mutateRow');
+  let release = (): void => undefined;
+  const gate = new Promise<void>((resolve) => (release = resolve));
+  using held = vi.spyOn(ByteRows.prototype, 'mutateRow');
+  held.mockImplementation(async function (this: ByteRows, ...args) {
+    await gate;
+    return mutateRow.apply(this, args);
+  });
+  using admit = vi.spyOn(TrafficBudget.prototype, 'admit');
+  const batch = batchOf(server.name, (actions) => {
+    for (let i = 0; i < 200; i++) {
+      nested(actions, 3, (action) => {
+        action.uint32(1, i);
+        const fields = { type: INCREMENT, row: `r${i}`, values: { 'f:a': '\0'.repeat(8) } };
+        nested(action, 2, (mutation) => writeMutation(mutation, fields));
+      });
+    }
+  });
+  const answered = server.client.call('Multi', batch);
+  await vi.waitUntil(() => held.mock.calls.length === 200, 30_000);
+  const writer = await FrameClient.connect(server.address);
+  const written = writer.call('Mutate', put(server.name, 'w', 200 * KIB));
+  await vi.waitUntil(() => admit.mock.calls.length > 0, 30_000);
+  expect(admit).toHaveLastReturnedWith(false);
+  release();
+  expect(tally((await answered).message)).toEqual({ answered: 200 });
+  await written;
+  expect(admit.mock.contexts[0]).toMatchObject({ callCount: 0 });
+  writer.close();
 });
