@@ -244,6 +244,7 @@ export const work: Draw = (world) => {
     await world.expect(dir, states.slice(outcome.progress, last + 1));
     world.noteWrites(store, sinceMs, states);
     store.points.push(...points.slice(0, outcome.progress));
+    world.noteFailedFlush(dir);
     store.mayHavePending = outcome.kind !== 'done';
     store.isClosed = outcome.kind === 'done' && closes;
     for (const name of script.replaced) {

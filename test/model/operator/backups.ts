@@ -40,7 +40,13 @@ async function expectRestorable(world: World, dest: string, id: string, backup: 
       if (state.content.size === 0) continue;
       const asOf = 'tso' in state ? { asOf: state.tso } : {};
       const dir = `/restored-${world.next()}`;
-      await restoreBackup(process.env, dest, dir, { id, transactions: 'leave', ...asOf });
+      try {
+        await restoreBackup(process.env, dest, dir, { id, transactions: 'leave', ...asOf });
+      } catch (error) {
+        const lacksHistory = (error as Error).message.includes('without its history');
+        if (lacksHistory && state === point && point.mayLackHistory === true) continue;
+        throw error;
+      }
       const found = await readContent(await process.open(dir));
       const wrong = differences(state.content, found);
       check(wrong.length === 0, `in backup ${id}, ${describe(wrong)}`);
@@ -137,7 +143,7 @@ function backingUp(
         dir,
         tables: all ? null : tables,
         content: filtered(store.content, isIn),
-        points: points.map(({ tso, content }) => ({ tso, content: filtered(content, isIn) })),
+        points: points.map((one) => ({ ...one, content: filtered(one.content, isIn) })),
         // The store may have no hold for the WAL after an interruption.
         isStandalone: options.standalone === true || outcome.kind !== 'done',
         mayHavePending: store.mayHavePending,
@@ -329,7 +335,7 @@ function restoring(
     const fits = target === undefined || (isPlain(target) && options.overwrite === true);
     const outcome = await world.attempt(
       ({ env, work }) => restoreBackup(env, dest, dir, { ...all, ...work }),
-      isNamed && fits && restored[0]!.size > 0,
+      isNamed && fits && restored[0]!.size > 0 && point?.mayLackHistory !== true,
     );
     check(outcome.kind !== 'done' || restored.length > 0, 'a restore chose without being asked');
     if (target === undefined)

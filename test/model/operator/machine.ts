@@ -42,6 +42,8 @@ const STORE_OPTIONS = {
 export class Machine {
   readonly #random: SeededRandom;
   #env: SimEnv;
+  /** The file at which the last command got an I/O error; empty if it got none. */
+  failedPath = '';
 
   constructor(seed: number, random: SeededRandom) {
     this.#env = simEnv({ seed });
@@ -62,6 +64,7 @@ export class Machine {
     aim: Aim | null,
   ) {
     let strikeAt = -1;
+    this.failedPath = '';
     const counts: Aim =
       aim ?? (this.#random.chance(0.7) ? (op) => CHANGES.has(op.kind) : () => true);
     if (interruption !== null) {
@@ -80,7 +83,10 @@ export class Machine {
     const process: Process = this.#start((op) => {
       if (!counts(op, process) || seen++ !== strikeAt) return;
       isStruck = true;
-      if (interruption === 'I/O error') return op.path.startsWith(FAR_DIR) ? undefined : 'io';
+      if (interruption === 'I/O error') {
+        this.failedPath = op.path;
+        return op.path.startsWith(FAR_DIR) ? undefined : 'io';
+      }
       if (interruption === 'Ctrl-C') return void ctrlC.abort();
       left = process.env.crash({ keepUnsynced: interruption === 'kill' ? 1 : 0.3 });
       die({ kind: 'interrupted', error: null, progress: process.progress });

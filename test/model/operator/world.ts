@@ -23,7 +23,7 @@ export interface Store {
   origin: number | null;
   content: Content;
   /** States since the store began, for restores to a point in time. */
-  points: { tso: bigint; content: Content }[];
+  points: { tso: bigint; content: Content; mayLackHistory?: boolean }[];
   /** When each `table row` was written, to judge the report of a repair. */
   writes: { firstTso: bigint; lastTso: bigint; rows: Set<string> }[];
   /** The names of pins whose leases outlast the run. */
@@ -164,11 +164,18 @@ export class World {
     const how = outcome.kind === 'interrupted' ? ` by ${interruption}` : '';
     this.journal.answer(() => `  ${outcome.kind}${how} ${why}`);
     this.journal.count(outcome.kind);
+    for (const dir of this.stores.keys()) this.noteFailedFlush(dir);
     this.wasInterrupted ||= outcome.kind === 'interrupted';
     if (mustSucceed && outcome.kind === 'refused') {
       throw new OperatorFailure(`refused without a reason: ${why}`, { cause: outcome.error });
     }
     return outcome;
+  }
+
+  /** A drop goes on without history if its flush fails. A restore may then refuse earlier points. */
+  noteFailedFlush(dir: string) {
+    if (!this.machine.failedPath.startsWith(`${dir}/data/`)) return;
+    for (const point of this.stores.get(dir)!.points) point.mayLackHistory = true;
   }
 
   /** As `attempt`, for a process that opens the store in `dir` and closes it. */
