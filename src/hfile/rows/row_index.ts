@@ -30,6 +30,8 @@ const PROBES_MAX = 512;
 /** A block's entries in `#numbers` and `#handles`, roughly. */
 const BLOCK_BYTES = 64;
 const OBJECT_BYTES = 600;
+/** Scratch space for the rows of one block. */
+const HASHES = new Int32Array(2048);
 
 const slotsFor = (rowCount: number): number => Math.ceil(rowCount / LOAD) + 1;
 
@@ -114,6 +116,7 @@ export class RowIndex implements IndexMemory {
       const number = this.#handles.push(handle) - 1;
       this.#numbers.set(block.offset, number);
       this.#addRows(block, number, edges);
+      this.#addColumns(block);
     }
   }
 
@@ -129,17 +132,42 @@ export class RowIndex implements IndexMemory {
   }
 
   #addRows(block: RowBlock, number: number, { startsRow, endsRow }: BlockEdges): void {
-    const cursor = this.#cursor;
-    const { bytes, words, entryCount } = block;
+    const { entryCount } = block;
+    const hashes = this.#hashRows(block);
     for (let entry = 0, next = 1; entry < entryCount; entry = next++) {
       while (block.continuesRow(next)) next++;
-      const at = block.rowLengthAt(entry);
       const isEdge = (entry === 0 && !startsRow) || (next === entryCount && !endsRow);
-      this.#insert(murmur(bytes, at + 2, words.getUint16(at), 0), number, isEdge ? EDGE : entry);
-      if (this.#columns.qualifiers === null) continue;
+      this.#insert(hashes[entry]!, number, isEdge ? EDGE : entry);
+    }
+  }
+
+  /**
+   * Returns the hash of each entry's row. It also reads their slots, in a loop without a branch on
+   * them, so that the processor waits for all of them at once.
+   */
+  #hashRows(block: RowBlock): Int32Array {
+    const { bytes, words, entryCount } = block;
+    const hashes = entryCount < HASHES.length ? HASHES : new Int32Array(entryCount + 1);
+    const table = this.#table;
+    for (let entry = 0; entry < entryCount; entry++) {
+      const at = block.rowLengthAt(entry);
+      hashes[entry] = murmur(bytes, at + 2, words.getUint16(at), 0);
+    }
+    let read = 0;
+    for (let entry = 0; entry < entryCount; entry++) read |= table[this.#homeOf(hashes[entry]!)]!;
+    // The compiler would leave out reads whose result is not used.
+    hashes[entryCount] = read;
+    return hashes;
+  }
+
+  #addColumns(block: RowBlock): void {
+    const cursor = this.#cursor;
+    for (let entry = 0; entry < block.entryCount && this.#columns.qualifiers !== null; entry++) {
       cursor.start(block, entry, null);
-      do this.#columns.add(cursor.cell);
-      while (cursor.next() === READY);
+      for (this.#columns.add(cursor.cell); cursor.nextAt !== cursor.entryEnd;) {
+        cursor.stepInEntry();
+        this.#columns.add(cursor.cell);
+      }
     }
     cursor.rest();
   }
