@@ -168,7 +168,7 @@ function adviseSharing(error: unknown): never {
   error.message +=
     error.holderAddress === null
       ? '. To use one folder from several places, open it with openShared in all of them'
-      : '. Use openShared to work through that holder';
+      : '. A program can work through that holder with openShared';
   throw error;
 }
 

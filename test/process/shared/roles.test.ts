@@ -283,7 +283,7 @@ describe('opening', () => {
 
   test('open and openShared refuse each other, and say what to do', async () => {
     const { folder, all } = await callers(1);
-    await expect(open(folder)).rejects.toThrow(/\(this very process\).*Use openShared/);
+    await expect(open(folder)).rejects.toThrow(/\(this very process\).*with openShared/);
     await all[0]!.close();
     await using _plain = await open(folder);
     await expect(openShared(folder, { timeoutMs: 600 })).rejects.toMatchObject({
