@@ -112,8 +112,8 @@ export function headlines(embedded: PartResult | null, server: PartResult | null
     return [`- ${what}: ${ours} (${name}: ${formatFigure(best.value)}).`];
   };
   return [
-    ...item(embedded, 'narrow/uniform', 'Uniform point reads, one column'),
-    ...item(embedded, 'wide/uniform', 'Uniform point reads, ten columns'),
+    ...item(embedded, 'narrow/uniform', 'Uniform reads as the cache fills, one column'),
+    ...item(embedded, 'wide/uniform', 'Uniform reads as the cache fills, ten columns'),
     ...item(embedded, 'empty/puts', 'Durable puts by 64 writers'),
     ...item(embedded, 'cached/reopen', 'Reopening after a clean close'),
     ...item(server, 'wide/ycsb-a', 'Server, YCSB A on ten columns'),
