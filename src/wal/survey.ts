@@ -1,6 +1,6 @@
 /** Finds the segments of a log folder, and orders them by the `previous` of their headers. */
 import type { FileSystem } from '../io/index.ts';
-import { CorruptionException, FileNotFoundException } from '../io/index.ts';
+import { CorruptionException, FileNotFoundException, listIfFolder } from '../io/index.ts';
 import { decodeSegmentHeader, type SegmentHeader } from './format.ts';
 import {
   checkSegmentIdentity,
@@ -120,7 +120,7 @@ function linkSegments(
 
 /** Returns the store id in the newest whole segment header, in hex; null if there is none. */
 export async function storeIdOfLog(fs: FileSystem, dir: string): Promise<string | null> {
-  const names = (await fs.stat(dir)) === null ? [] : await fs.list(dir);
+  const names = await listIfFolder(fs, dir);
   for (const name of names.filter((found) => segmentNumber(found) > 0).reverse()) {
     const path = `${dir}/${name}`;
     try {

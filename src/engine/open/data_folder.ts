@@ -1,8 +1,8 @@
 /** Prepares the folder of a store before its lock is taken. */
-import { IoException, listIfFolder, parentOf, ReadOnlyException } from '../../io/index.ts';
+import { IoException, parentOf, ReadOnlyException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { DataLayout, findCollision, refuseManagedPlace } from '../../manifest/index.ts';
-import { segmentNumber } from '../../wal/index.ts';
+import { storeIdOfLog } from '../../wal/index.ts';
 
 /**
  * Makes the folder, durably, unless it holds a store. Throws IoException if it must hold one and
@@ -21,10 +21,9 @@ export async function prepareFolder(env: Env, dir: string, mustExist: boolean): 
   if (mustExist && !hasManifest && (await fs.stat(wal)) === null) {
     throw new IoException(`${dir} holds no store`, dir);
   }
-  // With a WAL it is a store that has lost its manifest, which the open reports.
-  const hasLog = (await listIfFolder(fs, wal)).some((name) => segmentNumber(name) > 0);
-  const foreign = hasLog ? null : await findCollision(fs, dir);
-  if (foreign !== null) {
+  const foreign = await findCollision(fs, dir);
+  // With a WAL of ours it is a store that has lost its manifest, which the open reports.
+  if (foreign !== null && (await storeIdOfLog(fs, wal)) === null) {
     throw new IoException(
       `cannot create a store in ${dir}: ${foreign} is not Cellar's and is where a store keeps its files; choose an empty folder`,
       dir,

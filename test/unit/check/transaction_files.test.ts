@@ -174,4 +174,11 @@ describe('without the manifest and its copy', () => {
     env.fs.plant('/db/manifest/notes.txt', Buffer.from('notes'));
     await expect(keysIn(env)).rejects.toMatchObject({ code: 'CorruptionException' });
   });
+
+  test("a file that is only named like a segment does not make another's folder a store", async () => {
+    const env = simEnv({ seed: 1 });
+    for (const name of ['0000000001.wal', 'notes.txt'])
+      env.fs.plant(`/db/wal/${name}`, Buffer.from('notes'));
+    await expect(keysIn(env)).rejects.toThrow("notes.txt is not Cellar's");
+  });
 });
