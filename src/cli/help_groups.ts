@@ -33,3 +33,12 @@ export function groupItems<T extends Command | Option>(
   const rank = ([heading]: [string, T[]]): number => Number(heading === CONNECTION_GROUP);
   return new Map(groups.sort((a, b) => rank(a) - rank(b)));
 }
+
+/**
+ * Returns a command's name and arguments, as its usage line has them. Commander's own term lists
+ * the arguments as they are parsed, which for `fork` and `export` is not how they are written.
+ */
+export function subcommandTerm(command: Command): string {
+  const usage = command.usage().replaceAll(/\[(?:options|command)\] ?/g, '');
+  return `${command.name()} ${usage}`.trim();
+}

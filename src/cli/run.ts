@@ -22,7 +22,7 @@ import { addFilesCommands } from './commands/files.ts';
 import { addForkCommands } from './commands/fork.ts';
 import { addLoadCommand } from './commands/load.ts';
 import { addNamespaceCommands } from './commands/namespace.ts';
-import { groupCommands, groupItems } from './help_groups.ts';
+import { groupCommands, groupItems, subcommandTerm } from './help_groups.ts';
 import { errorText, guardTerminal, toJson } from './runtime/output.ts';
 import { addPullCommand } from './commands/migration/pull.ts';
 import { addPushCommand } from './commands/migration/push.ts';
@@ -133,7 +133,7 @@ export function programOf(
     .option('--json', 'print one JSON object a line')
     .addHelpText('after', PROGRAM_HELP)
     .showSuggestionAfterError(true)
-    .configureHelp({ showGlobalOptions: true, groupItems })
+    .configureHelp({ showGlobalOptions: true, groupItems, subcommandTerm })
     .configureOutput(output)
     .exitOverride();
   if (argv[0] === 'serve') addServe(program, context);

@@ -89,6 +89,15 @@ test('the help lists the commands in groups', async () => {
   expect(await printed('--help')).toMatch(/^Tables:\n {2}create [^]*^Rows:\n {2}put /m);
 });
 
+test.each(['fork [DIR] <NEWDIR>', 'export <TABLE...> <OUT>', 'get <TABLE> <ROW> [COLUMN...]'])(
+  'the list of commands has %s, as its own help does',
+  async (term) => {
+    const name = term.split(' ')[0]!;
+    expect(await printed('--help')).toContain(`\n  ${term} `);
+    expect(await printed(`${name} --help`)).toContain(term.replace(' ', ' [options] '));
+  },
+);
+
 test.skipIf(process.platform === 'win32')(
   'bash completes commands, options and choices',
   async () => {
