@@ -74,7 +74,7 @@ const TXN_ROWS: Readonly<Record<keyof TransactionKnobs, Row>> = {
   txn_snapshot_prepared_timeout_second: ['s', true, 'that time-out for snapshot transactions'],
   label_keep_max_second: ['s', true, 'how long the label of a decided transaction stays taken'],
   label_num_threshold: ['', true, 'maximum labels of decided transactions'],
-  txn_spill_bytes: ['bytes', true, 'size above which a transaction is staged in files'],
+  txn_spill_bytes: ['bytes', true, 'size above which a transaction is written to files'],
   txn_intent_wait_ms: [
     'ms',
     true,

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the executable and the kits as docs/testing-hbase.md says, and tests what was built. Needs
+# Builds the executable and the kits as docs/testing.md says, and tests what was built. Needs
 # Java 17, Maven and Python, and installs the rest. Arguments select parts; all but `package` use
 # the last build.
 set -euo pipefail

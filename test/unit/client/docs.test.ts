@@ -13,7 +13,7 @@ const AsyncFunction = Object.getPrototypeOf(async () => undefined).constructor;
 const LOCAL = /getSync|FirstRows|\bserver\b|db\.status\(\)|durablePoint/;
 /** Statements that use what only Cellar has, or a value that such a statement made. */
 const CELLAR_ONLY =
-  /typeof first|nonce|insert\.tso|explain|\bwhy\b|\bwhole\.|asOf|\bpin\b|[pP]ins?\(|\bsame\b|db\.(tso|files|sync)\(|onHidden/;
+  /typeof first|nonce|explain|\bwhy\b|asOf|\bpin\b|[pP]ins?\(|\bsame\b|db\.(tso|files|sync)\(|onHidden/;
 /** These print what others have created on a shared cluster. */
 const GLOBAL = /listNamespaces|listSnapshots/;
 

@@ -65,6 +65,12 @@ function routes(): string {
   return table(['route', 'does', 'access', 'parameters'], rows);
 }
 
+/** Options that all these commands have are listed once, under the heading. */
+const SHARED_OPTIONS = {
+  'Read options': ['get', 'scan', 'count', 'explain'],
+  'Scan options': ['scan', 'count', 'explain'],
+};
+
 function commands(): string {
   const env = memoryEnv();
   const serveHost = processHost(env, () => Promise.reject(new Error('nothing is served here')));
@@ -78,18 +84,37 @@ function commands(): string {
           ['option', 'meaning'],
           list.map((option) => [code(option.flags), help.optionDescription(option)]),
         )}`;
-  const section = (command: Command, name: string): string => {
-    const own = command.options.filter(
+  const ownOptions = (command: Command): Option[] =>
+    command.options.filter(
       (option) => !option.hidden && option.helpGroupHeading !== CONNECTION_GROUP,
     );
+  const named = (name: string): Command => program.commands.find((one) => one.name() === name)!;
+  const isIn = (list: Option[], option: Option): boolean =>
+    list.some((one) => optionTable([one]) === optionTable([option]));
+  const groups: { heading: string; names: string[]; list: Option[] }[] = [];
+  for (const [heading, names] of Object.entries(SHARED_OPTIONS)) {
+    const list = ownOptions(named(names[0]!))
+      .filter((option) => names.every((name) => isIn(ownOptions(named(name)), option)))
+      .filter((option) => !groups.some((group) => isIn(group.list, option)));
+    groups.push({ heading, names, list });
+  }
+  const section = (command: Command, name: string): string => {
+    const taken = groups.filter(({ names }) => names.includes(name));
+    const own = ownOptions(command).filter((one) => !taken.some(({ list }) => isIn(list, one)));
+    const links = taken
+      .map(({ heading }) => heading.toLowerCase())
+      .map((heading) => `the [${heading}](#${heading.replace(' ', '-')})`);
+    const takes = links.length === 0 ? '' : ` Takes ${links.join(' and ')}.`;
     const usage = command.usage().replace('[options]', '').replace('[command]', '').trim();
     const text = command.description().replace(/^./, (letter) => letter.toUpperCase());
     const below = command.commands.map((one) => section(one, `${name} ${one.name()}`));
-    return `\n### ${code(`${name} ${usage}`.trim())}\n\n${text}.\n${optionTable(own)}${below.join('')}`;
+    return `\n### ${code(`${name} ${usage}`.trim())}\n\n${text}.${takes}\n${optionTable(own)}${below.join('')}`;
   };
-  const scan = program.commands.find((command) => command.name() === 'scan')!;
-  const shared = scan.options.filter((option) => option.helpGroupHeading === CONNECTION_GROUP);
+  const shared = named('scan').options.filter(
+    (option) => option.helpGroupHeading === CONNECTION_GROUP,
+  );
   let text = `\n## Common options\n${optionTable([...program.options, ...shared])}`;
+  for (const { heading, list } of groups) text += `\n### ${heading}\n${optionTable(list)}`;
   for (const heading of new Set(program.commands.map((command) => command.helpGroup()))) {
     text += `\n## ${heading.replace(':', '')}\n`;
     for (const command of program.commands.filter((one) => one.helpGroup() === heading)) {

@@ -1,6 +1,6 @@
 // Sends the same seeded random requests to HBase's REST gateway and to Cellar's, each on a table of
 // its own, and compares statuses and bodies: node random.mjs REFERENCE_URL URL [SEEDS] [STEPS].
-// Requests on which the two differ on purpose (docs/rest.md) are not generated.
+// Requests on which the two differ on purpose (docs/gateways.md) are not generated.
 import assert from 'node:assert/strict';
 import protobuf from 'protobufjs';
 import { FORMATS, randomSource } from './random_requests.mjs';
