@@ -180,6 +180,8 @@ export interface Env {
   readonly executor: Executor;
   /** Bytes of memory that the process may use, within its control group. Absent: not known. */
   readonly memoryBytes?: number;
+  /** Native modules may be loaded. Not in a simulation, which cannot wait for an import. */
+  readonly loadsNativeCode?: boolean;
   /** Where `fs` is a store's own, in memory: the one that has the folders which its user names. */
   readonly machine?: Env;
 }

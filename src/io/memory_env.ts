@@ -10,7 +10,9 @@ export function memoryEnv(given?: Clock): Env {
   const real = realEnv({ workersMax: 0 });
   const clock = given ?? real.clock;
   const fs = new SimFs({ random: new SeededRandom(0), clock, isVolatile: true });
-  const env: Env = { ...real, clock, fs, executor: new InlineExecutor(() => env) };
+  const executor = new InlineExecutor(() => env);
+  // Such a store is small and short-lived, so native checksums would not repay their loading.
+  const env: Env = { ...real, clock, fs, executor, loadsNativeCode: false };
   return env;
 }
 

@@ -97,8 +97,9 @@ async function verifyOne(
         continue;
       }
       if (quick || part.log.includes(entry)) continue;
+      const nativeChecksums = work.env.loadsNativeCode === true;
       const found = await guarded(() =>
-        verifyFile({ work, nativeChecksums: false }, { path, records: [] }, 'cells'),
+        verifyFile({ work, nativeChecksums }, { path, records: [] }, 'cells'),
       );
       if (typeof found === 'string') faults.push({ path, what: found });
       else cells += found;

@@ -71,8 +71,7 @@ export async function openServer(
   let claim: FolderClaim | null = null;
   try {
     claim = await FolderClaim.take(env.fs, new DataLayout(folder), () => readManifest(env, folder));
-    const nativeChecksums = options.env === undefined;
-    return await openFolder({ env, dir: folder, settings, logger, lock, claim, nativeChecksums });
+    return await openFolder({ env, dir: folder, settings, logger, lock, claim });
   } catch (error) {
     await Promise.all([claim?.release(), lock.release()]);
     if (error instanceof CorruptionException || isUnreadable(error)) {
@@ -88,14 +87,7 @@ const repairAdvice = (dir: string): string =>
 async function openInMemory(env: Env, settings: Settings, logger: Logger): Promise<RegionServer> {
   const manifest = Manifest.inMemory(env);
   const layout = new DataLayout(MEMORY_FOLDER);
-  const files = await StoreFiles.create({
-    env,
-    layout,
-    manifest,
-    logger,
-    settings,
-    nativeChecksums: false,
-  });
+  const files = await StoreFiles.create({ env, layout, manifest, logger, settings });
   const readPoint = new ReadPoint();
   const oracle = await openOracle({ env, manifest, readPoint, settings, logger, lastTso: 0n });
   const cursor = oracle.cursor();
@@ -138,26 +130,18 @@ interface Opened {
   readonly logger: Logger;
   readonly lock: FolderLock;
   readonly claim: FolderClaim;
-  readonly nativeChecksums: boolean;
   readonly manifest: Manifest;
   readonly startMs: number;
 }
 
 /** Makes the server of an open manifest: files, log and oracle as a crash or a clean end left them. */
 async function recover(opened: Opened): Promise<RegionServer> {
-  const { env, dir, settings, logger, lock, nativeChecksums, manifest, startMs } = opened;
+  const { env, dir, settings, logger, lock, manifest, startMs } = opened;
   const layout = new DataLayout(dir);
   const server: { current: RegionServer | null } = { current: null };
   if (!settings.salvage) await requireNamedFiles(env.fs, layout, manifest);
   const recordedBefore = recordedNames(manifest);
-  const files = await StoreFiles.create({
-    env,
-    layout,
-    manifest,
-    logger,
-    settings,
-    nativeChecksums,
-  });
+  const files = await StoreFiles.create({ env, layout, manifest, logger, settings });
   const catalog = new Catalog();
   await forgetUnsynced(manifest, logger);
   catalog.load({ manifest, files });

@@ -48,6 +48,7 @@ export class StoreFiles {
   readonly #open = new Set<StoreFile>();
   /** How many store files and holds need a physical file, by its path. */
   readonly #users = new Map<string, number>();
+  #loadingChecksums: Promise<void> | null = null;
 
   private constructor(deps: {
     readonly env: Env;
@@ -70,8 +71,6 @@ export class StoreFiles {
     readonly manifest: Manifest;
     readonly logger: Logger;
     readonly settings: { readonly blockCacheBytes: number; readonly blockingReads: boolean };
-    /** Load the machine's own checksums; not in a simulation, where nothing may wait for the real world. */
-    readonly nativeChecksums: boolean;
   }): Promise<StoreFiles> {
     const codecs = new Codecs();
     // A blocking read cannot wait for a package to be imported.
@@ -79,12 +78,22 @@ export class StoreFiles {
     const context: FileContext = {
       fs: deps.env.fs,
       cache: new BlockCache(deps.settings.blockCacheBytes),
-      readerOptions: {
-        checksums: deps.nativeChecksums ? await loadChecksums() : javascriptChecksums,
-        codecs,
-      },
+      readerOptions: { checksums: { ...javascriptChecksums }, codecs },
     };
-    return new StoreFiles({ ...deps, context });
+    const files = new StoreFiles({ ...deps, context });
+    if (deps.settings.blockingReads || deps.manifest.size('file') > 0) await files.#loadChecksums();
+    return files;
+  }
+
+  /**
+   * Gives all readers, also open ones, native checksums. A store does that with its first file, so
+   * that an empty one starts without loading them.
+   */
+  #loadChecksums(): Promise<void> | null {
+    if (!this.nativeChecksums) return null;
+    return (this.#loadingChecksums ??= loadChecksums().then((loaded) => {
+      Object.assign(this.#context.readerOptions.checksums!, loaded);
+    }));
   }
 
   /** Sets who is called when reads show that a file `wantsRewrite`. It is called within a read. */
@@ -92,9 +101,9 @@ export class StoreFiles {
     this.#context.onRewriteWanted = listener;
   }
 
-  /** Files are checked with the machine's own checksums. */
+  /** Jobs on these files may load native checksums. */
   get nativeChecksums(): boolean {
-    return this.#context.readerOptions.checksums?.source === 'native';
+    return this.#env.loadsNativeCode === true;
   }
 
   /** Returns the unopened files of one store's records, in the order of the records. */
@@ -128,6 +137,7 @@ export class StoreFiles {
   }
 
   #makeFile(record: FileRecord, settings: FamilySettings, region: Borders): StoreFile {
+    void this.#loadChecksums();
     const { stamp } = record;
     const { fromRow, toRow } = rowsOf(record, region);
     const file = new StoreFile(
@@ -305,6 +315,7 @@ export class StoreFiles {
   }
 
   async close(): Promise<void> {
+    await this.#loadingChecksums;
     await Promise.all(this.#removals);
     for (const file of this.#open) await file.close();
     this.#open.clear();

@@ -85,6 +85,7 @@ export function realEnv(options: RealEnvOptions = {}): Env {
     executor,
     // Without a limit, Node reports 0, undefined or a huge number, depending on its version.
     memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Infinity),
+    loadsNativeCode: true,
   };
   return env;
 }
