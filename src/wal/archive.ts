@@ -13,7 +13,7 @@ import {
   wholeRecordSize,
 } from './format.ts';
 import { LogRecord } from './record.ts';
-import { segmentNumber, segmentPath } from './segment.ts';
+import { segmentNumbersIn, segmentPath } from './segment.ts';
 import { surveySegment, surveySegments, type SurveyedSegment } from './survey.ts';
 
 /** Bytes that are enough for a record's header. */
@@ -81,9 +81,7 @@ export async function pruneArchive(
   above: { readonly high: number; readonly low: number } | null,
   firstLive: { readonly firstHigh: number; readonly firstLow: number } | null,
 ): Promise<number> {
-  if ((await env.fs.stat(archiveDir)) === null) return 0;
-  const numbers = (await env.fs.list(archiveDir)).map(segmentNumber).filter((number) => number > 0);
-  numbers.sort((a, b) => a - b);
+  const numbers = await segmentNumbersIn(env.fs, archiveDir);
   // Headers are read only as far as segments are removed, because the archive may be long.
   let removed = 0;
   for (const [i, number] of numbers.entries()) {

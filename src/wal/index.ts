@@ -13,5 +13,5 @@ export * from './reader.ts';
 export * from './describe.ts';
 export * from './writer.ts';
 export * from './verify.ts';
-export { segmentNumber, segmentPath } from './segment.ts';
+export { segmentNumber, segmentNumbersIn, segmentPath } from './segment.ts';
 export { statedNumbers, storeIdOfLog } from './survey.ts';

@@ -1,6 +1,6 @@
 /** Names, creates and grows the segment files of the log. */
 import type { Env, FileHandle, FileSystem } from '../io/index.ts';
-import { CorruptionException } from '../io/index.ts';
+import { CorruptionException, listIfFolder } from '../io/index.ts';
 import {
   encodeSegmentHeader,
   SEGMENT_HEADER_SIZE,
@@ -43,6 +43,11 @@ export function segmentPath(dir: string, number: number): string {
 export function segmentNumber(name: string): number {
   const match = NAME.exec(name);
   return match === null ? 0 : Number(match[1]);
+}
+
+/** Returns the numbers of the segments in a folder, ascending; none if there is no such folder. */
+export async function segmentNumbersIn(fs: FileSystem, dir: string): Promise<number[]> {
+  return (await listIfFolder(fs, dir)).map(segmentNumber).filter((number) => number > 0);
 }
 
 export function isTransientName(name: string): boolean {

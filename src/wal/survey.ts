@@ -1,12 +1,13 @@
 /** Finds the segments of a log folder, and orders them by the `previous` of their headers. */
 import type { FileSystem } from '../io/index.ts';
-import { CorruptionException, FileNotFoundException, listIfFolder } from '../io/index.ts';
+import { CorruptionException, FileNotFoundException } from '../io/index.ts';
 import { decodeSegmentHeader, type SegmentHeader } from './format.ts';
 import {
   checkSegmentIdentity,
   isTransientName,
   readHeaderBytes,
   segmentNumber,
+  segmentNumbersIn,
   segmentPath,
 } from './segment.ts';
 
@@ -120,9 +121,8 @@ function linkSegments(
 
 /** Returns the store id in the newest whole segment header, in hex; null if there is none. */
 export async function storeIdOfLog(fs: FileSystem, dir: string): Promise<string | null> {
-  const names = await listIfFolder(fs, dir);
-  for (const name of names.filter((found) => segmentNumber(found) > 0).reverse()) {
-    const path = `${dir}/${name}`;
+  for (const number of (await segmentNumbersIn(fs, dir)).reverse()) {
+    const path = segmentPath(dir, number);
     try {
       const { storeId } = decodeSegmentHeader(await readHeaderBytes(fs, path), path);
       return Buffer.from(storeId).toString('hex');
@@ -143,8 +143,7 @@ export async function statedNumbers(
   storeId: string,
 ): Promise<Map<number, number | null>> {
   const stated = new Map<number, number | null>();
-  const names = (await fs.stat(dir)) === null ? [] : await fs.list(dir);
-  for (const named of names.map(segmentNumber).filter((number) => number > 0)) {
+  for (const named of await segmentNumbersIn(fs, dir)) {
     const path = segmentPath(dir, named);
     stated.set(named, null);
     try {

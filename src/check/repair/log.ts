@@ -1,9 +1,15 @@
 /** Plans the salvage of the log: every whole record stays, and each gap is a range of lost commits. */
 import { joinHalves } from '../../cell/index.ts';
 import { CorruptionException, type Env, type Hole, linkOrCopy } from '../../io/index.ts';
-import { listIfFolder, parentOf } from '../../io/index.ts';
+import { parentOf } from '../../io/index.ts';
 import { baseName, copySynced, setAside } from '../../manifest/index.ts';
-import { type LogRecord, type RecoveredLog, type RecoverOptions } from '../../wal/index.ts';
+import {
+  type LogRecord,
+  type RecoveredLog,
+  type RecoverOptions,
+  segmentNumbersIn,
+  segmentPath,
+} from '../../wal/index.ts';
 import { recoverLog, segmentNumber } from '../../wal/index.ts';
 import { checkArchive, recoverOptionsOf } from '../log_check.ts';
 import { planRenames } from './misnamed.ts';
@@ -87,11 +93,10 @@ async function loseUnreadableTail(plan: RepairPlan, env: Env, log: RecoveredLog)
 }
 
 async function touchedSegments({ fs, layout }: RepairPlan, log: RecoveredLog): Promise<string[]> {
-  const names = (await listIfFolder(fs, layout.wal)).filter((name) => segmentNumber(name) > 0);
   const kept = log.segments.map(({ path }) => path);
   const damaged = log.lost.map(({ path }) => path);
-  return names
-    .map((name) => `${layout.wal}/${name}`)
+  return (await segmentNumbersIn(fs, layout.wal))
+    .map((number) => segmentPath(layout.wal, number))
     .filter((path) => damaged.includes(path) || !kept.includes(path));
 }
 

@@ -9,12 +9,12 @@
  * 5. Damaged files, and at last the report, move to `lost+found`.
  */
 import { CorruptionException, FileNotFoundException, type Hole } from '../../io/index.ts';
-import { type Env, isUnreadable, listIfFolder, readingAround } from '../../io/index.ts';
+import { type Env, isUnreadable, readingAround } from '../../io/index.ts';
 import { acceptChangedRows, acceptLogLoss, copySynced, DataLayout } from '../../manifest/index.ts';
 import { floorSetting, FolderClaim, namedFiles, ONLY, put, remove } from '../../manifest/index.ts';
 import { replaceManifest, salvageManifest, setAside } from '../../manifest/index.ts';
 import { type Edit, LOG_FLUSHED, type SalvagedManifest } from '../../manifest/index.ts';
-import { segmentNumber, storeIdOfLog } from '../../wal/index.ts';
+import { segmentNumbersIn, storeIdOfLog } from '../../wal/index.ts';
 import { requireManifest } from '../check_store.ts';
 import { checkFiles, type DamagedFile } from '../file_check.ts';
 import { liveTables, regionFault } from '../region_check.ts';
@@ -153,7 +153,7 @@ async function findDamagedFiles(
 const changesRows = ({ kind }: Loss): boolean => kind !== 'history' && kind !== 'snapshot';
 
 const hasLog = async ({ fs, layout }: RepairPlan): Promise<boolean> =>
-  (await listIfFolder(fs, layout.wal)).some((name) => segmentNumber(name) > 0);
+  (await segmentNumbersIn(fs, layout.wal)).length > 0;
 
 function planRegionRepairs(plan: RepairPlan, found: FoundManifest): void {
   for (const kind of ['table', 'region', 'file'] as const) {
