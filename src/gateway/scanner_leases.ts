@@ -1,7 +1,7 @@
 /** The open scanners of a gateway: their ids, and the order of the calls on each. */
 import { LeaseTable } from '../budget/index.ts';
 import type { Lease, RequestMemory } from '../budget/index.ts';
-import { StoreException } from '../io/index.ts';
+import { Mutex, StoreException } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import type { GatewayLimits } from './limits.ts';
 
@@ -24,8 +24,7 @@ interface Closable {
 interface OpenScanner<T> extends Lease {
   readonly scanner: T;
   isBusy: boolean;
-  /** Settles when the last call on it has finished. */
-  turn: Promise<unknown>;
+  readonly calls: Mutex;
 }
 
 type LeaseLimits = Pick<GatewayLimits, 'scannersMax' | 'scannerLeaseMs'>;
@@ -72,8 +71,8 @@ export class ScannerLeases<T extends Closable> {
     }
     do this.#lastId = (this.#lastId % ID_MAX) + 1;
     while (this.#leases.get(this.#lastId) !== undefined);
-    const [id, turn] = [this.#lastId, Promise.resolve()];
-    this.#leases.add({ id, scanner, requestBytes, isBusy: false, renewedMs: 0, turn });
+    const [id, calls] = [this.#lastId, new Mutex()];
+    this.#leases.add({ id, scanner, requestBytes, isBusy: false, renewedMs: 0, calls });
     return id;
   }
 
@@ -83,13 +82,13 @@ export class ScannerLeases<T extends Closable> {
    */
   async use<R>(id: number, work: (scanner: T) => Promise<R>): Promise<R> {
     const lease = this.#find(id);
-    const result = lease.turn.then(() => work(lease.scanner));
-    const turn = (lease.turn = result.then(ignore, ignore));
+    const result = lease.calls.run(() => work(lease.scanner));
+    const settled = lease.calls.settled();
     lease.isBusy = true;
     try {
       return await result;
     } finally {
-      lease.isBusy = lease.turn !== turn;
+      lease.isBusy = lease.calls.settled() !== settled;
       this.#leases.renew(lease);
     }
   }
@@ -107,7 +106,7 @@ export class ScannerLeases<T extends Closable> {
 
   async #close(lease: OpenScanner<T>): Promise<void> {
     this.#leases.delete(lease);
-    await lease.turn;
+    await lease.calls.settled();
     await lease.scanner.close();
   }
 

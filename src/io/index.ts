@@ -19,7 +19,7 @@ export { RealFs } from './real/fs.ts';
 export { isLockFileName } from './lock/record.ts';
 export { ViewFs, viewEnv } from './view_fs.ts';
 export { inMicrotask } from './microtask.ts';
-export { Mutex } from './mutex.ts';
+export { KeyedMutex, Mutex } from './mutex.ts';
 export { offerBytes } from './descriptor.ts';
 export { connectionsAllowed } from './real/descriptor_limit.ts';
 export { nextTick } from './real/timers.ts';

@@ -4,11 +4,10 @@
  * their labels are locked. After a crash in between, `Decider#recover` erases them.
  */
 import type { TransactionHost } from '../engine/index.ts';
-import { StoreException } from '../io/index.ts';
+import { StoreException, type KeyedMutex } from '../io/index.ts';
 import { TransactionException } from '../model/index.ts';
 import { commitTransaction } from './commit_step.ts';
 import type { Decider } from './decider.ts';
-import type { KeyedQueue } from './keyed_queue.ts';
 import { preparedPuts } from './ledger.ts';
 import type { Ledger, LedgerPut, LedgerRecord } from './ledger.ts';
 import { keyOf } from './registry.ts';
@@ -41,7 +40,7 @@ export interface AdopterDependencies {
   readonly ledger: Ledger;
   readonly registry: Registry;
   readonly decider: Decider;
-  readonly queue: KeyedQueue;
+  readonly queue: KeyedMutex;
 }
 
 /** The most rows in one commit. */

@@ -9,7 +9,7 @@
 import { EmbeddedTable, hiddenName } from '../engine/index.ts';
 import { joinHalves } from '../cell/index.ts';
 import type { RegionServer } from '../engine/index.ts';
-import { StoreException } from '../io/index.ts';
+import { KeyedMutex, StoreException } from '../io/index.ts';
 import { TransactionException } from '../model/index.ts';
 import type {
   CommitRequestOptions,
@@ -40,7 +40,6 @@ import { Fences } from './fences.ts';
 import { foldBatches } from './staging/fold.ts';
 import { IncomingLoad } from './incoming_load.ts';
 import type { LoadDependencies, LoadStream } from './incoming_load.ts';
-import { KeyedQueue } from './keyed_queue.ts';
 import { changeTransactionKnob, checkTransactionKnobs } from './knobs.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import { LEDGER_TABLE, Ledger } from './ledger.ts';
@@ -77,7 +76,7 @@ export class TransactionManager implements Transactions {
   readonly #fences: Fences;
   readonly #runs: Runs;
   readonly #stager: Stager;
-  readonly #queue: KeyedQueue = new KeyedQueue();
+  readonly #queue: KeyedMutex = new KeyedMutex();
   readonly #memory: SharedMemory = new SharedMemory();
   readonly #loading: LoadDependencies;
   #knobs: TransactionKnobs;

@@ -1,4 +1,5 @@
 /** `cellar load`: CSV, TSV and JSON lines into a table. */
+import { Mutex } from '../../io/index.ts';
 import { Option, type Command } from 'commander';
 import {
   DoNotRetryIOException,
@@ -198,10 +199,10 @@ async function load(
   const { env, stderr, progressStream } = context.io;
   const beganMs = env.clock.monotonicMs();
   const file = target.file.path;
-  let reported: Promise<unknown> = Promise.resolve();
+  const reports = new Mutex();
   const report = (object: Record<string, unknown>, text: string): void => {
     const line = printer.json ? toJson(object) : escapeControls(text);
-    reported = reported.then(() => stderr.write(`${line}\n`));
+    void reports.run(() => stderr.write(`${line}\n`));
   };
   const warn = (warning: string): void => report({ warning, file }, `warning: ${file}: ${warning}`);
   // A user of HBase may be allowed to write a table, but not to read it.
@@ -223,7 +224,7 @@ async function load(
           report({ badLine: line, file, reason }, `${file}:${line}: ${reason}`),
         progress: (current) => {
           const copy = { ...current };
-          reported = reported.then(() => progress.update(copy));
+          void reports.run(() => progress.update(copy));
         },
         isStopped: () => isAsked,
       },
@@ -233,7 +234,7 @@ async function load(
     }
   } finally {
     release();
-    await reported;
+    await reports.settled();
     await progress.stop();
   }
   printSummary(target, figures, Math.round(env.clock.monotonicMs() - beganMs), plan.detected());

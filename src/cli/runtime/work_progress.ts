@@ -1,5 +1,6 @@
 /** Progress of long work on standard error: a bar with rate and time left on a terminal, a plain line now and then elsewhere. */
 import { SingleBar } from 'cli-progress';
+import { Mutex } from '../../io/index.ts';
 import type { Clock } from '../../io/index.ts';
 import { InterruptedIOException } from '../../work/index.ts';
 import type { WorkFigures, WorkOptions } from '../../work/index.ts';
@@ -121,17 +122,17 @@ export function progressDisplay(
 
 function plainDisplay(clock: Clock, stderr: Output): ProgressDisplay {
   let lastMs = clock.monotonicMs();
-  let written: Promise<unknown> = Promise.resolve();
+  const writes = new Mutex();
   return {
     show(state) {
       const nowMs = clock.monotonicMs();
       if (nowMs - lastMs < PLAIN_EVERY_MS) return;
       lastMs = nowMs;
       const text = `${state.line()}\n`;
-      written = written.then(() => stderr.write(text));
+      void writes.run(() => stderr.write(text));
     },
     clear: () => undefined,
-    stop: async () => void (await written),
+    stop: () => writes.settled(),
   };
 }
 

@@ -12,7 +12,7 @@
  * sync is never tried again), and the log keeps everything.
  */
 import type { Env } from '../../io/index.ts';
-import { StoreException, isError } from '../../io/index.ts';
+import { KeyedMutex, StoreException, isError } from '../../io/index.ts';
 import { UNSYNCED_PREFIX, put, remove } from '../../manifest/index.ts';
 import type { DataLayout, Edit, FileRecord, Manifest } from '../../manifest/index.ts';
 import type { Logger } from '../logger.ts';
@@ -69,8 +69,8 @@ export class LateSyncs {
   readonly #layout: DataLayout;
   readonly #failed: (error: StoreException) => void;
   readonly #pending = new Set<Pending>();
-  /** The last sync of each table: they follow one another, so that `flushed` never runs ahead of an older file. */
-  readonly #running = new Map<TableState, Promise<void>>();
+  /** A table's syncs run in order, so that `flushed` never runs ahead of an older file. */
+  readonly #syncs = new KeyedMutex<TableState>();
   #failure: StoreException | null = null;
 
   constructor(deps: {
@@ -94,13 +94,7 @@ export class LateSyncs {
     );
     const pending = { place, files, flushedTso, minWrite };
     this.#pending.add(pending);
-    const { table } = place;
-    const before = this.#running.get(table) ?? Promise.resolve();
-    const run = before.then(() => this.#run(pending));
-    this.#running.set(table, run);
-    void run.finally(() => {
-      if (this.#running.get(table) === run) this.#running.delete(table);
-    });
+    void this.#syncs.run(place.table, () => this.#run(pending));
   }
 
   /** Where the log is still needed from; null: nowhere. */
@@ -116,14 +110,13 @@ export class LateSyncs {
 
   /** Waits until every file of the table, or of all, that was live at the call is synced. Rejects if one could not be. */
   async settled(table?: TableState): Promise<void> {
-    if (table === undefined) await Promise.all(this.#running.values());
-    else await this.#running.get(table);
+    await this.#syncs.settled(table);
     if (this.#failure !== null) throw this.#failure;
   }
 
   /** Waits for what is under way, whatever comes of it. */
-  async stop(): Promise<void> {
-    await Promise.all(this.#running.values());
+  stop(): Promise<void> {
+    return this.#syncs.settled();
   }
 
   async #run(pending: Pending): Promise<void> {

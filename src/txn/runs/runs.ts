@@ -7,11 +7,11 @@
  * check while no predecessor can commit, rolls the predecessors back and shuts them out.
  */
 import type { TransactionHost } from '../../engine/index.ts';
+import type { KeyedMutex } from '../../io/index.ts';
 import { TransactionException } from '../../model/index.ts';
 import { commitTransaction } from '../commit_step.ts';
 import type { Decider } from '../decider.ts';
 import type { Fences } from '../fences.ts';
-import type { KeyedQueue } from '../keyed_queue.ts';
 import { ownerPut, runPut } from '../ledger.ts';
 import type { Ledger, LedgerPut } from '../ledger.ts';
 import { keyOf } from '../registry.ts';
@@ -72,7 +72,7 @@ export interface RunsDependencies {
   readonly decider: Decider;
   readonly fences: Fences;
   /** Keys are taken in this order: a run, a table, a producer, labels. */
-  readonly queue: KeyedQueue;
+  readonly queue: KeyedMutex;
   /** Raises a producer's epoch, at least to `epochMin`, and aborts its open transactions. */
   readonly fence: (producer: string, epochMin?: number) => Promise<unknown>;
 }

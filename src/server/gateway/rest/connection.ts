@@ -4,6 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { GatewayLimits } from '../../../gateway/index.ts';
+import { Mutex } from '../../../io/index.ts';
 
 /** Requests that a client may send ahead of their responses. */
 const PIPELINED_MAX = 256;
@@ -13,7 +14,7 @@ export class RestConnection {
   /** Set while the client waits for the gateway. That time counts against no limit. */
   isWorking = false;
   #requestCount = 0;
-  #last: Promise<void> = Promise.resolve();
+  readonly #requests = new Mutex();
   /** `bytesRead` at the end of the last request; any more belong to the next. */
   #bytesAtRest = 0;
   #bytesMoved = 0;
@@ -31,7 +32,7 @@ export class RestConnection {
   /** Runs `request`, which must not reject, after the earlier ones. */
   enqueue(request: () => Promise<void>): void {
     if (++this.#requestCount > PIPELINED_MAX) this.socket.destroy();
-    this.#last = this.#last.then(async () => {
+    void this.#requests.run(async () => {
       if (!this.socket.destroyed) await request();
       if (--this.#requestCount === 0 && this.#isClosing) this.socket.destroySoon();
     });

@@ -1,5 +1,6 @@
 /** What one batch may make the server hold: a few bytes of a request ask for a whole row, or for an exception with its stack. */
 import type { AnswerRoom } from '../../../engine/index.ts';
+import { Mutex } from '../../../io/index.ts';
 import type { Result } from '../../../model/index.ts';
 import { ProtoReader } from '../../../wire/index.ts';
 import { RemoteException } from '../exceptions.ts';
@@ -49,7 +50,7 @@ export class BatchRoom implements AnswerRoom {
   #reading = 0;
   readonly #later: Read[] = [];
   #laterAt = 0;
-  #lastRepeat: Promise<unknown> | null = null;
+  readonly #repeats = new Mutex();
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -75,15 +76,12 @@ export class BatchRoom implements AnswerRoom {
 
   /** One at a time, since its size is known only when it is read. A repeat that is refused may come again. */
   readAgain(read: () => Promise<Result | null>): Promise<Result | null> {
-    const inTurn = async (): Promise<Result | null> => {
+    return this.#repeats.run(async () => {
       this.admit(0);
       const result = await read();
       this.take(result === null ? 0 : result.packed.length);
       return result;
-    };
-    const answer = this.#lastRepeat?.then(inTurn, inTurn) ?? inTurn();
-    this.#lastRepeat = answer;
-    return answer;
+    });
   }
 
   /** What an action is answered with that has failed, and changed nothing. */
