@@ -4,7 +4,7 @@ import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed
 import { EmbeddedConnection, openServer, transactOverAll } from '../engine/index.ts';
 import type { OpenOptions, RegionServer } from '../engine/index.ts';
 import { FolderLockedException } from '../io/index.ts';
-import { put } from '../manifest/index.ts';
+import { settingsUnder } from '../manifest/index.ts';
 import {
   IllegalArgumentException,
   TableNotFoundException,
@@ -127,8 +127,9 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
     if (isTsoKnob(name)) this.server.oracle.setKnob(name, value);
     else this.transactions.setKnob(name, value);
     if (options.keep !== true) return;
-    const record = { name: `${KNOB_SETTING}${name}`, value: String(value) };
-    await this.server.track(() => this.server.manifest.commit([put('setting', record)]));
+    await this.server.track(() =>
+      this.server.manifest.saveSetting(KNOB_SETTING + name, String(value)),
+    );
   }
 
   override async close(): Promise<void> {
@@ -174,9 +175,5 @@ function adviseSharing(error: unknown): never {
 
 /** What `cellar config set` left in the store. */
 function keptKnobs(server: RegionServer): KnobSet {
-  const found: Record<string, unknown> = {};
-  for (const { name, value } of server.manifest.all('setting')) {
-    if (name.startsWith(KNOB_SETTING)) found[name.slice(KNOB_SETTING.length)] = value;
-  }
-  return knobSet([found]);
+  return knobSet([Object.fromEntries(settingsUnder(server.manifest, KNOB_SETTING))]);
 }

@@ -16,6 +16,7 @@ export {
 } from './state.ts';
 export * from './manifest.ts';
 export * from './log_bounds.ts';
+export * from './settings.ts';
 export * from './named_files.ts';
 export * from './set_aside.ts';
 export * from './salvage.ts';

@@ -10,6 +10,7 @@
  */
 import { CorruptionException } from '../io/index.ts';
 import type { FlushedRecords, LogPlace } from '../wal/index.ts';
+import { removeSettingsUnder } from './settings.ts';
 import { type Edit, type ManifestReader, put, remove } from './state.ts';
 
 /** On disk. */
@@ -55,12 +56,9 @@ export const PULL_POSITION_PREFIX = 'pull.position.';
  * begin again: the next backup is a full one, and no pull resumes.
  */
 export function acceptChangedRows(manifest: ManifestReader): Edit[] {
-  const pulls = [...manifest.all('setting')].filter(({ name }) =>
-    name.startsWith(PULL_POSITION_PREFIX),
-  );
   return [
     ...Array.from(manifest.all('backup'), ({ id }) => remove('backup', id)),
-    ...pulls.map(({ name }) => remove('setting', name)),
+    ...removeSettingsUnder(manifest, PULL_POSITION_PREFIX),
   ];
 }
 

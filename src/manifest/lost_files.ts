@@ -4,6 +4,7 @@
  *     setting            value
  *     lost.file/<path>   JSON: `records`, as packed edits in base64, and `remainder`
  */
+import { settingsUnder } from './settings.ts';
 import { decodeEdits } from './journal.ts';
 import { Packer } from './pack.ts';
 import type { FileRecord } from './records.ts';
@@ -32,9 +33,7 @@ export const removeLostFile = (path: string): Edit => remove('setting', `${PREFI
 
 /** Returns the remembered files. */
 export function lostFiles(manifest: ManifestReader): LostFile[] {
-  const settings = [...manifest.all('setting')].filter(({ name }) => name.startsWith(PREFIX));
-  return settings.map(({ name, value }) => {
-    const path = name.slice(PREFIX.length);
+  return Array.from(settingsUnder(manifest, PREFIX), ([path, value]) => {
     const kept = JSON.parse(value) as { records: string; remainder: string | null };
     const edits = decodeEdits(new Packer(), Buffer.from(kept.records, 'base64'), { path, at: 0 });
     const records = edits.flatMap((edit) => ('record' in edit ? [edit.record as FileRecord] : []));

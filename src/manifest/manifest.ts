@@ -226,6 +226,12 @@ export class Manifest {
     if (edits.length > 0) await this.#enqueue(edits, options);
   }
 
+  /** Commits one setting; null removes it. Throws as `commit` does. */
+  saveSetting(name: string, value: string | null): Promise<void> {
+    const edit = value === null ? remove('setting', name) : put('setting', { name, value });
+    return this.commit([edit]);
+  }
+
   /** Rewrites a manifest of an older format as a new generation. Throws as `commit` does. */
   async migrate(): Promise<void> {
     if (this.#journal === null || this.#journal.isAppendable) return;

@@ -6,7 +6,7 @@
  *     pull.stall.TABLE    Stall, while the table's edits cannot be applied
  */
 import type { MigrationHost } from '../engine/index.ts';
-import { put, remove } from '../manifest/index.ts';
+import { removeSettingsUnder, settingsUnder } from '../manifest/index.ts';
 import type { ManifestReader } from '../manifest/index.ts';
 import type { CopyPoint, ShippedEdit } from './copy_point.ts';
 
@@ -46,8 +46,7 @@ function read({ manifest }: HasManifest, name: string): unknown {
 }
 
 function save({ manifest }: MigrationHost, name: string, record: object | null): Promise<void> {
-  if (record === null) return manifest.commit([remove('setting', name)]);
-  return manifest.commit([put('setting', { name, value: JSON.stringify(record) })]);
+  return manifest.saveSetting(name, record === null ? null : JSON.stringify(record));
 }
 
 /** Returns null if the store follows no cluster. */
@@ -61,10 +60,8 @@ export function saveFollowing(server: MigrationHost, following: Following): Prom
 
 /** Removes all the records. */
 export async function forgetFollowing({ manifest }: MigrationHost): Promise<void> {
-  const names = [...manifest.all('setting')]
-    .map(({ name }) => name)
-    .filter((name) => name === NAME || name.startsWith(COPY) || name.startsWith(STALL));
-  if (names.length > 0) await manifest.commit(names.map((name) => remove('setting', name)));
+  const edits = [NAME, COPY, STALL].flatMap((prefix) => removeSettingsUnder(manifest, prefix));
+  if (edits.length > 0) await manifest.commit(edits);
 }
 
 export function readFollowedCopy(store: HasManifest, table: string): FollowedCopy | null {
@@ -80,9 +77,7 @@ export function saveFollowedCopy(
 }
 
 export function readStalls({ manifest }: HasManifest): Stall[] {
-  return [...manifest.all('setting')]
-    .filter(({ name }) => name.startsWith(STALL))
-    .map(({ value }) => JSON.parse(value) as Stall);
+  return Array.from(settingsUnder(manifest, STALL).values(), (text) => JSON.parse(text) as Stall);
 }
 
 /** Saves the table's stall; null removes it. */

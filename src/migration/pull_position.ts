@@ -4,7 +4,7 @@
  */
 import { plainOf, richOf } from '../codec/index.ts';
 import type { MigrationHost } from '../engine/index.ts';
-import { PULL_POSITION_PREFIX as PREFIX, put, remove } from '../manifest/index.ts';
+import { PULL_POSITION_PREFIX as PREFIX, remove } from '../manifest/index.ts';
 import type { TableSchema } from '../model/index.ts';
 import type { CopyPass } from './copy.ts';
 import type { RegionSample } from './identity.ts';
@@ -58,7 +58,7 @@ export async function savePosition(
 ): Promise<void> {
   const value = JSON.stringify(plainOf({ version: VERSION, ...position }));
   await server.sync();
-  await server.manifest.commit([put('setting', { name: PREFIX + table, value })]);
+  await server.manifest.saveSetting(PREFIX + table, value);
 }
 
 /** Returns the existing tables of pulls that have not ended. */
@@ -71,7 +71,7 @@ export function unfinishedPulls({ manifest, catalog }: MigrationHost): string[] 
 export function rememberPosition({ manifest }: MigrationHost, table: string): () => Promise<void> {
   const saved = manifest.get('setting', PREFIX + table);
   return async () => {
-    if (saved !== undefined) await manifest.commit([put('setting', saved)]);
+    if (saved !== undefined) await manifest.saveSetting(saved.name, saved.value);
   };
 }
 

@@ -26,7 +26,7 @@ export function inManifest(manifest: Manifest): OraclePersistence {
     save: (record) => manifest.commit([put('oracle', record)]),
     lead: {
       load: () => Number(manifest.get('setting', LEAD_SETTING)?.value ?? 0),
-      save: (ms) => manifest.commit([put('setting', { name: LEAD_SETTING, value: String(ms) })]),
+      save: (ms) => manifest.saveSetting(LEAD_SETTING, String(ms)),
       expiresCells: () =>
         [...manifest.all('table')]
           .filter(({ droppedTso }) => droppedTso === null)

@@ -5,7 +5,6 @@
  * files are restored, recovery counts the time since the damage was first found as downtime.
  */
 import type { TransactionHost } from '../engine/index.ts';
-import { put, remove } from '../manifest/index.ts';
 import { TransactionException } from '../model/index.ts';
 import type { Stager } from './staging/stager.ts';
 
@@ -65,7 +64,7 @@ export class LedgerDamage {
       return;
     }
     if (since !== undefined && server.oracle.refusal() === null) {
-      await server.manifest.commit([remove('setting', SINCE_SETTING)]);
+      await server.manifest.saveSetting(SINCE_SETTING, null);
     }
   }
 
@@ -78,8 +77,7 @@ export class LedgerDamage {
       `${refusal.message}; transactions are refused until it is restored; tables are served and prepared transactions are kept`,
     );
     if (isNew && server.oracle.refusal() === null) {
-      const record = { name: SINCE_SETTING, value: String(server.oracle.nowMs()) };
-      await server.manifest.commit([put('setting', record)]);
+      await server.manifest.saveSetting(SINCE_SETTING, String(server.oracle.nowMs()));
     }
     for (const label of await stager.finishKnown()) {
       server.logger.error(

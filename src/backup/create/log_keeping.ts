@@ -1,7 +1,6 @@
 /** Shows and sets how long the WAL is kept beyond recovery's needs, for `cellar wal archive`. */
 import { ARCHIVE_SETTING } from '../../engine/index.ts';
 import type { LogNeed, BackupHost } from '../../engine/index.ts';
-import { put, remove } from '../../manifest/index.ts';
 import { listSegments } from '../../wal/index.ts';
 import type { ArchivedSegment } from '../../wal/index.ts';
 
@@ -26,10 +25,9 @@ export async function keepLog(server: BackupHost, keep: boolean | null): Promise
   const { manifest, env, layout } = server;
   const isKept = manifest.get('setting', ARCHIVE_SETTING) !== undefined;
   if (keep === true && !isKept) {
-    const tso = await server.tso();
-    await manifest.commit([put('setting', { name: ARCHIVE_SETTING, value: String(tso) })]);
+    await manifest.saveSetting(ARCHIVE_SETTING, String(await server.tso()));
   }
-  if (keep === false && isKept) await manifest.commit([remove('setting', ARCHIVE_SETTING)]);
+  if (keep === false && isKept) await manifest.saveSetting(ARCHIVE_SETTING, null);
   await server.background.releaseLog();
   const live = await listSegments(env, layout.wal);
   const archived = await listSegments(env, layout.archivedWal);

@@ -6,7 +6,7 @@
  */
 import { takeTableIds } from '../../engine/index.ts';
 import type { BackupHost, TableIds } from '../../engine/index.ts';
-import { put, remove } from '../../manifest/index.ts';
+import { put } from '../../manifest/index.ts';
 import type { Edit, FileRecord, TransactionRecord } from '../../manifest/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
 import {
@@ -200,7 +200,7 @@ export class RestoredTransactions {
     );
     // Any commit makes the taken ids durable. The status table will name them before the tables
     // exist, so they must never be given out again.
-    await server.manifest.commit([remove('setting', 'restore')]);
+    await server.manifest.saveSetting('restore', null);
     await this.#raiseOracle();
     for (const { record } of this.#coming) await options.namespaces.ensure(record.namespace);
     const further: Edit[] = [];

@@ -19,7 +19,6 @@ import { filterMaker, isIncluded } from '../../filter/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { CorruptionException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { put, remove } from '../../manifest/index.ts';
 import { familySpecOf } from '../../model/descriptors/changes.ts';
 import {
   DoNotRetryIOException,
@@ -452,13 +451,12 @@ class TableImport {
     }
     await this.#store.sync();
     const value = `${file}:${cells}:${this.#tableId}:${this.#choice}`;
-    const edit = put('setting', { name: this.#setting, value });
-    await this.#store.server.manifest.commit([edit]);
+    await this.#store.server.manifest.saveSetting(this.#setting, value);
   }
 
   async #forget(): Promise<void> {
     if (!(this.#store instanceof EmbeddedConnection)) return;
-    await this.#store.server.manifest.commit([remove('setting', this.#setting)]);
+    await this.#store.server.manifest.saveSetting(this.#setting, null);
   }
 
   /** Returns the cells that the filter keeps. Throws for a marker that the target cannot take. */

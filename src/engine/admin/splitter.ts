@@ -4,7 +4,6 @@
  * Switches of the whole store live in the manifest, those of a table in its descriptor.
  */
 import { toStringBinary } from '../../cell/index.ts';
-import { put } from '../../manifest/index.ts';
 import type { Manifest } from '../../manifest/index.ts';
 import { DoNotRetryIOException, UnknownRegionException } from '../../model/index.ts';
 import type { NormalizeResult, RegionSwitch } from '../../model/index.ts';
@@ -60,8 +59,7 @@ export class Splitter {
   /** Answers what it was. */
   async turn(name: RegionSwitch, on: boolean): Promise<boolean> {
     const was = this.isOn(name);
-    const record = { name: settingName(name), value: String(on) };
-    await this.#deps.manifest.commit([put('setting', record)]);
+    await this.#deps.manifest.saveSetting(settingName(name), String(on));
     return was;
   }
 

@@ -13,7 +13,7 @@
  */
 import type { Env } from '../../io/index.ts';
 import { KeyedMutex, StoreException, isError } from '../../io/index.ts';
-import { UNSYNCED_PREFIX, put, remove } from '../../manifest/index.ts';
+import { UNSYNCED_PREFIX, put, remove, settingsUnder } from '../../manifest/index.ts';
 import type { DataLayout, Edit, FileRecord, Manifest } from '../../manifest/index.ts';
 import type { Logger } from '../logger.ts';
 import { isLess, highOf, lowOf } from '../../cell/index.ts';
@@ -31,10 +31,7 @@ export const markUnsynced = (files: readonly FileRecord[]): Edit[] =>
  * removes them.
  */
 export async function forgetUnsynced(manifest: Manifest, logger: Logger): Promise<void> {
-  const ids: number[] = [];
-  for (const { name } of manifest.all('setting')) {
-    if (name.startsWith(UNSYNCED_PREFIX)) ids.push(Number(name.slice(UNSYNCED_PREFIX.length)));
-  }
+  const ids = Array.from(settingsUnder(manifest, UNSYNCED_PREFIX).keys(), Number);
   const edits = ids.flatMap((id) => {
     const setting = remove('setting', settingOf(id));
     return manifest.get('file', id) === undefined ? [setting] : [remove('file', id), setting];
