@@ -93,3 +93,37 @@ export class ActionList {
     return head;
   }
 }
+
+interface ActionFields {
+  readonly index: number;
+  readonly mutation: ProtoReader | null;
+  readonly get: ProtoReader | null;
+  readonly serviceCall: ProtoReader | null;
+}
+
+/** Reads one Action. Throws MalformedMessageException. */
+export function readAction(reader: ProtoReader): ActionFields {
+  let index = 0;
+  let mutation: ProtoReader | null = null;
+  let get: ProtoReader | null = null;
+  let serviceCall: ProtoReader | null = null;
+  while (reader.next()) {
+    switch (reader.field) {
+      case 1:
+        index = reader.uint32();
+        break;
+      case MUTATION:
+        mutation = reader.message();
+        break;
+      case GET:
+        get = reader.message();
+        break;
+      case SERVICE_CALL:
+        serviceCall = reader.message();
+        break;
+      default:
+        reader.skip();
+    }
+  }
+  return { index, mutation, get, serviceCall };
+}
