@@ -3,7 +3,8 @@
  *
  * Requests: large and pipelined ones wait in line while `requestBytesMax` is unanswered, or the
  * current turn of the event loop has had `TURN_MS` of them. A connection that waits is not read, so
- * TCP slows its client. A small request on an idle connection never waits, so reads go on.
+ * TCP slows its client. A small request on an idle connection is always read, so reads go on. If it
+ * is a batch of many writes, these wait for `WaitingActions`.
  *
  * Buffers (parts of requests, and responses that were not taken): above `bufferBytesMax`, no call
  * begins for a client that has a response to take, and clients that make no progress are dropped.
@@ -12,6 +13,7 @@
 import type { Pool, RequestMemory } from '../../budget/index.ts';
 import type { Env, Timer } from '../../io/index.ts';
 import type { RpcLimits } from './limits.ts';
+import { WaitingActions } from './waiting_actions.ts';
 
 /** A connection, as the budget sees it. */
 export interface BudgetUser {
@@ -35,8 +37,9 @@ const SWEEPS_PER_TIMEOUT = 4;
 export class TrafficBudget {
   /** Bytes of requests that are not answered yet. */
   callBytes = 0;
-  /** These requests, and the actions that wait within them. */
+  /** The number of these requests. */
   callCount = 0;
+  readonly actions: WaitingActions;
   /** Bytes that have arrived and were not read yet, mostly parts of requests. */
   inputBytes = 0;
   /** Bytes of responses that clients have not taken. */
@@ -67,6 +70,7 @@ export class TrafficBudget {
   ) {
     this.frames = memory.pool('rpcFrames');
     this.#calls = memory.pool('rpcCalls');
+    this.actions = new WaitingActions(limits.requestBytesMax / CALL_OVERHEAD_BYTES, env.timers);
     this.#env = env;
     this.#limits = limits;
     this.#users = users;
@@ -162,7 +166,8 @@ export class TrafficBudget {
   }
 
   #isFull(): boolean {
-    const bytes = this.callBytes + this.callCount * CALL_OVERHEAD_BYTES + this.#reservedBytes;
+    const count = this.callCount + this.actions.count;
+    const bytes = this.callBytes + count * CALL_OVERHEAD_BYTES + this.#reservedBytes;
     return bytes >= this.#limits.requestBytesMax;
   }
 

@@ -13,6 +13,7 @@ import type { AllowedPaths } from '../access/allowed_paths.ts';
 import type { ServerPlace } from '../net/place.ts';
 import type { RequestLog } from '../metrics/request_log.ts';
 import type { RpcLimits } from './limits.ts';
+import type { TrafficBudget } from './budget.ts';
 
 /** The client at the other end of a connection. */
 export interface RpcPeer {
@@ -46,10 +47,9 @@ export interface RpcCall {
   readonly peer: RpcPeer;
   /**
    * While `hasFullBuffers`, a response that may be short should be. A call that waits while it
-   * builds a large response adds that part to `outputBytes`, and subtracts it when it ends. A batch
-   * adds its actions to `callCount` while they wait.
+   * builds a large response adds that part to `outputBytes`, and subtracts it when it ends.
    */
-  readonly budget?: { readonly hasFullBuffers: boolean; outputBytes: number; callCount: number };
+  readonly budget?: Pick<TrafficBudget, 'hasFullBuffers' | 'outputBytes' | 'actions'>;
 }
 
 export interface RpcAnswer {

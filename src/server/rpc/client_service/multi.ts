@@ -16,10 +16,12 @@
  * other. Within one, puts and deletes are gathered up to the next increment or append, and the gets
  * and service calls among them run first. A get sees every write that ran before it and no other.
  */
+import { SMALL_REQUEST_BYTES } from '../../../budget/index.ts';
 import { nextTurn } from '../../../io/index.ts';
 import type { RegionService } from '../../../engine/index.ts';
 import type { ByteCondition } from '../../../mutation/index.ts';
 import { CellBlock, ProtoReader, readCondition } from '../../../wire/index.ts';
+import { CALL_OVERHEAD_BYTES } from '../budget.ts';
 import { RemoteException } from '../exceptions.ts';
 import type { RpcAnswer, RpcCall, SystemRegion } from '../service.ts';
 import { ACTIONS_PER_TURN } from '../turns.ts';
@@ -35,6 +37,8 @@ import type { FoundRegion, RegionFinder } from './regions.ts';
 const ACTIONS_PER_READ = 4;
 /** Parsing a batch of more actions than this takes a turn of its own. */
 const PARSED_PER_TURN = 4 * ACTIONS_PER_TURN;
+/** So many waiting writes take the memory of a small request, and are admitted like one. */
+const SMALL_WRITES_MAX = SMALL_REQUEST_BYTES / CALL_OVERHEAD_BYTES;
 
 /** A part of a batch. One that reads begins only after the writes before it are visible, and vice versa. */
 interface Phase {
@@ -101,7 +105,8 @@ export class Multi {
   async #run(batch: Batch, phases: readonly Phase[], isConditional: boolean): Promise<RpcAnswer> {
     let wasRead = phases[0]?.isRead;
     let begun = 0;
-    if (phases.reduce((sum, { size }) => sum + size, 0) > PARSED_PER_TURN) {
+    const isSmall = sizeOf(phases.filter(({ isRead }) => !isRead)) <= SMALL_WRITES_MAX;
+    if (sizeOf(phases) > PARSED_PER_TURN) {
       // Not `nextTurn`, which follows a socket's callback before any other socket is polled.
       await this.#engine.env.timers.sleep(0);
     }
@@ -114,6 +119,11 @@ export class Multi {
       const isBusy = batch.hasCommitted || batch.pending.length > 0;
       if (isRead !== wasRead && isBusy) await this.#settle(batch);
       wasRead = isRead;
+      // With actions pending, the batch was admitted in this turn.
+      if (!isRead && !isSmall && batch.pending.length === 0) {
+        const turn = batch.call.budget?.actions.admit();
+        if (turn) await turn;
+      }
       run();
     }
     await this.#settle(batch);
@@ -218,14 +228,11 @@ export class Multi {
 }
 
 /** Waits for actions. Meanwhile they count against the budget, which then admits fewer batches. */
-async function counted({ budget }: RpcCall, pending: readonly Promise<void>[]): Promise<void> {
-  if (budget) budget.callCount += pending.length;
-  try {
-    await Promise.all(pending);
-  } finally {
-    if (budget) budget.callCount -= pending.length;
-  }
-}
+const counted = ({ budget }: RpcCall, pending: readonly Promise<void>[]): Promise<unknown> =>
+  budget?.actions.waitFor(pending) ?? Promise.all(pending);
+
+const sizeOf = (phases: readonly Phase[]): number =>
+  phases.reduce((sum, { size }) => sum + size, 0);
 
 /** Returns the kinds (`isRead`) that occur among these actions, reads first. */
 function kindsAmong(actions: ActionList, from: number, to: number): boolean[] {

@@ -5,6 +5,7 @@ import { ByteRows } from '../../../../src/engine/write/rows.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import { TrafficBudget } from '../../../../src/server/rpc/budget.ts';
 import type { BudgetUser } from '../../../../src/server/rpc/budget.ts';
+import { Multi } from '../../../../src/server/rpc/client_service/multi.ts';
 import { ACTIONS_PER_TURN } from '../../../../src/server/rpc/turns.ts';
 import { RPC_LIMITS } from '../../../../src/server/rpc/limits.ts';
 import { batchOf, tally } from '../../../unit/server/rpc/batches.ts';
@@ -112,19 +113,24 @@ test('a batch longer than one turn applies its puts in order', async () => {
   expect(Buffer.from(last!.cells[0]!.value).toString()).toBe(`${count - 1}`);
 });
 
-test('the waiting actions of a small batch keep large requests out until they end', async () => {
-  await using server = await served({ limits: { requestBytesMax: 300 * KIB } });
+/** Makes each increment wait until `release` is called. */
+function holdIncrements() {
   const mutateRow = Reflect.get(ByteRows.prototype, 'mutateRow');
   let release = (): void => undefined;
   const gate = new Promise<void>((resolve) => (release = resolve));
-  using held = vi.spyOn(ByteRows.prototype, 'mutateRow');
-  held.mockImplementation(async function (this: ByteRows, ...args) {
+  const counts = { waiting: 0, waitingMax: 0 };
+  const spy = vi.spyOn(ByteRows.prototype, 'mutateRow');
+  spy.mockImplementation(async function (this: ByteRows, ...args) {
+    counts.waitingMax = Math.max(counts.waitingMax, ++counts.waiting);
     await gate;
-    return mutateRow.apply(this, args);
+    return mutateRow.apply(this, args).finally(() => counts.waiting--);
   });
-  using admit = vi.spyOn(TrafficBudget.prototype, 'admit');
-  const batch = batchOf(server.name, (actions) => {
-    for (let i = 0; i < 200; i++) {
+  return { counts, release, [Symbol.dispose]: () => (release(), spy.mockRestore()) };
+}
+
+const increments = (name: Uint8Array, count: number) =>
+  batchOf(name, (actions) => {
+    for (let i = 0; i < count; i++) {
       nested(actions, 3, (action) => {
         action.uint32(1, i);
         const fields = { type: INCREMENT, row: `r${i}`, values: { 'f:a': '\0'.repeat(8) } };
@@ -132,15 +138,48 @@ test('the waiting actions of a small batch keep large requests out until they en
       });
     }
   });
-  const answered = server.client.call('Multi', batch);
-  await vi.waitUntil(() => held.mock.calls.length === 200, 30_000);
+
+test('the waiting actions of a small batch keep large requests out until they end', async () => {
+  await using server = await served({ limits: { requestBytesMax: 300 * KIB } });
+  using held = holdIncrements();
+  using admit = vi.spyOn(TrafficBudget.prototype, 'admit');
+  const answered = server.client.call('Multi', increments(server.name, 200));
+  await vi.waitUntil(() => held.counts.waiting === 200, 30_000);
   const writer = await FrameClient.connect(server.address);
   const written = writer.call('Mutate', put(server.name, 'w', 200 * KIB));
   await vi.waitUntil(() => admit.mock.calls.length > 0, 30_000);
   expect(admit).toHaveLastReturnedWith(false);
-  release();
+  held.release();
   expect(tally((await answered).message)).toEqual({ answered: 200 });
   await written;
-  expect(admit.mock.contexts[0]).toMatchObject({ callCount: 0 });
+  expect(admit.mock.contexts[0]).toMatchObject({ callCount: 0, actions: { count: 0 } });
   writer.close();
+});
+
+test('small batches of many idle connections share one bound on waiting actions', async () => {
+  // The budget takes 150 actions, so a second batch of 100 begins, and no third.
+  await using server = await served({ limits: { requestBytesMax: 300 * KIB } });
+  using held = holdIncrements();
+  using begun = vi.spyOn(Multi.prototype, 'multi');
+  const clients = await Promise.all(
+    Array.from({ length: 20 }, () => FrameClient.connect(server.address)),
+  );
+  const calls = clients.map((client) => client.call('Multi', increments(server.name, 100)));
+  await vi.waitUntil(() => begun.mock.calls.length === 20, 30_000);
+  expect(held.counts.waiting).toBe(200);
+
+  await server.client.call('Get', getRequest(server.name, { row: 'r' }));
+  const fewPuts = batchOf(server.name, (actions) =>
+    nested(actions, 3, (action) => {
+      action.uint32(1, 0);
+      const fields = { type: PUT, row: 'w', values: { 'f:a': 'v' } };
+      nested(action, 2, (mutation) => writeMutation(mutation, fields));
+    }),
+  );
+  expect(tally((await server.client.call('Multi', fewPuts)).message)).toEqual({ answered: 1 });
+
+  held.release();
+  for (const call of calls) expect(tally((await call).message)).toEqual({ answered: 100 });
+  expect(held.counts.waitingMax).toBe(200);
+  for (const client of clients) client.close();
 });
