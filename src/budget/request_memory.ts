@@ -26,6 +26,7 @@ const POOLS = [
   'thrift',
   'thrift2',
   'rest',
+  'responses',
   'scanners',
 ] as const;
 

@@ -1,12 +1,13 @@
 /**
- * Time limits for request bodies. Node has one limit for the whole of every request, which would
+ * Time limits for bodies. Node has one limit for the whole of every request, which would
  * cut off a load that streams for a checkpoint interval; such a body may only not stand still.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Env } from '../../io/index.ts';
 import type { HttpLimits } from './limits.ts';
 
-/** A stalled load is noticed at most one such part of its time-out late. */
+/** A stalled body is noticed at most one such part of its time-out late. */
 const CHECKS_PER_TIMEOUT = 4;
 
 export class BodyDeadlines {
@@ -26,6 +27,24 @@ export class BodyDeadlines {
   /** Lets this body take any time, as long as bytes keep arriving. */
   allowStreaming(request: IncomingMessage): void {
     this.#streamed.add(request);
+  }
+
+  /** Closes the socket if its client stops reading, until the returned function is called. */
+  watchReader(socket: Socket): () => void {
+    const { timers } = this.#env;
+    const periodMs = this.#limits.requestTimeoutMs / CHECKS_PER_TIMEOUT;
+    if (periodMs === 0) return () => undefined;
+    let { bytesWritten } = socket;
+    let stalledChecks = 0;
+    const check = (): void => {
+      const isStalled = socket.bytesWritten === bytesWritten && socket.writableLength > 0;
+      stalledChecks = isStalled ? stalledChecks + 1 : 0;
+      bytesWritten = socket.bytesWritten;
+      if (stalledChecks === CHECKS_PER_TIMEOUT) socket.destroy();
+      else timer = timers.after(periodMs, check);
+    };
+    let timer = timers.after(periodMs, check);
+    return () => timer.cancel();
   }
 
   #watch(request: IncomingMessage, response: ServerResponse): void {

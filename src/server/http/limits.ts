@@ -10,7 +10,10 @@ export interface HttpLimits {
   readonly bodyBytesMax: number;
   readonly headerBytesMax: number;
   readonly connectionsMax: number;
-  /** Milliseconds for the body of a request to arrive, unless it is a load. */
+  /**
+   * Milliseconds for the body of a request to arrive, unless it is a load, and that a large
+   * response may stand unread, unless it is a stream.
+   */
   readonly requestTimeoutMs: number;
   /** Milliseconds that the body of a load may stand still. Default: `requestTimeoutMs`. */
   readonly loadIdleTimeoutMs?: number;

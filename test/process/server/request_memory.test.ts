@@ -3,7 +3,9 @@ import { connect as dial } from 'node:net';
 import { expect, test, vi } from 'vitest';
 import { RequestMemory } from '../../../src/budget/index.ts';
 import { connect } from '../../../src/index.ts';
+import { type Timers, realEnv } from '../../../src/io/index.ts';
 import { startServer, startServerWithin } from '../../../src/server/index.ts';
+import type { ServerOptions } from '../../../src/server/index.ts';
 import { BINARY, base64, send } from '../../unit/gateway/rest/support.ts';
 import { ThriftClient } from '../../unit/gateway/thrift/client.ts';
 import { put } from '../../unit/gateway/thrift/support.ts';
@@ -16,9 +18,9 @@ const MIB = 1024 * 1024;
 const CEILING = 4 * MIB;
 const until = (check: () => void) => vi.waitFor(check, { timeout: 30_000, interval: 5 });
 
-async function served() {
-  const memory = new RequestMemory(CEILING);
-  const server = await startServerWithin(memory, { port: 0, rest: { port: 0 } });
+async function served(options: ServerOptions = {}, ceiling = CEILING) {
+  const memory = new RequestMemory(ceiling);
+  const server = await startServerWithin(memory, { port: 0, rest: { port: 0 }, ...options });
   const { connection, addresses } = server;
   await connection.admin.createTable({ name: 't', families: ['f'] });
   const { name: region } = (await connection.regions('t'))[0]!;
@@ -50,7 +52,8 @@ async function served() {
       return 'written';
     },
   };
-  return { memory, addresses, post, write, [Symbol.asyncDispose]: () => server.close() };
+  const table = connection.table('t');
+  return { memory, addresses, table, post, write, [Symbol.asyncDispose]: () => server.close() };
 }
 
 const WRITTEN = { rpc: 'answered', json: 200, load: 200, rest: 200, thrift: 'written' };
@@ -91,6 +94,90 @@ test('a stalled upload holds back the large requests of other protocols, and no 
   stalled.destroy();
   expect(await waiting).toBe('written');
   await until(() => expect(memory.bytes).toBe(0));
+});
+
+/** A row of this size does not fit into the kernel's socket buffers. */
+const UNREAD_BYTES = 24 * MIB;
+
+/** Returns a server with the rows `huge`, `large` and `small`. */
+async function servedRows(options?: ServerOptions, ceiling?: number) {
+  const at = await served(options, ceiling);
+  for (let i = 0; i < UNREAD_BYTES / MIB; i++) {
+    await at.table.put('huge', { [`f:${i}`]: 'v'.repeat(MIB) });
+  }
+  await at.table.put('large', { 'f:q': 'v'.repeat(MIB) });
+  await at.table.put('small', { 'f:q': 'v' });
+  const paths = { http: '/api/tables/t/row?row=', rest: '/t/' };
+  const get = (protocol: 'http' | 'rest', row: string) =>
+    send(at.addresses[protocol]!, `GET ${paths[protocol]}${row}`);
+  /** Asks for the rows on one connection, and reads nothing. */
+  const leaveUnread = (protocol: 'http' | 'rest', ...rows: string[]) => {
+    const socket = dial(Number(new URL(at.addresses[protocol]!).port), '127.0.0.1').pause();
+    for (const row of rows) {
+      socket.write(`GET ${paths[protocol]}${row} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
+    }
+    return socket.on('error', () => undefined);
+  };
+  return { ...at, get, leaveUnread };
+}
+
+test.each(['http', 'rest'] as const)(
+  'an unread response of %s holds back large reads, and loses no rows of a scanner',
+  async (protocol) => {
+    await using at = await servedRows();
+    const { memory, addresses, get } = at;
+    const stalled = at.leaveUnread(protocol, 'huge');
+    await until(() => expect(memory.bytes).toBeGreaterThan(UNREAD_BYTES));
+    const cells = () => at.post('/api/tables/t/cells', { start: 'large' });
+    for (const refused of [await get('http', 'large'), await get('rest', 'large'), await cells()]) {
+      expect(refused.status).toBe(503);
+      expect(refused.text).toContain('request memory');
+    }
+    for (const other of ['http', 'rest'] as const) {
+      expect((await get(other, 'small')).status).toBe(200);
+    }
+    const { headers } = await send(addresses.rest!, 'PUT /t/scanner', { startRow: base64('l') });
+    const scanner = new URL(headers.location!).pathname;
+    expect((await send(addresses.rest!, `GET ${scanner}`)).text).toContain(base64('large'));
+    await send(addresses.rest!, `DELETE ${scanner}`);
+
+    stalled.destroy();
+    await until(() => expect(memory.bytes).toBe(0));
+    expect((await get(protocol, 'huge')).text.length).toBeGreaterThan(UNREAD_BYTES);
+    await until(() => expect(memory.bytes).toBe(0));
+    expect((await cells()).status).toBe(200);
+  },
+);
+
+test('pipelined responses are released when their connection closes', async () => {
+  await using at = await servedRows({}, 256 * MIB);
+  const stalled = at.leaveUnread('http', 'huge', 'huge', 'huge');
+  await until(() => expect(at.memory.bytes).toBeGreaterThan(3 * UNREAD_BYTES));
+  stalled.destroy();
+  await until(() => expect(at.memory.bytes).toBe(0));
+});
+
+test('a client of the HTTP API that leaves a response unread is dropped', async () => {
+  const real = realEnv({ workersMax: 0 });
+  // An odd period tells the checks of bodies from other timers. The test runs them itself.
+  const periodMs = 1_000_003;
+  const checks = new Set<() => void>();
+  const after: Timers['after'] = (ms, task, keepsAlive) => {
+    if (ms !== periodMs) return real.timers.after(ms, task, keepsAlive);
+    checks.add(task);
+    return { cancel: () => void checks.delete(task) };
+  };
+  const timers = Object.assign(Object.create(real.timers) as Timers, { after });
+  const http = { port: 0, limits: { requestTimeoutMs: 4 * periodMs } };
+  await using at = await servedRows({ env: { ...real, timers }, http });
+  const stalled = at.leaveUnread('http', 'huge');
+  await until(() => expect(at.memory.bytes).toBeGreaterThan(UNREAD_BYTES));
+  await until(() => {
+    for (const check of [...checks]) if (checks.delete(check)) check();
+    expect(at.memory.bytes).toBe(0);
+  });
+  expect(checks.size).toBe(0);
+  stalled.destroy();
 });
 
 test('the scans of REST and of connect() count until their scanners end', async () => {

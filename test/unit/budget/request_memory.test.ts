@@ -5,7 +5,7 @@ import { simEnv } from '../../../src/io/index.ts';
 import { createRequestMemory } from '../../../src/server/index.ts';
 
 const MIB = 1024 * 1024;
-/** With this ceiling each of the nine reserves has 1 MiB, and 23 MiB are shared. */
+/** With this ceiling each of the ten reserves has 1 MiB, and 22 MiB are shared. */
 const CEILING = 32 * MIB;
 
 function holding(pool: Pool, bytes: number): Hold {
@@ -17,7 +17,7 @@ function holding(pool: Pool, bytes: number): Hold {
 test('a pool that exceeds the ceiling leaves the others their reserves and small requests', () => {
   const memory = new RequestMemory(CEILING);
   const [loads, rest] = [memory.pool('loads'), memory.pool('rest')];
-  expect(loads.freeBytes).toBe(24 * MIB);
+  expect(loads.freeBytes).toBe(23 * MIB);
   expect(holding(loads, 100 * MIB).mayGrow()).toBe(true);
   expect(holding(rest, MIB).mayGrow()).toBe(true);
   expect(holding(rest, SMALL_REQUEST_BYTES + 1).mayGrow()).toBe(false);
@@ -84,10 +84,10 @@ test("the default ceiling leaves room for a protocol's raised limit; a given one
   const rest = { limits: { pendingBytesMax: 1024 * MIB } };
   const rpc = { limits: { callBytesMax: Infinity } };
   const free = (options: object) => createRequestMemory(options).pool('rest').freeBytes;
-  expect(free({ rpc: false, thrift: false })).toBe(384 * MIB);
+  expect(free({ rpc: false, thrift: false })).toBe(368 * MIB);
   expect(free({ rest })).toBeGreaterThan(1024 * MIB);
   expect(free({ rpc })).toBeGreaterThan(2 ** 50);
-  expect(free({ rest, requestMemoryBytes: CEILING })).toBe(24 * MIB);
+  expect(free({ rest, requestMemoryBytes: CEILING })).toBe(23 * MIB);
 });
 
 const lease = (id: number, requestBytes: number) => ({

@@ -2,9 +2,11 @@
 import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { constants, createGzip, gzipSync } from 'node:zlib';
+import type { Hold } from '../../../budget/index.ts';
 import type { RestResponse } from '../../../gateway/rest/index.ts';
 import { nextTurn } from '../../../io/index.ts';
 import type { Timers } from '../../../io/index.ts';
+import { SLICE_BYTES, slicesOf } from '../../http/large_responses.ts';
 import type { RestConnection } from './connection.ts';
 
 /** No browser may take a stored value for a page or a script. */
@@ -14,14 +16,14 @@ const SAFETY_HEADERS = {
   'Content-Security-Policy': "default-src 'none'; sandbox",
 };
 
-/** Bytes of one write. A slow reader's progress shows only between writes. */
-const SLICE_BYTES = 64 * 1024;
 const GZIP = { level: constants.Z_BEST_SPEED };
 
 export interface SendOptions {
   readonly wantsGzip: boolean;
   readonly connection: RestConnection;
   readonly timers: Timers;
+  /** Counts the pieces that are held. The caller releases it. */
+  readonly hold: Hold;
 }
 
 /**
@@ -62,11 +64,12 @@ export async function send(
 async function* slices(
   first: Uint8Array,
   rest: RestResponse['rest'],
-  { connection, timers }: SendOptions,
+  { connection, timers, hold }: SendOptions,
 ): AsyncGenerator<Uint8Array> {
   for (let piece: Uint8Array | void = first; piece !== undefined;) {
-    for (let at = 0; at < piece.length; at += SLICE_BYTES)
-      yield piece.subarray(at, at + SLICE_BYTES);
+    // The response refers to its first piece to the end.
+    if (piece !== first) hold.set(first.length + piece.length);
+    yield* slicesOf(piece);
     connection.isWorking = true;
     // A scan of memory into a fast socket never waits, and would keep other clients out.
     await nextTurn(timers);

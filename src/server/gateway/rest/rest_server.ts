@@ -16,6 +16,7 @@ import { toError } from '../../../io/index.ts';
 import type { Timer } from '../../../io/index.ts';
 import type { ProtocolServer } from '../../net/protocol_server.ts';
 import { Authenticator } from '../../http/api/index.ts';
+import { NO_MEMORY_FOR_RESPONSE } from '../../http/large_responses.ts';
 import { crossOriginRefusal } from '../../http/origin_check.ts';
 import { HBASE_VERSION } from '../../meta/index.ts';
 import { logIfTlsHello } from '../../net/tls.ts';
@@ -36,6 +37,7 @@ export class RestServer implements ProtocolServer {
   readonly #gateway: RestGateway;
   readonly #authenticator: Authenticator;
   readonly #pool: Pool;
+  readonly #responses: Pool;
   readonly #queue = new RunQueue();
   readonly #server: Server;
   readonly #connections = new Map<Socket, RestConnection>();
@@ -52,6 +54,7 @@ export class RestServer implements ProtocolServer {
     );
     this.#authenticator = new Authenticator(context.auth);
     this.#pool = memory.pool('rest', limits.pendingBytesMax);
+    this.#responses = memory.pool('responses');
     this.#server = createServer({
       maxHeaderSize: HEADER_BYTES_MAX,
       requestTimeout: 0,
@@ -113,21 +116,18 @@ export class RestServer implements ProtocolServer {
     const address = request.socket.remoteAddress ?? '';
     const hold = this.#pool.hold();
     client.isWorking = true;
-    const { response, operation, table } = await this.#handle(client, request, hold).catch(
-      (error) => ({
-        response: errorResponse(error),
-        operation: 'unknown',
-        table: null,
-      }),
-    );
+    const unsent = this.#responses.hold();
+    const { response, operation, table } = await this.#handle(client, request, hold)
+      .then((outcome) => admitResponse(outcome, unsent))
+      .catch((error) => ({ response: errorResponse(error), operation: 'unknown', table: null }));
     client.isWorking = false;
     hold.set(0);
     this.#queue.leave(request);
     let { failure } = response;
     try {
       const wantsGzip = this.#negotiator && new this.#negotiator(request).encoding(['gzip']);
-      const options = { wantsGzip: wantsGzip === 'gzip', connection: client, timers: env.timers };
-      await send(out, response, options);
+      const options = { connection: client, timers: env.timers, hold: unsent };
+      await send(out, response, { ...options, wantsGzip: wantsGzip === 'gzip' });
       // The next response must not pile up behind one that the client has not read.
       if (client.socket.writableLength > 0) await finished(out);
     } catch (error) {
@@ -135,6 +135,7 @@ export class RestServer implements ProtocolServer {
       if (!hasLeft) failure = toError(error);
       client.socket.destroy();
     }
+    unsent.set(0);
     if (failure) logger?.error({ err: failure, operation, table }, 'a REST request failed');
     const durationMs = env.clock.monotonicMs() - startMs;
     // 404 is how a get reports an absent row.
@@ -198,6 +199,19 @@ export class RestServer implements ProtocolServer {
     this.#timer?.cancel();
     await this.#gateway.close();
   }
+}
+
+/** Counts a response in `hold`. Returns a refusal instead of a read's response that does not fit. */
+async function admitResponse(outcome: RestOutcome, hold: Hold): Promise<RestOutcome> {
+  const { response, operation } = outcome;
+  hold.set(response.body?.length ?? 0);
+  // A scanner has moved past the rows of its response, so a second request would miss them.
+  const isRepeatable = operation.startsWith('GET ') && operation !== 'GET scanner';
+  if (!isRepeatable || hold.mayGrow()) return outcome;
+  hold.set(0);
+  await response.rest?.return();
+  const refusal = new RestError(503, NO_MEMORY_FOR_RESPONSE, { 'Retry-After': '1' });
+  return { ...outcome, response: errorResponse(refusal) };
 }
 
 /** Uses `Host` only if it is a plain `host:port`, because it is repeated in responses. */

@@ -6,6 +6,7 @@ import type { Fixtures } from '../../admin/fixtures.ts';
 import type { RequestLog } from '../../metrics/request_log.ts';
 import type { ServerTls } from '../../net/tls.ts';
 import { Callers } from '../callers.ts';
+import { addResponseHook } from '../large_responses.ts';
 import { shownError } from './answers.ts';
 import type { Answer } from './answers.ts';
 import { Authenticator } from './auth.ts';
@@ -36,6 +37,7 @@ export function addApi(
   requests: RequestLog,
 ): void {
   addApiScope(app, deps, (scope) => {
+    addResponseHook(scope, deps);
     addStatusRoute(scope, deps, requests);
     addTsoRoutes(scope, deps, storeTsoSource(deps));
     addTransactionRoutes(scope, deps);

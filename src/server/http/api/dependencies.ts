@@ -63,7 +63,7 @@ export function sendAnswer(reply: FastifyReply, { status, body }: Answer): Fasti
     .send(JSON.stringify(body));
 }
 
-/** A successful response that is not JSON. */
+/** The result of a read, if it is not JSON. */
 export interface BinaryAnswer {
   readonly bytes: Buffer | Readable;
   readonly headers: Readonly<Record<string, string>>;
