@@ -29,7 +29,7 @@ const PACED_SLICE_BYTES: number = 2 << 20;
 /** Jobs in flight: enough to keep the workers and the disk busy. */
 const JOBS_MAX = 4;
 /** After a crash, the manifest may list the files of a committed transaction as staged. */
-const STAGED_FILE_REMEDY = `${STAGED_REMEDY}; if it is already committed, stop the store and run 'cellar check --repair'`;
+const STAGED_FILE_REMEDY = `${STAGED_REMEDY}; if it is already committed or rolled back, stop the store and run 'cellar check --repair'`;
 
 interface SliceInput extends VerifyRange {
   readonly path: string;

@@ -56,6 +56,12 @@ export class Decisions {
     return state === 'ABORTED' ? 'aborted' : this.commitTsoOf(id);
   }
 
+  /** Returns null unless the transaction is staged, and known to be rolled back. */
+  abortedMsOf(id: bigint): number | null {
+    const status = this.#staged.get(id);
+    return status?.state === 'ABORTED' ? status.finishedMs : null;
+  }
+
   /** Returns null unless the transaction is staged, and known to be committed. */
   commitTsoOf(id: bigint): bigint | null {
     return this.#staged.get(id)?.state === 'COMMITTED' ? (this.#commitTsos.get(id) ?? null) : null;

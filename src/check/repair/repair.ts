@@ -29,6 +29,7 @@ import { Orphans } from './orphans.ts';
 import { forgetOwnerless } from './ownerless.ts';
 import { RepairPlan } from './plan.ts';
 import { takeBackReturned } from './returned.ts';
+import { finishRollbacks } from './rolled_back.ts';
 import { resetRegions } from './tables.ts';
 
 export interface RepairOptions {
@@ -142,7 +143,8 @@ async function findDamagedFiles(
   isManifestCut: boolean,
 ): Promise<DamagedFile[]> {
   const files: DamagedFile[] = [];
-  for (const damaged of (await checkFiles(plan.context, plan.layout, plan.state)).damaged) {
+  const found = await checkFiles(plan.context, plan.layout, plan.state);
+  for (const damaged of finishRollbacks(plan, decisions, found.damaged)) {
     const file = installIfCommitted(plan, decisions, damaged);
     const mayBeDeleted = isManifestCut && (await plan.fs.stat(file.path)) === null;
     files.push(mayBeDeleted ? { ...file, isRepairable: true } : file);

@@ -95,6 +95,26 @@ describe.each(['missing', 'flipped'])('a %s file', (how) => {
     );
   });
 
+  test('of a rollback that only the WAL has is gone after one repair', async () => {
+    const env = await killedAfter((db) => db.transactions.rollback(NAME));
+    await harm(env, how);
+    const staged = (folder: string) =>
+      env.fs.paths().filter((path) => path.startsWith(folder) && path.includes('.staged'));
+    const { length } = staged('db/data/');
+    const planned = await repair(env, true);
+    expect(await repair(env)).toEqual(planned);
+    expect(planned).toMatchObject({ losses: [], remaining: [] });
+    expect(await findings(env)).toEqual([]);
+    expect(staged('db/data/')).toEqual([]);
+    expect(staged('db/lost+found/')).toHaveLength(length);
+    expect(await keysIn(env)).toEqual([]);
+    const status = await session(env, (db) => db.transactions.status(NAME));
+    expect(status).toMatchObject({ state: 'ABORTED' });
+    await incremental(env);
+    await session(env, (db) => db.backups.restore('/backups', { overwrite: true }));
+    expect(await keysIn(env)).toEqual([]);
+  });
+
   test('of an undecided transaction is left alone', async () => {
     const env = simEnv({ seed: 1 });
     await on(env, async () => (await prepare(env)).close());
