@@ -9,6 +9,7 @@ export type { PutGroup } from './write/put_group.ts';
 export { oneRowOf } from './read/read_filter.ts';
 export type { PastHold } from './state/pins.ts';
 export type { ReadMoment } from '../region/index.ts';
+export { describeNewFile } from './state/store_files.ts';
 export type { TableState } from './state/table_state.ts';
 export type { LoadOptions } from './admin/bulk_load.ts';
 export type { BackupHost, FeedHost, MigrationHost, TransactionHost } from './hosts.ts';

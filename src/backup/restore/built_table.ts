@@ -3,12 +3,12 @@
  * new files without dropping any. The files lie in the data folder, but the manifest names them
  * only when the tables are placed. After a crash before that, the next open sweeps them away.
  */
-import { END, READY, WAIT, compareBytes, rowOfKey, u16 } from '../../cell/index.ts';
+import { END, READY, WAIT, compareBytes, u16 } from '../../cell/index.ts';
 import type { CellSource } from '../../cell/index.ts';
 import { BlockCache, HFileReader, HFileWriter, familyFileOptions } from '../../hfile/index.ts';
 import type { HFileSummary } from '../../hfile/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
-import { readerStampOf } from '../../engine/index.ts';
+import { describeNewFile, readerStampOf } from '../../engine/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
 import { diskName, tablePath } from '../../manifest/index.ts';
 import { familySettings } from '../../model/index.ts';
@@ -222,25 +222,7 @@ export interface OpenedCells {
 }
 
 function factsOf(path: string, summary: HFileSummary): FileFacts {
-  return {
-    path,
-    kind: 'store',
-    sizeBytes: summary.sizeBytes,
-    cellCount: summary.cellCount,
-    firstRow: summary.firstKey && rowOfKey(summary.firstKey),
-    lastRow: summary.lastKey && rowOfKey(summary.lastKey),
-    minTimestamp: summary.timeRangeMin,
-    maxTimestamp: summary.timestampMax,
-    minWriteNumber: summary.writeMin,
-    maxWriteNumber: summary.writeMax,
-    maxFlushedTso: null,
-    dropTso: null,
-    stamp: null,
-    reference: null,
-    level: 0,
-    flags: summary.hasTags ? ['tags'] : [],
-    removedTso: null,
-  };
+  return { ...describeNewFile(summary), path };
 }
 
 async function writeCells(

@@ -34,6 +34,31 @@ export interface FilePlace {
 
 type Borders = Pick<Region, 'startKey' | 'endKey'>;
 
+/** The fields of a file's record that do not follow from its content. */
+type Placement = 'id' | 'tableId' | 'regionId' | 'familyId' | 'path' | 'addedTso';
+
+/** Returns the record of a store file that was just written, without its placement. */
+export function describeNewFile(summary: HFileSummary): Omit<FileRecord, Placement> {
+  return {
+    kind: 'store',
+    sizeBytes: summary.sizeBytes,
+    cellCount: summary.cellCount,
+    firstRow: summary.firstKey && rowOfKey(summary.firstKey),
+    lastRow: summary.lastKey && rowOfKey(summary.lastKey),
+    minTimestamp: summary.timeRangeMin,
+    maxTimestamp: summary.timestampMax,
+    minWriteNumber: summary.writeMin,
+    maxWriteNumber: summary.writeMax,
+    maxFlushedTso: null,
+    dropTso: null,
+    stamp: null,
+    reference: null,
+    level: 0,
+    flags: summary.hasTags ? ['tags'] : [],
+    removedTso: null,
+  };
+}
+
 export class StoreFiles {
   readonly cache: BlockCache;
   readonly #env: Env;
@@ -270,17 +295,7 @@ export class StoreFiles {
       regionId: where.region.id,
       familyId: where.family.id,
       path: this.#layout.relative(summary.path),
-      sizeBytes: summary.sizeBytes,
-      cellCount: summary.cellCount,
-      firstRow: summary.firstKey && rowOfKey(summary.firstKey),
-      lastRow: summary.lastKey && rowOfKey(summary.lastKey),
-      minTimestamp: summary.timeRangeMin,
-      maxTimestamp: summary.timestampMax,
-      minWriteNumber: summary.writeMin,
-      maxWriteNumber: summary.writeMax,
-      stamp: null,
-      reference: null,
-      removedTso: null,
+      ...describeNewFile(summary),
       ...facts,
       flags: summary.hasTags ? [...facts.flags, 'tags'] : facts.flags,
     };

@@ -8,7 +8,7 @@
  * its TSO. The manifest follows when the decision is on disk; after a crash in between, recovery
  * completes that.
  */
-import { rowOfKey } from '../../cell/index.ts';
+import { describeNewFile } from '../../engine/index.ts';
 import type { TransactionHost, TableState } from '../../engine/index.ts';
 import { FileNotFoundException, StoreException, invariant } from '../../io/index.ts';
 import { put, remove, removeRuns } from '../../manifest/index.ts';
@@ -193,32 +193,21 @@ export class Stager {
   #stagedRecord(file: SealedFile, hasMarkers: boolean): FileRecord {
     const { summary, tableId, familyId, hasLatest } = file;
     return {
+      ...describeNewFile(summary),
       id: this.#server.manifest.takeId('file'),
       tableId,
       regionId: null,
       familyId,
       path: this.#server.layout.relative(summary.path),
       kind: 'staged',
-      sizeBytes: summary.sizeBytes,
-      cellCount: summary.cellCount,
-      firstRow: summary.firstKey && rowOfKey(summary.firstKey),
-      lastRow: summary.lastKey && rowOfKey(summary.lastKey),
-      minTimestamp: summary.timeRangeMin,
-      maxTimestamp: summary.timestampMax,
       minWriteNumber: 0n,
       maxWriteNumber: 0n,
-      maxFlushedTso: null,
-      dropTso: null,
-      stamp: null,
-      reference: null,
-      level: 0,
       flags: [
         ...(summary.hasTags ? ['tags'] : []),
         ...(hasLatest ? [LATEST_FLAG] : []),
         ...(hasLatest && hasMarkers ? [MARKERS_FLAG] : []),
       ],
       addedTso: 0n,
-      removedTso: null,
     };
   }
 
