@@ -2,6 +2,7 @@
 export * from './compression.ts';
 export * from './fast_crc.ts';
 export * from './format_error.ts';
+export * from './gunzip_chunks.ts';
 export * from './hadoop_codecs.ts';
 export * from './varlen.ts';
 export type { StreamCodec } from './codec_stream.ts';

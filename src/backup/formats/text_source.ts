@@ -1,6 +1,5 @@
 /** Reads the cells of a CSV or JSON lines file, as exported or as an editor has saved it again. */
-import { Readable, pipeline } from 'node:stream';
-import { createGunzip } from 'node:zlib';
+import { gunzipChunks } from '../../codec/index.ts';
 import { CorruptionException, StoreException, type Env } from '../../io/index.ts';
 import { TextReader, announcedSeparator, detectDialect, isBlank } from '../../text/index.ts';
 import { readLines, readRecords, type TextRecord } from '../../text/index.ts';
@@ -105,11 +104,8 @@ async function* unpackedChunks(env: Env, path: string): AsyncGenerator<Uint8Arra
     yield* copies();
     return;
   }
-  const gunzip = createGunzip({ chunkSize: 256 * 1024 });
-  // A failure destroys `gunzip` with the error, which the loop below then throws.
-  pipeline(Readable.from(copies()), gunzip, () => undefined);
   try {
-    for await (const chunk of gunzip) yield chunk as Uint8Array;
+    yield* gunzipChunks(copies());
   } catch (cause) {
     if (cause instanceof StoreException) throw cause;
     throw new CorruptionException(`the file is cut off or damaged (${String(cause)})`, path, 0, {

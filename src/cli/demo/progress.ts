@@ -1,5 +1,5 @@
 /** Progress of loading the demo: a bar on a terminal, a line now and then elsewhere. */
-import cliProgress from 'cli-progress';
+import { barDisplay } from '../runtime/work_progress.ts';
 import type { DemoProgress } from './demo.ts';
 
 const LINES = 4;
@@ -31,13 +31,9 @@ function progressLines(write: (line: string) => void): DemoProgress {
 
 function progressBar(terminal: NodeJS.WriteStream): DemoDisplay {
   const format = 'loading earthquakes {bar} {value}/{total}';
-  const bar = new cliProgress.SingleBar(
-    { format, stream: terminal, clearOnComplete: false, hideCursor: true },
-    cliProgress.Presets.shades_classic,
-  );
-  const report: DemoProgress = (done, total) => {
-    if (done === 0) bar.start(total, 0);
-    else bar.update(done);
+  const bar = barDisplay(terminal, { format, total: 0, fields: {} });
+  return {
+    report: (done, total) => bar.show({ done, total, fields: () => ({}), line: () => '' }),
+    stop: () => void bar.stop(),
   };
-  return { report, stop: () => bar.stop() };
 }

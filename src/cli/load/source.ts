@@ -1,6 +1,5 @@
 /** The bytes of an input: a file or standard input, unpacked when its first bytes say that it is gzip. */
-import { Readable, pipeline } from 'node:stream';
-import { createGunzip } from 'node:zlib';
+import { gunzipChunks } from '../../codec/index.ts';
 import { FileNotFoundException, IoException, type FileSystem } from '../../io/index.ts';
 
 const CHUNK_SIZE = 256 * 1024;
@@ -103,11 +102,8 @@ async function* gunzipped(
   packed: AsyncIterable<Uint8Array>,
   name: string,
 ): AsyncGenerator<Uint8Array> {
-  const gunzip = createGunzip({ chunkSize: CHUNK_SIZE });
-  // A failure destroys `gunzip` with the error, which the loop below then throws.
-  pipeline(Readable.from(packed), gunzip, () => undefined);
   try {
-    for await (const chunk of gunzip) yield chunk as Uint8Array;
+    yield* gunzipChunks(packed);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new IoException(`${name} is not a complete gzip file: ${reason}`, name, { cause: error });

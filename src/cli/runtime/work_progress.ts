@@ -89,6 +89,12 @@ function paceText({ bytes, bytesTotal }: WorkFigures, seconds: number): string {
 
 type BarFields = Record<string, string | number>;
 
+interface Bar {
+  readonly format: string;
+  readonly total: number;
+  readonly fields: BarFields;
+}
+
 /** A bar on a terminal, or a plain line every few seconds. */
 export interface ProgressDisplay {
   /** A bar uses `fields`, and a plain display `line`. */
@@ -103,9 +109,13 @@ export function progressDisplay(
   clock: Clock,
   stderr: Output,
   terminal: NodeJS.WritableStream | null,
-  bar: { readonly format: string; readonly total: number; readonly fields: BarFields },
+  bar: Bar,
 ): ProgressDisplay {
-  if (terminal === null) return plainDisplay(clock, stderr);
+  return terminal === null ? plainDisplay(clock, stderr) : barDisplay(terminal, bar);
+}
+
+/** Starts `bar` on `terminal`. */
+export function barDisplay(terminal: NodeJS.WritableStream, bar: Bar): ProgressDisplay {
   const { format } = bar;
   // The command handles Ctrl-C itself: it first finishes or undoes what it began.
   const drawn = new SingleBar({ stream: terminal, format, hideCursor: true, gracefulExit: false });
