@@ -14,6 +14,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { IllegalArgumentException } from '../model/index.ts';
+import { physicalMsOf } from '../tso/index.ts';
 import type { Change, ChangeCell, CommitChange, GapChange } from '../model/change.ts';
 import { EventOrder } from './event_order.ts';
 import type { OrderedEvent } from './event_order.ts';
@@ -215,7 +216,7 @@ export class FeedFormatter {
   #cloudEvent({ tso, seq, beforeIndex, table, text }: Line, format: string): string {
     // Readers drop an event whose id they have seen.
     const id = `${tso}-${seq}${beforeIndex === undefined ? '' : `-before-${beforeIndex}`}`;
-    const time = new Date(Number(tso >> 18n)).toISOString();
+    const time = new Date(physicalMsOf(tso)).toISOString();
     return (
       `{"specversion":"1.0","id":"${id}","source":${JSON.stringify(`/cellar/${this.#options.serverId}/${table}`)},` +
       `"type":"cellar.change.${format}","time":"${time}","datacontenttype":"application/json","data":${text}}`

@@ -10,6 +10,7 @@ import {
   TableNotFoundException,
   canonicalTableName,
 } from '../model/index.ts';
+import { physicalMsOf } from '../tso/index.ts';
 import type { ChangeCell, CommitChange, GapChange } from '../model/change.ts';
 import { changesOf } from './change_feed.ts';
 import { ReaderException } from './errors.ts';
@@ -180,7 +181,7 @@ class RowFeed {
   async #whenIdle(position: bigint): Promise<void> {
     const { installer, oracle, logger } = this.#server;
     this.#checkSchema();
-    const ageMs = oracle.nowMs() - Number(position >> 18n);
+    const ageMs = oracle.nowMs() - physicalMsOf(position);
     try {
       // Otherwise the reader's position would expire although it has missed nothing.
       const isOld = ageMs > oracle.knobs.binlog_ttl_seconds * 1000 * MARK_AFTER_SHARE;

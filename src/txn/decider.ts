@@ -9,6 +9,7 @@ import { DiskFullException, invariant } from '../io/index.ts';
 import { STAGED_REMEDY } from '../manifest/index.ts';
 import { TableHasPreparedTransactions, TransactionException } from '../model/index.ts';
 import type { AbortReason } from '../model/index.ts';
+import { physicalMsOf } from '../tso/index.ts';
 import { decodeGroups, digestOf } from './cells.ts';
 import { commitTransaction } from './commit_step.ts';
 import { Conflict, ConflictCheck, LookAgain, rowsOfGroup } from './conflicts.ts';
@@ -315,7 +316,7 @@ export class Decider {
     const { slotCount } = found;
     const slots = await this.#withoutBrokenOff(found.slots);
     // Nothing was committed since the open, so the read point is the last commit before it.
-    const lastMs = Number(joinHalves(server.readPoint.high, server.readPoint.low) >> 18n);
+    const lastMs = physicalMsOf(joinHalves(server.readPoint.high, server.readPoint.low));
     const fromMs = downSinceMs === null ? lastMs : Math.min(lastMs, downSinceMs);
     const downMs = lastMs === 0 ? 0 : Math.max(0, server.oracle.nowMs() - fromMs);
     const prepared = slots.map((slot) => this.#recovered(slot, downMs));

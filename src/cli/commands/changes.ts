@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../feed/index.ts';
 import type { FeedEncoding, FeedFormat, FeedMode } from '../../feed/index.ts';
 import { notOnHBase } from '../../client/index.ts';
-import { composeTso } from '../../tso/index.ts';
+import { tsoFrom } from '../../tso/index.ts';
 import { isHBase } from '../targets/hbase.ts';
 import { addTargetOptions, engineOf, withTarget } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
@@ -30,10 +30,8 @@ export function addChangesCommand(program: Command, context: CliContext): void {
   const bound = (text: string): bigint => {
     const moment = parseAsOf(text);
     if (typeof moment === 'bigint') return moment;
-    return composeTso(
-      moment === 'now' ? context.io.env.clock.nowMs() : Math.max(0, moment.getTime()),
-      0,
-    );
+    const ms = moment === 'now' ? context.io.env.clock.nowMs() : moment.getTime();
+    return tsoFrom(Math.max(0, ms));
   };
   const command = program
     .command('changes')

@@ -5,6 +5,7 @@ import { READY, WAIT, toStringBinary, u64 } from '../../cell/index.ts';
 import type { CellSource, CellView } from '../../cell/index.ts';
 import { BlockCache, HFileReader, describeHFile, hfileText } from '../../hfile/index.ts';
 import type { BulkLoadResult, FileDescription } from '../../model/index.ts';
+import { physicalMsOf } from '../../tso/index.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { JsonInteger, toJson, type Printer } from '../runtime/output.ts';
 import { isHBase, requireCellar } from '../targets/hbase.ts';
@@ -187,7 +188,7 @@ function timeText(ms: bigint): string {
 }
 
 function tsoText(tso: bigint): string {
-  return `${tso} (${new Date(Number(tso >> 18n)).toISOString()})`;
+  return `${tso} (${new Date(physicalMsOf(tso)).toISOString()})`;
 }
 
 function rangeText<T>(from: T, to: T, text: (value: T) => string): string {

@@ -9,10 +9,10 @@ import { mapKeyOf, u64 } from '../../cell/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { Edit, NoncesRecord } from '../../manifest/index.ts';
 import { SnapshotTooOld } from '../../model/index.ts';
+import { tsoFrom } from '../../tso/index.ts';
 import { NONCE_RECORD_SIZE, NONCE_SIZE, NonceTable } from './nonce_table.ts';
 
 export const NONCE_KEPT_MS: number = 30 * 60 * 1000;
-const TSO_LOGICAL_BITS = 18n;
 
 /**
  * Reads a repeat's result as of the first commit or, if that history is gone, as of now. An error
@@ -130,6 +130,6 @@ export class Nonces {
   }
 
   #oldestKept(): bigint {
-    return BigInt(Math.floor(this.#nowMs()) - NONCE_KEPT_MS) << TSO_LOGICAL_BITS;
+    return tsoFrom(Math.floor(this.#nowMs()) - NONCE_KEPT_MS);
   }
 }

@@ -14,9 +14,9 @@ import { DoNotRetryIOException, SnapshotTooOld } from '../../model/index.ts';
 import { tsoText } from './tso_text.ts';
 import type { Pins } from './pins.ts';
 import { joinHalves } from '../../cell/index.ts';
+import { tsoFrom } from '../../tso/index.ts';
 import type { ReadPoint } from './read_point.ts';
 
-const TSO_LOGICAL_BITS = 18n;
 const FLOOR = floorSetting(null);
 
 export class HistoryFloor {
@@ -49,7 +49,7 @@ export class HistoryFloor {
   /** The oldest moment that the retention's time promises: never above the read point, which is always readable. */
   #promised(): bigint {
     const oldestMs = Math.max(0, this.#nowMs() - this.#retentionMs);
-    const promised = BigInt(oldestMs) << TSO_LOGICAL_BITS;
+    const promised = tsoFrom(oldestMs);
     const { high, low } = this.#readPoint;
     const readPoint = joinHalves(high, low);
     return promised < readPoint ? promised : readPoint;

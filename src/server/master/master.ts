@@ -8,6 +8,7 @@ import {
 } from '../../model/index.ts';
 import type { RegionService, TableState } from '../../engine/index.ts';
 import type { Region } from '../../region/index.ts';
+import { physicalMsOf } from '../../tso/index.ts';
 import { FILES_TABLE, META_TABLE, NAMESPACE_TABLE } from '../meta/index.ts';
 import type { Cluster } from '../meta/index.ts';
 import type { RpcCall } from '../rpc/service.ts';
@@ -46,7 +47,7 @@ export class Master {
     const stamps = region.stores.flatMap(({ files }) =>
       files.flatMap(({ info }) => {
         const record = this.engine.manifest.get('file', info.id);
-        return record?.flags.includes('major') === true ? [Number(record.addedTso >> 18n)] : [];
+        return record?.flags.includes('major') === true ? [physicalMsOf(record.addedTso)] : [];
       }),
     );
     return stamps.length === 0 ? 0 : Math.min(...stamps);

@@ -1,5 +1,6 @@
 /** Metrics of a store's status. */
 import type { HistoryStatus, StoreStatus } from '../../model/index.ts';
+import { physicalMsOf } from '../../tso/index.ts';
 import type { Health } from './health.ts';
 import { counter, gauge } from './metric.ts';
 import type { Metric } from './metric.ts';
@@ -13,7 +14,7 @@ const LEVELS: readonly string[] = [
 ];
 
 /** A TSO has 64 bits and a sample is a double, so only its physical part is reported. */
-const physicalSeconds = (tso: bigint): number => Number(tso >> 18n) / 1000;
+const physicalSeconds = (tso: bigint): number => physicalMsOf(tso) / 1000;
 
 export function storeMetrics(status: StoreStatus, health: Health['status']): Metric[] {
   const { durability, readPoint, durablePoint } = status;

@@ -1,6 +1,6 @@
 /** Metrics of the timestamp oracle, under Doris's names, and of two-phase transactions. */
 import type { StoreConnection } from '../../embedded/index.ts';
-import { LATENCY_BOUNDS_MS } from '../../tso/index.ts';
+import { LATENCY_BOUNDS_MS, physicalMsOf } from '../../tso/index.ts';
 import type { OracleSnapshot, TsoMetrics } from '../../tso/index.ts';
 import { TXN_LATENCY_BOUNDS_MS } from '../../txn/index.ts';
 import { counter, gauge, histogram } from './metric.ts';
@@ -39,7 +39,7 @@ export function transactionMetrics({ service, transactions }: StoreConnection): 
   const states = Object.entries({ OPEN: open, PREPARED: prepared });
   return [
     ...oracleMetrics(service.oracle.metrics, snapshot),
-    gauge('tso_committed', 'Committed TSO, in Unix ms.', Number(snapshot.committedTso >> 18n)),
+    gauge('tso_committed', 'Committed TSO, in Unix ms.', physicalMsOf(snapshot.committedTso)),
     gauge('tso_pending_transactions', 'Prepared transactions.', prepared),
     gauge('tso_oldest_pending_age_ms', 'txn_prepared_oldest_age_seconds in ms.', ageMs),
     gauge('txn_state', 'Undecided transactions.', labelled('state', states)),

@@ -14,6 +14,7 @@ import { FileNotFoundException, StoreException, invariant } from '../../io/index
 import { put, remove, removeRuns } from '../../manifest/index.ts';
 import type { Edit, FileRecord, TransactionRecord } from '../../manifest/index.ts';
 import { TransactionException } from '../../model/index.ts';
+import { physicalMsOf } from '../../tso/index.ts';
 import { digestText } from '../cells.ts';
 import { originOf } from '../origins.ts';
 import { commitTransaction } from '../commit_step.ts';
@@ -251,7 +252,7 @@ export class Stager {
     const staged = txn.staged?.files ?? [];
     // A put without timestamp in this millisecond would be hidden by a marker in the files.
     if (staged.some(({ flags }) => flags.includes(MARKERS_FLAG))) {
-      oracle.closeMillisecond(Number(tso >> 18n));
+      oracle.closeMillisecond(physicalMsOf(tso));
     }
     installer
       .installVisible(tables, buildCommitEdits(this.#server, id, staged, tso))
