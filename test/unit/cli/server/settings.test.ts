@@ -69,9 +69,9 @@ test('serve hands its flags to open', async () => {
 
 test('the request memory comes from its flag, or else from its setting', async () => {
   const { gateways } = await configOf('request_memory_bytes = 64m');
-  // One protocol may take three quarters of it.
+  // One protocol may take all but the nine other reserves: 23/32 of it.
   const freeOf = (flags: object) => requestMemoryOf(flags, gateways, {}).pool('rest').freeBytes;
-  expect([freeOf({}), freeOf({ requestMemoryBytes: 4 << 20 })]).toEqual([48 << 20, 3 << 20]);
+  expect([freeOf({}), freeOf({ requestMemoryBytes: 4 << 20 })]).toEqual([46 << 20, 23 << 17]);
   const host = processHost(memoryEnv(), () => Promise.reject(new Error('not opened')));
   const quiet = { ...host, variables: {}, onStop: () => () => undefined };
   const run = (value: string) =>
