@@ -1,19 +1,29 @@
 import { defineConfig } from 'vitest/config';
+import { bindImports } from './test/support/bind_imports.ts';
 
-/** Each is a folder of `test/`. `npm test` runs all but `process`; see docs/contributing.md. */
-const TIERS = ['unit', 'model', 'release', 'process'];
+/**
+ * Tests run much code briefly, and with its defaults V8's optimizer takes a quarter of their
+ * processor time. These flags make it do less. Only Node 20 is known to accept the second.
+ */
+const V8_FLAGS = [
+  '--max-inlined-bytecode-size-cumulative=100',
+  ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=500000'] : []),
+];
 
 export default defineConfig({
+  plugins: [bindImports()],
   test: {
-    projects: TIERS.map((name) => ({
-      extends: true,
-      test: { name, include: [`test/${name}/**/*.test.ts`] },
-    })),
-    // The threads pool starts in a third of the time of forks and the suites share nothing.
-    pool: 'threads',
-    // No module keeps state, so suites need no copies of them: loading them for each took half of the time.
+    // The folders in test/ are the tiers of docs/contributing.md; `--dir` selects one.
+    include: ['**/*.test.ts'],
+    dir: 'test',
+    // Threads take no V8 flags, and a thread that starts a process copies the page tables of all.
+    pool: 'forks',
+    execArgv: V8_FLAGS,
+    // Node 20 parses these certificates at each start, which triples its time. Only npm needs them.
+    env: { NODE_EXTRA_CA_CERTS: '', CELLAR_NPM_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '' },
+    // No module keeps state, so the test files of a worker share their modules and compiled code.
     isolate: false,
-    // Every core: by default one is left for the watcher, which half of a small machine is too much for.
+    // By default one core is left for the watcher, which is half of a small machine.
     maxWorkers: '100%',
     // Each run would otherwise transform all of src again.
     experimental: { fsModuleCache: true },

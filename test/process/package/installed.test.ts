@@ -27,7 +27,13 @@ let installOutput = '';
 /** Resolves to the standard output and error; rejects with both unless the status is 0. */
 function run(command: string, args: string[], cwd = app): Promise<{ out: string; all: string }> {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('VITEST'));
-  const env = { ...Object.fromEntries(inherited), NO_COLOR: '1' };
+  // vitest.config.ts hides the certificates that npm may need for the registry.
+  const certificates = command === 'npm' ? process.env['CELLAR_NPM_CA_CERTS'] : '';
+  const env = {
+    ...Object.fromEntries(inherited),
+    NO_COLOR: '1',
+    NODE_EXTRA_CA_CERTS: certificates,
+  };
   return new Promise((resolve, reject) => {
     execFile(
       command,
