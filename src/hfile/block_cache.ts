@@ -13,14 +13,18 @@
  * A full cache admits a data block only at its second miss within a while (`admits`), so reads that
  * do not recur displace nothing and allocate nothing.
  *
+ * While a whole file has room, its data blocks are copied into shared slabs: a buffer for each
+ * small block takes longer to allocate than to fill, and costs every hit two more misses of the
+ * processor's cache. The blocks of a slab are evicted together, since none alone frees memory.
+ *
  * A block taken out stays alive while a cursor refers to it: cursors need no pins. A hit looks in one map by number and
  * allocates nothing; it moves the block in its list only when something was added since its last move.
  */
 import { COLLECTED_BYTES_MIN, GarbageMeter, invariant } from '../io/index.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';
-import { SpareBlocks } from './rows/row_block.ts';
-import type { RowBlock } from './rows/row_block.ts';
+import { SpareBlocks, memoryOf } from './rows/row_block.ts';
+import type { Memory, RowBlock } from './rows/row_block.ts';
 import { RowIndexBudget } from './rows/row_index_budget.ts';
 import type { IndexMemory } from './rows/row_index_budget.ts';
 
@@ -57,6 +61,10 @@ const BYTES_PER_MISS = 8192;
 const MISSES_MAX = 1 << 18;
 /** Evicted blocks that may wait for a collection, beside the budget. */
 const GARBAGE_SHARE = 1 / 4;
+const SLAB_BYTES_MAX = 256 * 1024;
+/** Of a file's cached bytes. The objects that its blocks save make up for the unused end of a slab. */
+const SLAB_SHARE = 1 / 16;
+const SLAB_BLOCKS_MIN = 4;
 
 export interface BlockCacheMetrics {
   readonly hits: number;
@@ -76,6 +84,11 @@ export interface BlockHandle {
   touch(): void;
 }
 
+interface Slab extends Memory {
+  usedBytes: number;
+  readonly entries: Entry[];
+}
+
 class Entry implements BlockHandle {
   readonly file: CacheFile;
   readonly offset: number;
@@ -85,6 +98,7 @@ class Entry implements BlockHandle {
   movedAt: number;
   before: Entry | null = null;
   after: Entry | null = null;
+  slab: Slab | null = null;
 
   constructor(file: CacheFile, block: CachedBlock, list: List, tick: number) {
     this.file = file;
@@ -150,6 +164,8 @@ export class CacheFile {
   readonly #onClosed: () => void;
   readonly #seed: number;
   #users = 1;
+  /** The one that is being filled. */
+  #slab: Slab | null = null;
 
   constructor(cache: BlockCache, onClosed: () => void) {
     this.#cache = cache;
@@ -204,6 +220,31 @@ export class CacheFile {
     if (entry !== null) this.#entries.set(block.offset, entry);
   }
 
+  /** As `add` of a copy, which it returns; releases `lent`. The cache must have room to spare. */
+  addToSlab(lent: RowBlock, priority: CachePriority): RowBlock {
+    const { copyBytes, offset } = lent;
+    const slab = this.#entries.has(offset) ? null : this.#slabFor(copyBytes);
+    const block = slab === null ? lent.keep() : lent.keep(slab, slab.usedBytes);
+    if (slab !== null) slab.usedBytes += copyBytes;
+    this.add(block, priority);
+    const entry = this.#entries.get(offset);
+    if (slab !== null && entry !== undefined) {
+      slab.entries.push(entry);
+      entry.slab = slab;
+    }
+    return block;
+  }
+
+  /** Returns null if the block is too large to share a slab. */
+  #slabFor(copyBytes: number): Slab | null {
+    const size = Math.min(Math.floor(SLAB_SHARE * this.sizeBytes), SLAB_BYTES_MAX);
+    if (size < SLAB_BLOCKS_MIN * copyBytes) return null;
+    const slab = this.#slab;
+    if (slab !== null && slab.usedBytes + copyBytes <= slab.bytes.length) return slab;
+    const { bytes, words } = memoryOf(Buffer.allocUnsafeSlow(size));
+    return (this.#slab = { bytes, words, usedBytes: 0, entries: [] });
+  }
+
   /** As `BlockCache#freeBytes`. */
   get freeBytes(): number {
     return this.#cache.freeBytes;
@@ -214,8 +255,9 @@ export class CacheFile {
   }
 
   /** For the cache only: forgets an evicted block. */
-  forget(offset: number): void {
+  forget({ offset, slab }: Entry): void {
     this.#entries.delete(offset);
+    if (slab === this.#slab) this.#slab = null;
   }
 
   /** The last user's call takes out all blocks of this file; later `add`s do nothing. */
@@ -225,6 +267,7 @@ export class CacheFile {
     if (this.rowIndex !== null) this.indexes.drop(this.rowIndex);
     for (const entry of this.#entries.values()) this.#cache.drop(entry);
     this.#entries.clear();
+    this.#slab = null;
   }
 }
 
@@ -335,13 +378,13 @@ export class BlockCache {
     this.#blockCount++;
     this.#makeRoom();
     // A block may be the one that has to go, when only better ones are there.
-    return entry.list.first === entry || entry.before !== null ? entry : null;
+    return entry.block === null ? null : entry;
   }
 
   drop(entry: Entry): void {
     entry.list.remove(entry);
     // Handles keep no block in memory.
-    entry.block = null;
+    entry.block = entry.slab = null;
     entry.file.sizeBytes -= entry.sizeBytes;
     this.#blockCount--;
     this.#garbage.add(entry.sizeBytes);
@@ -369,9 +412,11 @@ export class BlockCache {
     while (this.freeBytes < 0) {
       const victim = this.#victim();
       invariant(victim !== null, 'a cache over its budget has a block');
-      this.drop(victim);
-      victim.file.forget(victim.offset);
-      this.#evictions++;
+      for (const entry of victim.slab?.entries ?? [victim]) {
+        entry.file.forget(entry);
+        this.drop(entry);
+        this.#evictions++;
+      }
     }
   }
 

@@ -1,6 +1,7 @@
 /** The file info that the engine acts on, decoded. */
 import { TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY, u32, u64 } from '../cell/index.ts';
 import type { BloomType } from './bloom.ts';
+import { decodeColumnSet } from './column_set.ts';
 import { check, UnsupportedFault } from '../codec/index.ts';
 import type { FileInfo } from './metadata.ts';
 
@@ -28,6 +29,8 @@ export const INFO_EXCLUDE_FROM_MINOR = 'EXCLUDE_FROM_MINOR_COMPACTION';
 export const INFO_COMPACTION_EVENT = 'COMPACTION_EVENT_KEY';
 export const INFO_HISTORICAL = 'HISTORICAL';
 export const INFO_BULKLOAD_TIMESTAMP = 'BULKLOAD_TIMESTAMP';
+/** Our own, and optional (column_set.ts). HBase passes over keys that it does not know. */
+export const INFO_QUALIFIERS = 'CELLAR_QUALIFIERS';
 
 /** KEY_VALUE_VERSION of a file whose cells carry write numbers. */
 export const KEY_VALUE_VERSION_WITH_WRITE_NUMBERS = 1;
@@ -55,6 +58,8 @@ export interface HFileProperties {
   readonly maxSequenceId: bigint | null;
   readonly isMajorCompacted: boolean;
   readonly isExcludedFromMinorCompaction: boolean;
+  /** No put has another qualifier than these, which are in byte order. Null: not stated. */
+  readonly qualifiers: readonly Uint8Array[] | null;
 }
 
 /** Whether a marker of this type reaches down to timestamp 0 (HBase: PrivateCellUtil#isDeleteColumnOrFamily). */
@@ -69,6 +74,7 @@ export function readProperties(info: FileInfo): HFileProperties {
     version !== undefined && u32(sized(version, 4), 0) === KEY_VALUE_VERSION_WITH_WRITE_NUMBERS;
   const encoding = text(info, INFO_ENCODING) ?? 'NONE';
   if (encoding === 'PREFIX_TREE') throw new UnsupportedFault(`block encoding ${encoding}`);
+  const qualifiers = info.get(INFO_QUALIFIERS);
   return {
     lastKey: info.get(INFO_LAST_KEY) ?? null,
     createdMs: long(info, INFO_CREATE_TIME_TS),
@@ -85,6 +91,7 @@ export function readProperties(info: FileInfo): HFileProperties {
     maxSequenceId: long(info, INFO_MAX_SEQ_ID),
     isMajorCompacted: isTrue(info.get(INFO_MAJOR_COMPACTION)),
     isExcludedFromMinorCompaction: isTrue(info.get(INFO_EXCLUDE_FROM_MINOR)),
+    qualifiers: qualifiers === undefined ? null : decodeColumnSet(qualifiers),
   };
 }
 

@@ -48,6 +48,11 @@ export class ReadAround {
     return null;
   }
 
+  /** The oldest read under way, if no further one can begin; else null. It never rejects. */
+  get backlog(): Promise<void> | null {
+    return this.#runs.size < RUNS_MAX ? null : this.#runs.values().next().value!.done;
+  }
+
   /** Counts a data block that was not cached, and begins to read around it if that pays. */
   missed(entries: IndexEntries, index: number): void {
     const { offsets, sizes, count } = entries;

@@ -8,7 +8,13 @@
 import { NO_BYTES } from '../cell/index.ts';
 import { CorruptionException, StoreException } from '../io/index.ts';
 import type { FileHandle, FileSystem } from '../io/index.ts';
-import type { BlockRequest, CacheFile, CachedBlock, CacheSource } from './block_cache.ts';
+import type {
+  BlockRequest,
+  CacheFile,
+  CachedBlock,
+  CachePriority,
+  CacheSource,
+} from './block_cache.ts';
 import {
   MAGIC_BLOOM_CHUNK,
   MAGIC_BLOOM_META,
@@ -80,7 +86,8 @@ export class HFileReader implements BlockSource {
   readonly #handle: FileHandle;
   readonly context: BlockContext;
   readonly shape: CellsShape;
-  readonly #isInMemory: boolean;
+  /** Of its data blocks. */
+  readonly #priority: CachePriority;
   readonly #loading: Map<number, Promise<CachedBlock>> = new Map();
   /** Whether blocks of our own layout can be read as they are stored. */
   readonly #isInPlace: boolean;
@@ -109,7 +116,7 @@ export class HFileReader implements BlockSource {
       hasWriteNumbers: this.properties.hasWriteNumbers,
       hasCompressedTags: this.properties.hasCompressedTags,
     };
-    this.#isInMemory = options.inMemory ?? false;
+    this.#priority = options.inMemory === true ? 'inMemory' : 'normal';
     this.#onConvertedOften = options.onConvertedOften ?? null;
     this.#isInPlace = !this.shape.hasCompressedTags && (this.stamp?.timestamp ?? null) === null;
     this.rows = new RowFinder(this);
@@ -247,7 +254,9 @@ export class HFileReader implements BlockSource {
       if (!(error instanceof StoreException)) throw error;
     }
     if (block === null) lent?.release();
-    else if (isKept && this.#isAdmitted(block)) this.#keep((block = lent?.keep() ?? block));
+    else if (isKept && lent !== null && this.around.hasRoom) {
+      return this.cached.addToSlab(lent, this.#priority);
+    } else if (isKept && this.#isAdmitted(block)) this.#keep((block = lent?.keep() ?? block));
     return block;
   }
 
@@ -281,12 +290,11 @@ export class HFileReader implements BlockSource {
   }
 
   #isAdmitted(block: CachedBlock): boolean {
-    return block.kind !== 'data' || this.#isInMemory || this.cached.admits(block);
+    return block.kind !== 'data' || this.#priority === 'inMemory' || this.cached.admits(block);
   }
 
   #keep(block: CachedBlock): void {
-    const ofData = this.#isInMemory ? 'inMemory' : 'normal';
-    this.cached.add(block, block.kind === 'data' ? ofData : 'index');
+    this.cached.add(block, block.kind === 'data' ? this.#priority : 'index');
   }
 
   async #read(request: BlockRequest): Promise<CachedBlock> {

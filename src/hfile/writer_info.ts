@@ -3,6 +3,7 @@ import { TYPE_PUT, joinHalves, putU32, putU64, u32 } from '../cell/index.ts';
 import type { CellView } from '../cell/index.ts';
 import type { BloomType } from './bloom.ts';
 import type { EncodingName } from './block_decoding.ts';
+import { ColumnSet } from './column_set.ts';
 import {
   INFO_AVG_KEY_LEN,
   INFO_AVG_VALUE_LEN,
@@ -24,6 +25,7 @@ import {
   INFO_MAX_MEMSTORE_TS,
   INFO_MAX_SEQ_ID,
   INFO_MAX_TAGS_LEN,
+  INFO_QUALIFIERS,
   INFO_TAGS_COMPRESSED,
   INFO_TIMERANGE,
   KEY_VALUE_VERSION_WITH_WRITE_NUMBERS,
@@ -45,6 +47,7 @@ export class CellStatistics {
   tagsLengthMax = 0;
   biggestKey: Uint8Array = new Uint8Array(0);
   biggestLength = 0;
+  readonly columns: ColumnSet = new ColumnSet();
   #reachesToZero = false;
   #timestampMinHigh = 0xffffffff;
   #timestampMinLow = 0xffffffff;
@@ -88,6 +91,7 @@ export class CellStatistics {
     }
     if (type === TYPE_PUT) {
       this.putCount++;
+      this.columns.add(cell);
       if (high < this.#putMinHigh || (high === this.#putMinHigh && low < this.#putMinLow)) {
         this.#putMinHigh = high;
         this.#putMinLow = low;
@@ -167,6 +171,7 @@ function flag(value: boolean): Uint8Array {
 export interface InfoOptions {
   readonly createdMs: number;
   readonly encoding?: EncodingName;
+  readonly rowBlocks?: boolean;
   readonly bloomType?: BloomType;
   readonly bloomPrefixLength?: number;
   readonly hasTags?: boolean;
@@ -183,7 +188,7 @@ export interface InfoKeys {
   readonly hasBloom: boolean;
 }
 
-/** The file info of a store file as HBase's writer gives it. */
+/** Returns the file info that HBase's writer gives, and for a file of row blocks its qualifiers. */
 export function fileInfoOf(
   statistics: CellStatistics,
   options: InfoOptions,
@@ -224,6 +229,8 @@ export function fileInfoOf(
   if (options.encoding !== undefined && options.encoding !== 'NONE') {
     info.set(INFO_ENCODING, Buffer.from(options.encoding));
   }
+  const qualifiers = options.rowBlocks === true ? statistics.columns.encode() : null;
+  if (qualifiers !== null) info.set(INFO_QUALIFIERS, qualifiers);
   if (keys.hasBloom) {
     info.set(INFO_BLOOM_TYPE, Buffer.from(options.bloomType ?? 'NONE'));
     info.set(INFO_LAST_BLOOM_KEY, keys.lastBloomKey);

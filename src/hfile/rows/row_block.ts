@@ -71,8 +71,8 @@ export interface Memory {
 export const memoryOf = (bytes: Uint8Array): Memory => ({ bytes, words: wordsOf(bytes) });
 
 /**
- * A block is either *lent* by `SpareBlocks` and filled again after its `release`, or has memory of
- * its own and never changes.
+ * A block is either *lent* by `SpareBlocks` and filled again after its `release`, or is a copy
+ * that never changes.
  */
 export class RowBlock {
   readonly kind = 'data';
@@ -87,6 +87,8 @@ export class RowBlock {
   family: Uint8Array = NO_BYTES;
   /** For each entry, and for the end of the last: offset « FLAG_BITS | flags, and offset of the row's length. */
   #entries: DataView;
+  /** Where they begin. In a lent block, at 0. */
+  #entriesAt = 0;
   /** Of a lent block: where it goes back to, and a buffer that it may be read into. */
   readonly #lender: SpareBlocks | null;
   readonly spare: Memory | null;
@@ -98,28 +100,35 @@ export class RowBlock {
   }
 
   get sizeBytes(): number {
-    return (
-      OBJECT_BYTES + this.cellAt(this.entryCount) - this.cellAt(0) + ENTRY_BYTES * this.entryCount
-    );
+    return OBJECT_BYTES + this.copyBytes;
+  }
+
+  /** The memory that `keep` needs. */
+  get copyBytes(): number {
+    return ENTRY_BYTES * (this.entryCount + 1) + this.cellAt(this.entryCount) - this.cellAt(0);
   }
 
   /** Returns the offset of an entry's fresh cell; for `entryCount`, the end of the cells. */
   cellAt(entry: number): number {
-    return this.#entries.getInt32(ENTRY_BYTES * entry, true) >> FLAG_BITS;
+    return this.#headOf(entry) >> FLAG_BITS;
   }
 
   rowLengthAt(entry: number): number {
-    return this.#entries.getInt32(ENTRY_BYTES * entry + 4, true);
+    return this.#entries.getInt32(this.#entriesAt + ENTRY_BYTES * entry + 4, true);
+  }
+
+  #headOf(entry: number): number {
+    return this.#entries.getInt32(this.#entriesAt + ENTRY_BYTES * entry, true);
   }
 
   /** Returns whether an entry, which may be `entryCount`, has the row of the one before. */
   continuesRow(entry: number): boolean {
-    return (this.#entries.getInt32(ENTRY_BYTES * entry, true) & CONTINUES) !== 0;
+    return (this.#headOf(entry) & CONTINUES) !== 0;
   }
 
   /** Returns whether an entry is its whole row here, with one put without tags in each column. */
   isPlain(entry: number): boolean {
-    return (this.#entries.getInt32(ENTRY_BYTES * entry, true) & PLAIN) !== 0;
+    return (this.#headOf(entry) & PLAIN) !== 0;
   }
 
   /** Orders an entry's row against the key's. */
@@ -236,19 +245,23 @@ export class RowBlock {
     return isSameRow(before.bytes, lastAt, this.bytes, this.rowLengthAt(0));
   }
 
-  /** Returns a copy with memory of its own, and releases this lent block. */
-  keep(): RowBlock {
+  /** Returns a copy at `to` of `memory`, by default in memory of its own, and releases this lent block. */
+  keep(
+    memory: Memory = memoryOf(Buffer.allocUnsafeSlow(this.copyBytes)),
+    to: number = 0,
+  ): RowBlock {
+    const { bytes, words } = memory;
     const from = this.cellAt(0);
-    const size = this.cellAt(this.entryCount) - from;
     // The entries and the cells share one buffer, so that a read touches few objects.
-    const cellsAt = ENTRY_BYTES * (this.entryCount + 1);
-    const { bytes, words } = memoryOf(Buffer.allocUnsafeSlow(cellsAt + size));
-    bytes.set(this.bytes.subarray(from, from + size), cellsAt);
-    for (let at = 0; at < cellsAt; at += 4) {
+    const entriesBytes = ENTRY_BYTES * (this.entryCount + 1);
+    const cellsAt = to + entriesBytes;
+    bytes.set(this.bytes.subarray(from, this.cellAt(this.entryCount)), cellsAt);
+    for (let at = 0; at < entriesBytes; at += 4) {
       const shift = (cellsAt - from) << (at % ENTRY_BYTES === 0 ? FLAG_BITS : 0);
-      words.setInt32(at, this.#entries.getInt32(at, true) + shift, true);
+      words.setInt32(to + at, this.#entries.getInt32(at, true) + shift, true);
     }
     const copy = new RowBlock(words, null);
+    copy.#entriesAt = to;
     copy.offset = this.offset;
     copy.bytes = bytes;
     copy.words = words;

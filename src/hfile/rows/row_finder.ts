@@ -57,7 +57,7 @@ export interface KeyRange {
 /** Scratch space for one `find`. The run's cells are valid until the lookup is used again. */
 export class RowLookup {
   readonly run: BlockCursor = new BlockCursor();
-  /** Set when the finder has begun to index a block. It never rejects. */
+  /** Set when blocks are being read for the row index, and the get should wait. It never rejects. */
   indexing: Promise<void> | null = null;
   /** The block that was read for the run, which may be lent. */
   read: RowBlock | null = null;
@@ -91,11 +91,6 @@ export class RowFinder {
     this.#budget = reader.cached.indexes;
     const shared = reader.cached.rowIndex;
     if (shared instanceof RowIndex) this.#index = shared;
-  }
-
-  /** As `RowIndex#qualifiers`. */
-  get qualifiers(): readonly Uint8Array[] | null {
-    return this.#index?.qualifiers ?? null;
   }
 
   /**
@@ -163,7 +158,7 @@ export class RowFinder {
     entry: number,
     lookup: RowLookup,
   ): CachedBlock | null {
-    const { cached } = this.#reader;
+    const { cached, around } = this.#reader;
     const offset = chunk.entries.offsets[entry]!;
     const handle = cached.handle(offset);
     if (handle !== null) {
@@ -175,7 +170,8 @@ export class RowFinder {
     if (block !== null) cached.countMiss();
     if (block?.kind !== 'data') return block;
     lookup.read = block;
-    this.#reader.around.missed(chunk.entries, entry);
+    around.missed(chunk.entries, entry);
+    lookup.indexing ??= around.backlog;
     return block;
   }
 

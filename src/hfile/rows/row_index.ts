@@ -11,8 +11,7 @@
 import { END, READY, WAIT } from '../../cell/index.ts';
 import type { SeekKey, SourceState } from '../../cell/index.ts';
 import type { BlockHandle } from '../block_cache.ts';
-import { BlockCursor } from './block_cursor.ts';
-import { ColumnSet } from './column_set.ts';
+import type { BlockCursor } from './block_cursor.ts';
 import type { FileStamp } from '../data_block.ts';
 import { murmur } from '../hashes.ts';
 import type { RowBlock } from './row_block.ts';
@@ -53,9 +52,6 @@ export class RowIndex implements IndexMemory {
   readonly #numbers = new Map<number, number>();
   /** The blocks in the cache, by number. */
   readonly #handles: (BlockHandle | null)[] = [null];
-  readonly #columns: ColumnSet = new ColumnSet();
-  readonly #cursor: BlockCursor = new BlockCursor();
-  #qualifiers: readonly Uint8Array[] | null = null;
   #hasLeftOut = false;
 
   /** The counts size the table. If they are too low, lookups are slower but still correct. */
@@ -97,11 +93,6 @@ export class RowIndex implements IndexMemory {
     return END;
   }
 
-  /** The qualifiers of all puts of the file, in byte order; null if they are many or not known yet. */
-  get qualifiers(): readonly Uint8Array[] | null {
-    return this.#qualifiers;
-  }
-
   /** Returns whether the block at this offset of the file was added. */
   has(offset: number): boolean {
     return this.#numbers.has(offset);
@@ -116,14 +107,12 @@ export class RowIndex implements IndexMemory {
       const number = this.#handles.push(handle) - 1;
       this.#numbers.set(block.offset, number);
       this.#addRows(block, number, edges);
-      this.#addColumns(block);
     }
   }
 
   /** Notes that every block of the file was offered to `add`. */
   finish(): void {
     this.isComplete = !this.#hasLeftOut;
-    if (this.isComplete) this.#qualifiers = this.#columns.qualifiers;
   }
 
   drop(): void {
@@ -158,18 +147,6 @@ export class RowIndex implements IndexMemory {
     // The compiler would leave out reads whose result is not used.
     hashes[entryCount] = read;
     return hashes;
-  }
-
-  #addColumns(block: RowBlock): void {
-    const cursor = this.#cursor;
-    for (let entry = 0; entry < block.entryCount && this.#columns.qualifiers !== null; entry++) {
-      cursor.start(block, entry, null);
-      for (this.#columns.add(cursor.cell); cursor.nextAt !== cursor.entryEnd;) {
-        cursor.stepInEntry();
-        this.#columns.add(cursor.cell);
-      }
-    }
-    cursor.rest();
   }
 
   #insert(hash: number, number: number, at: number): void {

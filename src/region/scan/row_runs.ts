@@ -148,7 +148,7 @@ export class RowRuns {
     if (index === this.#files.length) return [];
     const known = this.#qualifiersFrom[index];
     if (known) return known;
-    const own = this.#files[index]!.reader?.rows.qualifiers ?? null;
+    const own = this.#files[index]!.reader?.properties.qualifiers ?? null;
     const older = own === null ? null : this.#qualifiersOf(index + 1);
     if (own === null || older === null) return null;
     const all = [...own, ...older].sort(compareBytes);

@@ -62,6 +62,30 @@ test.each([
   expect(cache.metrics().blockCount).toBe(count);
 });
 
+test('blocks that share memory leave the cache together, and are read again', async () => {
+  const { cache, reader, read, dataBlockCount } = await written(16 * MIB);
+  for (let i = 0; i < ROWS; i += 7) await read(i);
+  const offsets = [...reader.root.entries.offsets];
+  const memoryAt = (offset: number) => reader.cached.handle(offset)?.block?.bytes;
+  const memories = offsets.map(memoryAt);
+  expect(new Set(memories).size).toBeLessThan(dataBlockCount / 2);
+
+  const other = cache.file();
+  for (let offset = 0; offset < 1000; offset++) {
+    other.add({ kind: 'data', offset, sizeBytes: 20_000 }, 'normal');
+    other.get(offset);
+    const left = new Set(offsets.map(memoryAt));
+    const evicted = memories.filter((_, i) => !reader.cached.has(offsets[i]!));
+    expect(evicted.some((memory) => left.has(memory))).toBe(false);
+    expect(cache.metrics().blockCount).toBe(reader.cached.blockCount + other.blockCount);
+  }
+  expect(reader.cached.blockCount).toBeLessThan(dataBlockCount);
+  other.close();
+  for (let i = 0; i < ROWS; i += 7) expect(await read(i)).toEqual(cellOf(i));
+  await reader.close();
+  expect(cache.sizeBytes).toBe(0);
+});
+
 test('a damaged neighbour fails only the reads of its own rows', async () => {
   const { fs, file, reader, read } = await written(64 * MIB);
   const { offsets } = reader.root.entries;

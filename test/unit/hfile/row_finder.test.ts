@@ -99,7 +99,7 @@ test('a new row index displaces only one that is idle', () => {
 });
 
 test.each([1, 2, 3])(
-  'a complete index knows every row and every column (seed %i)',
+  'a file states its columns, and a complete index knows every row (seed %i)',
   async (seed) => {
     const random = seeded(seed);
     // Equal ends, and ends that equal the family's name or length, must not pass for equal qualifiers.
@@ -128,7 +128,11 @@ test.each([1, 2, 3])(
         })),
     );
     const { fs } = memoryEnv();
-    const writer = await HFileWriter.create(fs, '/f', { createdMs: 1, blockSizeBytes: 16_384 });
+    const writer = await HFileWriter.create(fs, '/f', {
+      createdMs: 1,
+      rowBlocks: true,
+      blockSizeBytes: 16_384,
+    });
     for (const cell of rows.flat()) writer.append(viewOf(cell));
     await writer.finish();
     const reader = await HFileReader.open(fs, '/f', new BlockCache());
@@ -138,12 +142,30 @@ test.each([1, 2, 3])(
       hash.set(key.row, key.rowAt, key.rowLength);
       return reader.rows.find(key, hash, lookup, WHOLE_FILE);
     };
-    for (let i = 0; i < 2000 && reader.rows.qualifiers === null; i++) {
+    for (let i = 0; i < 2000; i++) {
       find(i % rows.length);
       await lookup.indexing;
     }
-    const known = reader.rows.qualifiers?.map((bytes) => Buffer.from(bytes).toString('latin1'));
+    const known = reader.properties.qualifiers?.map((bytes) =>
+      Buffer.from(bytes).toString('latin1'),
+    );
     expect(known).toEqual([...new Set(rows.flat().map(({ qualifier }) => qualifier))].sort());
     expect(rows.map((_, i) => find(i) === END)).toEqual(rows.map((cells) => cells.length === 0));
   },
 );
+
+test.each([
+  ['32 columns', true, 32, 2, 32],
+  ['33 columns', true, 33, 2, undefined],
+  ['a qualifier of 129 bytes', true, 1, 129, undefined],
+  ["HBase's layout", false, 1, 2, undefined],
+])('the columns that a file with %s states', async (_, rowBlocks, count, length, stated) => {
+  const { fs } = memoryEnv();
+  const writer = await HFileWriter.create(fs, '/f', { createdMs: 1, rowBlocks });
+  for (let i = 0; i < count; i++) {
+    writer.append(viewOf({ ...cellsOf(0)[0]!, qualifier: String(i).padStart(length, '0') }));
+  }
+  await writer.finish();
+  const reader = await HFileReader.open(fs, '/f', new BlockCache());
+  expect(reader.properties.qualifiers?.length).toBe(stated);
+});
