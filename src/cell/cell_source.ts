@@ -32,6 +32,23 @@ export interface SeekKey {
   readonly type: number;
 }
 
+/** Returns the place before every cell of a row. */
+export const rowStart = (
+  row: Uint8Array,
+  rowAt: number = 0,
+  rowLength: number = row.length,
+): SeekKey => ({
+  row,
+  rowAt,
+  rowLength,
+  qualifier: null,
+  qualifierAt: 0,
+  qualifierLength: 0,
+  timestampHigh: 0,
+  timestampLow: 0,
+  type: 0,
+});
+
 /** A timestamp in two unsigned halves. */
 export interface NewestTimestamp {
   readonly high: number;

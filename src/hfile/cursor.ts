@@ -9,7 +9,7 @@
  * `load` brings is held until the move has been made, whatever the cache does with it: so every load
  * is progress.
  */
-import { END, READY, WAIT } from '../cell/index.ts';
+import { END, READY, WAIT, rowStart } from '../cell/index.ts';
 import type { CellSource, CellView, RunSink, SeekKey, SourceState } from '../cell/index.ts';
 import { CorruptionException, invariant } from '../io/index.ts';
 import type { BlockKind, BlockLookup, BlockRequest, CachedBlock } from './block_cache.ts';
@@ -43,19 +43,6 @@ export interface CursorOptions {
   /** Reads ahead from the first block on: for compactions. */
   readonly sequential?: boolean;
 }
-
-/** Returns the start of a row, as a place to seek to. */
-const rowStart = (row: Uint8Array, rowAt: number, rowLength: number): SeekKey => ({
-  row,
-  rowAt,
-  rowLength,
-  qualifier: null,
-  qualifierAt: 0,
-  qualifierLength: 0,
-  timestampHigh: 0,
-  timestampLow: 0,
-  type: 0,
-});
 
 export class HFileCursor implements CellSource {
   readonly cell: CellView;

@@ -1,5 +1,5 @@
 /** The rows [from, to) of a source: a half of a split file, or the part of a file that lies in a region. */
-import { END, READY, compareRanges } from '../cell/index.ts';
+import { END, READY, compareRanges, rowStart } from '../cell/index.ts';
 import type { CellSource, CellView, RunSink, SeekKey, SourceState } from '../cell/index.ts';
 
 /** The source itself if it is not bounded. Empty bounds are open. */
@@ -7,30 +7,14 @@ export function rowRangeOf(source: CellSource, from: Uint8Array, to: Uint8Array)
   return from.length === 0 && to.length === 0 ? source : new RowRangeSource(source, from, to);
 }
 
-class RowStart implements SeekKey {
-  readonly row: Uint8Array;
-  readonly rowAt = 0;
-  readonly rowLength: number;
-  readonly qualifier = null;
-  readonly qualifierAt = 0;
-  readonly qualifierLength = 0;
-  readonly timestampHigh = 0;
-  readonly timestampLow = 0;
-  readonly type = 0;
-  constructor(row: Uint8Array) {
-    this.row = row;
-    this.rowLength = row.length;
-  }
-}
-
 class RowRangeSource implements CellSource {
   readonly #source: CellSource;
-  readonly #from: RowStart;
+  readonly #from: SeekKey;
   readonly #to: Uint8Array;
 
   constructor(source: CellSource, from: Uint8Array, to: Uint8Array) {
     this.#source = source;
-    this.#from = new RowStart(from);
+    this.#from = rowStart(from);
     this.#to = to;
   }
 

@@ -7,8 +7,9 @@ import {
   highOf,
   isLess,
   lowOf,
+  rowStart,
 } from '../../cell/index.ts';
-import type { CellSource, SeekKey } from '../../cell/index.ts';
+import type { CellSource } from '../../cell/index.ts';
 import type { Memstore, Region, Store, StoreFile } from '../../region/index.ts';
 import type { TableState } from '../state/table_state.ts';
 
@@ -23,23 +24,6 @@ export const rangeOfRow = (row: Uint8Array): RowRange => ({
   from: row,
   to: Buffer.concat([row, Buffer.alloc(1)]),
 });
-
-/** Before every cell of a row. */
-class RowStart implements SeekKey {
-  readonly row: Uint8Array;
-  readonly rowAt = 0;
-  readonly rowLength: number;
-  readonly qualifier = null;
-  readonly qualifierAt = 0;
-  readonly qualifierLength = 0;
-  readonly timestampHigh = 0;
-  readonly timestampLow = 0;
-  readonly type = 0;
-  constructor(row: Uint8Array) {
-    this.row = row;
-    this.rowLength = row.length;
-  }
-}
 
 /**
  * Whether any of the ranges was written after (high, low). Looks at no file's content, in one step: errs to the safe side
@@ -100,7 +84,7 @@ function isWrittenSince(
 ): boolean {
   const cursor = memstore.cursor();
   try {
-    let state = from.length === 0 ? cursor.seekToFirst() : cursor.seek(new RowStart(from));
+    let state = from.length === 0 ? cursor.seekToFirst() : cursor.seek(rowStart(from));
     for (; state === READY; state = cursor.next()) {
       const { block, rowAt, rowLength, writeHigh, writeLow } = cursor.cell;
       if (to.length > 0 && compareRanges(block, rowAt, rowLength, to, 0, to.length) >= 0) {
@@ -151,7 +135,7 @@ function newerFiles(table: TableState, row: Uint8Array, since: bigint): StoreFil
 async function hasNewer(source: CellSource, row: Uint8Array, since: bigint): Promise<boolean> {
   const high = highOf(since);
   const low = lowOf(since);
-  const key = new RowStart(row);
+  const key = rowStart(row);
   let state = source.seek(key);
   for (; state === WAIT; state = source.seek(key)) await source.load();
   while (state === READY) {
