@@ -157,6 +157,17 @@ test('pipelined responses are released when their connection closes', async () =
   await until(() => expect(at.memory.bytes).toBe(0));
 });
 
+test('the bodies of pipelined requests with large responses are released too', async () => {
+  await using at = await servedRows({}, 256 * MIB);
+  const stalled = at.leaveUnread('http');
+  const body = JSON.stringify({ start: 'huge', limit: 1 });
+  const head = `POST /api/tables/t/cells HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json`;
+  stalled.write(`${head}\r\nContent-Length: ${body.length}\r\n\r\n${body}`.repeat(3));
+  await until(() => expect(at.memory.bytes).toBeGreaterThan(3 * UNREAD_BYTES));
+  stalled.destroy();
+  await until(() => expect(at.memory.bytes).toBe(0));
+});
+
 test('a client of the HTTP API that leaves a response unread is dropped', async () => {
   const real = realEnv({ workersMax: 0 });
   // An odd period tells the checks of bodies from other timers. The test runs them itself.

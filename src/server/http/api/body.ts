@@ -24,9 +24,11 @@ export class UnreadBody {
 
 export type BodyRequest = Pick<FastifyRequest, 'body' | 'headers'>;
 
-/** Leaves the scope's bodies to their handlers, and counts each until its handler has ended. */
+/** Leaves the scope's bodies to their handlers, and counts each until it is answered. */
 export function addBodyHooks(scope: FastifyInstance, memory: RequestMemory): void {
   const pool = memory.pool('json', BODIES_BYTES_MAX);
+  // Reading a body replaces the request's `body`, so its hold is remembered here.
+  const holds = new WeakMap<FastifyRequest, Hold>();
   scope.removeAllContentTypeParsers();
   scope.addContentTypeParser('*', (_request, stream, done) =>
     done(null, new UnreadBody(stream, pool.hold())),
@@ -35,10 +37,16 @@ export function addBodyHooks(scope: FastifyInstance, memory: RequestMemory): voi
     const { handler } = route;
     route.handler = function (request, reply): unknown {
       const { body } = request;
-      const result = handler.call(this, request, reply);
-      if (!(body instanceof UnreadBody)) return result;
-      return Promise.resolve(result).finally(() => body.hold.set(0));
+      if (!(body instanceof UnreadBody)) return handler.call(this, request, reply);
+      holds.set(request, body.hold);
+      return Promise.resolve(handler.call(this, request, reply)).finally(() => body.hold.set(0));
     };
+  });
+  // A handler ends only when its streamed response does, and a pipelined response whose connection
+  // has closed never ends.
+  scope.addHook('onSend', (request, _reply, payload, done) => {
+    holds.get(request)?.set(0);
+    done(null, payload);
   });
 }
 
