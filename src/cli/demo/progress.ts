@@ -1,5 +1,5 @@
 /** Progress of loading the demo: a bar on a terminal, a line now and then elsewhere. */
-import { barDisplay } from '../runtime/work_progress.ts';
+import { type ProgressDisplay, barDisplay } from '../runtime/work_progress.ts';
 import type { DemoProgress } from './demo.ts';
 
 const LINES = 4;
@@ -31,9 +31,11 @@ function progressLines(write: (line: string) => void): DemoProgress {
 
 function progressBar(terminal: NodeJS.WriteStream): DemoDisplay {
   const format = 'loading earthquakes {bar} {value}/{total}';
-  const bar = barDisplay(terminal, { format, total: 0, fields: {} });
-  return {
-    report: (done, total) => bar.show({ done, total, fields: () => ({}), line: () => '' }),
-    stop: () => void bar.stop(),
+  // A store that already has the demo reports nothing, and gets no bar.
+  let bar: ProgressDisplay | null = null;
+  const report: DemoProgress = (done, total) => {
+    bar ??= barDisplay(terminal, { format, total, fields: {} });
+    bar.show({ done, total, fields: () => ({}), line: () => '' });
   };
+  return { report, stop: () => void bar?.stop() };
 }

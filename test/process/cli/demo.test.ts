@@ -2,6 +2,7 @@ import { gunzipSync } from 'node:zlib';
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
 import { open } from '../../../src/engine/index.ts';
 import { realEnv } from '../../../src/io/index.ts';
@@ -116,4 +117,16 @@ test('without a terminal progress is a few lines', () => {
   const { report } = demoProgress((line) => void lines.push(line), null);
   for (let done = 0; done <= 100; done += 5) report(done, 100);
   expect(lines).toEqual([0, 25, 50, 75, 100].map((n) => `loading earthquakes: ${n} of 100`));
+});
+
+test('a terminal gets a bar only if something is loaded', () => {
+  const drawn = (...reports: number[]) => {
+    const terminal = Object.assign(new PassThrough(), { isTTY: true, columns: 80 });
+    const display = demoProgress(() => undefined, terminal as unknown as NodeJS.WriteStream);
+    for (const done of reports) display.report(done, 100);
+    display.stop();
+    return String(terminal.read() ?? '');
+  };
+  expect(drawn()).toBe('');
+  expect(drawn(0, 100)).toContain('100/100');
 });
