@@ -21,7 +21,7 @@ export default defineConfig({
     execArgv: V8_FLAGS,
     // Node 20 parses these certificates at each start, which triples its time. Only npm needs them.
     env: { NODE_EXTRA_CA_CERTS: '', CELLAR_NPM_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '' },
-    // No module keeps state, so the test files of a worker share their modules and compiled code.
+    // The test files of a worker share their modules and compiled code, so `vi.mock` is unreliable.
     isolate: false,
     // By default one core is left for the watcher, which is half of a small machine.
     maxWorkers: '100%',

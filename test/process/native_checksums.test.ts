@@ -3,20 +3,25 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { crc32c } from '../../src/cell/index.ts';
+import { loadChecksums } from '../../src/hfile/index.ts';
 import { open } from '../../src/index.ts';
 import type { Connection } from '../../src/index.ts';
 import { realEnv } from '../../src/io/index.ts';
 
-const native = vi.hoisted(() => ({ crc32c: vi.fn<(bytes: Uint8Array) => number>() }));
-vi.mock('@node-rs/crc32', () => native);
-native.crc32c.mockImplementation((bytes) => crc32c(bytes, 0, bytes.length));
-
-/** Returns whether `work` computes a native checksum. */
-async function usesNative(work: () => Promise<unknown>) {
-  native.crc32c.mockClear();
-  await work();
-  return native.crc32c.mock.calls.length > 0;
+/**
+ * Watches the native checksums. A store copies the function, so call this before `open`. A mock of
+ * the package would come too late if an earlier test file has loaded it, and would outlive this one.
+ */
+async function watchNative() {
+  const checksums = await loadChecksums();
+  expect(checksums.source).toBe('native');
+  const spy = vi.spyOn(checksums, 'crc32c');
+  onTestFinished(() => spy.mockRestore());
+  return async (work: () => Promise<unknown>) => {
+    spy.mockClear();
+    await work();
+    return spy.mock.calls.length > 0;
+  };
 }
 
 async function flushRow(db: Connection) {
@@ -26,6 +31,7 @@ async function flushRow(db: Connection) {
 }
 
 test('a store on a given real environment writes and reads with native checksums', async () => {
+  const usesNative = await watchNative();
   const dir = await mkdtemp(join(tmpdir(), 'cellar-checksums-'));
   onTestFinished(() => rm(dir, { recursive: true }));
   const env = realEnv({ workersMax: 0 });
@@ -39,6 +45,7 @@ test('a store on a given real environment writes and reads with native checksums
 });
 
 test('a store in memory computes no native checksums', async () => {
+  const usesNative = await watchNative();
   await using db = await open();
   expect(await usesNative(() => flushRow(db).then(() => db.table('t').get('r')))).toBe(false);
 });
