@@ -1,7 +1,13 @@
 /** `cellar verify`: checks an export, or a folder of backups. */
 import type { Command } from 'commander';
-import { holdsBackups, verifyBackups, verifyExport } from '../../backup/index.ts';
-import type { VerifyReport } from '../../backup/index.ts';
+import {
+  holdsBackups,
+  readExportManifest,
+  verifyBackups,
+  verifyExport,
+} from '../../backup/index.ts';
+import type { VerifyOptions, VerifyReport } from '../../backup/index.ts';
+import type { Env } from '../../io/index.ts';
 import { EXIT_FAILED } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
 import { escapeControls, type Printer } from '../runtime/output.ts';
@@ -24,16 +30,27 @@ export function addVerifyCommand(program: Command, context: CliContext): void {
       const progress = workProgress(context, 'verifying');
       const options = { quick: flags.quick === true, ...progress.options };
       const { env } = context.io;
-      const isBackups = await holdsBackups(env, dir);
-      const report = await guarded<VerifyReport>(context, progress, () =>
-        isBackups ? verifyBackups(env, dir, null, options) : verifyExport(env, dir, options),
-      );
+      const report = await guarded(context, progress, () => verifyFolder(env, dir, options));
       if (report === null) return;
       const printer = context.printer(flags);
       printFaults(report, dir, printer);
       if (report.faults.length > 0) context.exitStatus = EXIT_FAILED;
       await printer.flush();
     });
+}
+
+/** Nothing keeps a backup out of an export's folder, so a folder may hold both. */
+async function verifyFolder(env: Env, dir: string, options: VerifyOptions): Promise<VerifyReport> {
+  if (!(await holdsBackups(env, dir))) return verifyExport(env, dir, options);
+  const backups = await verifyBackups(env, dir, null, options);
+  if ((await readExportManifest(env, dir)) === null) return backups;
+  const exported = await verifyExport(env, dir, options);
+  return {
+    files: backups.files + exported.files,
+    bytes: backups.bytes + exported.bytes,
+    cells: backups.cells + exported.cells,
+    faults: [...backups.faults, ...exported.faults],
+  };
 }
 
 /** The findings: each fault, then the sum. */
