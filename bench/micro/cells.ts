@@ -1,7 +1,7 @@
 /** Comparing cells and ranges of bytes; checksums. */
 import type Benchmark from 'benchmark';
 import { cellBuffer, writeRow, shuffled, writeKey } from './rows.ts';
-import { compareRanges, crc32c } from '../../src/cell/index.ts';
+import { compareRanges, crc32c, rowStart } from '../../src/cell/index.ts';
 import type { SeekKey } from '../../src/cell/index.ts';
 import { compareCellToKey } from '../../src/hfile/data_block.ts';
 import { loadChecksums } from '../../src/hfile/index.ts';
@@ -14,17 +14,7 @@ const SIZES = [200, 4096, 65536];
 export function seekKeyOf(n: number): SeekKey {
   const row = Buffer.alloc(ROW_LENGTH);
   writeKey(row, 0, n);
-  return {
-    row,
-    rowAt: 0,
-    rowLength: ROW_LENGTH,
-    qualifier: null,
-    qualifierAt: 0,
-    qualifierLength: 0,
-    timestampHigh: 0,
-    timestampLow: 0,
-    type: 0,
-  };
+  return rowStart(row);
 }
 
 export function addCompares(suite: Benchmark.Suite): void {
