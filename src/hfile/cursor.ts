@@ -19,7 +19,7 @@ import { READ_AHEAD_DEFAULT, ReadAhead } from './read_ahead.ts';
 import type { FileRange, ReadRange } from './read_ahead.ts';
 import type { ReadAround } from './read_around.ts';
 import { BlockCursor } from './rows/block_cursor.ts';
-import type { RowBlock } from './rows/row_block.ts';
+import type { Memory, RowBlock } from './rows/row_block.ts';
 
 /** What a cursor needs of its reader; see `HFileReader`. */
 export interface BlockSource {
@@ -189,9 +189,17 @@ export class HFileCursor implements CellSource {
     const wanted = this.#wanted;
     if (wanted === null) return;
     const ahead = this.#ahead;
-    const isAhead = wanted.kind === 'data' && ahead?.isOn === true && (await ahead.load(wanted));
+    const isAhead =
+      wanted.kind === 'data' &&
+      ahead?.isOn === true &&
+      (await ahead.load(wanted, (memory) => this.#hasBlockIn(memory)));
     const block = isAhead ? this.#readNow(wanted) : null;
     this.#hold(block ?? (await this.#reader.load(wanted, this.#cacheBlocks)));
+  }
+
+  #hasBlockIn({ bytes }: Memory): boolean {
+    const blocks = [this.#block, this.#upcoming, ...(this.#held?.values() ?? [])];
+    return blocks.some((block) => block?.kind === 'data' && block.bytes.buffer === bytes.buffer);
   }
 
   loadSync(): boolean {

@@ -17,8 +17,8 @@ export interface FileRange extends Memory {
   readonly offset: number;
 }
 
-/** Reads up to `size` bytes. Resolves to null if that fails: the block's own read reports why. */
-export type ReadRange = (offset: number, size: number) => Promise<FileRange | null>;
+/** Fills `buf`, or its start. Resolves to null if that fails: the block's own read reports why. */
+export type ReadRange = (buf: Uint8Array, offset: number) => Promise<FileRange | null>;
 
 export class ReadAhead {
   readonly #read: ReadRange;
@@ -27,6 +27,8 @@ export class ReadAhead {
   readonly #passedFrom: number;
   #passedBytes: number;
   #range: FileRange | null = null;
+  /** The range before `#range`. Reading into it again spares a compaction its full collections. */
+  #spent: FileRange | null = null;
   #coming: { readonly offset: number; readonly range: Promise<FileRange | null> } | null = null;
 
   /** With `isSequential` it reads the full size from the first block on. */
@@ -56,8 +58,11 @@ export class ReadAhead {
     return this.#range !== null && holds(this.#range, request) ? this.#range : null;
   }
 
-  /** Reads a range that holds the block. Returns false if the block must be read alone. */
-  async load(request: BlockRequest): Promise<boolean> {
+  /**
+   * Reads a range that holds the block. Returns false if the block must be read alone. The memory
+   * of an earlier range is overwritten unless `isInUse`.
+   */
+  async load(request: BlockRequest, isInUse: (memory: Memory) => boolean): Promise<boolean> {
     const { offset, sizeOnDisk } = request;
     const size = Math.min(this.#passedBytes, this.#bytesMax);
     // A block that is wanted although it was read is damaged.
@@ -65,18 +70,24 @@ export class ReadAhead {
     const coming = this.#coming;
     this.#coming = null;
     let range = coming !== null && coming.offset <= offset ? await coming.range : null;
-    if (range === null || !holds(range, request)) range = await this.#read(offset, size);
+    if (range === null || !holds(range, request)) {
+      range = await this.#read(Buffer.allocUnsafeSlow(size), offset);
+    }
+    const spent = this.#spent;
+    this.#spent = this.#range;
     this.#range = range;
     if (range === null) return false;
     if (range.bytes.length === this.#bytesMax) {
       const next = range.offset + wholeBlocksSize(range.bytes);
-      this.#coming = { offset: next, range: this.#read(next, size) };
+      const isFree = spent?.bytes.length === size && !isInUse(spent);
+      const buf = isFree ? spent.bytes : Buffer.allocUnsafeSlow(size);
+      this.#coming = { offset: next, range: this.#read(buf, next) };
     }
     return holds(range, request);
   }
 
   rest(): void {
-    this.#range = this.#coming = null;
+    this.#range = this.#spent = this.#coming = null;
   }
 }
 

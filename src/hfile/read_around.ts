@@ -82,7 +82,7 @@ export class ReadAround {
   /** A block that cannot be read is left out: the get that needs it reports the error. */
   async #read(entries: IndexEntries, first: number, last: number, size: number): Promise<void> {
     const file = this.#file;
-    const range = await file.readRange(entries.offsets[first]!, size);
+    const range = await file.readRange(Buffer.allocUnsafeSlow(size), entries.offsets[first]!);
     if (range === null) return;
     for (let entry = first; entry <= last; entry++) {
       const offset = entries.offsets[entry]!;

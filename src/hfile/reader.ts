@@ -267,8 +267,8 @@ export class HFileReader implements BlockSource {
   }
 
   /** For `ReadAhead`. */
-  readonly readRange: ReadRange = (offset, size) =>
-    readFully(this.#handle, offset, Math.min(size, this.sizeBytes - offset)).then(
+  readonly readRange: ReadRange = (buf, offset) =>
+    this.readInto(buf.subarray(0, this.sizeBytes - offset), offset).then(
       (bytes) => ({ ...memoryOf(bytes), offset }),
       () => null,
     );

@@ -5,7 +5,6 @@
  */
 import { READY, WAIT } from '../cell/index.ts';
 import type { CellSource, CellView, RowRun, RunSink } from '../cell/index.ts';
-import { COLLECTED_BYTES_MIN, GarbageMeter } from '../io/index.ts';
 import type { Env, Job } from '../io/index.ts';
 import {
   BlockCache,
@@ -21,7 +20,7 @@ import type { FamilySettings } from '../model/index.ts';
 import { imageCursor } from './memstore/index.ts';
 import type { MemstoreImage } from './memstore/index.ts';
 import { CompactionMatcher, mergeOf } from './scan/index.ts';
-import type { CompactionKind } from './scan/index.ts';
+import type { CompactionKind, CompactionSpec } from './scan/index.ts';
 import { rowRangeOf } from './row_range_source.ts';
 
 /** A file to read. */
@@ -118,7 +117,7 @@ export async function rewrite(input: RewriteInput, env: Env): Promise<RewriteOut
       const cursor = reader.cursor({ cacheBlocks: false, sequential: true });
       sources.push(rowRangeOf(cursor, file.fromRow, file.toRow));
     }
-    const matcher = new CompactionMatcher({ ...input, ...earliestPutOf(readers) });
+    const matcher = new CompactionMatcher(specOf(input, readers));
     const source = mergeOf(sources, false);
     const cellsRead = await copyCells({ env, input, matcher, source, output, history });
     return {
@@ -135,18 +134,29 @@ export async function rewrite(input: RewriteInput, env: Env): Promise<RewriteOut
   }
 }
 
-/** The smallest timestamp of a put in the files: 0 if one of them does not say. */
-function earliestPutOf(readers: readonly HFileReader[]): {
-  earliestPutHigh: number;
-  earliestPutLow: number;
-} {
+/** Names each field: a spread would give every job's spec another shape, and V8 new code. */
+function specOf(input: RewriteInput, readers: readonly HFileReader[]): CompactionSpec {
+  const earliest = earliestPutOf(readers);
+  return {
+    settings: input.settings,
+    kind: input.kind,
+    readHigh: input.readHigh,
+    readLow: input.readLow,
+    nowMs: input.nowMs,
+    earliestPutHigh: Number(earliest >> 32n),
+    earliestPutLow: Number(earliest & 0xffffffffn),
+    purgeDeletesAfterMs: input.purgeDeletesAfterMs,
+  };
+}
+
+/** Returns the smallest timestamp of a put in the files; 0 if one of them does not say. */
+function earliestPutOf(readers: readonly HFileReader[]): bigint {
   let earliest: bigint | null = null;
   for (const { properties, stamp } of readers) {
     const of = stamp === null ? (properties.earliestPutMs ?? 0n) : 0n;
     if (earliest === null || of < earliest) earliest = of;
   }
-  const ms = earliest ?? 0n;
-  return { earliestPutHigh: Number(ms >> 32n), earliestPutLow: Number(ms & 0xffffffffn) };
+  return earliest ?? 0n;
 }
 
 interface Copy {
@@ -161,11 +171,8 @@ interface Copy {
 async function copyCells(copy: Copy): Promise<number> {
   const { env, input, matcher, source, output, history } = copy;
   const pace = new Pace(env, input.bytesPerSecondMax);
-  const garbage = new GarbageMeter(COLLECTED_BYTES_MIN);
   const drain = async (target: Output): Promise<void> => {
     await target.drain();
-    // What was read from files for these bytes is garbage.
-    if (input.files.length > 0) garbage.add(target.drainedBytes);
     await pace.keep(target.drainedBytes);
   };
   const row = input.memstores.length === 0 && matcher.keepsPlainRows ? new SoleRun() : null;
