@@ -20,7 +20,7 @@
  * A block taken out stays alive while a cursor refers to it: cursors need no pins. A hit looks in one map by number and
  * allocates nothing; it moves the block in its list only when something was added since its last move.
  */
-import { COLLECTED_BYTES_MIN, GarbageMeter, invariant } from '../io/index.ts';
+import { GarbageMeter, invariant } from '../io/index.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';
 import { SpareBlocks, memoryOf } from './rows/row_block.ts';
@@ -61,6 +61,7 @@ const BYTES_PER_MISS = 8192;
 const MISSES_MAX = 1 << 18;
 /** Evicted blocks that may wait for a collection, beside the budget. */
 const GARBAGE_SHARE = 1 / 4;
+const GARBAGE_BYTES_MIN = 16 * 1024 * 1024;
 const SLAB_BYTES_MAX = 256 * 1024;
 /** Of a file's cached bytes. The objects that its blocks save make up for the unused end of a slab. */
 const SLAB_SHARE = 1 / 16;
@@ -295,9 +296,7 @@ export class BlockCache {
   constructor(budgetBytes: number = CACHE_SIZE_DEFAULT) {
     this.#budgetBytes = budgetBytes;
     this.spares = new SpareBlocks();
-    this.#garbage = new GarbageMeter(
-      Math.max(GARBAGE_SHARE * budgetBytes, 2 * COLLECTED_BYTES_MIN),
-    );
+    this.#garbage = new GarbageMeter(Math.max(GARBAGE_SHARE * budgetBytes, GARBAGE_BYTES_MIN));
     this.indexes = new RowIndexBudget(ROW_INDEX_SHARE * budgetBytes, () => this.#makeRoom());
   }
 

@@ -3,8 +3,11 @@
  * hand, and V8 on its own collects only after another 64 MiB were allocated.
  */
 
-/** Freed shared memory that is worth a collection. */
-export const COLLECTED_BYTES_MIN: number = 8 * 1024 * 1024;
+/**
+ * Freed shared memory that is worth a collection. It takes one in the main thread and one in a
+ * worker, together about as long as the flush of 12 MiB.
+ */
+export const COLLECTED_BYTES_MIN: number = 24 * 1024 * 1024;
 /** More than V8 lets memory outside its heap grow between two collections. */
 const WEIGHT_BYTES = 70 * 1024 * 1024;
 /** Beside a larger heap the garbage matters little, and a collection costs the application much. */
