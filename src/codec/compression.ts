@@ -175,7 +175,7 @@ export function compressFramed(chunks: ChunkCodec, data: Uint8Array): Uint8Array
   for (let at = 0; at < data.length; at += RUN_LENGTH_MAX) {
     const run = data.subarray(at, Math.min(at + RUN_LENGTH_MAX, data.length));
     const chunk = chunks.compress(run);
-    const lengths = new Uint8Array(8);
+    const lengths = Buffer.allocUnsafe(8);
     putU32(lengths, 0, run.length);
     putU32(lengths, 4, chunk.length);
     parts.push(lengths, chunk);

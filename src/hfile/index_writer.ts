@@ -3,7 +3,7 @@
  * are written between data blocks as they fill up; what leads to them is kept until the end and split into levels then.
  */
 import { invariant } from '../io/index.ts';
-import { putU32, u16 } from '../cell/index.ts';
+import { copyBytes, putU16, putU32, u16 } from '../cell/index.ts';
 import {
   MAGIC_INTERMEDIATE_INDEX,
   MAGIC_LEAF_INDEX,
@@ -206,43 +206,48 @@ function midKeyOf(top: IndexEntryList): Uint8Array {
   return buf;
 }
 
-/** Shortest bytes above `left` and not above `right`, both given as ranges; null if they are equal. Left must not be above right. */
-function between(left: Uint8Array, right: Uint8Array): Uint8Array | null {
-  const common = Math.min(left.length, right.length);
-  let same = 0;
-  while (same < common && left[same] === right[same]) same++;
-  if (same < common) {
-    const middle = Uint8Array.from(left.subarray(0, same + 1));
-    middle[same] = middle[same]! + 1;
-    return middle;
-  }
-  if (left.length === right.length) return null;
-  const middle = Uint8Array.from(right.subarray(0, same + 1));
-  middle[same] = 0;
-  return middle;
-}
+/** Timestamp and type of a key that sorts before all cells of its column. */
+const FIRST_VERSION = Uint8Array.of(0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff);
 
-/** A flat key that no cell has, before all cells of the row (empty family) or of the column. */
-function fakeKey(row: Uint8Array, family: Uint8Array, qualifier: Uint8Array): Uint8Array {
-  const head = Uint8Array.of(row.length >> 8, row.length & 0xff);
-  const tail = Uint8Array.of(0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff);
-  return Buffer.concat([head, row, Uint8Array.of(family.length), family, qualifier, tail]);
+/** Returns the first offset from `from` on at which the keys differ, or else `end`. */
+function firstDifference(left: Uint8Array, right: Uint8Array, from: number, end: number): number {
+  let at = from;
+  while (at < end && left[at] === right[at]) at++;
+  return at;
 }
 
 /**
- * The index key of a block whose first flat key is `right`, after one whose last is `left`: as short as possible (HBase:
- * HFileWriterImpl#getMidpoint). Both are of one family; null for `left`: the first block.
+ * Returns a flat key that no cell has: `left` before `at`, there the smallest byte that sorts after
+ * the part of `left` that ends at `leftEnd`, then `zeros` zero bytes.
+ */
+function keyAfter(left: Uint8Array, at: number, leftEnd: number, zeros: number): Buffer {
+  const versionAt = at + 1 + zeros;
+  const key = Buffer.allocUnsafe(versionAt + FIRST_VERSION.length);
+  copyBytes(left, 0, key, 0, at);
+  key[at] = at < leftEnd ? left[at]! + 1 : 0;
+  for (let i = at + 1; i < versionAt; i++) key[i] = 0;
+  copyBytes(FIRST_VERSION, 0, key, versionAt, FIRST_VERSION.length);
+  return key;
+}
+
+/**
+ * Returns the shortest index key for a block whose first flat key is `right`, after one whose last
+ * is `left` (HBase: HFileWriterImpl#getMidpoint). Both are of one family. `left` is null before the
+ * first block.
  */
 export function indexKeyBetween(left: Uint8Array | null, right: Uint8Array): Uint8Array {
   if (left === null) return right;
-  const rowOf = (key: Uint8Array): Uint8Array => key.subarray(2, 2 + u16(key, 0));
-  const row = between(rowOf(left), rowOf(right));
-  const none = new Uint8Array(0);
-  if (row !== null) return fakeKey(row, none, none);
-  const familyAt = 2 + u16(right, 0);
-  const qualifierAt = familyAt + 1 + right[familyAt]!;
-  const qualifierOf = (key: Uint8Array): Uint8Array => key.subarray(qualifierAt, key.length - 9);
-  const qualifier = between(qualifierOf(left), qualifierOf(right));
-  if (qualifier === null) return right;
-  return fakeKey(rowOf(right), right.subarray(familyAt + 1, qualifierAt), qualifier);
+  const leftRowEnd = 2 + u16(left, 0);
+  const rowEnd = 2 + u16(right, 0);
+  const inRow = firstDifference(left, right, 2, Math.min(leftRowEnd, rowEnd));
+  if (inRow < rowEnd) {
+    // The zero is the length of an empty family.
+    const key = keyAfter(left, inRow, leftRowEnd, 1);
+    putU16(key, 0, inRow - 1);
+    return key;
+  }
+  const leftEnd = left.length - FIRST_VERSION.length;
+  const end = right.length - FIRST_VERSION.length;
+  const inQualifier = firstDifference(left, right, rowEnd, Math.min(leftEnd, end));
+  return inQualifier < end ? keyAfter(left, inQualifier, leftEnd, 0) : right;
 }
