@@ -180,7 +180,9 @@ export class Reads {
     options: ReadOptions | undefined,
   ): Promise<Result | null> {
     const spec = options === undefined ? READ_DEFAULT : normalizeRead(options);
-    if (spec.asOf !== null) await this.#reach(spec.asOf, options?.asOf);
+    if (spec.asOf !== null && !this.#isReached(spec.asOf, options?.asOf)) {
+      await this.#becomeVisible(spec.asOf);
+    }
     const table = this.table(tableName, spec);
     return this.getIn(table, table.regionOf(row), row, spec);
   }
@@ -335,17 +337,23 @@ export class Reads {
   }
 
   async #reach(tso: bigint, asOf: AsOf | undefined): Promise<void> {
+    if (!this.#isReached(tso, asOf)) await this.#becomeVisible(tso);
+  }
+
+  /** Returns whether every commit at or below the TSO may be seen. Throws SnapshotInFuture. */
+  #isReached(tso: bigint, asOf: AsOf | undefined): boolean {
     if (isDate(asOf)) this.#closeMillisecond(asOf.getTime());
     else this.#checkPast(tso);
-    await this.#becomeVisible(tso);
+    const point = this.#readPoint;
+    return (
+      point.hasPassed(highOf(tso), lowOf(tso)) ||
+      point.hasPassed(point.appliedHigh, point.appliedLow)
+    );
   }
 
   /** The moment of a read that cannot wait. Throws SnapshotInFuture and SnapshotNotVisible. */
   #momentSync(spec: ReadSpec, asOf: AsOf | undefined): ReadMoment {
-    if (spec.asOf === null) return this.#momentReached(spec);
-    if (isDate(asOf)) this.#closeMillisecond(asOf.getTime());
-    else this.#checkPast(spec.asOf);
-    if (!spec.readUncommitted && !this.#isVisible(highOf(spec.asOf), lowOf(spec.asOf))) {
+    if (spec.asOf !== null && !this.#isReached(spec.asOf, asOf) && !spec.readUncommitted) {
       throw new SnapshotNotVisible(`commits at or below ${spec.asOf} are not yet visible`);
     }
     return this.#momentReached(spec);
@@ -370,14 +378,6 @@ export class Reads {
     }
   }
 
-  /** Every commit at or below the TSO has been applied and may be seen. */
-  #isVisible(high: number, low: number): boolean {
-    const { appliedHigh, appliedLow } = this.#readPoint;
-    return (
-      this.#readPoint.hasPassed(high, low) || this.#readPoint.hasPassed(appliedHigh, appliedLow)
-    );
-  }
-
   /** Nothing can be committed any more at or below this time. */
   #closeMillisecond(ms: number): void {
     const nowMs = this.clock.followedMs();
@@ -388,9 +388,6 @@ export class Reads {
   }
 
   async #becomeVisible(asOf: bigint): Promise<void> {
-    const high = highOf(asOf);
-    const low = lowOf(asOf);
-    if (this.#isVisible(high, low)) return;
     const { appliedHigh, appliedLow } = this.#readPoint;
     const timeoutMs = this.#visibleTimeoutMs();
     const passed = this.#readPoint.whenPassed(appliedHigh, appliedLow, true);
