@@ -8,6 +8,7 @@ import {
   KeyHash,
   RowLookup,
 } from '../../../src/hfile/index.ts';
+import { decodeColumnSet } from '../../../src/hfile/column_set.ts';
 import { RowIndexBudget } from '../../../src/hfile/rows/row_index_budget.ts';
 import { memoryEnv, seeded, SimFs } from '../../../src/io/index.ts';
 import { keyOf, plainOf, settle, viewOf, type PlainCell } from '../../support/hfile.ts';
@@ -168,4 +169,9 @@ test.each([
   await writer.finish();
   const reader = await HFileReader.open(fs, '/f', new BlockCache());
   expect(reader.properties.qualifiers?.length).toBe(stated);
+});
+
+test('a list of columns that is cut off is damage', () => {
+  expect(decodeColumnSet(Uint8Array.of(0, 2, 7, 8)).map((one) => [...one])).toEqual([[], [7, 8]]);
+  expect(() => decodeColumnSet(Uint8Array.of(0, 2, 7))).toThrow('cut off');
 });
