@@ -40,7 +40,7 @@ export interface CursorOptions {
   readonly cacheBlocks?: boolean;
   /** 0 reads block by block. */
   readonly readAheadBytes?: number;
-  /** Reads ahead from the first block on: for compactions. */
+  /** Reads ahead from the first block on, into three buffers of `readAheadBytes`: for compactions. */
   readonly sequential?: boolean;
 }
 

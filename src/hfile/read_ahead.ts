@@ -23,11 +23,15 @@ export type ReadRange = (buf: Uint8Array, offset: number) => Promise<FileRange |
 export class ReadAhead {
   readonly #read: ReadRange;
   readonly #bytesMax: number;
+  readonly #isSequential: boolean;
   /** What `#passedBytes` is after a jump. */
   readonly #passedFrom: number;
   #passedBytes: number;
   #range: FileRange | null = null;
-  /** The range before `#range`. Reading into it again spares a compaction its full collections. */
+  /**
+   * The range before `#range`. Reading into it again spares a compaction its full collections. Only
+   * sequential cursors keep it: a user's scanner may stay idle for long.
+   */
   #spent: FileRange | null = null;
   #coming: { readonly offset: number; readonly range: Promise<FileRange | null> } | null = null;
 
@@ -35,6 +39,7 @@ export class ReadAhead {
   constructor(read: ReadRange, bytesMax: number, isSequential: boolean) {
     this.#read = read;
     this.#bytesMax = bytesMax;
+    this.#isSequential = isSequential;
     this.#passedBytes = this.#passedFrom = isSequential ? Math.max(bytesMax, PASSED_MIN) : 0;
   }
 
@@ -74,7 +79,7 @@ export class ReadAhead {
       range = await this.#read(Buffer.allocUnsafeSlow(size), offset);
     }
     const spent = this.#spent;
-    this.#spent = this.#range;
+    if (this.#isSequential) this.#spent = this.#range;
     this.#range = range;
     if (range === null) return false;
     if (range.bytes.length === this.#bytesMax) {

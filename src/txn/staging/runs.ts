@@ -22,8 +22,8 @@ export const RUNS_MAX: number = 96;
 const RUNS_MERGED: number = 32;
 /** Blocks are small, because a merge holds some of every run in memory. */
 const RUN_BLOCK_BYTES: number = 16 * 1024;
-/** A merge's read-ahead over all runs, and its bounds for each run. */
-const MERGE_AHEAD_BYTES: number = 8 * 1024 * 1024;
+/** A merge's read-ahead over all runs, and its bounds for each run. The buffers take three times that. */
+const MERGE_AHEAD_BYTES: number = 6 * 1024 * 1024;
 const RUN_AHEAD_MIN: number = 2 * RUN_BLOCK_BYTES;
 const RUN_AHEAD_MAX: number = 256 * 1024;
 
