@@ -2,7 +2,7 @@
  * Blocks of store files in memory, within a budget of bytes.
  *
  * Four lists, each with the most recently used in front:
- *     probation   data blocks read once. A scan passes through here and leaves the rest alone.
+ *     probation   data blocks read once. A scan passes through here and displaces little else.
  *     protected   data blocks read again; at most PROTECTED_SHARE of the budget, what falls out goes back to probation.
  *     inMemory    data blocks of IN_MEMORY families; at most IN_MEMORY_SHARE are preferred (HBase: LruBlockCache).
  *     index       index blocks and Bloom chunks; at most INDEX_SHARE are preferred.
@@ -66,6 +66,8 @@ const SLAB_BYTES_MAX = 256 * 1024;
 /** Of a file's cached bytes. The objects that its blocks save make up for the unused end of a slab. */
 const SLAB_SHARE = 1 / 16;
 const SLAB_BLOCKS_MIN = 4;
+/** Larger blocks would leave more of a slab unused than their objects save. */
+const SHARING_BYTES_MAX = 16 * 1024;
 
 export interface BlockCacheMetrics {
   readonly hits: number;
@@ -239,7 +241,7 @@ export class CacheFile {
   /** Returns null if the block is too large to share a slab. */
   #slabFor(copyBytes: number): Slab | null {
     const size = Math.min(Math.floor(SLAB_SHARE * this.sizeBytes), SLAB_BYTES_MAX);
-    if (size < SLAB_BLOCKS_MIN * copyBytes) return null;
+    if (copyBytes > SHARING_BYTES_MAX || size < SLAB_BLOCKS_MIN * copyBytes) return null;
     const slab = this.#slab;
     if (slab !== null && slab.usedBytes + copyBytes <= slab.bytes.length) return slab;
     const { bytes, words } = memoryOf(Buffer.allocUnsafeSlow(size));
