@@ -17,6 +17,7 @@ import {
   INFO_MAX_MEMSTORE_TS,
   INFO_MAX_SEQ_ID,
   INFO_MAX_TAGS_LEN,
+  INFO_QUALIFIERS,
   INFO_TIMERANGE,
 } from '../properties.ts';
 import type { HFileReader } from '../reader.ts';
@@ -86,7 +87,7 @@ function infoText(key: string, value: Uint8Array): string {
   if (LONGS.has(key) && value.length === 8) return String(long(0));
   if (INTS.has(key) && value.length === 4) return String(u32(value, 0) | 0);
   if (key === INFO_TIMERANGE && value.length === 16) return `${long(0)}....${long(8)}`;
-  if (value.length === 1) return value[0] === 0 ? 'false' : 'true';
+  if (value.length === 1 && key !== INFO_QUALIFIERS) return value[0] === 0 ? 'false' : 'true';
   return toStringBinary(value);
 }
 
