@@ -10,6 +10,7 @@ import {
   MAGIC_ROOT_INDEX,
   type BlockOutput,
 } from './block.ts';
+import { sharedLength } from './data_block.ts';
 import { putVlong, vlongSizeOf } from '../codec/index.ts';
 
 /** Bytes of an entry beside its key: offset and size. */
@@ -209,13 +210,6 @@ function midKeyOf(top: IndexEntryList): Uint8Array {
 /** Timestamp and type of a key that sorts before all cells of its column. */
 const FIRST_VERSION = Uint8Array.of(0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff);
 
-/** Returns the first offset from `from` on at which the keys differ, or else `end`. */
-function firstDifference(left: Uint8Array, right: Uint8Array, from: number, end: number): number {
-  let at = from;
-  while (at < end && left[at] === right[at]) at++;
-  return at;
-}
-
 /**
  * Returns a flat key that no cell has: `left` before `at`, there the smallest byte that sorts after
  * the part of `left` that ends at `leftEnd`, then `zeros` zero bytes.
@@ -239,7 +233,7 @@ export function indexKeyBetween(left: Uint8Array | null, right: Uint8Array): Uin
   if (left === null) return right;
   const leftRowEnd = 2 + u16(left, 0);
   const rowEnd = 2 + u16(right, 0);
-  const inRow = firstDifference(left, right, 2, Math.min(leftRowEnd, rowEnd));
+  const inRow = 2 + sharedLength(left, 2, leftRowEnd - 2, right, 2, rowEnd - 2);
   if (inRow < rowEnd) {
     // The zero is the length of an empty family.
     const key = keyAfter(left, inRow, leftRowEnd, 1);
@@ -248,6 +242,6 @@ export function indexKeyBetween(left: Uint8Array | null, right: Uint8Array): Uin
   }
   const leftEnd = left.length - FIRST_VERSION.length;
   const end = right.length - FIRST_VERSION.length;
-  const inQualifier = firstDifference(left, right, rowEnd, Math.min(leftEnd, end));
-  return inQualifier < end ? keyAfter(left, inQualifier, leftEnd, 0) : right;
+  const at = rowEnd + sharedLength(left, rowEnd, leftEnd - rowEnd, right, rowEnd, end - rowEnd);
+  return at < end ? keyAfter(left, at, leftEnd, 0) : right;
 }

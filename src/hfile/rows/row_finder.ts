@@ -57,7 +57,7 @@ export interface KeyRange {
 /** Scratch space for one `find`. The run's cells are valid until the lookup is used again. */
 export class RowLookup {
   readonly run: BlockCursor = new BlockCursor();
-  /** Set when blocks are being read for the row index, and the get should wait. It never rejects. */
+  /** Set when blocks are being read for the row index or the cache, and the get should wait. It never rejects. */
   indexing: Promise<void> | null = null;
   /** The block that was read for the run, which may be lent. */
   read: RowBlock | null = null;

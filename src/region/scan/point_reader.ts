@@ -150,7 +150,7 @@ export class PointReader {
     return result;
   }
 
-  /** Returns, once, the indexing of a block that a read has begun (`RowFinder`); else null. */
+  /** Returns, once, the background reads that this read should wait for (`RowLookup`); else null. */
   takeIndexing(): Promise<void> | null {
     const indexing = this.#indexing;
     this.#indexing = null;

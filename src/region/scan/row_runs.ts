@@ -34,7 +34,7 @@ export interface RowRunSources {
 }
 
 export class RowRuns {
-  /** Set when a read has begun to index a block. The caller resets it. */
+  /** As `RowLookup#indexing`, for any file. The caller resets it. */
   indexing: Promise<void> | null = null;
   readonly merge: RunMerge = new RunMerge();
   readonly #memory: readonly MemstoreCursor[];
