@@ -99,7 +99,7 @@ export class Vacuum {
     if (catalog.find(name) !== undefined) return [catalog.get(name), ...dropped];
     if (dropped.length > 0) return dropped.toReversed();
     throw new TableNotFoundException(
-      `Table '${canonical}' was not found. If it was dropped, its files are gone; vacuum any other table to clear it from the WAL and the manifest`,
+      `Table '${canonical}' was not found. If it was dropped, the WAL, the manifest, snapshots and backups may still hold its data: create an empty table of that name and vacuum it`,
     );
   }
 

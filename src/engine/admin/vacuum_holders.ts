@@ -73,7 +73,7 @@ function findReaders({ pins }: HolderDependencies, facts: VacuumFacts): VacuumHo
 function describeUnremoved({ files, layout }: HolderDependencies, path: string): VacuumHolder {
   const detail = files.isInUse(path)
     ? 'is still being read, and is deleted after that'
-    : 'was left by failed work: the next open moves it to lost+found';
+    : 'belongs to no table: delete it, unless you put it back for a repair';
   return holder('file', layout.relative(path), detail);
 }
 
@@ -107,7 +107,7 @@ function findSharedFiles(manifest: Manifest, facts: VacuumFacts): VacuumHolder[]
 
 function findBackups(manifest: Manifest, table: TableState): VacuumHolder[] {
   const detail =
-    'may hold the table as it was: take a full backup now, prune the older ones, and vacuum again';
+    'may hold the table as it was: take a full backup now, prune the older ones, and vacuum again. The folder stays listed after that';
   return [...manifest.all('backup')]
     .filter((record) => {
       const { all, tables } = backupDetail(record);

@@ -294,6 +294,24 @@ test('refuses a missing or hidden table, and a store that is opened to read', ()
     await expect(view.admin.vacuum('t')).rejects.toThrow('is opened read only');
   }));
 
+test('the remedy for a dropped table that a snapshot outlived erases it, and spares others', () =>
+  withSecret(async (db, env, tso) => {
+    await db.table('other').put('o', { 'f:q': 'new' });
+    await db.admin.snapshot('s', 't');
+    await db.admin.disableTable('t');
+    await db.admin.dropTable('t');
+    expect(await holdersOf(db)).toEqual(['snapshot s']);
+    await expect(db.admin.vacuum('t')).rejects.toThrow('create an empty table of that name');
+
+    await db.admin.createTable({ name: 't', families: ['f'] });
+    expect(await holdersOf(db)).toEqual(['snapshot s']);
+    await db.admin.deleteSnapshot('s');
+
+    expect(await holdersOf(db)).toEqual([]);
+    expect(filesWithSecret(env)).toEqual([]);
+    expect(await contentOf(db, 'other', tso)).toEqual(['o f:q=old']);
+  }));
+
 test('compacts without history alone, and vacuums a store in memory', async () => {
   await using db = await open();
   await db.admin.createTable({ name: 't', families: ['f'] });
