@@ -136,7 +136,8 @@ const HONOURED = {
   COMPRESSION: '`GZ`, `SNAPPY`, `LZ4` or `ZSTD`',
   DATA_BLOCK_ENCODING: '`PREFIX`, `DIFF`, `FAST_DIFF` or `ROW_INDEX_V1`',
   BLOCKSIZE: 'bytes of a block, at most',
-  FILE_LAYOUT: '* `HBASE`: [exactly](concepts.md#store-files) that encoding and block size',
+  FILE_LAYOUT:
+    '* `CELLAR`, as when unset, or `HBASE`: [exactly](concepts.md#store-files) that encoding and block size',
   DURABILITY: 'see [Durability](concepts.md#durability); * of a family',
   STORE_FILE_SYNC: '* whether a flush waits for its sync',
   CHANGE_BEFORE: '* logs old rows for [the feed](changes.md#formats)',
