@@ -6,6 +6,7 @@
  * A chunk is its bits; bit p is byte[p >> 3] & (1 << (p & 7)). The i-th of `hash count` positions of a key is
  * |(h1 + i·h2) rem bits|, h1 the hash with seed 0, h2 with seed h1, in 32-bit arithmetic.
  */
+import { putFirstVersion } from './data_block.ts';
 import { NO_BYTES, compareRanges, putU16, u16 } from '../cell/index.ts';
 import { check, ByteReader } from '../codec/index.ts';
 import { HASH_MURMUR, HASH_MURMUR3, hashBytes } from './hashes.ts';
@@ -134,9 +135,7 @@ export function putColumnKey(
   let end = 2 + rowLength;
   out[end++] = 0;
   for (let i = 0; i < qualifierLength; i++) out[end++] = qualifier[qualifierAt + i]!;
-  out[end++] = 0x7f;
-  for (let i = 0; i < 8; i++) out[end++] = 0xff; // The rest of LATEST, and type Maximum.
-  return end;
+  return putFirstVersion(out, end);
 }
 
 /** Both hashes of one key, computed once however many filters are asked. */

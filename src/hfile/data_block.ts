@@ -44,6 +44,13 @@ export function prefixNumber(buf: Uint8Array, at: number, length: number): numbe
   return value;
 }
 
+/** Writes LATEST and the type Maximum, which sort before a column's cells. Returns the end. */
+export function putFirstVersion(key: Uint8Array, at: number): number {
+  key[at] = 0x7f;
+  for (let i = 1; i < 9; i++) key[at + i] = 0xff;
+  return at + 9;
+}
+
 /** Count of leading bytes that two ranges share. */
 export function sharedLength(
   a: Uint8Array,

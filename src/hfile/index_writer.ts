@@ -10,7 +10,7 @@ import {
   MAGIC_ROOT_INDEX,
   type BlockOutput,
 } from './block.ts';
-import { sharedLength } from './data_block.ts';
+import { putFirstVersion, sharedLength } from './data_block.ts';
 import { putVlong, vlongSizeOf } from '../codec/index.ts';
 
 /** Bytes of an entry beside its key: offset and size. */
@@ -207,8 +207,8 @@ function midKeyOf(top: IndexEntryList): Uint8Array {
   return buf;
 }
 
-/** Timestamp and type of a key that sorts before all cells of its column. */
-const FIRST_VERSION = Uint8Array.of(0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff);
+/** Bytes of the timestamp and the type, which end a flat key. */
+const VERSION_SIZE = 9;
 
 /**
  * Returns a flat key that no cell has: `left` before `at`, there the smallest byte that sorts after
@@ -216,11 +216,11 @@ const FIRST_VERSION = Uint8Array.of(0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x
  */
 function keyAfter(left: Uint8Array, at: number, leftEnd: number, zeros: number): Buffer {
   const versionAt = at + 1 + zeros;
-  const key = Buffer.allocUnsafe(versionAt + FIRST_VERSION.length);
+  const key = Buffer.allocUnsafe(versionAt + VERSION_SIZE);
   copyBytes(left, 0, key, 0, at);
   key[at] = at < leftEnd ? left[at]! + 1 : 0;
   for (let i = at + 1; i < versionAt; i++) key[i] = 0;
-  copyBytes(FIRST_VERSION, 0, key, versionAt, FIRST_VERSION.length);
+  putFirstVersion(key, versionAt);
   return key;
 }
 
@@ -240,8 +240,8 @@ export function indexKeyBetween(left: Uint8Array | null, right: Uint8Array): Uin
     putU16(key, 0, inRow - 1);
     return key;
   }
-  const leftEnd = left.length - FIRST_VERSION.length;
-  const end = right.length - FIRST_VERSION.length;
+  const leftEnd = left.length - VERSION_SIZE;
+  const end = right.length - VERSION_SIZE;
   const at = rowEnd + sharedLength(left, rowEnd, leftEnd - rowEnd, right, rowEnd, end - rowEnd);
   return at < end ? keyAfter(left, at, leftEnd, 0) : right;
 }
