@@ -3,7 +3,7 @@
  * rules keep goes into the store file; what they drop, with its write number, into a history file beside it, so that
  * reads as of before the switch still find it. Runs on a worker: everything it needs is in its input.
  */
-import { READY, WAIT } from '../cell/index.ts';
+import { READY, WAIT, highOf, lowOf } from '../cell/index.ts';
 import type { CellSource, CellView, RowRun, RunSink } from '../cell/index.ts';
 import type { Env, Job } from '../io/index.ts';
 import {
@@ -143,8 +143,8 @@ function specOf(input: RewriteInput, readers: readonly HFileReader[]): Compactio
     readHigh: input.readHigh,
     readLow: input.readLow,
     nowMs: input.nowMs,
-    earliestPutHigh: Number(earliest >> 32n),
-    earliestPutLow: Number(earliest & 0xffffffffn),
+    earliestPutHigh: highOf(earliest),
+    earliestPutLow: lowOf(earliest),
     purgeDeletesAfterMs: input.purgeDeletesAfterMs,
   };
 }
