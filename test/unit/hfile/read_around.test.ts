@@ -20,14 +20,14 @@ const cellOf = (i: number): PlainCell => ({
 });
 
 /** Every read of the file must be waited for, as from a disk. */
-async function written(cacheBytes: number) {
+async function written(cacheBytes: number, blockSizeBytes = 4096) {
   const fs = new SimFs({ random: seeded(1) });
   fs.quickReadChance = 0;
   const file = '/f';
   const writer = await HFileWriter.create(fs, file, {
     createdMs: 1,
     rowBlocks: true,
-    blockSizeBytes: 4096,
+    blockSizeBytes,
   });
   for (let i = 0; i < ROWS; i++) if (writer.append(viewOf(cellOf(i)))) await writer.drain();
   const { dataBlockCount } = await writer.finish();
@@ -113,4 +113,13 @@ test('readers of one name share their blocks until the last has closed', async (
   expect(daughter.cursor().seekToFirst()).toBe(READY);
   await daughter.close();
   expect(cache.sizeBytes).toBe(0);
+});
+
+test('large blocks share no memory, of which the cache would not count the unused end', async () => {
+  const { reader, read, dataBlockCount } = await written(64 * MIB, 17 * 1024);
+  for (const i of spread(4 * dataBlockCount)) await read(i);
+
+  const blocks = [...reader.root.entries.offsets].map((at) => reader.cached.handle(at).block);
+  const large = blocks.slice(0, -1);
+  expect(new Set(large.map(({ bytes }) => bytes.buffer)).size).toBe(dataBlockCount - 1);
 });
