@@ -7,12 +7,15 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   listBackups,
   open,
+  openShared,
   realEnv,
   restoreBackup,
   verifyBackups,
   verifyExport,
 } from '../../src/index.ts';
 import type { StoreConnection } from '../../src/index.ts';
+import { readColumnTypes } from '../../src/model/index.ts';
+import { repair } from '../support/check.ts';
 import { BACKED_UP, BEFORE_DELETE, cellsOf, dataOf, EARLY, LAST, RELEASES } from './fixture.ts';
 import type { Release } from './fixture.ts';
 
@@ -133,10 +136,10 @@ describe.each(RELEASES)('written by %s', (release) => {
   });
 });
 
-describe('written by bb5429d only', () => {
+describe.each(RELEASES.slice(1))('formats since bb5429d, written by %s', (release) => {
   test('a merged backup goes on', async () => {
-    const chain = unpack('bb5429d', 'chain-merged');
-    const db = await openAt(unpack('bb5429d', 'killed'));
+    const chain = unpack(release, 'chain-merged');
+    const db = await openAt(unpack(release, 'killed'));
     await db.table('sheet').put('s', { '=f:q': 'new' }, { ts: 2 });
     await db.backups.create(chain, { incremental: true });
     await db.close();
@@ -150,11 +153,59 @@ describe('written by bb5429d only', () => {
     { folder: 'export-hfile', version: 2, table: 'App:People', cells: BACKED_UP },
     { folder: 'export-formulas', version: 3, table: 'sheet', cells: ['r =f:q@1==1+1'] },
   ])('an export of format $version imports', async ({ folder, version, table, cells }) => {
-    const dir = unpack('bb5429d', folder);
+    const dir = unpack(release, folder);
     expect(fs.readJsonSync(path.join(dir, '_cellar.json'))).toMatchObject({ version });
     const db = await openAt(path.join(work, 'new'));
     await db.backups.import(dir, { create: true });
     expect(await cellsOf(db, table)).toEqual(cells);
     await db.close();
+  });
+});
+
+describe.each(RELEASES.slice(2))('formats since f2c2e52f, written by %s', (release) => {
+  test('row blocks are read by scans and gets, and column types are known', async () => {
+    await using db = await openAt(unpack(release, 'rows'));
+    const cells: string[] = [];
+    for (let row = 100; row < 400; row++) {
+      const newest = { 'G?:q': `g${row}` };
+      cells.push(`r${row} G?:q@2=g${row}`);
+      for (let q = 100; q < (row === 250 ? 400 : 102); q++) {
+        const value = (newest[`f:${q}`] = `${row}`.repeat(100));
+        cells.push(`r${row} f:${q}@2=${value}`, `r${row} f:${q}@1=${value}`);
+      }
+      expect((await db.table('t').get(`r${row}`))?.toObject()).toEqual(newest);
+    }
+    expect(await cellsOf(db, 't')).toEqual(cells);
+    expect([...readColumnTypes(await db.admin.describeTable('t'))]).toEqual([['f:n', 'long']]);
+  });
+
+  test('a backup of format 4 goes on and restores', async () => {
+    const chain = unpack(release, 'chain-branch');
+    expect((await listBackups(machine(), chain)).backups.at(-1)?.version).toBe(4);
+    await using db = await openAt(unpack(release, 'copy'));
+    await db.table('App:People').put('zz', { 'G?:note': 'new' }, { ts: 7 });
+    const { id } = await db.backups.create(chain, { incremental: true });
+    await restoreBackup(machine(), chain, path.join(work, 'new'), { id });
+    await using restored = await openAt(path.join(work, 'new'));
+    expect(await cellsOf(restored, 'App:People')).toEqual([...LAST, 'zz G?:note@7=new']);
+  });
+
+  test("a killed holder's file is replaced by one that the release can read", async () => {
+    const dir = unpack(release, 'held');
+    const record = () => fs.readJsonSync(path.join(dir, 'tmp/holder.json'));
+    const old = record();
+    await using db = await openShared(dir, { logSegmentBytes: 65_536 });
+    expect((await db.table('t').get('r'))?.text('f:q')).toBe('held');
+    expect(record()).toMatchObject({ version: old.version, pid: process.pid });
+    for (const name of Object.keys(old)) expect(typeof record()[name]).toBe(typeof old[name]);
+  });
+
+  test('an interrupted repair ends, and reports the loss in its journal', async () => {
+    const dir = unpack(release, 'repairing');
+    expect(fs.readJsonSync(path.join(dir, 'cellar-repair.json'))).toMatchObject({ version: 1 });
+    const loss = { kind: 'rows', table: 't', family: 'f', startRow: Buffer.from('r100') };
+    expect((await repair(dir)).losses).toMatchObject([loss]);
+    await using db = await openAt(dir);
+    expect(await db.table('t').count({ families: ['G?'] })).toBe(300);
   });
 });

@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 
 const [checkout, archive] = process.argv.slice(2).map((given) => path.resolve(given));
 const library = pathToFileURL(path.join(checkout, 'dist/bundle/library.js'));
-const { mergeBackups, open, realEnv } = await import(library.href);
+const { codecs, mergeBackups, open, openShared, realEnv, typedTable } = await import(library.href);
 
 // A fixed date lets the test open the data before history and transactions expire.
 const real = realEnv({ workersMax: 0 });
@@ -91,6 +91,53 @@ const readTree = (from, to) => {
 };
 readTree('store', 'killed');
 await db.close();
+
+// The rest came after the archive of bb5429d: row blocks, column types, backup format 4, the
+// holder's file and the repair journal.
+const options = { env: { ...real, clock }, logSegmentBytes: 65_536 };
+const rows = await open(at('rows'), options);
+await rows.admin.createTable({ name: 't', families });
+await typedTable(rows.table('t'), { 'f:n': codecs.long }).saveTypes(rows.admin);
+for (let row = 100; row < 400; row++) {
+  // Row 250 is too wide for one block.
+  const values = { 'G?:q': `g${row}` };
+  for (let q = 0; q < (row === 250 ? 300 : 2); q++) values[`f:${100 + q}`] = `${row}`.repeat(100);
+  for (const ts of [1, 2]) await rows.table('t').put(`r${row}`, values, { ts });
+}
+await rows.admin.flush();
+const [lost] = (await rows.files('t')).filter(({ family }) => family === 'f');
+await rows.close();
+
+// The second of two copies of a store that back up into one folder begins a branch.
+for (const name of ['rival', 'copy']) {
+  fs.cpSync(at('store'), at(name), { recursive: true });
+  const copy = await open(at(name), options);
+  await copy.backups.create(at('chain-branch'));
+  await copy.close();
+}
+fs.rmSync(at('rival'), { recursive: true });
+
+const holder = await openShared(at('shared'), { logSegmentBytes: 65_536 });
+await holder.admin.createTable({ name: 't', families: ['f'] });
+await holder.table('t').put('r', { 'f:q': 'held' }, { ts: 1 });
+readTree('shared', 'held');
+await holder.close();
+fs.rmSync(at('shared'), { recursive: true });
+
+// The repair is interrupted at its end, when only the journal still knows of the loss.
+const load = (file) => import(pathToFileURL(path.join(checkout, 'dist', file)).href);
+const { repairFolder } = await load('check/index.js');
+const { Work } = await load('work/index.js');
+const { realEnv: unbundledEnv } = await load('io/index.js');
+fs.cpSync(at('rows'), at('repairing'), { recursive: true });
+fs.rmSync(path.join(at('repairing'), lost.path));
+const interruption = new Error('interrupted');
+await repairFolder(
+  { work: new Work({ ...unbundledEnv({ workersMax: 0 }), clock }, {}), nativeChecksums: true },
+  at('repairing'),
+  { dryRun: false, onReport: () => Promise.reject(interruption) },
+).catch((error) => (error === interruption ? null : Promise.reject(error)));
+
 for (const name of fs.readdirSync(work)) readTree(name, name === 'store' ? 'closed' : name);
 const tsos = { early: String(early), beforeDelete: String(beforeDelete) };
 fs.writeFileSync(archive, gzipSync(JSON.stringify({ tsos, files }), { level: 9 }));
