@@ -27,6 +27,7 @@ import type {
 } from 'abstract-level';
 import { IllegalArgumentException, IoException, open } from '../index.ts';
 import type { ReadOptions, Result, StoreConnection, StoreOptions, Table } from '../index.ts';
+import { copyAtTheCall, copyData } from './copying.ts';
 import { isEmpty, keyOf, toRow, toScan, valueOf } from './entries.ts';
 import type { Range } from './entries.ts';
 import { throwLevelError } from './errors.ts';
@@ -143,6 +144,10 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
   /** Operations in flight, which `close` waits for. */
   readonly #running = new Set<Promise<unknown>>();
   #opened: Opened | null = null;
+
+  static {
+    copyAtTheCall(this.prototype);
+  }
 
   /** Starts opening the store in the folder `location`. Throws TypeError without one. */
   constructor(location: string, options: CellarLevelOptions<K, V> = {}) {
@@ -301,7 +306,8 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
       throw new TypeError(`${name} needs the arguments 'start' and 'end'`);
     }
     if (this.status === 'opening') {
-      return this.deferAsync(() => this.#onRange(name, keys, options, work));
+      const copies = copyData(keys);
+      return this.deferAsync(() => this.#onRange(name, copies, options, work));
     }
     if (this.status !== 'open') {
       const error = new Error(`cannot call ${name}: the database ${this.location} is not open`);
