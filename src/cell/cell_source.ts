@@ -11,6 +11,7 @@
 import { NO_BYTES } from './bytes.ts';
 export const END = 0;
 export const READY = 1;
+/** Bytes must be loaded, and the same call made again. */
 export const WAIT = 2;
 export type SourceState = typeof END | typeof READY | typeof WAIT;
 
@@ -102,14 +103,17 @@ export class CellFields implements CellView {
   writeLow = 0;
 }
 
+/** `RowRun#nextColumn` stopped within the column, at a delete marker or after many versions. */
+export const SAME_COLUMN = 3;
+
 /** The cells that one source has of one row, all in memory. A move returns END after the last. */
 export interface RowRun {
   readonly cell: CellView;
   /** False if `nextColumn` may pass a delete marker. */
   readonly rowIsPlain?: boolean;
   next(): SourceState;
-  /** Moves to the first cell of the next column. WAIT: it stopped short, at a marker or after many versions. */
-  nextColumn(): SourceState;
+  /** Moves to the first cell of the next column, or returns SAME_COLUMN on the way there. */
+  nextColumn(): SourceState | typeof SAME_COLUMN;
   /** As `CellSource#reseek`, for a key of this row. */
   reseek(key: SeekKey): SourceState;
   /** Completes `cell`, of which a move may give only the key and the lengths. */

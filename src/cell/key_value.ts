@@ -33,6 +33,8 @@ export const TYPE_MAXIMUM = 255; // Fake keys only.
 
 export const KEY_AT = 8;
 export const ROW_AT = 10;
+export const ROW_LENGTH_SIZE = 2;
+export const TAGS_LENGTH_SIZE = 2;
 /** Bytes of a key beside row, family and qualifier. */
 export const KEY_OVERHEAD = 12;
 /** Bytes of a KeyValue beside row, family, qualifier, value and tags. */

@@ -46,6 +46,7 @@ export const DIFF_TIMESTAMP_SHIFT = 4; // Three bits: bytes of the timestamp, le
 export const DIFF_TIMESTAMP_SIGN = 0x80;
 
 /** Flags of FAST_DIFF. On disk. The low three bits count the leading timestamp bytes that are as before. */
+export const FAST_SHARED_TIMESTAMP = 7; // Three bits: bytes shared with the last timestamp.
 export const FAST_SAME_KEY_LENGTH = 8;
 export const FAST_SAME_VALUE_LENGTH = 16;
 export const FAST_SAME_TYPE = 32;
@@ -286,7 +287,7 @@ class DeltaDecoder {
       return;
     }
     this.#keyPart(keyLength, common);
-    const sameBytes = flags & 7;
+    const sameBytes = flags & FAST_SHARED_TIMESTAMP;
     const previousTimestampAt = previousAt + 8 + u32(this.#out, previousAt) - 9;
     for (let i = 0; i < sameBytes; i++) {
       this.#out[this.#outAt++] = this.#out[previousTimestampAt + i]!;

@@ -32,6 +32,7 @@ export interface FileStamp {
 
 /** First byte of a vlong that eight follow, as those of every TSO since 1978 do. */
 export const VLONG_OF_EIGHT = 0x88;
+export const VLONG_OF_EIGHT_SIZE = 9;
 
 /** The row-and-qualifier prefix that a number holds. */
 const PREFIX_LENGTH = 6;

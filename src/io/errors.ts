@@ -34,6 +34,9 @@ export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }
 
+/** Turns on the invariants that are too costly for anything but tests. */
+export const CHECKED: boolean = process.env['CELLAR_CHECKED'] === '1';
+
 /** Asserts a fact that our own code guarantees. The text is built only on failure. */
 export function invariant(
   holds: boolean,

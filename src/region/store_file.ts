@@ -13,7 +13,14 @@ import type {
 } from '../cell/index.ts';
 import { isDamage, IoException, invariant } from '../io/index.ts';
 import type { FileSystem } from '../io/index.ts';
-import { HFileReader, PROBE_ABSENT, PROBE_WAIT, WatchedFile } from '../hfile/index.ts';
+import {
+  ABSENT,
+  HFileReader,
+  NEEDS_BLOCK,
+  PROBE_ABSENT,
+  PROBE_WAIT,
+  WatchedFile,
+} from '../hfile/index.ts';
 import type {
   BlockCache,
   BloomProbe,
@@ -23,6 +30,7 @@ import type {
   HFileCursor,
   HFileReaderOptions,
   KeyHash,
+  LookupResult,
   RowLookup,
 } from '../hfile/index.ts';
 import { ColumnFilter } from './column_filter.ts';
@@ -113,14 +121,34 @@ export class StoreFile {
     return new PointSource(this, options, window, hash, tally);
   }
 
-  /** As `RowFinder#find`, for the rows of this region. Returns WAIT, too, if the file is not open. */
-  findRow(key: SeekKey, hash: KeyHash, lookup: RowLookup): SourceState {
+  /** As `RowFinder#find`, for the rows of this region. A file that is not open NEEDS_BLOCK. */
+  findRow(key: SeekKey, hash: KeyHash, lookup: RowLookup): LookupResult {
     const reader = this.#reader;
     // A whole file's row index makes the test of the key range unnecessary.
     const needsRange = reader === null || this.#isPart;
-    if (needsRange && !this.mayHoldRow(key.row, key.rowAt, key.rowLength)) return END;
+    if (needsRange && !this.mayHoldRow(key.row, key.rowAt, key.rowLength)) return ABSENT;
     try {
-      return reader === null ? WAIT : reader.rows.find(key, hash, lookup, this);
+      return reader === null ? NEEDS_BLOCK : reader.rows.find(key, hash, lookup, this);
+    } catch (error) {
+      this.noteFailure(error);
+      throw error;
+    }
+  }
+
+  /** Loads what `findRow` needed, for a caller that holds the file. Rejects as `open` does. */
+  async loadForRow(key: SeekKey, lookup: RowLookup): Promise<void> {
+    try {
+      await (this.#reader?.rows.load(key, lookup) ?? this.open());
+    } catch (error) {
+      this.noteFailure(error);
+      throw error;
+    }
+  }
+
+  /** As `loadForRow`, blocking the thread. Returns false if the file cannot be read that way. */
+  loadForRowSync(key: SeekKey, lookup: RowLookup): boolean {
+    try {
+      return this.#reader?.rows.loadSync(key, lookup) ?? this.openSync();
     } catch (error) {
       this.noteFailure(error);
       throw error;

@@ -13,15 +13,30 @@ import {
   NO_WORDS,
   READY,
   ROW_AT,
+  ROW_LENGTH_SIZE,
+  SAME_COLUMN,
+  TAGS_LENGTH_SIZE,
+  TIMESTAMP_FROM_KEY_END,
+  TIMESTAMP_SIZE,
   TYPE_PUT,
-  WAIT,
   copyRange,
   wordsOf,
 } from '../../cell/index.ts';
 import type { RowRun, SeekKey, SourceState } from '../../cell/index.ts';
 import { vlongHigh, vlongLow, vlongSize } from '../../codec/index.ts';
-import { FAST_SAME_KEY_LENGTH, FAST_SAME_TYPE, FAST_SAME_VALUE_LENGTH } from '../block_decoding.ts';
-import { VLONG_OF_EIGHT, compareShort, compareVersion } from '../data_block.ts';
+import { invariant } from '../../io/index.ts';
+import {
+  FAST_SAME_KEY_LENGTH,
+  FAST_SAME_TYPE,
+  FAST_SAME_VALUE_LENGTH,
+  FAST_SHARED_TIMESTAMP,
+} from '../block_decoding.ts';
+import {
+  VLONG_OF_EIGHT,
+  VLONG_OF_EIGHT_SIZE,
+  compareShort,
+  compareVersion,
+} from '../data_block.ts';
 import { varintAt, varintSize } from './row_block.ts';
 import type { RowBlock } from './row_block.ts';
 
@@ -55,6 +70,8 @@ export class BlockCursor implements RowRun {
   start(block: RowBlock, entry: number, stamp: WriteStamp | null): void {
     const { cell } = this;
     const { bytes, words, family } = block;
+    // A released block has no entries.
+    invariant(entry < block.entryCount, 'a cursor starts at an entry of its block');
     this.block = block;
     this.entry = entry;
     this.entryEnd = block.cellAt(entry + 1);
@@ -71,9 +88,9 @@ export class BlockCursor implements RowRun {
     const to = this.#bytes;
     let at = block.rowLengthAt(entry);
     const rowLength = words.getUint16(at);
-    copyRange(bytes, words, at, to, this.#words, KEY_AT, 2 + rowLength);
+    copyRange(bytes, words, at, to, this.#words, KEY_AT, ROW_LENGTH_SIZE + rowLength);
     for (let i = 0; i < family.length; i++) to[ROW_AT + rowLength + i] = family[i]!;
-    at += 2 + rowLength + (entry === 0 ? family.length : 0);
+    at += ROW_LENGTH_SIZE + rowLength + (entry === 0 ? family.length : 0);
     const qualifierAt = ROW_AT + rowLength + family.length;
     copyRange(bytes, words, at, to, this.#words, qualifierAt, end - qualifierAt);
     this.#hasValue = alongBytes === valueLength;
@@ -116,24 +133,29 @@ export class BlockCursor implements RowRun {
     let keyLength = lastKeyLength;
     let { valueLength } = this.cell;
     let at = this.nextAt;
+    invariant(at < bytes.length, 'a cursor does not step in a released block');
     const flags = bytes[at++]!;
     if ((flags & FAST_SAME_KEY_LENGTH) === 0) {
-      at += varintSize((keyLength = varintAt(bytes, at)));
+      keyLength = varintAt(bytes, at);
+      at += varintSize(keyLength);
       if (KEY_AT + keyLength > this.#bytes.length)
         this.#grow(KEY_AT + keyLength, KEY_AT + lastKeyLength);
     }
     if ((flags & FAST_SAME_VALUE_LENGTH) === 0) {
-      at += varintSize((valueLength = varintAt(bytes, at)));
+      valueLength = varintAt(bytes, at);
+      at += varintSize(valueLength);
     }
-    let shared = bytes[at++]!;
-    if (shared > 0x7f) at += varintSize((shared = varintAt(bytes, at - 1))) - 1;
-    this.isNewColumn = shared < keyLength - 9 || keyLength !== lastKeyLength;
+    const shared = varintAt(bytes, at);
+    at += varintSize(shared);
     const to = this.#bytes;
-    const timestampAt = KEY_AT + keyLength - 9;
-    if (keyLength !== lastKeyLength) this.#moveVersion(KEY_AT + lastKeyLength - 9, timestampAt);
+    const timestampAt = KEY_AT + keyLength - TIMESTAMP_FROM_KEY_END;
+    const typeAt = timestampAt + TIMESTAMP_SIZE;
+    this.isNewColumn = KEY_AT + shared < timestampAt || keyLength !== lastKeyLength;
+    if (keyLength !== lastKeyLength) this.#moveVersion(this.cell.timestampAt, timestampAt);
     for (let i = KEY_AT + shared; i < timestampAt; i++) to[i] = bytes[at++]!;
-    const end = timestampAt + ((flags & FAST_SAME_TYPE) === 0 ? 9 : 8);
-    for (let i = timestampAt + (flags & 7); i < end; i++) to[i] = bytes[at++]!;
+    for (let i = timestampAt + (flags & FAST_SHARED_TIMESTAMP); i < typeAt; i++)
+      to[i] = bytes[at++]!;
+    if ((flags & FAST_SAME_TYPE) === 0) to[typeAt] = bytes[at++]!;
     this.#hasValue = false;
     this.#finishCell(block, keyLength, valueLength, at);
   }
@@ -143,10 +165,10 @@ export class BlockCursor implements RowRun {
     const words = this.#words;
     const high = words.getInt32(from);
     const low = words.getInt32(from + 4);
-    const type = words.getUint8(from + 8);
+    const type = words.getUint8(from + TIMESTAMP_SIZE);
     words.setInt32(to, high);
     words.setInt32(to + 4, low);
-    words.setUint8(to + 8, type);
+    words.setUint8(to + TIMESTAMP_SIZE, type);
   }
 
   #startNextEntry(): void {
@@ -155,7 +177,7 @@ export class BlockCursor implements RowRun {
     let isNewColumn = true;
     if (block.continuesRow(entry)) {
       const { qualifierAt, qualifierLength, rowLength, valueAt } = this.cell;
-      const at = block.rowLengthAt(entry) + 2 + rowLength;
+      const at = block.rowLengthAt(entry) + ROW_LENGTH_SIZE + rowLength;
       isNewColumn =
         varintAt(block.bytes, block.cellAt(entry) + 1) !== valueAt - KEY_AT ||
         compareShort(
@@ -178,16 +200,19 @@ export class BlockCursor implements RowRun {
     const keyEnd = KEY_AT + keyLength;
     words.setInt32(0, keyLength);
     words.setInt32(4, valueLength);
-    cell.timestampAt = keyEnd - 9;
-    cell.qualifierLength = keyEnd - 9 - cell.qualifierAt;
+    cell.timestampAt = keyEnd - TIMESTAMP_FROM_KEY_END;
+    cell.qualifierLength = cell.timestampAt - cell.qualifierAt;
     cell.valueAt = keyEnd;
     cell.valueLength = valueLength;
     this.valueAt = valueAt;
     let at = valueAt + valueLength;
     let tagsLength = 0;
-    if (block.hasTags) at += varintSize((tagsLength = varintAt(block.bytes, at))) + tagsLength;
+    if (block.hasTags) {
+      tagsLength = varintAt(block.bytes, at);
+      at += varintSize(tagsLength) + tagsLength;
+    }
     // The cells of the engine have a tags length only before tags.
-    cell.tagsAt = keyEnd + valueLength + (tagsLength > 0 ? 2 : 0);
+    cell.tagsAt = keyEnd + valueLength + (tagsLength > 0 ? TAGS_LENGTH_SIZE : 0);
     cell.tagsLength = tagsLength;
     cell.length = cell.tagsAt + tagsLength;
     this.nextAt = block.hasWriteNumbers ? this.#readWriteNumber(block, at) : at;
@@ -199,7 +224,7 @@ export class BlockCursor implements RowRun {
       this.cell.writeHigh = isFull ? words.getUint32(at + 1) : vlongHigh(bytes, at);
       this.cell.writeLow = isFull ? words.getUint32(at + 5) : vlongLow(bytes, at);
     }
-    return at + (isFull ? 9 : vlongSize(bytes[at]!));
+    return at + (isFull ? VLONG_OF_EIGHT_SIZE : vlongSize(bytes[at]!));
   }
 
   /** Copies the value and the tags into `cell`. */
@@ -213,7 +238,7 @@ export class BlockCursor implements RowRun {
     this.#hasValue = true;
     if (tagsLength === 0) return;
     const from = this.valueAt + valueLength + varintSize(tagsLength);
-    this.#words.setUint16(tagsAt - 2, tagsLength);
+    this.#words.setUint16(tagsAt - TAGS_LENGTH_SIZE, tagsLength);
     copyRange(bytes, words, from, this.#bytes, this.#words, tagsAt, tagsLength);
   }
 
@@ -300,14 +325,14 @@ export class BlockCursor implements RowRun {
     return READY;
   }
 
-  nextColumn(): SourceState {
+  nextColumn(): SourceState | typeof SAME_COLUMN {
     for (let passed = 0; passed < VERSIONS_MAX; passed++) {
       if (this.endsRow) return END;
       this.step();
       if (this.isNewColumn) return READY;
       if (this.#bytes[this.cell.valueAt - 1] !== TYPE_PUT) break;
     }
-    return WAIT;
+    return SAME_COLUMN;
   }
 
   /** Lets the block, and the buffer of a large cell, be collected. */

@@ -12,17 +12,29 @@
  * entry, or one for each ENTRY_CELLS_MAX cells. HBase reads such blocks as any FAST_DIFF ones.
  * Blocks of other layouts are converted when they are read (convert_block.ts).
  */
-import { KEY_OVERHEAD, NO_BYTES, NO_WORDS, TYPE_PUT, u16, wordsOf } from '../../cell/index.ts';
+import {
+  KEY_OVERHEAD,
+  NO_BYTES,
+  NO_WORDS,
+  ROW_LENGTH_SIZE,
+  TIMESTAMP_FROM_KEY_END,
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  u16,
+  wordsOf,
+} from '../../cell/index.ts';
 import type { SeekKey } from '../../cell/index.ts';
 import { isVlongNegative, vlongSize } from '../../codec/index.ts';
+import { invariant } from '../../io/index.ts';
 import {
   FAST_SAME_KEY_LENGTH,
   FAST_SAME_TYPE,
   FAST_SAME_VALUE,
   FAST_SAME_VALUE_LENGTH,
+  FAST_SHARED_TIMESTAMP,
 } from '../block_decoding.ts';
 import type { CellsShape } from '../block_decoding.ts';
-import { VLONG_OF_EIGHT, areTagsWhole, compareShort } from '../data_block.ts';
+import { VLONG_OF_EIGHT, VLONG_OF_EIGHT_SIZE, areTagsWhole, compareShort } from '../data_block.ts';
 
 /** A block is closed after the row that takes it to this size. A get then reads little else. */
 export const ROW_BLOCK_BYTES = 4096;
@@ -34,7 +46,10 @@ const CONTINUES = 1;
 /** It is all that the block has of its row, and has one put without tags in each column. */
 const PLAIN = 2;
 const FLAG_BITS = 2;
+/** An entry is noted in two words; see `#entries`. */
 const ENTRY_BYTES = 8;
+const ENTRY_ROW_AT = 4;
+const TAGS_LENGTH_MAX = 0xffff;
 
 /** A cached block's objects and its place in the cache, roughly. */
 const OBJECT_BYTES = 480;
@@ -92,6 +107,8 @@ export class RowBlock {
   /** Of a lent block: where it goes back to, and a buffer that it may be read into. */
   readonly #lender: SpareBlocks | null;
   readonly spare: Memory | null;
+  /** From `SpareBlocks#lend` until `release`. */
+  isLent = false;
 
   constructor(entries: DataView, lender: SpareBlocks | null) {
     this.#entries = entries;
@@ -114,7 +131,7 @@ export class RowBlock {
   }
 
   rowLengthAt(entry: number): number {
-    return this.#entries.getInt32(this.#entriesAt + ENTRY_BYTES * entry + 4, true);
+    return this.#entries.getInt32(this.#entriesAt + ENTRY_BYTES * entry + ENTRY_ROW_AT, true);
   }
 
   #headOf(entry: number): number {
@@ -134,11 +151,19 @@ export class RowBlock {
   /** Orders an entry's row against the key's. */
   compareRow(entry: number, { row, rowAt, rowLength }: SeekKey): number {
     const at = this.rowLengthAt(entry);
-    return compareShort(this.bytes, at + 2, this.words.getUint16(at), row, rowAt, rowLength);
+    return compareShort(
+      this.bytes,
+      at + ROW_LENGTH_SIZE,
+      this.words.getUint16(at),
+      row,
+      rowAt,
+      rowLength,
+    );
   }
 
   /** Returns the first entry whose row is not before the key's; `entryCount` if there is none. */
   search(key: SeekKey, from: number = 0): number {
+    invariant(this.entryCount > 0, 'a released block is not searched', this.offset);
     let low = from;
     let high = this.entryCount;
     while (low < high) {
@@ -154,6 +179,7 @@ export class RowBlock {
    * not. `family` is kept if it is theirs. Returns false unless they are well formed and of this layout.
    */
   fill({ bytes, words }: Memory, from: number, end: number, shape: CellsShape): boolean {
+    invariant(this.isLent, 'only a lent block is filled');
     this.bytes = bytes;
     this.words = words;
     this.hasTags = shape.hasTags;
@@ -172,12 +198,13 @@ export class RowBlock {
     let at = from + 1 + varintSize(keyLength);
     let valueLength = varintAt(bytes, at);
     at += varintSize(valueLength) + 1;
-    if (at + 3 > end || bytes[from] !== 0 || bytes[at - 1] !== 0 || valueLength < 0) return -1;
+    const rowAt = at + ROW_LENGTH_SIZE;
+    if (rowAt >= end || bytes[from] !== 0 || bytes[at - 1] !== 0 || valueLength < 0) return -1;
     const rowLength = this.words.getInt16(at);
-    if (rowLength <= 0 || at + 3 + rowLength > end) return -1;
-    if (this.entryCount === 0) this.#readFamily(at + 2 + rowLength);
+    if (rowLength <= 0 || rowAt + rowLength >= end) return -1;
+    if (this.entryCount === 0) this.#readFamily(rowAt + rowLength);
     const familyBytes = this.family.length;
-    const qualifierFrom = 2 + rowLength + familyBytes;
+    const qualifierFrom = ROW_LENGTH_SIZE + rowLength + familyBytes;
     if (keyLength < KEY_OVERHEAD + rowLength + familyBytes - 1) return -1;
     const rowLengthAt = at;
     at += this.entryCount === 0 ? keyLength : keyLength - familyBytes;
@@ -188,27 +215,35 @@ export class RowBlock {
         const length = varintAt(bytes, at);
         at += varintSize(length) + length;
         if (length !== 0) isPlain = false;
-        if (length < 0 || length > 0xffff || !areTagsWhole(bytes, at - length, at, end)) return -1;
+        if (length < 0 || length > TAGS_LENGTH_MAX || !areTagsWhole(bytes, at - length, at, end))
+          return -1;
       }
       if (this.hasWriteNumbers) {
         const first = at < end ? bytes[at]! : 0xff;
         if (first !== VLONG_OF_EIGHT && isVlongNegative(first)) return -1;
-        at += first === VLONG_OF_EIGHT ? 9 : vlongSize(first);
+        at += first === VLONG_OF_EIGHT ? VLONG_OF_EIGHT_SIZE : vlongSize(first);
       }
       if (at > end) return -1;
       if (at === end || isFresh(bytes, at)) break;
       const flags = bytes[at++]!;
       const lastKeyLength = keyLength;
-      if ((flags & FAST_SAME_KEY_LENGTH) === 0) at += varintSize((keyLength = varintAt(bytes, at)));
+      if ((flags & FAST_SAME_KEY_LENGTH) === 0) {
+        keyLength = varintAt(bytes, at);
+        at += varintSize(keyLength);
+      }
       if ((flags & FAST_SAME_VALUE_LENGTH) === 0) {
-        at += varintSize((valueLength = varintAt(bytes, at)));
+        valueLength = varintAt(bytes, at);
+        at += varintSize(valueLength);
       }
       const shared = varintAt(bytes, at);
       if (flags >= FAST_SAME_VALUE || cells === ENTRY_CELLS_MAX || valueLength < 0) return -1;
-      if (shared < qualifierFrom || shared > Math.min(keyLength, lastKeyLength) - 9) return -1;
-      at += varintSize(shared) + keyLength - 1 - shared - (flags & 7);
+      const qualifierEnd = keyLength - TIMESTAMP_FROM_KEY_END;
+      const sharedMax = Math.min(qualifierEnd, lastKeyLength - TIMESTAMP_FROM_KEY_END);
+      if (shared < qualifierFrom || shared > sharedMax) return -1;
+      const timestampBytes = TIMESTAMP_SIZE - (flags & FAST_SHARED_TIMESTAMP);
+      at += varintSize(shared) + qualifierEnd - shared + timestampBytes;
       if ((flags & FAST_SAME_TYPE) === 0 && bytes[at++] !== TYPE_PUT) isPlain = false;
-      if (keyLength === lastKeyLength && shared === keyLength - 9) isPlain = false;
+      if (keyLength === lastKeyLength && shared === qualifierEnd) isPlain = false;
     }
     this.#push(from, rowLengthAt, isPlain);
     return at;
@@ -231,12 +266,20 @@ export class RowBlock {
     }
     const entries = this.#entries;
     let flags = isPlain ? PLAIN : 0;
-    if (at > 0 && isSameRow(this.bytes, entries.getInt32(at - 4, true), this.bytes, rowLengthAt)) {
+    if (
+      at > 0 &&
+      isSameRow(
+        this.bytes,
+        entries.getInt32(at - ENTRY_BYTES + ENTRY_ROW_AT, true),
+        this.bytes,
+        rowLengthAt,
+      )
+    ) {
       entries.setInt32(at - ENTRY_BYTES, entries.getInt32(at - ENTRY_BYTES, true) & ~PLAIN, true);
       flags = CONTINUES;
     }
     entries.setInt32(at, (cellAt << FLAG_BITS) | flags, true);
-    entries.setInt32(at + 4, rowLengthAt, true);
+    entries.setInt32(at + ENTRY_ROW_AT, rowLengthAt, true);
   }
 
   /** Returns whether this block begins with the last row of `before`. */
@@ -250,6 +293,7 @@ export class RowBlock {
     memory: Memory = memoryOf(Buffer.allocUnsafeSlow(this.copyBytes)),
     to: number = 0,
   ): RowBlock {
+    invariant(this.isLent, 'only a lent block is copied', this.offset);
     const { bytes, words } = memory;
     const from = this.cellAt(0);
     // The entries and the cells share one buffer, so that a read touches few objects.
@@ -276,6 +320,10 @@ export class RowBlock {
   /** Gives a lent block back; it is not used afterwards. One that is never released is collected. */
   release(): void {
     if (this.#lender === null) return;
+    // A second release would lend the block to two readers.
+    invariant(this.isLent, 'a block is released once', this.offset);
+    this.isLent = false;
+    this.entryCount = 0;
     this.bytes = NO_BYTES;
     this.words = NO_WORDS;
     if (this.#entries.byteLength === ENTRY_BYTES * SPARE_ENTRIES) this.#lender.takeBack(this);
@@ -288,9 +336,10 @@ export class SpareBlocks {
   #stored: Memory | null = null;
 
   lend(): RowBlock {
-    return (
-      this.#free.pop() ?? new RowBlock(wordsOf(new Uint8Array(ENTRY_BYTES * SPARE_ENTRIES)), this)
-    );
+    const block =
+      this.#free.pop() ?? new RowBlock(wordsOf(new Uint8Array(ENTRY_BYTES * SPARE_ENTRIES)), this);
+    block.isLent = true;
+    return block;
   }
 
   takeBack(block: RowBlock): void {

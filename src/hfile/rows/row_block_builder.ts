@@ -1,5 +1,15 @@
 /** Builds data blocks in the layout of row_block.ts, cell by cell or from the bytes of another block. */
-import { KEY_AT, copyRange, putU16, putU32, wordsOf } from '../../cell/index.ts';
+import {
+  KEY_AT,
+  ROW_LENGTH_SIZE,
+  TAGS_LENGTH_SIZE,
+  TIMESTAMP_FROM_KEY_END,
+  TIMESTAMP_SIZE,
+  copyRange,
+  putU16,
+  putU32,
+  wordsOf,
+} from '../../cell/index.ts';
 import type { CellView, KeptKey } from '../../cell/index.ts';
 import { putVarint, putVlong } from '../../codec/index.ts';
 import {
@@ -7,9 +17,10 @@ import {
   FAST_SAME_KEY_LENGTH,
   FAST_SAME_TYPE,
   FAST_SAME_VALUE_LENGTH,
+  FAST_SHARED_TIMESTAMP,
 } from '../block_decoding.ts';
 import type { CellsShape } from '../block_decoding.ts';
-import { VLONG_OF_EIGHT } from '../data_block.ts';
+import { VLONG_OF_EIGHT, VLONG_OF_EIGHT_SIZE } from '../data_block.ts';
 import { ENTRY_CELLS_MAX } from './row_block.ts';
 import type { RowBlock } from './row_block.ts';
 
@@ -56,14 +67,14 @@ export class RowBlockBuilder {
       at = putVarint(bytes, at, tagsLength);
       copyRange(block, null, cell.tagsAt, bytes, words, at, tagsLength);
       at += tagsLength;
-      this.plainSize += 2 + tagsLength;
+      this.plainSize += TAGS_LENGTH_SIZE + tagsLength;
     }
     const numberAt = at;
     if (this.#shape.hasWriteNumbers && writeHigh > 0xff_ffff) {
       bytes[at] = VLONG_OF_EIGHT;
       words.setUint32(at + 1, writeHigh);
       words.setUint32(at + 5, cell.writeLow);
-      at += 9;
+      at += VLONG_OF_EIGHT_SIZE;
     } else if (this.#shape.hasWriteNumbers) at = putVlong(bytes, at, writeHigh, cell.writeLow);
     this.plainSize += at - numberAt;
     this.length = at;
@@ -99,7 +110,8 @@ export class RowBlockBuilder {
     let at = putVarint(bytes, this.length + 1, valueAt - keyAt);
     at = putVarint(bytes, at, cell.valueLength);
     bytes[at++] = 0;
-    const headLength = this.cellCount === 0 ? qualifierAt - keyAt : 2 + cell.rowLength;
+    const headLength =
+      this.cellCount === 0 ? qualifierAt - keyAt : ROW_LENGTH_SIZE + cell.rowLength;
     copyRange(block, from, keyAt, bytes, words, at, headLength);
     copyRange(block, from, qualifierAt, bytes, words, at + headLength, valueAt - qualifierAt);
     return at + headLength + valueAt - qualifierAt;
@@ -110,14 +122,18 @@ export class RowBlockBuilder {
     const { block, timestampAt, valueLength } = cell;
     const before = last.buf;
     const keyAt = cell.at + KEY_AT;
-    const keyLength = timestampAt + 9 - keyAt;
-    const lastTimestampAt = last.length - 9;
-    const sharedMax = Math.min(keyLength - 9, lastTimestampAt);
+    const keyLength = timestampAt + TIMESTAMP_FROM_KEY_END - keyAt;
+    const lastTimestampAt = last.length - TIMESTAMP_FROM_KEY_END;
+    const sharedMax = Math.min(keyLength - TIMESTAMP_FROM_KEY_END, lastTimestampAt);
     let shared = cell.qualifierAt - keyAt;
     while (shared < sharedMax && block[keyAt + shared] === before[shared]) shared++;
     let same = 0;
-    while (same < 7 && block[timestampAt + same] === before[lastTimestampAt + same]) same++;
-    const type = block[timestampAt + 8]!;
+    while (
+      same < FAST_SHARED_TIMESTAMP &&
+      block[timestampAt + same] === before[lastTimestampAt + same]
+    )
+      same++;
+    const type = block[timestampAt + TIMESTAMP_SIZE]!;
     let flags = same;
     let at = this.length + 1;
     if (keyLength === last.length) flags |= FAST_SAME_KEY_LENGTH;
@@ -126,8 +142,8 @@ export class RowBlockBuilder {
     else at = putVarint(bytes, at, valueLength);
     at = putVarint(bytes, at, shared);
     for (let i = keyAt + shared; i < timestampAt; i++) bytes[at++] = block[i]!;
-    for (let i = same; i < 8; i++) bytes[at++] = block[timestampAt + i]!;
-    if (type === before[lastTimestampAt + 8]) flags |= FAST_SAME_TYPE;
+    for (let i = same; i < TIMESTAMP_SIZE; i++) bytes[at++] = block[timestampAt + i]!;
+    if (type === before[lastTimestampAt + TIMESTAMP_SIZE]) flags |= FAST_SAME_TYPE;
     else bytes[at++] = type;
     bytes[this.length] = flags;
     return at;

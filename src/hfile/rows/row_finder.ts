@@ -1,15 +1,15 @@
 /**
- * Finds the run of cells that a file has of one row, synchronously and without a cursor.
+ * Finds the run of cells that a file has of one row, without a cursor.
  *
  * It asks the row index first. If that cannot tell, it searches: Bloom filter, block index, then
  * the block, from the cache or by a read that needs no wait. Every so many searches it
  * adds some more blocks to the row index, so that building the index costs about as much as the
  * searches that were made without it.
  */
-import { END, READY, WAIT, u16 } from '../../cell/index.ts';
-import type { SeekKey, SourceState } from '../../cell/index.ts';
+import { ROW_LENGTH_SIZE, u16 } from '../../cell/index.ts';
+import type { SeekKey } from '../../cell/index.ts';
+import { invariant } from '../../io/index.ts';
 import type { BlockKind, BlockRequest, CacheFile, CachedBlock } from '../block_cache.ts';
-import { BlockCursor } from './block_cursor.ts';
 import type { BloomMeta, KeyHash } from '../bloom.ts';
 import { PROBE_ABSENT, PROBE_WAIT } from '../bloom_probe.ts';
 import type { BloomProbe } from '../bloom_probe.ts';
@@ -21,9 +21,11 @@ import type { HFileProperties } from '../properties.ts';
 import type { ReadAround } from '../read_around.ts';
 import { ROW_BLOCK_BYTES } from './row_block.ts';
 import type { RowBlock } from './row_block.ts';
-import { RowIndex } from './row_index.ts';
+import { NEEDS_SEARCH, RowIndex } from './row_index.ts';
 import type { BlockEdges } from './row_index.ts';
 import type { RowIndexBudget } from './row_index_budget.ts';
+import { ABSENT, FOUND, NEEDS_BLOCK, SPANS_BLOCKS } from './row_lookup.ts';
+import type { LookupResult, MissingBlock, RowLookup } from './row_lookup.ts';
 
 /** Searches that cost as much as reading and indexing STEP_BYTES of blocks. */
 const SEARCHES_PER_STEP = 64;
@@ -43,6 +45,7 @@ export interface SearchedFile {
   readonly cached: CacheFile;
   readonly around: ReadAround;
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
+  loadSync(request: BlockRequest, isKept: boolean): CachedBlock;
   readNow(request: BlockRequest, isKept: boolean, range: null): CachedBlock | null;
 }
 
@@ -52,20 +55,6 @@ export interface KeyRange {
   readonly info: { readonly fromRow: Uint8Array; readonly toRow: Uint8Array };
   /** Rules rows out before a search. */
   mayHoldRow(row: Uint8Array, rowAt: number, rowLength: number): boolean;
-}
-
-/** Scratch space for one `find`. The run's cells are valid until the lookup is used again. */
-export class RowLookup {
-  readonly run: BlockCursor = new BlockCursor();
-  /** Set when blocks are being read for the row index or the cache, and the get should wait. It never rejects. */
-  indexing: Promise<void> | null = null;
-  /** The block that was read for the run, which may be lent. */
-  read: RowBlock | null = null;
-
-  release(): void {
-    this.read?.release();
-    this.read = null;
-  }
 }
 
 /** A position in one level of the block index. */
@@ -94,23 +83,40 @@ export class RowFinder {
   }
 
   /**
-   * Returns READY if `lookup.run` stands on the row's first cell, END if the file lacks the row,
-   * and WAIT if a cursor must read it: it needs a block from the disk, or it spans blocks.
-   * `key` is the start of the row. Throws IoException and CorruptionException.
+   * Looks up the row that begins at `key`, synchronously. After NEEDS_BLOCK, `load` and call again
+   * with the same arguments, or release the lookup. Throws IoException and CorruptionException.
    */
-  find(key: SeekKey, hash: KeyHash, lookup: RowLookup, range: KeyRange): SourceState {
+  find(key: SeekKey, hash: KeyHash, lookup: RowLookup, range: KeyRange): LookupResult {
+    const { missing } = lookup;
+    if (missing !== null) return this.#descend(key, lookup, missing.chunk, missing.level);
     const index = this.#index;
-    let state: SourceState = END;
+    let isLikely = false;
     lookup.release();
     if (index !== null && !index.isDropped) {
-      state = index.find(key, hash.first, lookup.run, this.#stamp);
-      const isKnown = state === READY || (state === END && index.isComplete);
+      const result = index.find(key, hash.first, lookup.run, this.#stamp);
+      const isKnown = result === FOUND || (result === ABSENT && index.isComplete);
       this.#budget.use(index, isKnown);
-      if (isKnown) return state;
+      if (isKnown) return result;
+      isLikely = result === NEEDS_SEARCH;
     } else this.#budget.use(null, false);
-    if (!range.mayHoldRow(key.row, key.rowAt, key.rowLength)) return END;
+    if (!range.mayHoldRow(key.row, key.rowAt, key.rowLength)) return ABSENT;
     this.#countSearch(lookup, range);
-    return this.#search(key, hash, lookup, state === WAIT);
+    return this.#search(key, hash, lookup, isLikely);
+  }
+
+  /** Loads what `find` needed. Rejects with IoException or CorruptionException. */
+  async load({ row, rowAt, rowLength }: SeekKey, { missing }: RowLookup): Promise<void> {
+    if (missing === null) return this.#reader.probe.loadForRow(row, rowAt, rowLength);
+    this.#countMiss(missing);
+    missing.loaded = await this.#reader.load(missing.request, true);
+  }
+
+  /** As `load`, blocking the thread. Returns false if the file cannot do that. */
+  loadSync({ row, rowAt, rowLength }: SeekKey, { missing }: RowLookup): boolean {
+    if (missing === null) return this.#reader.probe.loadForRowSync(row, rowAt, rowLength);
+    this.#countMiss(missing);
+    missing.loaded = this.#reader.loadSync(missing.request, true);
+    return true;
   }
 
   /** Adds the block of this entry to the row index, if there is one. */
@@ -125,54 +131,62 @@ export class RowFinder {
     this.#index = null;
   }
 
-  #search(key: SeekKey, hash: KeyHash, lookup: RowLookup, isLikely: boolean): SourceState {
-    const reader = this.#reader;
+  #search(key: SeekKey, hash: KeyHash, lookup: RowLookup, isLikely: boolean): LookupResult {
+    const { probe, root } = this.#reader;
     if (!isLikely) {
-      const answer = reader.probe.mightContainRow(key.row, key.rowAt, key.rowLength, hash);
-      if (answer === PROBE_ABSENT) return END;
-      if (answer === PROBE_WAIT) return WAIT;
+      const answer = probe.mightContainRow(key.row, key.rowAt, key.rowLength, hash);
+      if (answer === PROBE_ABSENT) return ABSENT;
+      if (answer === PROBE_WAIT) return NEEDS_BLOCK;
     }
-    let chunk: IndexChunk = reader.root;
-    if (chunk.entries.count === 0) return END;
-    for (let level = 1; ; level++) {
-      const entry = Math.max(chunk.search(key), 0);
-      if (reaches(chunk, entry + 1, key)) return WAIT;
-      const kind: BlockKind = level === reader.indexLevels ? 'data' : 'index';
-      const block = this.#blockOf(kind, chunk, entry, lookup);
-      if (block?.kind !== kind) return WAIT;
-      if (block.kind === 'data') {
-        this.addToIndex(block, chunk.entries, entry);
-        const found = block.search(key);
-        if (found === block.entryCount || block.compareRow(found, key) !== 0) return END;
-        lookup.run.start(block, found, this.#stamp);
-        return READY;
-      }
-      chunk = block;
-    }
+    return root.entries.count === 0 ? ABSENT : this.#descend(key, lookup, root, 1);
   }
 
-  /** Returns null if the block must be loaded. */
-  #blockOf(
-    kind: BlockKind,
-    chunk: IndexChunk,
-    entry: number,
-    lookup: RowLookup,
-  ): CachedBlock | null {
-    const { cached, around } = this.#reader;
+  /** Searches below a chunk of the block index, whose root has level 1. */
+  #descend(key: SeekKey, lookup: RowLookup, chunk: IndexChunk, level: number): LookupResult {
+    const entry = Math.max(chunk.search(key), 0);
+    if (reaches(chunk, entry + 1, key)) return SPANS_BLOCKS;
+    const block = this.#blockOf(chunk, level, entry, lookup);
+    if (block === null) return NEEDS_BLOCK;
+    if (block.kind === 'index') return this.#descend(key, lookup, block, level + 1);
+    invariant(block.kind === 'data', 'a search ends in a data block', block.offset);
+    this.addToIndex(block, chunk.entries, entry);
+    const found = block.search(key);
+    if (found === block.entryCount || block.compareRow(found, key) !== 0) return ABSENT;
+    lookup.run.start(block, found, this.#stamp);
+    return FOUND;
+  }
+
+  /** Returns null, with `lookup.missing` set, if the entry's block must be loaded. */
+  #blockOf(chunk: IndexChunk, level: number, entry: number, lookup: RowLookup): CachedBlock | null {
+    const { cached, around, indexLevels } = this.#reader;
+    const kind: BlockKind = level === indexLevels ? 'data' : 'index';
     const offset = chunk.entries.offsets[entry]!;
+    if (lookup.missing !== null) {
+      const { request, loaded } = lookup.missing;
+      invariant(request.offset === offset, 'a search goes on where it stopped', offset);
+      lookup.missing = null;
+      if (loaded?.kind === kind) return loaded;
+    }
+    // A damaged index may name a block of another kind. The read then reports that.
     const handle = cached.handle(offset);
-    if (handle !== null) {
+    if (handle?.block?.kind === kind) {
       handle.touch();
       return handle.block;
     }
     const request: BlockRequest = { kind, offset, sizeOnDisk: chunk.entries.sizes[entry]! };
+    const missing = { chunk, level, entry, request, loaded: null };
     const block = this.#reader.readNow(request, true, null);
-    if (block !== null) cached.countMiss();
+    if (block === null) lookup.missing = missing;
+    else this.#countMiss(missing);
     if (block?.kind !== 'data') return block;
     lookup.read = block;
-    around.missed(chunk.entries, entry);
     lookup.indexing ??= around.backlog;
     return block;
+  }
+
+  #countMiss({ chunk, entry, request }: MissingBlock): void {
+    this.#reader.cached.countMiss();
+    if (request.kind === 'data') this.#reader.around.missed(chunk.entries, entry);
   }
 
   #countSearch(lookup: RowLookup, range: KeyRange): void {
@@ -277,14 +291,21 @@ function compareEntry(
   rowLength: number,
 ): number {
   const at = entries.keysAt[entry]!;
-  return compareShort(entries.keys, at + 2, u16(entries.keys, at), row, rowAt, rowLength);
+  return compareShort(
+    entries.keys,
+    at + ROW_LENGTH_SIZE,
+    u16(entries.keys, at),
+    row,
+    rowAt,
+    rowLength,
+  );
 }
 
 /** An index key has no family only if it separates two rows. */
 function edgesOf(entries: IndexEntries, entry: number): BlockEdges {
   const separates = (index: number): boolean => {
     const at = entries.keysAt[index];
-    return at !== undefined && entries.keys[at + 2 + u16(entries.keys, at)] === 0;
+    return at !== undefined && entries.keys[at + ROW_LENGTH_SIZE + u16(entries.keys, at)] === 0;
   };
   return { startsRow: separates(entry), endsRow: separates(entry + 1) };
 }

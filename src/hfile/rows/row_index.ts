@@ -8,14 +8,20 @@
  *     0   number of the block, from 1, « 12 | low 12 bits of the hash; 0: the slot is free
  *     1   the row's first entry in the block; EDGE if it may have cells in a neighbouring block
  */
-import { END, READY, WAIT } from '../../cell/index.ts';
-import type { SeekKey, SourceState } from '../../cell/index.ts';
+import { ROW_LENGTH_SIZE } from '../../cell/index.ts';
+import type { SeekKey } from '../../cell/index.ts';
+import { invariant } from '../../io/index.ts';
 import type { BlockHandle } from '../block_cache.ts';
 import type { BlockCursor } from './block_cursor.ts';
 import type { FileStamp } from '../data_block.ts';
 import { murmur } from '../hashes.ts';
 import type { RowBlock } from './row_block.ts';
 import type { IndexMemory } from './row_index_budget.ts';
+import { ABSENT, FOUND } from './row_lookup.ts';
+
+/** The file probably has the row, but its block is not cached, or the row may go on in another. */
+export const NEEDS_SEARCH = 4;
+type IndexResult = typeof ABSENT | typeof FOUND | typeof NEEDS_SEARCH;
 
 const TAG_BITS = 12;
 const TAG_MASK = (1 << TAG_BITS) - 1;
@@ -67,10 +73,10 @@ export class RowIndex implements IndexMemory {
   }
 
   /**
-   * Looks a row up by its `murmur` hash. READY: `run` stands on its first cell. END: it has no
-   * slot, so no added block has it. WAIT: the file probably has it, but it must be searched for.
+   * Looks a row up by its `murmur` hash. Returns FOUND if `run` stands on its first cell, ABSENT
+   * if no block that was added has it, and else NEEDS_SEARCH.
    */
-  find(key: SeekKey, hash: number, run: BlockCursor, stamp: FileStamp | null): SourceState {
+  find(key: SeekKey, hash: number, run: BlockCursor, stamp: FileStamp | null): IndexResult {
     const table = this.#table;
     const tag = hash & TAG_MASK;
     let slot = this.#homeOf(hash);
@@ -81,16 +87,16 @@ export class RowIndex implements IndexMemory {
         const handle = this.#handles[word >> TAG_BITS]!;
         const block = handle === null ? null : (handle.block as RowBlock | null);
         const at = table[slot + 1]!;
-        if (block === null || at === EDGE) return WAIT;
+        if (block === null || at === EDGE) return NEEDS_SEARCH;
         if (block.compareRow(at, key) === 0) {
           handle.touch();
           run.start(block, at, stamp);
-          return READY;
+          return FOUND;
         }
       }
       slot = slot + 2 === table.length ? 0 : slot + 2;
     }
-    return END;
+    return ABSENT;
   }
 
   /** Returns whether the block at this offset of the file was added. */
@@ -122,6 +128,7 @@ export class RowIndex implements IndexMemory {
 
   #addRows(block: RowBlock, number: number, { startsRow, endsRow }: BlockEdges): void {
     const { entryCount } = block;
+    invariant(entryCount > 0, 'a released block is not indexed', block.offset);
     const hashes = this.#hashRows(block);
     for (let entry = 0, next = 1; entry < entryCount; entry = next++) {
       while (block.continuesRow(next)) next++;
@@ -140,7 +147,7 @@ export class RowIndex implements IndexMemory {
     const table = this.#table;
     for (let entry = 0; entry < entryCount; entry++) {
       const at = block.rowLengthAt(entry);
-      hashes[entry] = murmur(bytes, at + 2, words.getUint16(at), 0);
+      hashes[entry] = murmur(bytes, at + ROW_LENGTH_SIZE, words.getUint16(at), 0);
     }
     let read = 0;
     for (let entry = 0; entry < entryCount; entry++) read |= table[this.#homeOf(hashes[entry]!)]!;

@@ -75,6 +75,7 @@ export class CellBatch {
   rows = 0;
   /** A result of more bytes is refused with RowTooBigException: the table's hbase.table.max.rowsize. */
   rowBytesMax: number = NO_LIMIT;
+  readonly layout: CellLayout;
   #chunkSizeMax: number;
   readonly #header: number;
   readonly #dropsTags: boolean;
@@ -103,6 +104,7 @@ export class CellBatch {
 
   /** Chunks grow up to `chunkSizeMax` bytes, more for a longer row. A result kept alive keeps its whole chunk. */
   constructor(chunkSizeMax: number = CHUNK_SIZE_DEFAULT, layout: CellLayout = 'packed') {
+    this.layout = layout;
     this.#chunkSizeMax = chunkSizeMax;
     this.#header = layout === 'packed' ? PACKED_CELL_HEADER : BLOCK_CELL_HEADER;
     this.#dropsTags = layout === 'block';

@@ -159,7 +159,7 @@ export class PointReader {
 
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
   async load(): Promise<void> {
-    await this.#order[this.#storeAt]?.load();
+    if (!this.isPaused) await this.#order[this.#storeAt]?.load();
   }
 
   /** As `CellSource#loadSync`. */

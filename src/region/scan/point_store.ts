@@ -1,23 +1,26 @@
 /**
  * One family of a point reader. A row is looked up by its hash in each source: `takeNewest` copies it
- * if it is plain, and else `find` hands it to the store scanner. Only a row that needs the disk, or
- * spans blocks, is sought with cursors.
+ * if it is plain, and else `find` hands it to the store scanner. Cursors seek only the rows that
+ * `RowRuns` gives up, chiefly those that span blocks, and those of readers that are not pooled.
  */
-import { END, READY } from '../../cell/index.ts';
+import { END, READY, WAIT } from '../../cell/index.ts';
 import type { CellSource, CellView, SeekKey, SourceState } from '../../cell/index.ts';
+import { CHECKED } from '../../io/index.ts';
 import { TTL_FOREVER } from '../../model/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
 import type { FileWindow } from '../file_window.ts';
 import { MemstoreCursor } from '../memstore/index.ts';
 import type { CellBatch } from './cell_batch.ts';
 import type { CellTally } from './explain_cells.ts';
+import { checkFastRead, newBatchLike } from './fast_read_check.ts';
 import { sameRowAs } from './keys.ts';
 import type { KeptBytes } from './keys.ts';
 import { MergeSource, mergeOf } from './merge_source.ts';
-import { RowRuns } from './row_runs.ts';
-import type { RowRunSources } from './row_runs.ts';
+import { NEEDS_CURSORS, RowRuns } from './row_runs.ts';
+import type { LendResult, RowRunSources } from './row_runs.ts';
 import { readsNewest } from './run_merge.ts';
-import { StoreScanner } from './store_scanner.ts';
+import type { ReadMoment } from './selection.ts';
+import { ROW_WAIT, StoreScanner } from './store_scanner.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 
 /** What a point reader reads of a family. */
@@ -52,8 +55,7 @@ export class PointStore {
   readonly #pooled: PooledStore | null;
   readonly #all: CellSource;
   readonly #fileSources: readonly CellSource[];
-  /** The read under way uses the cursors. */
-  #isInFiles = false;
+  #usesCursors = false;
 
   /** `row` and its `start` are the reader's, set for each read. */
   constructor(deps: PointStoreDependencies, row: KeptBytes, start: SeekKey) {
@@ -93,37 +95,62 @@ export class PointStore {
     const window = this.settings.ttlSeconds === TTL_FOREVER ? null : this.#window;
     window?.setTimes(this.settings, spec.timeRange, false, nowMs);
     runs.merge.begin(spec, readHigh, readLow, nowMs);
-    return runs.copyTo(batch, spec, window);
+    const { openBytes } = batch;
+    if (!runs.copyTo(batch, spec, window)) return false;
+    if (CHECKED) this.#check(batch, openBytes, spec, { high: readHigh, low: readLow, nowMs });
+    return true;
+  }
+
+  /** Reads the row again with cursors and the matcher; see fast_read_check.ts. */
+  #check(batch: CellBatch, from: number, spec: StoreScanSpec, moment: ReadMoment): void {
+    const matched = newBatchLike(batch);
+    this.#setWindow(spec, moment.nowMs);
+    let state = this.#startWith(NEEDS_CURSORS);
+    if (state === READY) {
+      this.startRow(spec, moment.high, moment.low, moment.nowMs);
+      if (this.scanner.readRow(matched) === ROW_WAIT) state = WAIT;
+    }
+    this.abandon();
+    if (state !== WAIT) checkFastRead(batch, from, matched);
   }
 
   /** Finds the row's first cell; END if it has none. After WAIT: `load`, then `seek`. After READY: `startRow`. */
   find(spec: StoreScanSpec, nowMs: number): SourceState {
-    if (this.#window !== null) {
-      this.#window.setTimes(this.settings, spec.timeRange, false, nowMs);
-      this.#window.qualifiers = spec.qualifiers;
-    }
     const { runs } = this.scanner;
+    this.#setWindow(spec, nowMs);
     runs.clear();
-    if (this.runs?.lend(runs, this.#window) === true) return runs.start() ? READY : END;
-    this.#isInFiles = true;
+    return this.#startWith(this.runs?.lend(runs, this.#window) ?? NEEDS_CURSORS);
+  }
+
+  #setWindow(spec: StoreScanSpec, nowMs: number): void {
+    if (this.#window === null) return;
+    this.#window.setTimes(this.settings, spec.timeRange, false, nowMs);
+    this.#window.qualifiers = spec.qualifiers;
+  }
+
+  #startWith(lent: LendResult): SourceState {
+    if (lent === WAIT) return WAIT;
+    if (lent === READY) return this.scanner.runs.start() ? READY : END;
+    this.#usesCursors = true;
     return this.seek();
   }
 
   /** The cell that was found. */
   get firstCell(): CellView {
-    return this.#isInFiles ? this.scanner.source.cell : this.scanner.runs.cell;
+    return this.#usesCursors ? this.scanner.source.cell : this.scanner.runs.cell;
   }
 
   /** Makes the scanner ready to read the row that was found. */
   startRow(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
     this.scanner.begin(spec, readHigh, readLow, nowMs);
-    if (this.#isInFiles) this.scanner.startRow();
+    if (this.#usesCursors) this.scanner.startRow();
     else this.scanner.startRuns();
   }
 
   /** Goes on with `find`. */
   seek(): SourceState {
-    const { source } = this.scanner;
+    const { source, runs } = this.scanner;
+    if (!this.#usesCursors) return this.#startWith(this.runs!.lendRest(runs, this.#window));
     const state = source.seek(this.#start);
     const row = this.#row;
     return state === READY && !sameRowAs(source.cell, row.buf, 0, row.length) ? END : state;
@@ -133,18 +160,18 @@ export class PointStore {
   finish(): void {
     this.runs?.takeBack();
     // A cursor would keep its blocks alive beside the cache's budget.
-    if (this.#isInFiles) for (const source of this.#fileSources) source.rest?.();
-    this.#isInFiles = false;
+    if (this.#usesCursors) for (const source of this.#fileSources) source.rest?.();
+    this.#usesCursors = false;
   }
 
   /** Fetches what the last WAIT wanted. */
   load(): Promise<void> {
-    return this.#all.load();
+    return (this.#usesCursors ? this.#all : this.runs!).load();
   }
 
   /** As `CellSource#loadSync`. */
   loadSync(): boolean {
-    return this.#all.loadSync?.() === true;
+    return (this.#usesCursors ? this.#all : this.runs!).loadSync?.() === true;
   }
 
   /** Gives up a move that met WAIT. */
@@ -154,7 +181,7 @@ export class PointStore {
   }
 
   close(): void {
-    this.#isInFiles = false;
+    this.#usesCursors = false;
     this.#all.close();
   }
 }

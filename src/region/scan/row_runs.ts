@@ -6,10 +6,21 @@
  * files could give, with timestamps above all of theirs, those files are not asked: their puts
  * would lose, and their delete markers cannot reach that high.
  */
-import { END, WAIT, compareBytes, u16, u32 } from '../../cell/index.ts';
+import {
+  END,
+  KEY_AT,
+  READY,
+  ROW_AT,
+  TIMESTAMP_FROM_KEY_END,
+  WAIT,
+  compareBytes,
+  u16,
+  u32,
+} from '../../cell/index.ts';
 import type { RunSink, SeekKey } from '../../cell/index.ts';
-import { RowLookup } from '../../hfile/index.ts';
-import type { KeyHash } from '../../hfile/index.ts';
+import { ABSENT, FOUND, NEEDS_BLOCK, RowLookup, SPANS_BLOCKS } from '../../hfile/index.ts';
+import type { KeyHash, LookupResult } from '../../hfile/index.ts';
+import { invariant } from '../../io/index.ts';
 import { PACKED_CELL_HEADER } from '../../model/index.ts';
 import type { FileWindow } from '../file_window.ts';
 import type { MemstoreCursor } from '../memstore/index.ts';
@@ -19,10 +30,14 @@ import { sameBytes } from './keys.ts';
 import { RunMerge } from './run_merge.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 
-/** After this many rows in a row that older files had to complete, few are tested. */
+/** After this many successive rows that needed older files, `covers` is tried once in RETRY_ROWS. */
 const FAILURES_MAX = 8;
 const RETRY_ROWS = 16;
 const LOOKUPS_MAX = 32;
+
+/** The row cannot be read from runs. */
+export const NEEDS_CURSORS = 4;
+export type LendResult = typeof READY | typeof WAIT | typeof NEEDS_CURSORS;
 
 export interface RowRunSources {
   /** Newest first. */
@@ -48,7 +63,7 @@ export class RowRuns {
   /** The next file to ask, and the lookups that hold a run. */
   #fileAt = 0;
   #used = 0;
-  /** Taken from the free ones by `lend`. */
+  /** Taken from the free ones by `lend`: `#used` that hold a run, and the one that searches. */
   readonly #lent: RowLookup[] = [];
   #failures = 0;
 
@@ -74,38 +89,63 @@ export class RowRuns {
     const files = this.#files;
     const { merge } = this;
     merge.clear();
-    if (!this.#addMemory(merge) || !this.#addFiles(merge, window, true)) return false;
+    if (!this.#addMemory(merge) || !this.#addFiles(window, true)) return false;
     if (this.#fileAt === files.length) return merge.copyTo(batch);
     const wanted = spec.qualifiers ?? this.#qualifiersOf(this.#fileAt);
-    const isTested = this.#failures < FAILURES_MAX || this.#failures % RETRY_ROWS === 0;
+    const isWorthTrying = this.#failures < FAILURES_MAX || this.#failures % RETRY_ROWS === 0;
     this.#failures++;
-    if (wanted !== null && isTested) {
+    if (wanted !== null && isWorthTrying) {
       const { openBytes, openCells } = batch;
       if (!merge.copyTo(batch)) return false;
       if (covers(batch, openBytes, wanted, this.#newestFrom[this.#fileAt]!)) {
         this.#failures = 0;
         return true;
       }
+      // The copy has used the runs up, so the row begins again.
       batch.setOpenRow(openBytes, openCells);
       merge.clear();
       if (!this.#addMemory(merge)) return false;
     }
-    return this.#addFiles(merge, window, false) && merge.copyTo(batch);
+    return this.#addFiles(window, false) && merge.copyTo(batch);
   }
 
   /**
    * Gives `sink` all runs of the row. They last until `takeBack`, whatever other gets run meanwhile:
-   * the reader may pause, and a filter is the user's code. Returns false if the row needs cursors.
+   * the reader may pause, and a filter is the user's code. After WAIT, `load` and `lendRest`.
    */
-  lend(sink: RunSink, window: FileWindow | null): boolean {
-    if (!this.#addMemory(sink) || !this.#addFiles(sink, window, false)) return false;
-    for (let i = 0; i < this.#used; i++) this.#lent.push(this.#lookups.shift()!);
-    return true;
+  lend(sink: RunSink, window: FileWindow | null): LendResult {
+    invariant(this.#lent.length === 0, 'the runs of the last row were taken back');
+    return this.#addMemory(sink) ? this.lendRest(sink, window) : NEEDS_CURSORS;
+  }
+
+  /** Goes on with `lend`, at the file that needed a block. */
+  lendRest(sink: RunSink, window: FileWindow | null): LendResult {
+    for (; this.#fileAt < this.#files.length; this.#fileAt++) {
+      const file = this.#files[this.#fileAt]!;
+      const lookup = (this.#lent[this.#used] ??= this.#lookups.pop() ?? new RowLookup());
+      const result = this.#find(file, lookup, window);
+      if (result === ABSENT) continue;
+      if (result === NEEDS_BLOCK) return mayRuleOutColumns(file, window) ? NEEDS_CURSORS : WAIT;
+      if (result === SPANS_BLOCKS || !sink.add(lookup.run)) return NEEDS_CURSORS;
+      this.#used++;
+    }
+    return READY;
+  }
+
+  /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
+  load(): Promise<void> {
+    return this.#files[this.#fileAt]!.loadForRow(this.#start, this.#lent[this.#used]!);
+  }
+
+  /** As `CellSource#loadSync`. */
+  loadSync(): boolean {
+    return this.#files[this.#fileAt]!.loadForRowSync(this.#start, this.#lent[this.#used]!);
   }
 
   takeBack(): void {
     while (this.#lent.length > 0) {
       const lookup = this.#lent.pop()!;
+      lookup.release();
       if (this.#lookups.length < LOOKUPS_MAX) this.#lookups.push(lookup);
     }
   }
@@ -125,22 +165,30 @@ export class RowRuns {
   }
 
   /** Asks further files; with `wantsOne`, only until the merge has a run. Returns false to give up. */
-  #addFiles(sink: RunSink, window: FileWindow | null, wantsOne: boolean): boolean {
+  #addFiles(window: FileWindow | null, wantsOne: boolean): boolean {
     const files = this.#files;
-    while (this.#fileAt < files.length && !(wantsOne && this.merge.count > 0)) {
-      const file = files[this.#fileAt++]!;
-      if (window !== null && window.refusesTimes(file.info) !== null) continue;
+    const { merge } = this;
+    while (this.#fileAt < files.length && !(wantsOne && merge.count > 0)) {
       const lookup = (this.#lookups[this.#used] ??= new RowLookup());
-      const state = file.findRow(this.#start, this.#hash, lookup);
-      if (lookup.indexing !== null) {
-        this.indexing = lookup.indexing;
-        lookup.indexing = null;
+      const result = this.#find(files[this.#fileAt++]!, lookup, window);
+      if (result === ABSENT) continue;
+      if (result !== FOUND || !merge.add(lookup.run)) {
+        lookup.release();
+        return false;
       }
-      if (state === END) continue;
-      if (state === WAIT || !sink.add(lookup.run)) return false;
       this.#used++;
     }
     return true;
+  }
+
+  #find(file: StoreFile, lookup: RowLookup, window: FileWindow | null): LookupResult {
+    if (window !== null && window.refusesTimes(file.info) !== null) return ABSENT;
+    const result = file.findRow(this.#start, this.#hash, lookup);
+    if (lookup.indexing !== null) {
+      this.indexing = lookup.indexing;
+      lookup.indexing = null;
+    }
+    return result;
   }
 
   /** Returns the qualifiers of the files from `index` on, in byte order; null if they are not known. */
@@ -157,6 +205,10 @@ export class RowRuns {
   }
 }
 
+/** Returns whether a cursor, which asks a ROWCOL Bloom filter, may save the read of a block. */
+const mayRuleOutColumns = ({ reader }: StoreFile, window: FileWindow | null): boolean =>
+  reader?.probe.knowsColumns === true && window !== null && window.qualifiers !== null;
+
 /**
  * Returns whether the open row, from byte `from` on, has each of these columns, and only
  * timestamps above `newest`. Rounding of timestamps beyond 2^53 can only make it return false.
@@ -171,9 +223,9 @@ function covers(
   let found = 0;
   for (let at = openAt + from; at < openAt + openBytes;) {
     const cellAt = at + PACKED_CELL_HEADER;
-    const familyAt = cellAt + 11 + u16(buf, cellAt + 8);
+    const familyAt = cellAt + ROW_AT + u16(buf, cellAt + KEY_AT) + 1;
     const qualifierAt = familyAt + buf[familyAt - 1]!;
-    const timestampAt = cellAt + u32(buf, cellAt) - 1;
+    const timestampAt = cellAt + KEY_AT + u32(buf, cellAt) - TIMESTAMP_FROM_KEY_END;
     if (u32(buf, timestampAt) * 2 ** 32 + u32(buf, timestampAt + 4) <= newest) return false;
     const wanted = qualifiers[found];
     const length = timestampAt - qualifierAt;

@@ -6,7 +6,7 @@
  * row without delete markers, each column gives its first visible put. A marker, a tag or an
  * expired cell ends the attempt, and the row is left to `StoreMatcher`.
  */
-import { END, READY, TYPE_PUT, WAIT, compareRanges, u32 } from '../../cell/index.ts';
+import { END, READY, SAME_COLUMN, TYPE_PUT, compareRanges, u32 } from '../../cell/index.ts';
 import type { CellView, RowRun, SourceState } from '../../cell/index.ts';
 import { BlockCursor } from '../../hfile/index.ts';
 import { STORE_LIMIT_NONE } from '../../model/index.ts';
@@ -21,6 +21,10 @@ const RUNS_MAX = 30;
 const SKIPS_MAX = 64;
 /** A wider row takes the slow path, in which a scan can pause. */
 const CELLS_MAX = 4096;
+
+/** The row has something that only `StoreMatcher` can judge, or can pass quickly. */
+const NEEDS_MATCHER = 4;
+type RunState = SourceState | typeof NEEDS_MATCHER;
 
 /** Returns whether `RunMerge` can serve a read. */
 export function readsNewest(spec: StoreScanSpec): boolean {
@@ -73,9 +77,9 @@ export class RunMerge {
 
   /** Adds a run that stands on its first cell. Of equal cells, that of the run added first is taken. False: give up. */
   add(run: RowRun): boolean {
-    const state = run.rowIsPlain === false ? WAIT : this.#toVisible(run);
+    const state = run.rowIsPlain === false ? NEEDS_MATCHER : this.#toVisible(run);
     if (state === READY) this.#runs[this.#count++] = run;
-    return state !== WAIT && this.#count <= RUNS_MAX;
+    return state !== NEEDS_MATCHER && this.#count <= RUNS_MAX;
   }
 
   /**
@@ -109,7 +113,7 @@ export class RunMerge {
       for (let i = 0; i < this.#count; i++) {
         const run = runs[i]!;
         const state = (inColumn & (1 << i)) === 0 ? READY : this.#nextColumn(run);
-        if (state === WAIT) return false;
+        if (state === NEEDS_MATCHER) return false;
         if (state === END) continue;
         if (kept !== i) runs[kept] = run;
         kept++;
@@ -146,18 +150,19 @@ export class RunMerge {
     return true;
   }
 
-  #nextColumn(run: RowRun): SourceState {
+  #nextColumn(run: RowRun): RunState {
     const state = run.nextColumn();
-    return state === READY ? this.#toVisible(run) : state;
+    if (state === READY) return this.#toVisible(run);
+    return state === SAME_COLUMN ? NEEDS_MATCHER : state;
   }
 
-  /** Passes cells above the read point. Returns WAIT at a marker. */
-  #toVisible(run: RowRun): SourceState {
+  /** Passes cells above the read point. Returns NEEDS_MATCHER at a marker. */
+  #toVisible(run: RowRun): RunState {
     for (;;) {
       const { cell } = run;
       if (this.#isVisible(cell))
-        return cell.block[cell.timestampAt + 8] === TYPE_PUT ? READY : WAIT;
-      const state = ++this.#skips > SKIPS_MAX ? WAIT : run.next();
+        return cell.block[cell.timestampAt + 8] === TYPE_PUT ? READY : NEEDS_MATCHER;
+      const state = ++this.#skips > SKIPS_MAX ? NEEDS_MATCHER : run.next();
       if (state !== READY) return state;
     }
   }

@@ -2,7 +2,7 @@
  * The cells of one row in key order, from the runs that a store's sources have of it. `StoreScanner`
  * reads it instead of the merged sources where it can: no move waits, and none compares rows.
  */
-import { END, READY, WAIT } from '../../cell/index.ts';
+import { END, READY, SAME_COLUMN } from '../../cell/index.ts';
 import type { CellView, RowRun, RunSink, SeekKey } from '../../cell/index.ts';
 import { compareInRow, compareQualifiers } from './keys.ts';
 
@@ -77,6 +77,6 @@ export class RunSource implements RunSink {
 
 function passColumn(run: RowRun): boolean {
   let state = run.nextColumn();
-  while (state === WAIT) state = run.nextColumn();
+  while (state === SAME_COLUMN) state = run.nextColumn();
   return state === READY;
 }

@@ -10,9 +10,11 @@
 import { END, LATEST_HIGH, READY, WAIT, compareRanges } from '../../cell/index.ts';
 import type { CellSource, CellView, SeekKey, SourceState } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
+import { CHECKED } from '../../io/index.ts';
 import type { CellBatch } from './cell_batch.ts';
 import { HIDDEN_FILTER, HIDDEN_READ_POINT, HIDDEN_STORE_LIMIT } from './explain_cells.ts';
 import type { CellTally } from './explain_cells.ts';
+import { checkFastRead, newBatchLike } from './fast_read_check.ts';
 import { KeptBytes, SeekTarget, compareCellToKey, sameRowAs } from './keys.ts';
 import { MergeSource } from './merge_source.ts';
 import { RunMerge, readsNewest } from './run_merge.ts';
@@ -110,6 +112,8 @@ export class StoreScanner {
   #copier: RunMerge | null = null;
   /** Attempts of `#copyRuns` since it last took a row. */
   #runAttempts = 0;
+  /** With CHECKED, it reads the rows of the fast paths again; see fast_read_check.ts. */
+  #checker: StoreScanner | null = null;
 
   constructor(source: CellSource, row: KeptBytes, order: RowOrder) {
     this.source = source;
@@ -135,6 +139,22 @@ export class StoreScanner {
     this.#isPlain = this.#matcher.isPlain && spec.storeOffset === 0;
     this.#copier = this.#order !== 'point' && readsNewest(spec) ? new RunMerge() : null;
     this.#copier?.begin(spec, readHigh, readLow, nowMs);
+    if (CHECKED && this.#order !== 'point' && spec.filter === null && this.#tally === null) {
+      this.#checker = new StoreScanner(this.source, new KeptBytes(), 'point');
+      this.#checker.begin(spec, readHigh, readLow, nowMs);
+    }
+  }
+
+  /** Returns the source's row as the matcher reads it, without a move; null if it has no runs. */
+  #matchRow(like: CellBatch): CellBatch | null {
+    const { source, runs } = this;
+    runs.clear();
+    if (source.openRow?.(runs) !== true || !runs.start()) return null;
+    const matched = newBatchLike(like);
+    this.#row.set(runs.cell.block, runs.cell.rowAt, runs.cell.rowLength);
+    this.startRuns();
+    this.readRow(matched);
+    return matched;
   }
 
   /**
@@ -149,6 +169,8 @@ export class StoreScanner {
     if (source.endsRow?.() !== true) return false;
     batch.examined++;
     batch.append(cell);
+    const matched = this.#checker === null ? null : this.#checker.#matchRow(batch);
+    if (matched !== null) checkFastRead(batch, 0, matched);
     this.#inRow = true;
     this.#move = OFF_ROW;
     return true;
@@ -183,8 +205,10 @@ export class StoreScanner {
     const attempt = this.#runAttempts++;
     if (attempt >= RUN_FAILURES_MAX && attempt % RUN_RETRY_ROWS !== 0) return false;
     const { openBytes, openCells } = batch;
+    const matched = this.#checker === null ? null : this.#checker.#matchRow(batch);
     copier.clear();
     if (this.source.openRow?.(copier) !== true || !copier.copyTo(batch)) return false;
+    if (matched !== null) checkFastRead(batch, openBytes, matched);
     if (batch.wouldCut) {
       batch.setOpenRow(openBytes, openCells);
       return false;

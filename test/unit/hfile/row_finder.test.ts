@@ -1,17 +1,21 @@
 /** Rows found by the row index and by search, against the cells that were written. */
 import { expect, test } from 'vitest';
-import { END, NO_BYTES, READY, WAIT } from '../../../src/cell/index.ts';
+import { NO_BYTES, READY } from '../../../src/cell/index.ts';
 import {
+  ABSENT,
   BlockCache,
+  FOUND,
   HFileReader,
   HFileWriter,
   KeyHash,
+  NEEDS_BLOCK,
   RowLookup,
+  SPANS_BLOCKS,
 } from '../../../src/hfile/index.ts';
 import { decodeColumnSet } from '../../../src/hfile/column_set.ts';
 import { RowIndexBudget } from '../../../src/hfile/rows/row_index_budget.ts';
 import { memoryEnv, seeded, SimFs } from '../../../src/io/index.ts';
-import { keyOf, plainOf, settle, viewOf, type PlainCell } from '../../support/hfile.ts';
+import { keyOf, plainOf, viewOf, type PlainCell } from '../../support/hfile.ts';
 
 const ROWS = 1200;
 const WHOLE_FILE = { info: { fromRow: NO_BYTES, toRow: NO_BYTES }, mayHoldRow: () => true };
@@ -35,57 +39,56 @@ test.each([
   ['evicts blocks', 60_000, false],
   ['holds a file of row blocks', 1 << 24, true],
   ['evicts row blocks', 60_000, true],
-])(
-  'a finder returns whole rows or WAIT, with a cache that %s',
-  async (_, cacheBytes, rowBlocks) => {
-    const fs = new SimFs({ random: seeded(2) });
-    fs.quickReadChance = rowBlocks ? 0.9 : 0;
-    const layout = { rowBlocks, blockSizeBytes: 2048, indexChunkBytes: 256, indexEntriesMin: 2 };
-    const writer = await HFileWriter.create(fs, '/f', {
-      createdMs: 1,
-      bloomType: 'ROW',
-      ...layout,
-    });
-    for (let i = 0; i < ROWS; i++) {
-      for (const cell of cellsOf(i)) if (writer.append(viewOf(cell))) await writer.drain();
+])('a finder returns whole rows, with a cache that %s', async (_, cacheBytes, rowBlocks) => {
+  const fs = new SimFs({ random: seeded(2) });
+  fs.quickReadChance = rowBlocks ? 0.9 : 0;
+  const layout = { rowBlocks, blockSizeBytes: 2048, indexChunkBytes: 256, indexEntriesMin: 2 };
+  const writer = await HFileWriter.create(fs, '/f', {
+    createdMs: 1,
+    bloomType: 'ROW',
+    ...layout,
+  });
+  for (let i = 0; i < ROWS; i++) {
+    for (const cell of cellsOf(i)) if (writer.append(viewOf(cell))) await writer.drain();
+  }
+  await writer.finish();
+  const cache = new BlockCache(cacheBytes);
+  const reader = await HFileReader.open(fs, '/f', cache);
+  expect(reader.indexLevels).toBeGreaterThan(1);
+  const lookup = new RowLookup();
+  const hash = new KeyHash();
+  const find = async (i: number): Promise<number> => {
+    const key = keyOf(rowOf(i));
+    hash.set(key.row, key.rowAt, key.rowLength);
+    let state = reader.rows.find(key, hash, lookup, WHOLE_FILE);
+    for (let loads = 1; state === NEEDS_BLOCK; loads++) {
+      // One chunk of the Bloom filter, and one block below each level of the index.
+      expect(loads).toBeLessThanOrEqual(1 + reader.indexLevels);
+      await reader.rows.load(key, lookup);
+      state = reader.rows.find(key, hash, lookup, WHOLE_FILE);
     }
-    await writer.finish();
-    const cache = new BlockCache(cacheBytes);
-    const reader = await HFileReader.open(fs, '/f', cache);
-    expect(reader.indexLevels).toBeGreaterThan(1);
-    const cursor = reader.cursor();
-    const lookup = new RowLookup();
-    const hash = new KeyHash();
-    const find = async (i: number): Promise<number> => {
-      const key = keyOf(rowOf(i));
-      hash.set(key.row, key.rowAt, key.rowLength);
-      const state = reader.rows.find(key, hash, lookup, WHOLE_FILE);
-      const found: PlainCell[] = [];
-      for (let at = state; at === READY; at = lookup.run.next()) {
-        lookup.run.fillValue();
-        found.push(plainOf(lookup.run.cell));
-      }
-      if (state !== WAIT) expect(found).toEqual(cellsOf(i));
-      else {
-        await reader.probe.loadForRow(key.row, key.rowAt, key.rowLength);
-        await settle(cursor, () => cursor.seek(key));
-      }
-      await lookup.indexing;
-      return state;
-    };
-    // Only the first half is asked for, so the rest enters the index by the sweep.
-    const random = seeded(1);
-    for (let i = 0; i < 4000; i++) await find(random.int(ROWS / 2));
-    const before = cache.indexes.hits;
-    let absent = 0;
-    for (let i = 0; i < ROWS; i++) if ((await find(i)) === END) absent++;
-    expect(absent).toBeGreaterThan(0.49 * ROWS);
-    expect(cache.indexes.hits - before).toBeGreaterThan(absent);
-    expect(cache.sizeBytes + cache.indexes.sizeBytes).toBeLessThanOrEqual(cacheBytes);
-    await reader.close();
-    expect(cache.indexes.sizeBytes).toBe(0);
-  },
-);
+    const found: PlainCell[] = [];
+    for (let isOn = state === FOUND; isOn; isOn = lookup.run.next() === READY) {
+      lookup.run.fillValue();
+      found.push(plainOf(lookup.run.cell));
+    }
+    // A row block ends with a row.
+    if (rowBlocks || state !== SPANS_BLOCKS) expect(found).toEqual(cellsOf(i));
+    await lookup.indexing;
+    return state;
+  };
+  // Only the first half is asked for, so the rest enters the index by the sweep.
+  const random = seeded(1);
+  for (let i = 0; i < 4000; i++) await find(random.int(ROWS / 2));
+  const before = cache.indexes.hits;
+  let absent = 0;
+  for (let i = 0; i < ROWS; i++) if ((await find(i)) === ABSENT) absent++;
+  expect(absent).toBeGreaterThan(0.49 * ROWS);
+  expect(cache.indexes.hits - before).toBeGreaterThan(absent);
+  expect(cache.sizeBytes + cache.indexes.sizeBytes).toBeLessThanOrEqual(cacheBytes);
+  await reader.close();
+  expect(cache.indexes.sizeBytes).toBe(0);
+});
 
 test('a new row index displaces only one that is idle', () => {
   const budget = new RowIndexBudget(100, () => undefined);
@@ -145,13 +148,14 @@ test.each([1, 2, 3])(
     };
     for (let i = 0; i < 2000; i++) {
       find(i % rows.length);
+      lookup.release();
       await lookup.indexing;
     }
     const known = reader.properties.qualifiers?.map((bytes) =>
       Buffer.from(bytes).toString('latin1'),
     );
     expect(known).toEqual([...new Set(rows.flat().map(({ qualifier }) => qualifier))].sort());
-    expect(rows.map((_, i) => find(i) === END)).toEqual(rows.map((cells) => cells.length === 0));
+    expect(rows.map((_, i) => find(i) === ABSENT)).toEqual(rows.map((cells) => cells.length === 0));
   },
 );
 

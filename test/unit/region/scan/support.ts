@@ -2,6 +2,7 @@
 import {
   END,
   READY,
+  SAME_COLUMN,
   WAIT,
   keyValueSize,
   toStringBinary,
@@ -172,12 +173,12 @@ export class ArraySource implements CellSource {
   }
 
   /** For a run. As in a block, it stops at a marker. */
-  nextColumn(): SourceState {
+  nextColumn() {
     const { qualifier } = this.#cells[this.#at]!;
     while (this.next() === READY) {
       const cell = this.#cells[this.#at]!;
       if (cell.qualifier !== qualifier) return READY;
-      if (cell.type !== TYPES.Put) return WAIT;
+      if (cell.type !== TYPES.Put) return SAME_COLUMN;
     }
     return END;
   }
