@@ -1,0 +1,128 @@
+/** Runs programs, and compares their results and final state with the model. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { SharedOptions } from '../../../src/index.ts';
+import { makeCall } from './calls.ts';
+import { Context } from './context.ts';
+import type { Holder } from './holder.ts';
+import { runLists } from './lists.ts';
+import { scan } from './model.ts';
+import { expectList, showRow } from './outcomes.ts';
+import { FAMILIES, TOMB, uses } from './program.ts';
+import type { CallStep, Library, Program, Step } from './program.ts';
+import { runScan } from './scans.ts';
+import { SITES } from './sites.ts';
+import type { Site, Way } from './sites.ts';
+import { runTransaction } from './transactions.ts';
+
+/** Opening a store takes longer than most programs, so several have their tables in one. */
+const PROGRAMS_PER_STORE = 20;
+
+/** Runs programs one after another, on one kind of connection. */
+export class Runner {
+  readonly way: Way;
+  readonly #library: Library;
+  readonly #holder: Holder;
+  #store: { site: Site; folder: string; options: SharedOptions; programs: number } | null = null;
+
+  constructor(way: Way, library: Library, holder: Holder) {
+    this.way = way;
+    this.#library = library;
+    this.#holder = holder;
+  }
+
+  /** Rejects with Mismatch, or with an error of the store that no call should have met. */
+  async run(program: Program) {
+    const store = await this.#storeFor(program);
+    const context = new Context(this.#library, store.site, `t${store.programs++}`);
+    await runSteps(context, program).catch((error) => context.fail(error));
+    const hasFailed = await context.settle().then(
+      () => false,
+      () => true,
+    );
+    const hasOtherHolder =
+      this.way === 'openShared' && (uses(program, 'handOver') || uses(program, 'crash'));
+    if (hasFailed || hasOtherHolder || store.programs === PROGRAMS_PER_STORE) {
+      await context.leave(this.close());
+    }
+    // This throws the first error, which a failure to close must not hide.
+    await context.settle();
+  }
+
+  /** Closes and removes the current store. */
+  async close() {
+    const store = this.#store;
+    this.#store = null;
+    await store?.site.close().finally(() => rmSync(store.folder, { recursive: true, force: true }));
+  }
+
+  async #storeFor({ fsync, cramped }: Program) {
+    const options: SharedOptions = {
+      durability: fsync ? 'FSYNC_WAL' : 'SYNC_WAL',
+      logSegmentBytes: 256 * 1024,
+      ...(cramped && { memstoreBytes: 1024 * 1024, blockCacheBytes: 0 }),
+    };
+    if (this.#store && isDeepStrictEqual(this.#store.options, options)) return this.#store;
+    await this.close();
+    const folder = mkdtempSync(path.join(tmpdir(), 'cellar-program-'));
+    const site = new SITES[this.way]({
+      library: this.#library,
+      holder: this.#holder,
+      folder,
+      options,
+    });
+    await site.open();
+    return (this.#store = { site, folder, options, programs: 0 });
+  }
+}
+
+async function runSteps(context: Context, program: Program) {
+  const hides = uses(program, 'hiddenPut');
+  await context.db.admin.createTable({
+    name: context.name,
+    families: FAMILIES,
+    COMPACTION_ENABLED: !hides,
+    ...(program.splitAt && { SPLITS: [program.splitAt] }),
+  });
+  if (hides) await context.table.delete(TOMB);
+  for (const step of program.steps) {
+    // An await of nothing would still let pending calls advance.
+    const waiting = runStep(context, step);
+    if (waiting) await waiting;
+  }
+  await context.settle();
+  const rows = await context.table.scan().toArray();
+  expectList('final state', rows.map(showRow), scan(context.model, {}));
+}
+
+/** Returns what the program waits for before its next step, if anything. */
+function runStep(context: Context, step: Step): Promise<unknown> | null {
+  switch (step.kind) {
+    case 'scan':
+      return runScan(context, step, async (inner) => void (await runStep(context, inner)));
+    case 'transact':
+      return runTransaction(context, step);
+    case 'lists':
+      return runLists(context, step);
+    case 'reopen':
+      return context.lastEvent.then(() => context.site.reopen());
+    case 'event': {
+      const event = context.cause(step.event);
+      return step.unawaited ? null : event;
+    }
+    default: {
+      if (runsAlone(step)) return context.settle().then(() => makeCall(context, step));
+      const calls = Array.from({ length: step.times ?? 1 }, () =>
+        context.leave(makeCall(context, step)),
+      );
+      return step.unawaited ? null : Promise.all(calls);
+    }
+  }
+}
+
+/** A batch with a get or a condition is not repeated after the loss of its connection. */
+const runsAlone = (step: CallStep) =>
+  step.kind === 'batch' &&
+  step.operations.some(({ kind }) => kind === 'get' || kind === 'putIfAbsent');

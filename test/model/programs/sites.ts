@@ -1,0 +1,139 @@
+/** The three ways to reach a store, and what can happen to each. */
+import { once } from 'node:events';
+import net from 'node:net';
+import type { RunningServer, ServerConnection } from '../../../src/index.ts';
+import type { SharedOptions, StoreConnection } from '../../../src/index.ts';
+import type { Holder } from './holder.ts';
+import type { Library } from './program.ts';
+
+type Db = Pick<ServerConnection, 'table' | 'admin' | 'regions' | 'transact' | 'tso' | 'close'>;
+
+interface Setting {
+  library: Library;
+  holder: Holder;
+  folder: string;
+  options: SharedOptions;
+}
+
+export abstract class Site {
+  /** Programs use the first. Concurrent transactions use a second too, where there can be one. */
+  connections: Db[] = [];
+  protected readonly setting: Setting;
+
+  constructor(setting: Setting) {
+    this.setting = setting;
+  }
+
+  abstract open(): Promise<void>;
+  /** Replaces the serving side in good order; if `isWeak`, by one whose default is SKIP_WAL. */
+  abstract handOver(isWeak?: boolean): Promise<void>;
+  /** Takes the serving side away without warning. */
+  abstract crash(): Promise<void>;
+
+  async close() {
+    await Promise.all(this.connections.map((db) => db.close()));
+  }
+
+  async reopen() {
+    await this.close();
+    await this.open();
+  }
+
+  protected async join(connect: () => Promise<Db>) {
+    this.connections = await Promise.all([connect(), connect()]);
+  }
+
+  /** Worker threads would take longer to start than a program runs. */
+  protected openStore() {
+    const { library, folder, options } = this.setting;
+    return library.open(folder, { ...options, env: library.realEnv({ workersMax: 0 }) });
+  }
+}
+
+/** It has no serving side that could go away. */
+class Embedded extends Site {
+  async open() {
+    this.connections = [await this.openStore()];
+  }
+
+  async handOver() {}
+  async crash() {}
+}
+
+class Shared extends Site {
+  #isWeak = false;
+
+  async open() {
+    const { library, holder, folder, options } = this.setting;
+    await holder.hold(folder, options);
+    await this.join(() => library.openShared(folder, options));
+  }
+
+  handOver(isWeak = false) {
+    const { holder, folder, options } = this.setting;
+    // A weak holder may refuse a successor that asks for more.
+    this.#isWeak ||= isWeak;
+    return holder.hold(folder, this.#isWeak ? { ...options, durability: 'SKIP_WAL' } : options);
+  }
+
+  crash() {
+    return this.setting.holder.kill();
+  }
+
+  override async close() {
+    await super.close().finally(() => this.setting.holder.close());
+  }
+}
+
+class Served extends Site {
+  #serving!: Promise<{ store: StoreConnection; server: RunningServer }>;
+  readonly #sockets: net.Socket[] = [];
+
+  async open() {
+    const { server } = await (this.#serving = this.#serve());
+    const url = `hbase+rpc://${server.addresses.rpc}`;
+    const options = { retryWrites: true, dial: () => this.#dial() };
+    await this.join(
+      async () => (await this.setting.library.connect(url, options)) as ServerConnection,
+    );
+  }
+
+  async handOver() {
+    await (this.#serving = this.#stop().then(() => this.#serve()));
+  }
+
+  async crash() {
+    for (const socket of this.#sockets.splice(0)) socket.destroy();
+  }
+
+  override async close() {
+    await super.close().finally(() => this.#stop());
+  }
+
+  async #serve() {
+    const store = await this.openStore();
+    return {
+      store,
+      server: await this.setting.library.startServer({ connection: store, port: 0 }),
+    };
+  }
+
+  async #stop() {
+    const { store, server } = await this.#serving;
+    await server.close();
+    await store.close();
+  }
+
+  /** A restarted server has another port, because the old one may have been taken meanwhile. */
+  async #dial() {
+    const { server } = await this.#serving;
+    const socket = net.connect(Number(server.addresses.rpc!.split(':')[1]), '127.0.0.1');
+    await once(socket, 'connect');
+    this.#sockets.push(socket);
+    return socket.setNoDelay(true);
+  }
+}
+
+export const SITES = { open: Embedded, openShared: Shared, connect: Served };
+export type Way = keyof typeof SITES;
+export const WAYS = Object.keys(SITES) as Way[];

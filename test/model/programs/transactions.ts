@@ -1,0 +1,182 @@
+/**
+ * Runs one transaction beside a draft of the model. Its operations take effect in the order of
+ * their calls, the commit waits for all of them, and a failure aborts it unless `work` handles it.
+ */
+import type { TransactTable, WorkOptions } from '../../../src/index.ts';
+import { Arguments } from './arguments.ts';
+import { makeCall } from './calls.ts';
+import type { Context } from './context.ts';
+import { Draft, apply, counterBytes, scan } from './model.ts';
+import type { Outcome } from './model.ts';
+import { expectList, expectOneOf, failure, latin1, outcomeOf } from './outcomes.ts';
+import { showResult, showRow } from './outcomes.ts';
+import type { RowOperation, TransactStep, WorkStep } from './program.ts';
+
+/** A label of up to this length must be accepted. Any other may be refused. */
+const SAFE_LABEL = 128;
+/** Writes past `tx` go to rows after this key, which no scan of a transaction reaches. */
+const OUTSIDE = 'x';
+
+/** What the attempts of one transaction have done outside it. */
+interface Effects {
+  readonly done: Set<WorkStep>;
+  closing: Promise<unknown> | null;
+  invalidations: number;
+  isInterrupted: boolean;
+}
+
+export async function runTransaction(context: Context, step: TransactStep) {
+  await context.settle();
+  const effects: Effects = {
+    done: new Set(),
+    closing: null,
+    invalidations: 0,
+    isInterrupted: false,
+  };
+  const attempts: Attempt[] = [];
+  const { label = 0 } = step;
+  const args = new Arguments(step);
+  const options = args.options({
+    ...(step.snapshot && { isolation: 'snapshot' }),
+    ...(label !== 0 && { label: label < 0 ? label : 'l'.repeat(label) }),
+  }) as WorkOptions;
+  const call = args.pass(() =>
+    context.db.transact((tx) => {
+      attempts.push(new Attempt(context, tx.table(context.name), effects));
+      return attempts.at(-1)!.run(step.work);
+    }, options),
+  );
+  const outcome = await outcomeOf(call, (result) => result.value);
+  const last = attempts.at(-1);
+
+  if (effects.invalidations > 0) {
+    expectOneOf('writes that invalidated their own transaction', effects.invalidations, [1]);
+    expectOneOf('failure of an invalidated transaction', 'error' in outcome, [true]);
+    expectOneOf('attempts of an invalidated transaction', attempts.length, [1, 2]);
+  } else {
+    const allowed = last?.aborts.length ? [...last.aborts] : [{ value: 'done' }];
+    if (label < 0 || label > SAFE_LABEL) allowed.push({ error: 'IllegalArgumentException' });
+    expectOneOf('transact', outcome, allowed);
+    if (!effects.isInterrupted) expectOneOf('attempts without a conflict', attempts.length, [0, 1]);
+    if ('value' in outcome) await last!.commit();
+  }
+  if (effects.closing) await effects.closing.then(() => context.site.reopen());
+  await context.settle();
+  const rows = step.work.flatMap((one) => ('row' in one ? [one.row] : []));
+  await makeCall(context, { kind: 'getMany', rows });
+}
+
+class Attempt {
+  /** The failures that `work` did not handle. The transaction must fail with one of them. */
+  readonly aborts: Outcome[] = [];
+  readonly #context: Context;
+  readonly #table: TransactTable;
+  readonly #effects: Effects;
+  readonly #draft: Draft;
+  /** Results count only if the attempt commits, because a lost attempt may fail anywhere. */
+  readonly #checks: (() => unknown)[] = [];
+
+  constructor(context: Context, table: TransactTable, effects: Effects) {
+    this.#context = context;
+    this.#table = table;
+    this.#effects = effects;
+    this.#draft = new Draft(context.model);
+  }
+
+  async run(work: WorkStep[]) {
+    for (const step of work) {
+      // An await of nothing would still let pending operations advance.
+      const waiting = 'row' in step ? this.#operate(step) : this.#act(step);
+      if (waiting) await waiting;
+    }
+    return 'done';
+  }
+
+  async commit() {
+    for (const check of this.#checks) await check();
+    this.#draft.commit()();
+  }
+
+  #operate(step: Extract<WorkStep, { row: string }>): Promise<unknown> | null {
+    const { kind, handling } = step;
+    const args = new Arguments(step);
+    const expected = this.#draft.apply(step);
+    const isHandled = handling === 'caught' || handling === 'handled';
+    if ('error' in expected && !isHandled) this.aborts.push(expected);
+    const check = (found: Outcome | Promise<Outcome>) =>
+      this.#checks.push(async () => expectOneOf(`tx.${kind}`, await found, [expected]));
+    if (kind === 'get' || kind === 'increment' || kind === 'append') {
+      const call = args.call(this.#table, step);
+      if (handling === 'ignored') return null;
+      const outcome = outcomeOf(call, (result) => convert(step, result));
+      check(outcome);
+      return handling === 'handled' ? null : handling === 'caught' ? outcome : call;
+    }
+    try {
+      check({ value: args.call(this.#table, step) ?? null });
+    } catch (error) {
+      if (!isHandled) throw error;
+      check(failure(error));
+    }
+    if (kind === 'hiddenPut') {
+      this.#checks.push(() => expectOneOf('calls of onHidden in tx', args.hiddenCount, [1]));
+    }
+    return null;
+  }
+
+  async #act(step: Exclude<WorkStep, { row: string }>) {
+    const context = this.#context;
+    const effects = this.#effects;
+    if (step.kind === 'throw') {
+      this.aborts.push({ error: 'thrown' });
+      throw Object.assign(new Error('work gives up'), { code: 'thrown' });
+    }
+    if (step.kind === 'scan') {
+      const range = { [step.reversed ? 'start' : 'stop']: OUTSIDE, ...step };
+      const expected = scan(this.#draft, range);
+      const found = await this.#table.scan(new Arguments({}).range(range));
+      return void this.#checks.push(() => expectList('tx.scan', found.map(showRow), expected));
+    }
+    if (effects.closing) return;
+    if (step.kind === 'outside' && step.invalidates) return this.#invalidate(step);
+    if (step.kind === 'outside') return this.#incrementOutside(`${OUTSIDE}-other`, step.nested);
+    if (effects.done.has(step) || effects.invalidations > 0) return;
+    effects.done.add(step);
+    if (step.kind === 'event') {
+      effects.isInterrupted ||= ['handOver', 'crash'].includes(step.event.kind);
+      await context.cause(step.event);
+    } else {
+      effects.closing = context.leave(context.db.close());
+      await new Promise(setImmediate);
+    }
+  }
+
+  /** Only one step does this, and no lost connection adds attempts, so that both can be counted. */
+  async #invalidate(step: Extract<WorkStep, { kind: 'outside' }>) {
+    const effects = this.#effects;
+    if (effects.isInterrupted || (effects.invalidations > 0 && !effects.done.has(step))) return;
+    effects.done.add(step);
+    await this.#table.increment(`${OUTSIDE}-own`, { 'f:n': 100 });
+    await this.#incrementOutside(`${OUTSIDE}-own`, step.nested);
+    effects.invalidations++;
+  }
+
+  async #incrementOutside(row: string, isNested = false) {
+    const { db, table, model, name } = this.#context;
+    if (isNested) await db.transact((tx) => tx.table(name).increment(row, { 'f:n': 1 }));
+    else await table.increment(row, { 'f:n': 1 });
+    const [, cells] = apply(model.cellsOf(row), {
+      kind: 'increment',
+      row,
+      column: 'f:n',
+      amount: 1,
+    });
+    model.write(row, cells)();
+  }
+}
+
+function convert(operation: RowOperation, result) {
+  if (!('column' in operation)) return showResult(result);
+  const value = result[operation.column];
+  return operation.kind === 'increment' ? counterBytes(value) : latin1(value);
+}
