@@ -4,17 +4,19 @@ import { EXTENSION_VERSION } from '../wire/extension/index.ts';
 import { CellarConnection } from './cellar/connection.ts';
 import type { ServerConnection } from './cellar/connection.ts';
 import { Invoker } from './cellar/invoker.ts';
+import { Link } from './cellar/link.ts';
 import { Cluster } from './cluster/cluster.ts';
 import { HBaseConnection } from './cluster/connection.ts';
 import type { ClusterConnection } from './cluster/connection.ts';
 import { META_TABLE } from './cluster/locator.ts';
 import { Registry } from './cluster/registry.ts';
 import type { MetaServer } from './cluster/registry.ts';
-import { AuthenticationException, ConnectionException } from './errors.ts';
+import { AuthenticationException, ConnectionException, notOnHBase } from './errors.ts';
 import { parseClusterUrl, parseSettings } from './options.ts';
 import type { ConnectOptions } from './options.ts';
 import { Unanswered } from './rpc/channel.ts';
 import { Operation, Session } from './rpc/session.ts';
+import { authorizationOf } from './txn/api_client.ts';
 
 /** `kind` says which it is. Both are a PortableConnection. */
 export type RemoteConnection = ClusterConnection | ServerConnection;
@@ -22,7 +24,7 @@ export type RemoteConnection = ClusterConnection | ServerConnection;
 /**
  * Connects to `hbase+rpc://host:port[,…]` or `hbase+zk://host:port[,…]/hbase`. An idle connection
  * does not keep the process alive. Throws IllegalArgumentException, ConnectionException,
- * AuthenticationException, TimeoutException or the signal's reason.
+ * AuthenticationException, UnsupportedOperationException, TimeoutException or the signal's reason.
  */
 export function connect(
   url: string,
@@ -35,6 +37,7 @@ export async function connect(
 ): Promise<RemoteConnection> {
   const parsed = parseClusterUrl(url);
   const settings = parseSettings(options);
+  const { durability } = settings;
   const { signal, credentials = {} } = options;
   signal?.throwIfAborted();
   const session = new Session(settings, options.env ?? realEnv({ workersMax: 0 }));
@@ -47,9 +50,19 @@ export async function connect(
     const cluster = new Cluster(session, registry, meta.address);
     const native = new HBaseConnection(cluster, limits);
     if (meta.extension === EXTENSION_VERSION && options.native !== true) {
-      const invoker = new Invoker(session, meta.address, credentials, opening);
+      const authorization = authorizationOf(credentials);
+      const link = new Link(session, {
+        address: meta.address,
+        authorization,
+        folder: null,
+        durability,
+      });
+      const invoker = new Invoker(link, opening);
       const serverId = await invoker.read<string>(['connection'], 'serverId');
       return new CellarConnection(invoker.withLimits(limits), native, serverId);
+    }
+    if (durability !== 0) {
+      throw notOnHBase('The option durability of connect', "set the table's DURABILITY");
     }
     if (parsed.registry === 'zk') await probe(op, cluster);
     return native;

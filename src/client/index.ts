@@ -3,7 +3,7 @@ export { BufferedWriteException, BufferedWriter } from './buffered_writer.ts';
 export type { BufferedWriterOptions, FailedWrite } from './buffered_writer.ts';
 export type { ServerConnection, ServerSnapshot } from './cellar/connection.ts';
 export type { ServerSnapshotTable, ServerTable } from './cellar/table.ts';
-export type { LocalCall, SharedFolder } from './cellar/invoker.ts';
+export type { LocalCall, SharedFolder } from './cellar/link.ts';
 export { FolderConnection } from './cellar/shared.ts';
 export type { SharedConnection } from './cellar/shared.ts';
 export { encodeCellBlock } from './cluster/cells.ts';

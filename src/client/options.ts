@@ -9,6 +9,8 @@ import {
   requireText,
   shown,
 } from '../model/index.ts';
+import type { Durability } from '../model/index.ts';
+import { toDurability } from '../mutation/index.ts';
 import type { ApiCredentials } from './txn/index.ts';
 
 /** The limits of an operation, retries included. */
@@ -51,6 +53,11 @@ export interface ConnectOptions {
    * write may be applied twice. Default false: it throws OutcomeUnknownException.
    */
   readonly retryWrites?: boolean;
+  /**
+   * For writes whose mutation, family and table name none. Default: the server's. Apache HBase has
+   * no such default, so `connect` refuses the option there.
+   */
+  readonly durability?: Durability;
   readonly env?: ClientEnv;
   /** @internal Opens every socket, whatever address a server is known by. */
   readonly dial?: (signal: AbortSignal) => Promise<Socket>;
@@ -113,6 +120,8 @@ export interface Settings {
   readonly callTimeoutMs: number;
   readonly connectTimeoutMs: number;
   readonly retryWrites: boolean;
+  /** 0 if the caller named none. */
+  readonly durability: number;
   readonly user: string;
   readonly tls: NodeTlsOptions | null;
   readonly kerberos: KerberosOptions | null;
@@ -130,6 +139,7 @@ const CONNECT_NAMES: ReadonlySet<string> = new Set([
   'credentials',
   'native',
   'retryWrites',
+  'durability',
   'env',
   'dial',
 ]);
@@ -157,6 +167,7 @@ export function parseSettings(options: ConnectOptions): Settings {
     callTimeoutMs: duration(options.callTimeoutMs, 'callTimeoutMs', 60_000),
     connectTimeoutMs: duration(options.connectTimeoutMs, 'connectTimeoutMs', 10_000),
     retryWrites,
+    durability: toDurability(options.durability),
     user,
     tls: optionalPart(options.tls, 'tls'),
     kerberos,

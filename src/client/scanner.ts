@@ -1,110 +1,27 @@
-/** The part of a remote scan that does not depend on the protocol: buffering and resuming. */
+/** The part of a remote scan that does not depend on the protocol: reading ahead and resuming. */
+import { PagedScanner } from '../front/index.ts';
+import type { PageSource } from '../front/index.ts';
 import { compareBytes, equalBytes, u32 } from '../cell/index.ts';
-import { IllegalArgumentException, PACKED_CELL_HEADER, Result } from '../model/index.ts';
-import { collectResults } from '../model/conveniences.ts';
+import { PACKED_CELL_HEADER, Result } from '../model/index.ts';
 import type { Cell, CellType, ScanSpec, Scanner } from '../model/index.ts';
 
-const BATCH_ROWS = 1000;
-
-export interface PageSource {
-  /** Returns the next results, which may be none; null at the end. Calls do not overlap. */
-  fetch(): Promise<readonly Result[] | null>;
-  /** Releases the server's scanner without waiting. Never throws. */
-  close(): void;
-}
-
-export class RemoteScanner implements Scanner {
-  readonly #source: PageSource;
-  readonly #bytesMax: number;
-  #page: readonly Result[] = [];
-  #at = 0;
-  #pages = 0;
-  /** The page that is read ahead while the caller works on the current one. */
-  #ahead: Promise<readonly Result[] | null> | null = null;
-  #filling: Promise<void> | null = null;
-  #isClosed = false;
-  /** Thrown by every later call, because an empty batch would look like the end of the scan. */
-  #failure: { readonly error: unknown } | null = null;
-
-  constructor(source: PageSource, spec: ScanSpec) {
-    this.#source = source;
-    this.#bytesMax = spec.maxResultSizeBytes;
-  }
-
-  get #hasEnded(): boolean {
-    return this.#isClosed && this.#failure === null;
-  }
-
-  toArray(): Promise<Result[]> {
-    return collectResults(this);
-  }
-
-  [Symbol.asyncIterator](): AsyncIterator<Result> {
-    const next = (): Promise<IteratorResult<Result>> => {
-      if (this.#at < this.#page.length) {
-        return Promise.resolve({ done: false, value: this.#page[this.#at++]! });
-      }
-      if (this.#hasEnded) return Promise.resolve({ done: true, value: undefined });
-      return this.#fill().then(next);
-    };
-    return {
-      next,
-      return: async () => {
-        await this.close();
-        return { done: true, value: undefined };
-      },
-    };
-  }
-
-  async nextBatch(count: number = BATCH_ROWS): Promise<Result[]> {
-    if (!Number.isSafeInteger(count) || count < 1) {
-      throw new IllegalArgumentException(`a batch has at least 1 result, not ${count}`);
-    }
-    let results: Result[] = [];
-    for (let bytes = 0; ; await this.#fill()) {
-      const taken = this.#page.slice(this.#at, this.#at + count - results.length);
-      this.#at += taken.length;
-      results = results.length === 0 ? taken : results.concat(taken);
-      if (results.length === count || this.#hasEnded) return results;
-      for (const result of taken) bytes += result.packed.length;
-      if (bytes >= this.#bytesMax) return results;
-    }
-  }
-
-  /** Replaces the exhausted page. Overlapping callers share the wait. */
-  #fill(): Promise<void> {
-    return (this.#filling ??= this.#turnPage().finally(() => (this.#filling = null)));
-  }
-
-  async #turnPage(): Promise<void> {
-    if (this.#failure !== null) throw this.#failure.error;
-    try {
-      const page = await (this.#ahead ?? this.#source.fetch());
-      this.#ahead = null;
-      if (page === null || this.#isClosed) return await this.close();
-      this.#page = page;
-      this.#at = 0;
-      // Many scans end within their first page.
-      if (++this.#pages < 2) return;
-      this.#ahead = this.#source.fetch();
-      this.#ahead.catch(() => undefined); // Thrown when the page is needed.
-    } catch (error) {
-      this.#failure = { error };
-      await this.close();
-      throw error;
-    }
-  }
-
-  async close(): Promise<void> {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#page = [];
-    this.#source.close();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
+/** Returns a scanner that fetches the next page while the caller works on the current one. */
+export function remoteScanner(source: PageSource, spec: ScanSpec): Scanner {
+  let ahead: Promise<readonly Result[] | null> | null = null;
+  let pages = 0;
+  let isClosed = false;
+  const fetch: PageSource['fetch'] = async (count) => {
+    const page = await (ahead ?? source.fetch(count));
+    // Many scans end within their first page.
+    ahead = page === null || isClosed || ++pages < 2 ? null : source.fetch(count);
+    ahead?.catch(() => undefined); // Thrown when the page is needed.
+    return page;
+  };
+  const close = (): void => {
+    isClosed = true;
+    source.close();
+  };
+  return new PagedScanner({ fetch, close }, spec);
 }
 
 /** The rest of a scan, so that a new scanner can continue it with no cell missing or repeated. */

@@ -1,16 +1,18 @@
 /** The public `open`: the engine, transactions, the change feed and backups on one connection. */
 import { LeasedPins, changesOf, followRows } from '../feed/index.ts';
 import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
-import { EmbeddedConnection, openServer, transactOverAll } from '../engine/index.ts';
+import {
+  Caller,
+  EmbeddedConnection,
+  checkUserTable,
+  openServer,
+  transact,
+} from '../engine/index.ts';
 import type { OpenOptions, RegionServer } from '../engine/index.ts';
+import { toTransact } from '../front/index.ts';
 import { FolderLockedException } from '../io/index.ts';
 import { settingsUnder } from '../manifest/index.ts';
-import {
-  IllegalArgumentException,
-  TableNotFoundException,
-  isHiddenTable,
-  requireObject,
-} from '../model/index.ts';
+import { IllegalArgumentException, requireObject } from '../model/index.ts';
 import type {
   Nonce,
   StoreStatus,
@@ -48,8 +50,7 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   }
 
   override table(name: string): Table {
-    if (isHiddenTable(name)) throw new TableNotFoundException(`Table '${name}' was not found`);
-    return super.table(name);
+    return super.table(checkUserTable(name));
   }
 
   /** Returns a handle of a two-phase transaction. Call its `begin` first. */
@@ -59,15 +60,21 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
 
   /**
    * Runs `work` over any rows and tables and commits its writes atomically. `work` runs again after
-   * a conflict. Throws what `work` throws, RowLockedByTransaction, or TransactionConflictException
-   * after `attemptsMax` conflicts.
+   * a conflict. Throws what `work` throws, the error of an operation that it did not handle,
+   * RowLockedByTransaction, or TransactionConflictException after `attemptsMax` conflicts.
    */
-  transact<T>(
+  async transact<T>(
     work: (tx: WideTransaction) => Promise<T>,
     options: WorkOptions = {},
   ): Promise<TransactResult<T>> {
     const { server } = this;
-    return server.track(() => transactOverAll(server, work, options));
+    const caller = { durability: server.durability, client: null };
+    return transact(server, toTransact(work, options), caller, (tx) => work(tx));
+  }
+
+  /** @internal Returns the store for a server's client. A `durability` of 0 stands for the store's. */
+  caller(durability: number): Caller {
+    return new Caller(this.server, durability);
   }
 
   /** @internal Returns the TSO of the commit that had this nonce; null if there was none. */

@@ -39,13 +39,11 @@ export type { TableToPlace } from './admin/schema_changes.ts';
 export { takeTableIds } from './state/table_ids.ts';
 export type { TableIds } from './state/table_ids.ts';
 export { MERGED_FLAG, PART_FLAG, liveRecords, rowsOf } from './state/store_files.ts';
-export {
-  isRowWrittenInMemory,
-  isRowWrittenSince,
-  mayBeWrittenInFiles,
-} from './read/written_since.ts';
-export { transactOverAll } from './transact/transact.ts';
-export { hiddenName } from './state/catalog.ts';
+export { ConflictTest } from './read/conflict_test.ts';
+export { type TableRows, rowSetOf } from './state/row_set.ts';
+export { transact } from './transact/transact.ts';
+export { Caller } from './api/caller.ts';
+export { checkUserTable, hiddenName } from './state/catalog.ts';
 export { TransactView } from './transact/view.ts';
 export { readerStampOf } from './state/file_stamp.ts';
 export { TransactMemory } from './transact/memory.ts';

@@ -4,6 +4,7 @@ import { putLogEnd } from '../manifest/index.ts';
 import type { DataLayout, Edit, FolderClaim, Manifest } from '../manifest/index.ts';
 import { StoreClosedException } from '../model/index.ts';
 import type { FileDescription, RegionDescription, StoreStatus } from '../model/index.ts';
+import { toDurability } from '../mutation/index.ts';
 import type { Oracle } from '../tso/index.ts';
 import type { LogWriter } from '../wal/index.ts';
 import { buildFlushedEdits } from './background/close_policy.ts';
@@ -11,6 +12,7 @@ import { Background } from './background/scheduler.ts';
 import { BulkLoad } from './admin/bulk_load.ts';
 import type { Catalog } from './state/catalog.ts';
 import { CommitQueue } from './commit/commit_queue.ts';
+import { Turns } from './commit/turns.ts';
 import type { BackupHost, MigrationHost, TransactionHost } from './hosts.ts';
 import type { Logger } from './logger.ts';
 import { Installer } from './install/installer.ts';
@@ -77,6 +79,9 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly catalog: Catalog;
   readonly nonces: Nonces;
   readonly queue: CommitQueue;
+  readonly turns: Turns;
+  /** The number of the durability in `settings`. */
+  readonly durability: number;
   readonly rows: RowWriter;
   readonly schema: SchemaChanges;
   readonly reads: Reads;
@@ -120,11 +125,14 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.#lock = deps.lock;
     this.#claim = deps.claim;
     this.queue = this.#createQueue();
+    this.turns = new Turns(this.env);
+    this.durability = toDurability(this.settings.durability);
     this.rows = new RowWriter({
       env: this.env,
       catalog: this.catalog,
       queue: this.queue,
       readPoint: this.readPoint,
+      turns: this.turns,
       publish: this.log === null ? null : (tso) => this.oracle.publish(tso),
     });
     this.pins = new Pins({ manifest: this.manifest, nowMs: () => this.oracle.nowMs() });
@@ -308,7 +316,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     await attempt(async () => {
       await this.splitter.stop();
       await this.schema.settled();
-      await this.queue.recentPuts.settled();
+      await this.rows.settled();
       isFlushed = this.#mayWrite() && (await this.background.flushForClose());
     });
     await attempt(() => this.background.stop());

@@ -262,9 +262,9 @@ export interface TransactResult<T> {
 export interface GroupTransaction {
   get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
   exists(row: Bytes, options?: ReadOptions): Promise<boolean>;
-  /** Returns all matching rows of the region. */
+  /** Returns all matching rows; in `table.transact`, those of its region. */
   scan(options?: ScanOptions): Promise<Result[]>;
-  /** Returns whether the condition holds. The commit is validated against this read. */
+  /** Returns whether the condition holds. A serializable commit is validated against this read. */
   check(row: Bytes, condition: Condition): Promise<boolean>;
   put(row: Bytes, values: Values, options?: PutOptions): void;
   delete(row: Bytes, spec?: DeleteSpec): void;

@@ -1,4 +1,5 @@
 /** A two-phase transaction as its writer holds it: the operations, with its name filled in. */
+import { copyArgument } from './argument_copy.ts';
 import { requireText } from './names.ts';
 import type { Bytes, ReadOptions, ScanOptions } from './requests.ts';
 import type { Result } from './result.ts';
@@ -40,7 +41,7 @@ export class TransactionHandle implements Transaction {
     requireObject(options, 'Options of transaction');
     requireText('label', options.label);
     this.#transactions = transactions;
-    this.#options = options;
+    this.#options = copyArgument(options);
     this.label = options.label;
   }
 
@@ -73,11 +74,13 @@ export class TransactionHandle implements Transaction {
   }
 
   get(table: string, row: Bytes, options?: ReadOptions): Promise<Result | null> {
-    return this.#transactions.read(this.#name, table, (view) => view.get(row, options));
+    const args = copyArgument([row, options] as const);
+    return this.#transactions.read(this.#name, table, (view) => view.get(...args));
   }
 
   scan(table: string, options?: ScanOptions): Promise<Result[]> {
-    return this.#transactions.read(this.#name, table, (view) => view.scan(options));
+    const kept = copyArgument(options);
+    return this.#transactions.read(this.#name, table, (view) => view.scan(kept));
   }
 
   prepare(options?: PrepareOptions): Promise<TransactionAnswer> {

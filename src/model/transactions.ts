@@ -2,21 +2,16 @@
  * The public types of two-phase, interactive and XA transactions. Ids and TSOs are `bigint`, and
  * times are Unix milliseconds.
  */
+import type { GroupTransaction } from './api.ts';
 import { StoreException } from '../io/index.ts';
 import type { Table, TransactResult } from './api.ts';
 import type {
   Bytes,
-  AmountInput,
-  CellInput,
-  Condition,
   DeleteSpec,
   Durability,
-  IncrementOptions,
-  PutOptions,
   ReadOptions,
   ScanOptions,
   Timestamp,
-  Value,
   Values,
 } from './requests.ts';
 import type { Result } from './result.ts';
@@ -244,43 +239,13 @@ export interface WorkOptions {
   readonly durability?: Durability;
   /** Default 50. */
   readonly attemptsMax?: number;
-  /** A label for the commit in the change feed. */
+  /** A label for the commit in the change feed, of at most 300 bytes. */
   readonly label?: string;
 }
 
 /** One table within `connection.transact`. */
-export interface TransactTable {
+export interface TransactTable extends GroupTransaction {
   readonly name: string;
-  get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
-  exists(row: Bytes, options?: ReadOptions): Promise<boolean>;
-  /** Returns all matching rows. */
-  scan(options?: ScanOptions): Promise<Result[]>;
-  /** Returns whether the condition holds. A serializable commit is validated against this read. */
-  check(row: Bytes, condition: Condition): Promise<boolean>;
-  put(row: Bytes, values: Values, options?: PutOptions): void;
-  delete(row: Bytes, spec?: DeleteSpec): void;
-  /** Adds to 8-byte counters and returns the sums: by column, or in the order of the list. */
-  increment(
-    row: Bytes,
-    amounts: Readonly<Record<string, bigint | number>>,
-    options?: IncrementOptions,
-  ): Promise<Readonly<Record<string, bigint>>>;
-  increment(
-    row: Bytes,
-    amounts: readonly AmountInput[],
-    options?: IncrementOptions,
-  ): Promise<bigint[]>;
-  /** Appends bytes to values and returns the new values: by column, or in the order of the list. */
-  append(
-    row: Bytes,
-    values: Readonly<Record<string, Value>>,
-    options?: IncrementOptions,
-  ): Promise<Readonly<Record<string, Uint8Array>>>;
-  append(
-    row: Bytes,
-    values: readonly CellInput[],
-    options?: IncrementOptions,
-  ): Promise<Uint8Array[]>;
 }
 
 /** The reads and writes of `connection.transact`, valid while its `work` runs. */

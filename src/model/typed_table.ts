@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
 import msgpack from 'msgpack-lite';
+import { copyArgument, withDefault } from './argument_copy.ts';
 import type { Table } from './api.ts';
 import { toUtf8 } from '../cell/index.ts';
 import { columnName, familyOfName } from './column_types/attribute.ts';
@@ -230,7 +231,7 @@ export function typedTable<C extends ColumnCodecs>(table: Table, columns: C): Ty
     return values as RowOf<C>;
   };
   async function* rowsOf(options?: ScanOptions): AsyncGenerator<TypedRow<C>> {
-    for await (const result of table.scan({ columns: names, ...options })) {
+    for await (const result of table.scan(withDefault(options, 'columns', names))) {
       yield { row: result.rowText, key: result.row, values: decode(result) };
     }
   }
@@ -242,11 +243,11 @@ export function typedTable<C extends ColumnCodecs>(table: Table, columns: C): Ty
       return table.put(row, given.map(encode), options);
     },
     async get(row, options) {
-      const result = await table.get(row, { columns: names, ...options });
+      const result = await table.get(row, withDefault(options, 'columns', names));
       return result === null ? null : decode(result);
     },
     scan(options) {
-      const rows = rowsOf(options);
+      const rows = rowsOf(copyArgument(options));
       const toArray = async (): Promise<TypedRow<C>[]> => {
         const all: TypedRow<C>[] = [];
         for await (const row of rows) all.push(row);

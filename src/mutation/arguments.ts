@@ -5,6 +5,7 @@ import {
   checkOptionNames,
   requireArray,
   requireObject,
+  shown,
 } from '../model/index.ts';
 import type { Mutation, Nonce, Operation } from '../model/index.ts';
 
@@ -50,7 +51,7 @@ export function nonceBytes(nonce: Nonce): Uint8Array {
   const { group, nonce: number } = nonce;
   for (const part of [group, number]) {
     if (typeof part !== 'bigint' || BigInt.asIntN(64, part) !== part) {
-      throw new IllegalArgumentException(`nonce ${String(part)} is not a 64-bit bigint`);
+      throw new IllegalArgumentException(`nonce ${shown(part)} is not a 64-bit bigint`);
     }
   }
   const bytes = new Uint8Array(16);

@@ -1,5 +1,5 @@
 /** Durability levels as numbers, weakest first. Log records store them: they never change. */
-import { IllegalArgumentException } from '../model/index.ts';
+import { IllegalArgumentException, shown } from '../model/index.ts';
 import type { Durability } from '../model/index.ts';
 
 /** Not logged (HBase: Durability). */
@@ -16,7 +16,7 @@ export function toDurability(word: Durability | undefined): number {
   if (word === undefined || word === 'USE_DEFAULT') return 0;
   const durability = durabilityNumber(word);
   if (durability !== 0) return durability;
-  throw new IllegalArgumentException(`durability '${String(word)}' is unknown`);
+  throw new IllegalArgumentException(`durability ${shown(word)} is unknown`);
 }
 
 /** Returns the number of a descriptor's durability; 0 for USE_DEFAULT and for any other word. */
@@ -34,3 +34,8 @@ export function durabilityNumber(word: string): number {
       return 0;
   }
 }
+
+const WORDS = ['USE_DEFAULT', 'SKIP_WAL', 'ASYNC_WAL', 'SYNC_WAL', 'FSYNC_WAL'] as const;
+
+/** Returns the name of a durability's number. */
+export const durabilityWord = (durability: number): Durability => WORDS[durability]!;

@@ -36,11 +36,10 @@ import {
   toValueBytes,
 } from '../model/index.ts';
 import type { Bytes, Column, Condition, Mutation, Value } from '../model/index.ts';
-import { copyArgument } from '../model/argument_copy.ts';
 import { checkMutations, nonceBytes } from './arguments.ts';
 import { toDurability } from './durability.ts';
 import { MUTATE_APPEND, MUTATE_DELETE, MUTATE_INCREMENT, MUTATE_PUT } from './mutation.ts';
-import type { ByteCondition, ByteMutation, MutateType } from './mutation.ts';
+import type { CallerCondition, CallerMutation, MutateType } from './mutation.ts';
 import { ttlTags } from './tags.ts';
 import {
   addAppendCells,
@@ -65,27 +64,29 @@ const FILTER_CONDITION_MEMBERS: ReadonlySet<string> = new Set(['filter', 'timeRa
  * become tags. Throws IllegalArgumentException, and NoSuchColumnFamilyException for a name that no
  * family can have.
  */
-export function toByteMutation(mutation: Mutation): ByteMutation {
+export function toByteMutation(mutation: Mutation): CallerMutation {
   return convert(mutation, ownRow(rowOf(mutation)));
 }
 
-function rowOf(mutation: Mutation): Bytes {
+/** Returns the row as the caller gave it. */
+export function rowOf(mutation: Mutation): Bytes {
   if ('put' in mutation) return mutation.put;
   if ('delete' in mutation) return mutation.delete;
   return 'increment' in mutation ? mutation.increment : mutation.append;
 }
 
-const ownRow = (row: Bytes): Uint8Array => owned(row, toRow(row));
+/** Returns a checked row that the caller cannot change any more. */
+export const ownRow = (row: Bytes): Uint8Array => owned(row, toRow(row));
 
 /** Returns `bytes`, or a copy if they are the caller's own. */
 const owned = (given: unknown, bytes: Uint8Array): Uint8Array =>
   bytes === given ? Buffer.from(bytes) : bytes;
 
-function convert(mutation: Mutation, row: Uint8Array): ByteMutation {
+function convert(mutation: Mutation, row: Uint8Array): CallerMutation {
   const cells = new CellList();
   if ('put' in mutation) {
     addPutCells(cells, mutation.values, mutation.options);
-    return cells.toMutation(MUTATE_PUT, row, mutation.options);
+    return cells.toMutation(MUTATE_PUT, row, mutation.options, mutation.options?.onHidden);
   }
   if ('delete' in mutation) {
     addDeleteCells(cells, mutation.spec);
@@ -103,7 +104,7 @@ function convert(mutation: Mutation, row: Uint8Array): ByteMutation {
  * Returns the byte form of the mutations of one row. Throws as `toByteMutation`, also for an empty
  * list, and WrongRowIOException for a mutation of another row.
  */
-export function toRowMutations(row: Bytes, mutations: readonly Mutation[]): ByteMutation[] {
+export function toRowMutations(row: Bytes, mutations: readonly Mutation[]): CallerMutation[] {
   checkMutations(mutations);
   const bytes = ownRow(row);
   return mutations.map((mutation) => {
@@ -116,13 +117,20 @@ export function toRowMutations(row: Bytes, mutations: readonly Mutation[]): Byte
 }
 
 /** Returns the byte form of a condition on `row`, which it keeps. Throws IllegalArgumentException. */
-export function toByteCondition(row: Uint8Array, condition: Condition): ByteCondition {
+export function toByteCondition(row: Uint8Array, condition: Condition): CallerCondition {
   requireObject(condition, 'A condition');
   if ('filter' in condition) {
     checkOptionNames(condition, FILTER_CONDITION_MEMBERS, 'a condition');
     const { filter, timeRange } = normalizeRead(condition);
-    const maker = filter === null ? null : filterMaker(copyArgument(filter));
-    return { row, comparison: null, filter: maker, timeRange };
+    const maker = filter === null ? null : filterMaker(filter);
+    return {
+      row,
+      comparison: null,
+      filter: maker,
+      timeRange,
+      givenValue: EMPTY,
+      givenFilter: filter,
+    };
   }
   checkOptionNames(condition, COLUMN_CONDITION_MEMBERS, 'a condition');
   const operator = condition.operator ?? 'EQUAL';
@@ -140,7 +148,7 @@ export function toByteCondition(row: Uint8Array, condition: Condition): ByteCond
     isEmpty: value.length === 0,
   };
   const timeRange = toTimeRange(condition.timeRange, 'timeRange');
-  return { row, comparison, filter: null, timeRange };
+  return { row, comparison, filter: null, timeRange, givenValue: value, givenFilter: null };
 }
 
 /** A cell whose bytes are still the caller's. */
@@ -189,7 +197,12 @@ class CellList implements CellSink {
     });
   }
 
-  toMutation(type: MutateType, row: Uint8Array, options: AnyOptions): ByteMutation {
+  toMutation(
+    type: MutateType,
+    row: Uint8Array,
+    options: AnyOptions,
+    onHidden?: CallerMutation['onHidden'],
+  ): CallerMutation {
     const listed = this.#cells;
     let hasOneTtl = true;
     for (const { ttlMs } of listed) hasOneTtl &&= ttlMs === this.#ttlMs;
@@ -213,6 +226,7 @@ class CellList implements CellSink {
       timeRange: isDelta ? toTimeRange(options?.timeRange, 'timeRange') : ALL_TIME,
       returnResults: options?.returnResults !== false,
       nonce: options?.nonce === undefined ? null : nonceBytes(options.nonce),
+      onHidden,
     };
   }
 }

@@ -4,5 +4,6 @@ export * from './copied_cells.ts';
 export * from './durability.ts';
 export * from './from_values.ts';
 export * from './mutation.ts';
+export * from './table_shape.ts';
 export * from './tags.ts';
 export * from './value_cells.ts';

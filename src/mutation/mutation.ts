@@ -1,7 +1,13 @@
 /** The byte form of row mutations and conditions, shared by the wire protocol and the engine. */
 import { LATEST_HIGH, LATEST_LOW, TYPE_DELETE, timestampAt, u32 } from '../cell/index.ts';
 import type { Comparator } from '../filter/index.ts';
-import type { CompareOperator, FilterMaker, TimeRangeSpec } from '../model/index.ts';
+import type {
+  CompareOperator,
+  FilterInput,
+  FilterMaker,
+  PutOptions,
+  TimeRangeSpec,
+} from '../model/index.ts';
 
 /** HBase's numbers (MutationProto.MutationType). */
 export const MUTATE_APPEND = 0;
@@ -10,6 +16,9 @@ export const MUTATE_PUT = 2;
 export const MUTATE_DELETE = 3;
 export type MutateType =
   typeof MUTATE_APPEND | typeof MUTATE_INCREMENT | typeof MUTATE_PUT | typeof MUTATE_DELETE;
+
+/** The bytes of a commit's label. On disk: a WAL record has room for no more. */
+export const LABEL_BYTES_MAX = 300;
 
 export interface ByteMutation {
   readonly type: MutateType;
@@ -34,6 +43,17 @@ export interface ByteMutation {
   readonly returnResults: boolean;
   /** Group and nonce, 16 bytes; null for none. */
   readonly nonce: Uint8Array | null;
+}
+
+/** A mutation that was converted from a caller's values. */
+export interface CallerMutation extends ByteMutation {
+  readonly onHidden: PutOptions['onHidden'];
+}
+
+/** A condition that was converted from a caller's values. It keeps copies of them for a client. */
+export interface CallerCondition extends ByteCondition {
+  readonly givenValue: Uint8Array;
+  readonly givenFilter: FilterInput | null;
 }
 
 /** What must hold for mutations to be made. */

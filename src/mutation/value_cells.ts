@@ -166,7 +166,9 @@ function addValues(
       checkOptionNames(cell, CELL_MEMBERS, 'a cell');
       stampListed(sink, cell, ts, ttlMs);
       const column = [cell.family, cell.qualifier] as const;
-      sink.add(column, TYPE_PUT, cell.value, valueLength(cell.value, column));
+      // A getter may return another value, of another length, each time.
+      const { value } = cell;
+      sink.add(column, TYPE_PUT, value, valueLength(value, column));
     }
     return values.length;
   }

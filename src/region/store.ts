@@ -3,7 +3,7 @@
  * a flush and in store files; a read merges them, newest first. Cells that a flush or compaction
  * dropped are in history files, which only reads as of an earlier TSO use. A store is immutable.
  */
-import { NO_BYTES } from '../cell/index.ts';
+import { NO_BYTES, isLess } from '../cell/index.ts';
 import type { CellSource } from '../cell/index.ts';
 import type { KeyHash } from '../hfile/index.ts';
 import type { FamilySettings } from '../model/index.ts';
@@ -90,6 +90,13 @@ export class Store {
   /** The store files and the history files. */
   get allFiles(): StoreFile[] {
     return [...this.files, ...this.history.map(({ file }) => file)];
+  }
+
+  /** Returns whether a store file or a history file has a cell with a write number above this. */
+  hasFileAbove(high: number, low: number): boolean {
+    const isAbove = ({ info }: StoreFile): boolean =>
+      isLess(high, low, info.maxWriteHigh ?? 0, info.maxWriteLow ?? 0);
+    return this.files.some(isAbove) || this.history.some(({ file }) => isAbove(file));
   }
 
   /**

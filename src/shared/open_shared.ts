@@ -5,14 +5,16 @@ import type { StoreOptions } from '../embedded/index.ts';
 import { settingsOf } from '../engine/index.ts';
 import { realEnv } from '../io/index.ts';
 import { IllegalArgumentException, requireObject, shown } from '../model/index.ts';
-import { durabilityNumber, toDurability } from '../mutation/index.ts';
 import { checkTransactionKnobs } from '../txn/index.ts';
 import { Membership } from './membership.ts';
 
 /** They describe one open, and a takeover could come at any time. */
 const ONLY_FOR_OPEN = ['address', 'env', 'salvage', 'tsoFloor'] as const;
 
-/** The options of `open` apply to all callers while this one is the holder. */
+/**
+ * `durability` applies to this caller's writes, whoever holds the folder. The other options of `open`
+ * apply to all callers while this one is the holder.
+ */
 export interface SharedOptions extends Omit<StoreOptions, (typeof ONLY_FOR_OPEN)[number]> {
   /** How long the open, or an operation, waits for a holder in another process. Default 180,000. */
   readonly timeoutMs?: number;
@@ -22,8 +24,7 @@ export interface SharedOptions extends Omit<StoreOptions, (typeof ONLY_FOR_OPEN)
  * Opens the store in `folder` together with other callers, creating it if absent. The first caller
  * holds the store and serves the later ones, of which one takes over when it closes or dies. An
  * idle connection keeps no process alive. Throws as `open` does; FolderLockedException if the
- * folder's holder does not share it or cannot be reached, TimeoutException if it is stalled, and
- * IllegalArgumentException if its durability is weaker than the one that the options name.
+ * folder's holder does not share it or cannot be reached, and TimeoutException if it is stalled.
  */
 export async function openShared(
   folder: string,
@@ -38,28 +39,8 @@ export async function openShared(
   checkStoreOptions(storeOptions);
   const env = realEnv({ workersMax: 0 });
   const membership = new Membership(env.fs.absolute!(folder), storeOptions, env);
-  const connection = new FolderConnection(membership, await membership.join(timeoutMs), timeoutMs);
-  try {
-    await checkDurability(connection, folder, storeOptions);
-  } catch (error) {
-    await connection.close();
-    throw error;
-  }
-  return connection;
-}
-
-/** The holder's default applies to all, so a caller could lose writes that it believes durable. */
-async function checkDurability(
-  connection: SharedConnection,
-  folder: string,
-  { durability: wanted }: StoreOptions,
-): Promise<void> {
-  if (wanted === undefined || connection.isHolder) return;
-  const { durability } = await connection.status();
-  if (durabilityNumber(durability) >= toDurability(wanted)) return;
-  throw new IllegalArgumentException(
-    `cannot open ${folder} with durability ${wanted}: its holder has ${durability}, which applies to all callers. Give all the same`,
-  );
+  const serverId = await membership.join(timeoutMs);
+  return new FolderConnection(membership, serverId, timeoutMs, storeOptions.durability);
 }
 
 /** A caller that joins a holder must not learn of its mistake only when it takes over. */

@@ -6,21 +6,13 @@
  * The commit step cannot read files, so `look` reads them before it. `confirm` then checks in the
  * step what has happened since, and asks for another `look` if the memstores cannot tell.
  */
-import { ROW_AT, compareBytes, compareRanges, u16, joinHalves } from '../cell/index.ts';
-import type { TransactionHost, TableState } from '../engine/index.ts';
-import {
-  isIntended,
-  isRowWrittenInMemory,
-  isRowWrittenSince,
-  mayBeWrittenInFiles,
-} from '../engine/index.ts';
+import { ROW_AT, compareBytes, compareRanges, highOf, lowOf, u16 } from '../cell/index.ts';
+import type { TransactionHost, TableRows, TableState } from '../engine/index.ts';
+import { ConflictTest, isIntended, rowSetOf } from '../engine/index.ts';
 import { TransactionException } from '../model/index.ts';
 import type { CellGroup } from './cells.ts';
 import type { Registry } from './registry.ts';
 import type { Txn } from './txn.ts';
-
-/** If new files keep arriving, after this many looks a row in their key range is a conflict. */
-const LOOKS_MAX = 16;
 
 export class Conflict extends Error {
   readonly refusal: TransactionException;
@@ -50,15 +42,12 @@ export class ConflictCheck {
   readonly #server: TransactionHost;
   readonly #registry: Registry;
   readonly #txn: Txn;
-  /** No commit up to this TSO conflicts, so the next look reads only files with newer ones. */
-  #clearTo: bigint;
-  #looks = 0;
+  #test: ConflictTest | null = null;
 
   constructor(deps: { readonly server: TransactionHost; readonly registry: Registry }, txn: Txn) {
     this.#server = deps.server;
     this.#registry = deps.registry;
     this.#txn = txn;
-    this.#clearTo = txn.facts.startTso ?? 0n;
   }
 
   /** Throws Conflict and RowLockedByTransaction. */
@@ -67,13 +56,7 @@ export class ConflictCheck {
       for (const { table, row } of this.#intendedRows()) await table.intents!.free(row);
       return;
     }
-    // Use the read point, not `applied`: a bulk load has its TSO before the regions have its files.
-    const { high, low } = this.#server.readPoint;
-    for (const { table, row } of this.#rows()) {
-      if (await isRowWrittenSince(table, row, this.#clearTo)) throw this.#written(table);
-    }
-    this.#clearTo = joinHalves(high, low);
-    this.#looks++;
+    await this.#testWrites();
   }
 
   /** Runs in the commit step. Throws Conflict and LookAgain. */
@@ -88,16 +71,25 @@ export class ConflictCheck {
       if (other !== undefined) {
         throw new Conflict(this.#txn, `a row of ${table.name} is prepared by ${other.facts.label}`);
       }
-      if (isRowWrittenInMemory(table, row, this.#clearTo)) throw this.#written(table);
-      if (mayBeWrittenInFiles(table, row, this.#clearTo)) {
-        if (this.#looks >= LOOKS_MAX) throw this.#written(table);
-        throw new LookAgain(this.#server.readPoint.whenAllApplied());
-      }
     }
+    const wait = this.#testWrites();
+    if (wait === null) return;
+    // If the read fails, the next look repeats it and throws its error.
+    throw new LookAgain(wait.catch(() => undefined));
   }
 
-  #written(table: TableState): Conflict {
-    return new Conflict(this.#txn, `a row of ${table.name} was written since its start`);
+  /** Returns as `ConflictTest#update` does. Throws Conflict. */
+  #testWrites(): Promise<void> | null {
+    if (this.#test === null) {
+      const written: TableRows = new Map();
+      for (const { table, row } of this.#rows()) rowSetOf(written, table).add(row);
+      const since = this.#txn.facts.startTso ?? 0n;
+      this.#test = new ConflictTest(this.#server, written, highOf(since), lowOf(since));
+    }
+    const wait = this.#test.update();
+    const [table] = this.#test.found.keys();
+    if (wait !== null || table === undefined) return wait;
+    throw new Conflict(this.#txn, `a row of ${table.name} was written since its start`);
   }
 
   *#rows(): Generator<TableRow> {

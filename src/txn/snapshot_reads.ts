@@ -1,6 +1,7 @@
 /** Reads of an OPEN snapshot transaction: its own loads over the store as of its start. */
+import { OperationList, transactionTable } from '../front/index.ts';
 import { timestampAt, highOf, lowOf } from '../cell/index.ts';
-import { TransactMemory, TransactView, hasSameVersion } from '../engine/index.ts';
+import { TransactMemory, TransactView } from '../engine/index.ts';
 import type { RegionServer } from '../engine/index.ts';
 import { replaceLatest } from '../hfile/index.ts';
 import { TransactionException } from '../model/index.ts';
@@ -19,7 +20,7 @@ interface Start {
 }
 
 /**
- * Runs `read`, again if a region was split or merged under it. The first read after a load folds all that was loaded. Throws
+ * Runs `read`, again if the table has changed under it. The first read after a load folds all that was loaded. Throws
  * UNSUPPORTED_IN_TRANSACTION without snapshot isolation, TXN_CONFLICT if the table was altered since the start, SnapshotTooOld.
  */
 export async function readSnapshot<T>(
@@ -58,16 +59,16 @@ export async function readSnapshot<T>(
     );
     const memory = new TransactMemory(server);
     const view = new TransactView(
-      { server, ...start, isOver: () => false, memory },
+      { server, tso: startTso, moment: start, memory },
       table,
       null,
       own,
     );
     try {
-      const answer = await read(view);
-      if (hasSameVersion(view.seen)) return answer;
+      const answer = await read(transactionTable(new OperationList(), view));
+      if (view.isCurrent) return answer;
     } catch (error) {
-      if (hasSameVersion(view.seen)) throw error;
+      if (view.isCurrent) throw error;
     } finally {
       memory.release();
     }

@@ -68,7 +68,6 @@ export const TSO_AT = 24;
 export const SKIPPED_AT = 32;
 export const RECORD_HEADER_SIZE = 48;
 export const NONCE_SIZE = 16;
-export const LABEL_BYTES_MAX = 300;
 export const RECORD_LENGTH_MAX = 0x3fffffff;
 export const GROUP_HEADER_SIZE = 12;
 export const CELL_HEADER_SIZE = 4;

@@ -1,4 +1,5 @@
 /** Encodes records into a batch, without allocation: `begin`, then `group` and `cell`, then `end`. */
+import { LABEL_BYTES_MAX } from '../mutation/index.ts';
 import { NO_WORDS, WORD_COPY_MAX, copyBytes, copyWords, putU64 } from '../cell/index.ts';
 import { invariant } from '../io/index.ts';
 import type { Batch } from './batch.ts';
@@ -12,7 +13,6 @@ import {
   FLAGS_AT,
   GROUP_HEADER_SIZE,
   KIND_AT,
-  LABEL_BYTES_MAX,
   LABEL_LENGTH_AT,
   LENGTH_AT,
   NONCE_SIZE,

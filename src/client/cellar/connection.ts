@@ -1,4 +1,6 @@
 /** A connection to a Cellar server: the asynchronous methods of the embedded API. */
+import { toRead, toScan, toTransact } from '../../front/index.ts';
+import { withDefault } from '../../model/argument_copy.ts';
 import type { Change, ChangesOptions } from '../../model/change.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
 import type {
@@ -26,13 +28,13 @@ import type { ReadableTransactions } from '../../model/transaction_handle.ts';
 import type { ClusterConnection } from '../cluster/connection.ts';
 import { parseLimits } from '../options.ts';
 import type { OperationLimits } from '../options.ts';
+import { readOptions, scanOptions } from './arguments.ts';
 import { serverBackups } from './backups.ts';
 import { changesRemotely } from './changes.ts';
 import type { Invoker } from './invoker.ts';
-import { sendableRead } from './reads.ts';
 import { serverReads, serverTable } from './table.ts';
 import type { ServerSnapshotTable, ServerTable } from './table.ts';
-import { transactRemotely } from './transact.ts';
+import { RemoteTransactor } from './transact.ts';
 
 export interface ServerSnapshot extends Omit<PinnedSnapshot, 'table'> {
   table(name: string): ServerSnapshotTable;
@@ -132,8 +134,10 @@ export class ExtensionConnection {
   readonly transactions: ReadableTransactions;
   readonly backups: ServerConnection['backups'];
   readonly #invoker: Invoker;
+  readonly #transactor: RemoteTransactor;
 
-  constructor(invoker: Invoker, serverId: string) {
+  constructor(invoker: Invoker, serverId: string, original?: ExtensionConnection) {
+    this.#transactor = original === undefined ? new RemoteTransactor() : original.#transactor;
     this.#invoker = invoker;
     this.backups = serverBackups(invoker);
     this.admin = {
@@ -155,15 +159,15 @@ export class ExtensionConnection {
       read: async (name, table, read) =>
         read({
           get: (row, options) =>
-            invoker.read(['transactions'], 'get', name, table, row, sendableRead(options)),
+            invoker.read(['transactions'], 'get', name, table, row, readOptions(toRead(options))),
           scan: (options) =>
-            invoker.read(['transactions'], 'scan', name, table, sendableRead(options)),
+            invoker.read(['transactions'], 'scan', name, table, scanOptions(toScan(options))),
         }),
     };
   }
 
   table(name: string): ServerTable {
-    return serverTable(this.#invoker, name);
+    return serverTable(this.#invoker, this.#transactor, name);
   }
 
   tso(): Promise<bigint> {
@@ -216,7 +220,7 @@ export class ExtensionConnection {
     let isReleased = false;
     const asOf = <T extends ReadOptions>(options: T | undefined): T => {
       if (isReleased) throw new DoNotRetryIOException(`the snapshot at ${tso} was released`);
-      return { asOf: tso, ...options } as T;
+      return withDefault(options, 'asOf', tso);
     };
     const release = async (): Promise<void> => {
       if (isReleased) return;
@@ -238,16 +242,11 @@ export class ExtensionConnection {
     return new TransactionHandle(this.transactions, options);
   }
 
-  transact<T>(
+  async transact<T>(
     work: (tx: WideTransaction) => Promise<T>,
     options?: WorkOptions,
   ): Promise<TransactResult<T>> {
-    return transactRemotely(
-      this.#invoker,
-      [null, null, options],
-      work,
-      (attempt): WideTransaction => attempt,
-    );
+    return this.#transactor.run(this.#invoker, toTransact(work, options), work);
   }
 
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void, void> {
@@ -268,8 +267,13 @@ export class CellarConnection extends ExtensionConnection implements ServerConne
   readonly native: ClusterConnection;
   readonly #invoker: Invoker;
 
-  constructor(invoker: Invoker, native: ClusterConnection, serverId: string) {
-    super(invoker, serverId);
+  constructor(
+    invoker: Invoker,
+    native: ClusterConnection,
+    serverId: string,
+    original?: CellarConnection,
+  ) {
+    super(invoker, serverId, original);
     this.#invoker = invoker;
     this.native = native;
   }
@@ -280,6 +284,7 @@ export class CellarConnection extends ExtensionConnection implements ServerConne
       invoker,
       this.native.withOptions(limits),
       this.transactions.serverId,
+      this,
     );
   }
 

@@ -1,11 +1,14 @@
 /** A connection to a shared folder: through its holder's socket, or directly while it is the holder. */
 import { realEnv } from '../../io/index.ts';
+import type { Durability } from '../../model/index.ts';
+import { FSYNC_WAL } from '../../mutation/index.ts';
 import { parseSettings } from '../options.ts';
 import { Session } from '../rpc/session.ts';
 import { ExtensionConnection } from './connection.ts';
 import type { ServerConnection } from './connection.ts';
 import { Invoker } from './invoker.ts';
-import type { SharedFolder } from './invoker.ts';
+import { Link } from './link.ts';
+import type { SharedFolder } from './link.ts';
 
 /** The asynchronous API of a store that several callers have open. It is the same for all. */
 export interface SharedConnection extends Omit<
@@ -23,18 +26,27 @@ export class FolderConnection extends ExtensionConnection implements SharedConne
   #closing: Promise<void> | null = null;
 
   /** `timeoutMs` bounds each operation that goes through the socket. */
-  constructor(folder: SharedFolder, serverId: string, timeoutMs: number) {
+  constructor(
+    folder: SharedFolder,
+    serverId: string,
+    timeoutMs: number,
+    named: Durability = 'USE_DEFAULT',
+  ) {
     const settings = parseSettings({
       timeoutMs,
       // Calls wait in the channel, in their order, until there is a holder.
       connectTimeoutMs: Infinity,
       callTimeoutMs: Infinity,
       retryWrites: true,
+      durability: named,
       dial: (signal) => folder.dial(signal),
     });
     const session = new Session(settings, realEnv({ workersMax: 0 }));
     const address = { host: '', port: 0, key: `the holder of ${folder.path}` };
-    super(new Invoker(session, address, {}, { timeoutMs, signal: undefined }, folder), serverId);
+    // The default of `open`, which this caller's writes have while it is the holder.
+    const durability = settings.durability || FSYNC_WAL;
+    const link = new Link(session, { address, authorization: undefined, folder, durability });
+    super(new Invoker(link, { timeoutMs, signal: undefined }), serverId);
     this.#folder = folder;
   }
 

@@ -1,11 +1,30 @@
 /** A table on a Cellar server. Each method is the embedded table's, run there. */
-import { isBytes, toError } from '../../io/index.ts';
-import type { HiddenPut, PutOptions, ReadOptions, Table } from '../../model/index.ts';
+import { mapKeyOf } from '../../cell/index.ts';
+import {
+  checkAndMutateAll,
+  checkExplainTarget,
+  sendBatch,
+  toCheckedWrite,
+  toRead,
+  toRegionTransact,
+  toRequest,
+  toRowWrite,
+  toRows,
+  toRowsWrite,
+  toScan,
+  toWrite,
+} from '../../front/index.ts';
+import type { BatchRequest, WriteRequest } from '../../front/index.ts';
+import { toError } from '../../io/index.ts';
+import type { Bytes, Operation, OperationOutcome, ReadOptions, Table } from '../../model/index.ts';
 import { batchWith } from '../../model/conveniences.ts';
+import { ownRow } from '../../mutation/index.ts';
+import type { HiddenReport } from '../../wire/extension/index.ts';
+import { WriteArguments, readOptions, scanOptions } from './arguments.ts';
+import type { MethodCall } from './arguments.ts';
 import type { Invoker } from './invoker.ts';
-import { addNonces } from './nonces.ts';
-import { scanRemotely, sendableRead } from './reads.ts';
-import { transactRemotely } from './transact.ts';
+import { scanRemotely } from './scan.ts';
+import type { RemoteTransactor } from './transact.ts';
 
 /** Every method of `Table` but the synchronous one. */
 export type ServerTable = Omit<Table, 'getSync'>;
@@ -21,90 +40,133 @@ export function serverReads(
   adapt: <T extends ReadOptions>(options: T | undefined) => T | undefined = (options) => options,
 ): ServerSnapshotTable {
   const target = ['table', name] as const;
-  const sent = (options: ReadOptions | undefined): unknown => sendableRead(adapt(options));
+  const ofRead = (options?: ReadOptions): unknown => readOptions(toRead(adapt(options)));
+  const ofScan = (options?: ReadOptions): unknown => scanOptions(toScan(adapt(options)));
+  const ofRow = (row: Bytes): Bytes => (invoker.isDirect ? row : ownRow(row));
+  const read = <T>(method: string, args: () => unknown[]): Promise<T> =>
+    whileOpen(invoker, () => invoker.invoke({ target, method, args: args(), isRepeatable: true }));
   return {
     name,
-    get: (row, options) => {
-      try {
-        return invoker.read(target, 'get', row, sent(options));
-      } catch (error) {
-        return Promise.reject(toError(error));
-      }
-    },
-    getMany: async (rows, options) => invoker.read(target, 'getMany', rows, sent(options)),
-    exists: async (row, options) => invoker.read(target, 'exists', row, sent(options)),
-    count: async (options) => invoker.read(target, 'count', sent(options)),
-    scan: (options) => scanRemotely(invoker, name, adapt(options)),
-    explain: async (read) =>
-      invoker.read(
-        target,
-        'explain',
-        'scan' in read
-          ? { ...read, scan: sent(read.scan) }
-          : { ...read, options: sent(read.options) },
-      ),
+    get: (row, options) => read('get', () => [ofRow(row), ofRead(options)]),
+    getMany: (rows, options) => read('getMany', () => [toRows(rows), ofRead(options)]),
+    exists: (row, options) => read('exists', () => [ofRow(row), ofRead(options)]),
+    count: (options) => read('count', () => [ofScan(options)]),
+    scan: (options) => scanRemotely(invoker, name, toScan(adapt(options))),
+    explain: (given) =>
+      read('explain', () => {
+        const wanted = checkExplainTarget(given);
+        if ('scan' in wanted) return [{ scan: ofScan(wanted.scan) }];
+        return [{ get: ownRow(wanted.get), options: ofRead(wanted.options) }];
+      }),
   };
 }
 
-export function serverTable(invoker: Invoker, name: string): ServerTable {
+export function serverTable(
+  invoker: Invoker,
+  transactor: RemoteTransactor,
+  name: string,
+): ServerTable {
   const target = ['table', name] as const;
-  const withNonces = (method: string, args: unknown[]): unknown[] | null =>
-    invoker.repeatsWrites ? addNonces(method, args, invoker.session) : null;
-  const send = <T>(method: string, ...args: unknown[]): Promise<T> => {
-    const marked = withNonces(method, args);
-    if (marked === null) return invoker.write(target, method, ...args);
-    return invoker.writeWithNonces(target, method, ...marked);
-  };
-  /** Calls a write whose arguments may hold `onHidden` callbacks or filters. */
-  const write = async <T>(method: string, ...args: unknown[]): Promise<T> => {
-    const listeners: Listener[] = [];
-    const sent = args.map((argument) => sendable(argument, listeners));
-    if (listeners.length === 0) return send(method, ...sent);
-    const marked = withNonces(method, sent);
-    const [value, hidden] = await invoker[marked === null ? 'write' : 'writeWithNonces']<
-      [T, [number, HiddenPut][]]
-    >(['session'], 'reporting', name, method, marked ?? sent);
-    for (const [index, put] of hidden) listeners[index]!(put);
-    return value;
-  };
+  const send = <T>(request: () => WriteRequest): Promise<T> =>
+    whileOpen(invoker, () => {
+      const write = new RemoteWrite(invoker, name);
+      return write.send(write.arguments.call(write.add(request())));
+    });
+  // In a folder's holder, the embedded table makes the request itself.
+  const write = <T>(method: string, args: unknown[], request: () => WriteRequest): Promise<T> =>
+    invoker.isDirect ? invoker.write(target, method, ...args) : send(request);
+  const batch = (operations: readonly Operation[]): Promise<OperationOutcome[]> =>
+    whileOpen(invoker, () => {
+      if (invoker.isDirect && Array.isArray(operations) && operations.every(hasNoFilter)) {
+        return invoker.write(target, 'batch', operations);
+      }
+      const write = new RemoteWrite(invoker, name);
+      const accept = (one: Operation): unknown =>
+        write.arguments.operation(write.add(toRequest(one)));
+      return sendBatch(operations, accept, (accepted) => write.send(['batch', accepted]));
+    });
   return {
     ...serverReads(invoker, name),
     put: (row, values, options) =>
-      options?.onHidden === undefined
-        ? send('put', row, values, options)
-        : write<[{ ok: boolean; tso: bigint; error: Error }]>('batch', [
-            { put: row, values, options },
-          ]).then(([outcome]) => (outcome.ok ? outcome.tso : Promise.reject(outcome.error))),
-    delete: (...args) => send('delete', ...args),
-    increment: (...args) => send('increment', ...args),
-    append: (...args) => send('append', ...args),
-    batch: (operations, options = {}) => batchWith(options, () => write('batch', operations)),
-    mutateRow: (...args) => write('mutateRow', ...args),
-    mutateRows: (mutations) => write('mutateRows', mutations),
-    checkAndMutate: (...args) => write('checkAndMutate', ...args),
-    checkAndMutateAll: (checks) => write('checkAndMutateAll', checks),
-    transact: (region, work, options) =>
-      transactRemotely(invoker, [name, region, options], work, (attempt) => attempt.view(null)),
+      write('put', [row, values, options], () => toWrite({ put: row, values, options })),
+    delete: (row, spec) => write('delete', [row, spec], () => toWrite({ delete: row, spec })),
+    increment: (row, amounts, options) =>
+      write('increment', [row, amounts, options], () =>
+        toWrite({ increment: row, amounts, options }),
+      ),
+    append: (row, values, options) =>
+      write('append', [row, values, options], () => toWrite({ append: row, values, options })),
+    mutateRow: (row, list) => write('mutateRow', [row, list], () => toRowWrite(row, list)),
+    mutateRows: (list) => write('mutateRows', [list], () => toRowsWrite(list)),
+    checkAndMutate: (row, condition, action) => send(() => toCheckedWrite(row, condition, action)),
+    batch: (operations, options = {}) => batchWith(options, () => batch(operations)),
+    checkAndMutateAll: (checks) => checkAndMutateAll(checks, batch),
+    transact: async (region, work, options) =>
+      transactor.run(invoker, toRegionTransact(name, region, work, options), work),
   };
 }
 
-type Listener = NonNullable<PutOptions['onHidden']>;
-
-/** The members through which operations, conditions and their options nest. */
-const NESTING = ['options', 'mutations', 'action', 'condition'] as const;
-
-/** Replaces each `onHidden` by its index in `listeners`, and refuses filters that are code. */
-function sendable(value: unknown, listeners: Listener[]): unknown {
-  if (Array.isArray(value)) return value.map((item) => sendable(item, listeners));
-  if (typeof value !== 'object' || value === null || isBytes(value)) return value;
-  let part = value as Readonly<Record<string, unknown>>;
-  sendableRead(part);
-  const { onHidden } = part;
-  if (typeof onHidden === 'function') {
-    part = { ...part, onHidden: { listener: listeners.push(onHidden as Listener) - 1 } };
+/** Returns what `call` returns, and rejects if it throws or the connection is closed. */
+function whileOpen<T>(invoker: Invoker, call: () => Promise<T>): Promise<T> {
+  try {
+    invoker.session.checkOpen();
+    return call();
+  } catch (error) {
+    return Promise.reject(toError(error));
   }
-  for (const member of NESTING) {
-    if (part[member] !== undefined) part = { ...part, [member]: sendable(part[member], listeners) };
+}
+
+/** A holder refuses filters that are code too, because its role may change at any time. */
+const hasNoFilter = (one: unknown): boolean =>
+  typeof one === 'object' && one !== null && !('get' in one || 'checkAndMutate' in one);
+
+/** One call of a table's method that writes. */
+class RemoteWrite {
+  readonly arguments: WriteArguments;
+  readonly #invoker: Invoker;
+  readonly #table: string;
+  readonly #requests: BatchRequest[] = [];
+
+  constructor(invoker: Invoker, table: string) {
+    this.#invoker = invoker;
+    this.#table = table;
+    this.arguments = new WriteArguments(invoker.repeatsWrites ? invoker.session : null);
   }
-  return part;
+
+  add<R extends BatchRequest>(request: R): R {
+    this.#requests.push(request);
+    return request;
+  }
+
+  /** Returns the method's result, after it has called the `onHidden` of the puts. */
+  send<T>([method, ...args]: MethodCall): Promise<T> {
+    const invoker = this.#invoker;
+    const requests = this.#requests;
+    const { listeners } = this.arguments;
+    const isRepeatable = invoker.repeatsWrites && !writesAfterReading(requests) && 'write';
+    const needsDefault = requests.some(
+      (one) => one.kind !== 'get' && one.mutations.some(({ durability }) => durability === 0),
+    );
+    const target = ['table', this.#table] as const;
+    const call = { target, method, args, isRepeatable, requests, needsDefault } as const;
+    if (listeners.length === 0) return invoker.invoke(call);
+    const reporting = { method: 'reporting', args: [this.#table, method, args] };
+    return invoker
+      .invoke<[T, HiddenReport[]]>({ ...call, ...reporting, target: ['session'] })
+      .then(([value, hidden]) => {
+        for (const [index, put] of hidden) listeners[index]!(put);
+        return value;
+      });
+  }
+}
+
+/** In a repeat of such a batch, a get or a condition would see the write that follows it. */
+function writesAfterReading(requests: readonly BatchRequest[]): boolean {
+  if (requests.length === 1) return false;
+  const read = new Set<string>();
+  for (const { kind, row } of requests) {
+    if (kind !== 'get' && read.size > 0 && read.has(mapKeyOf(row))) return true;
+    if (kind === 'get' || kind === 'checkAndMutate') read.add(mapKeyOf(row));
+  }
+  return false;
 }

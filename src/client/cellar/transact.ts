@@ -1,141 +1,100 @@
 /**
- * Interactive transactions on a Cellar server. The server runs the embedded transaction and waits
- * within its work while the client runs the caller's. Puts and deletes travel with the next call.
+ * Interactive transactions on a Cellar server. The server runs the embedded transaction, with its
+ * conflicts and turns, and waits within each attempt while the client runs the caller's work.
  */
-import { IllegalArgumentException, shown } from '../../model/index.ts';
-import type {
-  Bytes,
-  GroupTransaction,
-  IncrementOptions,
-  Nonce,
-  TransactResult,
-  TransactTable,
-  WideTransaction,
-} from '../../model/index.ts';
-import { copyArgument } from '../../model/argument_copy.ts';
-import { toByteMutation } from '../../mutation/index.ts';
-import type { QueuedWrite, TransactStep } from '../../wire/extension/index.ts';
+import type { TransactRequest, WorkOutcome } from '../../front/index.ts';
+import { currentScope, runInScope } from '../../io/index.ts';
+import type { Nonce, TransactResult } from '../../model/index.ts';
+import { durabilityWord } from '../../mutation/index.ts';
+import type { TableShapes, TransactStep } from '../../wire/extension/index.ts';
 import { ConnectionException } from '../errors.ts';
+import { nonceOf } from './arguments.ts';
 import type { Invoker } from './invoker.ts';
-import { sendableRead } from './reads.ts';
+import { RemoteAttempt } from './transact_attempt.ts';
 
-const SESSION = ['session'] as const;
 /** Work that makes its holder or server die must not do so for ever. */
 const LOSSES_MAX = 10;
+/**
+ * Transactions of a connection that may be waiting for a turn. Each has an unanswered call, and a
+ * server that has 1,000 of those would not read the calls of the transaction whose turn it is.
+ */
+const CONTENDERS_MAX = 500;
 
-export class RemoteAttempt implements WideTransaction {
-  readonly #invoker: Invoker;
-  readonly #id: string;
-  readonly #writes: QueuedWrite[] = [];
-  /** Those that the commit may have; undefined if a lost transaction is not run again. */
-  readonly #nonces: Nonce[] | undefined;
-  #isOver = false;
+type Work<T> = (tx: never) => Promise<T>;
 
-  constructor(invoker: Invoker, id: string, nonce: Nonce | undefined) {
-    const own = nonce === undefined ? [] : [nonce];
-    this.#nonces = invoker.session.settings.retryWrites ? own : undefined;
-    this.#invoker = invoker;
-    this.#id = id;
-  }
+/** The transactions of one connection, and of its views with other limits. */
+export class RemoteTransactor {
+  /** The server sends them again only when they have changed. */
+  #shapes: TableShapes | null = null;
+  #contenders = 0;
+  readonly #waiting: (() => void)[] = [];
 
-  table(name: string): TransactTable {
-    return { name, ...this.view(name) };
-  }
-
-  /** Returns the operations on a table; null stands for the table of `table.transact`. */
-  view(table: string | null): GroupTransaction {
-    const call = async <T>(method: string, ...args: unknown[]): Promise<T> => {
-      this.#checkRunning();
-      // If the socket is lost, so is the transaction: the repeated call fails with that.
-      return this.#invoker.read(
-        SESSION,
-        'transactCall',
-        this.#id,
-        this.#writes.splice(0),
-        table,
-        method,
-        args,
+  /**
+   * Runs `work` until the server commits it, and `close` waits for that. With `retryWrites`, work whose
+   * transaction was lost with its socket runs again. Throws as `Connection#transact` does.
+   */
+  run<T>(base: Invoker, request: TransactRequest, work: Work<T>): Promise<TransactResult<T>> {
+    return base.session.run('transact', base.limits, async () => {
+      const invoker = base.withinOperation();
+      const counts = { attempts: 0 };
+      let nonce = request.nonce === null ? undefined : nonceOf(request.nonce);
+      for (let losses = 0; losses < LOSSES_MAX; losses++) {
+        if (invoker.repeatsWrites) nonce ??= invoker.session.takeNonce();
+        const result = await this.#runOnSocket(invoker, request, work, nonce, counts);
+        if (result !== null) return result;
+      }
+      throw new ConnectionException(
+        `a transaction lost its connection ${LOSSES_MAX} times, and was not committed`,
       );
-    };
-    const queue = (write: QueuedWrite): void => {
-      this.#checkRunning();
-      this.#writes.push(copyArgument(write));
-    };
-    const noted = <T extends { readonly nonce?: Nonce } | undefined>(options: T): T => {
-      if (options?.nonce !== undefined) this.#nonces?.push({ ...options.nonce });
-      return options;
-    };
-    return {
-      get: async (row, options) => call('get', row, sendableRead(options)),
-      exists: async (row, options) => call('exists', row, sendableRead(options)),
-      scan: async (options) => call('scan', sendableRead(options)),
-      check: (...args) => call('check', ...args),
-      increment: (row: Bytes, amounts: unknown, options?: IncrementOptions) =>
-        call<never>('increment', row, amounts, noted(options)),
-      append: (row: Bytes, values: unknown, options?: IncrementOptions) =>
-        call<never>('append', row, values, noted(options)),
-      put(row, values, options = {}) {
-        toByteMutation({ put: row, values, options });
-        queue([table, 'put', row, values, noted(options)]);
-      },
-      delete(row, spec = {}) {
-        toByteMutation({ delete: row, spec });
-        queue([table, 'delete', row, noted(spec)]);
-      },
-    };
+    });
   }
 
-  #checkRunning(): void {
-    if (this.#isOver) throw new IllegalArgumentException('the transaction is over');
-  }
-
-  /** Ends the work, and returns what the server made of it. */
-  finish(hasFailed: boolean): Promise<TransactStep> {
-    this.#isOver = true;
-    const nonces = this.#nonces;
-    if (hasFailed) return this.#invoker.read(SESSION, 'transactEnd', this.#id, null, nonces && []);
-    const how = nonces === undefined ? 'write' : 'writeWithNonces';
-    return this.#invoker[how](SESSION, 'transactEnd', this.#id, this.#writes, nonces);
+  /** Returns null if the transaction was lost with its socket, and did not commit. */
+  async #runOnSocket<T>(
+    invoker: Invoker,
+    request: TransactRequest,
+    work: Work<T>,
+    nonce: Nonce | undefined,
+    counts: { attempts: number },
+  ): Promise<TransactResult<T> | null> {
+    const scope = currentScope();
+    let shapes = this.#shapes;
+    const begin = [...beginArguments(request), nonce, shapes?.version ?? ''];
+    let step = await invoker.read<TransactStep>(['session'], 'transactBegin', ...begin);
+    let attempt!: RemoteAttempt;
+    let outcome!: WorkOutcome<T>;
+    let isContender = false;
+    try {
+      for (let isRetry = false; step.state === 'work'; isRetry = true) {
+        if (step.shapes !== 'unchanged') shapes = this.#shapes = step.shapes ?? null;
+        attempt = new RemoteAttempt(invoker, request, step, shapes, nonce);
+        counts.attempts++;
+        const run = (): Promise<WorkOutcome<T>> => attempt.run(work);
+        const { timers } = invoker.session.env;
+        outcome = await (isRetry ? runInScope([...scope, step.id], timers, run) : run());
+        // A nested transaction must not wait: the contenders may all be waiting for its caller.
+        if (!isRetry && scope.length === 0) {
+          isContender = true;
+          if (++this.#contenders > CONTENDERS_MAX)
+            await new Promise<void>((go) => this.#waiting.push(go));
+        }
+        step = await attempt.finish(outcome);
+      }
+    } finally {
+      if (isContender && --this.#contenders >= CONTENDERS_MAX) this.#waiting.shift()!();
+    }
+    if (step.state === 'lost') return null;
+    if ('error' in outcome) throw outcome.error;
+    const { tso, hidden = [] } = step as Extract<TransactStep, { state: 'committed' }>;
+    for (const [index, put] of hidden) attempt.listeners[index]!(put);
+    return { tso, value: outcome.value, attempts: counts.attempts };
   }
 }
 
-/**
- * Runs `work` until the server commits it. `begin` are the table, the target and the options. With
- * `retryWrites`, work whose transaction was lost with its socket runs again.
- */
-export async function transactRemotely<T, W>(
-  invoker: Invoker,
-  begin: readonly unknown[],
-  work: (tx: W) => Promise<T>,
-  open: (attempt: RemoteAttempt) => W,
-): Promise<TransactResult<T>> {
-  if (typeof work !== 'function') {
-    throw new IllegalArgumentException(`transact takes a function, not ${shown(work)}`);
-  }
-  let attempts = 0;
-  for (let losses = 0; losses < LOSSES_MAX; losses++) {
-    const nonce = invoker.repeatsWrites ? invoker.session.takeNonce() : undefined;
-    let step = await invoker.read<TransactStep>(SESSION, 'transactBegin', ...begin, nonce);
-    let outcome!: { value: T } | { error: unknown };
-    while (step.state === 'work') {
-      const { id } = step;
-      const attempt = new RemoteAttempt(invoker, id, nonce);
-      const run = async (): Promise<{ value: T }> => ({ value: await work(open(attempt)) });
-      attempts++;
-      outcome = await run().catch((error: unknown) => ({ error }));
-      try {
-        step = await attempt.finish('error' in outcome);
-      } catch (error) {
-        void invoker.release(id);
-        throw 'error' in outcome ? outcome.error : error;
-      }
-    }
-    if (step.state === 'lost') continue;
-    if ('error' in outcome) throw outcome.error;
-    const { tso } = step as Extract<TransactStep, { state: 'committed' }>;
-    return { tso, value: outcome.value, attempts };
-  }
-  throw new ConnectionException(
-    `a transaction lost its connection ${LOSSES_MAX} times, and was not committed`,
-  );
+/** Returns the table, the target and the options. */
+function beginArguments(request: TransactRequest): unknown[] {
+  const { region, attemptsMax, isSnapshot, label } = request;
+  const options = { durability: durabilityWord(request.durability), attemptsMax };
+  if (region !== null) return [region.table, region.target, options];
+  return [null, null, { ...options, label, isolation: isSnapshot ? 'snapshot' : 'serializable' }];
 }

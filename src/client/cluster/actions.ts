@@ -1,30 +1,10 @@
-/** The caller's operations, checked and converted to what the native protocol sends. */
-import {
-  PlainIOException,
-  READ_DEFAULT,
-  normalizeRead,
-  toRow,
-  toValueBytes,
-} from '../../model/index.ts';
-import type {
-  Bytes,
-  Condition,
-  FilterSpec,
-  Mutation,
-  Operation,
-  ReadOptions,
-  ReadSpec,
-} from '../../model/index.ts';
-import {
-  toRowMutations,
-  checkOperation,
-  isBlind,
-  isDelta,
-  nonceBytes,
-  toByteCondition,
-  toByteMutation,
-} from '../../mutation/index.ts';
-import type { ByteMutation } from '../../mutation/index.ts';
+/** Requests, converted to what the native protocol sends. */
+import { compareBytes } from '../../cell/index.ts';
+import type { BatchRequest } from '../../front/index.ts';
+import { PlainIOException, READ_DEFAULT } from '../../model/index.ts';
+import type { FilterSpec, ReadSpec } from '../../model/index.ts';
+import { isBlind, isDelta, nonceBytes } from '../../mutation/index.ts';
+import type { ByteMutation, CallerCondition, CallerMutation } from '../../mutation/index.ts';
 import { encodeCondition, encodeGetOptions } from '../../wire/client/index.ts';
 import { notOnHBase } from '../errors.ts';
 import { toFilterSpec } from '../portable_filter.ts';
@@ -46,11 +26,6 @@ export interface Action {
   readonly isRetried?: true;
 }
 
-/** Returns a checked row that the caller cannot change any more. */
-export function ownRow(row: Bytes): Uint8Array {
-  return typeof row === 'string' ? toRow(row) : Buffer.from(toRow(row));
-}
-
 /** Returns the filter of a read. Throws UnsupportedOperationException for what HBase cannot read. */
 export function checkRead(spec: ReadSpec): FilterSpec | null {
   if (spec.asOf !== null) throw notOnHBase('asOf', 'keep several VERSIONS and read with timeRange');
@@ -58,17 +33,13 @@ export function checkRead(spec: ReadSpec): FilterSpec | null {
 }
 
 /** Returns the encoded options of a get. */
-export function getOptions(
-  options: ReadOptions | undefined,
-  existenceOnly: boolean = false,
-): Uint8Array {
-  const spec = normalizeRead(options);
+export function getOptions(spec: ReadSpec, existenceOnly: boolean = false): Uint8Array {
   if (spec === READ_DEFAULT && !existenceOnly) return DEFAULT_GET;
   return encodeGetOptions(spec, checkRead(spec), existenceOnly);
 }
 
-export function getAction(row: Bytes, get: Uint8Array): Action {
-  return { row: ownRow(row), get, mutations: NO_MUTATIONS, condition: null, isAtomic: false };
+export function getAction(row: Uint8Array, get: Uint8Array): Action {
+  return { row, get, mutations: NO_MUTATIONS, condition: null, isAtomic: false };
 }
 
 export function writeAction(mutation: ByteMutation): Action {
@@ -90,45 +61,25 @@ export function withRetries(action: Action, session: Session): Action {
   return { ...action, mutations: [{ ...mutation, nonce }], isRetried: true };
 }
 
-/** Returns the byte form. Throws UnsupportedOperationException for options that HBase lacks. */
-export function convertMutation(mutation: Mutation): ByteMutation {
-  const converted = toByteMutation(mutation);
-  checkWrite(mutation, converted);
-  return converted;
-}
-
-function checkWrite(mutation: Mutation, converted: ByteMutation): void {
-  if (converted.nonce !== null) {
+/** Throws UnsupportedOperationException for options that HBase lacks. */
+export function checkWrite({ nonce, onHidden }: CallerMutation): void {
+  if (nonce !== null) {
     throw notOnHBase(
       'A nonce',
       'HBase ignores it for puts and forgets it when a region moves. Use checkAndMutate',
     );
   }
-  if ('put' in mutation && Reflect.get(mutation.options ?? {}, 'onHidden') !== undefined) {
+  if (onHidden !== undefined) {
     throw notOnHBase('onHidden', 'look for delete markers with a raw scan');
   }
 }
 
-/** Returns mutations of one row that are applied all or none, if the condition holds. */
-export function rowAction(
-  row: Bytes,
-  given: readonly Mutation[],
-  condition?: { readonly test: Condition },
-): Action {
-  const bytes = ownRow(row);
-  const mutations = toRowMutations(bytes, given);
-  for (const [i, mutation] of mutations.entries()) checkWrite(given[i]!, mutation);
-  const encoded = condition === undefined ? null : convertCondition(bytes, condition.test);
-  return { row: bytes, get: null, mutations, condition: encoded, isAtomic: true };
-}
-
-function convertCondition(row: Uint8Array, condition: Condition): Uint8Array {
-  const { comparison, timeRange } = toByteCondition(row, condition);
-  if ('filter' in condition) return encodeCondition(row, toFilterSpec(condition.filter), timeRange);
-  const { family, qualifier, operator, isEmpty } = comparison!;
+function convertCondition(condition: CallerCondition): Uint8Array {
+  const { row, comparison, timeRange, givenFilter, givenValue: value } = condition;
+  if (comparison === null) return encodeCondition(row, toFilterSpec(givenFilter!), timeRange);
+  const { family, qualifier, operator, isEmpty } = comparison;
   // HBase fails with a plain IOException, which would leave the outcome unknown.
   if (operator === 'NO_OP' && !isEmpty) throw new PlainIOException('Unknown Compare op NO_OP');
-  const value = toValueBytes(condition.value ?? '');
   return encodeCondition(
     row,
     { type: 'comparison', family, qualifier, operator, value },
@@ -136,13 +87,13 @@ function convertCondition(row: Uint8Array, condition: Condition): Uint8Array {
   );
 }
 
-/** Returns an operation of a batch as an action. */
-export function toAction(operation: Operation): Action {
-  checkOperation(operation);
-  if ('get' in operation) return getAction(operation.get, getOptions(operation.options));
-  if ('mutateRow' in operation) return rowAction(operation.mutateRow, operation.mutations);
-  if (!('checkAndMutate' in operation)) return writeAction(convertMutation(operation));
-  const { checkAndMutate, action, condition } = operation;
-  const mutations = (Array.isArray(action) ? action : [action]) as readonly Mutation[];
-  return rowAction(checkAndMutate, mutations, { test: condition });
+/** Returns the action of a request. Throws UnsupportedOperationException for what HBase lacks. */
+export function toAction(request: BatchRequest): Action {
+  if (request.kind === 'get') return getAction(request.row, getOptions(request.spec));
+  request.mutations.forEach(checkWrite);
+  if (request.kind === 'single') return writeAction(request.mutations[0]!);
+  // The server locks the rows in this order.
+  const mutations = request.mutations.toSorted((a, b) => compareBytes(a.row, b.row));
+  const condition = request.condition === null ? null : convertCondition(request.condition);
+  return { row: mutations[0]!.row, get: null, mutations, condition, isAtomic: true };
 }

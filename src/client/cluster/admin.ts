@@ -48,7 +48,7 @@ import type { Decoded } from '../../wire/admin/schema.ts';
 import { notOnHBase } from '../errors.ts';
 import type { Limits } from '../options.ts';
 import { codeOf } from '../rpc/session.ts';
-import { ownRow } from './actions.ts';
+import { ownRow } from '../../mutation/index.ts';
 import { AdminCalls } from './admin_calls.ts';
 import type { Cluster } from './cluster.ts';
 import { holds, tableNotFound } from './locator.ts';

@@ -6,6 +6,7 @@ import { isStaleLocation } from '../rpc/session.ts';
 import type { Operation, Repeatable, Session } from '../rpc/session.ts';
 import { CLIENT_SERVICE, Locator } from './locator.ts';
 import type { Location } from './locator.ts';
+import { RunningWork } from './own_writes.ts';
 import type { Registry } from './registry.ts';
 
 export interface RegionCall<T> {
@@ -22,11 +23,13 @@ export interface RegionCall<T> {
 export class Cluster {
   readonly session: Session;
   readonly locator: Locator;
+  readonly work: RunningWork;
   readonly #registry: Registry;
   #master: Address | null = null;
 
   constructor(session: Session, registry: Registry, meta: Address) {
     this.session = session;
+    this.work = new RunningWork(session.env);
     this.#registry = registry;
     this.locator = new Locator(session, registry, meta);
   }

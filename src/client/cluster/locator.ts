@@ -6,7 +6,6 @@ import { NO_BYTES, ROW_LENGTH_MAX, compareBytes, toStringBinary } from '../../ce
 import {
   TableNotEnabledException,
   TableNotFoundException,
-  WrongRegionException,
   normalizeRead,
   normalizeScan,
 } from '../../model/index.ts';
@@ -63,13 +62,6 @@ export function holds(region: PortableRegion, row: Uint8Array, before: boolean =
   return (
     compareBytes(row, startKey) >= least &&
     (endKey.length === 0 || compareBytes(row, endKey) < least)
-  );
-}
-
-export function outsideRegion(operation: string, region: PortableRegion, row: Uint8Array): Error {
-  const range = `[${toStringBinary(region.startKey)}, ${toStringBinary(region.endKey)})`;
-  return new WrongRegionException(
-    `Requested row out of range for ${operation} on table ${region.table}, region ${region.encodedName} ${range}, row='${toStringBinary(row)}'`,
   );
 }
 

@@ -2,7 +2,8 @@
  * Runs actions as one Multi for each server, with a RegionAction for each region. Failures come by
  * call, region or action; the failed actions are grouped and sent again.
  */
-import { toError } from '../../io/index.ts';
+import { failed } from '../../front/index.ts';
+import { checkRow } from '../../mutation/index.ts';
 import { isBlind } from '../../mutation/index.ts';
 import type { OperationOutcome, Result } from '../../model/index.ts';
 import {
@@ -17,7 +18,7 @@ import { OutcomeUnknownException, errorOfFailure } from '../errors.ts';
 import { Unanswered } from '../rpc/channel.ts';
 import type { Operation } from '../rpc/session.ts';
 import type { Action } from './actions.ts';
-import { CLIENT_SERVICE, holds, outsideRegion } from './locator.ts';
+import { CLIENT_SERVICE } from './locator.ts';
 import type { Location, Locator } from './locator.ts';
 
 const MULTI: Uint8Array = Buffer.from('Multi');
@@ -128,8 +129,8 @@ export class MultiRun {
       const location =
         this.#locator.cached(this.#table, row) ??
         (await this.#locator.locate(this.#op, this.#table, row));
-      const outside = isAtomic ? mutations.find((one) => !holds(location, one.row)) : undefined;
-      if (outside !== undefined) throw outsideRegion('mutateRows', location, outside.row);
+      for (const one of isAtomic ? mutations : [])
+        checkRow(one.row, { name: this.#table }, location, 'mutateRows');
       let group = isAtomic ? undefined : plain.get(location.encodedName);
       if (group === undefined) {
         group = { location, indexes: [], isAtomic };
@@ -251,11 +252,6 @@ const succeeded = (result: Result | null): OperationOutcome & { ok: true } => ({
   ok: true,
   tso: null,
   result,
-});
-
-export const failed = (error: unknown): OperationOutcome => ({
-  ok: false,
-  error: toError(error),
 });
 
 const isUnknown = (outcome: OperationOutcome | undefined): boolean =>

@@ -1,4 +1,5 @@
 /** A scan over the native protocol: region by region, reopened wherever its scanner is lost. */
+import type { PageSource } from '../../front/index.ts';
 import { NO_BYTES, equalBytes } from '../../cell/index.ts';
 import type { Result, ScanSpec } from '../../model/index.ts';
 import { joinResults, readScanResponse, writeScan } from '../../wire/client/index.ts';
@@ -8,7 +9,6 @@ import type { Limits } from '../options.ts';
 import { codeOf } from '../rpc/session.ts';
 import type { Operation } from '../rpc/session.ts';
 import { ScanPosition, sliceResult } from '../scanner.ts';
-import type { PageSource } from '../scanner.ts';
 import type { Cluster } from './cluster.ts';
 import { CLIENT_SERVICE } from './locator.ts';
 import type { Location } from './locator.ts';

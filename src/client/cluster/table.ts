@@ -1,14 +1,20 @@
 /** A table over HBase's native protocol. */
-import { NO_BYTES, compareBytes } from '../../cell/index.ts';
-import { filterMaker } from '../../filter/index.ts';
 import {
-  IllegalArgumentException,
-  IncompatibleFilterException,
-  STORE_LIMIT_NONE,
-  canonicalTableName,
-  normalizeScan,
-  requireArray,
-} from '../../model/index.ts';
+  checkAndMutateAll,
+  sendBatch,
+  toCheckedWrite,
+  toRead,
+  toRegionTransact,
+  toRequest,
+  toRowWrite,
+  toRows,
+  toRowsWrite,
+  toScan,
+  toWrite,
+} from '../../front/index.ts';
+import type { BatchRequest, WriteRequest } from '../../front/index.ts';
+import { NO_BYTES } from '../../cell/index.ts';
+import { canonicalTableName } from '../../model/index.ts';
 import { batchWith } from '../../model/conveniences.ts';
 import type { BatchOptions } from '../../model/index.ts';
 import type {
@@ -30,6 +36,7 @@ import type {
   PortableScanOptions,
   PortableTable,
   PortableTransaction,
+  ReadSpec,
   Result,
   ScanSpec,
   Scanner,
@@ -39,12 +46,7 @@ import type {
   Values,
   WithOptionalTso,
 } from '../../model/index.ts';
-import {
-  MUTATE_PUT,
-  checkMutations,
-  checkOperation,
-  needsNewestVersion,
-} from '../../mutation/index.ts';
+import { ownRow } from '../../mutation/index.ts';
 import {
   encodeScanOptions,
   readRowResponse,
@@ -55,23 +57,14 @@ import type { RowResponse } from '../../wire/client/index.ts';
 import { ProtoWriter } from '../../wire/index.ts';
 import { notOnHBase } from '../errors.ts';
 import type { Limits } from '../options.ts';
-import { RemoteScanner } from '../scanner.ts';
-import {
-  checkRead,
-  convertMutation,
-  getAction,
-  getOptions,
-  ownRow,
-  rowAction,
-  toAction,
-  withRetries,
-  writeAction,
-} from './actions.ts';
+import { toScanFilter } from '../portable_filter.ts';
+import { remoteScanner } from '../scanner.ts';
+import { checkRead, getAction, getOptions, toAction, withRetries, writeAction } from './actions.ts';
 import type { Action } from './actions.ts';
 import { groupCells } from './cells.ts';
 import type { RawCell } from './cells.ts';
 import type { Cluster, RegionCall } from './cluster.ts';
-import { MultiRun, failed } from './multi.ts';
+import { MultiRun } from './multi.ts';
 import { RegionScan } from './region_scan.ts';
 import { transact } from './transact.ts';
 
@@ -102,50 +95,62 @@ export class HBaseTable implements PortableTable {
     return (this.#canonical ??= canonicalTableName(this.name));
   }
 
-  #call<T>(what: string, call: RegionCall<T>): Promise<T> {
+  #call<T>(what: string, call: RegionCall<T>, isPart = false): Promise<T> {
     const cluster = this.#cluster;
-    return cluster.session.run(`${what} on table '${this.name}'`, this.#limits, (op) =>
-      cluster.callRegion(op, call),
+    return cluster.session.run(
+      `${what} on table '${this.name}'`,
+      this.#limits,
+      (op) => cluster.callRegion(op, call),
+      isPart,
     );
   }
 
-  #get(given: Bytes, options: Uint8Array): Promise<RowResponse> {
-    const row = ownRow(given);
-    return this.#call('get', {
-      table: this.#table,
-      row,
-      isRepeatable: true,
-      decode: readRowResponse,
-      request: ({ specifier }) => {
-        const writer = new ProtoWriter(32 + specifier.length + row.length + options.length);
-        writer.bytes(1, specifier);
-        writeGet(writer, 2, row, options);
-        return { method: GET, message: writer.take(), cells: NO_BYTES, priority: 0 };
+  #get(row: Uint8Array, options: Uint8Array, isPart = false): Promise<RowResponse> {
+    return this.#call(
+      'get',
+      {
+        table: this.#table,
+        row,
+        isRepeatable: true,
+        decode: readRowResponse,
+        request: ({ specifier }) => {
+          const writer = new ProtoWriter(32 + specifier.length + row.length + options.length);
+          writer.bytes(1, specifier);
+          writeGet(writer, 2, row, options);
+          return { method: GET, message: writer.take(), cells: NO_BYTES, priority: 0 };
+        },
       },
-    });
+      isPart,
+    );
   }
 
   async get(row: Bytes, options?: PortableReadOptions): Promise<Result | null> {
-    return (await this.#get(row, getOptions(options))).result;
+    return (await this.#get(ownRow(row), getOptions(toRead(options).spec))).result;
   }
 
   async exists(row: Bytes, options?: PortableReadOptions): Promise<boolean> {
-    return (await this.#get(row, getOptions(options, true))).flag;
+    return (await this.#get(ownRow(row), getOptions(toRead(options).spec, true))).flag;
   }
 
   async getMany(rows: readonly Bytes[], options?: PortableReadOptions): Promise<(Result | null)[]> {
-    requireArray(rows, 'rows');
-    const encoded = getOptions(options);
+    const own = toRows(rows);
+    const encoded = getOptions(toRead(options).spec);
     const outcomes = await this.#multi(
       'getMany',
-      rows.map((row) => getAction(row, encoded)),
+      own.map((row) => getAction(row, encoded)),
     );
     return outcomes.map((outcome) => unwrap(outcome).result);
   }
 
+  #toAction(request: BatchRequest): Action {
+    const action = toAction(request);
+    this.#cluster.work.check(this.#table, action.mutations);
+    return action;
+  }
+
   #mutate(what: string, given: Mutation): Promise<RowResponse> {
     const { session } = this.#cluster;
-    const { mutations, isRetried } = withRetries(writeAction(convertMutation(given)), session);
+    const { mutations, isRetried } = withRetries(this.#toAction(toWrite(given)), session);
     const mutation = mutations[0]!;
     return this.#call(what, {
       table: this.#table,
@@ -164,10 +169,7 @@ export class HBaseTable implements PortableTable {
   }
 
   async put(row: Bytes, values: Values, options?: MutationOptions): Promise<null> {
-    await this.#mutate(
-      'put',
-      options === undefined ? { put: row, values } : { put: row, values, options },
-    );
+    await this.#mutate('put', { put: row, values, options });
     return null;
   }
 
@@ -203,41 +205,23 @@ export class HBaseTable implements PortableTable {
     return batchWith(options, () => this.#batch(operations));
   }
 
-  async #batch(operations: readonly Operation[]): Promise<OperationOutcome[]> {
-    requireArray(operations, 'operations');
-    const actions: Action[] = [];
-    const refused = new Map<number, OperationOutcome>();
-    for (let i = 0; i < operations.length; i++) {
-      try {
-        actions.push(toAction(operations[i]!));
-      } catch (error) {
-        refused.set(i, failed(error));
-      }
-    }
-    const outcomes = await this.#multi('batch', actions);
-    if (refused.size === 0) return outcomes;
-    let next = 0;
-    return Array.from(operations, (_, i) => refused.get(i) ?? outcomes[next++]!);
+  #batch(operations: readonly Operation[]): Promise<OperationOutcome[]> {
+    const accept = (operation: Operation): Action => this.#toAction(toRequest(operation));
+    return sendBatch(operations, accept, (actions) => this.#multi('batch', actions));
+  }
+
+  async #atomic(request: WriteRequest): Promise<OperationOutcome & { readonly ok: true }> {
+    return unwrap((await this.#multi(request.kind, [this.#toAction(request)]))[0]!);
   }
 
   async mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<Changed> {
-    const [outcome] = await this.#multi('mutateRow', [rowAction(row, mutations)]);
-    return { tso: null, result: unwrap(outcome!).result };
+    const { result } = await this.#atomic(toRowWrite(row, mutations));
+    return { tso: null, result };
   }
 
   /** An atomic RegionAction takes several rows, and needs no coprocessor. */
-  async mutateRows(given: readonly Mutation[]): Promise<null> {
-    checkMutations(given);
-    const mutations = given.map(convertMutation);
-    if (mutations.some((mutation) => mutation.type < MUTATE_PUT || needsNewestVersion(mutation))) {
-      throw new IllegalArgumentException(
-        'mutateRows takes puts and deletes (of versions only with ts)',
-      );
-    }
-    // The server locks the rows in this order.
-    mutations.sort((a, b) => compareBytes(a.row, b.row));
-    const action = { ...writeAction(mutations[0]!), mutations, isAtomic: true };
-    unwrap((await this.#multi('mutateRows', [action]))[0]!);
+  async mutateRows(mutations: readonly Mutation[]): Promise<null> {
+    await this.#atomic(toRowsWrite(mutations));
     return null;
   }
 
@@ -246,19 +230,12 @@ export class HBaseTable implements PortableTable {
     condition: Condition,
     action: Mutation | readonly Mutation[],
   ): Promise<CheckAndMutateResult> {
-    const actions = [toAction({ checkAndMutate: row, condition, action })];
-    const { processed, result } = unwrap((await this.#multi('checkAndMutate', actions))[0]!);
+    const { processed, result } = await this.#atomic(toCheckedWrite(row, condition, action));
     return { processed: processed === true, tso: null, result };
   }
 
-  async checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]> {
-    requireArray(checks, 'checks');
-    for (const check of checks) {
-      checkOperation(check);
-      if ('checkAndMutate' in check) continue;
-      throw new IllegalArgumentException('checkAndMutateAll takes checkAndMutate operations');
-    }
-    return (await this.batch(checks)) as CheckAndMutateOutcome[];
+  checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]> {
+    return checkAndMutateAll(checks, (operations) => this.#batch(operations));
   }
 
   /**
@@ -275,35 +252,33 @@ export class HBaseTable implements PortableTable {
     work: (tx: PortableTransaction) => Promise<T>,
     options: TransactOptions = {},
   ): Promise<TransactResult<T>> {
-    const table = { name: this.#table, get: this.get.bind(this) };
-    return transact({ cluster: this.#cluster, limits: this.#limits, table }, target, work, options);
+    const request = toRegionTransact(this.#table, target, work, options);
+    const get = async (row: Uint8Array, spec: ReadSpec): Promise<Result | null> =>
+      (await this.#get(row, getOptions(spec), true)).result;
+    const context = { cluster: this.#cluster, limits: this.#limits, get };
+    return this.#cluster.session.run('transact', this.#limits, () =>
+      transact(context, request, work),
+    );
   }
 
   scan(options?: PortableScanOptions): Scanner {
-    const spec = normalizeScan(options);
-    return this.#scan(spec, checkRead(spec));
+    return this.#scan(toScan(options).spec, null);
   }
 
-  #scan(spec: ScanSpec, filter: FilterSpec | null): Scanner {
-    // HBase fails with a plain IOException, which clients retry.
-    if (filter !== null && spec.batch !== STORE_LIMIT_NONE) {
-      if (filterMaker(filter)({ reversed: spec.reversed, random: () => 0 }).hasFilterRow()) {
-        throw new IncompatibleFilterException(
-          'Cannot set batch on a scan using a filter that returns true for filter.hasFilterRow',
-        );
-      }
-    }
-    const options = encodeScanOptions(spec, filter);
-    return new RemoteScanner(
+  /** `otherwise` is the filter of a scan that has none. */
+  #scan(spec: ScanSpec, otherwise: FilterSpec | null): Scanner {
+    checkRead(spec);
+    const options = encodeScanOptions(spec, toScanFilter(spec) ?? otherwise);
+    return remoteScanner(
       new RegionScan(this.#cluster, this.#table, this.#limits, spec, options),
       spec,
     );
   }
 
   async count(options?: PortableScanOptions): Promise<number> {
-    const spec = normalizeScan(options);
+    const spec = toScan(options).spec;
     const isPlain = spec.storeOffset === 0 && !spec.raw;
-    const scanner = this.#scan(spec, checkRead(spec) ?? (isPlain ? FIRST_KEY : null));
+    const scanner = this.#scan(spec, isPlain ? FIRST_KEY : null);
     let rows = 0;
     for await (const result of scanner) if (!result.partial) rows++;
     return rows;

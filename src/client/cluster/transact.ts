@@ -3,95 +3,75 @@
  * is one call to MultiRowMutationEndpoint, which locks the rows, checks a condition for everything
  * that was read, and applies the writes. If a condition fails, the work runs again.
  */
+import { OperationList, tooManyConflicts, transactionTable } from '../../front/index.ts';
+import type { TransactRegion, TransactRequest } from '../../front/index.ts';
 import { toBytes } from '../../cell/index.ts';
-import {
-  IllegalArgumentException,
-  TransactionConflictException,
-  UnknownRegionException,
-  checkOptionNames,
-  shown,
-  toArgumentBytes,
-} from '../../model/index.ts';
-import type {
-  PortableRegion,
-  PortableTable,
-  PortableTransaction,
-  TransactOptions,
-  TransactResult,
-  TransactTarget,
-} from '../../model/index.ts';
-import { toDurability } from '../../mutation/index.ts';
+import { UnknownRegionException, shown } from '../../model/index.ts';
+import type { PortableRegion, PortableTransaction, TransactResult } from '../../model/index.ts';
+import { checkRow } from '../../mutation/index.ts';
 import type { ByteMutation } from '../../mutation/index.ts';
 import { writeMutation } from '../../wire/client/index.ts';
 import { Fields, ProtoWriter } from '../../wire/index.ts';
-import { UnsupportedOperationException } from '../errors.ts';
+import { UnsupportedOperationException, notOnHBase } from '../errors.ts';
 import type { Limits } from '../options.ts';
 import { codeOf, requestOf } from '../rpc/session.ts';
 import type { Operation } from '../rpc/session.ts';
 import type { Cluster } from './cluster.ts';
-import { holds, outsideRegion } from './locator.ts';
+import { OutsideWrites } from './own_writes.ts';
 import { copyMessage } from './registry.ts';
 import { TransactAttempt } from './transact_attempt.ts';
+import type { GetRow } from './transact_attempt.ts';
 
-const OPTION_NAMES: ReadonlySet<string> = new Set(['durability', 'attemptsMax']);
-const ATTEMPTS_MAX = 50;
 const BACKOFF_MS_MAX = 200;
 
 export interface TransactContext {
   readonly cluster: Cluster;
   readonly limits: Limits;
-  readonly table: Pick<PortableTable, 'name' | 'get'>;
+  readonly get: GetRow;
 }
 
 /** Throws as `Table#transact` does, and OutcomeUnknownException, UnsupportedOperationException. */
 export async function transact<T>(
-  { cluster, limits, table }: TransactContext,
-  target: TransactTarget,
+  { cluster, limits, get }: TransactContext,
+  request: TransactRequest & { readonly region: TransactRegion },
   work: (tx: PortableTransaction) => Promise<T>,
-  options: TransactOptions,
 ): Promise<TransactResult<T>> {
-  if (typeof work !== 'function') {
-    throw new IllegalArgumentException(`transact takes a function, not ${shown(work)}`);
-  }
-  checkOptionNames(options, OPTION_NAMES, 'transact');
-  const { attemptsMax = ATTEMPTS_MAX } = options;
-  const durability = toDurability(options.durability);
+  const { attemptsMax, durability } = request;
+  const { table } = request.region;
   const { session } = cluster;
-  const what = `a transaction on table ${table.name}`;
+  if (request.nonce !== null) throw notOnHBase('A nonce', 'record the transaction in a row');
   const run = <R>(step: (op: Operation) => Promise<R>): Promise<R> =>
-    session.run(what, limits, step);
+    session.run(`a transaction on table ${table}`, limits, step, true);
+  const outside = new OutsideWrites(table);
   for (let attempts = 1; attempts <= attemptsMax; attempts++) {
-    const region = await run((op) => findRegion(op, cluster, table.name, target));
-    const tx = new TransactAttempt(table, region, session.env.clock);
+    const region = await run((op) => findRegion(op, cluster, request.region));
+    const tx = new TransactAttempt(get, region, session.env.clock);
     const commit = (writes: readonly ByteMutation[]): Promise<boolean> =>
-      run((op) => mutateRows(op, cluster, table.name, tx, writes));
-    const outcome = await (async () => ({ value: await work(tx) }))().catch((error: unknown) => ({
-      error,
-    }));
-    tx.end();
+      run((op) => mutateRows(op, cluster, table, tx, writes));
+    const list = new OperationList();
+    const outcome = await cluster.work.run(outside, () =>
+      list.runWork(() => work(transactionTable(list, tx))),
+    );
     // An error that the work derived from inconsistent reads is not the caller's to see.
     const writes = 'error' in outcome ? [] : tx.writes(durability);
+    cluster.work.check(table, writes);
     if ((writes.length === 0 && tx.readCount <= 1) || (await commit(writes))) {
       if ('error' in outcome) throw outcome.error;
       return { tso: null, value: outcome.value, attempts };
     }
+    outside.lose(tx.rowsRead);
     const waitMs = session.env.random.int(Math.min(2 ** attempts, BACKOFF_MS_MAX));
     await run((op) => op.sleep(waitMs));
   }
-  throw new TransactionConflictException(
-    `${what} conflicted with other writers ${attemptsMax} times`,
-  );
+  throw tooManyConflicts(request);
 }
 
 async function findRegion(
   op: Operation,
   { locator }: Cluster,
-  table: string,
-  target: TransactTarget,
+  { table, target }: TransactRegion,
 ): Promise<PortableRegion> {
-  if (typeof target !== 'object' || target === null || !('region' in target)) {
-    return locator.locate(op, table, toArgumentBytes(target, 'The target of transact'));
-  }
+  if (!('region' in target)) return locator.locate(op, table, target);
   return regionNamed(await locator.list(op, table), target.region);
 }
 
@@ -123,8 +103,7 @@ async function mutateRows(
       decode: copyMessage,
       request: (location) => {
         // The region may have split since the work began.
-        for (const row of rows)
-          if (!holds(location, row)) throw outsideRegion('transact', location, row);
+        for (const row of rows) checkRow(row, tx, location, 'transact');
         const writer = new ProtoWriter();
         writer.bytes(1, location.specifier);
         const call = writer.begin(2);

@@ -3,40 +3,23 @@
  * its writes, which later reads see. A condition compares values, not versions. It can require that
  * a named column is absent, or that a row has no further columns, but not that a row is absent.
  */
+import { newestOf } from '../../front/index.ts';
+import type { TransactionBackend } from '../../front/index.ts';
 import { LATEST, NO_BYTES, equalBytes, joinHalves, toStringBinary } from '../../cell/index.ts';
-import { Mutex } from '../../io/index.ts';
 import type { Clock } from '../../io/index.ts';
-import {
-  ALL_TIME,
-  DoNotRetryIOException,
-  IllegalArgumentException,
-  normalizeRead,
-} from '../../model/index.ts';
+import { ALL_TIME, DoNotRetryIOException, READ_DEFAULT } from '../../model/index.ts';
 import type {
-  AmountInput,
-  Amounts,
   Bytes,
   Cell,
-  CellInput,
-  ColumnCondition,
   CompareOperator,
-  DeleteSpec,
   FamilyReadSpec,
   FilterSpec,
-  IncrementOptions,
-  Mutation,
-  MutationOptions,
   PortableRegion,
-  PortableTable,
-  PortableTransaction,
-  ReadOptions,
+  ReadSpec,
   Result,
-  Value,
-  Values,
 } from '../../model/index.ts';
-import { comparisonHolds } from '../../mutation/condition.ts';
-import { needsNewest, toByteCondition } from '../../mutation/index.ts';
-import type { ByteMutation } from '../../mutation/index.ts';
+import { MUTATE_INCREMENT, checkRow, toByteMutation } from '../../mutation/index.ts';
+import type { ByteMutation, CallerMutation } from '../../mutation/index.ts';
 import {
   ResponseCells,
   encodeCondition,
@@ -47,12 +30,10 @@ import type { ConditionTest } from '../../wire/client/index.ts';
 import { latin1 } from '../../wire/index.ts';
 import { notOnHBase } from '../errors.ts';
 import { compareCells } from '../scanner.ts';
-import { convertMutation, ownRow } from './actions.ts';
+import { checkWrite } from './actions.ts';
 import { keyValueOf, mutationOfCells } from './cells.ts';
-import { holds, outsideRegion } from './locator.ts';
 
 type Families = readonly FamilyReadSpec[] | null;
-type Columns<T> = Readonly<Record<string, T>>;
 type ColumnName = Pick<Cell, 'family' | 'qualifier'>;
 
 interface Read {
@@ -66,18 +47,21 @@ interface RowState {
   readonly writes: ByteMutation[];
 }
 
-export class TransactAttempt implements PortableTransaction {
-  readonly #table: Pick<PortableTable, 'get'>;
+/** Reads a row of the transaction's table. */
+export type GetRow = (row: Uint8Array, spec: ReadSpec) => Promise<Result | null>;
+
+export class TransactAttempt implements TransactionBackend {
+  readonly name: string;
+  readonly keepsOrder: boolean = false;
+  readonly #get: GetRow;
   readonly #region: PortableRegion;
   readonly #clock: Clock;
   readonly #rows = new Map<string, RowState>();
-  #isOver = false;
-  /** Increments and appends run in turn, so that each sees the previous one. */
-  readonly #modifying = new Mutex();
   readCount = 0;
 
-  constructor(table: Pick<PortableTable, 'get'>, region: PortableRegion, clock: Clock) {
-    this.#table = table;
+  constructor(get: GetRow, region: PortableRegion, clock: Clock) {
+    this.name = region.table;
+    this.#get = get;
     this.#region = region;
     this.#clock = clock;
   }
@@ -87,30 +71,28 @@ export class TransactAttempt implements PortableTransaction {
     return [...this.#rows.values()].map(({ row }) => row);
   }
 
-  end(): void {
-    this.#isOver = true;
+  get rowsRead(): Uint8Array[] {
+    return [...this.#rows.values()].filter(({ reads }) => reads.length > 0).map(({ row }) => row);
   }
 
-  #state(given: Bytes): RowState {
-    const row = ownRow(given);
-    if (this.#isOver) throw new IllegalArgumentException('the transaction is over');
-    if (!holds(this.#region, row)) throw outsideRegion('transact', this.#region, row);
+  #state(row: Uint8Array): RowState {
+    checkRow(row, this, this.#region, 'transact');
     const state = this.#rows.get(latin1(row)) ?? { row, reads: [], writes: [] };
     this.#rows.set(latin1(row), state);
     return state;
   }
 
-  async get(row: Bytes, options: ReadOptions = {}): Promise<Result | null> {
+  async get(row: Uint8Array, spec: ReadSpec): Promise<Result | null> {
     const state = this.#state(row);
-    const { families } = normalizeRead(options);
-    for (const [name, value] of Object.entries(options)) {
-      if (value === undefined || name === 'columns' || name === 'families') continue;
+    const { families } = spec;
+    for (const [name, value] of Object.entries(READ_DEFAULT).reverse()) {
+      if (name === 'families' || spec[name as keyof ReadSpec] === value) continue;
       throw notOnHBase(
         `The option ${name} in a transaction`,
         'its commit can check newest versions only',
       );
     }
-    const stored = await this.#table.get(state.row, options);
+    const stored = await this.#get(row, spec);
     // Parsed from a copy: the result's bytes belong to the caller.
     const cells = stored === null ? [] : joinResults([stored], false).cells;
     state.reads.push({ families, cells });
@@ -162,122 +144,38 @@ export class TransactAttempt implements PortableTransaction {
     return newest > BigInt(this.#clock.nowMs()) ? newest : null;
   }
 
-  async exists(row: Bytes, options?: ReadOptions): Promise<boolean> {
-    return (await this.get(row, options)) !== null;
-  }
-
-  async check(row: Bytes, condition: ColumnCondition): Promise<boolean> {
-    const { comparison, timeRange } = toByteCondition(ownRow(row), condition);
-    if (comparison === null || !timeRange.isAllTime) {
-      throw notOnHBase(
-        'A filter or timeRange in a transaction',
-        'check the newest value of a column',
-      );
-    }
-    const { family, qualifier } = comparison;
-    const stored = (await this.get(row, { columns: [[family, qualifier]] }))?.cells[0]?.value;
-    return comparisonHolds(comparison, stored ?? null);
-  }
-
   scan(): Promise<never> {
     const remedy = 'its commit cannot check a range of rows. Keep the keys in a row, and get them';
     return Promise.reject(notOnHBase('A scan in a transaction', remedy));
   }
 
-  put(row: Bytes, values: Values, options: MutationOptions = {}): void {
-    this.#state(row).writes.push(convertMutation({ put: row, values, options }));
+  checkWrite(mutation: CallerMutation): void {
+    checkRow(mutation.row, this, this.#region, 'transact');
+    checkWrite(mutation);
   }
 
-  delete(row: Bytes, spec: DeleteSpec = {}): void {
-    if (needsNewest(spec))
-      throw new IllegalArgumentException('a transaction deletes versions only with ts');
-    this.#state(row).writes.push(convertMutation({ delete: row, spec }));
+  write(mutation: CallerMutation): void {
+    this.#state(mutation.row).writes.push(mutation);
   }
 
-  increment(
-    row: Bytes,
-    amounts: Columns<bigint | number>,
-    options?: IncrementOptions,
-  ): Promise<Columns<bigint>>;
-  increment(
-    row: Bytes,
-    amounts: readonly AmountInput[],
-    options?: IncrementOptions,
-  ): Promise<bigint[]>;
-  async increment(
-    row: Bytes,
-    amounts: Amounts,
-    options: IncrementOptions = {},
-  ): Promise<Columns<bigint> | bigint[]> {
-    const cells = await this.#modify(row, { increment: row, amounts, options }, (old, amount) => {
-      if (old !== null && old.length !== 8) {
-        throw new DoNotRetryIOException(`Field is not a long, it's ${old.length} bytes wide`);
-      }
-      const sum = Buffer.alloc(8);
-      sum.writeBigInt64BE(BigInt.asIntN(64, (old === null ? 0n : int64(old)) + int64(amount)));
-      return sum;
-    });
-    return shaped(
-      amounts,
-      cells.map(({ value }) => int64(value)),
-    );
-  }
-
-  append(
-    row: Bytes,
-    values: Columns<Value>,
-    options?: IncrementOptions,
-  ): Promise<Columns<Uint8Array>>;
-  append(
-    row: Bytes,
-    values: readonly CellInput[],
-    options?: IncrementOptions,
-  ): Promise<Uint8Array[]>;
-  async append(
-    row: Bytes,
-    values: Values,
-    options: IncrementOptions = {},
-  ): Promise<Columns<Uint8Array> | Uint8Array[]> {
-    const cells = await this.#modify(row, { append: row, values, options }, (old, added) =>
-      Buffer.concat([old ?? NO_BYTES, added]),
-    );
-    return shaped(
-      values,
-      cells.map(({ value }) => value),
-    );
-  }
-
-  /** Puts and returns the new cells of an increment or append. They keep the old cells' TTL. */
-  async #modify(
-    row: Bytes,
-    mutation: Mutation,
-    change: (old: Uint8Array | null, delta: Uint8Array) => Uint8Array,
-  ): Promise<Cell[]> {
-    const state = this.#state(row);
-    const converted = convertMutation(mutation);
-    if (!converted.timeRange.isAllTime)
-      throw notOnHBase('timeRange in a transaction', 'its commit can check newest versions only');
-    const deltas = cellsOf(converted);
+  /** Puts the new cells of an increment or append. They keep the old cells' TTL. */
+  async change(mutation: CallerMutation): Promise<Uint8Array[]> {
+    const { type, row, timeRange, durability, ttlMs } = mutation;
+    const deltas = cellsOf(mutation);
     const columns = deltas.map(({ family, qualifier }) => [family, qualifier] as const);
-    const modify = async (): Promise<Cell[]> => {
-      const stored = (await this.get(state.row, { columns }))?.cells ?? [];
-      const cells = deltas.map((delta) => {
-        const old = stored.find((cell) => isSameColumn(cell, delta));
-        return {
-          ...delta,
-          // As in HBase, the server stamps the new cell whatever the caller's timestamp.
-          ts: LATEST,
-          value: change(old?.value ?? null, delta.value),
-          tags: delta.tags.length > 0 ? delta.tags : (old?.tags ?? NO_BYTES),
-        };
-      });
-      state.writes.push({
-        ...mutationOfCells(cells, converted.durability),
-        ttlMs: converted.ttlMs,
-      });
-      return cells;
-    };
-    return this.#modifying.run(modify);
+    const stored = (await this.get(row, newestOf(columns, timeRange)))?.cells ?? [];
+    const cells = deltas.map((delta) => {
+      const old = stored.find((cell) => isSameColumn(cell, delta));
+      const value =
+        type === MUTATE_INCREMENT
+          ? add(old?.value ?? null, delta.value)
+          : Buffer.concat([old?.value ?? NO_BYTES, delta.value]);
+      const tags = delta.tags.length > 0 ? delta.tags : (old?.tags ?? NO_BYTES);
+      // As in HBase, the server stamps the new cell whatever the caller's timestamp.
+      return { ...delta, ts: LATEST, value, tags };
+    });
+    this.#state(row).writes.push({ ...mutationOfCells(cells, durability), ttlMs });
+    return cells.map(({ value }) => value);
   }
 
   /** Returns the mutations to commit. `durability`, unless 0, replaces their own. */
@@ -370,13 +268,16 @@ function stamped(write: ByteMutation, ts: bigint): ByteMutation {
   const cells = cellsOf(write).map((cell) => (cell.ts === LATEST ? { ...cell, ts } : cell));
   if (cells.length > 0) return { ...mutationOfCells(cells), ttlMs: write.ttlMs };
   if (joinHalves(write.timestampHigh, write.timestampLow) !== LATEST) return write;
-  return convertMutation({ delete: write.row, spec: { ts } });
+  return toByteMutation({ delete: write.row, spec: { ts } });
 }
 
-/** Returns the values as a list or by column, as the caller gave the columns. */
-function shaped<T>(given: object, values: T[]): Columns<T> | T[] {
-  if (Array.isArray(given)) return values;
-  return Object.fromEntries(Object.keys(given).map((column, i) => [column, values[i]!]));
+function add(old: Uint8Array | null, amount: Uint8Array): Uint8Array {
+  if (old !== null && old.length !== 8) {
+    throw new DoNotRetryIOException(`Field is not a long, it's ${old.length} bytes wide`);
+  }
+  const sum = Buffer.alloc(8);
+  sum.writeBigInt64BE(BigInt.asIntN(64, (old === null ? 0n : int64(old)) + int64(amount)));
+  return sum;
 }
 
 function selects(families: Families, cell: Cell): boolean {

@@ -82,9 +82,17 @@ export class Session {
     return channel;
   }
 
-  /** Runs an operation, for which `close` waits. Throws StoreClosedException. */
-  async run<T>(what: string, limits: Limits, work: (op: Operation) => Promise<T>): Promise<T> {
-    this.checkOpen();
+  /**
+   * Runs an operation, for which `close` waits. Throws StoreClosedException, unless it `isPart` of one
+   * that is running.
+   */
+  async run<T>(
+    what: string,
+    limits: Limits,
+    work: (op: Operation) => Promise<T>,
+    isPart: boolean = false,
+  ): Promise<T> {
+    if (!isPart) this.checkOpen();
     limits.signal?.throwIfAborted();
     const op = new Operation(this, what, limits);
     this.#running++;

@@ -171,6 +171,7 @@ export class RegionChanges {
       const made = borders.map((border) => this.#recordOf(table, old, border));
       return {
         edits: isEmptied ? this.#emptyingEdits(table, old, made) : this.#editsOf(table, old, made),
+        installed: () => void (table.regionTruncations += Number(isEmptied)),
       };
     };
     return schema.inOrder(async () => {

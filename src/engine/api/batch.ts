@@ -1,14 +1,15 @@
 /**
  * Batches: operations that succeed or fail one by one, in order for each row. Blind writes that
  * nothing holds up are committed at once and share one wait for the read point, instead of a promise
- * each. Everything else runs as it would alone.
+ * each. Everything else runs as it would alone. All operations begin before the call returns, so no
+ * later call overtakes one.
  */
-import { highOf, lowOf } from '../../cell/index.ts';
-import { toError } from '../../io/index.ts';
+import { failed, toRequest } from '../../front/index.ts';
+import type { GetRequest, WriteRequest } from '../../front/index.ts';
+import { highOf, lowOf, mapKeyOf } from '../../cell/index.ts';
 import { IllegalArgumentException, toRow } from '../../model/index.ts';
-import type { Operation, OperationOutcome, Result } from '../../model/index.ts';
-import { copyArgument } from '../../model/argument_copy.ts';
-import { FSYNC_WAL } from '../../mutation/index.ts';
+import type { Mutation, Operation, OperationOutcome, Result } from '../../model/index.ts';
+import { FSYNC_WAL, rowOf } from '../../mutation/index.ts';
 import type { CommitOptions } from '../commit/commit_queue.ts';
 import type { PutsAny } from '../write/batch_time.ts';
 import type { WriteDependencies } from '../write/dependencies.ts';
@@ -28,13 +29,12 @@ export interface BatchTarget {
    * and returns the commit's options. Otherwise returns null. Throws what is wrong with it.
    */
   readonly writeNow: (operation: Operation) => CommitOptions | null;
-  /**
-   * Makes the puts and deletes that follow share a millisecond; null ends that. It ends before each
-   * wait, because afterwards the millisecond may lie under a marker that an operation has read.
-   */
+  /** Makes the puts and deletes that follow share a millisecond; null ends that. */
   readonly share: (putsAny: PutsAny | null) => void;
-  /** Runs an operation alone. May throw. */
-  readonly run: (operation: Operation) => Promise<OperationAnswer>;
+  /** Runs a write alone. May throw. */
+  readonly write: (request: WriteRequest) => Promise<OperationAnswer>;
+  /** Runs a get, which with `followsWrite` sees the earlier writes of its row. May throw. */
+  readonly get: (request: GetRequest, followsWrite: boolean) => Promise<Result | null>;
 }
 
 /** Returns one outcome for each operation. Never rejects for the failure of a single one. */
@@ -42,9 +42,7 @@ export function runBatch(
   operations: readonly Operation[],
   target: BatchTarget,
 ): Promise<OperationOutcome[]> {
-  return new Promise((resolve, reject) => {
-    new Batch(withLaterOnesCopied(operations), target, resolve, reject).advance();
-  });
+  return new Promise((resolve) => new Batch(operations, target, resolve).begin(operations));
 }
 
 /** Counts its waits instead of awaiting them: callers may leave very many batches waiting. */
@@ -52,12 +50,10 @@ class Batch {
   readonly #target: BatchTarget;
   readonly #outcomes: OperationOutcome[];
   readonly #resolve: (outcomes: OperationOutcome[]) => void;
-  readonly #reject: (error: Error) => void;
-  /** Emptied once all have begun. */
-  #operations: readonly Operation[];
-  #next = 0;
-  #pending = 0;
-  /** Indexes of the operations that were committed at once since the last wait. */
+  /** The rows written so far, by `mapKeyOf`; null in a batch without gets. */
+  readonly #written: Set<string> | null;
+  #pending = 1;
+  /** Indexes of the operations that were committed at once. */
   #committed: number[] | null = null;
   #lastTso = 0n;
   #weakest: number = FSYNC_WAL;
@@ -66,54 +62,34 @@ class Batch {
     operations: readonly Operation[],
     target: BatchTarget,
     resolve: (outcomes: OperationOutcome[]) => void,
-    reject: (error: Error) => void,
   ) {
-    this.#operations = operations;
     this.#target = target;
     this.#outcomes = new Array<OperationOutcome>(operations.length);
     this.#resolve = resolve;
-    this.#reject = reject;
+    this.#written = operations.some(isGet) ? new Set() : null;
   }
 
-  /** Begins operations until one has to wait for those before it, or resolves after the last. */
-  advance(): void {
-    try {
-      while (this.#pending === 0 && this.#next < this.#operations.length) {
-        // A get sees what the operations before it wrote.
-        do this.#beginNext();
-        while (this.#next < this.#operations.length && !isGet(this.#operations[this.#next]));
-        this.#awaitCommitted();
+  begin(operations: readonly Operation[]): void {
+    for (let next = 0; next < this.#outcomes.length;) {
+      const from = next;
+      let end = from;
+      while (isPutOrDelete(operations[end])) end++;
+      if (end > from) {
+        this.#target.share((test) => operations.slice(from, end).some((one) => putsRow(one, test)));
       }
-      if (this.#next >= this.#operations.length) this.#operations = NO_OPERATIONS;
-      if (this.#pending === 0) this.#resolve(this.#outcomes);
-    } catch (error) {
-      this.#operations = NO_OPERATIONS;
-      this.#reject(toError(error));
-    }
-  }
-
-  /** Begins one operation, or all the puts and deletes that stand together. */
-  #beginNext(): void {
-    const operations = this.#operations;
-    const from = this.#next;
-    let end = from;
-    while (isPutOrDelete(operations[end])) end++;
-    if (end === from) return this.#begin(this.#next++);
-    this.#target.share((test) => operations.slice(from, end).some((one) => putsRow(one, test)));
-    try {
-      while (this.#next < end) this.#begin(this.#next++);
-    } finally {
+      do this.#beginOne(operations[next]!, next++);
+      while (next < end);
       this.#target.share(null);
     }
+    this.#awaitCommitted();
+    this.#waited();
   }
 
-  #begin(index: number): void {
-    const operation = this.#operations[index]!;
+  #beginOne(operation: Operation, index: number): void {
     try {
       const options = this.#target.writeNow(operation);
-      if (options === null) {
-        return this.#await(this.#target.run(operation), index, 'checkAndMutate' in operation);
-      }
+      if (options === null) return this.#run(toRequest(operation), index);
+      this.#written?.add(mapKeyOf(toRow(rowOf(operation as Mutation))));
       this.#lastTso = this.#target.server.readPoint.appliedTso;
       this.#weakest = Math.min(this.#weakest, options.durability);
       (this.#committed ??= []).push(index);
@@ -121,6 +97,15 @@ class Batch {
     } catch (error) {
       this.#outcomes[index] = failed(error);
     }
+  }
+
+  #run(request: GetRequest | WriteRequest, index: number): void {
+    if (request.kind === 'get') {
+      const result = this.#target.get(request, this.#written!.has(mapKeyOf(request.row)));
+      return this.#await(result.then(toAnswer), index, false);
+    }
+    this.#await(this.#target.write(request), index, request.condition !== null);
+    this.#written?.add(mapKeyOf(request.row));
   }
 
   #await(answer: Promise<OperationAnswer>, index: number, isConditional: boolean): void {
@@ -139,7 +124,6 @@ class Batch {
   #awaitCommitted(): void {
     const indexes = this.#committed;
     if (indexes === null) return;
-    this.#committed = null;
     const { queue, readPoint, rows } = this.#target.server;
     const tso = this.#lastTso;
     const slowed = queue.pacer.repay();
@@ -161,19 +145,11 @@ class Batch {
   }
 
   #waited(): void {
-    if (--this.#pending === 0) this.advance();
+    if (--this.#pending === 0) this.#resolve(this.#outcomes);
   }
 }
 
-const NO_OPERATIONS: readonly Operation[] = [];
-
-/** Operations from the first wait on, which precedes a get, begin after the call has returned. */
-function withLaterOnesCopied(operations: readonly Operation[]): readonly Operation[] {
-  const first = operations.findIndex((operation, index) => index > 0 && isGet(operation));
-  if (first < 0) return [...operations];
-  return [...operations.slice(0, first), ...copyArgument(operations.slice(first))];
-}
-
+const toAnswer = (result: Result | null): OperationAnswer => ({ tso: null, result });
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
 const isGet = (operation: unknown): boolean => isObject(operation) && 'get' in operation;
 const isPutOrDelete = (operation: unknown): boolean =>
@@ -188,8 +164,3 @@ function putsRow(operation: Operation, test: (row: Uint8Array) => boolean): bool
     throw error;
   }
 }
-
-const failed = (error: unknown): OperationOutcome => ({
-  ok: false,
-  error: toError(error),
-});

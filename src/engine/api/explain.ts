@@ -2,14 +2,9 @@
  * Runs a read for what it tells about itself: which regions, memstores and files it looked at and which it could leave alone,
  * which blocks it used, what became of the cells. The read is the ordinary one; its results are counted and dropped.
  */
+import { checkExplainTarget } from '../../front/index.ts';
 import { END, WAIT, compareBytes, joinHalves } from '../../cell/index.ts';
-import {
-  IllegalArgumentException,
-  normalizeRead,
-  normalizeScan,
-  shown,
-  toRow,
-} from '../../model/index.ts';
+import { normalizeRead, normalizeScan, toRow } from '../../model/index.ts';
 import type {
   BlockCounts,
   BlocksRead,
@@ -92,20 +87,9 @@ export async function explainRead(
   tableName: string,
   target: ExplainTarget,
 ): Promise<ReadExplanation> {
-  const wanted = checkTarget(target);
+  const wanted = checkExplainTarget(target);
   const run = new Explainer(server);
   return 'get' in wanted ? run.get(tableName, wanted) : run.scan(tableName, wanted);
-}
-
-function checkTarget(target: ExplainTarget): ExplainTarget {
-  const isObject = typeof target === 'object' && target !== null;
-  if (isObject && 'get' in target !== 'scan' in target) {
-    const extra = Object.keys(target).find((name) => !['get', 'options', 'scan'].includes(name));
-    if (extra === undefined && ('get' in target || !('options' in target))) return target;
-  }
-  throw new IllegalArgumentException(
-    `what to explain is { get: row, options } or { scan: options }, not ${shown(target)}`,
-  );
 }
 
 class Explainer {

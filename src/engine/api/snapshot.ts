@@ -1,4 +1,5 @@
 /** A pinned moment of an embedded store, and read-only tables as of it. */
+import { withDefault } from '../../model/argument_copy.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
@@ -6,7 +7,6 @@ import {
   checkOptionNames,
 } from '../../model/index.ts';
 import type {
-  AsOf,
   Bytes,
   ExplainTarget,
   PinDescription,
@@ -138,9 +138,9 @@ class TableAsOf implements SnapshotTable {
     return this.#table.name;
   }
 
-  #options<T extends ReadOptions>(options: T | undefined): T | { readonly asOf: AsOf } {
+  #options<T extends ReadOptions>(options: T | undefined): T {
     this.#check();
-    return { asOf: this.#asOf, ...options };
+    return withDefault(options, 'asOf', this.#asOf);
   }
 
   async get(row: Bytes, options?: ReadOptions): Promise<Result | null> {

@@ -1,9 +1,22 @@
 /**
- * The `Table` of an embedded store. Every write encodes or copies its arguments before the call
- * returns: a plain put or delete straight into the commit buffer, all others into the byte form.
+ * The `Table` of an embedded store. Its calls become requests (`front`). Only a plain put, delete,
+ * increment or get that completes within the call takes a fast path, with the same checks.
  */
+import {
+  PagedScanner,
+  checkAndMutateAll,
+  toCheckedWrite,
+  toRead,
+  toRegionTransact,
+  toRowWrite,
+  toRows,
+  toRowsWrite,
+  toScan,
+  toWrite,
+} from '../../front/index.ts';
+import type { WriteRequest } from '../../front/index.ts';
 import { toError } from '../../io/index.ts';
-import { IllegalArgumentException, READ_DEFAULT, requireArray, toRow } from '../../model/index.ts';
+import { READ_DEFAULT, requireArray } from '../../model/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith } from '../../model/conveniences.ts';
 import type { BatchOptions } from '../../model/index.ts';
@@ -35,34 +48,31 @@ import type {
   Values,
 } from '../../model/index.ts';
 import {
-  checkMutations,
   checkOperation,
   isBlind,
   needsNewest,
-  toByteCondition,
-  toByteMutation,
+  ownRow,
   toDurability,
-  toRowMutations,
 } from '../../mutation/index.ts';
-import type { ByteCondition, ByteMutation } from '../../mutation/index.ts';
 import type { MutationBuffer } from '../../region/index.ts';
 import type { CommitOptions } from '../commit/commit_queue.ts';
 import type { RegionServer } from '../region_server.ts';
 import type { TableState } from '../state/table_state.ts';
-import { transactInRegion } from '../transact/transact.ts';
+import { transact } from '../transact/transact.ts';
 import { sharedMs } from '../write/batch_time.ts';
 import { CellEncoder, RowScratch } from '../write/encode_values.ts';
 import { IncrementNow } from '../write/fast_increment.ts';
-import { reportHidden, watchedPuts } from '../write/hidden_puts.ts';
+import { reportHidden } from '../write/hidden_puts.ts';
 import { ByteRows } from '../write/rows.ts';
 import { runBatch } from './batch.ts';
-import type { BatchTarget, OperationAnswer } from './batch.ts';
+import type { BatchTarget } from './batch.ts';
 import { explainRead } from './explain.ts';
 import { EmbeddedScanner } from './scanner.ts';
 
 export class EmbeddedTable implements Table {
   readonly name: string;
   readonly #server: RegionServer;
+  readonly #durability: number;
   readonly #encoder: CellEncoder = new CellEncoder();
   readonly #rows: RowScratch = new RowScratch();
   readonly #incrementNow: IncrementNow;
@@ -71,11 +81,13 @@ export class EmbeddedTable implements Table {
   #batchMs = 0;
   #batchTarget: BatchTarget | null = null;
 
-  constructor(server: RegionServer, name: string) {
+  /** `durability` is that of writes for which neither the call nor the table names one. */
+  constructor(server: RegionServer, name: string, durability: number = server.durability) {
+    this.#durability = durability;
     this.#server = server;
     this.name = name;
     this.#incrementNow = new IncrementNow(server);
-    this.#byteRows = new ByteRows(server, { returnsTso: true });
+    this.#byteRows = new ByteRows(server, { returnsTso: true, durability });
   }
 
   put(row: Bytes, values: Values, options?: PutOptions): Promise<bigint> {
@@ -84,7 +96,7 @@ export class EmbeddedTable implements Table {
       const commit = isPlainPut(options) ? this.#writeNow(true, row, values, options, false) : null;
       return commit
         ? this.#answered(commit)
-        : this.#write({ put: row, values, options }).then(tsoOf);
+        : this.#write(toWrite({ put: row, values, options })).then(tsoOf);
     } catch (error) {
       return rejected(error);
     }
@@ -94,7 +106,9 @@ export class EmbeddedTable implements Table {
     try {
       this.#server.checkOpen();
       const commit = isPlainDelete(spec) ? this.#writeNow(false, row, null, spec, false) : null;
-      return commit ? this.#answered(commit) : this.#write({ delete: row, spec }).then(tsoOf);
+      return commit
+        ? this.#answered(commit)
+        : this.#write(toWrite({ delete: row, spec })).then(tsoOf);
     } catch (error) {
       return rejected(error);
     }
@@ -112,12 +126,12 @@ export class EmbeddedTable implements Table {
     isThrottledAfter: boolean,
   ): CommitOptions | null {
     const { catalog, rows, queue } = this.#server;
-    const row = this.#rows.of(given);
-    const table = catalog.writable(this.name);
-    const region = rows.freeRegionOf(table, row);
-    if (region === null) return null;
     const buffer = rows.take();
     try {
+      const row = this.#rows.of(given);
+      const table = catalog.writable(this.name);
+      const region = rows.freeRegionOf(table, row);
+      if (region === null) return null;
       let distinct = false;
       if (isPut) distinct = this.#encoder.put(buffer, table, row, values!, spec);
       else this.#encoder.delete(buffer, table, row, spec);
@@ -126,6 +140,10 @@ export class EmbeddedTable implements Table {
       const options = this.#byteRows.optionsOf(table, buffer, requested, this.#batchMs);
       queue.commit(table, region, buffer, options, distinct);
       return options;
+    } catch (error) {
+      // As on every other path, a wrong argument is reported before an unknown table or family.
+      toWrite(isPut ? { put: given, values: values!, options: spec } : { delete: given, spec });
+      throw error;
     } finally {
       rows.release(buffer);
     }
@@ -135,18 +153,32 @@ export class EmbeddedTable implements Table {
     return this.#server.rows.answered(commit, this.#server.readPoint.appliedTso);
   }
 
-  /** Runs a mutation in byte form. A plain put or delete comes here only if it has to wait. */
-  #write(mutation: Mutation): Promise<CheckAndMutateResult> {
-    const bytes = toByteMutation(mutation);
-    if (isPlain(mutation)) return this.#byteRows.write(this.name, bytes);
-    return this.#mutateRow([mutation], [bytes], null);
+  /** Runs a write, and resolves after the `onHidden` of its puts was called. May throw. */
+  #write({ kind, mutations, condition }: WriteRequest): Promise<CheckAndMutateResult> {
+    const { name } = this;
+    const first = mutations[0]!;
+    const isWatched = mutations.some(({ onHidden }) => onHidden !== undefined);
+    // A plain put or delete comes here only if it has to wait.
+    if (kind === 'single' && isBlind(first) && first.nonce === null && !isWatched) {
+      return this.#byteRows.write(name, first);
+    }
+    const answer =
+      kind === 'mutateRows'
+        ? this.#byteRows.mutateRows(name, mutations, [])
+        : this.#byteRows.mutateRow(name, mutations, condition, this.#batchMs);
+    if (!isWatched) return answer;
+    return this.#server.track(async () => {
+      const outcome = await answer;
+      if (outcome.tso !== null) await reportHidden(this.#server, name, mutations, outcome.tso);
+      return outcome;
+    });
   }
 
   increment(row: Bytes, amounts: Amounts, options?: IncrementOptions): Promise<MutationResult> {
     try {
       this.#server.checkOpen();
       const answer = options === undefined ? this.#incrementPlain(row, amounts) : null;
-      return answer ?? this.#write({ increment: row, amounts, options }).then(committed);
+      return answer ?? this.#write(toWrite({ increment: row, amounts, options })).then(committed);
     } catch (error) {
       return rejected(error);
     }
@@ -168,7 +200,7 @@ export class EmbeddedTable implements Table {
   append(row: Bytes, values: Values, options?: IncrementOptions): Promise<MutationResult> {
     try {
       this.#server.checkOpen();
-      return this.#write({ append: row, values, options }).then(committed);
+      return this.#write(toWrite({ append: row, values, options })).then(committed);
     } catch (error) {
       return rejected(error);
     }
@@ -177,7 +209,7 @@ export class EmbeddedTable implements Table {
   mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<MutationResult> {
     try {
       this.#server.checkOpen();
-      return this.#mutateRow(mutations, toRowMutations(row, mutations), null).then(committed);
+      return this.#write(toRowWrite(row, mutations)).then(committed);
     } catch (error) {
       return rejected(error);
     }
@@ -190,62 +222,19 @@ export class EmbeddedTable implements Table {
   ): Promise<CheckAndMutateResult> {
     try {
       this.#server.checkOpen();
-      const given = isList(action) ? action : [action];
-      const mutations = toRowMutations(row, given);
-      return this.#mutateRow(given, mutations, toByteCondition(mutations[0]!.row, condition));
+      return this.#write(toCheckedWrite(row, condition, action));
     } catch (error) {
       return rejected(error);
     }
   }
 
-  #mutateRow(
-    given: readonly Mutation[],
-    mutations: readonly ByteMutation[],
-    condition: ByteCondition | null,
-  ): Promise<CheckAndMutateResult> {
-    const answer = this.#byteRows.mutateRow(this.name, mutations, condition, this.#batchMs);
-    return this.#reportingHidden(answer, given, mutations);
-  }
-
-  /** Returns `answer`, delayed until the `onHidden` of each put has been called. */
-  #reportingHidden(
-    answer: Promise<CheckAndMutateResult>,
-    given: readonly Mutation[],
-    mutations: readonly ByteMutation[],
-  ): Promise<CheckAndMutateResult> {
-    const watched = watchedPuts(given, mutations);
-    if (watched.length === 0) return answer;
-    return answer.then(async (outcome) => {
-      if (outcome.tso !== null) await reportHidden(this.#server, this.name, watched, outcome.tso);
-      return outcome;
-    });
-  }
-
-  async checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]> {
-    this.#server.checkOpen();
-    requireArray(checks, 'checks');
-    for (const check of checks) {
-      checkOperation(check);
-      if ('checkAndMutate' in check) continue;
-      throw new IllegalArgumentException('checkAndMutateAll takes checkAndMutate operations');
-    }
-    const outcomes = await this.batch(checks);
-    return outcomes.map((outcome) =>
-      outcome.ok ? { ...outcome, processed: outcome.processed === true } : outcome,
-    );
+  checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]> {
+    return checkAndMutateAll(checks, (operations) => this.#batch(operations));
   }
 
   async mutateRows(given: readonly Mutation[]): Promise<bigint> {
     this.#server.checkOpen();
-    checkMutations(given);
-    const mutations = given.map(toByteMutation);
-    if (!mutations.every(isBlind)) {
-      throw new IllegalArgumentException(
-        'mutateRows takes puts and deletes (of versions only with ts)',
-      );
-    }
-    const answer = this.#byteRows.mutateRows(this.name, mutations, []);
-    return committed(await this.#reportingHidden(answer, given, mutations)).tso;
+    return tsoOf(await this.#write(toRowsWrite(given)));
   }
 
   async transact<T>(
@@ -253,8 +242,9 @@ export class EmbeddedTable implements Table {
     work: (tx: GroupTransaction) => Promise<T>,
     options: TransactOptions = {},
   ): Promise<TransactResult<T>> {
-    const server = this.#server;
-    return server.track(() => transactInRegion(server, this.name, target, work, options));
+    const request = toRegionTransact(this.name, target, work, options);
+    const caller = { durability: this.#durability, client: null };
+    return transact(this.#server, request, caller, (tx) => work(tx));
   }
 
   batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]> {
@@ -284,32 +274,22 @@ export class EmbeddedTable implements Table {
           : this.#writeNow(false, operation.delete, null, operation.spec, true);
       },
       share: (putsAny) => {
-        const table = server.catalog.find(this.name);
+        const table = putsAny && server.catalog.find(this.name);
         this.#batchMs = putsAny && table ? sharedMs(server, table, putsAny) : 0;
       },
-      run: (operation) => this.#operation(operation),
+      write: (request) => this.#write(request),
+      get: (request, followsWrite) =>
+        followsWrite && request.spec.asOf === null
+          ? this.#byteRows.getAfterWrites(this.name, request.row, request.spec)
+          : server.reads.get(this.name, request.row, request),
     };
-  }
-
-  /** Not async: a waiting operation would hold the function's frame. May throw. */
-  #operation(operation: Operation): Promise<OperationAnswer> {
-    if ('checkAndMutate' in operation) {
-      const { checkAndMutate, condition, action } = operation;
-      return this.checkAndMutate(checkAndMutate, condition, action);
-    }
-    if ('get' in operation) {
-      return this.get(operation.get, operation.options).then((result) => ({ tso: null, result }));
-    }
-    if ('mutateRow' in operation) return this.mutateRow(operation.mutateRow, operation.mutations);
-    this.#server.checkOpen();
-    return this.#write(operation);
   }
 
   get(row: Bytes, options?: ReadOptions): Promise<Result | null> {
     try {
       this.#server.checkOpen();
       const { reads } = this.#server;
-      if (options !== undefined) return reads.get(this.name, rowToRead(row, options), options);
+      if (options !== undefined) return reads.get(this.name, ownRow(row), toRead(options));
       const bytes = this.#rows.of(row);
       const table = reads.table(this.name, READ_DEFAULT);
       const answer = reads.getIn(table, table.regionOf(bytes), bytes, READ_DEFAULT);
@@ -321,13 +301,14 @@ export class EmbeddedTable implements Table {
 
   getSync(row: Bytes, options?: ReadOptions): Result | null {
     this.#server.checkOpen();
-    return this.#server.reads.getSync(this.name, this.#rows.of(row), options);
+    return this.#server.reads.getSync(this.name, this.#rows.of(row), toRead(options));
   }
 
   async getMany(rows: readonly Bytes[], options?: ReadOptions): Promise<(Result | null)[]> {
     this.#server.checkOpen();
-    requireArray(rows, 'rows');
-    return Promise.all(rows.map((row) => this.get(row, options)));
+    const own = toRows(rows);
+    const read = toRead(options);
+    return Promise.all(own.map((row) => this.#server.reads.get(this.name, row, read)));
   }
 
   async exists(row: Bytes, options?: ReadOptions): Promise<boolean> {
@@ -336,13 +317,17 @@ export class EmbeddedTable implements Table {
 
   /** `check` is asked within a batch, too, however long it finds nothing; what it throws ends the scan. */
   scan(options?: ScanOptions, check?: () => void): Scanner {
-    return new EmbeddedScanner(this.#server, this.name, options, check);
+    const request = toScan(options);
+    return new PagedScanner(
+      new EmbeddedScanner(this.#server, this.name, request, check),
+      request.spec,
+    );
   }
 
   /** `check` as for `scan`. */
   async count(options?: ScanOptions, check?: () => void): Promise<number> {
     this.#server.checkOpen();
-    return this.#server.reads.count(this.name, options, check);
+    return this.#server.reads.count(this.name, toScan(options), check);
   }
 
   async explain(target: ExplainTarget): Promise<ReadExplanation> {
@@ -370,13 +355,6 @@ const committed = ({ tso, result }: CheckAndMutateResult): MutationResult => ({
   tso: tso!,
   result,
 });
-
-/** Copies the caller's bytes for the reads that may look at the row only after a wait. */
-function rowToRead(row: Bytes, options: ReadOptions): Uint8Array {
-  const bytes = toRow(row);
-  const mayWait = options?.asOf !== undefined || options?.filter !== undefined;
-  return mayWait && bytes === row ? Buffer.from(bytes) : bytes;
-}
 
 const isList = <T>(value: object | readonly T[]): value is readonly T[] => Array.isArray(value);
 

@@ -19,7 +19,7 @@ import {
   u16,
   u32,
 } from '../../cell/index.ts';
-import { inMicrotask, nextTurn } from '../../io/index.ts';
+import { inMicrotask } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { hashBytes } from '../../region/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
@@ -129,13 +129,6 @@ export class RecentPuts {
     if (nowMs < ms || (nowMs > ms && batchMs === 0)) return null;
     if (this.#waiting?.ms !== ms) this.#waiting = { ms, done: this.#leave(ms) };
     return this.#waiting.done;
-  }
-
-  /** Settles when the writes that wait for the clock have had their turn. */
-  async settled(): Promise<void> {
-    if (this.#waiting === null) return;
-    await this.#waiting.done;
-    await nextTurn(this.#timers);
   }
 
   #meetsAcknowledged(region: Region, mutation: MutationBuffer): boolean {

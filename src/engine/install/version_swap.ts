@@ -141,6 +141,8 @@ export class VersionSwap {
   #swapTable(table: TableState, next: TableVersion): void {
     const { catalog, past } = this.#deps;
     const wasLive = table.current.droppedTso === null;
+    if (next.describedTso !== table.describedTso || next.enabled !== table.enabled)
+      catalog.version++;
     table.replaceVersion(next);
     if (!wasLive || next.droppedTso === null) return;
     catalog.remove(table);

@@ -2,6 +2,7 @@
  * Reads of an embedded store: gets, scans over the regions of a table, counts, and the newest applied cell for
  * read-modify-write. A read takes its read point and its time once; the time is the oracle's, which follows the clock.
  */
+import type { ReadRequest, ScanRequest } from '../../front/index.ts';
 import {
   BEFORE_LOW,
   END,
@@ -18,23 +19,8 @@ import type { CellView, SourceState } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { invariant, isDate, within } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
-import {
-  NotInMemoryException,
-  READ_DEFAULT,
-  SnapshotInFuture,
-  SnapshotNotVisible,
-  normalizeRead,
-  normalizeScan,
-} from '../../model/index.ts';
-import type {
-  AsOf,
-  ReadOptions,
-  ReadSpec,
-  Result,
-  ScanOptions,
-  ScanSpec,
-  TimeRangeSpec,
-} from '../../model/index.ts';
+import { NotInMemoryException, SnapshotInFuture, SnapshotNotVisible } from '../../model/index.ts';
+import type { AsOf, ReadSpec, Result, ScanSpec, TimeRangeSpec } from '../../model/index.ts';
 import { ttlOfTags } from '../../mutation/index.ts';
 import { CellBatch, NewestReader, RegionScanner, openStores } from '../../region/index.ts';
 import type {
@@ -105,6 +91,8 @@ export class Reads {
   readonly scans: OpenScans;
   /** Holds the unused end of a scan's chunk for the next scan, which then allocates none. */
   readonly spareRoom: CellBatch = new CellBatch();
+  /** Each is called with every version that stops being current. */
+  readonly retirementListeners: Set<(old: RegionVersion) => void> = new Set();
   readonly #catalog: Catalog;
   readonly #past: PastTables;
   readonly #pins: Pins;
@@ -149,13 +137,12 @@ export class Reads {
   }
 
   /** Throws NotInMemoryException; as-of reads that would have to wait throw SnapshotNotVisible. */
-  getSync(tableName: string, row: Uint8Array, options: ReadOptions | undefined): Result | null {
-    const spec = options === undefined ? READ_DEFAULT : normalizeRead(options);
+  getSync(tableName: string, row: Uint8Array, { spec, asOf }: ReadRequest): Result | null {
     const table = this.table(tableName, spec);
     const region = table.regionOf(row);
     checkFamilies(table, spec);
     region.readRequests++;
-    const moment = this.#momentSync(spec, options?.asOf);
+    const moment = this.#momentSync(spec, asOf);
     const cached = this.#readers.of(region, spec, moment, table.settings.maxRowSizeBytes);
     const { reader } = cached;
     const state = this.#readFirst(cached, row, spec, moment, true);
@@ -167,6 +154,7 @@ export class Reads {
 
   /** Drops the pooled readers of a version that `next` replaces; null if its region is gone. */
   forget(old: RegionVersion, next: RegionVersion | null): void {
+    for (const listener of this.retirementListeners) listener(old);
     this.#readers.forget(old);
     this.scans.retire(old, next);
     for (const store of old.stores) {
@@ -177,10 +165,9 @@ export class Reads {
   async get(
     tableName: string,
     row: Uint8Array,
-    options: ReadOptions | undefined,
+    { spec, asOf }: ReadRequest,
   ): Promise<Result | null> {
-    const spec = options === undefined ? READ_DEFAULT : normalizeRead(options);
-    if (spec.asOf !== null && !this.#isReached(spec.asOf, options?.asOf)) {
+    if (spec.asOf !== null && !this.#isReached(spec.asOf, asOf)) {
       await this.#becomeVisible(spec.asOf);
     }
     const table = this.table(tableName, spec);
@@ -189,17 +176,17 @@ export class Reads {
 
   /**
    * As `get`, in a region that the caller has found, by a spec whose `asOf` has been reached: at once if the row is in
-   * memory. Throws NoSuchColumnFamilyException.
+   * memory. A caller that passes `moment` holds its history. Throws NoSuchColumnFamilyException.
    */
   getIn(
     table: ReadableTable,
     region: ReadableRegion,
     row: Uint8Array,
     spec: ReadSpec,
+    moment: ReadMoment = this.#momentReached(spec),
   ): Result | null | Promise<Result | null> {
     checkFamilies(table, spec);
     region.readRequests++;
-    const moment = this.#momentReached(spec);
     const cached = this.#readers.of(region, spec, moment, table.settings.maxRowSizeBytes);
     const { reader } = cached;
     if (this.#readFirst(cached, row, spec, moment, false) !== WAIT) {
@@ -303,22 +290,19 @@ export class Reads {
     return state === END ? null : reader.cell;
   }
 
-  /**
-   * What a read of the newest applied state gives of a row, synced or not: for conditions and read-modify-write. All families
-   * are read at once: HBase sets the default, by demand, for gets and scans only (HRegion#get, RSRpcServices).
-   */
+  /** Returns a row in its newest applied state, synced or not, as conditions and batches read it. */
   *appliedRow(
     table: ReadableTable,
     region: Region,
     row: Uint8Array,
     spec: ReadSpec,
+    rowBytesMax: number = Infinity,
   ): Steps<Result | null> {
     const moment = { high: NEWEST, low: NEWEST, nowMs: this.clock.followedMs() };
-    const whole = { ...spec, loadColumnFamiliesOnDemand: false };
     checkFamilies(table, spec);
     region.readRequests++;
-    const cached = this.#readers.of(region, whole, moment, Infinity);
-    if (this.#readFirst(cached, row, whole, moment, false) === WAIT) {
+    const cached = this.#readers.of(region, spec, moment, rowBytesMax);
+    if (this.#readFirst(cached, row, spec, moment, false) === WAIT) {
       return yield* this.#readRest(cached, moment);
     }
     this.#readers.done(cached);
@@ -461,11 +445,11 @@ export class Reads {
   /** `check` is asked step by step; what it throws ends the count. */
   async count(
     tableName: string,
-    options: ScanOptions | undefined,
+    { spec: given, asOf }: ScanRequest,
     check: () => void = () => undefined,
   ): Promise<number> {
-    const spec = prepareFilter(normalizeScan(options));
-    const moment = await this.moment(spec, options?.asOf);
+    const spec = prepareFilter(given);
+    const moment = await this.moment(spec, asOf);
     const table = this.table(tableName, spec);
     const hold = this.hold(moment);
     try {

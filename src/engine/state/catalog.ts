@@ -12,6 +12,8 @@ import type { VersionSources } from './load_versions.ts';
 import type { TableState } from './table_state.ts';
 
 export class Catalog {
+  /** Grows when a table is added, removed, altered, enabled or disabled. */
+  version = 0;
   readonly #tables = new Map<string, TableState>();
   readonly #byId = new Map<number, TableState>();
   /** Canonical names by the spelling that callers use. */
@@ -27,12 +29,14 @@ export class Catalog {
   add(table: TableState): void {
     invariant(!this.#tables.has(keyOf(table.name)), 'a new table has a free name', table.id);
     this.#tables.set(keyOf(table.name), table);
+    this.version++;
     this.#byId.set(table.id, table);
   }
 
   remove(table: TableState): void {
     const key = keyOf(table.name);
     invariant(this.#tables.get(key) === table, 'a removed table is in the catalog', table.id);
+    this.version++;
     this.#byId.delete(table.id);
     this.#tables.delete(key);
   }
@@ -102,5 +106,11 @@ export class Catalog {
 
 /** A table of the store's own is found only by who asks for it by this name, which no user can give a table. */
 export const hiddenName = (name: string): string => `\0${name}`;
+
+/** Returns the name. Throws TableNotFoundException if it names a table of the store's own. */
+export function checkUserTable(name: string): string {
+  if (isHiddenTable(name)) throw new TableNotFoundException(`Table '${name}' was not found`);
+  return name;
+}
 
 const keyOf = (name: string): string => (isHiddenTable(name) ? hiddenName(name) : name);

@@ -9,7 +9,7 @@
  * schema between taking its TSO and its manifest record) keeps the read point below itself.
  */
 import { invariant } from '../../io/index.ts';
-import { isLess, joinHalves } from '../../cell/index.ts';
+import { isLess } from '../../cell/index.ts';
 
 interface Waiter {
   readonly high: number;
@@ -112,11 +112,6 @@ export class ReadPoint {
     return new Promise<T>((resolve, failed) => {
       this.#waiters.push({ high, low, value, passed: resolve, failed });
     });
-  }
-
-  /** `whenPassed` for a commit: answers its TSO. */
-  whenCommitted(high: number, low: number): Promise<bigint> {
-    return this.whenPassed(high, low, joinHalves(high, low));
   }
 
   /** Waits for everything applied so far; null when there is nothing to wait for. */

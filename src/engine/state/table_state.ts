@@ -18,6 +18,8 @@ export class TableState {
   gate: Promise<void> | null = null;
   /** Rows that prepared transactions are going to write; null until the first one is prepared. */
   intents: RowIntents | null = null;
+  /** Counts the regions that were emptied, which removes rows and writes no cell. */
+  regionTruncations = 0;
   #current: TableVersion;
   #gateClosers = 0;
   #openGate: () => void = () => undefined;

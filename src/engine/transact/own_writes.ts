@@ -1,6 +1,6 @@
 /**
- * A transaction's uncommitted writes to one table. Each is kept in byte form for the commit, and
- * its cells go into private memstores, which the transaction's reads merge over the regions'.
+ * A transaction's uncommitted writes to one table. Each is kept in byte form for the commit. When
+ * a read needs them, their cells go into private memstores, which it merges over the regions'.
  *
  * Cells that take the commit's time get a provisional timestamp there: the millisecond after the
  * transaction began, which lies above that millisecond's delete markers.
@@ -17,62 +17,81 @@ import {
   u64,
 } from '../../cell/index.ts';
 import type { Cell, Result } from '../../model/index.ts';
-import { MUTATE_DELETE, toDurability, ttlOfTags } from '../../mutation/index.ts';
-import type { ByteMutation } from '../../mutation/index.ts';
+import { MUTATE_DELETE, ttlOfTags } from '../../mutation/index.ts';
+import type { CallerMutation } from '../../mutation/index.ts';
 import { Memstore } from '../../region/index.ts';
-import type { MutationBuffer } from '../../region/index.ts';
+import type { MutationBuffer, ReadMoment } from '../../region/index.ts';
 import { chooseDurability } from '../commit/commit_options.ts';
 import type { RegionServer } from '../region_server.ts';
+import { RowSet } from '../state/row_set.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 import { Delta, OldCell } from '../write/delta.ts';
-import { columnAt, encodeCells } from '../write/encode_cells.ts';
+import { NO_FLOOR, columnAt, encodeCells } from '../write/encode_cells.ts';
 import { WRITE_OVERHEAD_BYTES } from './memory.ts';
 import type { TransactMemory } from './memory.ts';
 
 /** The snapshot that a transaction reads. */
-interface Snapshot {
+export interface Snapshot {
   readonly server: RegionServer;
-  readonly high: number;
-  readonly low: number;
-  readonly nowMs: number;
+  readonly tso: bigint;
+  readonly moment: ReadMoment;
   readonly memory: TransactMemory;
 }
 
 interface Write {
-  readonly mutation: ByteMutation;
+  readonly mutation: CallerMutation;
   /** Adds the same cells each time it is called. */
   readonly encode: (buffer: MutationBuffer) => void;
 }
 
 export class OwnWrites {
-  /** By index of the family; null for one without writes. */
-  readonly memstores: (Memstore | null)[];
+  readonly rows: RowSet = new RowSet();
+  /** The puts with `onHidden`, which is called after the commit. */
+  readonly watched: CallerMutation[] = [];
   nonce: Uint8Array | null = null;
   readonly #snapshot: Snapshot;
   readonly #table: TableState;
-  readonly #provisionalTs: bigint;
   readonly #writes: Write[] = [];
-  readonly #byRow = new Map<string, ByteMutation[]>();
+  readonly #isLoaded: boolean;
+  /** By index of the family; null for one without writes. They hold the first `#indexed` writes. */
+  #memstores: (Memstore | null)[] | null;
+  #indexed = 0;
+  /** The writes in the memstores, by row. */
+  #byRow: Map<string, CallerMutation[]> | null = null;
   /** The minimum timestamp of later writes to a row: they must not fall behind what was read. */
-  readonly #floors = new Map<string, bigint>();
+  #floors: Map<string, bigint> | null = null;
 
-  constructor(snapshot: Snapshot, table: TableState, memstores: (Memstore | null)[]) {
+  /** `loaded` has cells that were written before, by index of the family. */
+  constructor(snapshot: Snapshot, table: TableState, loaded: (Memstore | null)[] | null) {
     this.#snapshot = snapshot;
     this.#table = table;
-    this.memstores = memstores;
-    this.#provisionalTs = BigInt(snapshot.nowMs + 1);
+    this.#memstores = loaded;
+    this.#isLoaded = loaded !== null;
   }
 
   get isEmpty(): boolean {
     return this.#writes.length === 0;
   }
 
-  get rows(): Uint8Array[] {
-    return [...this.#byRow.values()].map((mutations) => mutations[0]!.row);
+  get #provisionalTs(): bigint {
+    return BigInt(this.#snapshot.moment.nowMs + 1);
+  }
+
+  /** Returns false if there is no write of the row with this `mapKeyOf`. */
+  mayHave(key: string): boolean {
+    return this.#isLoaded || this.rows.rows.has(key);
+  }
+
+  /** Returns the cells of all writes by index of the family, or null if there are none. */
+  toMemstores(): readonly (Memstore | null)[] | null {
+    while (this.#indexed < this.#writes.length) this.#index(this.#writes[this.#indexed++]!);
+    return this.#memstores;
   }
 
   /** Records that the transaction has read these cells. */
   noteRead(result: Result): void {
+    // The commit's own time is at least that of the snapshot.
+    if (!result.hasCellAfter(this.#snapshot.moment.nowMs)) return;
     let newest = 0n;
     for (const cell of result.cells) {
       if (cell.ts > newest && !this.#isProvisional(cell)) newest = cell.ts;
@@ -80,18 +99,22 @@ export class OwnWrites {
     this.#raiseFloor(result.row, newest);
   }
 
-  /** Adds a put, or a delete that reads nothing. Throws as `encodeCells` does. */
-  addBlind(mutation: ByteMutation): void {
+  /** Adds a put, or a delete that reads nothing, which fits the table. Throws if memory is short. */
+  addBlind(mutation: CallerMutation): void {
     const ts = this.#floorOf(mutation.row);
-    const floor = { floorHigh: highOf(ts), floorLow: lowOf(ts) };
-    this.#add({ mutation, encode: (buffer) => encodeCells(buffer, this.#table, mutation, floor) });
+    const floor = ts === 0n ? NO_FLOOR : { floorHigh: highOf(ts), floorLow: lowOf(ts) };
+    const encode = (buffer: MutationBuffer): void =>
+      void encodeCells(buffer, this.#table, mutation, floor);
+    // The delete of a row has no cells yet, and gets a marker in each family.
+    const bytes = mutation.to - mutation.from || mutation.row.length * this.#table.families.length;
+    this.#add({ mutation, encode }, bytes);
   }
 
   /**
    * Adds an increment or append; `old` has the newest cells of its columns. Returns the new values
    * in the order of the mutation's cells. Throws as `Delta#apply` does.
    */
-  addDelta(mutation: ByteMutation, old: Result | null): Uint8Array[] {
+  addDelta(mutation: CallerMutation, old: Result | null): Uint8Array[] {
     const table = this.#table;
     const { row, cells, from, to } = mutation;
     const oldCells = new Map(
@@ -111,7 +134,10 @@ export class OwnWrites {
       }
     };
     const values: Uint8Array[] = [];
-    this.#add({ mutation, encode }, values);
+    this.#withCells(encode, (buffer) => {
+      for (let i = 0; i < buffer.count; i++) values.push(valueOf(buffer, i));
+      this.#add({ mutation, encode }, buffer.size);
+    });
     for (const { before } of steps) {
       if (before !== null) this.#raiseFloor(row, joinHalves(before.floorHigh, before.floorLow));
     }
@@ -119,8 +145,11 @@ export class OwnWrites {
   }
 
   /** Encodes the writes in order and returns the strongest of their durabilities. */
-  encode(bufferOf: (row: Uint8Array) => MutationBuffer, requested: number): number {
-    const byDefault = toDurability(this.#snapshot.server.settings.durability);
+  encode(
+    bufferOf: (row: Uint8Array) => MutationBuffer,
+    requested: number,
+    byDefault: number,
+  ): number {
     let strongest = 0;
     for (const { mutation, encode } of this.#writes) {
       const buffer = bufferOf(mutation.row);
@@ -133,31 +162,43 @@ export class OwnWrites {
     return strongest;
   }
 
-  /** Keeps a write and makes its cells readable. Appends copies of their values to `values`. */
-  #add(write: Write, values: Uint8Array[] | null = null): void {
-    const { server, high, low } = this.#snapshot;
-    const buffer = server.rows.take();
-    try {
-      write.encode(buffer);
-      // The cells are kept twice: in byte form and in a memstore.
-      this.#snapshot.memory.take(2 * buffer.size + WRITE_OVERHEAD_BYTES);
-      for (let i = 0; values !== null && i < buffer.count; i++) values.push(valueOf(buffer, i));
+  #add(write: Write, cellBytes: number): void {
+    const { mutation } = write;
+    // The cells may be kept twice: in byte form and in a memstore.
+    this.#snapshot.memory.take(2 * cellBytes + WRITE_OVERHEAD_BYTES);
+    this.#writes.push(write);
+    this.rows.add(mutation.row);
+    this.nonce ??= mutation.nonce;
+    if (mutation.onHidden !== undefined) this.watched.push(mutation);
+  }
+
+  /** Makes the cells of a write readable. */
+  #index({ mutation, encode }: Write): void {
+    const { high, low } = this.#snapshot.moment;
+    const memstores = (this.#memstores ??= []);
+    this.#withCells(encode, (buffer) => {
       buffer.stamp(highOf(this.#provisionalTs), lowOf(this.#provisionalTs));
       buffer.settle(false);
       for (let i = 0; i < buffer.count; i++) {
-        const own = (this.memstores[buffer.family[i]!] ??= new Memstore());
+        const own = (memstores[buffer.family[i]!] ??= new Memstore());
         own.insert(buffer.buf, buffer.at[i]!, buffer.length[i]!, high, low);
       }
-    } finally {
-      server.rows.release(buffer);
-    }
-    const { mutation } = write;
-    this.#writes.push(write);
-    this.nonce ??= mutation.nonce;
+    });
     const key = mapKeyOf(mutation.row);
-    const earlier = this.#byRow.get(key);
+    const earlier = (this.#byRow ??= new Map<string, CallerMutation[]>()).get(key);
     if (earlier === undefined) this.#byRow.set(key, [mutation]);
     else earlier.push(mutation);
+  }
+
+  #withCells(encode: Write['encode'], use: (buffer: MutationBuffer) => void): void {
+    const { rows } = this.#snapshot.server;
+    const buffer = rows.take();
+    try {
+      encode(buffer);
+      use(buffer);
+    } finally {
+      rows.release(buffer);
+    }
   }
 
   #oldCellOf(cell: Cell, column: ResolvedColumn): OldCell {
@@ -180,7 +221,7 @@ export class OwnWrites {
   #isProvisional({ row, family, qualifier, ts }: Cell): boolean {
     if (ts !== this.#provisionalTs) return false;
     const familyIndex = this.#table.familyIndex(family);
-    const mutations = this.#byRow.get(mapKeyOf(row)) ?? [];
+    const mutations = this.#byRow?.get(mapKeyOf(row)) ?? [];
     for (let i = mutations.length - 1; i >= 0; i--) {
       const { type, cells, from, to } = mutations[i]!;
       for (let at = from; type !== MUTATE_DELETE && at < to; at += 4 + u32(cells, at)) {
@@ -195,11 +236,12 @@ export class OwnWrites {
   }
 
   #floorOf(row: Uint8Array): bigint {
-    return this.#floors.get(mapKeyOf(row)) ?? 0n;
+    return this.#floors?.get(mapKeyOf(row)) ?? 0n;
   }
 
   #raiseFloor(row: Uint8Array, ts: bigint): void {
-    if (ts > this.#floorOf(row)) this.#floors.set(mapKeyOf(row), ts);
+    if (ts > this.#floorOf(row))
+      (this.#floors ??= new Map<string, bigint>()).set(mapKeyOf(row), ts);
   }
 }
 

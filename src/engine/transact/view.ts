@@ -1,394 +1,197 @@
 /**
  * One table as a transaction sees it: the table at the transaction's snapshot, under its own
- * writes. Records what was read, which the commit checks for conflicts.
+ * writes. It records what was read, which the commit checks for conflicts.
  */
-import { END, WAIT, toStringBinary, u32, u64 } from '../../cell/index.ts';
-import type { CellSource } from '../../cell/index.ts';
-import { Mutex } from '../../io/index.ts';
-import {
-  IllegalArgumentException,
-  READ_DEFAULT,
-  WrongRegionException,
-  normalizeRead,
-  normalizeScan,
-  toRow,
-} from '../../model/index.ts';
-import type {
-  AmountInput,
-  Amounts,
-  Bytes,
-  CellInput,
-  Condition,
-  DeleteSpec,
-  GroupTransaction,
-  IncrementOptions,
-  PutOptions,
-  ReadOptions,
-  ReadSpec,
-  Result,
-  ScanOptions,
-  ScanSpec,
-  TimeRangeSpec,
-  TransactTable,
-  Value,
-  Values,
-} from '../../model/index.ts';
-import { needsNewestVersion, toByteCondition, toByteMutation } from '../../mutation/index.ts';
-import type { ByteMutation } from '../../mutation/index.ts';
-import { CellBatch, RegionScanner, openStores } from '../../region/index.ts';
-import type { Memstore, MutationBuffer, Region, SourceWishes, Store } from '../../region/index.ts';
-import { comparisonHolds } from '../../mutation/condition.ts';
-import { columnAt } from '../write/encode_cells.ts';
-import { watchedPuts } from '../write/hidden_puts.ts';
-import type { WatchedPut } from '../write/hidden_puts.ts';
-import { seeTable } from '../write/locked_commit.ts';
-import type { SeenTable } from '../write/locked_commit.ts';
-import type { RegionServer } from '../region_server.ts';
-import { openPointReader } from '../read/point_readers.ts';
+import { END, WAIT, mapKeyOf, u32 } from '../../cell/index.ts';
+import { newestOf } from '../../front/index.ts';
+import type { TransactionBackend } from '../../front/index.ts';
+import { andThen } from '../../io/index.ts';
+import type { Column, ReadSpec, Result, ScanSpec } from '../../model/index.ts';
+import { checkCells, checkRow } from '../../mutation/index.ts';
+import type { CallerMutation, RegionBounds } from '../../mutation/index.ts';
+import { CellBatch } from '../../region/index.ts';
+import type { Memstore, Region, RegionScanner } from '../../region/index.ts';
+import { prepareScan } from '../read/read_filter.ts';
+import { COUNT_STEP } from '../read/reads.ts';
 import { RegionWalk, cutToRegion } from '../read/region_walk.ts';
-import { prepareFilter, prepareScan } from '../read/read_filter.ts';
+import type { ReadableRegion } from '../state/past_tables.ts';
+import { RowSet } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
-import { isOvertaken, rangeOfRow } from '../read/written_since.ts';
-import type { RowRange } from '../read/written_since.ts';
+import { columnAt } from '../write/encode_cells.ts';
 import { READ_OVERHEAD_BYTES } from './memory.ts';
-import type { TransactMemory } from './memory.ts';
 import { OwnWrites } from './own_writes.ts';
+import type { Snapshot } from './own_writes.ts';
 
-const SCAN_STEP = { resultsMax: 1000, bytesMax: 1024 * 1024, examinedMax: 20_000 };
-
-/** What all tables of one transaction share. */
-export interface TransactMoment {
-  readonly server: RegionServer;
-  /** Sees commits at or below this. */
-  readonly high: number;
-  readonly low: number;
-  readonly nowMs: number;
-  /** The work is done: what still runs of it is refused. */
-  readonly isOver: () => boolean;
-  readonly memory: TransactMemory;
-}
-
-export class TransactView implements GroupTransaction, TransactTable {
+export class TransactView implements TransactionBackend {
+  readonly keepsOrder: boolean = false;
   readonly table: TableState;
-  /** The version of the table that the transaction works with. */
-  readonly seen: SeenTable;
-  readonly #moment: TransactMoment;
-  /** The one region that the transaction may touch; null: all. */
-  readonly #only: Region | null;
-  /** What was read of each region. */
-  readonly #reads = new Map<Region, RowRange[]>();
-  readonly #writes: OwnWrites;
-  /** Puts with `onHidden`, which is called after the commit. */
-  readonly watched: WatchedPut[] = [];
-  /** Increments and appends run one after the other, so that each reads what the last wrote. */
-  readonly #deltas = new Mutex();
+  readonly read: RowSet = new RowSet();
+  readonly writes: OwnWrites;
+  readonly #snapshot: Snapshot;
+  /** The rows that the transaction may touch; null for all. */
+  readonly #bounds: RegionBounds | null;
+  readonly #describedTso: bigint;
+  readonly #truncations: number;
+  /** It was opened or read when the table was no longer the one of the snapshot. */
+  #isStale: boolean;
 
-  /** `own`: what was written before, by index of the family. */
+  /** `loaded` has the cells of a two-phase transaction, by index of the family. */
   constructor(
-    moment: TransactMoment,
+    snapshot: Snapshot,
     table: TableState,
-    only: Region | null,
-    own: (Memstore | null)[] = table.families.map(() => null),
+    bounds: RegionBounds | null,
+    loaded: (Memstore | null)[] | null = null,
   ) {
-    this.#moment = moment;
+    this.#snapshot = snapshot;
     this.table = table;
-    this.seen = seeTable(table);
-    this.#only = only;
-    this.#writes = new OwnWrites(moment, table, own);
-    if (only !== null) this.#reads.set(only, []);
+    this.#bounds = bounds;
+    this.#describedTso = table.describedTso;
+    this.#truncations = table.regionTruncations;
+    this.#isStale = table.describedTso > snapshot.tso || table.createdTso > snapshot.tso;
+    this.writes = new OwnWrites(snapshot, table, loaded);
   }
 
   get name(): string {
     return this.table.name;
   }
 
-  get hasWrites(): boolean {
-    return !this.#writes.isEmpty;
+  /** Whether the table has changed in no way that the conflict test would miss. */
+  get isCurrent(): boolean {
+    const { describedTso, enabled, droppedTso } = this.table.current;
+    const isWhole = droppedTso === null && this.table.regionTruncations === this.#truncations;
+    return isWhole && enabled && describedTso === this.#describedTso;
   }
 
-  /** The rows written, each once. */
-  get rows(): Uint8Array[] {
-    return this.#writes.rows;
+  /** Whether its reads have shown the snapshot, whatever became of the table afterwards. */
+  get hasReadSnapshot(): boolean {
+    const { server, tso } = this.#snapshot;
+    return !this.#isStale && server.past.floors.of(this.table.id) <= tso;
   }
 
-  /** The first nonce that a write carried. It stands for the whole transaction. */
-  get nonce(): Uint8Array | null {
-    return this.#writes.nonce;
-  }
-
-  /** Regions that were read. */
-  get regions(): IterableIterator<Region> {
-    return this.#reads.keys();
-  }
-
-  #region(row: Uint8Array): Region {
-    if (this.#moment.isOver()) throw new IllegalArgumentException('the transaction is over');
-    const only = this.#only;
-    if (only === null) return this.table.regionOf(row);
-    if (only.contains(row)) return only;
-    const { startKey, endKey, encodedName } = only;
-    throw new WrongRegionException(
-      `Requested row out of range for transact on table ${this.name}, region ${encodedName} [${toStringBinary(startKey)}, ${toStringBinary(endKey)}), row='${toStringBinary(row)}'`,
-    );
-  }
-
-  #noteRead(region: Region, range: RowRange): void {
-    this.#moment.memory.take(range.from.length + range.to.length + READ_OVERHEAD_BYTES);
-    const ranges = this.#reads.get(region);
-    if (ranges === undefined) this.#reads.set(region, [range]);
-    else ranges.push(range);
-  }
-
-  async get(row: Bytes, options?: ReadOptions): Promise<Result | null> {
-    return this.#get(Uint8Array.from(toRow(row)), prepareFilter(normalizeRead(options)));
-  }
-
-  async #get(bytes: Uint8Array, spec: ReadSpec): Promise<Result | null> {
-    const region = this.#region(bytes);
-    checkReadable(spec);
-    for (const { family } of spec.families ?? []) this.table.familyIndex(family);
-    this.#noteRead(region, rangeOfRow(bytes));
-    const stores = region.stores.map((store, i) => ({
-      settings: store.settings,
-      sources: this.#sources(store, i, true),
-    }));
-    const reader = openPointReader(stores, this.table.settings.maxRowSizeBytes);
-    try {
-      const moment = this.#moment;
-      reader.begin(bytes, spec, moment.server.reads.filterOf(spec));
-      while (reader.read(moment, true) === WAIT) {
-        await (reader.isPaused ? moment.server.env.timers.sleep(0) : reader.load());
-      }
-      if (reader.result !== null) this.#writes.noteRead(reader.result);
-      return reader.result;
-    } finally {
-      reader.close();
-    }
-  }
-
-  async exists(row: Bytes, options?: ReadOptions): Promise<boolean> {
-    return (await this.get(row, options)) !== null;
-  }
-
-  async check(row: Bytes, condition: Condition): Promise<boolean> {
-    const bytes = Uint8Array.from(toRow(row));
-    const { comparison, filter, timeRange } = toByteCondition(bytes, condition);
-    if (comparison === null) {
-      const spec = { ...READ_DEFAULT, timeRange, filter, loadColumnFamiliesOnDemand: false };
-      return (await this.#get(bytes, spec)) !== null;
-    }
-    const column = [comparison.family, comparison.qualifier] as const;
-    const result = await this.#get(bytes, newestOf([column], timeRange));
-    return comparisonHolds(comparison, result?.cells[0]?.value ?? null);
-  }
-
-  async scan(options?: ScanOptions): Promise<Result[]> {
-    if (this.#moment.isOver()) throw new IllegalArgumentException('the transaction is over');
-    const spec = prepareScan(normalizeScan(options));
-    checkReadable(spec);
-    for (const { family } of spec.families ?? []) this.table.familyIndex(family);
-    if (this.#only !== null) return (await this.#scanRegion(this.#only, spec)).slice(0, spec.limit);
-    const results: Result[] = [];
-    const walk = new RegionWalk(this.table, spec);
-    for (let step = walk.next(); step !== null; step = walk.next()) {
-      const { region, from, to } = step;
-      const rest = spec.limit - results.length;
-      if (rest <= 0) break;
-      // Not as arguments of one push: a region may have more rows than the stack has room for.
-      for (const result of await this.#scanRegion(region, { ...spec, from, to, limit: rest }))
-        results.push(result);
-    }
-    return results.slice(0, spec.limit);
-  }
-
-  async #scanRegion(region: Region, spec: ScanSpec): Promise<Result[]> {
-    const cut = cutToRegion(spec, region);
-    if (cut === null) return [];
-    const stores = region.stores.map((store, i) => ({
-      settings: store.settings,
-      sources: (): CellSource[] => this.#sources(store, i, false),
-    }));
-    this.#noteRead(region, { from: cut.from, to: cut.to });
-    const { high, low, nowMs } = this.#moment;
-    const scanner = new RegionScanner({
-      stores: openStores(stores, cut, { high, low, nowMs }),
-      spec: cut,
-      readHigh: high,
-      readLow: low,
-      nowMs,
-      filter: this.#moment.server.reads.filterOf(cut),
+  get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null> {
+    const wait = this.#whenInstalled();
+    if (wait !== null) return wait.then(() => this.get(row, spec));
+    const { table, writes } = this;
+    const { server, moment, memory } = this.#snapshot;
+    this.#checkBounds(row);
+    const key = mapKeyOf(row);
+    if (!this.read.rows.has(key)) memory.take(2 * row.length + READ_OVERHEAD_BYTES);
+    this.read.rows.set(key, row);
+    const region = this.#readable(table.regionOf(row), writes.mayHave(key));
+    return andThen(server.reads.getIn(table, region, row, spec, moment), (result) => {
+      if (result !== null) writes.noteRead(result);
+      return result;
     });
-    try {
-      return await this.#collect(scanner, cut.limit);
-    } finally {
-      scanner.close();
-    }
   }
 
-  /** Returns the scanner's rows, which count as the transaction's memory. Yields between steps. */
-  async #collect(scanner: RegionScanner, limit: number): Promise<Result[]> {
-    const { memory, server } = this.#moment;
+  async scan(given: ScanSpec): Promise<Result[]> {
+    const { table } = this;
+    const { server, moment, memory } = this.#snapshot;
+    const prepared = prepareScan(given);
+    for (const { family } of prepared.families ?? []) table.familyIndex(family);
+    const spec = this.#bounds === null ? prepared : cutToRegion(prepared, this.#bounds);
+    if (spec === null || spec.limit === 0) return [];
+    await this.#whenInstalled();
+    const { from, to } = spec;
+    memory.take(2 * (from.length + to.length) + READ_OVERHEAD_BYTES);
+    const range = { from, to, key: `${mapKeyOf(from)} ${mapKeyOf(to)}` };
+    this.read.ranges.push(range);
+    const results: Result[] = [];
+    const walk = new RegionWalk(table, spec);
+    let limit = spec.limit;
+    for (let step = walk.next(); step !== null && limit > 0; step = walk.next()) {
+      const rest = { ...spec, from: step.from, to: step.to, limit };
+      const scanner = server.reads.openRegion(
+        table,
+        this.#readable(step.region, true),
+        rest,
+        moment,
+      );
+      if (scanner === null) continue;
+      try {
+        const rows = await this.#collect(scanner, results);
+        if (rows === 0 && scanner.isFilterDone()) break;
+        limit -= rows;
+      } finally {
+        scanner.close();
+      }
+    }
+    if (limit > 0) return results;
+    // Rows beyond the limit cannot change the result.
+    const { row } = results.at(-1)!;
+    if (spec.reversed) range.from = Buffer.from(row);
+    else range.to = Buffer.concat([row], row.length + 1);
+    return results;
+  }
+
+  /** Adds the scanner's results, which count as the transaction's memory, and returns their rows. */
+  async #collect(scanner: RegionScanner, results: Result[]): Promise<number> {
+    const { memory, server } = this.#snapshot;
     const batch = new CellBatch();
     batch.rowBytesMax = this.table.settings.maxRowSizeBytes;
-    const results: Result[] = [];
-    for (let examined = 0; results.length < limit;) {
-      const resultsMax = Math.min(SCAN_STEP.resultsMax, limit - results.length);
-      const state = scanner.next(batch, { ...SCAN_STEP, resultsMax });
+    for (let examined = 0, rows = 0; ;) {
+      const state = scanner.next(batch, COUNT_STEP);
       memory.take(batch.bytes + batch.size * READ_OVERHEAD_BYTES);
       for (let i = 0; i < batch.size; i++) {
-        results.push(batch.result(i));
-        this.#writes.noteRead(results.at(-1)!);
+        const result = batch.result(i);
+        results.push(result);
+        this.writes.noteRead(result);
+        if (!result.partial) rows++;
       }
       batch.clear();
       examined += batch.examined;
-      if (state === END) break;
+      if (state === END) return rows;
       if (state === WAIT) await scanner.load();
-      else if (examined >= SCAN_STEP.examinedMax) {
+      else if (examined >= COUNT_STEP.examinedMax!) {
         examined = 0;
         await server.env.timers.sleep(0);
       }
     }
-    return results;
   }
 
-  #sources(store: Store, familyIndex: number, points: boolean): CellSource[] {
-    const { high, low } = this.#moment;
-    const wishes: SourceWishes = { high, low, points, cacheBlocks: true };
-    const own = this.#writes.memstores[familyIndex] ?? null;
-    const sources = store.sources(wishes);
-    return own === null ? sources : [own.cursor(), ...sources];
+  checkWrite(mutation: CallerMutation): void {
+    this.#checkBounds(mutation.row);
+    checkCells(this.table, mutation);
   }
 
-  put(row: Bytes, values: Values, options?: PutOptions): void {
-    const given = { put: row, values, options };
-    const mutation = toByteMutation(given);
-    this.#region(mutation.row);
-    this.#writes.addBlind(mutation);
-    this.watched.push(...watchedPuts([given], [mutation]));
+  write(mutation: CallerMutation): void {
+    this.writes.addBlind(mutation);
   }
 
-  delete(row: Bytes, spec?: DeleteSpec): void {
-    const mutation = toByteMutation({ delete: row, spec });
-    if (needsNewestVersion(mutation)) {
-      throw new IllegalArgumentException('a transaction deletes versions only with ts');
-    }
-    this.#region(mutation.row);
-    this.#writes.addBlind(mutation);
-  }
-
-  increment(
-    row: Bytes,
-    amounts: Readonly<Record<string, bigint | number>>,
-    options?: IncrementOptions,
-  ): Promise<Readonly<Record<string, bigint>>>;
-  increment(
-    row: Bytes,
-    amounts: readonly AmountInput[],
-    options?: IncrementOptions,
-  ): Promise<bigint[]>;
-  async increment(
-    row: Bytes,
-    amounts: Amounts,
-    options?: IncrementOptions,
-  ): Promise<Readonly<Record<string, bigint>> | bigint[]> {
-    const mutation = toByteMutation({ increment: row, amounts, options });
-    const names = namesOf(amounts);
-    const values = await this.#applyDelta(mutation);
-    return named(
-      names,
-      values.map((value) => BigInt.asIntN(64, u64(value, 0))),
-    );
-  }
-
-  append(
-    row: Bytes,
-    values: Readonly<Record<string, Value>>,
-    options?: IncrementOptions,
-  ): Promise<Readonly<Record<string, Uint8Array>>>;
-  append(
-    row: Bytes,
-    values: readonly CellInput[],
-    options?: IncrementOptions,
-  ): Promise<Uint8Array[]>;
-  async append(
-    row: Bytes,
-    values: Values,
-    options?: IncrementOptions,
-  ): Promise<Readonly<Record<string, Uint8Array>> | Uint8Array[]> {
-    const mutation = toByteMutation({ append: row, values, options });
-    const names = namesOf(values);
-    return named(names, await this.#applyDelta(mutation));
-  }
-
-  /** Runs an increment or append and returns the new values in the order of its cells. */
-  #applyDelta(mutation: ByteMutation): Promise<Uint8Array[]> {
+  change(mutation: CallerMutation): Uint8Array[] | Promise<Uint8Array[]> {
     const { table } = this;
-    const { row, cells, from, to } = mutation;
-    const columns: (readonly [string, Uint8Array])[] = [];
+    const { row, cells, from, to, timeRange } = mutation;
+    const columns: Column[] = [];
     for (let at = from; at < to; at += 4 + u32(cells, at)) {
       const { familyIndex, qualifier } = columnAt(table, cells, at + 4);
       columns.push([table.families[familyIndex]!.settings.name, qualifier]);
     }
-    const apply = async (): Promise<Uint8Array[]> => {
-      const old = await this.#get(row, newestOf(columns, mutation.timeRange));
-      this.#region(row);
-      return this.#writes.addDelta(mutation, old);
-    };
-    return this.#deltas.run(apply);
+    const old = this.get(row, newestOf(columns, timeRange));
+    return andThen(old, (result) => this.writes.addDelta(mutation, result));
   }
 
-  /**
-   * Encodes every write into the buffer of the region that holds its row. Returns the strongest
-   * durability among the writes; `requested` stands in for those that requested none.
-   */
-  encode(bufferOf: (region: Region) => MutationBuffer, requested: number): number {
-    return this.#writes.encode(
-      (row) => bufferOf(this.#only ?? this.table.regionOf(row)),
-      requested,
-    );
+  #checkBounds(row: Uint8Array): void {
+    if (this.#bounds !== null) checkRow(row, this.table, this.#bounds, 'transact');
   }
 
-  /** Whether anything that was read has been written since. May err to the safe side: when it was flushed meanwhile. */
-  isReadOvertaken(): boolean {
-    const { high, low } = this.#moment;
-    for (const [region, ranges] of this.#reads) {
-      if (isOvertaken(region, ranges, high, low)) return true;
-    }
-    return false;
+  /** A change behind the write barrier may have a TSO within the snapshot, and no files in it yet. */
+  #whenInstalled(): Promise<void> | null {
+    if (this.table.gate === null) return null;
+    const { readPoint } = this.#snapshot.server;
+    const { high, low } = this.#snapshot.moment;
+    return readPoint.hasPassed(high, low) ? null : readPoint.whenPassed(high, low, undefined);
   }
 
-  /** Whether anything that is to be written has been written since: the first committer wins. */
-  isWriteOvertaken(): boolean {
-    const { high, low } = this.#moment;
-    for (const row of this.rows) {
-      if (isOvertaken(this.table.regionOf(row), [rangeOfRow(row)], high, low)) return true;
-    }
-    return false;
-  }
-}
-
-/** Returns a read of the newest cell of each column within the time range. */
-function newestOf(
-  columns: readonly (readonly [string, Uint8Array])[],
-  timeRange: TimeRangeSpec,
-): ReadSpec {
-  const spec = normalizeRead({ columns });
-  return { ...spec, timeRange, families: spec.families!.map((one) => ({ ...one, timeRange })) };
-}
-
-/** Returns the column names of the object form, or null for the array form. */
-const namesOf = (cells: Amounts | Values): string[] | null =>
-  Array.isArray(cells) ? null : Object.keys(cells);
-
-function named<T>(names: readonly string[] | null, values: T[]): Record<string, T> | T[] {
-  return names === null ? values : Object.fromEntries(names.map((name, i) => [name, values[i]!]));
-}
-
-/** Throws IllegalArgumentException. */
-function checkReadable(spec: ReadSpec): void {
-  if (spec.asOf !== null || spec.readUncommitted) {
-    throw new IllegalArgumentException(
-      "reads of a transaction take no asOf or isolation: they read at the transaction's read point",
-    );
+  /** Returns the region itself, which has pooled readers, unless own writes must lie over it. */
+  #readable(region: Region, needsOwnWrites: boolean): ReadableRegion {
+    this.#isStale ||= !this.isCurrent;
+    const own = needsOwnWrites ? this.writes.toMemstores() : null;
+    if (own === null) return region;
+    const { encodedName, startKey, endKey, current } = region;
+    const stores: ReadableRegion['stores'] = region.stores.map((store, i) => ({
+      settings: store.settings,
+      sources: (options) => [...(own[i] ? [own[i].cursor()] : []), ...store.sources(options)],
+    }));
+    return { encodedName, startKey, endKey, current, stores, readRequests: 0 };
   }
 }

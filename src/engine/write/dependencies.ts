@@ -12,6 +12,7 @@ import type { RowWriter } from './row_writer.ts';
 export interface WriteDependencies {
   readonly env: Env;
   readonly settings: Settings;
+  readonly durability: number;
   readonly oracle: Oracle;
   readonly catalog: Catalog;
   readonly readPoint: ReadPoint;

@@ -3,7 +3,6 @@ import {
   LATEST_HIGH,
   LATEST_LOW,
   keyValueSize,
-  toStringBinary,
   TYPE_DELETE_FAMILY,
   TYPE_PUT,
   compareRanges,
@@ -11,8 +10,16 @@ import {
   u16,
   u32,
 } from '../../cell/index.ts';
-import { DoNotRetryIOException, NoSuchColumnFamilyException } from '../../model/index.ts';
-import { MUTATE_DELETE, MUTATE_PUT, limitedSizeAt } from '../../mutation/index.ts';
+import {
+  MUTATE_DELETE,
+  MUTATE_PUT,
+  cellTooLarge,
+  checkCellAt,
+  familyIndexAt,
+  knownFamilyAt,
+  limitedSizeAt,
+  qualifierOf,
+} from '../../mutation/index.ts';
 import type { ByteMutation } from '../../mutation/index.ts';
 import type { MutationBuffer } from '../../region/index.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
@@ -56,31 +63,7 @@ export function newCellFields(): CellFieldsToAdd {
 export function checkCellSize(table: TableState, cell: CellFieldsToAdd): void {
   const { row, family, qualifier, valueLength } = cell;
   const size = keyValueSize(row.length, family.length, qualifier.length, valueLength, 0);
-  if (size > table.settings.maxCellSizeBytes) throw tooLarge(table, family, qualifier, size);
-}
-
-function tooLarge(
-  table: TableState,
-  family: Uint8Array,
-  qualifier: Uint8Array,
-  size: number,
-): DoNotRetryIOException {
-  const column = `${toStringBinary(family)}:${toStringBinary(qualifier)}`;
-  return new DoNotRetryIOException(
-    `Cell[${column}] with size ${size} exceeds limit of ${table.settings.maxCellSizeBytes} bytes`,
-  );
-}
-
-/** The index of the family of the KeyValue at `at`; -1 if the table has none of its name. */
-function knownFamilyAt(table: TableState, cells: Uint8Array, at: number): number {
-  const familyAt = at + 11 + u16(cells, at + 8);
-  const length = cells[familyAt - 1]!;
-  const { families } = table;
-  for (let i = 0; i < families.length; i++) {
-    const { nameBytes } = families[i]!.settings;
-    if (compareRanges(nameBytes, 0, nameBytes.length, cells, familyAt, length) === 0) return i;
-  }
-  return -1;
+  if (size > table.settings.maxCellSizeBytes) throw cellTooLarge(table, family, qualifier, size);
 }
 
 /** Whether the cells of a mutation can be added: each is of a family of the table, and none is too large. */
@@ -93,26 +76,9 @@ export function fitsTable(table: TableState, { cells, from, to }: ByteMutation):
   return true;
 }
 
-/** The index of the family of the KeyValue at `at`. Throws NoSuchColumnFamilyException. */
-function familyIndexAt(table: TableState, cells: Uint8Array, at: number): number {
-  const index = knownFamilyAt(table, cells, at);
-  if (index >= 0) return index;
-  const { families } = table;
-  const familyAt = at + 11 + u16(cells, at + 8);
-  const length = cells[familyAt - 1]!;
-  const name = Buffer.from(cells.subarray(familyAt, familyAt + length)).toString();
-  const known = families.map(({ settings }) => settings.name).join(', ');
-  throw new NoSuchColumnFamilyException(
-    `Column family ${name} does not exist in table ${table.name}; it has ${known}`,
-  );
-}
-
 /** The column of the KeyValue at `at`; its qualifier is a view. Throws NoSuchColumnFamilyException. */
 export function columnAt(table: TableState, cells: Uint8Array, at: number): ResolvedColumn {
-  const familyIndex = familyIndexAt(table, cells, at);
-  const rowEnd = at + 10 + u16(cells, at + 8);
-  const qualifierAt = rowEnd + 1 + cells[rowEnd]!;
-  return namedColumn(table, familyIndex, cells.subarray(qualifierAt, timestampAt(cells, at)));
+  return namedColumn(table, familyIndexAt(table, cells, at), qualifierOf(cells, at));
 }
 
 /** Returns the column of this family and qualifier. */
@@ -171,12 +137,7 @@ export function addCell(
 ): void {
   const { cells, ttlMs } = mutation;
   const length = u32(cells, at - 4);
-  const familyIndex = familyIndexAt(table, cells, at);
-  const size = limitedSizeAt(cells, at);
-  if (size > table.settings.maxCellSizeBytes) {
-    const { familyBytes, qualifier } = columnAt(table, cells, at);
-    throw tooLarge(table, familyBytes, qualifier, size);
-  }
+  const familyIndex = checkCellAt(table, cells, at);
   if (ttlMs === 0 || mutation.type !== MUTATE_PUT) {
     buffer.addKeyValue(familyIndex, cells, at, length, floorHigh, floorLow);
     return;

@@ -1,42 +1,22 @@
 /** The `onHidden` option of a put: reports its cells that delete markers hide. */
-import { equalBytes, u32 } from '../../cell/index.ts';
+import { equalBytes, highOf, lowOf, u32 } from '../../cell/index.ts';
 import { READ_DEFAULT } from '../../model/index.ts';
-import type { Cell, HiddenPut, Mutation } from '../../model/index.ts';
-import type { ByteMutation } from '../../mutation/index.ts';
+import type { Cell, HiddenPut } from '../../model/index.ts';
+import type { CallerMutation } from '../../mutation/index.ts';
 import { oneRowOf, readOneRow } from '../read/read_filter.ts';
 import type { WriteDependencies } from './dependencies.ts';
 import { columnAt } from './encode_cells.ts';
-
-/** A put whose caller passed `onHidden`. */
-export interface WatchedPut {
-  readonly mutation: ByteMutation;
-  readonly onHidden: (hidden: HiddenPut) => void;
-}
-
-/** Returns the puts with `onHidden` among `given`; `converted` is their byte form, in order. */
-export function watchedPuts(
-  given: readonly Mutation[],
-  converted: readonly ByteMutation[],
-): WatchedPut[] {
-  const watched: WatchedPut[] = [];
-  for (let i = 0; i < given.length; i++) {
-    const one = given[i]!;
-    const onHidden = 'put' in one ? one.options?.onHidden : undefined;
-    if (onHidden !== undefined) watched.push({ mutation: converted[i]!, onHidden });
-  }
-  return watched;
-}
 
 /** Reads the rows of puts that were committed at `tso` and calls `onHidden` for each hidden cell. */
 export async function reportHidden(
   server: WriteDependencies,
   tableName: string,
-  puts: readonly WatchedPut[],
+  puts: readonly CallerMutation[],
   tso: bigint,
 ): Promise<void> {
-  for (const { mutation, onHidden } of puts) {
+  for (const { row, cells, from, to, onHidden } of puts) {
+    if (onHidden === undefined) continue;
     const table = server.catalog.enabled(tableName);
-    const { row, cells, from, to } = mutation;
     const own = new Set<string>();
     for (let at = from; at < to; at += 4 + u32(cells, at)) {
       const { familyIndex, qualifier } = columnAt(table, cells, at + 4);
@@ -46,7 +26,7 @@ export async function reportHidden(
     }
     const isOwn = (cell: Cell): boolean =>
       cell.tso === tso && own.has(columnKey(cell.family, cell.qualifier));
-    const raw = await readRaw(server, tableName, row);
+    const raw = await readRaw(server, tableName, row, tso);
     for (const hidden of hiddenPuts(raw, isOwn)) onHidden(hidden);
   }
 }
@@ -54,14 +34,15 @@ export async function reportHidden(
 const columnKey = (family: string, qualifier: Uint8Array): string =>
   `${family}:${Buffer.from(qualifier).toString('latin1')}`;
 
-/** Returns all cells of a row, markers and hidden cells too. */
+/** Returns all cells of a row as of a commit, markers and hidden cells too. */
 async function readRaw(
   { reads, env }: WriteDependencies,
   tableName: string,
   row: Uint8Array,
+  tso: bigint,
 ): Promise<Cell[]> {
   const spec = { ...oneRowOf(READ_DEFAULT, row), raw: true, versions: 0x7fffffff };
-  const moment = await reads.moment(spec, undefined);
+  const moment = { high: highOf(tso), low: lowOf(tso), nowMs: reads.clock.followedMs() };
   const table = reads.table(tableName, spec);
   const scanner = reads.openRegion(table, table.regionOf(row), spec, moment);
   if (scanner === null) return [];

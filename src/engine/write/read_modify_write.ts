@@ -3,22 +3,15 @@
  * cells of one commit. It runs under the row locks and reads the newest applied state, durable or
  * not; the caller's result waits for the read point (row_writer.ts).
  */
+import { highOf, joinHalves, lowOf, putU64, timestampAt, u32 } from '../../cell/index.ts';
+import { ALL_TIME, DoNotRetryIOException, READ_DEFAULT } from '../../model/index.ts';
 import {
-  highOf,
-  joinHalves,
-  lowOf,
-  putU64,
-  timestampAt,
-  toStringBinary,
-  u32,
-} from '../../cell/index.ts';
-import {
-  ALL_TIME,
-  DoNotRetryIOException,
-  READ_DEFAULT,
-  WrongRegionException,
-} from '../../model/index.ts';
-import { MUTATE_PUT, isDelta, isNewestVersion, needsNewestVersion } from '../../mutation/index.ts';
+  MUTATE_PUT,
+  checkRow,
+  isDelta,
+  isNewestVersion,
+  needsNewestVersion,
+} from '../../mutation/index.ts';
 import type { ByteCondition, ByteMutation } from '../../mutation/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
 import { chooseDurability } from '../commit/commit_options.ts';
@@ -89,26 +82,13 @@ export function* prepareMutations(
   return { distinct: distinct && mutations.length === 1, durability, returned };
 }
 
-/** Throws WrongRegionException, naming `operation`, for a row outside the region. */
-export function checkRow(
-  row: Uint8Array,
-  table: TableState,
-  region: Region,
-  operation: string,
-): void {
-  if (region.contains(row)) return;
-  const range = `[${toStringBinary(region.startKey)}, ${toStringBinary(region.endKey)})`;
-  throw new WrongRegionException(
-    `Requested row out of range for ${operation} on table ${table.name}, region ${region.encodedName} ${range}, row='${toStringBinary(row)}'`,
-  );
-}
-
 /** Returns the timestamp of the cell seen (0 for none), or null if the condition does not hold. */
 function* checkCondition(context: WriteContext, condition: ByteCondition): Steps<bigint | null> {
   const { row, comparison, timeRange, filter } = condition;
   const { table, region, reads } = context;
   if (comparison === null) {
-    const spec = { ...READ_DEFAULT, timeRange, filter };
+    // HBase reads families on demand for gets and scans only (HRegion#get, RSRpcServices).
+    const spec = { ...READ_DEFAULT, timeRange, filter, loadColumnFamiliesOnDemand: false };
     const result = yield* reads.appliedRow(table, region, row, spec);
     return result === null ? null : result.cells[0]!.ts;
   }

@@ -5,6 +5,8 @@
  * to wait, for a lock, a block or admission, goes through `lockedCommit`, after its turn in the
  * table's `WriteLine`.
  */
+import type { Turns } from '../commit/turns.ts';
+import { HeldWrites } from './held_writes.ts';
 import type { Env } from '../../io/index.ts';
 import { SharedOptions } from '../commit/commit_options.ts';
 import type { CommitOptions, CommitQueue } from '../commit/commit_queue.ts';
@@ -66,6 +68,7 @@ export class RowWriter {
   readonly #queue: CommitQueue;
   readonly #readPoint: ReadPoint;
   readonly #publish: ((tso: bigint) => Promise<void>) | null;
+  readonly #held: HeldWrites;
   readonly #pool: MutationBuffer[] = [];
   readonly #lines = new WeakMap<TableState, Line>();
   /** For the commits that ask for nothing special. */
@@ -79,12 +82,14 @@ export class RowWriter {
     readonly catalog: Catalog;
     readonly queue: CommitQueue;
     readonly readPoint: ReadPoint;
+    readonly turns: Turns;
     readonly publish: ((tso: bigint) => Promise<void>) | null;
   }) {
     this.#env = deps.env;
     this.#catalog = deps.catalog;
     this.#queue = deps.queue;
     this.#readPoint = deps.readPoint;
+    this.#held = new HeldWrites(deps.turns);
     this.#publish = deps.publish;
   }
 
@@ -104,7 +109,7 @@ export class RowWriter {
   freeRegionOf(table: TableState, row: Uint8Array): Region | null {
     // What was there before has to be read first.
     if (table.gate !== null || table.settings.changeBefore) return null;
-    if (this.#lines.get(table)?.isOpen === false) return null;
+    if (this.#lines.get(table)?.isOpen === false || !this.#held.isFree(table, row)) return null;
     const region = table.regionOf(row);
     return region.locks.isFree(row) && !isIntended(table, row) ? region : null;
   }
@@ -145,15 +150,28 @@ export class RowWriter {
     return this.#locked(this.#lineOf(table), operation, begun, sinceMs);
   }
 
-  /** Runs an operation under its row locks, after the table's writes that already wait in line. */
+  /**
+   * Runs an operation under its row locks, after the table's writes that already wait in line.
+   * Throws as `Catalog#writable` and `HeldWrites#hold` do.
+   */
   runLocked<T>(operation: RowOperation<T>, sinceMs?: number): Promise<T> {
     const table = this.#catalog.writable(operation.tableName);
+    if (sinceMs === undefined) {
+      const start = (): Promise<T> => this.run(operation, this.#nowMs());
+      const held = this.#held.hold(table, operation.rows ?? [operation.row], start);
+      if (held !== null) return held;
+    }
     const line = this.#lineOf(table);
     if (!line.isOpen) return line.join(operation, this.#nowMs());
     const intended = intendedRowOf(table, operation);
     if (intended === undefined) return this.#locked(line, operation, null, sinceMs);
     const wait = (): Promise<void> => table.intents!.free(intended);
     return line.park(operation, sinceMs ?? this.#nowMs(), mapKeyOf(intended), wait);
+  }
+
+  /** Resolves when every write was applied or has failed, unless it waits for a write intent. */
+  async settled(): Promise<void> {
+    for (const table of this.#catalog.tables()) await this.#lines.get(table)?.idle();
   }
 
   /** Whole milliseconds need no heap number in each waiting write. */

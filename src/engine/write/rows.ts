@@ -2,9 +2,10 @@
  * Runs mutations in byte form, for the embedded table and for RPC alike, and makes repeats of a nonce
  * harmless.
  */
+import { toRead } from '../../front/index.ts';
 import { u32 } from '../../cell/index.ts';
-import type { CheckAndMutateResult, Result } from '../../model/index.ts';
-import { MUTATE_APPEND, toDurability } from '../../mutation/index.ts';
+import type { CheckAndMutateResult, ReadSpec, Result } from '../../model/index.ts';
+import { MUTATE_APPEND } from '../../mutation/index.ts';
 import type { ByteCondition, ByteMutation } from '../../mutation/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
 import { chooseDurability } from '../commit/commit_options.ts';
@@ -35,14 +36,18 @@ export class ByteRows {
 
   /**
    * Without `returnsTso` every result's `tso` is null. HBase's clients know no TSOs, so their
-   * responses need not wait until the oracle has made one durable.
+   * responses need not wait until the oracle has made one durable. `durability` replaces the
+   * store's default.
    */
-  constructor(server: WriteDependencies, options: { readonly returnsTso: boolean }) {
+  constructor(
+    server: WriteDependencies,
+    options: { readonly returnsTso: boolean; readonly durability?: number },
+  ) {
     this.#server = server;
     this.#context = {
       server,
       returnsTso: options.returnsTso,
-      defaultDurability: toDurability(server.settings.durability),
+      defaultDurability: options.durability ?? server.durability,
       fast: new FastChange(server.reads),
     };
   }
@@ -85,6 +90,24 @@ export class ByteRows {
   write(tableName: string, mutation: ByteMutation): Promise<CheckAndMutateResult> {
     const request = new RowRequest(this.#context, tableName, [mutation], NO_CONDITIONS);
     return this.#server.rows.runLocked(request);
+  }
+
+  /** Reads a row after the writes of it that were called before, and returns when they are visible. */
+  getAfterWrites(tableName: string, row: Uint8Array, spec: ReadSpec): Promise<Result | null> {
+    const { rows, reads } = this.#server;
+    return rows.run({
+      tableName,
+      row,
+      rows: null,
+      batchMs: 0,
+      hidesStamp: true,
+      runFast: () => null,
+      *prepare(table, region) {
+        const { maxRowSizeBytes } = table.settings;
+        const answer = yield* reads.appliedRow(table, region, row, spec, maxRowSizeBytes);
+        return { writes: false, answer };
+      },
+    });
   }
 
   /** Begins a group of puts to this region, which are committed together. */
@@ -171,7 +194,7 @@ export class ByteRows {
     if (columns.length === 0) return answer;
     const { row } = mutations[0]!;
     const read = (): Promise<Result | null> =>
-      readRepeated(tso, (at) => reads.get(tableName, row, { columns, ...at }));
+      readRepeated(tso, (at) => reads.get(tableName, row, toRead({ columns, ...at })));
     // Increments need room too: a nonce is not bound to the columns that it first came with.
     return { ...answer, result: await (room === null ? read() : room.readAgain(read)) };
   }

@@ -63,6 +63,7 @@ export class WriteLine<W> {
   #running = 0;
   #isStarting = false;
   #isScheduled = false;
+  #whenIdle: (() => void) | null = null;
 
   /** `start` runs a write whose turn has come. It may throw. */
   constructor(
@@ -102,6 +103,14 @@ export class WriteLine<W> {
     this.#schedule();
   }
 
+  /** Resolves when no write runs or stands in line. Parked ones do not count. It serves one caller. */
+  idle(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#whenIdle = resolve;
+      this.#schedule();
+    });
+  }
+
   #newGroup(key: string, wait: Promise<void>): Entries<W> {
     const group = new Entries<W>();
     if (this.#parked.size === 0) this.#timers.soon(() => this.#parked.clear());
@@ -125,6 +134,7 @@ export class WriteLine<W> {
 
   /** In the next turn, so that the running writes that were woken together go first. */
   #schedule(): void {
+    if (this.#running === 0 && !this.#hasEntries()) this.#whenIdle?.();
     if (this.#isScheduled || !this.#hasEntries() || this.#running >= RUNNING_MAX) return;
     this.#isScheduled = true;
     this.#timers.soon(this.#startSome);

@@ -6,6 +6,7 @@
  * next one. Node empties the whole microtask queue before it looks at ticks again, so that needs no turn of the
  * event loop (measured: 1.4 million awaited sleeps a second). Every `EVENTS_PER_TURN` events a real turn is taken, so that signals and a test runner's own timers still get through.
  */
+import { hasTicks } from '../microtask.ts';
 import { toError } from '../realms.ts';
 import type { Timer, Timers } from '../env.ts';
 import { InvariantError } from '../errors.ts';
@@ -171,6 +172,7 @@ export class SimTimers implements Timers {
   #pump(next: () => 'done' | 'more'): Promise<void> {
     return new Promise((resolve, reject) => {
       const turn = (): void => {
+        if (hasTicks()) return hop();
         try {
           if (next() === 'done') return resolve();
           this.#fire();

@@ -12,7 +12,15 @@ import type { Backlog } from './backlog.ts';
 import { IndexCursor } from './index_cursor.ts';
 import type { Probe } from './probe.ts';
 import type { RowTable } from './row_table.ts';
-import { ROW_MIXED, ROW_WIDE, firstCellOf, flagsOf, nextColumnOf, olderOf } from './rows.ts';
+import {
+  ROW_MIXED,
+  ROW_WIDE,
+  firstCellOf,
+  flagsOf,
+  hasWriteAbove,
+  nextColumnOf,
+  olderOf,
+} from './rows.ts';
 import type { Rows } from './rows.ts';
 import { SlabCell, hasRow, sameRow } from './slab_cell.ts';
 import { NO_REF } from './slabs.ts';
@@ -81,6 +89,11 @@ export class MemstoreCursor implements CellSource {
   /** After READY: whether all cells of the current row in this memstore are puts without tags. */
   get rowIsPlain(): boolean {
     return (flagsOf(this.#words, this.#row) & ROW_MIXED) === 0;
+  }
+
+  /** After READY: returns whether the current row has a cell with a write number above this one. */
+  rowHasWriteAbove(high: number, low: number): boolean {
+    return hasWriteAbove(this.#words, this.#row, high, low);
   }
 
   /**

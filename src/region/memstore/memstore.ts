@@ -2,7 +2,7 @@
  * The cells of one store (a region's family) that are not in a store file yet. Cells lie in slabs
  * (slabs.ts) and are linked by row (rows.ts). A hash table finds a row (row_table.ts), and a B+tree
  * with one entry for each row orders them (sorted_index.ts). A cell takes about 18 bytes beyond its
- * own, and a row about 45.
+ * own, and a row about 49.
  */
 import {
   KEY_AT,
@@ -20,7 +20,14 @@ import { MemstoreCursor } from './cursor.ts';
 import type { MemstoreParts } from './cursor.ts';
 import type { MemstoreImage } from './image.ts';
 import { RowTable, hashRow } from './row_table.ts';
-import { ROW_HEADER_SIZE, ROW_MIXED, Rows, WALK_MAX_DEFAULT, rowRefAt } from './rows.ts';
+import {
+  ROW_HEADER_SIZE,
+  ROW_MIXED,
+  Rows,
+  WALK_MAX_DEFAULT,
+  hasWriteAbove,
+  rowRefAt,
+} from './rows.ts';
 import { RUN_CAPACITY_DEFAULT } from './run.ts';
 import { KEY_VALUE_LENGTH_MIN, storedLength } from './slab_cell.ts';
 import {
@@ -38,7 +45,7 @@ import { countCell, emptyStats } from './stats.ts';
 import type { MemstoreStats } from './stats.ts';
 
 /** The most that a cell takes in a slab beside its KeyValue: headers and alignment. */
-const RESERVE_OVERHEAD = 27;
+const RESERVE_OVERHEAD = 31;
 /** About what the ordered index will take for a row of the backlog. */
 const INDEXED_SIZE = 16;
 
@@ -179,6 +186,9 @@ export class Memstore {
     this.#lastRow = isNewRow ? ref : row;
     if (hasTags || probe.type !== TYPE_PUT) rows.addFlag(this.#lastRow, ROW_MIXED);
     if (isNewRow) return this.#addRow(ref, hash);
+    // Cells come in the order of their commits, except when a split or merge redistributes them.
+    const isNewest = writeLow === stats.maxWriteLow && writeHigh === stats.maxWriteHigh;
+    if (isNewest || !hasWriteAbove(slabs.words, row, writeHigh, writeLow)) rows.setNewest(row, ref);
     const replaced = rows.add(row, ref, probe);
     if (replaced !== NO_REF) this.#uncount(replaced, probe.type);
     if (rows.wide !== null) this.#measureIndexes();
@@ -188,6 +198,13 @@ export class Memstore {
   /** Indexes up to `most` rows of the backlog, about a microsecond each, and returns how many. */
   indexBacklog(most: number): number {
     return this.#parts.backlog.index(most);
+  }
+
+  /** Returns whether the row has a cell with a write number above this one, in constant time. */
+  hasWriteAbove(row: Uint8Array, high: number, low: number): boolean {
+    const { table, slabs } = this.#parts;
+    const ref = table.find(row, 0, row.length, hashRow(row, 0, row.length));
+    return ref !== NO_REF && hasWriteAbove(slabs.words, ref, high, low);
   }
 
   /** Opens a cursor that stands on no cell yet. */

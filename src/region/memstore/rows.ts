@@ -9,6 +9,7 @@
  * directly before that cell. All fields are little-endian int32, in memory only:
  *
  *     offset  field
+ *        -12  ref of a cell with the row's greatest write number
  *         -8  ref of the head of the row's first column
  *         -4  flags: ROW_WIDE, ROW_MIXED
  *          0  of every cell: ref of the next older version
@@ -18,13 +19,21 @@
  * row is *widened*: its cells go into a B+tree that all wide rows share, and its links are never
  * changed again. Every operation thus stays logarithmic for rows of any shape.
  */
-import { TYPE_MINIMUM } from '../../cell/index.ts';
+import { TYPE_MINIMUM, isLess } from '../../cell/index.ts';
 import type { Probe } from './probe.ts';
-import { NO_REF, REF_ALIGNMENT_BITS, REF_OFFSET_BITS, REF_OFFSET_MASK } from './slabs.ts';
+import {
+  NO_REF,
+  REF_ALIGNMENT_BITS,
+  REF_OFFSET_BITS,
+  REF_OFFSET_MASK,
+  TAGS_FLAG,
+  WRITE_NUMBER_SIZE,
+  keyValueAt,
+} from './slabs.ts';
 import type { Slabs } from './slabs.ts';
 import { SortedIndex } from './sorted_index.ts';
 
-export const ROW_HEADER_SIZE = 8;
+export const ROW_HEADER_SIZE = 12;
 /** The row's cells are in the B+tree. */
 export const ROW_WIDE = 1;
 /** The row has a delete marker or a cell with tags. */
@@ -33,6 +42,7 @@ export const ROW_MIXED = 2;
 export const WALK_MAX_DEFAULT = 64;
 
 /** Fields by their distance from a ref, which counts in units of 4 bytes. */
+const NEWEST = -3;
 const FIRST = -2;
 const FLAGS = -1;
 const OLDER = 0;
@@ -58,12 +68,20 @@ function write(words: Words, ref: number, field: number, value: number): void {
 }
 
 /** Returns the ref of the cell that follows a row header placed at `place`. */
-export const rowRefAt = (place: number): number => (place - FIRST) | 0;
+export const rowRefAt = (place: number): number => (place - NEWEST) | 0;
 export const flagsOf = (words: Words, row: number): number => read(words, row, FLAGS);
 /** These three return NO_REF for none, and hold only for rows that are not wide. */
 export const firstCellOf = (words: Words, row: number): number => read(words, row, FIRST);
 export const olderOf = (words: Words, ref: number): number => read(words, ref, OLDER);
 export const nextColumnOf = (words: Words, head: number): number => read(words, head, NEXT_COLUMN);
+
+/** Returns whether the row has a cell with a write number above this one. */
+export function hasWriteAbove(words: Words, row: number, high: number, low: number): boolean {
+  const ref = read(words, row, NEWEST);
+  const slab = words[ref >>> REF_OFFSET_BITS]!;
+  const at = keyValueAt(ref) - WRITE_NUMBER_SIZE;
+  return isLess(high, low, slab.getInt32(at) & ~TAGS_FLAG, slab.getUint32(at + 4));
+}
 
 export class Rows {
   /** Changes whenever a row gets another head or is widened. Cursors compare it. */
@@ -94,7 +112,13 @@ export class Rows {
   /** Starts a row with its first cell. */
   begin(row: number): void {
     write(this.#words, row, FIRST, row);
+    write(this.#words, row, NEWEST, row);
     this.#lastRow = this.#lastHead = row;
+  }
+
+  /** Records the row's cell with the greatest write number. */
+  setNewest(row: number, ref: number): void {
+    write(this.#words, row, NEWEST, ref);
   }
 
   addFlag(row: number, flag: number): void {

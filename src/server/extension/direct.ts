@@ -15,7 +15,7 @@ export class DirectSession {
 
   constructor(deps: SessionDependencies) {
     this.#deps = deps;
-    this.#session = new ClientSession(deps, this.#ended.signal, createResources(deps));
+    this.#session = new ClientSession(deps, this.#ended.signal, createResources(deps), true);
   }
 
   /** Begins the method before it returns, as an embedded store does. */
@@ -24,7 +24,7 @@ export class DirectSession {
     try {
       result =
         target[0] === 'table'
-          ? callMethod(this.#session.table(target[1]), TABLE, method, args)
+          ? callMethod(this.#session.caller.table(target[1]), TABLE, method, args)
           : dispatch(this.#deps, this.#session, target[0], method, args);
     } catch (error) {
       return Promise.reject(toError(error));

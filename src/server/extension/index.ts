@@ -4,12 +4,14 @@
  * backups, vacuum, the change feed and two-phase transactions.
  */
 import { AuthenticationException } from '../../client/index.ts';
-import { StoreException } from '../../io/index.ts';
+import { StoreException, andThen, currentScope, runInScope } from '../../io/index.ts';
+import type { WorkScope } from '../../io/index.ts';
 import { requireArray, shown } from '../../model/index.ts';
 import { EXTENSION_METHOD, EXTENSION_SERVICE, encodeValues } from '../../wire/extension/index.ts';
 import { Authenticator } from '../http/api/auth.ts';
 import type { ApiAuth } from '../http/api/auth.ts';
 import { isLoopback } from '../net/place.ts';
+import { RemoteException } from '../rpc/exceptions.ts';
 import type {
   RpcAnswer,
   RpcCall,
@@ -19,7 +21,7 @@ import type {
 } from '../rpc/service.ts';
 import { METHODS, dispatch } from './dispatch.ts';
 import { callTable } from './long_calls.ts';
-import { RequestDecoder, encodeResult } from './messages.ts';
+import { encodeResult, requestDecoder } from './messages.ts';
 import { methodNames } from './methods.ts';
 import { ClientSession, createResources } from './session.ts';
 
@@ -31,6 +33,9 @@ interface Invocation {
   readonly table: unknown;
   readonly method: unknown;
   readonly args: readonly unknown[];
+  readonly scope: WorkScope;
+  readonly number: unknown;
+  readonly follows: unknown;
 }
 
 export function extensionService(deps: ServerDependencies, auth: ApiAuth | undefined): RpcService {
@@ -38,7 +43,7 @@ export function extensionService(deps: ServerDependencies, auth: ApiAuth | undef
   const authenticator = new Authenticator(auth);
   const sessions = new WeakMap<RpcPeer, ClientSession>();
   const resources = createResources(deps);
-  const decoder = new RequestDecoder(deps.env.timers);
+  const { timers } = deps.env;
   const sessionOf = ({ peer, signal }: RpcCall): ClientSession => {
     if (!sessions.has(peer)) sessions.set(peer, new ClientSession(deps, signal, resources));
     return sessions.get(peer)!;
@@ -46,22 +51,33 @@ export function extensionService(deps: ServerDependencies, auth: ApiAuth | undef
   const run = (call: RpcCall, { kind, table, method, args }: Invocation): unknown => {
     if (kind === 'connection' && method === 'httpUrl') return deps.place.httpUrlFor(call.peer);
     const session = sessionOf(call);
-    if (kind === 'table')
-      return callTable(session.table(table as string), method, args, deps.env.timers);
+    if (kind === 'table') return callTable(session, table as string, method, args);
     session.requestBytes = call.param.length;
     return dispatch(deps, session, kind, method, args);
   };
   const invoke = async (call: RpcCall): Promise<RpcAnswer> => {
     let logged: Partial<RpcAnswer> = {};
-    try {
-      const values = decoder.decode(call);
-      const invocation = readInvocation(values instanceof Promise ? await values : values);
+    const { order } = sessionOf(call);
+    const decode = requestDecoder(call.param, timers);
+    const admit = (values: unknown[]): Invocation | Promise<Invocation> => {
+      const invocation = readInvocation(values);
+      order.checkFollows(invocation.number, invocation.follows);
       logged = describeInvocation(invocation);
-      if (!authenticator.isOpen) await authorize(authenticator, invocation);
-      else if (invocation.method === 'taskOpen' && deps.isLocal !== true) requireLocal(call.peer);
-      const message = encodeResult(await run(call, invocation), deps.env.timers);
+      if (!authenticator.isOpen && isGuarded(invocation))
+        return authorize(authenticator, invocation);
+      if (invocation.method === 'taskOpen' && deps.isLocal !== true) requireLocal(call.peer);
+      return invocation;
+    };
+    const begin = (invocation: Invocation): unknown =>
+      invocation.scope.length + currentScope().length === 0
+        ? run(call, invocation)
+        : runInScope(invocation.scope, timers, () => run(call, invocation));
+    try {
+      const result = await order.run((hasWaited) => andThen(decode(hasWaited), admit), begin);
+      const message = encodeResult(result, timers);
       return { message: message instanceof Promise ? await message : message, ...logged };
     } catch (error) {
+      if (error instanceof RemoteException) throw error;
       if (!(error instanceof StoreException))
         logger.error({ err: error }, 'a call of connect() failed');
       return { message: encodeValues([false, error]), ...logged, hasFailed: true };
@@ -71,10 +87,12 @@ export function extensionService(deps: ServerDependencies, auth: ApiAuth | undef
 }
 
 function readInvocation(values: readonly unknown[]): Invocation {
-  const [authorization, target, method, args] = values;
+  const [authorization, target, method, args, scope = [], number, follows] = values;
   requireArray(target, 'The target of a call');
   requireArray(args, 'The arguments of a call');
-  return { authorization, kind: target[0], table: target[1], method, args };
+  requireArray(scope, 'The scope of a call');
+  const [kind, table] = target;
+  return { authorization, kind, table, method, args, scope: scope as WorkScope, number, follows };
 }
 
 /** Returns how the request log names the call. */
@@ -92,14 +110,21 @@ function requireLocal({ remoteAddress }: RpcPeer): void {
   );
 }
 
+const isGuarded = ({ kind, method }: Invocation): boolean =>
+  FOR_ADMINISTRATORS.has(method) ||
+  kind === 'transactions' ||
+  kind === 'xa' ||
+  method === 'feedOpen';
+
+/** Returns the invocation. Throws AuthenticationException. */
 async function authorize(
   authenticator: Authenticator,
-  { authorization: header, kind, method }: Invocation,
-): Promise<void> {
+  invocation: Invocation,
+): Promise<Invocation> {
+  const { authorization: header, method } = invocation;
   const needsAdmin = FOR_ADMINISTRATORS.has(method);
-  if (!needsAdmin && kind !== 'transactions' && kind !== 'xa' && method !== 'feedOpen') return;
   const caller = await authenticator.authenticate(typeof header === 'string' ? header : undefined);
-  if (caller !== null && (caller.isAdmin || !needsAdmin)) return;
+  if (caller !== null && (caller.isAdmin || !needsAdmin)) return invocation;
   throw new AuthenticationException(
     `${shown(method === 'taskOpen' ? 'backups' : method)} needs ${needsAdmin ? 'an administrator' : 'a user'} of this server: pass the option credentials to connect`,
   );

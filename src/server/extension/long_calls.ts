@@ -1,5 +1,8 @@
 /** Runs a table call of very many rows in parts, and serves other clients between them. */
-import { nextTurn } from '../../io/index.ts';
+import { mapKeyOf } from '../../cell/index.ts';
+import type { Caller } from '../../engine/index.ts';
+import { toRead, toRows } from '../../front/index.ts';
+import { isBytes, nextTurn, within } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { batchWith } from '../../model/conveniences.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
@@ -13,63 +16,119 @@ import type {
   Table,
 } from '../../model/index.ts';
 import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
+import type { CallOrder } from './call_order.ts';
 import { TABLE, callMethod } from './methods.ts';
 
 /** Bytes of the rows that one `getMany` returns. */
 export const GET_MANY_BYTES_MAX: number = 1024 * 1024 * 1024;
 /** Gets under way at a time: their size is known only when they are done. */
 export const GETS_PER_PART = 256;
+/** A part that takes longer may be waiting for a later call of its client, such as a commit. */
+const PART_WAIT_MS = 1000;
+
+export interface LongCallContext {
+  readonly caller: Caller;
+  readonly timers: Timers;
+  readonly order: Pick<CallOrder, 'holdLaterCalls'>;
+}
 
 /** Returns the result of the table's method. Throws as that does, and as `callMethod` does. */
 export function callTable(
-  table: Table,
+  context: LongCallContext,
+  name: string,
   method: unknown,
   args: readonly unknown[],
-  timers: Timers,
 ): unknown {
+  const table = context.caller.table(name);
   const [items, options] = args;
   const count = Array.isArray(items) ? items.length : 0;
   if (method === 'batch' && count > ACTIONS_PER_TURN) {
-    const run = (): Promise<OperationOutcome[]> => runBatch(table, items as Operation[], timers);
+    const run = (): Promise<OperationOutcome[]> => runBatch(context, table, items as Operation[]);
     return options === undefined ? run() : batchWith(options as BatchOptions, run);
   }
   if (method === 'getMany' && count > GETS_PER_PART) {
-    return getMany(table, items as Bytes[], options as ReadOptions | undefined, timers);
+    return getMany(context, name, items as Bytes[], options as ReadOptions | undefined);
   }
   return callMethod(table, TABLE, method, args);
 }
 
 async function runBatch(
+  { timers, order }: LongCallContext,
   table: Table,
   operations: readonly Operation[],
-  timers: Timers,
 ): Promise<OperationOutcome[]> {
-  const outcomes: OperationOutcome[] = [];
-  for (let at = 0; at < operations.length; at += ACTIONS_PER_TURN) {
-    if (at > 0) await nextTurn(timers);
-    outcomes.push(...(await table.batch(operations.slice(at, at + ACTIONS_PER_TURN))));
-  }
+  const outcomes = new Array<OperationOutcome>(operations.length);
+  const running: Promise<void>[] = [];
+  const runPart = async (indexes: readonly number[]): Promise<void> => {
+    const own = await table.batch(indexes.map((index) => operations[index]!));
+    indexes.forEach((index, i) => (outcomes[index] = own[i]!));
+  };
+  const beginAll = async (): Promise<void> => {
+    for (const indexes of splitBatch(operations)) {
+      if (running.length > 0) {
+        await within(timers, PART_WAIT_MS, running.at(-1)!, undefined);
+        await nextTurn(timers);
+      }
+      running.push(runPart(indexes));
+    }
+  };
+  const begun = beginAll();
+  order.holdLaterCalls(begun);
+  await begun;
+  await Promise.all(running);
   return outcomes;
 }
 
+/**
+ * Returns the indexes of each part's operations. Puts and deletes that stand together share a
+ * timestamp, so that a delete hides the puts after it. These therefore join the part of the delete.
+ */
+function splitBatch(operations: readonly Operation[]): number[][] {
+  const parts: number[][] = [];
+  const deletedIn = new Map<string, number[]>();
+  for (let index = 0; index < operations.length; index++) {
+    if (index % ACTIONS_PER_TURN === 0) parts.push([]);
+    const { put, delete: deleted } = (operations[index] ?? {}) as {
+      put?: unknown;
+      delete?: unknown;
+    };
+    const row = put ?? deleted;
+    let part = parts.at(-1)!;
+    if (row === undefined && deletedIn.size > 0) deletedIn.clear();
+    if (
+      (deleted !== undefined || deletedIn.size > 0) &&
+      (isBytes(row) || typeof row === 'string')
+    ) {
+      const key = mapKeyOf(isBytes(row) ? row : Buffer.from(row));
+      part = deletedIn.get(key) ?? part;
+      if (deleted !== undefined) deletedIn.set(key, part);
+    }
+    part.push(index);
+  }
+  return parts;
+}
+
 async function getMany(
-  table: Table,
+  { caller, timers }: LongCallContext,
+  name: string,
   rows: readonly Bytes[],
   options: ReadOptions | undefined,
-  timers: Timers,
 ): Promise<(Result | null)[]> {
+  function* parts(): Generator<Uint8Array[]> {
+    for (let at = 0; at < rows.length; at += GETS_PER_PART) {
+      yield toRows(rows.slice(at, at + GETS_PER_PART));
+    }
+  }
   const results: (Result | null)[] = [];
   let bytes = 0;
-  for (let at = 0; at < rows.length; at += GETS_PER_PART) {
-    if (at > 0) await nextTurn(timers);
-    for (const result of await table.getMany(rows.slice(at, at + GETS_PER_PART), options)) {
-      bytes += result?.packed.length ?? 0;
-      results.push(result);
+  for await (const part of caller.getParts(name, parts(), toRead(options))) {
+    for (const result of part) bytes += result?.byteLength ?? 0;
+    if (bytes > GET_MANY_BYTES_MAX) {
+      throw new DoNotRetryIOException(
+        `getMany of table ${name} returns more than ${GET_MANY_BYTES_MAX} bytes: ask for fewer rows, or scan`,
+      );
     }
-    if (bytes <= GET_MANY_BYTES_MAX) continue;
-    throw new DoNotRetryIOException(
-      `getMany of table ${table.name} returns more than ${GET_MANY_BYTES_MAX} bytes: ask for fewer rows, or scan`,
-    );
+    if (results.push(...part) < rows.length) await nextTurn(timers);
   }
   return results;
 }

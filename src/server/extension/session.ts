@@ -1,24 +1,34 @@
 /** The scanners, pins, feeds, tasks and transactions of one client socket. They end with it. */
 import { LeaseTable } from '../../budget/index.ts';
 import type { Lease } from '../../budget/index.ts';
-import { isBytes } from '../../io/index.ts';
+import { toRegionTransact, toScan, toTransact } from '../../front/index.ts';
+import type { Timers } from '../../io/index.ts';
 import { ConnectionException } from '../../client/index.ts';
-import type { EmbeddedScanner } from '../../engine/index.ts';
+import type { Caller, EmbeddedScanner } from '../../engine/index.ts';
 import type { Change, ChangesOptions } from '../../feed/index.ts';
 import { DoNotRetryIOException, RegionTooBusyException, requireObject } from '../../model/index.ts';
 import type {
-  HiddenPut,
+  Durability,
   Nonce,
-  Result,
   ScanOptions,
   SnapshotOptions,
-  Table,
   TransactOptions,
   TransactTarget,
 } from '../../model/index.ts';
-import type { QueuedWrite, TaskStep, TransactStep } from '../../wire/extension/index.ts';
+import { toDurability } from '../../mutation/index.ts';
+import type {
+  HiddenReport,
+  QueuedWrite,
+  ScanPage,
+  WorkStep,
+  TaskStep,
+  TransactStep,
+} from '../../wire/extension/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
+import { CallOrder } from './call_order.ts';
+import { listenForHidden } from './hidden_puts.ts';
 import { callTable } from './long_calls.ts';
+import { TABLE, callMethod } from './methods.ts';
 import { PolledTask } from './task.ts';
 import { DrivenTransaction } from './transact.ts';
 
@@ -26,7 +36,6 @@ const PAGE_ROWS = 10_000;
 const PAGE_CHANGES = 1000;
 const PAGE_CHANGE_CELLS = 10_000;
 const WAIT_MS_MAX = 10_000;
-const TABLES_KEPT = 16;
 
 export type SessionDependencies = Pick<
   ServerDependencies,
@@ -49,12 +58,6 @@ export function createResources({ env, memory, limits }: SessionDependencies): R
   return new LeaseTable(env, memory, { countMax, bytesMax });
 }
 
-interface Page {
-  readonly id: string | null;
-  readonly results: Result[];
-  readonly asOf?: bigint;
-}
-
 interface Pin {
   readonly id: string;
   readonly tso: bigint;
@@ -70,6 +73,9 @@ interface Feed extends Resource {
 export class ClientSession {
   /** The size of the call that is being dispatched. A scanner that it opens counts as much. */
   requestBytes = 0;
+  caller: Caller;
+  readonly order: CallOrder = new CallOrder();
+  readonly timers: Timers;
   readonly #deps: SessionDependencies;
   readonly #ended: AbortSignal;
   readonly #resources = new Map<string, KeptResource>();
@@ -77,9 +83,18 @@ export class ClientSession {
   /** Makes the ids of another socket unknown here. */
   readonly #prefix: string;
   #count = 0;
-  readonly #tables = new Map<string, Table>();
+  readonly #isDirect: boolean;
 
-  constructor(deps: SessionDependencies, ended: AbortSignal, all: Resources) {
+  /** With `isDirect`, the client is in this process, and its calls begin whole before they return. */
+  constructor(
+    deps: SessionDependencies,
+    ended: AbortSignal,
+    all: Resources,
+    isDirect: boolean = false,
+  ) {
+    this.#isDirect = isDirect;
+    this.caller = deps.connection.caller(0);
+    this.timers = deps.env.timers;
     this.#all = all;
     this.#deps = deps;
     this.#ended = ended;
@@ -89,14 +104,9 @@ export class ClientSession {
     });
   }
 
-  /** Returns the table. A few are kept, since each has buffers of its own. */
-  table(name: string): Table {
-    let table = this.#tables.get(name);
-    if (table !== undefined) return table;
-    table = this.#deps.connection.table(name);
-    if (this.#tables.size >= TABLES_KEPT) this.#tables.clear();
-    this.#tables.set(name, table);
-    return table;
+  /** Sets the durability of the client's later writes for which no mutation or table names one. */
+  setDurability(durability: Durability): void {
+    this.caller = this.#deps.connection.caller(toDurability(durability));
   }
 
   #newId(kind: string, requestBytes = 0): string {
@@ -139,24 +149,25 @@ export class ClientSession {
   }
 
   /** With `wantsAsOf`, a page that is not the last has the TSO at which to resume the scan. */
-  async scanOpen(table: string, options: ScanOptions, wantsAsOf?: boolean): Promise<Page> {
+  async scanOpen(table: string, options: ScanOptions, wantsAsOf?: boolean): Promise<ScanPage> {
     const id = this.#newId('scan', this.requestBytes);
     const { scanBytesMax } = this.#deps.limits;
     const isTooLarge = (options.maxResultSizeBytes ?? 0) > scanBytesMax;
     const bounded = isTooLarge ? { ...options, maxResultSizeBytes: scanBytesMax } : options;
-    const scanner = this.table(table).scan(bounded) as EmbeddedScanner;
+    const scanner = this.caller.scan(table, toScan(bounded));
     this.#keep(id, scanner, this.requestBytes);
-    const page = await this.scanNext(id, options.limit);
+    const page = await this.scanNext(id);
     return wantsAsOf === true && page.id !== null ? { ...page, asOf: await scanner.asOf() } : page;
   }
 
   /** A scan whose end is known ends with its last rows, which saves a round trip. */
-  async scanNext(id: string, limit: number = Infinity): Promise<Page> {
+  async scanNext(id: string): Promise<ScanPage> {
     try {
       const scanner = this.#find<EmbeddedScanner>('scan', id);
-      const results = await scanner.nextBatch(PAGE_ROWS);
-      const hasReachedLimit = results.length >= limit && results.every(({ partial }) => !partial);
-      if (results.length > 0 && !hasReachedLimit && !scanner.hasEnded) return { id, results };
+      const results = (await scanner.fetch(PAGE_ROWS)) ?? [];
+      // A scan that was released during the fetch has ended, but not at its last row.
+      this.#find('scan', id);
+      if (!scanner.hasEnded) return { id, results };
       await this.release(id);
       return { id: null, results };
     } catch (error) {
@@ -233,23 +244,33 @@ export class ClientSession {
     return Promise.race([work, expired]).finally(() => timer.cancel());
   }
 
-  /** Begins a transaction over one region of `table`, or over all tables if `table` is null. */
+  /**
+   * Begins a transaction over one region of `table`, or over all tables if `table` is null. A client
+   * that passes the version of the table shapes that it has is sent every newer one.
+   */
   transactBegin(
     table: string | null,
     target: TransactTarget,
     given: TransactOptions = {},
     nonce?: Nonce,
+    shapesVersion?: string,
   ): Promise<TransactStep> {
     requireObject(given, 'Options of transact');
     const options = nonce === undefined ? given : { ...given, nonce };
     const id = this.#newId('transaction');
-    const transaction = new DrivenTransaction(id);
+    const { caller } = this;
+    const shapes = (): WorkStep['shapes'] => {
+      const version = `${this.#prefix}-${caller.catalogVersion}`;
+      if (shapesVersion === undefined || shapesVersion === version) return 'unchanged';
+      return { version: (shapesVersion = version), tables: caller.tableShapes() };
+    };
+    const transaction = new DrivenTransaction(id, shapes);
     this.#keep(id, transaction);
-    const step = transaction.begin(async (work) =>
-      table === null
-        ? this.#deps.connection.transact(work, options)
-        : this.table(table).transact(target, work, options),
-    );
+    const step = transaction.begin(async (work) => {
+      const request =
+        table === null ? toTransact(work, options) : toRegionTransact(table, target, work, options);
+      return caller.transact(request, { id, session: this }, work);
+    });
     return this.#step(id, step);
   }
 
@@ -288,15 +309,11 @@ export class ClientSession {
 
   /** Calls a write whose `onHidden` options are `{ listener }`, and also returns their calls. */
   async reporting(table: string, method: string, args: unknown[]): Promise<unknown[]> {
-    const hidden: [number, HiddenPut][] = [];
-    const listen = (value: unknown): void => {
-      if (typeof value !== 'object' || value === null || isBytes(value)) return;
-      const part = value as { onHidden?: { listener?: number } | ((put: HiddenPut) => void) };
-      const listener = typeof part.onHidden === 'object' ? part.onHidden?.listener : undefined;
-      if (listener === undefined) Object.values(value).forEach(listen);
-      else part.onHidden = (put) => void hidden.push([listener, put]);
-    };
-    listen(args);
-    return [await callTable(this.table(table), method, args, this.#deps.env.timers), hidden];
+    const hidden: HiddenReport[] = [];
+    listenForHidden(args, hidden);
+    const result = this.#isDirect
+      ? callMethod(this.caller.table(table), TABLE, method, args)
+      : callTable(this, table, method, args);
+    return [await result, hidden];
   }
 }

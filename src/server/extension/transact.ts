@@ -1,7 +1,14 @@
 /** An embedded transaction whose work is done by a client, one call at a time. */
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { GroupTransaction, TransactResult, WideTransaction } from '../../model/index.ts';
-import type { QueuedWrite, TransactStep } from '../../wire/extension/index.ts';
+import type { RegionBounds } from '../../mutation/index.ts';
+import type {
+  HiddenReport,
+  QueuedWrite,
+  TransactStep,
+  WorkStep,
+} from '../../wire/extension/index.ts';
+import { listenForHidden } from './hidden_puts.ts';
 import { callMethod, methodNames } from './methods.ts';
 
 const METHODS = methodNames('get exists scan check put delete increment append');
@@ -21,28 +28,34 @@ interface Work {
 
 export class DrivenTransaction {
   readonly #id: string;
+  readonly #shapes: () => WorkStep['shapes'];
+  readonly #hidden: HiddenReport[] = [];
   #work: Work | null = null;
   #isAbandoned = false;
   #resolve!: (step: TransactStep) => void;
   #reject!: (error: unknown) => void;
 
-  constructor(id: string) {
+  constructor(id: string, shapes: () => WorkStep['shapes']) {
+    this.#shapes = shapes;
     this.#id = id;
   }
 
   /** Starts the transaction, and resolves when its work is to run. */
   begin(
-    run: (work: (tx: Tx) => Promise<void>) => Promise<TransactResult<void>>,
+    run: (
+      work: (tx: Tx, region: RegionBounds | null) => Promise<void>,
+    ) => Promise<TransactResult<void>>,
   ): Promise<TransactStep> {
     const step = this.#nextStep();
-    const work = (tx: Tx): Promise<void> =>
+    const work = (tx: Tx, region: RegionBounds | null): Promise<void> =>
       new Promise((resolve, reject) => {
         if (this.#isAbandoned) return reject(new WorkFailed());
         this.#work = { tx, resolve, reject, failure: null };
-        this.#resolve({ state: 'work', id: this.#id });
+        this.#resolve({ state: 'work', id: this.#id, region, shapes: this.#shapes() });
       });
     run(work).then(
-      ({ tso, attempts }) => this.#resolve({ state: 'committed', tso, attempts }),
+      ({ tso, attempts }) =>
+        this.#resolve({ state: 'committed', tso, attempts, hidden: this.#hidden }),
       (error) =>
         error instanceof WorkFailed ? this.#resolve({ state: 'failed' }) : this.#reject(error),
     );
@@ -65,7 +78,7 @@ export class DrivenTransaction {
   ): unknown {
     const work = this.#apply(writes);
     if (work.failure !== null) throw work.failure.error;
-    return callOn(work.tx, table, method, args);
+    return this.#callOn(work.tx, table, method, args);
   }
 
   /** Ends the work with its last writes; null says that it failed. */
@@ -86,7 +99,7 @@ export class DrivenTransaction {
       for (const [table, method, ...args] of writes) {
         if (method !== 'put' && method !== 'delete')
           throw new IllegalArgumentException('a queued write is a put or a delete');
-        callOn(work.tx, table, method, args);
+        this.#callOn(work.tx, table, method, args);
       }
     } catch (error) {
       work.failure ??= { error };
@@ -100,13 +113,10 @@ export class DrivenTransaction {
     this.#work?.reject(new WorkFailed());
     this.#work = null;
   }
-}
 
-function callOn(tx: Tx, table: string | null, method: unknown, args: unknown[]): unknown {
-  return callMethod(
-    table === null ? tx : (tx as WideTransaction).table(table),
-    METHODS,
-    method,
-    args,
-  );
+  #callOn(tx: Tx, table: string | null, method: unknown, args: unknown[]): unknown {
+    if (method === 'put') listenForHidden(args[2], this.#hidden);
+    const target = table === null ? tx : (tx as WideTransaction).table(table);
+    return callMethod(target, METHODS, method, args);
+  }
 }

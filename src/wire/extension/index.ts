@@ -3,9 +3,16 @@
  * messages do not have, of GetMetaRegionLocationsResponse and of the meta-region-server znode.
  * CellarService has one method, Invoke, which calls a method of the embedded API:
  *
- *     request    the values [authorization, target, method, arguments]
+ *     request    the values [authorization, target, method, arguments, scope, number, follows]
  *     response   the values [true, result] or [false, error]
+ *
+ * `scope` names the transactions from whose retried work the call comes. `number` counts the calls of
+ * the connection, and `follows` is that of the unanswered call before it, or 0. Releases up to 0.2.0
+ * neither send nor read these three, nor the optional members of the types below.
  */
+import type { HiddenPut, Result } from '../../model/index.ts';
+import type { RegionBounds, TableShape } from '../../mutation/index.ts';
+
 export * from './local_handshake.ts';
 export * from './values.ts';
 
@@ -31,9 +38,39 @@ export type QueuedWrite = readonly [table: string | null, method: 'put' | 'delet
  * `lost` ended with its socket, and did not commit.
  */
 export type TransactStep =
-  | { readonly state: 'work'; readonly id: string }
+  | WorkStep
   | { readonly state: 'failed' | 'lost' }
-  | { readonly state: 'committed'; readonly tso: bigint | null; readonly attempts: number };
+  | {
+      readonly state: 'committed';
+      readonly tso: bigint | null;
+      readonly attempts: number;
+      readonly hidden?: readonly HiddenReport[];
+    };
+
+export interface WorkStep {
+  readonly state: 'work';
+  readonly id: string;
+  readonly shapes?: TableShapes | 'unchanged' | undefined;
+  /** That of `table.transact`. */
+  readonly region?: RegionBounds | null;
+}
+
+/** For each table by name, its shape or the error that a transaction gets for it. */
+export interface TableShapes {
+  readonly version: string;
+  readonly tables: ReadonlyMap<string, TableShape | Error>;
+}
+
+/** A call of the `onHidden` that was sent as `{ listener }`. */
+export type HiddenReport = readonly [listener: number, put: HiddenPut];
+
+/** One page of a scan. The server has closed the scanner if `id` is null. */
+export interface ScanPage {
+  readonly id: string | null;
+  readonly results: readonly Result[];
+  /** In a first page that was asked for it: a TSO as of which a read sees what the scan sees. */
+  readonly asOf?: bigint;
+}
 
 /** The state of a task of `backups`: its latest progress and, once it is done, its result. */
 export interface TaskStep {

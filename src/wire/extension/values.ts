@@ -4,9 +4,10 @@
  * `undefined` apart from `null` and `bigint` apart from `number`, as the API's checks require.
  */
 import { types } from 'node:util';
-import { isBytes, isDate, isError } from '../../io/index.ts';
-import { keyValueFault, u32 } from '../../cell/index.ts';
+import { isBytes, isDate, isError, isPlainObject } from '../../io/index.ts';
+import { keyValueFault, u32, wordsOf } from '../../cell/index.ts';
 import { IllegalArgumentException, PACKED_CELL_HEADER, Result, shown } from '../../model/index.ts';
+import { hiddenMembersOf, withHiddenMembers } from '../../model/argument_copy.ts';
 import { MalformedMessageException } from '../errors.ts';
 import { ProtoReader } from '../proto_reader.ts';
 import { ProtoWriter } from '../proto_writer.ts';
@@ -26,6 +27,8 @@ const DATE = 11;
 const RESULT = 12; // Packed cells.
 const PARTIAL_RESULT = 13;
 const ERROR = 14; // The members of ErrorValue.
+// Two objects: an instance's own members, and its getters. Only in requests; 0.2.0 refuses it.
+const INSTANCE = 15;
 
 const CONSTANTS: readonly unknown[] = [undefined, null, false, true];
 /** Filters nest 100 deep, with an object and an array at each level. */
@@ -47,6 +50,28 @@ export function encodeValues(values: readonly unknown[]): Uint8Array {
   return writer.take();
 }
 
+/** Returns a request, whose `follows` is 0. Throws as `encodeValues` does. */
+export function encodeCall(
+  authorization: string | undefined,
+  target: readonly unknown[],
+  method: string,
+  args: readonly unknown[],
+  scope: readonly string[],
+  number: number,
+): Uint8Array {
+  const writer = new ProtoWriter();
+  for (const value of [authorization, target, method, args, scope, number, 0]) {
+    write(writer, value, 0, true);
+  }
+  return writer.take();
+}
+
+/** Sets the last value of a request, which differs each time that it is sent, and returns it. */
+export function setFollows(request: Uint8Array, follows: number): Uint8Array {
+  wordsOf(request).setFloat64(request.length - 8, follows, true);
+  return request;
+}
+
 /** Returns `encodeValues([...values, list])`. Yields after every `count` items of the list. */
 export function* encodeListInSteps(
   values: readonly unknown[],
@@ -64,7 +89,7 @@ export function* encodeListInSteps(
   return writer.take();
 }
 
-function write(writer: ProtoWriter, value: unknown, depth: number): void {
+function write(writer: ProtoWriter, value: unknown, depth: number, withGetters = false): void {
   switch (typeof value) {
     case 'string':
       if (value.isWellFormed()) return writer.string(TEXT, value);
@@ -78,12 +103,18 @@ function write(writer: ProtoWriter, value: unknown, depth: number): void {
     case 'symbol':
       throw new IllegalArgumentException(`cannot send ${shown(value)} to a server`);
     default:
-      if (typeof value === 'object' && value !== null) return writeObject(writer, value, depth);
+      if (typeof value === 'object' && value !== null)
+        return writeObject(writer, value, depth, withGetters);
       return writer.uint32(CONSTANT, CONSTANTS.indexOf(value));
   }
 }
 
-function writeObject(writer: ProtoWriter, value: object, depth: number): void {
+function writeObject(
+  writer: ProtoWriter,
+  value: object,
+  depth: number,
+  withGetters: boolean,
+): void {
   if (isBytes(value)) return writer.bytes(BYTES, value);
   if (value instanceof Result) {
     return writer.bytes(value.partial ? PARTIAL_RESULT : RESULT, value.packed);
@@ -92,7 +123,7 @@ function writeObject(writer: ProtoWriter, value: object, depth: number): void {
   if (depth > DEPTH_MAX) {
     throw new IllegalArgumentException(`cannot send a value nested deeper than ${DEPTH_MAX}`);
   }
-  if (Array.isArray(value)) return writeList(writer, ARRAY, value, depth);
+  if (Array.isArray(value)) return writeList(writer, ARRAY, value, depth, withGetters);
   if (types.isMap(value)) return writeList(writer, MAP, [...value].flat(), depth);
   if (isError(value)) {
     const fields = Object.entries(value).filter(([name]) => name !== 'cause');
@@ -102,17 +133,25 @@ function writeObject(writer: ProtoWriter, value: object, depth: number): void {
   if (ArrayBuffer.isView(value)) {
     throw new IllegalArgumentException(`bytes must be a Uint8Array, not ${value.constructor.name}`);
   }
+  const hidden = withGetters ? hiddenMembersOf(value) : null;
+  if (hidden !== null) return writeList(writer, INSTANCE, [{ ...value }, hidden], depth, true);
   const mark = writer.begin(OBJECT);
   for (const name in value) {
     write(writer, name, depth);
-    write(writer, (value as Record<string, unknown>)[name], depth + 1);
+    write(writer, (value as Record<string, unknown>)[name], depth + 1, withGetters);
   }
   writer.end(mark);
 }
 
-function writeList(writer: ProtoWriter, kind: number, list: unknown[], depth: number): void {
+function writeList(
+  writer: ProtoWriter,
+  kind: number,
+  list: unknown[],
+  depth: number,
+  withGetters = false,
+): void {
   const mark = writer.begin(kind);
-  for (const item of list) write(writer, item, depth + 1);
+  for (const item of list) write(writer, item, depth + 1, withGetters);
   writer.end(mark);
 }
 
@@ -165,7 +204,13 @@ export class ValueReader {
       }
       if (++this.#count > VALUES_MAX) throw malformed(`there are more than ${VALUES_MAX}`);
       const kind = reader.field;
-      if (kind === OBJECT || kind === ARRAY || kind === MAP || kind === ERROR) {
+      if (
+        kind === OBJECT ||
+        kind === ARRAY ||
+        kind === MAP ||
+        kind === ERROR ||
+        kind === INSTANCE
+      ) {
         if (open.depth > DEPTH_MAX + 1) throw malformed('they are nested too deeply');
         this.#open = { kind, values: [], end: reader.enter(), outer: open, depth: open.depth + 1 };
       } else open.values.push(this.#scalar());
@@ -177,6 +222,7 @@ export class ValueReader {
     if (kind === OBJECT) return toObject(values);
     if (kind === ARRAY) return values;
     if (kind === MAP) return toMap(values);
+    if (kind === INSTANCE) return toInstance(values);
     const [className, message, fields] = values;
     return this.#revive({ className, message, fields } as ErrorValue);
   }
@@ -241,6 +287,13 @@ function toObject(values: readonly unknown[]): Record<string, unknown> {
     } else object[name] = values[i + 1];
   }
   return object;
+}
+
+function toInstance([own, hidden]: readonly unknown[]): object {
+  const isMembers = (part: unknown): part is object =>
+    typeof part === 'object' && part !== null && isPlainObject(part);
+  if (!isMembers(own) || !isMembers(hidden)) throw malformed('an instance is not two objects');
+  return Object.assign(withHiddenMembers(hidden), own);
 }
 
 function toMap(values: readonly unknown[]): Map<string, unknown> {

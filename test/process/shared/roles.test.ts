@@ -292,14 +292,6 @@ describe('opening', () => {
     });
   });
 
-  test("a caller is refused a stronger durability than the holder's", async () => {
-    const { folder } = await callers(1, { durability: 'SYNC_WAL' });
-    await expect(openShared(folder, { durability: 'FSYNC_WAL' })).rejects.toThrow(
-      'its holder has SYNC_WAL',
-    );
-    for (const durability of ['SYNC_WAL', 'ASYNC_WAL'] as const) await join(folder, { durability });
-  });
-
   test.each([
     [{ durabilty: 'SYNC_WAL' }, 'durabilty'],
     [{ memstoreBytes: 1 }, 'memstoreBytes'],

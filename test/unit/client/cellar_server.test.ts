@@ -93,6 +93,7 @@ test('every method of an embedded store but getSync is there', async () => {
     'server',
     'service',
     'leasedPins',
+    'caller',
     'commitOf',
     'followRows',
     'recovery',

@@ -69,7 +69,7 @@ test('a getMany of connect() runs in parts and keeps the order of its rows', asy
   await using db = await connect(`hbase+rpc://${server.address}`);
   await db.table('t').batch(putsOf(10));
   const rows = Array.from({ length: GETS_PER_PART + 3 }, (_, i) => `r${i % 11}`);
-  using parts = countByTurn(EmbeddedTable.prototype, 'getMany', lengthOf);
+  using parts = countByTurn(server.store.service.reads, 'getIn');
   const results = await db.table('t').getMany(rows);
   expect(parts.counts).toEqual([GETS_PER_PART, 3]);
   expect(results.map((result) => result?.rowText ?? 'r10')).toEqual(rows);
@@ -89,5 +89,9 @@ test('a long request of connect() is decoded in parts, and later ones wait for i
     table.get('shorter'),
   ]);
   expect(reads.counts.slice(0, 3)).toEqual([1, 1, 1]);
-  expect(order.mock.calls.map(([row]) => row)).toEqual(['long', 'short', 'shorter']);
+  expect(order.mock.calls.map(([row]) => Buffer.from(row).toString())).toEqual([
+    'long',
+    'short',
+    'shorter',
+  ]);
 });

@@ -53,8 +53,8 @@ describe('a filter that is done ends the scan where it let nothing of a region t
       expect(await rowsOf(connection, {})).toEqual(['b1', 'c1', 'd1']);
       expect(await rowsOf(connection, { start: 'b2' })).toEqual([]);
       expect(await rowsOf(connection, { reversed: true })).toEqual(['d1']);
-      // The second batch finds nothing, and the filter done.
-      expect(await rowsOf(connection, {}, 1)).toEqual(['b1']);
+      // The size of the batches makes no difference.
+      expect(await rowsOf(connection, {}, 1)).toEqual(['b1', 'c1', 'd1']);
       expect(await table.count({ filter: WHILE_A })).toBe(3);
       expect(await table.count({ filter: WHILE_A, start: 'b2' })).toBe(0);
     });

@@ -103,15 +103,11 @@ describe('transact', () => {
             await connection.admin.flush('t');
           },
         ],
-        [(tx) => tx.get('a2'), () => connection.admin.split('t', 'a2')],
       ];
       for (const [read, meddle] of meddlers) {
         let works = 0;
         const { attempts } = await table.transact('a1', async (tx) => {
-          await read(tx).catch((error: unknown) => {
-            // After the split the row is another region's.
-            if (works !== 1 || !(error instanceof WrongRegionException)) throw error;
-          });
+          await read(tx);
           if (works++ === 0) await meddle();
           tx.put('a1', { 'f:done': String(works) });
         });
@@ -121,6 +117,8 @@ describe('transact', () => {
       const { attempts } = await table.transact('a1', async (tx) => {
         await tx.get('a1');
         await table.put('a0', { 'f:q': '1' });
+        await connection.admin.split('t', 'a2');
+        tx.put('a3', { 'f:q': 'in the other daughter' });
         tx.put('a1', { 'f:q': 'end' });
       });
       expect(attempts).toBe(1);

@@ -1,0 +1,143 @@
+/**
+ * Sends the calls of one connection in the order in which they were made, also when some must be
+ * sent again. A call goes out at once unless an earlier one waits. Each call names the unanswered
+ * call before it, and the server refuses it if that one did not get through.
+ */
+import { mapKeyOf } from '../../cell/index.ts';
+import type { BatchRequest } from '../../front/index.ts';
+import { inMicrotask, toError } from '../../io/index.ts';
+
+/** A call's place in the line, from `join` to `leave`. */
+export interface Place {
+  readonly number: number;
+  /** Its operations, if it may be repeated after the server has run it. */
+  readonly repeated: readonly BatchRequest[];
+  /** Set while it is ready to be sent and waits for an earlier call. */
+  send: (() => void) | null;
+}
+
+export class CallLine {
+  #count = 0;
+  readonly #sent = new Set<Place>();
+  #lastSent: Place | null = null;
+  /** In the order of their numbers, unless `#hasReturns`. */
+  #waiting = new Set<Place>();
+  /** A call has come back to be sent again. */
+  #hasReturns = false;
+  #isDue = false;
+  /** The rows of the conditions in `#sent`, by `mapKeyOf`. */
+  readonly #conditions = new Set<string>();
+  readonly #isLocal: () => boolean;
+
+  /** `isLocal` says whether calls now run in this process, where they must not pass the sent ones. */
+  constructor(isLocal: () => boolean) {
+    this.#isLocal = isLocal;
+  }
+
+  get isEmpty(): boolean {
+    return this.#sent.size + this.#waiting.size === 0;
+  }
+
+  /** Returns the place of a new call. Call `send` with it in the same synchronous step. */
+  join(repeated: readonly BatchRequest[]): Place {
+    return { number: ++this.#count, repeated, send: null };
+  }
+
+  /**
+   * Calls `send` in the call's turn, with the number of the unanswered call before it or 0, and
+   * settles as that does. `bound` limits the wait for the turn.
+   */
+  send<T>(
+    place: Place,
+    send: (follows: number) => Promise<T>,
+    bound: (turn: Promise<void>) => Promise<void>,
+  ): Promise<T> {
+    if (this.#waiting.size === 0 && this.#maySend(place)) return send(this.#markSent(place));
+    this.#waiting.add(place);
+    this.#advanceSoon();
+    return new Promise((resolve, reject) => {
+      const turn = new Promise<void>((begin) => {
+        place.send = () => {
+          begin();
+          try {
+            resolve(send(this.#markSent(place)));
+          } catch (error) {
+            reject(toError(error));
+          }
+        };
+      });
+      bound(turn).catch((error: Error) => {
+        // Once it is sent, only the response can say what became of it.
+        if (place.send !== null) reject(error);
+        place.send = null;
+      });
+    });
+  }
+
+  /** Takes back a call that must be sent again. It holds up all later ones until then. */
+  takeBack(place: Place): void {
+    this.leave(place);
+    this.#waiting.add(place);
+    this.#hasReturns = true;
+  }
+
+  /** Ends a call's place. Idempotent. */
+  leave(place: Place): void {
+    if (this.#sent.delete(place)) {
+      for (const { kind, row } of place.repeated) {
+        if (kind === 'checkAndMutate') this.#conditions.delete(mapKeyOf(row));
+      }
+    }
+    if (this.#lastSent === place) this.#lastSent = null;
+    if (this.#waiting.size === 0) return;
+    this.#waiting.delete(place);
+    this.#advanceSoon();
+  }
+
+  /**
+   * A condition that did not hold leaves no nonce behind, so its repeat is judged anew. No later
+   * write of its row is sent until it is answered, because the repeat would see that write.
+   */
+  #maySend({ repeated }: Place): boolean {
+    if (this.#sent.size > 0 && this.#isLocal()) return false;
+    const isTested = ({ row }: { row: Uint8Array }): boolean => this.#conditions.has(mapKeyOf(row));
+    return (
+      this.#conditions.size === 0 ||
+      !repeated.some((request) => request.kind !== 'get' && request.mutations.some(isTested))
+    );
+  }
+
+  #markSent(place: Place): number {
+    const follows = this.#lastSent?.number ?? 0;
+    place.send = null;
+    this.#sent.add((this.#lastSent = place));
+    for (const { kind, row } of place.repeated) {
+      if (kind === 'checkAndMutate') this.#conditions.add(mapKeyOf(row));
+    }
+    return follows;
+  }
+
+  #advanceSoon(): void {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    inMicrotask(() => {
+      this.#isDue = false;
+      this.#advance();
+    });
+  }
+
+  #advance(): void {
+    if (this.#hasReturns) {
+      const sorted = [...this.#waiting].sort((a, b) => a.number - b.number);
+      // Those that were sent after a call that came back are about to come back too.
+      for (const { number } of this.#sent) if (number > (sorted[0]?.number ?? Infinity)) return;
+      this.#waiting = new Set(sorted);
+      this.#hasReturns = false;
+    }
+    for (const place of this.#waiting) {
+      if (place.send === null || this.#hasReturns || !this.#maySend(place)) return;
+      this.#waiting.delete(place);
+      place.send();
+    }
+  }
+}

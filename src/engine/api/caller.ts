@@ -1,0 +1,104 @@
+/** The store as one client of a server sees it: its writes have that client's default durability. */
+import type { ReadRequest, ScanRequest, TransactRequest } from '../../front/index.ts';
+import { joinHalves } from '../../cell/index.ts';
+import { toError } from '../../io/index.ts';
+import type { Result, Table, TransactResult } from '../../model/index.ts';
+import type { TableShape } from '../../mutation/index.ts';
+import type { TransactClient } from '../commit/turns.ts';
+import type { RegionServer } from '../region_server.ts';
+import { checkUserTable } from '../state/catalog.ts';
+import { transact } from '../transact/transact.ts';
+import type { Work } from '../transact/transact.ts';
+import { EmbeddedScanner } from './scanner.ts';
+import { EmbeddedTable } from './table.ts';
+
+const TABLES_KEPT = 16;
+
+export class Caller {
+  readonly #server: RegionServer;
+  readonly #durability: number;
+  readonly #tables = new Map<string, Table>();
+
+  /** A `durability` of 0 stands for the store's. */
+  constructor(server: RegionServer, durability: number) {
+    this.#server = server;
+    this.#durability = durability || server.durability;
+  }
+
+  /** Returns the table. A few are kept, since each has buffers of its own. */
+  table(name: string): Table {
+    let table = this.#tables.get(name);
+    if (table !== undefined) return table;
+    table = new EmbeddedTable(this.#server, checkUserTable(name), this.#durability);
+    if (this.#tables.size >= TABLES_KEPT) this.#tables.clear();
+    this.#tables.set(name, table);
+    return table;
+  }
+
+  /** Returns the pages of a scan. Throws as `Table#scan` does. */
+  scan(table: string, request: ScanRequest): EmbeddedScanner {
+    return new EmbeddedScanner(this.#server, checkUserTable(table), request);
+  }
+
+  /**
+   * Yields the results for each part of a `getMany`. All have the read point that the store has when
+   * the first is asked for. Throws as `Table#getMany` does.
+   */
+  async *getParts(
+    name: string,
+    parts: Iterable<readonly Uint8Array[]>,
+    { spec, asOf }: ReadRequest,
+  ): AsyncGenerator<(Result | null)[]> {
+    const { reads, past } = this.#server;
+    const moment = await reads.moment(spec, asOf);
+    const table = reads.table(checkUserTable(name), spec);
+    const tso = joinHalves(moment.high, moment.low);
+    const hold = reads.hold(moment);
+    const get = async (row: Uint8Array): Promise<Result | null> => {
+      const seen = past.seenAt(table, table.regionOf(row), tso);
+      return reads.getIn(seen.table, seen.region, row, spec, moment);
+    };
+    try {
+      for (const rows of parts) {
+        this.#server.checkOpen();
+        past.floors.check(table.id, tso, table.name);
+        yield await Promise.all(rows.map(get));
+      }
+    } finally {
+      hold.release();
+    }
+  }
+
+  /** Runs a transaction whose work the client does. Throws as `Connection#transact` does. */
+  transact(
+    request: TransactRequest,
+    client: TransactClient,
+    work: Work<void>,
+  ): Promise<TransactResult<void>> {
+    if (request.region !== null) checkUserTable(request.region.table);
+    return transact(this.#server, request, { durability: this.#durability, client }, work);
+  }
+
+  /** A number that changes whenever the result of `tableShapes` may. */
+  get catalogVersion(): number {
+    return this.#server.catalog.version;
+  }
+
+  /** Returns, for each table by name, its shape or the error that a transaction gets for it. */
+  tableShapes(): Map<string, TableShape | Error> {
+    const { catalog } = this.#server;
+    const shapeOf = (name: string): TableShape | Error => {
+      try {
+        const { settings, families } = catalog.writable(name);
+        return {
+          name,
+          settings: { maxCellSizeBytes: settings.maxCellSizeBytes },
+          families: families.map(({ settings: { nameBytes } }) => ({ settings: { nameBytes } })),
+        };
+      } catch (error) {
+        return toError(error);
+      }
+    };
+    return new Map(catalog.userTables().map(({ name }) => [name, shapeOf(name)]));
+  }
+}

@@ -1,0 +1,12 @@
+/**
+ * The part of the API that every kind of connection shares. It checks and copies a call's arguments,
+ * at the call, into a request that shares no memory with them. It also holds the buffer of a scanner
+ * and the operations of an interactive transaction, so that these behave alike everywhere.
+ */
+export * from './batch.ts';
+export * from './operation_list.ts';
+export * from './reads.ts';
+export * from './scanner.ts';
+export * from './transact_options.ts';
+export * from './transaction_table.ts';
+export * from './writes.ts';

@@ -1,0 +1,60 @@
+/** The requests of reads. Every function throws IllegalArgumentException for a wrong argument. */
+import { copyArgument } from '../model/argument_copy.ts';
+import {
+  IllegalArgumentException,
+  READ_DEFAULT,
+  normalizeRead,
+  normalizeScan,
+  requireArray,
+  shown,
+} from '../model/index.ts';
+import type {
+  AsOf,
+  Bytes,
+  ExplainTarget,
+  ReadOptions,
+  ReadSpec,
+  ScanOptions,
+  ScanSpec,
+} from '../model/index.ts';
+import { ownRow } from '../mutation/index.ts';
+
+/** The checked options of a read. */
+export interface ReadRequest<Spec extends ReadSpec = ReadSpec> {
+  readonly spec: Spec;
+  /** As the caller named it. Unlike a TSO, a Date may lie in the current millisecond. */
+  readonly asOf: AsOf | undefined;
+}
+
+export type ScanRequest = ReadRequest<ScanSpec>;
+
+const PLAIN_READ: ReadRequest = { spec: READ_DEFAULT, asOf: undefined };
+
+/** Returns the request for the options of `get`, `exists` or `getMany`. */
+export function toRead(options: ReadOptions | undefined): ReadRequest {
+  if (options === undefined) return PLAIN_READ;
+  return { spec: normalizeRead(options), asOf: copyArgument(options.asOf) };
+}
+
+/** Returns the request for the options of `scan` or `count`. */
+export function toScan(options: ScanOptions | undefined): ScanRequest {
+  return { spec: normalizeScan(options), asOf: copyArgument(options?.asOf) };
+}
+
+/** Returns copies of the rows of `getMany`. */
+export function toRows(rows: readonly Bytes[]): Uint8Array[] {
+  requireArray(rows, 'rows');
+  return Array.from(rows, ownRow);
+}
+
+/** Returns the argument of `explain`, whose options are still to be checked. */
+export function checkExplainTarget(target: ExplainTarget): ExplainTarget {
+  const isObject = typeof target === 'object' && target !== null;
+  if (isObject && 'get' in target !== 'scan' in target) {
+    const extra = Object.keys(target).find((name) => !['get', 'options', 'scan'].includes(name));
+    if (extra === undefined && ('get' in target || !('options' in target))) return target;
+  }
+  throw new IllegalArgumentException(
+    `what to explain is { get: row, options } or { scan: options }, not ${shown(target)}`,
+  );
+}

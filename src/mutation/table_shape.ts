@@ -1,0 +1,108 @@
+/** Checks of a mutation against its table and region, which the engine and the client both make. */
+import {
+  compareBytes,
+  compareRanges,
+  timestampAt,
+  toStringBinary,
+  u16,
+  u32,
+} from '../cell/index.ts';
+import {
+  DoNotRetryIOException,
+  NoSuchColumnFamilyException,
+  WrongRegionException,
+} from '../model/index.ts';
+import { limitedSizeAt } from './mutation.ts';
+import type { ByteMutation } from './mutation.ts';
+
+/** The part of a table's descriptor that decides which cells it takes. */
+export interface TableShape {
+  readonly name: string;
+  readonly settings: { readonly maxCellSizeBytes: number };
+  readonly families: readonly { readonly settings: { readonly nameBytes: Uint8Array } }[];
+}
+
+/** The rows of a region. An empty `endKey` stands for the table's end. */
+export interface RegionBounds {
+  readonly encodedName: string;
+  readonly startKey: Uint8Array;
+  readonly endKey: Uint8Array;
+}
+
+/** Throws WrongRegionException, naming `operation`, for a row outside the region. */
+export function checkRow(
+  row: Uint8Array,
+  table: Pick<TableShape, 'name'>,
+  { encodedName, startKey, endKey }: RegionBounds,
+  operation: string,
+): void {
+  const isBeforeEnd = endKey.length === 0 || compareBytes(row, endKey) < 0;
+  if (isBeforeEnd && compareBytes(row, startKey) >= 0) return;
+  const range = `[${toStringBinary(startKey)}, ${toStringBinary(endKey)})`;
+  throw new WrongRegionException(
+    `Requested row out of range for ${operation} on table ${table.name}, region ${encodedName} ${range}, row='${toStringBinary(row)}'`,
+  );
+}
+
+/** Throws as `checkCellAt` does, for any cell of the mutation. */
+export function checkCells(table: TableShape, { cells, from, to }: ByteMutation): void {
+  for (let at = from; at < to; at += 4 + u32(cells, at)) checkCellAt(table, cells, at + 4);
+}
+
+/**
+ * Returns the index of the family of the KeyValue at `at`. Throws NoSuchColumnFamilyException, and
+ * DoNotRetryIOException for a cell over the table's limit.
+ */
+export function checkCellAt(table: TableShape, cells: Uint8Array, at: number): number {
+  const familyIndex = familyIndexAt(table, cells, at);
+  const size = limitedSizeAt(cells, at);
+  if (size <= table.settings.maxCellSizeBytes) return familyIndex;
+  const { nameBytes } = table.families[familyIndex]!.settings;
+  throw cellTooLarge(table, nameBytes, qualifierOf(cells, at), size);
+}
+
+/** Returns the error for a cell over the table's limit. */
+export function cellTooLarge(
+  table: TableShape,
+  family: Uint8Array,
+  qualifier: Uint8Array,
+  size: number,
+): DoNotRetryIOException {
+  const column = `${toStringBinary(family)}:${toStringBinary(qualifier)}`;
+  return new DoNotRetryIOException(
+    `Cell[${column}] with size ${size} exceeds limit of ${table.settings.maxCellSizeBytes} bytes`,
+  );
+}
+
+/** Returns a view of the qualifier of the KeyValue at `at`. */
+export function qualifierOf(cells: Uint8Array, at: number): Uint8Array {
+  const rowEnd = at + 10 + u16(cells, at + 8);
+  return cells.subarray(rowEnd + 1 + cells[rowEnd]!, timestampAt(cells, at));
+}
+
+/** Returns the name of the family of the KeyValue at `at`. */
+export function familyNameOf(cells: Uint8Array, at: number): string {
+  const familyAt = at + 11 + u16(cells, at + 8);
+  return Buffer.from(cells.subarray(familyAt, familyAt + cells[familyAt - 1]!)).toString();
+}
+
+/** Returns the index of the family of the KeyValue at `at`, or -1 if the table has no such family. */
+export function knownFamilyAt({ families }: TableShape, cells: Uint8Array, at: number): number {
+  const familyAt = at + 11 + u16(cells, at + 8);
+  const length = cells[familyAt - 1]!;
+  for (let i = 0; i < families.length; i++) {
+    const { nameBytes } = families[i]!.settings;
+    if (compareRanges(nameBytes, 0, nameBytes.length, cells, familyAt, length) === 0) return i;
+  }
+  return -1;
+}
+
+/** As `knownFamilyAt`, but throws NoSuchColumnFamilyException. */
+export function familyIndexAt(table: TableShape, cells: Uint8Array, at: number): number {
+  const index = knownFamilyAt(table, cells, at);
+  if (index >= 0) return index;
+  const known = table.families.map(({ settings }) => toStringBinary(settings.nameBytes)).join(', ');
+  throw new NoSuchColumnFamilyException(
+    `Column family ${familyNameOf(cells, at)} does not exist in table ${table.name}; it has ${known}`,
+  );
+}
