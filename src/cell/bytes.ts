@@ -102,5 +102,7 @@ export function lesserEnd(a: Uint8Array, b: Uint8Array): Uint8Array {
 
 /** Returns a string with one character per byte, for use as the key of a Map or Set. */
 export function mapKeyOf(bytes: Uint8Array): string {
+  // For a short key, a view and a native call take about twice as long.
+  if (bytes.length <= 24) return Reflect.apply(String.fromCharCode, null, bytes) as string;
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }

@@ -63,13 +63,15 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
    * a conflict. Throws what `work` throws, the error of an operation that it did not handle,
    * RowLockedByTransaction, or TransactionConflictException after `attemptsMax` conflicts.
    */
-  async transact<T>(
+  transact<T>(
     work: (tx: WideTransaction) => Promise<T>,
     options: WorkOptions = {},
   ): Promise<TransactResult<T>> {
     const { server } = this;
     const caller = { durability: server.durability, client: null };
-    return transact(server, toTransact(work, options), caller, (tx) => work(tx));
+    return server.track(() =>
+      transact(server, toTransact(work, options), caller, (tx) => work(tx)),
+    );
   }
 
   /** @internal Returns the store for a server's client. A `durability` of 0 stands for the store's. */

@@ -11,17 +11,24 @@ export const andThen = <T, U>(
   next: (value: T) => U | Promise<U>,
 ): U | Promise<U> => (value instanceof Promise ? value.then(next) : next(value));
 
-/** Like the queue of ticks, this count belongs to the process. */
-let waiting = 0;
-const resumed = (): void => void waiting--;
+/** Like the queue of ticks, this belongs to the process. All who wait share one tick. */
+let tick: Promise<void> | null = null;
+let unfinished = 0;
+const finish = (): void => void unfinished--;
 
 /** Called from a microtask, it resolves when no other is left, still before any timer or I/O. */
 export function afterMicrotasks(): Promise<void> {
-  const done = new Promise<void>((resolve) => nextTick(resolve));
-  waiting++;
-  void done.then(resumed);
-  return done;
+  if (tick !== null) return tick;
+  tick = new Promise<void>((resolve) =>
+    nextTick(() => {
+      tick = null;
+      resolve();
+    }),
+  );
+  unfinished++;
+  void tick.then(finish);
+  return tick;
 }
 
 /** Returns whether a caller of `afterMicrotasks` is still to run. Simulated time waits for it. */
-export const hasTicks = (): boolean => waiting > 0;
+export const hasTicks = (): boolean => unfinished > 0;

@@ -6,7 +6,7 @@
  */
 import { failed, toRequest } from '../../front/index.ts';
 import type { GetRequest, WriteRequest } from '../../front/index.ts';
-import { highOf, lowOf, mapKeyOf } from '../../cell/index.ts';
+import { mapKeyOf } from '../../cell/index.ts';
 import { IllegalArgumentException, toRow } from '../../model/index.ts';
 import type { Mutation, Operation, OperationOutcome, Result } from '../../model/index.ts';
 import { FSYNC_WAL, rowOf } from '../../mutation/index.ts';
@@ -124,14 +124,9 @@ class Batch {
   #awaitCommitted(): void {
     const indexes = this.#committed;
     if (indexes === null) return;
-    const { queue, readPoint, rows } = this.#target.server;
-    const tso = this.#lastTso;
+    const { queue, rows } = this.#target.server;
     const slowed = queue.pacer.repay();
-    // Only TSOs that do not lie in synced records have to be published.
-    const acknowledged =
-      this.#weakest === FSYNC_WAL
-        ? readPoint.whenPassed(highOf(tso), lowOf(tso), undefined)
-        : rows.acknowledged(tso);
+    const acknowledged = rows.acknowledged(this.#lastTso, this.#weakest);
     this.#pending++;
     (slowed === null ? acknowledged : Promise.all([acknowledged, slowed])).then(
       () => this.#waited(),

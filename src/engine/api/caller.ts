@@ -76,7 +76,8 @@ export class Caller {
     work: Work<void>,
   ): Promise<TransactResult<void>> {
     if (request.region !== null) checkUserTable(request.region.table);
-    return transact(this.#server, request, { durability: this.#durability, client }, work);
+    const caller = { durability: this.#durability, client };
+    return this.#server.track(() => transact(this.#server, request, caller, work));
   }
 
   /** A number that changes whenever the result of `tableShapes` may. */

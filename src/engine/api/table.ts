@@ -237,14 +237,16 @@ export class EmbeddedTable implements Table {
     return tsoOf(await this.#write(toRowsWrite(given)));
   }
 
-  async transact<T>(
+  transact<T>(
     target: TransactTarget,
     work: (tx: GroupTransaction) => Promise<T>,
     options: TransactOptions = {},
   ): Promise<TransactResult<T>> {
-    const request = toRegionTransact(this.name, target, work, options);
-    const caller = { durability: this.#durability, client: null };
-    return transact(this.#server, request, caller, (tx) => work(tx));
+    return this.#server.track(() => {
+      const request = toRegionTransact(this.name, target, work, options);
+      const caller = { durability: this.#durability, client: null };
+      return transact(this.#server, request, caller, (tx) => work(tx));
+    });
   }
 
   batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]> {

@@ -94,6 +94,14 @@ export class Admission {
     return this.#obstacle([{ region, mutation }], isThrottledAfter) === null;
   }
 
+  /** As `tryAdmit`, for the parts of a transaction, which is throttled after its commit. */
+  tryAdmitParts(parts: readonly RegionCells[]): boolean {
+    const { recentPuts } = this.#deps;
+    if (parts.some(({ region, mutation }) => recentPuts.waitFor(region, mutation, 0) !== null))
+      return false;
+    return this.#obstacle(parts, true) === null;
+  }
+
   /** The admission rule. Returns the first thing that the commit has to wait for, or null. */
   #obstacle(
     parts: readonly RegionCells[],

@@ -6,9 +6,10 @@
  */
 import { OperationList, transactionTable } from '../../front/index.ts';
 import type { TransactRegion, TransactRequest, WorkOutcome } from '../../front/index.ts';
+import { andThen } from '../../io/index.ts';
 import type { TransactTable } from '../../model/index.ts';
 import type { RegionBounds } from '../../mutation/index.ts';
-import type { MutationBuffer, Region } from '../../region/index.ts';
+import type { MutationBuffer } from '../../region/index.ts';
 import type { CommitPart } from '../commit/commit_queue.ts';
 import { ConflictTest } from '../read/conflict_test.ts';
 import type { RegionServer } from '../region_server.ts';
@@ -17,7 +18,7 @@ import type { TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
 import { reportHidden } from '../write/hidden_puts.ts';
 import { lockedCommit, seeTable } from '../write/locked_commit.ts';
-import type { LockedRow, WritePlan } from '../write/locked_commit.ts';
+import type { WritePlan } from '../write/locked_commit.ts';
 import { TransactMemory } from './memory.ts';
 import type { Snapshot } from './own_writes.ts';
 import { TransactView } from './view.ts';
@@ -42,6 +43,10 @@ export class Attempt {
   readonly #views: TransactView[] = [];
   /** The table that the work sees, for each of `#views`. */
   readonly #tables: TransactTable[] = [];
+  /** The encoded writes, and their durability. */
+  readonly #parts: CommitPart[] = [];
+  #durability = 0;
+  #throttle: Promise<void> | null = null;
 
   constructor(server: RegionServer, request: TransactRequest, defaultDurability: number) {
     const { readPoint, reads, pins } = server;
@@ -114,78 +119,109 @@ export class Attempt {
 
   /**
    * Commits the writes, unless there is a conflict. Returns null, with nothing written, if
-   * `mayCommit` returns false in the commit step. Throws as that and as `lockedCommit` do.
+   * `mayCommit` returns false in the commit step. Throws as that and as `lockedCommit` do. Like a
+   * row write, it is synchronous and takes no locks unless it has to wait.
    */
-  async commit(mayCommit: () => boolean): Promise<CommitOutcome | null> {
+  commit(mayCommit: () => boolean): CommitOutcome | null | Promise<CommitOutcome | null> {
     if (this.#views.every(({ writes }) => writes.isEmpty)) {
       return this.#views.every((view) => view.hasReadSnapshot) ? NOTHING_WRITTEN : STALE;
     }
+    if (!this.#isCurrent()) return STALE;
+    const { queue } = this.#server;
     const test = this.#conflictTest(this.tested);
-    const buffers: MutationBuffer[] = [];
-    try {
-      return await lockedCommit(this.#server.queue, () => this.#plan(test, mayCommit, buffers));
-    } finally {
-      for (const buffer of buffers) this.#server.rows.release(buffer);
+    const wait = test.update();
+    if (wait === null) {
+      if (test.found.size > 0 || !mayCommit()) return lossOf(test);
+      if (this.#isFree() && queue.admission.tryAdmitParts(this.#encode())) {
+        this.#throttle = queue.pacer.repay();
+        return this.#apply();
+      }
     }
+    return andThen<void | null, CommitOutcome | null>(wait, () =>
+      lockedCommit(queue, () => this.#plan(test, mayCommit)),
+    );
   }
 
-  /** Buffers that the plan takes from the pool are added to `buffers`. */
-  #plan(
-    test: ConflictTest,
-    mayCommit: () => boolean,
-    buffers: MutationBuffer[],
-  ): WritePlan<CommitOutcome | null> {
-    const { queue, readPoint, rows: writer } = this.#server;
-    const { label, durability: requested } = this.#request;
-    let durability = requested;
-    const rows: LockedRow[] = [];
-    for (const [table, set] of this.written) {
-      for (const row of set.rows.values()) rows.push({ table, region: table.regionOf(row), row });
+  #isFree(): boolean {
+    const { rows } = this.#server;
+    for (const [table, written] of this.written) {
+      if (table.gate !== null) return false;
+      for (const row of written.rows.values())
+        if (rows.freeRegionOf(table, row) === null) return false;
     }
+    return true;
+  }
+
+  #plan(test: ConflictTest, mayCommit: () => boolean): WritePlan<CommitOutcome | null> {
     return {
       // Also those that were only read: a bulk load has its TSO before the regions have its files.
       tables: this.#views.map(({ table }) => seeTable(table)),
-      rows,
+      rows: [...this.written].flatMap(([table, { rows }]) =>
+        Array.from(rows.values(), (row) => ({ table, region: table.regionOf(row), row })),
+      ),
       ownsIntents: false,
       isThrottledAfter: true,
-      prepare: () => {
-        const parts = new Map<Region, CommitPart>();
-        for (const { table, writes } of this.#isCurrent() ? this.#views : []) {
-          const bufferOf = (row: Uint8Array): MutationBuffer => {
-            const region = table.regionOf(row);
-            if (!parts.has(region)) {
-              buffers.push(writer.take());
-              parts.set(region, { table, region, mutation: buffers.at(-1)! });
-            }
-            return parts.get(region)!.mutation;
-          };
-          const own = writes.encode(bufferOf, requested, this.#defaultDurability);
-          durability = Math.max(durability, own);
-        }
-        return [...parts.values()];
-      },
+      prepare: () => (this.#isCurrent() ? this.#encode() : []),
       obstacle: () => test.update(),
       commit: (parts) => {
         if (parts.length === 0 || !this.#isCurrent()) return STALE;
-        if (test.found.size > 0 || !mayCommit()) return lossOf(test);
-        queue.commitParts(parts, { durability, nonce: this.nonce, label, batchMs: 0 });
-        return { state: 'done', tso: readPoint.appliedTso };
+        return test.found.size > 0 || !mayCommit() ? lossOf(test) : this.#apply();
       },
     };
   }
 
+  /** Encodes the writes for the regions that the tables have now, and returns `#parts`. */
+  #encode(): readonly CommitPart[] {
+    const requested = this.#request.durability;
+    this.#releaseParts();
+    const parts = this.#parts;
+    for (const { table, writes } of this.#views) {
+      const bufferOf = (row: Uint8Array): MutationBuffer => {
+        const region = table.regionOf(row);
+        let part = parts.findLast((one) => one.region === region);
+        if (!part) parts.push((part = { table, region, mutation: this.#server.rows.take() }));
+        return part.mutation;
+      };
+      const own = writes.encode(bufferOf, requested, this.#defaultDurability);
+      this.#durability = Math.max(this.#durability, requested, own);
+    }
+    return parts;
+  }
+
+  #apply(): CommitOutcome {
+    const { queue, readPoint } = this.#server;
+    const { label } = this.#request;
+    queue.commitParts(this.#parts, {
+      durability: this.#durability,
+      nonce: this.nonce,
+      label,
+      batchMs: 0,
+    });
+    this.#releaseParts();
+    return { state: 'done', tso: readPoint.appliedTso };
+  }
+
+  #releaseParts(): void {
+    while (this.#parts.length > 0) this.#server.rows.release(this.#parts.pop()!.mutation);
+  }
+
   /** Waits until the commit or, for null, everything that was read is visible to all readers. */
-  async acknowledged(tso: bigint | null): Promise<void> {
+  acknowledged(tso: bigint | null): Promise<unknown> {
     const server = this.#server;
     const { high, low } = this.#snapshot.moment;
     if (tso === null) return server.readPoint.whenPassed(high, low, undefined);
-    await server.rows.acknowledged(tso);
-    for (const { name, writes } of this.#views) {
-      if (writes.watched.length > 0) await reportHidden(server, name, writes.watched, tso);
+    let done = server.rows.acknowledged(tso, this.#durability);
+    for (const {
+      name,
+      writes: { watched },
+    } of this.#views) {
+      if (watched.length > 0) done = done.then(() => reportHidden(server, name, watched, tso));
     }
+    return this.#throttle === null ? done : Promise.all([done, this.#throttle]);
   }
 
   release(): void {
+    this.#releaseParts();
     this.#hold.release();
     this.#snapshot.memory.release();
   }

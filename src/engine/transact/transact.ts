@@ -8,7 +8,7 @@
  */
 import { tooManyConflicts } from '../../front/index.ts';
 import type { TransactRequest, WorkOutcome } from '../../front/index.ts';
-import { currentScope, runInScope } from '../../io/index.ts';
+import { andThen, currentScope, runInScope } from '../../io/index.ts';
 import type { WorkScope } from '../../io/index.ts';
 import type { GroupTransaction, TransactResult, WideTransaction } from '../../model/index.ts';
 import type { RegionBounds } from '../../mutation/index.ts';
@@ -41,7 +41,7 @@ export function transact<T>(
   caller: TransactCaller,
   work: Work<T>,
 ): Promise<TransactResult<T>> {
-  return server.track(() => new Transaction(server, request, caller).run(work));
+  return new Transaction(server, request, caller).run(work);
 }
 
 class Transaction {
@@ -68,7 +68,8 @@ class Transaction {
         try {
           const outcome = await (attempts === 1 ? attempt.run(work) : this.#retry(attempt, work));
           const workMs = env.clock.monotonicMs() - startMs;
-          const end = await ('error' in outcome ? attempt.checkReads() : this.#commit(attempt));
+          let end = 'error' in outcome ? attempt.checkReads() : this.#commit(attempt);
+          if (end instanceof Promise) end = await end;
           if (end.state === 'done') {
             this.#endTurn();
             await attempt.acknowledged(end.tso);
@@ -114,18 +115,18 @@ class Transaction {
   }
 
   /** The nonce covers the waits too, so that a client which asks for the outcome waits for it. */
-  #commit(attempt: Attempt): Promise<CommitOutcome> {
+  #commit(attempt: Attempt): CommitOutcome | Promise<CommitOutcome> {
     const { nonce } = attempt;
     if (nonce === null) return this.#commitInTurn(attempt);
     return this.#server.nonces.once(
       nonce,
-      () => this.#commitInTurn(attempt),
+      async () => this.#commitInTurn(attempt),
       (tso) => Promise.resolve({ state: 'done', tso }),
     );
   }
 
   /** Waits while the turn of another transaction covers a written row. That costs no attempt. */
-  async #commitInTurn(attempt: Attempt): Promise<CommitOutcome> {
+  #commitInTurn(attempt: Attempt): CommitOutcome | Promise<CommitOutcome> {
     const { turns } = this.#server;
     const scope = this.#scope;
     const mayCommit = (): boolean => {
@@ -136,15 +137,14 @@ class Transaction {
       for (const key of keys) this.#contend().keys.add(key);
       return keys.length === 0;
     };
-    for (;;) {
-      const outcome = await attempt.commit(mayCommit);
+    return andThen(attempt.commit(mayCommit), (outcome) => {
       if (outcome !== null) return outcome;
       const contender = this.#contend();
       // This turn is for the commit alone.
       contender.workMs = 0;
       contender.reserve(attempt.written);
-      await turns.take(contender);
-    }
+      return turns.take(contender).then(() => this.#commitInTurn(attempt));
+    });
   }
 
   #contend(): Contender {

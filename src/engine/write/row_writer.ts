@@ -114,10 +114,11 @@ export class RowWriter {
     return region.locks.isFree(row) && !isIntended(table, row) ? region : null;
   }
 
-  /** Waits until commits up to this one, whatever their durability, may be acknowledged. */
-  async acknowledged(tso: bigint): Promise<void> {
-    await this.#readPoint.whenPassed(highOf(tso), lowOf(tso), undefined);
-    await this.#publish?.(tso);
+  /** Waits until commits up to this one may be acknowledged. `durability` is their weakest, if known. */
+  acknowledged(tso: bigint, durability: number = 0): Promise<void> {
+    const passed = this.#readPoint.whenPassed(highOf(tso), lowOf(tso), undefined);
+    // Only TSOs that do not lie in synced records have to be published.
+    return durability === FSYNC_WAL ? passed : passed.then(() => this.#publish?.(tso));
   }
 
   /**

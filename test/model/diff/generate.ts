@@ -554,7 +554,13 @@ class CaseGenerator {
     // Columns are refused in raw scans: one mistake at a time.
     const hasOdd = isReversed || hasEmpty || scan.columns !== undefined;
     const isFiltered = random.chance(0.4) && !(isRaw && hasOdd);
-    return isFiltered ? { ...scan, ...this.#filtered(scan) } : scan;
+    const filtered = isFiltered ? { ...scan, ...this.#filtered(scan) } : { ...scan };
+    // With this filter HBase's answer depends on the size of its pages, and the API's does not.
+    if (JSON.stringify(filtered).includes('WhileMatchFilter')) {
+      delete filtered.caching;
+      delete filtered.maxResultSizeBytes;
+    }
+    return filtered;
   }
 
   #options(mayNameColumns: boolean, hasRanges = true): ReadCommand {
