@@ -48,7 +48,14 @@ import { LoadBuffers, encodeAtCall } from './load.ts';
 import type { LoadPiece } from './load.ts';
 import { TransactionMetrics } from './metrics.ts';
 import { Registry, keyOf } from './registry.ts';
-import { asBadRequest, badRequest, checkBegin, checkLabel, checkSeq } from './requests.ts';
+import {
+  asBadRequest,
+  badRequest,
+  checkBegin,
+  checkLabel,
+  checkSeq,
+  durationOf,
+} from './requests.ts';
 import type { CheckedBegin } from './requests.ts';
 import { runOf } from './runs/run.ts';
 import { Runs } from './runs/runs.ts';
@@ -346,9 +353,11 @@ export class TransactionManager implements Transactions {
         await this.decider.abort(txn, 'EMPTY');
         return answerOf(txn.status());
       }
+      const given = options.preparedTimeoutMs ?? undefined;
+      const timeoutMs = durationOf('prepared_timeout', given, txn.facts.preparedTimeoutMs);
       this.#checkPrepared();
       await this.#seal(txn);
-      await this.decider.prepare(txn, options.preparedTimeoutMs ?? txn.facts.preparedTimeoutMs);
+      await this.decider.prepare(txn, timeoutMs);
       await this.#stager.prepared(txn);
       this.metrics.prepareLatency.observe(this.server.env.clock.monotonicMs() - startedMs);
       return answerOf(txn.status());

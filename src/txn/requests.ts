@@ -49,7 +49,8 @@ export function checkSeq(seq: unknown): number {
   throw badRequest(`seq is an integer from 0 to 2147483647, not ${shown(seq)}`);
 }
 
-function durationOf(name: string, value: number | undefined, defaultMs: number): number {
+/** Returns the value, or the default if there is none. Throws BAD_REQUEST. */
+export function durationOf(name: string, value: number | undefined, defaultMs: number): number {
   if (value === undefined) return defaultMs;
   if (Number.isSafeInteger(value) && value >= 0) return value;
   throw badRequest(`${name} is a number of milliseconds, not ${shown(value)}`);
@@ -84,13 +85,16 @@ export function checkBegin(options: TransactionOptions, knobs: TransactionKnobs)
   if (epoch !== null && (!Number.isSafeInteger(epoch) || epoch < 0 || producer === null)) {
     throw badRequest('epoch must be a number that fence returned, and needs its producer');
   }
+  const namespace = options.namespace ?? 'default';
+  if (typeof namespace !== 'string')
+    throw badRequest(`namespace is a name, not ${shown(namespace)}`);
   const preparedSeconds =
     isolation === 'snapshot'
       ? knobs.txn_snapshot_prepared_timeout_second
       : knobs.prepared_transaction_default_timeout_second;
   return {
     label: checkLabel(options.label),
-    namespace: options.namespace ?? 'default',
+    namespace,
     timeoutMs: durationOf(
       'timeout',
       options.timeoutMs,

@@ -5,6 +5,8 @@ import {
   IllegalArgumentException,
   TsoNotCalibrated,
   checkOptionNames,
+  checkText,
+  requireText,
 } from '../../model/index.ts';
 import type {
   Bytes,
@@ -54,7 +56,13 @@ export async function pinSnapshot(
   if (leaseMs !== undefined && (!Number.isSafeInteger(leaseMs) || leaseMs < 1)) {
     throw new IllegalArgumentException(`leaseMs must be a whole number of at least 1`);
   }
-  if (name !== undefined) server.pins.checkFree(name);
+  if (name !== undefined) {
+    for (const [what, text] of Object.entries({ name, owner })) {
+      requireText(what, text);
+      checkText(text, what);
+    }
+    server.pins.checkFree(name);
+  }
   const holder = owner === '' ? 'a snapshot' : owner;
   const tso = name === undefined ? await takeMoment(server) : await server.tso();
   const hold = server.pins.holdSnapshot(tso, holder, leaseMs ?? LEASE_MS);

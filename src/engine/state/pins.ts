@@ -206,7 +206,10 @@ export class Pins {
       createdMs,
       kind: 'pin',
       owner: options.owner,
-      expiresMs: options.leaseMs === null ? null : createdMs + options.leaseMs,
+      expiresMs:
+        options.leaseMs === null
+          ? null
+          : Math.min(createdMs + options.leaseMs, Number.MAX_SAFE_INTEGER),
       tableIds: [],
       fileIds: [],
       schemas: [],

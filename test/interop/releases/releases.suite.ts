@@ -1,0 +1,126 @@
+/** Clients, servers and holders of earlier releases, built from git, work with those of this tree. */
+import { execSync } from 'node:child_process';
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { scratchFolder } from '../../support/processes.ts';
+
+const ROOT = path.resolve(import.meta.dirname, '../../..');
+/** c8962ba has no client, and bb5429d has no shared folders. */
+const RELEASES = ['bb5429d', 'f2c2e52f'];
+const ONE = { 'f:n': 1n };
+const require = createRequire(import.meta.url);
+const home = mkdtempSync(path.join(tmpdir(), 'cellar-releases-'));
+const builds = { current: require(path.join(ROOT, 'dist/bundle/library.cjs')) };
+
+beforeAll(() => {
+  symlinkSync(path.join(ROOT, 'node_modules'), path.join(home, 'node_modules'));
+  for (const release of RELEASES) {
+    const files = 'src data package.json tsconfig.json';
+    execSync(`git archive --prefix=${release}/ ${release} ${files} | tar -x -C '${home}'`, {
+      cwd: ROOT,
+    });
+    execSync(`node_modules/.bin/tsc --noCheck -p ${release}`, { cwd: home });
+    builds[release] = require(path.join(home, release, 'dist/index.js'));
+  }
+});
+afterAll(() => rmSync(home, { recursive: true }));
+
+const closing = (resource) => (onTestFinished(() => resource.close()), resource);
+
+/** Makes every kind of call, and returns what it has seen. */
+async function exercise(db) {
+  await db.admin.createTable({
+    name: 't',
+    families: [{ name: 'f', VERSIONS: 3 }, 'g'],
+    SPLITS: ['m'],
+  });
+  const table = db.table('t');
+  const seen = [];
+  const onHidden = ({ marker }) => seen.push(marker.type);
+  const binary = { family: 'g', qualifier: Buffer.of(255), value: 'x', ttl: 60_000 };
+  await table.put('a', [binary, { family: 'f', qualifier: 'q', value: 'old', ts: 5 }]);
+  await table.put('a', { 'f:q': 'new' }, { ts: 6, nonce: { group: -1n, nonce: 2n } });
+  await table.delete('b', { families: ['f'] });
+  await table.put('b', ONE, { ts: 1, onHidden });
+  await table.mutateRows([
+    { put: 'c', values: ONE },
+    { delete: 'a', spec: { versions: ['f:q'], ts: 6 } },
+  ]);
+  await table.mutateRow('c', [{ increment: 'c', amounts: { 'f:n': 2n ** 60n } }]);
+  await table.checkAndMutate(
+    'a',
+    { filter: "PrefixFilter('a')" },
+    { append: 'a', values: { 'g:q': '!' } },
+  );
+  const outcomes = await table.batch([
+    {
+      checkAndMutate: 'z',
+      condition: { column: 'f:n', value: null },
+      action: { put: 'z', values: ONE },
+    },
+    { put: 'y', values: { 'absent:q': '' } },
+    { get: 'z', options: { columns: ['f:n', 'g'] } },
+  ]);
+  seen.push(...outcomes.map(({ error, result }) => error?.code ?? result?.toJSON()));
+  const work = async (tx) => {
+    tx.put('d', { 'f:q': 'own' });
+    const holds = await tx.check('d', { column: 'f:q', value: 'own' });
+    const sums = await tx.increment('e', ONE);
+    tx.put('e', { 'g:q': `${holds} ${sums['f:n']} ${(await tx.scan({ stop: 'e' })).length}` });
+  };
+  await Promise.all([
+    table.transact('a', work),
+    db.transact((tx) => work(tx.table('t')), { label: 'x' }),
+  ]);
+  const rows = await table.scan({ reversed: true, start: 'z', maxResultSizeBytes: 1 }).toArray();
+  rows.push(...(await table.getMany(['a', 'b'], { timeRange: { max: 7 }, versions: 3 })));
+  return [...seen, await table.count({ prefix: 'a' }), ...rows.map((row) => row?.toJSON())];
+}
+
+const embedded = async () => exercise(closing(await builds.current.open()));
+const bothWays = (release) => [
+  ['current', release],
+  [release, 'current'],
+];
+
+test.each(RELEASES.flatMap(bothWays))('a client of %s on a server of %s', async (client, host) => {
+  const connection = closing(await builds[host].open());
+  const server = closing(await builds[host].startServer({ connection, port: 0 }));
+  const db = closing(await builds[client].connect(`hbase+rpc://${server.addresses.rpc}`));
+  expect(db.kind).toBe('cellar');
+  expect(await exercise(db)).toEqual(await embedded());
+});
+
+test.each(bothWays('f2c2e52f'))('a caller of %s follows a holder of %s', async (caller, host) => {
+  const folder = scratchFolder();
+  const holder = closing(await builds[host].openShared(folder));
+  const db = closing(await builds[caller].openShared(folder, { durability: 'FSYNC_WAL' }));
+  expect(await exercise(db)).toEqual(await embedded());
+  // One side of this release is enough to keep the order of a transaction.
+  await db.transact(async (tx) => {
+    void tx.table('t').increment('n', ONE);
+    tx.table('t').put('n', { 'f:n': 10n });
+    void tx.table('t').increment('n', ONE);
+  });
+  await holder.close();
+  expect([(await db.table('t').get('n')).int64('f:n'), db.isHolder]).toEqual([11n, true]);
+});
+
+test('a write is refused by a holder that would weaken its durability', async () => {
+  const folder = scratchFolder();
+  const holder = closing(await builds.f2c2e52f.openShared(folder, { durability: 'SKIP_WAL' }));
+  const db = closing(await builds.current.openShared(folder, { durability: 'SYNC_WAL' }));
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  const table = db.table('t');
+  await expect(table.put('a', ONE)).rejects.toThrow('applies SKIP_WAL');
+  await expect(table.transact('a', async (tx) => tx.put('a', ONE))).rejects.toThrow(
+    'applies SKIP_WAL',
+  );
+  await table.put('b', ONE, { durability: 'SYNC_WAL' });
+  await holder.close();
+  await table.put('c', ONE);
+  expect((await table.scan().toArray()).map(({ rowText }) => rowText)).toEqual(['b', 'c']);
+});
