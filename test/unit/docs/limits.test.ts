@@ -36,7 +36,8 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Backtracking stack, entries of 8 bytes': 'filter/regex/limits.ts#REGEX_STACK_MAX',
   'Reads and writes of all running `transact` calls':
     'engine/transact/memory.ts#TRANSACT_BYTES_MIN',
-  'Attempts of a `transact` call': 'engine/transact/transact.ts#ATTEMPTS_MAX',
+  'Attempts of a `transact` call': 'front/transact_options.ts#ATTEMPTS_MAX',
+  'The turn of a transaction that has conflicted': 'engine/commit/turns.ts#TURN_LEASE_MS_MAX',
   'One snapshot transaction': 'txn/incoming_load.ts#SNAPSHOT_BYTES_MAX',
   'Loads of one transaction': 'txn/incoming_load.ts#LOADS_MAX',
   'All small and snapshot transactions in memory': 'txn/incoming_load.ts#RESIDENT_BYTES_MIN',
