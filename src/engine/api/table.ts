@@ -281,7 +281,9 @@ export class EmbeddedTable implements Table {
       },
       write: (request) => this.#write(request),
       get: (request, followsWrite) =>
-        followsWrite && request.spec.asOf === null
+        followsWrite &&
+        request.spec.asOf === null &&
+        !server.catalog.get(this.name).settings.readOnly
           ? this.#byteRows.getAfterWrites(this.name, request.row, request.spec)
           : server.reads.get(this.name, request.row, request),
     };

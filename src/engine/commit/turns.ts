@@ -41,7 +41,8 @@ export class Contender {
   readonly keys: Set<string> = new Set();
   /** The reads of its running attempt. A turn for a range covers the ranges among them too. */
   reads: TableRows | null = null;
-  holdsPlainWrites = false;
+  /** It has lost more than once, so its turn also holds back plain writes. */
+  hasLostAgain = false;
   workMs = 0;
   /** Set when a write of its own work was refused. The transaction fails with it. */
   refusal: Error | null = null;
@@ -120,8 +121,10 @@ export class Turns {
         const running = this.#runningAt(key);
         return running === null || !contender.scope.includes(running.contender.id);
       });
-      // Work that outlasts every lease would hold the others up in vain.
-      if (keys.length === 0 || contender.workMs > TURN_LEASE_MS_MAX) begin();
+      // Work that outlasts every lease would hold the others up in vain. A first attempt proves
+      // nothing, because it may have shared the thread with very many others.
+      const isTooSlow = contender.hasLostAgain && contender.workMs > TURN_LEASE_MS_MAX;
+      if (keys.length === 0 || isTooSlow) begin();
       else this.#join({ contender, keys, begin, lease: null });
       this.#advance(earlier);
     });
@@ -230,7 +233,7 @@ export class Turns {
       TURN_LEASE_MS_MAX,
     );
     turn.lease = this.#env.timers.after(leaseMs, () => this.#expire(contender), true);
-    if (contender.holdsPlainWrites) this.#holding.add(turn);
+    if (contender.hasLostAgain) this.#holding.add(turn);
     for (const { ranges } of contender.lost.values()) {
       if (ranges.length > 0) this.#withRanges.add(turn);
     }

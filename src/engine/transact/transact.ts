@@ -84,7 +84,7 @@ class Transaction {
           contender.reserve(attempt.written);
           // A turn was not enough: another row, or a plain write, was in the way.
           if (attempts > 1) contender.reserve(attempt.tested);
-          contender.holdsPlainWrites = attempts > 1;
+          contender.hasLostAgain = attempts > 1;
         } finally {
           attempt.release();
         }
