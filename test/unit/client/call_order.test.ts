@@ -14,7 +14,7 @@ const VALUES = { 'f:q': '1' };
 test('calls that are lost or refused are repeated before all later ones', async () => {
   await using proxy = await proxiedServer();
   await using db = await connect(proxy.url, { retryWrites: true });
-  const { run } = CallRunner.prototype;
+  const run = Reflect.get(CallRunner.prototype, 'run');
   let count = 0;
   using refusing = vi.spyOn(CallRunner.prototype, 'run').mockImplementation(function (frame, ms) {
     if (++count === 12 || count === 40) proxy.cut();

@@ -80,7 +80,7 @@ test.each(CALLS)('%s', async (fields, call, values = VALUES) => {
           await call(db.table('t'), { [field]: value }, db);
           outcomes.push('done');
         } catch (error) {
-          outcomes.push(error instanceof StoreException ? error.code : `unexpected ${error}`);
+          outcomes.push(error instanceof StoreException ? error.code : String(error));
         }
       }
       if (outcomes[0] !== outcomes[1]) wrong.push(`${field} ${index}: ${outcomes.join(' / ')}`);
