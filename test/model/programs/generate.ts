@@ -28,8 +28,8 @@ class Generator extends Choices {
   readonly #has = {
     ...this.some(2, { flaws: true, styles: true, haste: true, transactions: true }),
     ...this.some(4, { maintenance: true, sizes: true, lists: true, outside: true }),
-    ...this.some(8, { bulk: true, closes: true, handOvers: true, hidden: true, labels: true }),
-    ...this.some(30, { crashes: true, large: true, bursts: true }),
+    ...this.some(12, { bulk: true, closes: true, handOvers: true, hidden: true, labels: true }),
+    ...this.some(40, { crashes: true, large: true, bursts: true }),
   };
   readonly #bulk = this.#has.large
     ? this.#near(LARGE_COUNTS)

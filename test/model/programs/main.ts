@@ -12,8 +12,8 @@
  * A seed fixes the program but not the timing, so a race may need several runs.
  */
 import { randomInt } from 'node:crypto';
+import { cpSync } from 'node:fs';
 import path from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { generate } from './generate.ts';
 import { holderProcess } from './holder.ts';
@@ -29,6 +29,7 @@ interface FailedRun {
   failure: Mismatch;
 }
 
+const SLOW_MS = 5000;
 const HANG_MS = 60_000;
 
 const text = { type: 'string' } as const;
@@ -53,7 +54,10 @@ if (![first, count, shrinksMax].every(Number.isSafeInteger) || count < 1 || ways
   );
 }
 
-const libraryUrl = pathToFileURL(path.resolve(values.build ?? '.', 'dist/bundle/library.js')).href;
+// A bundle without the rest of its package starts no worker threads, which would take most of the time.
+const bundle = new URL('../../../dist/bundle/', import.meta.url);
+cpSync(path.resolve(values.build ?? '.', 'dist/bundle'), bundle, { recursive: true });
+const libraryUrl = new URL('library.js', bundle).href;
 const library = await import(libraryUrl);
 const holder = holderProcess(libraryUrl);
 const programOf = (seed: number): Program =>
@@ -99,7 +103,10 @@ async function report({ seed, runner, failure }: FailedRun) {
 
 async function runSeeds(runner: Runner) {
   for (let seed = first; seed < first + count; seed++) {
+    const begunMs = Date.now();
     const failure = await findFailure(programOf(seed), runner);
+    const tookMs = Date.now() - begunMs;
+    if (tookMs > SLOW_MS) console.log(`seed ${seed} took ${tookMs} ms on ${runner.way}`);
     if (failure === null) continue;
     failures.set(failure.topic, [
       ...(failures.get(failure.topic) ?? []),
