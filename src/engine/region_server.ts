@@ -127,14 +127,6 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.queue = this.#createQueue();
     this.turns = new Turns(this.env);
     this.durability = toDurability(this.settings.durability);
-    this.rows = new RowWriter({
-      env: this.env,
-      catalog: this.catalog,
-      queue: this.queue,
-      readPoint: this.readPoint,
-      turns: this.turns,
-      publish: this.log === null ? null : (tso) => this.oracle.publish(tso),
-    });
     this.pins = new Pins({ manifest: this.manifest, nowMs: () => this.oracle.nowMs() });
     this.past = this.#loadHistory();
     this.reads = new Reads({
@@ -148,6 +140,15 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       random: (below) => this.env.random.int(below),
       memstoreBytes: this.settings.memstoreBytes,
       mayBlock: this.settings.blockingReads,
+    });
+    this.rows = new RowWriter({
+      env: this.env,
+      catalog: this.catalog,
+      queue: this.queue,
+      reads: this.reads,
+      readPoint: this.readPoint,
+      turns: this.turns,
+      publish: this.log === null ? null : (tso) => this.oracle.publish(tso),
     });
     this.archive = new LogArchive(this);
     this.lateSyncs = new LateSyncs({

@@ -55,9 +55,7 @@ export async function commitTransaction(
 ): Promise<bigint> {
   invariant(commit.puts.length > 0, 'a transaction commit writes to the ledger');
   const ledgerTable = await ledger.ensure();
-  const tso = await lockedCommit(server.queue, () =>
-    planCommit(server, ledger, ledgerTable, commit),
-  );
+  const tso = await lockedCommit(server, () => planCommit(server, ledger, ledgerTable, commit));
   return server.readPoint.whenPassed(highOf(tso), lowOf(tso), tso);
 }
 

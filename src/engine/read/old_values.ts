@@ -14,13 +14,14 @@ import {
 } from '../../cell/index.ts';
 import { READ_DEFAULT } from '../../model/index.ts';
 import type { MutationBuffer, OldCells, Region } from '../../region/index.ts';
-import { POINTS_NOW, openPointReader } from './point_readers.ts';
+import type { RowReaders } from './row_readers.ts';
 import type { TableState } from '../state/table_state.ts';
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
 /** The newest visible cell of every column of these rows of a region, as applied now, and those that `mutation` may uncover. */
 export async function readOld(
+  readers: RowReaders,
   table: TableState,
   region: Region,
   rows: readonly Uint8Array[],
@@ -28,27 +29,27 @@ export async function readOld(
   nowMs: number,
 ): Promise<OldCells> {
   const spec = { ...READ_DEFAULT, versions: 1 + versionMarkersOf(mutation) };
+  const moment = { high: NEWEST, low: NEWEST, nowMs };
   const found: { readonly family: number; readonly cell: Uint8Array }[] = [];
   for (const row of rows) {
     // Its files may be gone; the commit starts over anyway.
     if (!table.holdsRegion(region)) break;
     // As they are in this step: one may be dropped while the row is read.
     const families = region.stores.map(({ settings }) => settings.name);
-    const stores = region.stores.map((store) => ({
-      settings: store.settings,
-      sources: store.sources(POINTS_NOW),
-    }));
     // Not the table's limit: a row that is too large to get must still be deletable.
-    const reader = openPointReader(stores, Infinity);
+    const pooled = readers.of(region, spec, moment, Infinity);
+    const { reader } = pooled;
+    pooled.isBusy = true;
     try {
       reader.begin(row, spec);
-      while (reader.read({ high: NEWEST, low: NEWEST, nowMs }) === WAIT) await reader.load();
-      for (const { family, qualifier, ts, value } of reader.result?.cells ?? []) {
+      while (reader.read(moment) === WAIT) await reader.load();
+      for (const { family, qualifier, ts, value } of reader.takeResult()?.cells ?? []) {
         const cell = keyValueOf(row, toBytes(family), qualifier, ts, value);
         found.push({ family: families.indexOf(family), cell });
       }
     } finally {
-      reader.close();
+      reader.abandon();
+      readers.done(pooled);
     }
   }
   found.sort((a, b) => a.family - b.family);

@@ -15,16 +15,17 @@ import {
   lowOf,
   u32,
 } from '../../cell/index.ts';
-import type { CellView, SourceState } from '../../cell/index.ts';
+import type { CellView } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { invariant, isDate, within } from '../../io/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { NotInMemoryException, SnapshotInFuture, SnapshotNotVisible } from '../../model/index.ts';
 import type { AsOf, ReadSpec, Result, ScanSpec, TimeRangeSpec } from '../../model/index.ts';
 import { ttlOfTags } from '../../mutation/index.ts';
-import { CellBatch, NewestReader, RegionScanner, openStores } from '../../region/index.ts';
+import { CellBatch, NewestReader, PAUSED, RegionScanner, openStores } from '../../region/index.ts';
 import type {
   BatchLimits,
+  PointState,
   ReadMoment,
   ReadableStore,
   Region,
@@ -103,10 +104,10 @@ export class Reads {
   readonly #sleep = (ms: number): Promise<void> => this.#timers.sleep(ms);
   readonly #random: (below: number) => number;
   readonly #mayBlock: boolean;
-  readonly #readers: RowReaders = new RowReaders();
+  readonly readers: RowReaders = new RowReaders();
   /** One reader a store serves read-modify-write. */
   readonly #newestReaders = new KeptReaders<Store, NewestReader>(
-    (store) => new NewestReader(this.#readers.wholeStoreOf(store)),
+    (store) => new NewestReader(this.readers.wholeStoreOf(store)),
   );
 
   constructor(deps: {
@@ -143,11 +144,11 @@ export class Reads {
     checkFamilies(table, spec);
     region.readRequests++;
     const moment = this.#momentSync(spec, asOf);
-    const cached = this.#readers.of(region, spec, moment, table.settings.maxRowSizeBytes);
+    const cached = this.readers.of(region, spec, moment, table.settings.maxRowSizeBytes);
     const { reader } = cached;
     const state = this.#readFirst(cached, row, spec, moment, true);
     if (state === WAIT) reader.abandon();
-    this.#readers.done(cached);
+    this.readers.done(cached);
     if (state === WAIT) throw notInMemory(table.name);
     return reader.takeResult();
   }
@@ -155,7 +156,7 @@ export class Reads {
   /** Drops the pooled readers of a version that `next` replaces; null if its region is gone. */
   forget(old: RegionVersion, next: RegionVersion | null): void {
     for (const listener of this.retirementListeners) listener(old);
-    this.#readers.forget(old);
+    this.readers.forget(old);
     this.scans.retire(old, next);
     for (const store of old.stores) {
       if (next?.stores.includes(store) !== true) this.#newestReaders.forget(store);
@@ -187,25 +188,26 @@ export class Reads {
   ): Result | null | Promise<Result | null> {
     checkFamilies(table, spec);
     region.readRequests++;
-    const cached = this.#readers.of(region, spec, moment, table.settings.maxRowSizeBytes);
+    const cached = this.readers.of(region, spec, moment, table.settings.maxRowSizeBytes);
     const { reader } = cached;
-    if (this.#readFirst(cached, row, spec, moment, false) !== WAIT) {
-      this.#readers.done(cached);
+    const state = this.#readFirst(cached, row, spec, moment, false);
+    if (!isUnfinished(state)) {
+      this.readers.done(cached);
       const result = reader.takeResult();
       // Without this wait, gets that never yield to the event loop would starve the indexing.
       return reader.takeIndexing()?.then(() => result) ?? result;
     }
-    return drive(this.#readRest(cached, moment));
+    return drive(this.#readRest(cached, moment, state));
   }
 
-  /** Reads as far as that needs no wait. After WAIT: `#readRest`, or `abandon` and `done`. */
+  /** Reads as far as that needs no wait. If `isUnfinished`: `#readRest`, or `abandon` and `done`. */
   #readFirst(
     cached: RowReader,
     row: Uint8Array,
     spec: ReadSpec,
     moment: ReadMoment,
     isSync: boolean,
-  ): SourceState {
+  ): PointState {
     const { reader } = cached;
     // A filter may be the user's code, which may get rows itself.
     cached.isBusy = true;
@@ -217,20 +219,21 @@ export class Reads {
       }
     } catch (error) {
       reader.abandon();
-      this.#readers.done(cached);
+      this.readers.done(cached);
       throw error;
     }
   }
 
-  *#readRest(cached: RowReader, moment: ReadMoment): Steps<Result | null> {
+  *#readRest(cached: RowReader, moment: ReadMoment, first: PointState): Steps<Result | null> {
     const { reader } = cached;
     try {
-      do yield reader.isPaused ? this.#sleep(0) : reader.load();
-      while (reader.read(moment, true) === WAIT);
+      for (let state = first; isUnfinished(state); state = reader.read(moment, true)) {
+        yield state === PAUSED ? this.#sleep(0) : reader.load();
+      }
       return reader.takeResult();
     } finally {
       reader.abandon();
-      this.#readers.done(cached);
+      this.readers.done(cached);
     }
   }
 
@@ -301,11 +304,10 @@ export class Reads {
     const moment = { high: NEWEST, low: NEWEST, nowMs: this.clock.followedMs() };
     checkFamilies(table, spec);
     region.readRequests++;
-    const cached = this.#readers.of(region, spec, moment, rowBytesMax);
-    if (this.#readFirst(cached, row, spec, moment, false) === WAIT) {
-      return yield* this.#readRest(cached, moment);
-    }
-    this.#readers.done(cached);
+    const cached = this.readers.of(region, spec, moment, rowBytesMax);
+    const state = this.#readFirst(cached, row, spec, moment, false);
+    if (isUnfinished(state)) return yield* this.#readRest(cached, moment, state);
+    this.readers.done(cached);
     return cached.reader.takeResult();
   }
 
@@ -505,6 +507,8 @@ async function countRegion(
     else if (step % 8 === 0) await sleep(0);
   }
 }
+
+const isUnfinished = (state: PointState): boolean => state === WAIT || state === PAUSED;
 
 const notInMemory = (table: string): NotInMemoryException =>
   new NotInMemoryException(

@@ -138,7 +138,7 @@ export class Attempt {
       }
     }
     return andThen<void | null, CommitOutcome | null>(wait, () =>
-      lockedCommit(queue, () => this.#plan(test, mayCommit)),
+      lockedCommit(this.#server, () => this.#plan(test, mayCommit)),
     );
   }
 

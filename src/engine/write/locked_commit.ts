@@ -13,6 +13,7 @@ import type { Region } from '../../region/index.ts';
 import type { AdmitOptions } from '../commit/admission.ts';
 import type { CommitPart, CommitQueue } from '../commit/commit_queue.ts';
 import { readOld } from '../read/old_values.ts';
+import type { Reads } from '../read/reads.ts';
 import type { TableState } from '../state/table_state.ts';
 import type { TableVersion } from '../state/table_version.ts';
 
@@ -36,6 +37,11 @@ export const hasSameVersion = ({ table, version }: SeenTable): boolean => table.
 /** Returns whether a prepared two-phase transaction has a write intent on the row. */
 export const isIntended = (table: TableState, row: Uint8Array): boolean =>
   table.intents !== null && table.intents.of(row) !== null;
+
+interface CommitDependencies {
+  readonly queue: CommitQueue;
+  readonly reads: Pick<Reads, 'readers'>;
+}
 
 /** A row to lock, in the region that held it when the write was planned. */
 export interface LockedRow {
@@ -72,9 +78,10 @@ export interface WritePlan<T> extends Pick<AdmitOptions, 'isThrottledAfter' | 's
  * called before this function returns. Throws what the plan throws, and RowLockedByTransaction.
  */
 export async function lockedCommit<T>(
-  queue: CommitQueue,
+  deps: CommitDependencies,
   makePlan: () => WritePlan<T>,
 ): Promise<T> {
+  const { queue } = deps;
   const { admission, pacer, recentPuts } = queue;
   // Puts of a later millisecond are concurrent with this write, so it waits once at most.
   const recentMs = recentPuts.ms;
@@ -90,7 +97,7 @@ export async function lockedCommit<T>(
     try {
       for (const wait of waits) await wait;
       if (!plan.tables.every(hasSameVersion)) continue;
-      const parts = await prepareParts(queue, plan, rows);
+      const parts = await prepareParts(deps, plan, rows);
       if (parts === null) continue;
       for (const { region, mutation } of parts) {
         const wait = recentPuts.ms === recentMs ? recentPuts.waitFor(region, mutation, 0) : null;
@@ -151,7 +158,7 @@ const compareRows = (a: LockedRow, b: LockedRow): number =>
 
 /** Returns the parts with their old values (CHANGE_BEFORE), or null if a region was replaced. */
 async function prepareParts(
-  queue: CommitQueue,
+  { queue, reads }: CommitDependencies,
   plan: WritePlan<unknown>,
   rows: readonly LockedRow[],
 ): Promise<readonly CommitPart[] | null> {
@@ -160,7 +167,7 @@ async function prepareParts(
     for (const { table, region, mutation } of parts) {
       if (!table.settings.changeBefore) continue;
       const own = rows.filter((row) => row.region === region).map(({ row }) => row);
-      mutation.old = await readOld(table, region, own, mutation, queue.nowMs);
+      mutation.old = await readOld(reads.readers, table, region, own, mutation, queue.nowMs);
     }
     return parts;
   } catch (error) {

@@ -10,6 +10,7 @@ import { HeldWrites } from './held_writes.ts';
 import type { Env } from '../../io/index.ts';
 import { SharedOptions } from '../commit/commit_options.ts';
 import type { CommitOptions, CommitQueue } from '../commit/commit_queue.ts';
+import type { Reads } from '../read/reads.ts';
 import type { Catalog } from '../state/catalog.ts';
 import { highOf, lowOf, mapKeyOf } from '../../cell/index.ts';
 import type { ReadPoint } from '../state/read_point.ts';
@@ -66,6 +67,7 @@ export class RowWriter {
   readonly #env: Env;
   readonly #catalog: Catalog;
   readonly #queue: CommitQueue;
+  readonly #reads: Reads;
   readonly #readPoint: ReadPoint;
   readonly #publish: ((tso: bigint) => Promise<void>) | null;
   readonly #held: HeldWrites;
@@ -81,6 +83,7 @@ export class RowWriter {
     readonly env: Env;
     readonly catalog: Catalog;
     readonly queue: CommitQueue;
+    readonly reads: Reads;
     readonly readPoint: ReadPoint;
     readonly turns: Turns;
     readonly publish: ((tso: bigint) => Promise<void>) | null;
@@ -88,6 +91,7 @@ export class RowWriter {
     this.#env = deps.env;
     this.#catalog = deps.catalog;
     this.#queue = deps.queue;
+    this.#reads = deps.reads;
     this.#readPoint = deps.readPoint;
     this.#held = new HeldWrites(deps.turns);
     this.#publish = deps.publish;
@@ -231,7 +235,7 @@ export class RowWriter {
       };
     };
     try {
-      return (await lockedCommit(this.#queue, makePlan)).answer;
+      return (await lockedCommit({ queue: this.#queue, reads: this.#reads }, makePlan)).answer;
     } catch (error) {
       return this.#failedOnData(error);
     } finally {

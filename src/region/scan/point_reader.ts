@@ -16,6 +16,10 @@ import { ROW_PAUSE, ROW_WAIT } from './store_scanner.ts';
 const CHUNK_SIZE = 8 * 1024;
 const LIMITS = { resultsMax: Infinity, bytesMax: Infinity, examinedMax: 20_000 };
 
+/** The row is long, and the caller may yield to others before it calls `read` again. */
+export const PAUSED = 3;
+export type PointState = SourceState | typeof PAUSED;
+
 /** How far the read of the current store has come. */
 const FRESH = 0;
 const SEEKING = 1;
@@ -25,8 +29,6 @@ type Stage = typeof FRESH | typeof SEEKING | typeof IN_ROW;
 export class PointReader {
   /** After READY: the row's visible cells; null after END. Owned by whoever takes it. */
   result: Result | null = null;
-  /** The last WAIT needs no `load`: the row is long, and the caller may yield before it goes on. */
-  isPaused = false;
   readonly #stores: readonly PointStore[];
   readonly #batch: CellBatch = new CellBatch(CHUNK_SIZE);
   readonly #row: KeptBytes = new KeptBytes();
@@ -70,10 +72,9 @@ export class PointReader {
 
   /**
    * Reads the row: READY with a result, END if nothing of it is visible, WAIT when bytes must be loaded: then `load` and
-   * call again with the same arguments, or `abandon`. With `mayPause`, a long row also returns WAIT now
-   * and then: see `isPaused`.
+   * call again with the same arguments, or `abandon`. With `mayPause`, it may also return PAUSED.
    */
-  read(moment: ReadMoment, mayPause: boolean = false): SourceState {
+  read(moment: ReadMoment, mayPause: boolean = false): PointState {
     const batch = this.#batch;
     const order = this.#order;
     while (this.#storeAt < order.length) {
@@ -91,7 +92,7 @@ export class PointReader {
   }
 
   /** Returns READY when the store has given its cells, and END if the filter refuses the row's key. */
-  #readStore(store: PointStore, { high, low, nowMs }: ReadMoment, mayPause: boolean): SourceState {
+  #readStore(store: PointStore, { high, low, nowMs }: ReadMoment, mayPause: boolean): PointState {
     const spec = store.spec!;
     const batch = this.#batch;
     if (this.#stage === FRESH && store.takeNewest(batch, spec, high, low, nowMs)) {
@@ -112,11 +113,10 @@ export class PointReader {
     }
     while (this.#stage === IN_ROW) {
       const read = store.scanner.readRow(batch);
-      this.isPaused = mayPause && read === ROW_PAUSE;
       if (read === ROW_WAIT) return WAIT;
       if (read !== ROW_PAUSE) break;
       batch.examined = 0;
-      if (mayPause) return WAIT;
+      if (mayPause) return PAUSED;
     }
     store.finish();
     this.#stage = FRESH;
@@ -159,7 +159,7 @@ export class PointReader {
 
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
   async load(): Promise<void> {
-    if (!this.isPaused) await this.#order[this.#storeAt]?.load();
+    await this.#order[this.#storeAt]?.load();
   }
 
   /** As `CellSource#loadSync`. */
@@ -167,9 +167,8 @@ export class PointReader {
     return this.#order[this.#storeAt]?.loadSync() === true;
   }
 
-  /** Gives up a read that met WAIT. */
+  /** Gives up a read that met WAIT or PAUSED. */
   abandon(): void {
-    this.isPaused = false;
     for (const store of this.#stores) store.abandon();
   }
 
