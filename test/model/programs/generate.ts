@@ -42,10 +42,12 @@ class Generator extends Choices {
 
   program(without: string[]): Program {
     for (const feature of without) delete this.#has[feature];
-    const steps = Array.from({ length: this.#has.large ? 8 : 20 }, () => this.#step());
+    const length = this.#has.large ? 2 : this.#has.bulk ? 8 : 20;
+    const steps = Array.from({ length }, () => this.#step());
     if (this.#bulk > 6) {
       const load = { bulk: this.#bulk, value: 'first', ...this.some(2, { unawaited: true }) };
-      steps.unshift({ kind: 'batch', operations: [], ...load });
+      const next = this.#operation(['put', 'append', 'delete'], bulkRow(this.#bulk - 1));
+      steps.unshift({ kind: 'batch', operations: [], ...load }, next);
     }
     if (this.#has.lists) steps.splice(this.int(steps.length), 0, this.#lists());
     const splitAt = this.some(2, { splitAt: this.#row() });
