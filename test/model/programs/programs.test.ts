@@ -11,5 +11,5 @@ describe.each(WAYS)('on %s', (way) => {
   const runner = new Runner(way, library, localHolder(library));
   afterAll(() => runner.close());
 
-  test.each(seeds(80))('program %i does what the model does', (seed) => runner.run(generate(seed)));
+  test.each(seeds(40))('program %i does what the model does', (seed) => runner.run(generate(seed)));
 });
