@@ -28,8 +28,8 @@ class Generator extends Choices {
   readonly #has = {
     ...this.some(2, { flaws: true, styles: true, haste: true, transactions: true }),
     ...this.some(4, { maintenance: true, sizes: true, lists: true, outside: true }),
-    ...this.some(8, { bulk: true, closes: true, handOvers: true, hidden: true, labels: true }),
-    ...this.some(30, { crashes: true, large: true, bursts: true }),
+    ...this.some(12, { bulk: true, closes: true, handOvers: true, hidden: true, labels: true }),
+    ...this.some(40, { crashes: true, large: true, bursts: true }),
   };
   readonly #bulk = this.#has.large
     ? this.#near(LARGE_COUNTS)
@@ -42,10 +42,12 @@ class Generator extends Choices {
 
   program(without: string[]): Program {
     for (const feature of without) delete this.#has[feature];
-    const steps = Array.from({ length: this.#has.large ? 8 : 20 }, () => this.#step());
+    const length = this.#has.large ? 2 : this.#has.bulk ? 8 : 20;
+    const steps = Array.from({ length }, () => this.#step());
     if (this.#bulk > 6) {
       const load = { bulk: this.#bulk, value: 'first', ...this.some(2, { unawaited: true }) };
-      steps.unshift({ kind: 'batch', operations: [], ...load });
+      const next = this.#operation(['put', 'append', 'delete'], bulkRow(this.#bulk - 1));
+      steps.unshift({ kind: 'batch', operations: [], ...load }, next);
     }
     if (this.#has.lists) steps.splice(this.int(steps.length), 0, this.#lists());
     const splitAt = this.some(2, { splitAt: this.#row() });
