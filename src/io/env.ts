@@ -69,6 +69,8 @@ export interface FileSystem {
   list(path: string): Promise<string[]>;
   /** Null when nothing is there. */
   stat(path: string): Promise<FileStat | null>;
+  /** Returns the inode number in decimal. A rename keeps it, and a copy gets another. */
+  inodeOf?(path: string): Promise<string>;
   /** The path of something that is there, without symbolic links, `.` and a slash at its end. */
   realPath(path: string): Promise<string>;
   /** Returns the path in a form that no later change of the working directory affects. */

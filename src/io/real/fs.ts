@@ -251,6 +251,12 @@ export class RealFs implements FileSystem {
     return guard('lock', path, () => lockRealFolderToRead(path));
   }
 
+  inodeOf(path: string): Promise<string> {
+    return guard('stat', path, async () =>
+      String((await promises.stat(path, { bigint: true })).ino),
+    );
+  }
+
   lockHolder(path: string): Promise<LockHolder | null> {
     return guard('read the lock of', path, () => realLockHolder(path));
   }
