@@ -9,21 +9,20 @@ export type { ImportOptions, ImportedTable } from './transfer/import.ts';
 export { verifyExport } from './formats/verify_export.ts';
 export type { Fault, VerifyOptions, VerifyReport } from './formats/verify_export.ts';
 export { createBackup } from './create/create_backup.ts';
-export { reconcile } from './create/own_backups.ts';
+export { describeOwner, reconcile } from './create/own_backups.ts';
+export type { BackupOwner } from './create/own_backups.ts';
 export type { BackupOptions } from './create/take.ts';
 export type { Backup } from './chain/format.ts';
-export { chainOf, chooseChain, findBackup, listBackups } from './chain/chains.ts';
+export { chainOf, chooseChain, findBackup, holdsBackups, listBackups } from './chain/chains.ts';
 export type { BackupSet, BrokenBackup } from './chain/chains.ts';
-export {
-  deleteBackups,
-  holdsBackups,
-  mergeBackups,
-  pruneBackups,
-  summaryOf,
-  verifyBackups,
-} from './manage/backup_admin.ts';
-export type { BackupSummary } from './manage/backup_admin.ts';
-export type { PruneRule } from './manage/prune.ts';
+export { deleteBackups } from './manage/delete.ts';
+export { mergeBackups, previewMerge } from './manage/merge.ts';
+export { pruneBackups } from './manage/prune.ts';
+export { prunedIds } from './manage/prune_plan.ts';
+export type { PrunePlan, PruneRule, SparedChain } from './manage/prune_plan.ts';
+export { summaryOf } from './manage/summary.ts';
+export type { BackupSummary } from './manage/summary.ts';
+export { verifyBackups } from './manage/verify.ts';
 export { storeText } from './chain/copies.ts';
 export { restoreBackup, restoreIntoServer } from './restore/restore.ts';
 export type { RestoreOptions, RestoreReport } from './restore/restore_run.ts';

@@ -58,6 +58,26 @@ export async function refuseManagedPlace(
   }
 }
 
+/** The name of a backup's folder. It begins with the backup's time, and so sorts by it. */
+export const BACKUP_ID: RegExp = /^\d{8}T\d{9}Z-/;
+/** A file with 16 hex digits by which stores know a folder of backups wherever it is mounted. */
+export const BACKUPS_KEY_FILE = '.cellar-id';
+
+/** Throws IllegalArgumentException if `dir` is a folder of backups, or lies within a backup. */
+export async function refuseBackupPlace(fs: FileSystem, dir: string): Promise<void> {
+  const names = await listIfFolder(fs, dir);
+  let isTaken = names.includes(BACKUPS_KEY_FILE);
+  // A prune would delete a store within a backup together with that backup.
+  for (let at = await resolvePlace(fs, dir); parentOf(at) !== at; at = parentOf(at)) {
+    if (!BACKUP_ID.test(at.slice(at.lastIndexOf('/') + 1))) continue;
+    isTaken ||= (await fs.stat(childOf(parentOf(at), BACKUPS_KEY_FILE))) !== null;
+  }
+  if (!isTaken && !names.some((name) => BACKUP_ID.test(name))) return;
+  throw new IllegalArgumentException(
+    `cannot create a store in ${dir}: the folder belongs to backups; choose another, and use cellar restore to get a store from them`,
+  );
+}
+
 /** Returns the first entry of another program in a folder that a new store in `dir` would manage. */
 export async function findCollision(fs: FileSystem, dir: string): Promise<string | null> {
   const present = new Set((await listIfFolder(fs, dir)).map((name) => name.toLowerCase()));

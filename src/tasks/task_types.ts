@@ -1,6 +1,7 @@
 /** Tasks and their results. In JSON, 64-bit numbers, bytes and times are objects (`plainOf`). */
 import type {
   BackupOptions,
+  BackupOwner,
   BackupSummary,
   DiffOptions,
   Difference,
@@ -63,6 +64,8 @@ export type Task =
   | ({ readonly task: 'read'; readonly table: string } & ReadTask)
   | { readonly task: 'snapshot'; readonly action: SnapshotAction }
   | { readonly task: 'snapshot-export'; readonly snapshot: string; readonly out: string }
+  /** Names the store and its backups in this folder, to limit a prune to them. */
+  | { readonly task: 'backup-owner'; readonly dest: string }
   /** Backups in this folder were deleted: the log that only they needed may go. */
   | { readonly task: 'reconcile'; readonly dest: string };
 
@@ -81,6 +84,7 @@ export interface TaskResults extends MigrationResults {
   readonly read: ReadReport;
   readonly snapshot: readonly (SnapshotDescription | PortableSnapshot)[];
   readonly 'snapshot-export': readonly ExportedSnapshot[];
+  readonly 'backup-owner': BackupOwner;
   readonly reconcile: null;
 }
 

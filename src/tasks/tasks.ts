@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import {
   createBackup,
+  describeOwner,
   diffMoments,
   exportSnapshot,
   forkStore,
@@ -74,6 +75,8 @@ async function run(
       return diff(connection, task, work, env);
     case 'check':
       return checkServer(server, managerOf(connection), { ...task.options, ...work });
+    case 'backup-owner':
+      return describeOwner(server, task.dest);
     case 'reconcile':
       await reconcile(server, task.dest);
       await server.archive.prune();
@@ -133,6 +136,7 @@ const KINDS: ReadonlySet<string> = new Set([
   'read',
   'snapshot',
   'snapshot-export',
+  'backup-owner',
   'reconcile',
   ...MIGRATION_KINDS,
 ]);
@@ -180,6 +184,7 @@ const FOLDERS: Readonly<Record<string, string>> = {
   replay: 'src',
   backup: 'dest',
   restore: 'dest',
+  'backup-owner': 'dest',
   reconcile: 'dest',
 };
 

@@ -1,6 +1,7 @@
 /** Lists the backups in a folder and links them: an incremental one begins at its parent's TSO. */
 import type { Env } from '../../io/index.ts';
 import { StoreException } from '../../io/index.ts';
+import { BACKUP_ID } from '../../manifest/index.ts';
 import { physicalMsOf, tsoAsOf } from '../../tso/index.ts';
 import { storeText } from './copies.ts';
 import { BACKUP_MANIFEST, PARTIAL_PREFIX, readBackup } from './format.ts';
@@ -20,11 +21,6 @@ export interface BackupSet {
   readonly backups: readonly Backup[];
   readonly broken: readonly BrokenBackup[];
 }
-
-/**
- * Ids begin with their time, and so sort by it. Other folders, such as `lost+found`, are ignored.
- */
-const BACKUP_ID = /^\d{8}T\d{9}Z-/;
 
 /** Reads the manifests of all backups in a folder. Throws FileNotFoundException. */
 export async function listBackups(env: Env, dir: string): Promise<BackupSet> {
@@ -60,11 +56,25 @@ export async function readBackups(
       backups.push(await readBackup(env, `${dir}/${id}`));
     } catch (error) {
       if (!(error instanceof StoreException)) throw error;
-      broken.push({ id, what: error.message });
+      if (!(await hasVanished(env, dir, id))) broken.push({ id, what: error.message });
     }
   }
   backups.sort((a, b) => (a.toTso < b.toTso ? -1 : a.toTso > b.toTso ? 1 : a.id < b.id ? -1 : 1));
   return { dir, backups, broken };
+}
+
+/** Whether a folder holds backups rather than an export. */
+export async function holdsBackups(env: Env, dir: string): Promise<boolean> {
+  if ((await env.fs.stat(dir))?.isDirectory !== true) return false;
+  for (const name of await env.fs.list(dir)) {
+    if ((await env.fs.stat(`${dir}/${name}/${BACKUP_MANIFEST}`)) !== null) return true;
+  }
+  return false;
+}
+
+/** Returns whether a backup that was listed has been deleted or merged since. */
+export async function hasVanished(env: Env, dir: string, id: string): Promise<boolean> {
+  return (await env.fs.stat(`${dir}/${id}`)) === null;
 }
 
 /** Returns the folder names of unfinished backups. */

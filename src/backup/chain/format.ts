@@ -9,6 +9,7 @@
  *     format "cellar-backup", version 1; 3 with a ledger in some part (2: one without heuristic outcomes); 4 with a branch
  *     id, kind (full, incremental), parentId, storeId, createdMs, fromTso, toTso
  *     storeDir        the path of the data folder; absent: not known
+ *     storeInode      the inode of its `manifest` folder, in decimal; absent: not known
  *     branch          id, sinceTso (copies.ts); absent in the first branch of a store's backups
  *     all, tables     every table, including those created later, or only the named ones
  *     linked          files are links to those of the store: to damage one is to damage both
@@ -128,6 +129,8 @@ export interface Backup {
   readonly storeId: string;
   /** The path of the store's data folder. Absent in backups of earlier releases. */
   readonly storeDir?: string;
+  /** Tells that folder from a copy at the same path. Only a prune needs it. */
+  readonly storeInode?: string;
   readonly branch?: BackupBranch;
   readonly createdMs: number;
   readonly fromTso: bigint;

@@ -5,7 +5,7 @@
  */
 import { packBackupDetail } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
-import { put, remove, resolvePlace } from '../../manifest/index.ts';
+import { put, remove } from '../../manifest/index.ts';
 import type { BackupRecord } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import { requireWholeLedger } from '../../txn/index.ts';
@@ -27,7 +27,8 @@ import {
   removeKey,
   writeKey,
 } from './destination.ts';
-import { locationOf, recordOf, rivalIn, surveyBackups } from './own_backups.ts';
+import { recordOf } from './classify.ts';
+import { locateStore, locationOf, rivalIn, surveyBackups } from './own_backups.ts';
 import type { Survey } from './own_backups.ts';
 import { chooseParent, requireChain } from './parent.ts';
 import { tableNames } from './store_state.ts';
@@ -137,7 +138,7 @@ async function publish(
   { server, dest, key, id, partial, parent, options }: Plan,
   body: BackupBody,
 ): Promise<{ readonly backup: Backup; readonly record: () => Promise<void> }> {
-  const { env, layout, manifest } = server;
+  const { env, manifest } = server;
   const knownKey = await readKey(env, dest);
   try {
     if (knownKey === null) await writeKey(env, dest, key);
@@ -145,8 +146,8 @@ async function publish(
     const survey = await surveyBackups(server, dest);
     if (parent !== null) await requireChain(server, survey, parent);
     const branch = parent === null ? branchOf(survey, body) : parent.branch;
-    const storeDir = await resolvePlace(env.fs, layout.dir);
-    const whole = { ...body, storeDir, ...(branch === undefined ? {} : { branch }) };
+    const place = await locateStore(server);
+    const whole = { ...body, ...place, ...(branch === undefined ? {} : { branch }) };
     await writeBackup(env, partial, whole);
     await env.fs.rename(partial, `${dest}/${id}`);
     await env.fs.syncFolder(dest);

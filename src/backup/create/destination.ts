@@ -3,14 +3,16 @@ import { crc32 } from 'node:zlib';
 import type { BackupHost } from '../../engine/index.ts';
 import { IoException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { refuseManagedPlace, resolvePlace } from '../../manifest/index.ts';
+import {
+  BACKUPS_KEY_FILE as KEY_FILE,
+  refuseManagedPlace,
+  resolvePlace,
+} from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import { partialsIn } from '../chain/chains.ts';
 import { PARTIAL_PREFIX } from '../chain/format.ts';
 import { crcText } from '../common/checked_file.ts';
-
-/** A file with 16 hex digits by which stores know a folder of backups wherever it is mounted. */
-const KEY_FILE = '.cellar-id';
+import { EXPORT_MANIFEST, EXPORT_MARKER } from '../formats/export_manifest.ts';
 
 /** Throws IoException or IllegalArgumentException if backups must not be written to `dest`. */
 export async function checkDestination({ env, layout }: BackupHost, dest: string): Promise<void> {
@@ -23,6 +25,12 @@ export async function checkDestination({ env, layout }: BackupHost, dest: string
     );
   }
   await refuseManagedPlace(env.fs, dest, 'back up to');
+  for (const name of [EXPORT_MANIFEST, EXPORT_MARKER]) {
+    if ((await env.fs.stat(`${dest}/${name}`)) === null) continue;
+    throw new IllegalArgumentException(
+      `cannot back up to ${dest}: it holds an export; choose another folder`,
+    );
+  }
 }
 
 /** Returns the folder's key, or null if no backup was ever completed in it. */

@@ -4,15 +4,16 @@
  * record that is committed with it, or its control record in the WAL.
  */
 import { highOf, lowOf } from '../../cell/index.ts';
-import { locationKey, packBackupDetail } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import { CorruptionException } from '../../io/index.ts';
-import { put, remove } from '../../manifest/index.ts';
+import { resolvePlace } from '../../manifest/index.ts';
 import type { BackupRecord, Edit } from '../../manifest/index.ts';
 import { LogReader, controlOf } from '../../wal/index.ts';
 import { backupIdsIn, closingId, readBackups } from '../chain/chains.ts';
 import { branchKey } from '../chain/copies.ts';
-import type { Backup, BackupBody } from '../chain/format.ts';
+import type { Backup } from '../chain/format.ts';
+import { buildEdits, classify, foreignBackups, ownRecords } from './classify.ts';
+import type { FolderFacts } from './classify.ts';
 import { readKey, removeAbandoned } from './destination.ts';
 
 /** A folder of backups as one store sees it. */
@@ -34,73 +35,49 @@ export interface Survey {
 
 /** Looks at `dest`, which may be absent, and changes nothing. Reads only new backups and `last`. */
 export async function surveyBackups(server: BackupHost, dest: string): Promise<Survey> {
+  const facts = await readFacts(server, dest);
+  const backups = classify(facts, await findLogged(server, facts));
+  const own = ownRecords(backups);
+  return {
+    dest,
+    key: facts.key,
+    ids: facts.ids,
+    own,
+    last: await firstReadable(server, dest, own),
+    foreign: foreignBackups(backups),
+    edits: buildEdits(facts, own),
+  };
+}
+
+async function readFacts(server: BackupHost, dest: string): Promise<FolderFacts> {
   const { env, manifest, archive } = server;
   // Taken before the listing, so that a backup which ends meanwhile does not seem to be missing.
   const records = [...manifest.all('backup')];
   const underWay = new Set(archive.underWay);
   const ids = (await env.fs.stat(dest)) === null ? [] : await backupIdsIn(env, dest);
   const key = await readKey(env, dest);
-  const location = locationOf(server, dest, key);
-  const own = new Map<string, BackupRecord>();
-  const present = new Set(ids);
-  for (const record of records) {
-    if (!present.has(record.id)) continue;
-    // A record that kept the old path of a moved folder could outlive the folder, and hold the WAL.
-    const isMoved = locationKey(record) === key && record.location !== location;
-    const here = isMoved ? { ...record, location } : record;
-    own.set(record.id, here.state === 'running' ? { ...here, state: 'complete' } : here);
-  }
-
-  const newestId = ids.findLast((id) => own.has(id)) ?? '';
-  const isNew = (id: string): boolean => !own.has(id) && (id > newestId || closingId(id) !== id);
+  const recorded = new Set(records.map(({ id }) => id));
+  const newestId = ids.findLast((id) => recorded.has(id)) ?? '';
+  const isNew = (id: string): boolean =>
+    !recorded.has(id) && (id > newestId || closingId(id) !== id);
   const { backups } = await readBackups(env, dest, ids.filter(isNew));
-  const unknown = backups.filter(({ storeId }) => storeId === manifest.store.storeId);
-  const replaced = new Set<string>();
-  for (const merged of unknown) {
-    const record = records.find(
-      ({ id, toTso }) => toTso === merged.toTso && merged.replaces.includes(id),
-    );
-    if (record === undefined) continue;
-    own.set(merged.id, recordOf(merged, location, record.detail));
-    for (const id of merged.replaces) replaced.add(id);
-  }
-  for (const id of replaced) own.delete(id);
-
-  const lastId = ids.findLast((id) => own.has(id)) ?? '';
-  const later = unknown.filter(({ id }) => id > lastId);
-  // Earlier releases wrote the manifest record last, and none for a standalone backup.
-  const from = own.get(lastId)?.toTso;
-  for (const backup of from === undefined ? [] : await closedInLog(server, from, later)) {
-    const { all, tables, parentId } = backup;
-    const standalone = packBackupDetail({ all, tables, standalone: true });
-    own.set(backup.id, recordOf(backup, location, own.get(parentId ?? '')?.detail ?? standalone));
-  }
-
-  const isGone = (record: BackupRecord): boolean => {
-    if (own.has(record.id) || underWay.has(record.id)) return false;
-    // A folder that was removed and recreated has another key. One without a key may be the mount
-    // point of a disk that will be back.
-    // Earlier releases recorded a relative path as it was typed.
-    const isAtPath = [locationOf(server, dest, ''), `${dest}#`].some((start) =>
-      record.location.startsWith(start),
-    );
-    if (key === null) return isAtPath && record.state === 'running';
-    return isAtPath || locationKey(record) === key;
-  };
-  const unchanged = new Set(records);
-  const newestFirst = [...own.values()].sort((a, b) => Number(b.toTso - a.toTso));
   return {
-    dest,
-    key,
+    records,
+    underWay,
     ids,
-    own: newestFirst,
-    last: await firstReadable(server, dest, newestFirst),
-    foreign: later.filter(({ id }) => !own.has(id)),
-    edits: [
-      ...records.filter(isGone).map(({ id }) => remove('backup', id)),
-      ...newestFirst.filter((one) => !unchanged.has(one)).map((one) => put('backup', one)),
-    ],
+    key,
+    location: locationOf(server, dest, key),
+    // Earlier releases recorded a relative path as it was typed.
+    pathPrefixes: [locationOf(server, dest, ''), `${dest}#`],
+    unrecorded: backups.filter(({ storeId }) => storeId === manifest.store.storeId),
   };
+}
+
+/** Earlier releases wrote the manifest record last, and none for a standalone backup. */
+async function findLogged(server: BackupHost, facts: FolderFacts): Promise<Backup[]> {
+  const backups = classify(facts, []);
+  const [newest] = ownRecords(backups);
+  return newest === undefined ? [] : closedInLog(server, newest.toTso, foreignBackups(backups));
 }
 
 /** Returns a record's location. Its path is absolute: a relative one names another folder elsewhere. */
@@ -108,15 +85,28 @@ export function locationOf({ env }: BackupHost, dest: string, key: string | null
   return `${env.fs.absolute?.(dest) ?? dest}#${key}`;
 }
 
-/** Returns the manifest record of a complete backup. */
-export function recordOf(
-  backup: Pick<BackupBody, 'id' | 'kind' | 'parentId' | 'fromTso' | 'toTso' | 'createdMs'>,
-  location: string,
-  detail: Uint8Array,
-): BackupRecord {
-  const { id, kind, parentId, fromTso, toTso, createdMs } = backup;
-  const state = 'complete';
-  return { id, kind, parentId, location, fromTso, toTso, createdMs, tableIds: [], state, detail };
+/** The data folder that took a backup. */
+export type StorePlace = Pick<Backup, 'storeDir' | 'storeInode'>;
+
+/** Returns the path and inode of the store's data folder, by which it differs from its copies. */
+export async function locateStore({ env, layout }: BackupHost): Promise<StorePlace> {
+  const storeDir = await resolvePlace(env.fs, layout.dir);
+  // The data folder itself may be the root of a volume, and all such roots have one number.
+  const storeInode = await env.fs.inodeOf?.(layout.manifest);
+  return { storeDir, ...(storeInode === undefined ? {} : { storeInode }) };
+}
+
+/** A store, and the ids of the backups in one folder of which it has a record. */
+export interface BackupOwner extends StorePlace {
+  readonly storeId: string;
+  readonly ids: readonly string[];
+}
+
+/** Returns what limits a prune of `dest` to this store. It changes nothing. */
+export async function describeOwner(server: BackupHost, dest: string): Promise<BackupOwner> {
+  const { own } = await surveyBackups(server, dest);
+  const { storeId } = server.manifest.store;
+  return { storeId, ...(await locateStore(server)), ids: own.map(({ id }) => id) };
 }
 
 /** Returns the first of these backups whose `backup.json` is intact, or null. */

@@ -1,72 +1,76 @@
-/** Chooses the chains that `prune` deletes. */
+/** Prunes a folder of backups: plans, verifies what the plan relies on, and only then deletes. */
 import type { Env } from '../../io/index.ts';
-import { TSO_KNOB_DEFAULTS } from '../../tso/index.ts';
-import { dependentsOf, hasTables } from '../chain/chains.ts';
+import { Work } from '../../work/index.ts';
+import { listBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
-import { groupByCopy } from '../chain/copies.ts';
-import { entriesOf } from '../chain/format.ts';
-import type { Backup } from '../chain/format.ts';
-import { entryLengthFault } from '../common/checked_file.ts';
+import { changingBackups } from '../common/folder_lock.ts';
+import type { BackupOwner } from '../create/own_backups.ts';
+import type { VerifyOptions } from '../formats/verify_export.ts';
+import { removeBackups } from './delete.ts';
+import type { DeleteOptions } from './delete.ts';
+import { planPrune, prunedIds } from './prune_plan.ts';
+import type { PruneFacts, PrunePlan, PruneRule } from './prune_plan.ts';
+import { listReaders } from './readers.ts';
+import { verifyBackup } from './verify.ts';
 
-/** What `prune` keeps: so many of the newest chains, or those that reach into the last `ageMs`. */
-export type PruneRule = { readonly chains: number } | { readonly ageMs: number };
-
-/** A full backup and those that depend on it, in order. */
-type Chain = readonly Backup[];
+export interface PruneOptions extends DeleteOptions, VerifyOptions {
+  /** Limits the prune to one store (see `describeOwner`). Default: every store in the folder. */
+  readonly owner?: BackupOwner;
+}
 
 /**
- * Returns the ids of the chains that the rule does not keep, each chain's newest first. A chain is
- * outranked only by chains of the same running store that hold a newer state of all its tables.
+ * Deletes the chains that the rule does not keep and that verified ones replace. Returns the plan
+ * that it carried out, in which damage is listed. Throws IoException or InterruptedIOException.
  */
-export async function choosePruned(env: Env, set: BackupSet, rule: PruneRule): Promise<string[]> {
-  const oldestMs = 'ageMs' in rule ? trustedNowMs(env, set) - rule.ageMs : Infinity;
-  const count = 'chains' in rule ? Math.max(1, rule.chains) : 1;
-  const kept: Chain[] = [];
-  const pruned: Chain[] = [];
-  for (const copy of groupByCopy(set.backups)) {
-    const rankOf = (chain: Chain): number => copy.indexOf(chain.at(-1)!);
-    const chains = copy
-      .filter(({ kind }) => kind === 'full')
-      .map((full) => [full, ...dependentsOf(set, full)])
-      .reverse();
-    chains.sort((a, b) => rankOf(b) - rankOf(a));
-    const newer: Backup[] = [];
-    for (const chain of chains) {
-      const full = chain[0]!;
-      const isOutranked = newer.filter((other) => covers(other, full)).length >= count;
-      if (isOutranked && chain.every(({ createdMs }) => createdMs < oldestMs)) pruned.push(chain);
-      else {
-        kept.push(chain);
-        if (await hasItsFiles(env, set.dir, chain)) newer.push(full);
+export async function pruneBackups(
+  env: Env,
+  dest: string,
+  rule: PruneRule,
+  options: PruneOptions = {},
+): Promise<PrunePlan> {
+  const work = new Work(env, options);
+  const verified = new Set<string>();
+  const damage = new Map<string, string>();
+  const prove = async (): Promise<PrunePlan> => {
+    let folder = await readFolder(env, dest);
+    for (;;) {
+      const facts = { ...folder, owner: options.owner ?? null, damage };
+      const plan = planPrune(facts, rule);
+      const needed = new Set(plan.pruned.flatMap(({ replacedBy }) => replacedBy.flat()));
+      const unproved = [...needed].filter(({ id }) => !verified.has(id));
+      if (unproved.length === 0) return plan;
+      for (const backup of unproved) {
+        const [fault] = (await verifyBackup(work, facts.set, backup, options.quick === true))
+          .faults;
+        if (fault === undefined) verified.add(backup.id);
+        else damage.set(backup.id, `${fault.path}: ${fault.what}`);
       }
+      // A reader may have come during the verification.
+      folder = { ...folder, readers: await listReaders(env, dest) };
     }
-  }
-  // After an interrupted merge, two full backups share their incremental ones.
-  const staying = new Set(kept.flat());
-  const gone = new Set(pruned.flatMap((chain) => chain.toReversed()));
-  return [...gone].filter((backup) => !staying.has(backup)).map(({ id }) => id);
+  };
+  // Most is verified before the lock is taken, so that backups can be published meanwhile.
+  const draft = await prove();
+  if (options.dryRun === true) return draft;
+  return changingBackups(work, dest, async () => {
+    const plan = await prove();
+    work.check();
+    await removeBackups(env, dest, prunedIds(plan));
+    return plan;
+  });
 }
 
-/**
- * Returns the time from which ages count: the clock's, or the newest backup's if the clock has leapt
- * since. No store is open to tell a leap from a long pause, and a deletion cannot be taken back.
- */
-function trustedNowMs({ clock }: Env, { backups }: BackupSet): number {
-  const nowMs = clock.nowMs();
-  const newestMs = backups.reduce((ms, { createdMs }) => Math.max(ms, createdMs), 0);
-  const leapMs = TSO_KNOB_DEFAULTS.tso_clock_forward_threshold_second * 1000;
-  return nowMs - newestMs > leapMs ? newestMs : nowMs;
+async function readFolder(env: Env, dest: string): Promise<Omit<PruneFacts, 'owner' | 'damage'>> {
+  const set = await listBackups(env, dest);
+  const vacated = await findVacated(env, set);
+  return { set, vacated, readers: await listReaders(env, dest), nowMs: env.clock.nowMs() };
 }
 
-const covers = (newer: Backup, older: Backup): boolean =>
-  older.all ? newer.all : hasTables(newer, older.tables);
-
-/** Compares lengths only. A chain that lacks a file cannot stand for an older one. */
-async function hasItsFiles(env: Env, dest: string, chain: Chain): Promise<boolean> {
-  for (const backup of chain) {
-    for (const entry of entriesOf(backup)) {
-      if ((await entryLengthFault(env, `${dest}/${backup.id}`, entry)) !== null) return false;
-    }
+async function findVacated({ fs }: Env, { backups }: BackupSet): Promise<Set<string>> {
+  const vacated = new Set<string>();
+  for (const dir of new Set(backups.flatMap(({ storeDir }) => storeDir ?? []))) {
+    // A path that this user may not look at counts as occupied.
+    if ((await fs.stat(dir).catch(() => undefined)) === null) vacated.add(dir);
   }
-  return true;
+  return vacated;
 }

@@ -2,9 +2,10 @@
 import { CorruptionException, type Env, viewEnv } from '../../io/index.ts';
 import { readManifest } from '../../manifest/index.ts';
 import { TableExistsException } from '../../model/index.ts';
-import { listBackups } from '../chain/chains.ts';
-import { verifyBackups } from '../manage/backup_admin.ts';
+import { readingBackups } from '../manage/readers.ts';
+import { verifyBackups } from '../manage/verify.ts';
 import { chooseForRestore, refuseForeign } from './choose.ts';
+import type { RestoreChoice } from './choose.ts';
 import { restoreNew } from './restore.ts';
 import type { RestoreOptions, RestoreReport } from './restore_run.ts';
 
@@ -27,7 +28,28 @@ export async function planRestore(
 ): Promise<RestorePlan> {
   const manifest = dir === null ? null : await readManifest(env, dir);
   const target = dir === null || manifest === null ? null : { dir, manifest };
-  const choice = await chooseForRestore(env, await listBackups(env, dest), target, options);
+  const { choice, report } = await readingBackups(
+    env,
+    dest,
+    (set) => chooseForRestore(env, set, target, options),
+    async (choice) => ({ choice, report: await rehearse(env, dest, choice, options) }),
+  );
+  const replaces = [...(manifest?.all('table') ?? [])]
+    .filter(({ name, droppedTso }) => droppedTso === null && report.tables.includes(name))
+    .map(({ name }) => name);
+  if (replaces.length > 0 && options.overwrite !== true) {
+    throw new TableExistsException(`${dir} has table ${replaces.join(', ')}: rename or overwrite`);
+  }
+  refuseForeign(choice, replaces);
+  return { ...report, replaces };
+}
+
+async function rehearse(
+  env: Env,
+  dest: string,
+  choice: RestoreChoice,
+  options: RestoreOptions,
+): Promise<RestoreReport> {
   const view = viewEnv(env, VIEW_ROOT);
   await view.fs.ensureFolder(VIEW_ROOT);
   const report = await restoreNew(view, dest, `${VIEW_ROOT}/store`, choice, {
@@ -38,12 +60,5 @@ export async function planRestore(
   if (fault !== undefined) {
     throw new CorruptionException(`a backup is damaged: ${fault.what};`, fault.path, 0);
   }
-  const replaces = [...(manifest?.all('table') ?? [])]
-    .filter(({ name, droppedTso }) => droppedTso === null && report.tables.includes(name))
-    .map(({ name }) => name);
-  if (replaces.length > 0 && options.overwrite !== true) {
-    throw new TableExistsException(`${dir} has table ${replaces.join(', ')}: rename or overwrite`);
-  }
-  refuseForeign(choice, replaces);
-  return { ...report, replaces };
+  return report;
 }

@@ -12,8 +12,9 @@ import { IoException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { TransactionManager } from '../../txn/index.ts';
 import type { Backup } from '../chain/format.ts';
-import { listBackups } from '../chain/chains.ts';
+import { requireFolder as requireExisting } from '../common/checked_file.ts';
 import { requireFolder } from '../common/errors.ts';
+import { readingBackups } from '../manage/readers.ts';
 import { chooseForRestore } from './choose.ts';
 import type { RestoreChoice } from './choose.ts';
 import { Restore } from './restore_run.ts';
@@ -32,17 +33,21 @@ export async function restoreBackup(
   dir: string,
   options: RestoreOptions = {},
 ): Promise<RestoreReport> {
-  const set = await listBackups(env, dest);
+  await requireExisting(env, dest);
   const stat = await env.fs.stat(dir);
   if (stat !== null && !stat.isDirectory) throw new IoException(`${dir} is a file`, dir);
   if (await isVacant(env, dir)) {
-    return restoreNew(env, dest, dir, await chooseForRestore(env, set, null, options), options);
+    return readingBackups(
+      env,
+      dest,
+      (set) => chooseForRestore(env, set, null, options),
+      (choice) => restoreNew(env, dest, dir, choice, options),
+    );
   }
   const server = await openServer(dir, openOptions(env, options, true));
   try {
-    const choice = await chooseForRestore(env, set, { dir, manifest: server.manifest }, options);
     return await withManager(server, (manager) =>
-      restoreInto({ server, manager, isNew: false }, dest, choice, options),
+      restoreIntoServer(server, dest, options, manager),
     );
   } finally {
     await server.close();
@@ -117,9 +122,12 @@ export async function restoreIntoServer(
 ): Promise<RestoreReport> {
   requireFolder(server.env, 'restore');
   const { env, layout, manifest } = server;
-  const set = await listBackups(env, dest);
-  const choice = await chooseForRestore(env, set, { dir: layout.dir, manifest }, options);
-  return restoreInto({ server, manager, isNew: false }, dest, choice, options);
+  return readingBackups(
+    env,
+    dest,
+    (set) => chooseForRestore(env, set, { dir: layout.dir, manifest }, options),
+    (choice) => restoreInto({ server, manager, isNew: false }, dest, choice, options),
+  );
 }
 
 async function restoreInto(

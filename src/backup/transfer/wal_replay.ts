@@ -25,9 +25,9 @@ import { Memstore } from '../../region/index.ts';
 import { KIND_COMMIT, LogReader, addsFiles, controlOf } from '../../wal/index.ts';
 import type { LogRecord } from '../../wal/index.ts';
 import { CellWriter } from './cell_writer.ts';
-import { holdsBackups } from '../manage/backup_admin.ts';
+import { readingBackups } from '../manage/readers.ts';
 import type { SkippedRange } from '../chain/format.ts';
-import { chainOf, listBackups } from '../chain/chains.ts';
+import { chainOf, holdsBackups, listBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import { logOfPart } from '../chain/part_log.ts';
 import type { BoundedLog } from '../chain/part_log.ts';
@@ -134,7 +134,11 @@ function requireWhole(set: BackupSet): void {
 
 /** The logs of all backups in a folder. Throws FileNotFoundException, BackupException. */
 export async function logOfBackups(env: Env, dest: string): Promise<LogSource> {
-  const set = await listBackups(env, dest);
+  return logOfSet(env, await listBackups(env, dest));
+}
+
+function logOfSet(env: Env, set: BackupSet): LogSource {
+  const dest = set.dir;
   requireWhole(set);
   const tables = new Map<number, TableRecord>();
   const logs: LogSource['logs'][number][] = [];
@@ -167,7 +171,14 @@ export async function withLogSource<T>(
   target: BackupHost | null,
   work: (source: LogSource) => Promise<T>,
 ): Promise<T> {
-  if (await holdsBackups(env, src)) return work(await logOfBackups(env, src));
+  if (await holdsBackups(env, src)) {
+    return readingBackups(
+      env,
+      src,
+      (set) => ({ chain: set.backups, source: logOfSet(env, set) }),
+      ({ source }) => work(source),
+    );
+  }
   if (target !== null && path.resolve(target.layout.dir) === path.resolve(src)) {
     await target.sync();
     const hold = target.archive.hold(0n, 'wal replay');

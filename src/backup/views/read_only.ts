@@ -1,5 +1,5 @@
 /**
- * Opens a data folder or a backup read only, without changing anything on disk. Store files are
+ * Opens a data folder or a backup read only, without changing any of its files. Store files are
  * read in place. The WAL, the manifest and the files built from a backup's WAL are kept in memory.
  */
 import { EmbeddedConnection, openServer, SILENT } from '../../engine/index.ts';
@@ -15,8 +15,10 @@ import type { Env } from '../../io/index.ts';
 import { DataLayout, STORE_ENTRIES } from '../../manifest/index.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
 import { BACKUP_MANIFEST } from '../chain/format.ts';
-import { holdsBackups } from '../manage/backup_admin.ts';
-import { restoreBackup } from '../restore/restore.ts';
+import { holdsBackups } from '../chain/chains.ts';
+import { leaseBackups } from '../manage/readers.ts';
+import { chooseForRestore } from '../restore/choose.ts';
+import { restoreNew } from '../restore/restore.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
 /** Where a view's own files lie, in a file system of its own. */
@@ -39,10 +41,21 @@ export interface ReadOnlyOptions extends WorkOptions {
 export class ReadOnlyConnection extends EmbeddedConnection {
   /** The TSO that it shows of a backup; null for a data folder. */
   readonly moment: bigint | null;
+  readonly #release: (() => Promise<void>) | undefined;
 
-  constructor(server: RegionServer, moment: bigint | null) {
+  constructor(server: RegionServer, moment: bigint | null, release?: () => Promise<void>) {
     super(server);
     this.moment = moment;
+    this.#release = release;
+  }
+
+  /** Closes the view, after which its backups may be pruned or merged. */
+  override async close(): Promise<void> {
+    try {
+      await super.close();
+    } finally {
+      await this.#release?.();
+    }
   }
 }
 
@@ -55,16 +68,16 @@ export async function openReadOnly(
   dir: string,
   options: ReadOnlyOptions = {},
 ): Promise<ReadOnlyConnection> {
-  const { server, moment } = await openView(env, env.fs.absolute?.(dir) ?? dir, options);
-  server.queue.admission.stop(new DoNotRetryIOException(`${dir} is opened read only`));
-  return new ReadOnlyConnection(server, moment);
+  const view = await openView(env, env.fs.absolute?.(dir) ?? dir, options);
+  view.server.queue.admission.stop(new DoNotRetryIOException(`${dir} is opened read only`));
+  return view;
 }
 
 async function openView(
   env: Env,
   dir: string,
   options: ReadOnlyOptions,
-): Promise<{ readonly server: RegionServer; readonly moment: bigint | null }> {
+): Promise<ReadOnlyConnection> {
   const view = viewEnv(env, VIEW_ROOT);
   await view.fs.ensureFolder(VIEW_ROOT);
   const { logger } = options;
@@ -77,20 +90,26 @@ async function openView(
     });
   const backup = await backupAt(env, dir, options.id ?? null);
   if (backup !== null) {
-    const { asOf } = options;
-    const { tso } = await restoreBackup(view, backup.dest, VIEW_STORE, {
-      ...options,
-      link: true,
-      // A read-only view could never decide them.
-      transactions: 'leave',
-      ...(backup.id === null ? {} : { id: backup.id }),
-      ...(asOf === undefined ? {} : { asOf }),
-    });
-    return { server: await open(), moment: tso };
+    const { dest, id } = backup;
+    const { choice, release } = await leaseBackups(env, dest, (set) =>
+      chooseForRestore(env, set, null, { ...options, ...(id === null ? {} : { id }) }),
+    );
+    try {
+      const { tso } = await restoreNew(view, dest, VIEW_STORE, choice, {
+        ...options,
+        link: true,
+        // A read-only view could never decide them.
+        transactions: 'leave',
+      });
+      return new ReadOnlyConnection(await open(), tso, release);
+    } catch (error) {
+      await release();
+      throw error;
+    }
   }
   await refuseUnlessFree(env, dir);
   await linkTree(env, view, dir, VIEW_STORE, true);
-  return { server: await open().catch((error) => throwForFolder(error, dir)), moment: null };
+  return new ReadOnlyConnection(await open().catch((error) => throwForFolder(error, dir)), null);
 }
 
 /**

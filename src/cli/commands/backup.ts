@@ -2,23 +2,17 @@
 import type { Command } from 'commander';
 import {
   BackupException,
-  deleteBackups,
   findBackup,
   listBackups,
   mergeBackups,
   planRestore,
-  pruneBackups,
+  previewMerge,
   restoreBackup,
   storeText,
   summaryOf,
   verifyBackups,
 } from '../../backup/index.ts';
-import type {
-  BackupSummary,
-  PruneRule,
-  RestoreOptions,
-  RestoreReport,
-} from '../../backup/index.ts';
+import type { BackupSummary, RestoreOptions, RestoreReport } from '../../backup/index.ts';
 import { EmbeddedConnection } from '../../engine/index.ts';
 import type { RegionServer } from '../../engine/index.ts';
 import { FolderLockedException } from '../../io/index.ts';
@@ -29,6 +23,7 @@ import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf } from '../options/arguments.ts';
 import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
+import { addDeleteAndPrune } from './backup_prune.ts';
 import { addBandwidth, addParallel, parsePairs } from './export.ts';
 import type { Printer } from '../runtime/output.ts';
 import { runOrAsk } from '../targets/task.ts';
@@ -64,7 +59,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
   addList(backup, context);
   addVerify(backup, context);
   addMerge(backup, context);
-  addDelete(backup, context);
+  addDeleteAndPrune(backup, context);
   addRestore(program, context);
 }
 
@@ -208,8 +203,10 @@ function addMerge(group: Command, context: CliContext): void {
   group
     .command('merge <BACKUPS> <ID...>')
     .description('merge consecutive backups into one that covers the same points in time')
+    .option('--dry-run', 'verify the backups, print what would replace them, and change nothing')
     .action(async (dest: string, ids: string[], _: unknown, command: Command) => {
-      const flags = command.optsWithGlobals<GlobalOptions>();
+      const flags = command.optsWithGlobals<GlobalOptions & { dryRun?: boolean }>();
+      if (flags.dryRun === true) return printMergePlan(context, flags, dest, ids);
       const progress = workProgress(context, 'merging');
       const merged = await guarded(context, progress, () =>
         mergeBackups(context.io.env, dest, ids, progress.options),
@@ -222,68 +219,25 @@ function addMerge(group: Command, context: CliContext): void {
     });
 }
 
-interface DeleteFlags extends TargetOptions {
-  readonly dryRun?: boolean;
-}
-
-const DRY_RUN = 'print what would be deleted, and change nothing';
-
-interface PruneFlags extends DeleteFlags {
-  readonly keep: PruneRule;
-}
-
-/** `3`: so many chains; `30d`, `12h`: those that reach into that time. */
-function parseKeep(text: string): PruneRule {
-  const match = /^(\d{1,6})([dhm]?)$/.exec(text);
-  if (match === null)
-    throw new UsageError(`'${text}' is neither a count of chains nor an age such as 30d`);
-  const count = Number(match[1]);
-  const unit = { '': 0, d: 86_400_000, h: 3_600_000, m: 60_000 }[match[2]!]!;
-  return unit === 0 ? { chains: count } : { ageMs: count * unit };
-}
-
-function addDelete(group: Command, context: CliContext): void {
-  const deleteFrom = async (
-    flags: DeleteFlags,
-    dest: string,
-    remove: () => Promise<string[]>,
-  ): Promise<void> => {
-    const store = flags.server ?? flags.data ?? context.io.variables['CELLAR_DATA'];
-    if (store === undefined || flags.dryRun === true) return print(flags, await remove());
-    const reconcile = (): Promise<null> =>
-      runOrAsk(context, flags, { task: 'reconcile', dest }, 'releasing the WAL');
-    // Also beforehand, so that a store which cannot be reached refuses the command.
-    await reconcile();
-    await print(flags, await remove());
-    await reconcile();
-  };
-  const print = async (flags: DeleteFlags, gone: readonly string[]): Promise<void> => {
-    const printer = context.printer(flags);
-    for (const id of gone) {
-      if (flags.dryRun === true) printer.either({ dryRun: true, id }, `Would delete ${id}`);
-      else printer.either({ deleted: true, id }, `Deleted ${id}`);
-    }
-    if (gone.length === 0 && !printer.json) printer.line('Nothing to delete');
-    await printer.flush();
-  };
-  addTargetOptions(group.command('delete <BACKUPS> <ID...>'))
-    .description('delete backups; with --data, also release the WAL that the store kept for them')
-    .option('--cascade', 'also delete the incremental backups that depend on them')
-    .option('--dry-run', DRY_RUN)
-    .action(async (dest: string, ids: string[], _: unknown, command: Command) => {
-      const flags = command.optsWithGlobals<DeleteFlags & { cascade?: boolean }>();
-      await deleteFrom(flags, dest, () =>
-        deleteBackups(context.io.env, dest, ids, flags.cascade === true, flags),
-      );
-    });
-  addTargetOptions(group.command('prune <BACKUPS>'))
-    .description('delete old chains: a full backup with its incremental ones')
-    .requiredOption('--keep <N>', 'chains to keep, or an age: 3, 30d, 12h', parseKeep)
-    .option('--dry-run', DRY_RUN)
-    .action(async (dest: string, _: unknown, command: Command) => {
-      const flags = command.optsWithGlobals<PruneFlags>();
-      await deleteFrom(flags, dest, () => pruneBackups(context.io.env, dest, flags.keep, flags));
-    });
+async function printMergePlan(
+  context: CliContext,
+  flags: GlobalOptions,
+  dest: string,
+  ids: readonly string[],
+): Promise<void> {
+  const progress = workProgress(context, 'verifying');
+  const plan = await guarded(context, progress, () =>
+    previewMerge(context.io.env, dest, ids, progress.options),
+  );
+  if (plan === null) return;
+  const printer = context.printer(flags);
+  for (const { id } of plan.sources) {
+    printer.either(
+      { dryRun: true, id, replacedBy: [plan.id] },
+      `Would merge ${id} into ${plan.id}`,
+    );
+  }
+  await printer.flush();
 }
 
 interface RestoreFlags extends TargetOptions {

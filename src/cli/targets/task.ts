@@ -29,6 +29,7 @@ const ENGINE_TASKS: Readonly<
   Record<Exclude<Task['task'], PortableTask['task']>, readonly [string, string]>
 > = {
   backup: ['backup', USE_SNAPSHOTS],
+  'backup-owner': ['backup', USE_SNAPSHOTS],
   reconcile: ['backup', USE_SNAPSHOTS],
   restore: ['restore', USE_SNAPSHOTS],
   fork: ['fork', 'use cellar snapshot clone'],

@@ -1,13 +1,18 @@
 /** Prepares the folder of a store before its lock is taken. */
 import { IoException, parentOf, ReadOnlyException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { DataLayout, findCollision, refuseManagedPlace } from '../../manifest/index.ts';
+import {
+  DataLayout,
+  findCollision,
+  refuseBackupPlace,
+  refuseManagedPlace,
+} from '../../manifest/index.ts';
 import { storeIdOfLog } from '../../wal/index.ts';
 
 /**
  * Makes the folder, durably, unless it holds a store. Throws IoException if it must hold one and
  * does not, or if a new store would share a folder with another program's files, and
- * IllegalArgumentException for a place that another store manages.
+ * IllegalArgumentException for a place that another store manages, or that belongs to backups.
  */
 export async function prepareFolder(env: Env, dir: string, mustExist: boolean): Promise<void> {
   const { fs } = env;
@@ -31,6 +36,7 @@ export async function prepareFolder(env: Env, dir: string, mustExist: boolean): 
   }
   if (hasManifest) return;
   await refuseManagedPlace(fs, dir, 'create a store in');
+  await refuseBackupPlace(fs, dir);
   await fs.ensureFolder(dir);
   // A folder that a killed open has made may not be durable either, so the whole path is synced.
   for (let at = dir; parentOf(at) !== at; at = parentOf(at)) {

@@ -4,6 +4,7 @@ import {
   listBackups,
   mergeBackups,
   pruneBackups,
+  prunedIds,
   restoreBackup,
   verifyBackups,
 } from '../../../src/backup/index.ts';
@@ -160,7 +161,7 @@ function backingUp(
       await expectRestorable(world, dest, id, model);
       // A prune could follow any backup, so its plan is judged after each.
       const pruned = await world.machine.inspect(({ env }) =>
-        pruneBackups(env, dest, { chains: 1 }, { dryRun: true }),
+        pruneBackups(env, dest, { chains: 1 }, { dryRun: true }).then(prunedIds),
       );
       const going = listed.filter((one) => pruned.includes(one.id));
       expectNewestKept(

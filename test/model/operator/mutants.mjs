@@ -11,7 +11,7 @@ export const OPERATOR_MUTANTS = [
   {
     name: 'prune ranks chains by their full backup',
     theme: 'backups',
-    file: 'src/backup/manage/prune.ts',
+    file: 'src/backup/manage/prune_plan.ts',
     from: 'chains.sort((a, b) => rankOf(b) - rankOf(a));',
     to: '',
   },

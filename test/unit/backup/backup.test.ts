@@ -6,6 +6,7 @@ import {
   listBackups,
   mergeBackups,
   pruneBackups,
+  prunedIds,
   restoreBackup,
   restoreIntoServer,
   verifyBackups,
@@ -339,11 +340,11 @@ describe('chains', () => {
   test('prune keeps the newest chains', async () => {
     const [full] = await three();
     await createBackup(store.server, 'backups');
-    const gone = await pruneBackups(env, 'backups', { chains: 1 });
+    const gone = await pruneBackups(env, 'backups', { chains: 1 }).then(prunedIds);
     expect(gone).toHaveLength(3);
     expect(gone).toContain(full!.id);
     expect((await listBackups(env, 'backups')).backups).toHaveLength(1);
-    expect(await pruneBackups(env, 'backups', { ageMs: 0 })).toEqual([]);
+    expect(await pruneBackups(env, 'backups', { ageMs: 0 }).then(prunedIds)).toEqual([]);
   });
 
   test('90: a table stays in the set while its full backup lives', async () => {

@@ -1,10 +1,6 @@
 /** Snapshots, rewrites and the care of backups, each stopped at the worst place while the store changes under it. */
 import { describe, expect, test } from 'vitest';
-import {
-  deleteBackups,
-  mergeBackups,
-  verifyBackups,
-} from '../../../src/backup/manage/backup_admin.ts';
+import { deleteBackups, mergeBackups, verifyBackups } from '../../../src/backup/index.ts';
 import { createBackup, reconcile } from '../../../src/backup/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { contentOf, onStore } from '../../support/transactions.ts';
@@ -182,16 +178,16 @@ describe('a folder of backups', () => {
       expect(outcomes.filter(({ status }) => status === 'rejected')).toEqual([]);
     }));
 
-  test('fails a restore whose chain is merged under it, and serves the next', () =>
+  test('refuses to merge a chain until its restore has ended', () =>
     onStore(1, async (store, env) => {
       const ids = await chain(store);
       const { reached, go } = hold(env.fs, 'open', containing(`${ids[0]}/files/`));
       const content = restored(env);
       await reached;
-      await mergeBackups(env, '/backups', ids);
+      await expect(mergeBackups(env, '/backups', ids)).rejects.toThrow('is being read');
       go();
-      await expect(content).rejects.toThrow(ids[0]);
-      expect(await restored(env)).toEqual(['a f:q=1', 'b f:q=2']);
+      expect(await content).toEqual(['a f:q=1', 'b f:q=2']);
+      expect((await mergeBackups(env, '/backups', ids)).replaces).toEqual(ids);
     }));
 
   test('keeps the record of a backup that ends while the folder is looked over', () =>

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import {
   deleteBackups,
   pruneBackups,
+  prunedIds,
   restoreBackup,
   verifyBackups,
 } from '../../../src/backup/index.ts';
@@ -23,7 +24,7 @@ test.each([{ chains: 1 }, { ageMs: 0 }])(
       await using other = await open('/other', { ...SMALL, env });
       await other.admin.createTable({ name: 't', families: ['f'] });
       await other.backups.create('/b');
-      expect(await pruneBackups(env, '/b', rule)).toEqual([ids[1]]);
+      expect(await pruneBackups(env, '/b', rule).then(prunedIds)).toEqual([ids[1]]);
     }),
 );
 

@@ -8,13 +8,14 @@ import {
   openReadOnly,
   planRestore,
   pruneBackups,
+  prunedIds,
   reconcile,
   restoreBackup,
   type BackupOptions,
   type RestoreOptions,
 } from '../../../src/backup/index.ts';
 import { writeBackup } from '../../../src/backup/chain/format.ts';
-import { recordOf } from '../../../src/backup/create/own_backups.ts';
+import { recordOf } from '../../../src/backup/create/classify.ts';
 import { open, type StoreConnection } from '../../../src/embedded/index.ts';
 import { simEnv } from '../../../src/io/index.ts';
 import { put, remove } from '../../../src/manifest/index.ts';
@@ -93,7 +94,10 @@ describe('a data folder that was put back from a copy', () => {
         await site.backUp('/db', 'd', INCREMENTAL);
         expect(await site.restored()).toBe('abcd');
         expect(await site.restored({ id: undone.id })).toBe('ax');
-        expect(await pruneBackups(site.env, '/b', { chains: 1 })).toEqual([undone.id, first.id]);
+        // The folder that took `undone` may still run on another machine.
+        const plan = await pruneBackups(site.env, '/b', { chains: 1 });
+        expect(prunedIds(plan)).toEqual(kind === 'full' ? [first.id] : []);
+        expect(plan.spared).toMatchObject([{ reason: 'other-copy' }]);
       }),
     );
   }
@@ -188,7 +192,7 @@ describe('two copies that run on', () => {
       await site.backUp('/copy', 'y');
       const { id } = await site.backUp('/db', 'c', INCREMENTAL);
       await site.backUp('/copy', 'z', INCREMENTAL);
-      expect(await pruneBackups(site.env, '/b', { chains: 1 })).toEqual([]);
+      expect(await pruneBackups(site.env, '/b', { chains: 1 }).then(prunedIds)).toEqual([]);
       await expect(site.restored()).rejects.toThrow(/several copies.*\/db.*\/copy.*--id/);
       await expect(logOfBackups(site.env, '/b')).rejects.toThrow('several stores');
       expect(await site.restored({ id })).toBe('abc');
@@ -301,7 +305,8 @@ describe('prune', () => {
         site.env.clock.step(20 * day);
         ids.push((await site.backUp('/db', row)).id);
       }
-      const pruned = () => pruneBackups(site.env, '/b', { ageMs: 30 * day }, { dryRun: true });
+      const pruned = () =>
+        pruneBackups(site.env, '/b', { ageMs: 30 * day }, { dryRun: true }).then(prunedIds);
       site.env.clock.step(15 * day);
       expect(await pruned()).toEqual([ids[1], ids[0]]);
       site.env.clock.step(365 * day);
@@ -315,8 +320,10 @@ describe('prune', () => {
       await site.backUp('/db', 'a');
       const { id } = await site.backUp('/db', 'b', { standalone: true });
       await site.backUp('/db', 'c', INCREMENTAL);
-      expect(await pruneBackups(site.env, '/b', { ageMs: -1 }, { dryRun: true })).toEqual([id]);
-      expect(await pruneBackups(site.env, '/b', { chains: 1 })).toEqual([id]);
+      expect(
+        await pruneBackups(site.env, '/b', { ageMs: -1 }, { dryRun: true }).then(prunedIds),
+      ).toEqual([id]);
+      expect(await pruneBackups(site.env, '/b', { chains: 1 }).then(prunedIds)).toEqual([id]);
       expect(await site.restored()).toBe('abc');
     }),
   );
@@ -326,7 +333,7 @@ describe('prune', () => {
     onSite(async (site) => {
       await site.backUp('/db', 'a');
       await site.env.fs.remove(`/b/${(await site.backUp('/db', 'b')).id}/files`);
-      expect(await pruneBackups(site.env, '/b', { chains: 1 })).toEqual([]);
+      expect(await pruneBackups(site.env, '/b', { chains: 1 }).then(prunedIds)).toEqual([]);
     }),
   );
 
@@ -339,7 +346,9 @@ describe('prune', () => {
       await copyTree(site.env, '/b', '/before');
       await mergeBackups(site.env, '/b', ids);
       for (const id of ids) await site.env.fs.rename(`/before/${id}`, `/b/${id}`);
-      expect(await pruneBackups(site.env, '/b', { chains: 1 })).toEqual(ids.toReversed());
+      expect(await pruneBackups(site.env, '/b', { chains: 1 }).then(prunedIds)).toEqual(
+        ids.toReversed(),
+      );
       expect(await site.restored()).toBe('abc');
     }),
   );

@@ -1,6 +1,6 @@
 /** A running store with one damaged file: check, compactions, export, backup. And deleted rows. */
 import { expect, test } from 'vitest';
-import { planRestore, deleteBackups, pruneBackups } from '../../../src/backup/index.ts';
+import { planRestore, deleteBackups, pruneBackups, prunedIds } from '../../../src/backup/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv, type SimFs } from '../../../src/io/index.ts';
 import { runTask } from '../../../src/tasks/index.ts';
@@ -134,7 +134,7 @@ test('dry runs of restore, delete and prune say what would happen and change not
   const digest = fs.digest();
   const dryRun = { dryRun: true };
   expect(await deleteBackups(env, '/b', [second.id], false, dryRun)).toEqual([second.id]);
-  expect(await pruneBackups(env, '/b', { chains: 1 }, dryRun)).toEqual([first.id]);
+  expect(await pruneBackups(env, '/b', { chains: 1 }, dryRun).then(prunedIds)).toEqual([first.id]);
   expect(await planRestore(env, '/b', '/new', {})).toMatchObject({
     tables: ['t'],
     backups: [second.id],

@@ -63,7 +63,10 @@ test('tasks are refused outside the roots, before anything is written', async ()
     { task: 'fork', dir: root },
     { task: 'replay', src: path },
     { task: 'replay', src: `${root}/a`, hfiles: path },
-    ...['backup', 'restore', 'reconcile'].map((name) => ({ task: name, dest: path })),
+    ...['backup', 'restore', 'reconcile', 'backup-owner'].map((name) => ({
+      task: name,
+      dest: path,
+    })),
   ]) {
     expect(await run(task)).toEqual([403, expect.stringContaining('AccessDeniedException')]);
   }

@@ -1,0 +1,100 @@
+/** Deletes backups by name, and removes the folders of those that a merge or prune has replaced. */
+import type { Env } from '../../io/index.ts';
+import { CrossDeviceException } from '../../io/index.ts';
+import { Work } from '../../work/index.ts';
+import { dependentsOf, findBackup, isBackupOf, listBackups, partialsIn } from '../chain/chains.ts';
+import type { BackupSet } from '../chain/chains.ts';
+import { BACKUP_MANIFEST, PARTIAL_PREFIX } from '../chain/format.ts';
+import { BackupException } from '../common/errors.ts';
+import { changingBackups } from '../common/folder_lock.ts';
+import { sweepLeases } from './readers.ts';
+
+/** How the name of an unfinished merge begins. */
+export const MERGING: string = `${PARTIAL_PREFIX}merge-`;
+const DELETING: string = `${PARTIAL_PREFIX}delete-`;
+
+/** With `dryRun` the backups that would go are returned, and nothing is changed. */
+export interface DeleteOptions {
+  readonly dryRun?: boolean;
+}
+
+/**
+ * Deletes backups and returns their ids. Throws BackupException if others depend on one, unless
+ * `cascade`.
+ */
+export async function deleteBackups(
+  env: Env,
+  dest: string,
+  ids: readonly string[],
+  cascade: boolean,
+  options: DeleteOptions = {},
+): Promise<string[]> {
+  const choose = async (): Promise<string[]> =>
+    withDependents(await listBackups(env, dest), ids, cascade);
+  if (options.dryRun === true) return choose();
+  return changingBackups(new Work(env, {}), dest, async () => {
+    const chosen = await choose();
+    await removeBackups(env, dest, chosen);
+    return chosen;
+  });
+}
+
+/** Returns the ids in the order of their deletion: the newest first. */
+function withDependents(set: BackupSet, ids: readonly string[], cascade: boolean): string[] {
+  const broken = set.broken.map(({ id }) => id).filter((id) => ids.includes(id));
+  const gone = new Set(ids.filter((id) => !broken.includes(id)).map((id) => findBackup(set, id)));
+  for (const backup of [...gone]) {
+    if (!ids.includes(backup.id)) {
+      const named = ids.filter((id) => isBackupOf(backup, id));
+      throw new BackupException(
+        `cannot delete ${named.join(', ')}: merged into ${backup.id}, which holds other backups too; delete that one if all may go`,
+      );
+    }
+    const dependents = dependentsOf(set, backup).filter((other) => !gone.has(other));
+    if (dependents.length > 0 && !cascade) {
+      throw new BackupException(
+        `${dependents.map(({ id }) => id).join(', ')} depend(s) on backup ${backup.id}: delete them, too (cascade), or merge them`,
+      );
+    }
+    for (const other of dependents) gone.add(other);
+  }
+  const ordered = [...gone].sort((a, b) => (a.toTso > b.toTso ? -1 : 1));
+  return [...ordered.map(({ id }) => id), ...broken];
+}
+
+/**
+ * Removes backups in the given order, which must leave whole chains at every step. The caller holds
+ * the folder's lock.
+ */
+export async function removeBackups(env: Env, dest: string, ids: readonly string[]): Promise<void> {
+  await sweepLeftovers(env, dest);
+  // A process that was killed may have published their replacement without syncing its name.
+  if (ids.length > 0) await env.fs.syncFolder(dest);
+  for (const id of ids) await removeFolder(env, dest, id);
+}
+
+/**
+ * Deletes a backup. It is renamed, or loses its manifest, first, so a rest is never listed as one.
+ */
+async function removeFolder(env: Env, dest: string, id: string): Promise<void> {
+  try {
+    await env.fs.rename(`${dest}/${id}`, `${dest}/${DELETING}${id}`);
+  } catch (error) {
+    if (!(error instanceof CrossDeviceException)) throw error;
+    // overlayfs renames no folder of a lower layer.
+    await env.fs.remove(`${dest}/${id}/${BACKUP_MANIFEST}`);
+    await env.fs.syncFolder(`${dest}/${id}`);
+    await env.fs.remove(`${dest}/${id}`);
+  }
+  await env.fs.syncFolder(dest);
+  await env.fs.remove(`${dest}/${DELETING}${id}`);
+}
+
+/** Removes the leftovers of interrupted merges, deletions and readers, under the folder's lock. */
+export async function sweepLeftovers(env: Env, dest: string): Promise<void> {
+  await sweepLeases(env, dest);
+  for (const name of await partialsIn(env, dest)) {
+    if (name.startsWith(MERGING) || name.startsWith(DELETING))
+      await env.fs.remove(`${dest}/${name}`);
+  }
+}

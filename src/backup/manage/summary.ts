@@ -1,0 +1,54 @@
+/** Summarizes a backup for listings and results. */
+import { firstTso } from '../chain/chains.ts';
+import { entriesOf, sizeOf } from '../chain/format.ts';
+import type { Backup, PreparedName } from '../chain/format.ts';
+
+/** A backup's summary. */
+export interface BackupSummary {
+  readonly id: string;
+  readonly kind: 'full' | 'incremental';
+  readonly parentId: string | null;
+  /** The store that took it. A copy of a data folder has the same id. */
+  readonly storeId: string;
+  /** The path of that store's data folder; null if an earlier release took the backup. */
+  readonly storeDir: string | null;
+  /** The range of TSOs that it can restore, together with its ancestors. */
+  readonly fromTso: bigint;
+  readonly toTso: bigint;
+  readonly createdMs: number;
+  readonly all: boolean;
+  readonly tables: readonly string[];
+  readonly files: number;
+  readonly bytes: number;
+  readonly logBytes: number;
+  readonly linked: boolean;
+  readonly replaces: readonly string[];
+  /** Ranges of commits that skipped the log. */
+  readonly skipped: number;
+  /** Transactions that were PREPARED at `toTso`; null if an earlier release left them out. */
+  readonly prepared: readonly PreparedName[] | null;
+}
+
+export function summaryOf(backup: Backup): BackupSummary {
+  const { id, kind, parentId, createdMs, all, tables, linked, replaces, parts } = backup;
+  const log = parts.flatMap((part) => part.log);
+  return {
+    id,
+    kind,
+    parentId,
+    storeId: backup.storeId,
+    storeDir: backup.storeDir ?? null,
+    fromTso: kind === 'full' ? firstTso(backup) : backup.fromTso,
+    toTso: backup.toTso,
+    createdMs,
+    all,
+    tables,
+    files: entriesOf(backup).length,
+    bytes: sizeOf(backup),
+    logBytes: log.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+    linked,
+    replaces,
+    skipped: parts.reduce((sum, part) => sum + part.skipped.length, 0),
+    prepared: backup.prepared ?? null,
+  };
+}

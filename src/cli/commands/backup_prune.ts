@@ -1,0 +1,168 @@
+/** `cellar backup delete` and `cellar backup prune`. */
+import type { Command } from 'commander';
+import { deleteBackups, pruneBackups, storeText } from '../../backup/index.ts';
+import type { Backup, PrunePlan, PruneRule, SparedChain } from '../../backup/index.ts';
+import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
+import type { CliContext } from '../runtime/context.ts';
+import type { Printer } from '../runtime/output.ts';
+import { guarded, workProgress } from '../runtime/work_progress.ts';
+import { addTargetOptions } from '../targets/target.ts';
+import type { TargetOptions } from '../targets/target.ts';
+import { runOrAsk } from '../targets/task.ts';
+import { addBandwidth } from './export.ts';
+
+const PRUNE_HELP = `
+A chain is deleted only after the chains that replace it have been verified. Damage is named, and the
+status is then 1. A table's last backup and a backup that is being read are spared.
+With --data or --server, only that store's chains are deleted, and it releases their WAL.`;
+
+interface DeleteFlags extends TargetOptions {
+  readonly dryRun?: boolean;
+}
+
+const DRY_RUN = 'print what would be deleted, and change nothing';
+
+interface PruneFlags extends DeleteFlags {
+  readonly keep: PruneRule;
+  readonly allStores?: boolean;
+  readonly bandwidth?: number;
+}
+
+/** `3`: so many chains; `30d`, `12h`: those that reach into that time. */
+function parseKeep(text: string): PruneRule {
+  const match = /^(\d{1,6})([dhm]?)$/.exec(text);
+  if (match === null)
+    throw new UsageError(`'${text}' is neither a count of chains nor an age such as 30d`);
+  const count = Number(match[1]);
+  const unit = { '': 0, d: 86_400_000, h: 3_600_000, m: 60_000 }[match[2]!]!;
+  return unit === 0 ? { chains: count } : { ageMs: count * unit };
+}
+
+/** Adds the two commands to `cellar backup`. */
+export function addDeleteAndPrune(group: Command, context: CliContext): void {
+  addTargetOptions(group.command('delete <BACKUPS> <ID...>'))
+    .description('delete backups; with --data, also release the WAL that the store kept for them')
+    .option('--cascade', 'also delete the incremental backups that depend on them')
+    .option('--dry-run', DRY_RUN)
+    .action(async (dest: string, ids: string[], _: unknown, command: Command) => {
+      const flags = command.optsWithGlobals<DeleteFlags & { cascade?: boolean }>();
+      await releasingWal(context, flags, dest, async (printer) => {
+        const gone = await deleteBackups(context.io.env, dest, ids, flags.cascade === true, flags);
+        for (const id of gone) printDeleted(printer, flags, { id }, id);
+      });
+    });
+  addTargetOptions(addBandwidth(group.command('prune <BACKUPS>')))
+    .description('delete old chains: a full backup with its incremental ones')
+    .requiredOption('--keep <N>', 'chains to keep, or an age: 3, 30d, 12h', parseKeep)
+    .option('--all-stores', 'prune every store in BACKUPS, even with --data or --server')
+    .option('--dry-run', DRY_RUN)
+    .addHelpText('after', PRUNE_HELP)
+    .action(async (dest: string, _: unknown, command: Command) => {
+      const flags = command.optsWithGlobals<PruneFlags>();
+      await releasingWal(context, flags, dest, async (printer) => {
+        const plan = await prune(context, flags, dest);
+        if (plan === null) return;
+        printPlan(printer, flags, dest, plan);
+        if (plan.damaged.length > 0) context.exitStatus = EXIT_FAILED;
+      });
+    });
+}
+
+const namesStore = ({ io }: CliContext, flags: TargetOptions): boolean =>
+  (flags.server ?? flags.data ?? io.variables['CELLAR_DATA']) !== undefined;
+
+/** Runs `remove`, and then has the named store release the WAL of the backups that are gone. */
+async function releasingWal(
+  context: CliContext,
+  flags: DeleteFlags,
+  dest: string,
+  remove: (printer: Printer) => Promise<void>,
+): Promise<void> {
+  const reconcile = async (): Promise<void> => {
+    if (!namesStore(context, flags) || flags.dryRun === true) return;
+    await runOrAsk(context, flags, { task: 'reconcile', dest }, 'releasing the WAL');
+  };
+  // Also beforehand, so that a store which cannot be reached refuses the command.
+  await reconcile();
+  const printer = context.printer(flags);
+  await remove(printer);
+  await printer.flush();
+  await reconcile();
+}
+
+/** Returns null after Ctrl-C. */
+async function prune(
+  context: CliContext,
+  flags: PruneFlags,
+  dest: string,
+): Promise<PrunePlan | null> {
+  const isLimited = namesStore(context, flags) && flags.allStores !== true;
+  const owner = isLimited
+    ? await runOrAsk(context, flags, { task: 'backup-owner', dest }, 'listing')
+    : undefined;
+  if (owner === null) return null;
+  const progress = workProgress(context, 'verifying');
+  return guarded(context, progress, () =>
+    pruneBackups(context.io.env, dest, flags.keep, {
+      ...progress.options,
+      dryRun: flags.dryRun === true,
+      bytesPerSecondMax: flags.bandwidth ?? 0,
+      ...(owner === undefined ? {} : { owner }),
+    }),
+  );
+}
+
+function printDeleted(printer: Printer, flags: DeleteFlags, fields: object, text: string): void {
+  if (flags.dryRun === true) printer.either({ dryRun: true, ...fields }, `Would delete ${text}`);
+  else printer.either({ deleted: true, ...fields }, `Deleted ${text}`);
+}
+
+const storeFields = ({ storeId, storeDir }: Backup): object => ({
+  storeId,
+  storeDir: storeDir ?? null,
+});
+
+/** In JSON, only a backup that goes has an `id`: scripts take each `id` for a deletion. */
+function printPlan(printer: Printer, flags: PruneFlags, dest: string, plan: PrunePlan): void {
+  for (const { backups, replacedBy: chains } of plan.pruned) {
+    const replacedBy = chains.map((chain) => chain.at(-1)!.id);
+    for (const backup of backups) {
+      const text = `${backup.id} of ${storeText(backup)}, replaced by ${replacedBy.join(', ')}`;
+      printDeleted(printer, flags, { id: backup.id, ...storeFields(backup), replacedBy }, text);
+    }
+  }
+  if (plan.pruned.length === 0 && !printer.json) printer.line('Nothing to delete');
+  for (const spared of plan.spared) {
+    const { chain, ...why } = spared;
+    const first = chain[0]!;
+    const command = deleteCommand(flags, dest, first.id);
+    printer.either(
+      { spared: chain.map(({ id }) => id), ...storeFields(first), ...why },
+      `Spared the chain of ${first.id} of ${storeText(first)}: ${reasonText(spared, command)}`,
+    );
+  }
+  for (const { id, what } of plan.damaged) {
+    printer.either({ backup: id, damaged: what }, `Backup ${id} is damaged: ${what}`);
+  }
+}
+
+function reasonText(spared: SparedChain, command: string): string {
+  switch (spared.reason) {
+    case 'last-backup':
+      return `it is the last backup of table ${spared.tables.join(', ')}; to delete it, run: ${command}`;
+    case 'being-read':
+      return `it is being read by ${spared.reader}`;
+    case 'damage':
+      return 'a newer backup is damaged';
+    case 'other-copy':
+      return `it is from another copy of the data folder, or from before a repair; if it is no longer needed, run: ${command}`;
+  }
+}
+
+/** The URL of --server is left out, because it may hold a password. */
+function deleteCommand({ data }: TargetOptions, dest: string, id: string): string {
+  const quoted = (path: string): string =>
+    /^[\w./:-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  const store = data === undefined ? '' : ` --data ${quoted(data)}`;
+  return `cellar backup delete ${quoted(dest)} ${id} --cascade${store}`;
+}
