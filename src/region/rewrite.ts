@@ -286,7 +286,10 @@ class Output {
   }
 
   async abort(): Promise<void> {
-    await this.#writer?.abort();
+    if (this.#writer === null) return;
+    await this.#writer.abort();
+    // A finished writer keeps its file, and the history file may fail after it.
+    await this.#deps.env.fs.remove(this.#path);
   }
 }
 
