@@ -1,8 +1,9 @@
 /** Compares the visible cells of a table and its copy: every version, with timestamp and value. */
 import type { Work } from '../work/index.ts';
 import { TAG_TTL, compareBytes, equalBytes, u16, u64 } from '../cell/index.ts';
-import { TTL_FOREVER, familySettings } from '../model/index.ts';
-import type { Cell, Result, Scanner, TableSchema } from '../model/index.ts';
+import type { RawCell } from '../client/index.ts';
+import { SnapshotTooOld, TTL_FOREVER, familySettings } from '../model/index.ts';
+import type { Cell, Result, Scanner, Table, TableSchema } from '../model/index.ts';
 import { isSameColumn, sizeOf } from './copy.ts';
 import { keyText } from './feed_batch.ts';
 
@@ -61,22 +62,49 @@ export async function isRedundant(
   read: (rows: Uint8Array[]) => Promise<(Result | null)[]>,
   work: Work,
 ): Promise<boolean> {
-  const keyOf = ({ row, family, qualifier, ts }: Cell): string =>
-    `${ts} ${row.length} ${keyText(row)}${family}:${keyText(qualifier)}`;
   await using scan = scanner;
   for (let results; (results = await scan.nextBatch(ROWS_PER_GET)).length > 0;) {
-    const missing = new Map(results.flatMap(({ cells }) => cells).map((c) => [keyOf(c), c]));
-    const rows = new Map(results.map(({ row }) => [keyText(row), row]));
-    let bytes = 0;
-    for await (const cell of cellsOf(await read([...rows.values()]))) {
-      const key = keyOf(cell);
-      if (missing.has(key) && equalBytes(missing.get(key)!.value, cell.value)) missing.delete(key);
-      bytes += sizeOf(cell);
-    }
-    if (missing.size > 0) return false;
-    await work.step(bytes);
+    const cells = cellsIn(results);
+    if (withoutCells(cells, cellsIn(await read(rowsOf(cells)))).length > 0) return false;
+    await work.step(cells.reduce((bytes, cell) => bytes + sizeOf(cell), 0));
   }
   return true;
+}
+
+/** Returns the cells for which `others` has none with the same key and value. */
+export function withoutCells(cells: readonly Cell[], others: readonly RawCell[]): Cell[] {
+  const keyOf = ({ row, family, qualifier, ts }: RawCell): string =>
+    `${ts} ${row.length} ${keyText(row)}${family}:${keyText(qualifier)}`;
+  const missing = new Map(cells.map((cell) => [keyOf(cell), cell]));
+  for (const other of others) {
+    if (missing.size === 0) break;
+    const key = keyOf(other);
+    if (missing.has(key) && equalBytes(missing.get(key)!.value, other.value)) missing.delete(key);
+  }
+  return [...missing.values()];
+}
+
+/** Returns the cells of the rows that were found. */
+export const cellsIn = (results: readonly (Result | null)[]): Cell[] =>
+  results.flatMap((result) => result?.cells ?? []);
+
+/** Returns the rows of the cells, each once. */
+export const rowsOf = (cells: readonly RawCell[]): Uint8Array[] => [
+  ...new Map(cells.map(({ row }) => [keyText(row), row])).values(),
+];
+
+/** Returns every version of a local table's rows as of a TSO; nothing if that history is gone. */
+export async function readAsOf(
+  table: Table,
+  rows: Uint8Array[],
+  asOf: bigint,
+): Promise<(Result | null)[]> {
+  try {
+    return await table.getMany(rows, { versions: Infinity, asOf });
+  } catch (error) {
+    if (error instanceof SnapshotTooOld) return [];
+    throw error;
+  }
 }
 
 async function* cellsOf(results: Results): AsyncGenerator<Cell, void> {

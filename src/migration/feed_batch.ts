@@ -27,6 +27,10 @@ export class FeedBatch {
     return this.#writes.has(table);
   }
 
+  cellsOf(table: string): ChangeCell[] {
+    return (this.#writes.get(table) ?? []).flatMap((cells) => [...cells.values()]);
+  }
+
   /** `isOrdered`: the cell's family has NEW_VERSION_BEHAVIOR, where the order of writes counts. */
   add(cell: ChangeCell, tso: bigint, isOrdered: boolean): void {
     const { table, family, ts, type } = cell;

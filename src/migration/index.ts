@@ -6,6 +6,7 @@ export type { PushOptions, PushReport, PushStatus } from './push.ts';
 export type { PushAction } from './push_plan.ts';
 export { readFollowing } from './following.ts';
 export type { Following } from './following.ts';
+export type { PullAction } from './pull_plan.ts';
 export { pullTables } from './pull.ts';
 export type { PullOptions, PullReport } from './pull.ts';
 export { pullStatus, unfollow } from './peer.ts';

@@ -13,7 +13,7 @@ import { isSameSchema, planTables, unfinishedTables } from './push_plan.ts';
 import type { Step } from './push_plan.ts';
 import { markLog, nameOf, savePushState } from './push_state.ts';
 import type { PushedTable, SourceTable } from './push_state.ts';
-import type { PushRun, PushTargets } from './push_targets.ts';
+import type { PushRun, PushTargets, SentStates } from './push_targets.ts';
 import { familyNames } from './schemas.ts';
 
 /** With more changed rows than this, a table is compared whole again. */
@@ -25,8 +25,11 @@ export class Mirror {
   readonly #targets: PushTargets;
   /** For each table that was found equal in this run: the rows that have changed since. */
   readonly #changedRows = new Map<string, Set<string>>();
-  /** The tables whose difference a gap in the feed explains, until they are found equal. */
-  readonly #gapped = new Set<string>();
+  /** For each table with a gap in its feed: its position before that, until it is equal again. */
+  readonly #beforeGap = new Map<string, bigint>();
+  /** For each table that is to be emptied: the copy that it has until then. */
+  readonly #outdated = new Map<string, SentStates>();
+  readonly #holds: { release(): void }[] = [];
   #savedMs = 0;
   /** The TSO of the latest `advance`. */
   tso = 0n;
@@ -61,13 +64,12 @@ export class Mirror {
 
   /**
    * Compares both sides as of `tso`; local writers go on meanwhile. A table that differs is copied
-   * again, after a snapshot if another has written to it. Throws MigrationException if it still
-   * differs.
+   * again, after a snapshot unless all its cells are the push's. Throws MigrationException if it
+   * still differs.
    */
   async verify(): Promise<void> {
     for (const table of this.tables) {
       if ((await this.#compare(table)) === null) continue;
-      if (!this.#gapped.has(nameOf(table))) await this.#keepForeignCells(table);
       await this.#copyAgain(table);
       const cell = await this.#compare(table);
       if (cell === null) continue;
@@ -76,6 +78,14 @@ export class Mirror {
         `table ${nameOf(table)} differs on the cluster after a fresh copy, first at row ${toStringBinary(cell.row)}, column ${column}, timestamp ${cell.ts}: stop whatever else writes to it there, then push again`,
       );
     }
+  }
+
+  [Symbol.dispose](): void {
+    this.#releaseHistory();
+  }
+
+  #releaseHistory(): void {
+    for (const hold of this.#holds.splice(0)) hold.release();
   }
 
   save(): Promise<void> {
@@ -118,13 +128,11 @@ export class Mirror {
     await this.save();
   }
 
-  async #align({ name, source, pushed, target, action }: Step): Promise<void> {
+  async #align({ source, pushed, target, action }: Step): Promise<void> {
     const { state } = this.#deps;
     if (pushed === undefined) return;
-    // While `pushed` still describes the old copy, against which the cluster's cells are checked.
-    if (action === 'empty' || action === 'drop') await this.#keepForeignCells(pushed);
     if (source === undefined) {
-      if (action === 'drop') await this.#targets.drop(pushed);
+      if (action === 'drop') await this.#targets.drop(pushed, this.#sentOf(pushed));
       state.tables = state.tables.filter((table) => table !== pushed);
       return;
     }
@@ -133,15 +141,25 @@ export class Mirror {
       if (isAltered || !target.isMarked) await this.#targets.alter(source.schema);
       pushed.regions = target.regions;
     }
-    if (action !== 'continue') {
-      if (pushed.isPrepared) this.recopied.add(name);
-      Object.assign(pushed, this.#planCopy(source));
-    }
+    if (action !== 'continue') this.#restart(pushed, source);
     pushed.source = source;
   }
 
-  #keepForeignCells(table: PushedTable): Promise<void> {
-    return this.#targets.keepForeignCells(table, () => this.save());
+  #sentOf({ source, tso }: PushedTable): SentStates {
+    return { source, tso, beforeGapTso: this.#beforeGap.get(source.schema.name) };
+  }
+
+  /** Makes the table's next copy begin from the start, on an emptied table. */
+  #restart(table: PushedTable, source: SourceTable): void {
+    const name = nameOf(table);
+    if (table.isPrepared) {
+      this.recopied.add(name);
+      this.#outdated.set(name, this.#sentOf(table));
+      // The saved position moves on, but the proof still reads the old one.
+      this.#holds.push(this.#deps.store.server.pins.hold(table.tso, 'push'));
+    }
+    this.#beforeGap.delete(name);
+    Object.assign(table, this.#planCopy(source));
   }
 
   #planCopy(source: SourceTable): Pick<PushedTable, 'source' | 'tso' | 'isPrepared' | 'passes'> {
@@ -150,8 +168,7 @@ export class Mirror {
   }
 
   async #copyAgain(table: PushedTable): Promise<void> {
-    this.recopied.add(nameOf(table));
-    Object.assign(table, this.#planCopy(table.source));
+    this.#restart(table, table.source);
     await this.save();
     await this.#copy(table);
   }
@@ -164,7 +181,9 @@ export class Mirror {
     this.#begin(`copying ${name}`, scanBytes(store, [name]));
     if (!table.isPrepared) {
       const { splits } = await store.admin.describeTable(name);
-      await this.#targets.prepare(table, splits, () => this.save());
+      await this.#targets.prepare(table, splits, this.#outdated.get(name) ?? table);
+      this.#outdated.delete(name);
+      if (this.#outdated.size === 0) this.#releaseHistory();
       table.isPrepared = true;
       await this.save();
     }
@@ -191,7 +210,13 @@ export class Mirror {
     const from = behind.reduce((min, { tso }) => (tso < min ? tso : min), this.tso) + 1n;
     let batch = new FeedBatch();
     let complete = from - 1n;
+    // One snapshot serves a whole round: it has all that others wrote before the round began.
+    const unkept = new Set(behind);
     const send = async (): Promise<void> => {
+      for (const table of unkept) {
+        const cells = batch.cellsOf(nameOf(table));
+        if (await this.#targets.keepEndangered(this.#sentOf(table), cells)) unkept.delete(table);
+      }
       await batch.send(cluster);
       for (const table of behind) if (table.tso < complete) table.tso = complete;
       this.counts.fedCells += batch.cells;
@@ -208,7 +233,8 @@ export class Mirror {
         this.counts.gaps++;
         for (const name of change.tables ?? routes.keys()) {
           this.#changedRows.delete(name);
-          this.#gapped.add(name);
+          const after = routes.get(name)?.after;
+          if (after !== undefined && !this.#beforeGap.has(name)) this.#beforeGap.set(name, after);
         }
       }
       if (change.kind !== 'commit') continue;
@@ -247,7 +273,7 @@ export class Mirror {
     const cell = await this.#firstDifference(table);
     if (cell !== null) return cell;
     this.#changedRows.set(nameOf(table), new Set());
-    this.#gapped.delete(nameOf(table));
+    this.#beforeGap.delete(nameOf(table));
     return null;
   }
 

@@ -11,6 +11,7 @@ import { exclusively } from './exclusive.ts';
 import { readClusterId } from './identity.ts';
 import type { LocalStore } from './local_store.ts';
 import { asPeer, checkFollow, hasOwnPeer } from './peer.ts';
+import type { PullAction } from './pull_plan.ts';
 import { removePositions } from './pull_position.ts';
 import { TablePull } from './pull_table.ts';
 import type { PullRun } from './pull_table.ts';
@@ -24,6 +25,8 @@ export interface PullOptions extends WorkOptions {
   readonly replace?: boolean;
   /** `host:port` at which the cluster reaches this store's server, to replicate to it. */
   readonly follow?: string;
+  /** Only checks, and reports the `plan`. */
+  readonly dryRun?: boolean;
   readonly connection?: ClusterOptions;
 }
 
@@ -41,6 +44,10 @@ export interface PullReport {
   readonly tables: readonly PulledTable[];
   /** The id of the replication peer that was added; null without `follow`. */
   readonly peer: string | null;
+  /** Only in a dry run: what the pull would do to each local table. */
+  readonly plan?: readonly { readonly table: string; readonly action: PullAction }[];
+  /** Present if local writes were overwritten by pulled cells: the snapshots that keep them. */
+  readonly localWrites?: readonly string[];
 }
 
 /**
@@ -75,7 +82,8 @@ export async function pullTables(
       const isRefusal =
         error instanceof MigrationException || error instanceof TableNotFoundException;
       // A repeat with `replace` begins again, and so does one whose peer was removed.
-      const kept = isRefusal || request.replace || request.isFollowing ? await targets.undo() : [];
+      if (isRefusal || request.replace || request.isFollowing) await targets.undo();
+      const kept = targets.localWrites;
       if (kept.length > 0 && isError(error)) {
         error.message += `. Local writes during the pull are kept in snapshot ${kept.join(', ')}`;
       }
@@ -87,7 +95,10 @@ export async function pullTables(
   return exclusively(store.server, 'pull --follow', pull);
 }
 
-async function pullFrom(run: PullRun, { tables, follow }: PullOptions): Promise<PullReport> {
+async function pullFrom(
+  run: PullRun,
+  { tables, follow, dryRun }: PullOptions,
+): Promise<PullReport> {
   const { store, cluster, work, url, clusterId } = run;
   const { server } = store;
   const names = [...new Set(tables?.map(canonicalTableName) ?? (await cluster.admin.listTables()))];
@@ -98,7 +109,9 @@ async function pullFrom(run: PullRun, { tables, follow }: PullOptions): Promise<
   // Without its peer, the cluster has not queued the edits of the rows that were copied.
   const mayResume = following === null || (await hasOwnPeer(run, following));
   const pulls = names.map((name) => new TablePull(run, name));
-  for (const pull of pulls) await pull.check(mayResume);
+  const plan = [];
+  for (const pull of pulls) plan.push({ table: pull.name, action: await pull.check(mayResume) });
+  if (dryRun === true) return { tables: [], peer: null, plan };
   // The new peer would make the positions of a pull without one look resumable.
   if (!mayResume) await removePositions(server, names);
   const pulled: PulledTable[] = [];
@@ -114,5 +127,10 @@ async function pullFrom(run: PullRun, { tables, follow }: PullOptions): Promise<
   };
   await (following === null ? copyAll() : asPeer(run, following, copyAll));
   await removePositions(server, names);
-  return { tables: pulled, peer: following?.peer ?? null };
+  const { localWrites } = run.targets;
+  return {
+    tables: pulled,
+    peer: following?.peer ?? null,
+    ...(localWrites.length > 0 && { localWrites }),
+  };
 }

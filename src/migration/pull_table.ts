@@ -16,6 +16,8 @@ import { checkCluster, sampleRegions } from './identity.ts';
 import type { RegionSample } from './identity.ts';
 import type { LocalStore } from './local_store.ts';
 import { whyUnreplicated } from './peer.ts';
+import { planPull } from './pull_plan.ts';
+import type { PullAction, PullFacts } from './pull_plan.ts';
 import { fingerprint, readPosition, savePosition } from './pull_position.ts';
 import type { PullTargets } from './pull_targets.ts';
 import { nameOf, readPushState } from './push_state.ts';
@@ -60,8 +62,8 @@ export class TablePull {
     return this.#passes !== null;
   }
 
-  /** Changes nothing. Throws MigrationException if the table cannot be pulled. */
-  async check(mayResume: boolean): Promise<void> {
+  /** Returns what `copy` would do, and changes nothing. Throws MigrationException for a refusal. */
+  async check(mayResume: boolean): Promise<PullAction> {
     const { store, clusterId, replace, isFollowing } = this.#run;
     const { server } = store;
     await this.#readSource();
@@ -72,16 +74,15 @@ export class TablePull {
       this.#refuse('it follows a cluster. Run cellar pull --unfollow first');
     }
     const position = mayResume && !replace ? readPosition(server, this.#request()) : null;
-    if (position === null) return this.#checkLocal();
+    if (position === null) return this.#plan('none');
     this.#of = fingerprint(server, this.#request());
     const { origin, passes } = position;
     const { isSameTable } = await sampleRegions(this.#run.cluster, this.name, origin?.regions);
-    if (isSameTable && origin?.clusterId === clusterId) this.#passes = [...passes];
-    else if (!(await this.#isLocalRedundant())) {
-      this.#refuse(
-        'the table on the cluster is not known to be the one that an earlier pull began to copy, and it lacks cells of that copy. Give --replace to copy it from the start',
-      );
+    if (isSameTable && origin?.clusterId === clusterId) {
+      this.#passes = [...passes];
+      return this.#plan('resumable');
     }
+    return this.#plan((await this.#isLocalRedundant()) ? 'redundant' : 'orphaned');
   }
 
   /**
@@ -123,14 +124,13 @@ export class TablePull {
     parseTable(specOf(localSchemaOf(this.#source)));
   }
 
-  /** Throws MigrationException unless the local table is the pull's own, or may be emptied. */
-  async #checkLocal(): Promise<void> {
+  /** Looks at the local table and returns the action. Throws MigrationException for a refusal. */
+  async #plan(earlier: PullFacts['earlier']): Promise<PullAction> {
     const { store, replace } = this.#run;
-    if (this.#of !== null) return this.#checkOwn();
-    if (replace || !(await isOccupied(store, this.name))) return;
-    this.#refuse(
-      'it is in use in this store. Give --replace to take a snapshot of it and empty it',
-    );
+    const vacant = (await store.admin.tableExists(this.name)) ? 'empty' : 'absent';
+    const local = (await isOccupied(store, this.name)) ? 'occupied' : vacant;
+    const action = planPull({ local, earlier, replace });
+    return typeof action === 'string' ? action : this.#refuse(action.refusal);
   }
 
   #checkOwn(): void {
@@ -152,7 +152,8 @@ export class TablePull {
     const { server } = store;
     // Both sides may have changed while earlier tables were copied.
     await this.#checkCluster();
-    await this.#checkLocal();
+    if (this.#of === null) await this.#plan('none');
+    else this.#checkOwn();
     await this.#readSource();
     await targets.prepare(this.#source);
     this.#of = fingerprint(server, this.#request());
@@ -204,6 +205,7 @@ export class TablePull {
     const { server, service } = this.#run.store;
     this.#checkOwn();
     const { id } = server.catalog.get(this.name);
+    await this.#run.targets.keepEndangered(this.name, cells);
     for (let from = 0, to = 1; from < cells.length; to++) {
       const { row } = cells[from]!;
       if (to < cells.length && equalBytes(cells[to]!.row, row)) continue;

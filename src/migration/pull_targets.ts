@@ -1,19 +1,20 @@
 /** The local tables that one run of a pull creates or empties, and the way back to what it found. */
-import { crc32c } from '../cell/index.ts';
+import { crc32c, equalBytes, joinHalves } from '../cell/index.ts';
 import { parseTableName } from '../model/index.ts';
-import type { Cell, TableDescription } from '../model/index.ts';
+import type { Cell, ScanOptions, TableDescription } from '../model/index.ts';
+import { cellsIn, readAsOf, withoutCells } from './compare.ts';
 import { EVERY_VERSION } from './copy.ts';
 import { MigrationException } from './errors.ts';
 import type { LocalStore } from './local_store.ts';
 import { rememberPosition, removePositions } from './pull_position.ts';
-import { dropIfPresent, isOccupied, localSchemaOf, prepareEmpty } from './schemas.ts';
-import { snapshotBeforeEmptying } from './schemas.ts';
+import { endangeredBy, removeCells, snapshotBeforeReplacing } from './removal.ts';
+import { localSchemaOf, prepareEmpty } from './schemas.ts';
 
 interface Change {
   /** Null if there was no table. */
   readonly found: (TableDescription & { readonly id: number }) | null;
   /** Null if the table held no cells. */
-  readonly snapshot: string | null;
+  snapshot: string | null;
   /** A table that an earlier pull left incomplete must still be listed as such after an undo. */
   readonly restorePosition: () => Promise<void>;
   /** The table that the run has left under the name. Any other is not the run's to undo. */
@@ -23,6 +24,10 @@ interface Change {
 }
 
 export class PullTargets {
+  /** The snapshots in which the run has kept what local writers wrote meanwhile. */
+  readonly localWrites: string[] = [];
+  /** By table: a TSO whose state the last of those snapshots has. */
+  readonly #keptTsos = new Map<string, bigint>();
   readonly #store: LocalStore;
   readonly #changes = new Map<string, Change>();
   readonly #namespaces: string[] = [];
@@ -39,14 +44,21 @@ export class PullTargets {
     const store = this.#store;
     const { name } = source;
     const change = this.#changes.get(name) ?? (await this.#record(name));
-    if (await this.#hasLocalWrites(name, change)) {
+    const isFirst = change.written === null;
+    const isOwn = isFirst ? () => false : await this.#proveOwn(name, change);
+    if (!isFirst && !isOwn()) {
       throw new MigrationException(
         `cannot pull table ${name}: its copy must begin again, and the local table has changed during the pull. Stop the local writers, and pull it again`,
       );
     }
-    change.written = null;
+    const truncate = (): Promise<void> =>
+      removeCells(store, name, {
+        isOwn,
+        onSnapshot: (kept) => (isFirst ? (change.snapshot = kept) : this.localWrites.push(kept)),
+        remove: () => store.admin.truncateTable(name),
+      });
     try {
-      await prepareEmpty(store, localSchemaOf(source), source.splits);
+      await prepareEmpty(store, localSchemaOf(source), source.splits, truncate);
       change.written = 0;
     } finally {
       change.id = store.server.catalog.find(name)?.id;
@@ -59,15 +71,43 @@ export class PullTargets {
     if (change?.written != null) change.written = cells.reduce(addToChecksum, change.written);
   }
 
-  /** Errs towards true: for a disabled table, and if a flush has dropped surplus versions. */
-  async #hasLocalWrites(name: string, { written }: Change): Promise<boolean> {
-    if (written === null) return false;
-    if (!(await this.#store.admin.isEnabled(name))) return true;
+  /** Takes a snapshot if `incoming`, in row order, may replace a local cell that none has yet. */
+  async keepEndangered(name: string, incoming: readonly Cell[]): Promise<void> {
+    const store = this.#store;
+    const table = store.table(name);
+    let endangered;
+    for await (const result of table.scan(scanAround(incoming))) {
+      const cells = (endangered ??= endangeredBy(incoming))(result.cells);
+      if (cells.length === 0) continue;
+      const keptTso = this.#keptTsos.get(name);
+      const kept = keptTso === undefined ? [] : await readAsOf(table, [result.row], keptTso);
+      if (withoutCells(cells, cellsIn(kept)).length === 0) continue;
+      this.#keptTsos.set(name, await store.tso());
+      this.localWrites.push(await snapshotBeforeReplacing(store, name));
+      return;
+    }
+  }
+
+  /**
+   * Reads the table, and returns a function that says whether it still has only the cells that the
+   * run wrote. It errs towards false: for a disabled table, and if a flush has dropped versions.
+   */
+  async #proveOwn(name: string, { written }: Change): Promise<() => boolean> {
+    const { catalog } = this.#store.server;
+    if (!catalog.get(name).enabled) return () => false;
+    const lastWrite = (): bigint =>
+      catalog
+        .get(name)
+        .regions.map(({ newestHigh, newestLow }) => joinHalves(newestHigh, newestLow))
+        .reduce((a, b) => (a > b ? a : b));
+    const before = lastWrite();
+    // A write that is applied and not yet visible would escape both the scan and `lastWrite`.
+    await this.#store.server.sync();
     let found = 0;
     for await (const { cells } of this.#store.table(name).scan({ ...EVERY_VERSION, raw: true })) {
       found = cells.reduce(addToChecksum, found);
     }
-    return found !== written;
+    return () => found === (written ?? 0) && lastWrite() <= before;
   }
 
   async #record(name: string): Promise<Change> {
@@ -76,10 +116,9 @@ export class PullTargets {
     if (!(await store.admin.listNamespaces()).includes(namespace)) this.#namespaces.push(namespace);
     const id = store.server.catalog.find(name)?.id;
     const found = id === undefined ? null : { ...(await store.admin.describeTable(name)), id };
-    const isUsed = await isOccupied(store, name);
     const change = {
       found,
-      snapshot: isUsed ? await snapshotBeforeEmptying(store, name) : null,
+      snapshot: null,
       restorePosition: rememberPosition(store.server, name),
       id,
       written: null,
@@ -93,53 +132,69 @@ export class PullTargets {
     return this.#changes.get(table)?.snapshot ?? null;
   }
 
-  /**
-   * Puts back what the run found, and returns the snapshots in which it has kept local writes. Logs
-   * a failure, because the caller has an error to report.
-   */
-  async undo(): Promise<string[]> {
+  /** Puts back what the run found. Logs a failure, because the caller has an error to report. */
+  async undo(): Promise<void> {
     const { admin, server } = this.#store;
-    const kept: string[] = [];
     const attempt = (fields: object, step: Promise<void>): Promise<void> =>
       step.catch((err: unknown) => {
         server.logger.error({ ...fields, err }, 'failed to undo a pull');
       });
     for (const [table, change] of this.#changes) {
-      await attempt({ table, snapshot: change.snapshot }, this.#undo(table, change, kept));
+      await attempt({ table, snapshot: change.snapshot }, this.#undo(table, change));
     }
     for (const namespace of this.#namespaces) {
       await attempt({ namespace }, admin.dropNamespace(namespace));
     }
-    return kept;
   }
 
-  async #undo(name: string, change: Change, kept: string[]): Promise<void> {
-    const { server } = this.#store;
-    if (server.catalog.find(name)?.id !== change.id) return;
-    if (await this.#hasLocalWrites(name, change)) {
-      kept.push(await snapshotBeforeEmptying(this.#store, name));
+  async #undo(name: string, change: Change): Promise<void> {
+    const { server, admin } = this.#store;
+    const { id, found, snapshot, written } = change;
+    if (id === undefined || server.catalog.find(name)?.id !== id) return;
+    // Otherwise the run failed before it had changed the table.
+    if (id !== found?.id || written !== null) {
+      await removeCells(this.#store, name, {
+        isOwn: await this.#proveOwn(name, change),
+        onSnapshot: (kept) => this.localWrites.push(kept),
+        remove: async () => {
+          await removePositions(server, [name]);
+          await this.#restoreTable(name, change);
+        },
+      });
+      await change.restorePosition();
     }
-    await removePositions(server, [name]);
-    await this.#restoreTable(name, change);
-    await change.restorePosition();
+    if (snapshot !== null) await admin.deleteSnapshot(snapshot);
   }
 
-  async #restoreTable(name: string, { found, snapshot, id }: Change): Promise<void> {
+  /** Puts what the run found in place of the disabled table. */
+  async #restoreTable(name: string, { found, snapshot }: Change): Promise<void> {
     const { admin, service } = this.#store;
-    if (found === null) return dropIfPresent(this.#store, name);
+    if (found === null) return admin.dropTable(name);
     if (snapshot === null) {
       const { attributes, configuration, families } = found;
       await admin.truncateTable(name);
       return service.schema.redescribe(name, () => ({ name, attributes, configuration, families }));
     }
-    // With the same id, the truncation itself was refused.
-    if (id !== found.id) {
-      await admin.disableTable(name);
-      await admin.restoreSnapshot(snapshot);
-      if (found.enabled) await admin.enableTable(name);
-    }
-    await admin.deleteSnapshot(snapshot);
+    await admin.restoreSnapshot(snapshot);
+    if (found.enabled) await admin.enableTable(name);
   }
+}
+
+/** Returns a scan of the rows that a batch spans. A local table mostly has none of them yet. */
+function scanAround(cells: readonly Cell[]): ScanOptions {
+  const [first, last] = [cells[0]!, cells.at(-1)!];
+  const rows = { ...EVERY_VERSION, start: first.row, stop: last.row, stopInclusive: true };
+  const isInFamily = equalBytes(first.row, last.row) && first.family === last.family;
+  if (!isInFamily || first.qualifier.length === 0) return rows;
+  // A wide row takes many batches, each of which would otherwise read all of it again.
+  const filter = {
+    type: 'ColumnRangeFilter',
+    min: first.qualifier,
+    minInclusive: true,
+    max: last.qualifier,
+    maxInclusive: true,
+  } as const;
+  return { ...rows, families: [first.family], filter };
 }
 
 /** The sum does not depend on the order of the cells. */

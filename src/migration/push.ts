@@ -11,8 +11,8 @@ import { MigrationException } from './errors.ts';
 import { exclusively } from './exclusive.ts';
 import type { LocalStore } from './local_store.ts';
 import { Mirror } from './mirror.ts';
-import { checkLocalTables, planTables, wantedTables } from './push_plan.ts';
-import type { PushAction } from './push_plan.ts';
+import { checkLocalTables, previewPush, wantedTables } from './push_plan.ts';
+import type { PlannedPush } from './push_plan.ts';
 import { nameOf, newPushState, readPushState, removePushState } from './push_state.ts';
 import type { PushState, PushedTable } from './push_state.ts';
 import { PushTargets } from './push_targets.ts';
@@ -63,7 +63,7 @@ export interface PushReport extends PushStatus {
   readonly gaps: number;
   readonly recopied: readonly string[];
   /** Only in a dry run: what the push would do to each table on the cluster. */
-  readonly plan?: readonly { readonly table: string; readonly action: PushAction }[];
+  readonly plan?: readonly PlannedPush[];
 }
 
 /**
@@ -86,16 +86,13 @@ export async function pushStore(
     return withCluster(store, { url, options: options.connection }, work, async (cluster) => {
       const run = { store, cluster, state, work, wanted, replace: options.replace === true };
       const targets = await PushTargets.of(run);
-      const mirror = new Mirror(run, targets);
+      using mirror = new Mirror(run, targets);
       const report = (): PushReport => ({
         ...statusOf(state, wantedTables(run)),
         ...mirror.counts,
         recopied: [...mirror.recopied],
       });
-      if (options.dryRun === true) {
-        const steps = await planTables(run, targets, store.server.readPoint.appliedTso);
-        return { ...report(), plan: steps.map(({ name, action }) => ({ table: name, action })) };
-      }
+      if (options.dryRun === true) return { ...report(), plan: await previewPush(run, targets) };
       if (hasWork) await move(run, mirror, options);
       for (const table of wantedTables(run)) await targets.handOver(table);
       // Every table may have been dropped meanwhile.

@@ -93,6 +93,25 @@ export async function planTables(run: PushRun, targets: PushTargets, tso: bigint
   return steps;
 }
 
+/** One line of a dry run. */
+export interface PlannedPush {
+  readonly table: string;
+  readonly action: PushAction;
+  /** Present if the push's own table has cells that it cannot prove to have sent. */
+  readonly hasForeignCells?: true;
+}
+
+/** Returns what a push would do now. It reads the push's own tables whole. Throws as `planTables`. */
+export async function previewPush(run: PushRun, targets: PushTargets): Promise<PlannedPush[]> {
+  const steps = await planTables(run, targets, run.store.server.readPoint.appliedTso);
+  const plan: PlannedPush[] = [];
+  for (const { name, action, target, pushed } of steps) {
+    const isMixed = target.kind === 'own' && !(await targets.holdsOnlyPushedCells(pushed!));
+    plan.push({ table: name, action, ...(isMixed && { hasForeignCells: true }) });
+  }
+  return plan;
+}
+
 function chooseAction({ source, pushed, target }: Omit<Step, 'action'>): PushAction {
   if (source === undefined) return mayDrop(target) ? 'drop' : 'leave';
   switch (target.kind) {

@@ -7,20 +7,22 @@
  * truncation; once splits have replaced them all, its cells do.
  */
 import type { Work } from '../work/index.ts';
-import type { ClusterConnection } from '../client/index.ts';
+import type { ClusterConnection, RawCell } from '../client/index.ts';
 import { SnapshotTooOld } from '../model/index.ts';
 import type { Result, TableSchema } from '../model/index.ts';
 import { optionalCodecsOf, tryCodec } from './codec_probe.ts';
-import { firstDifference, isRedundant } from './compare.ts';
+import { forCleanup } from './cluster_link.ts';
+import { ROWS_PER_GET, cellsIn, firstDifference, isRedundant } from './compare.ts';
+import { readAsOf, rowsOf, withoutCells } from './compare.ts';
 import { EVERY_VERSION } from './copy.ts';
 import { MigrationException } from './errors.ts';
 import { checkCluster, sampleRegions } from './identity.ts';
 import type { RegionSample } from './identity.ts';
 import type { LocalStore } from './local_store.ts';
-import { nameOf } from './push_state.ts';
+import { nameOf, savePushState } from './push_state.ts';
 import type { PushState, PushedTable } from './push_state.ts';
-import { OWNER, dropIfPresent, familyNames, isOccupied, prepareEmpty } from './schemas.ts';
-import { snapshotBeforeEmptying, specOf } from './schemas.ts';
+import { endangeredBy, removeCells, snapshotBeforeReplacing } from './removal.ts';
+import { OWNER, familyNames, isOccupied, prepareEmpty, specOf } from './schemas.ts';
 
 /** One run of the command. */
 export interface PushRun {
@@ -43,6 +45,12 @@ export type Target =
       readonly regions: RegionSample;
       readonly families: readonly string[];
     };
+
+/** The states of a local table from which the cells of the cluster's table were sent. */
+export interface SentStates extends Pick<PushedTable, 'source' | 'tso'> {
+  /** The position before a gap in the feed. The cluster still has cells that the gap has removed. */
+  readonly beforeGapTso?: bigint | undefined;
+}
 
 export const mayDrop = ({ kind, isMarked }: Target): boolean =>
   kind === 'own' || (kind === 'empty' && isMarked);
@@ -82,7 +90,7 @@ export class PushTargets {
     if (!(await isOccupied(cluster, name))) return { kind: 'empty', isMarked };
     // A state of version 1 has no regions, so the table's content is its only proof.
     const isProvable = isReadable && (isSplit || earlier === null);
-    return isProvable && (await this.#holdsOnlyPushedCells(pushed))
+    return isProvable && (await this.holdsOnlyPushedCells(pushed))
       ? own
       : { kind: 'foreign', isMarked };
   }
@@ -102,22 +110,26 @@ export class PushTargets {
   }
 
   /** Returns whether the local table has, or had when it was pushed, every cell of the cluster's. */
-  async #holdsOnlyPushedCells(pushed: PushedTable): Promise<boolean> {
-    const { store, cluster, work } = this.#run;
-    const name = nameOf(pushed);
-    const isAlive = store.server.catalog.find(name)?.id === pushed.source.id;
-    const read = async (rows: Uint8Array[]): Promise<(Result | null)[]> => [
-      ...(await store.table(name).getMany(rows, { versions: Infinity, asOf: pushed.tso })),
-      // The feed may have been sent beyond the saved position.
-      ...(isAlive ? await store.table(name).getMany(rows, { versions: Infinity }) : []),
-    ];
+  async holdsOnlyPushedCells(sent: SentStates): Promise<boolean> {
+    const { cluster, work } = this.#run;
+    const name = nameOf(sent);
+    if (!(await cluster.admin.isEnabled(name))) return false;
     work.begin(`checking ${name}`);
-    try {
-      return await isRedundant(cluster.table(name).scan(EVERY_VERSION), read, work);
-    } catch (error) {
-      if (error instanceof SnapshotTooOld) return false;
-      throw error;
-    }
+    const scanner = cluster.table(name).scan(EVERY_VERSION);
+    return isRedundant(scanner, (rows) => this.#readSent(sent, rows), work);
+  }
+
+  async #readSent(sent: SentStates, rows: Uint8Array[]): Promise<(Result | null)[]> {
+    const { store } = this.#run;
+    const { source, tso, beforeGapTso } = sent;
+    const table = store.table(nameOf(sent));
+    const isAlive = store.server.catalog.find(nameOf(sent))?.id === source.id;
+    return [
+      ...(await readAsOf(table, rows, tso)),
+      ...(beforeGapTso === undefined ? [] : await readAsOf(table, rows, beforeGapTso)),
+      // The feed may have been sent beyond the saved position.
+      ...(isAlive ? await table.getMany(rows, { versions: Infinity }) : []),
+    ];
   }
 
   /** Throws MigrationException if the cluster lacks a codec of the table. */
@@ -143,36 +155,83 @@ export class PushTargets {
   }
 
   /**
-   * Leaves an empty table that is the push's own. `save` records a snapshot's name before the table
-   * is emptied. Throws MigrationException for a foreign table, unless it may be replaced.
+   * Leaves an empty table that is the push's own. `sent` describes the copy that it has now. Throws
+   * MigrationException for a foreign table, unless it may be replaced.
    */
   async prepare(
     pushed: PushedTable,
     splits: readonly Uint8Array[],
-    save: () => Promise<void>,
+    sent: SentStates,
   ): Promise<void> {
     const { cluster, state, replace } = this.#run;
     const name = nameOf(pushed);
-    if ((await this.inspect(name, pushed)).kind === 'foreign') {
-      if (!replace) throw inUse([name], state);
-      state.snapshots.push(await snapshotBeforeEmptying(cluster, name));
-      await save();
-    }
-    await prepareEmpty(cluster, this.#marked(pushed.source.schema), splits);
+    const { kind } = await this.inspect(name, pushed);
+    if (kind === 'foreign' && !replace) throw inUse([name], state);
+    await prepareEmpty(cluster, this.#marked(pushed.source.schema), splits, () =>
+      this.#removeCells(name, kind === 'own' ? sent : null, 'truncateTable'),
+    );
     pushed.regions = (await sampleRegions(cluster, name)).regions;
   }
 
+  /** `sent` is null for a table that is not the push's own, which always gets a snapshot. */
+  async #removeCells(
+    name: string,
+    sent: SentStates | null,
+    how: 'truncateTable' | 'dropTable',
+  ): Promise<void> {
+    const { cluster } = this.#run;
+    // Ctrl-C must leave the table neither disabled nor READONLY.
+    const { admin } = forCleanup(cluster);
+    const unfence = async (): Promise<void> => {
+      if (sent !== null) await admin.alterTable({ name, READONLY: null });
+    };
+    const wasEnabled = await cluster.admin.isEnabled(name);
+    try {
+      // The proof is a long scan, which would miss a write to a row that it has passed.
+      if (sent !== null) await cluster.admin.alterTable({ name, READONLY: true });
+      const isProved = sent !== null && (await this.holdsOnlyPushedCells(sent));
+      await removeCells(cluster, name, {
+        // A snapshot would pass READONLY on to its clones.
+        isOwn: () => unfence().then(() => isProved),
+        onSnapshot: (snapshot) => this.#record(snapshot),
+        remove: () => cluster.admin[how](name),
+      });
+    } catch (error) {
+      const undo = async (): Promise<void> => {
+        await unfence();
+        if (wasEnabled && !(await admin.isEnabled(name))) await admin.enableTable(name);
+      };
+      // The caller needs the first error, and the next run prepares the table again.
+      await undo().catch(() => undefined);
+      throw error;
+    }
+  }
+
   /**
-   * Takes a snapshot of the push's own table if it has a cell that the local one lacks, so that
-   * emptying or dropping it loses nobody's write. A disabled table cannot be read, and gets one too.
+   * Takes a snapshot if the feed's `incoming` cells may overwrite or delete one that the push did not
+   * send, and returns whether it took one. No later comparison could find that cell.
    */
-  async keepForeignCells(pushed: PushedTable, save: () => Promise<void>): Promise<void> {
-    const { cluster, state } = this.#run;
-    const name = nameOf(pushed);
-    if ((await this.inspect(name, pushed)).kind !== 'own') return;
-    if ((await cluster.admin.isEnabled(name)) && (await this.#holdsOnlyPushedCells(pushed))) return;
-    state.snapshots.push(await snapshotBeforeEmptying(cluster, name));
-    await save();
+  async keepEndangered(sent: SentStates, incoming: readonly RawCell[]): Promise<boolean> {
+    const { cluster } = this.#run;
+    const name = nameOf(sent);
+    const [rows, endangered] = [rowsOf(incoming), endangeredBy(incoming)];
+    for (let at = 0; at < rows.length; at += ROWS_PER_GET) {
+      const some = rows.slice(at, at + ROWS_PER_GET);
+      const there = await cluster.table(name).getMany(some, { versions: Infinity });
+      const cells = endangered(cellsIn(there));
+      if (cells.length === 0) continue;
+      const own = cellsIn(await this.#readSent(sent, rowsOf(cells)));
+      if (withoutCells(cells, own).length === 0) continue;
+      await this.#record(await snapshotBeforeReplacing(cluster, name));
+      return true;
+    }
+    return false;
+  }
+
+  #record(snapshot: string): Promise<void> {
+    const { store, state } = this.#run;
+    state.snapshots.push(snapshot);
+    return savePushState(store.server, state);
   }
 
   /** Gives the schema to a table that `inspect` has just found to be the push's own. */
@@ -185,9 +244,9 @@ export class PushTargets {
   }
 
   /** Drops the table if it is the push's own. */
-  async drop(pushed: PushedTable): Promise<void> {
+  async drop(pushed: PushedTable, sent: SentStates): Promise<void> {
     const name = nameOf(pushed);
-    if (mayDrop(await this.inspect(name, pushed))) await dropIfPresent(this.#run.cluster, name);
+    if (mayDrop(await this.inspect(name, pushed))) await this.#removeCells(name, sent, 'dropTable');
   }
 
   /**

@@ -44,13 +44,14 @@ export async function isOccupied(db: PortableConnection, name: string): Promise<
 }
 
 /**
- * Leaves an empty, enabled table with the families of `schema`. An existing table loses its cells
- * and other families, and keeps its splits. Repeating it after a crash is safe.
+ * Leaves an empty, enabled table with the families of `schema`. An existing table loses its other
+ * families and keeps its splits; if it has cells, `truncate` is called. Repeating it is safe.
  */
 export async function prepareEmpty(
   db: PortableConnection,
   schema: TableSchema,
   splits: readonly Uint8Array[],
+  truncate: () => Promise<void>,
 ): Promise<void> {
   const { admin } = db;
   const { name } = schema;
@@ -61,24 +62,11 @@ export async function prepareEmpty(
     const keys = splits.filter((key) => key.length > 0);
     return admin.createTable(keys.length === 0 ? spec : { ...spec, SPLITS: keys });
   }
-  if (await isOccupied(db, name)) await admin.truncateTable(name);
+  if (await isOccupied(db, name)) await truncate();
   const surplus = (await admin.describeTable(name)).families
     .filter((family) => !schema.families.some((wanted) => wanted.name === family.name))
     .map((family) => ({ name: family.name, METHOD: 'delete' }));
   await admin.alterTable({ ...spec, families: [...spec.families!, ...surplus] });
-}
-
-/** Takes a snapshot of a table that is about to be emptied, and returns its name. */
-export async function snapshotBeforeEmptying(
-  { admin }: PortableConnection,
-  table: string,
-): Promise<string> {
-  const taken = new Set((await admin.listSnapshots()).map(({ name }) => name));
-  const nameAt = (count: number): string => `${table.replace(':', '.')}-replaced-${count}`;
-  let count = 1;
-  while (taken.has(nameAt(count))) count++;
-  await admin.snapshot(nameAt(count), table);
-  return nameAt(count);
 }
 
 /** Drops the table, if it exists. */

@@ -28,13 +28,14 @@ export interface MigrationResults {
 const COPYING = {
   tables: 'object',
   replace: 'boolean',
+  dryRun: 'boolean',
   bytesPerSecondMax: 'number',
   connection: 'object',
 };
 
 /** For each task, the type of each of its options. */
 const OPTIONS: Readonly<Record<MigrationTask['task'], Readonly<Record<string, string>>>> = {
-  push: { ...COPYING, cutover: 'boolean', dryRun: 'boolean', transactionWaitMs: 'number' },
+  push: { ...COPYING, cutover: 'boolean', transactionWaitMs: 'number' },
   'push-status': {},
   'push-cancel': {},
   pull: { ...COPYING, range: 'object', follow: 'string' },

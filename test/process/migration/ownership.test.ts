@@ -62,7 +62,64 @@ function afterFirst<T extends object>(owner: T, method: keyof T, event: () => Pr
   });
 }
 
+/** Returns the cells of row `theirs` in a snapshot, whose clone must take writes. */
+async function theirsIn(db: PortableConnection, snapshot: string | undefined) {
+  await db.admin.cloneSnapshot(snapshot!, `${snapshot}clone`);
+  await db.table(`${snapshot}clone`).put('writable', { 'f:a': '' });
+  return dump(db.table(`${snapshot}clone`), { prefix: 'theirs' });
+}
+
 describe('push', TIMEOUT, () => {
+  test.each(['a gap', 'a put', 'a delete'])(
+    "keeps another's cell that %s replaces",
+    async (how) => {
+      await using s = await sides();
+      await create(s.store, s.name);
+      await pushStore(s.store, s.url, NO_CUTOVER);
+      const table = s.store.table(s.name);
+      await table.put('r0', { 'f:a': 'over a cell of its own' });
+      await table.delete('r1');
+      expect((await pushStore(s.store, s.url, NO_CUTOVER)).snapshots).toEqual([]);
+      await putTheirs(s.cluster, s.name);
+      if (how === 'a gap') await table.put('later', { 'f:a': '2' }, { durability: 'SKIP_WAL' });
+      else await (how === 'a put' ? table.put('theirs', { 'f:a': '2' }) : table.delete('theirs'));
+      const { plan } = await pushStore(s.store, s.url, { dryRun: true });
+      expect(plan).toMatchObject([{ hasForeignCells: true }]);
+      const { snapshots } = await pushStore(s.store, s.url);
+      expect(snapshots).toHaveLength(1);
+      expect(await theirsIn(s.cluster, snapshots[0])).toEqual(THEIRS);
+    },
+  );
+
+  test('keeps a cell that arrives while an earlier table is copied again', async () => {
+    await using s = await sides();
+    const [a, b] = [`${s.name}a`, `${s.name}b`];
+    for (const name of [a, b]) await create(s.store, name);
+    await pushStore(s.store, s.url, NO_CUTOVER);
+    for (const name of [a, b]) await s.store.admin.truncateTable(name);
+    await fill(s.store.table(a), 1);
+    using _event = afterFirst(HBaseTable.prototype, 'writeCells', () => putTheirs(s.cluster, b));
+    const { snapshots } = await pushStore(s.store, s.url);
+    expect(await theirsIn(s.cluster, snapshots[0])).toEqual(THEIRS);
+  });
+
+  test('lets no write in behind its proof, and leaves the table writable at Ctrl-C', async () => {
+    await using s = await sides();
+    await create(s.store, s.name);
+    await pushStore(s.store, s.url, NO_CUTOVER);
+    await s.store.admin.truncateTable(s.name);
+    let refusal: unknown;
+    using _event = afterFirst(HBaseAdmin.prototype, 'alterTable', async () => {
+      refusal = await putTheirs(s.cluster, s.name).catch(String);
+    });
+    const stopped = pushStore(s.store, s.url, { isStopped: () => refusal !== undefined });
+    await expect(stopped).rejects.toThrow('interrupted');
+    expect(refusal).toContain('read only');
+    await putTheirs(s.cluster, s.name);
+    const { snapshots } = await pushStore(s.store, s.url);
+    expect(await theirsIn(s.cluster, snapshots[0])).toEqual(THEIRS);
+  });
+
   test.each(Object.entries(REPLACEMENTS))(
     'spares a table that was %s there',
     async (_, replace) => {
@@ -283,6 +340,33 @@ describe('push', TIMEOUT, () => {
 });
 
 describe('pull', TIMEOUT, () => {
+  test('keeps a local write that a pulled cell overwrites', async () => {
+    await using s = await sides();
+    await create(s.cluster, s.name);
+    await s.cluster.table(s.name).put('theirs', { 'f:a': 'newer' });
+    using _event = afterFirst(s.store.admin, 'createTable', () => putTheirs(s.store, s.name));
+    const { localWrites } = await pullTables(s.store, s.url, { tables: [s.name] });
+    expect(await theirsIn(s.store, localWrites![0])).toEqual(THEIRS);
+  });
+
+  test.each(['replaces', 'undoes'])('keeps the last write to a table that it %s', async (how) => {
+    await using s = await sides();
+    await create(s.cluster, s.name);
+    if (how === 'replaces') await create(s.store, s.name);
+    const disable = s.store.admin.disableTable.bind(s.store.admin);
+    using _event = vi.spyOn(s.store.admin, 'disableTable').mockImplementationOnce(async (name) => {
+      await putTheirs(s.store, name);
+      await disable(name);
+    });
+    const options = { tables: [s.name], replace: true };
+    if (how === 'replaces') await pullTables(s.store, s.url, options);
+    else
+      await expect(pullTables(s.store, s.url, { ...options, ...stopEarly() })).rejects.toThrow(
+        'kept in',
+      );
+    expect(await theirsIn(s.store, `${s.name}-replaced-1`)).toEqual(THEIRS);
+  });
+
   test.each(Object.entries(REPLACEMENTS))('does not resume from a table %s', async (_, replace) => {
     await using s = await sides();
     const tables = [s.name];

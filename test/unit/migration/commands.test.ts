@@ -32,6 +32,8 @@ describe('cellar push and pull', TIMEOUT, () => {
       stderr: expect.stringContaining('--cancel'),
     });
     expect((await run('push --cancel')).stdout).toContain('1 table(s) take writes again');
+    expect((await run(`${pull} --dry-run`)).stdout).toContain('would be emptied after a snapshot');
+    expect(await table.count()).toBe(21);
     expect((await run(pull)).stdout).toBe(
       `Pulled 11 cell(s) of ${s.name}\nSnapshot ${s.name}-replaced-1 has the table as it was\n`,
     );
@@ -40,7 +42,7 @@ describe('cellar push and pull', TIMEOUT, () => {
     expect((await run('pull --unfollow')).stdout).toBe('This store follows no cluster\n');
   });
 
-  test('a pull that fails before its first table leaves no new store', async () => {
+  test('a pull that fails before its first table, or a dry run, leaves no new store', async () => {
     await using s = await sides();
     const cli = new CliHarness(open);
     const { fs } = cli.env;
@@ -50,6 +52,9 @@ describe('cellar push and pull', TIMEOUT, () => {
       const ran = await cli.run(words(`pull ${s.url} --tables ${s.name} --data ${folder}`));
       expect(ran).toMatchObject({ status: 1, stderr: expect.stringContaining(s.name) });
     }
+    await s.cluster.admin.createTable({ name: s.name, families: ['f'] });
+    const tried = await cli.run(words(`pull ${s.url} --tables ${s.name} --data absent --dry-run`));
+    expect(tried.stdout).toContain('would be created');
     expect(await fs.stat('absent')).toBe(null);
     expect(await fs.list('empty')).toEqual([]);
     expect(await fs.list('old')).toContain('manifest');

@@ -1,13 +1,20 @@
 /** `cellar pull`: copies tables of an HBase cluster into the store, and follows them. */
 import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../../../cell/index.ts';
-import type { PeerOptions, PeerStatus, PullStatus } from '../../../migration/index.ts';
+import type {
+  PeerOptions,
+  PeerStatus,
+  PullAction,
+  PullReport,
+  PullStatus,
+} from '../../../migration/index.ts';
 import { UsageError } from '../../runtime/context.ts';
 import type { CliContext } from '../../runtime/context.ts';
 import { PEERS_HELP, addMigrationOptions, clusterOptionsOf } from './options.ts';
 import { copyOptionsOf, storeFlagsOf } from './options.ts';
 import type { MigrationFlags } from './options.ts';
 import type { Printer } from '../../runtime/output.ts';
+import { withNewStore } from '../../targets/new_store.ts';
 import { runOrAsk } from '../../targets/task.ts';
 
 const PULL_HELP = `
@@ -26,6 +33,7 @@ interface PullFlags extends MigrationFlags {
   readonly prefix?: string;
   readonly follow?: string;
   readonly unfollow?: boolean;
+  readonly dryRun?: boolean;
   readonly force?: boolean;
   readonly status?: boolean;
 }
@@ -36,13 +44,14 @@ export function addPullCommand(program: Command, context: CliContext): void {
   const follow = new Option('--follow <HOST:PORT>', 'then replicate to this address of the store');
   const unfollow = new Option('--unfollow', 'remove the replication peer; the local tables stay');
   const status = new Option('--status', 'show unfinished pulls, the lag of the peer, and stalls');
-  const copying = [...RANGE, 'follow', 'tables', 'replace'];
+  const copying = [...RANGE, 'follow', 'tables', 'replace', 'dryRun'];
   addMigrationOptions(program.command('pull [URL]'))
     .description('copy tables of an HBase cluster into the store, once or continuously')
     .option('--start <ROW>', 'first row')
     .option('--stop <ROW>', 'row to stop before')
     .option('--prefix <BYTES>', 'rows that begin with these bytes')
     .option('--replace', 'empty local tables of the same names, after a snapshot')
+    .option('--dry-run', 'list what would be created, resumed and emptied, and change nothing')
     .addOption(follow.conflicts([...RANGE]))
     .addOption(unfollow.conflicts(copying))
     .option('--force', 'with --unfollow: forget the peer without asking the cluster')
@@ -73,20 +82,49 @@ async function pull(
     if (text !== undefined) range[name] = fromStringBinary(text);
   }
   const shared = await copyOptionsOf(url, flags, context.io);
-  const options = { ...shared, range, ...(follow === undefined ? {} : { follow }) };
+  const options = {
+    ...shared,
+    range,
+    ...(follow === undefined ? {} : { follow }),
+    ...(flags.dryRun && { dryRun: true }),
+  };
   const task = { task: 'pull', url, options } as const;
   const access = { mustExist: false };
-  const report = await runOrAsk(context, storeFlagsOf(flags), task, 'pulling', access);
-  if (report === null) return;
+  const run = async (): Promise<null> => {
+    const report = await runOrAsk(context, storeFlagsOf(flags), task, 'pulling', access);
+    if (report !== null) printer.either({ ...report }, reportText(report, follow));
+    return null;
+  };
+  // A store that was created only for a dry run is removed again.
+  const isTrial = flags.dryRun === true && flags.server === undefined;
+  await (isTrial ? withNewStore(context.io.env, context.dataFolder(flags), run) : run());
+}
+
+const PLANNED: Readonly<Record<PullAction, string>> = {
+  create: 'would be created',
+  fill: 'exists and is empty; would be filled',
+  resume: 'has part of the copy; would be resumed',
+  replace: 'is in use; would be emptied after a snapshot',
+};
+
+function reportText(report: PullReport, follow: string | undefined): string {
+  const { plan, localWrites } = report;
+  if (plan !== undefined) {
+    const lines = plan.map(({ table, action }) => `${table}: ${PLANNED[action]}`);
+    return [...lines, `Dry run: ${plan.length} table(s) to pull`].join('\n');
+  }
   const lines = report.tables.map(
     ({ table, cells, isResumed, snapshot }) =>
       `Pulled ${cells} ${isResumed ? 'more ' : ''}cell(s) of ${table}` +
       (snapshot === undefined ? '' : `\nSnapshot ${snapshot} has the table as it was`),
   );
+  if (localWrites !== undefined) {
+    lines.push(`Local cells that the pull replaced are kept in snapshot ${localWrites.join(', ')}`);
+  }
   if (report.peer !== null) {
     lines.push(`Following as peer ${report.peer}: keep the store served at ${follow}`);
   }
-  printer.either({ ...report }, lines.join('\n'));
+  return lines.join('\n');
 }
 
 async function stopFollowing(

@@ -85,10 +85,15 @@ const PLANNED: Readonly<Record<PushAction, string>> = {
   leave: 'was dropped here; would be left as it is',
 };
 
+const FOREIGN_CELLS = "; it has cells that may be another writer's, which a snapshot would keep";
+
 function reportText(report: PushReport): string {
   const { copiedCells, fedCells, recopied, plan, url, cutOver } = report;
   if (plan !== undefined) {
-    const lines = plan.map(({ table, action }) => `${table}: ${PLANNED[action]}`);
+    const lines = plan.map(
+      ({ table, action, hasForeignCells }) =>
+        `${table}: ${PLANNED[action]}${hasForeignCells ? FOREIGN_CELLS : ''}`,
+    );
     const done = cutOver.filter((name) => !plan.some(({ table }) => table === name));
     lines.push(...done.map((table) => `${table}: is cut over; would be left as it is`));
     return [...lines, `Dry run: ${plan.length} table(s) to push to ${url}`].join('\n');
