@@ -49,3 +49,5 @@ export { hiddenName } from './state/catalog.ts';
 export { TransactView } from './transact/view.ts';
 export { readerStampOf } from './state/file_stamp.ts';
 export { TransactMemory } from './transact/memory.ts';
+export { recordCopies } from './admin/lineage.ts';
+export type { VacuumPlan } from './admin/vacuum_plan.ts';

@@ -71,6 +71,8 @@ export interface FileSystem {
   stat(path: string): Promise<FileStat | null>;
   /** Returns the inode number in decimal. A rename keeps it, and a copy gets another. */
   inodeOf?(path: string): Promise<string>;
+  /** Returns the bytes that this user can still write to the disk of `path`. */
+  freeBytes?(path: string): Promise<number>;
   /** The path of something that is there, without symbolic links, `.` and a slash at its end. */
   realPath(path: string): Promise<string>;
   /** Returns the path in a form that no later change of the working directory affects. */

@@ -18,6 +18,7 @@ import type {
   RestoreOptions,
   RestoreReport,
 } from '../backup/index.ts';
+import type { VacuumPlan } from '../engine/index.ts';
 import type { WorkOptions } from '../work/index.ts';
 import type {
   AsOf,
@@ -64,6 +65,7 @@ export type Task =
   | ({ readonly task: 'read'; readonly table: string } & ReadTask)
   | { readonly task: 'snapshot'; readonly action: SnapshotAction }
   | { readonly task: 'snapshot-export'; readonly snapshot: string; readonly out: string }
+  | { readonly task: 'vacuum-plan'; readonly table: string }
   /** Names the store and its backups in this folder, to limit a prune to them. */
   | { readonly task: 'backup-owner'; readonly dest: string }
   /** Backups in this folder were deleted: the log that only they needed may go. */
@@ -85,6 +87,7 @@ export interface TaskResults extends MigrationResults {
   readonly snapshot: readonly (SnapshotDescription | PortableSnapshot)[];
   readonly 'snapshot-export': readonly ExportedSnapshot[];
   readonly 'backup-owner': BackupOwner;
+  readonly 'vacuum-plan': VacuumPlan;
   readonly reconcile: null;
 }
 

@@ -19,7 +19,7 @@ import type { ReplayReport } from '../backup/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';
 import { isAbsolutePath, machineOf } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
-import { IllegalArgumentException } from '../model/index.ts';
+import { IllegalArgumentException, requireText } from '../model/index.ts';
 import type { AsOf, ExplainTarget } from '../model/index.ts';
 import { TransactionManager } from '../txn/index.ts';
 import { checkServer } from './check_task.ts';
@@ -75,6 +75,8 @@ async function run(
       return diff(connection, task, work, env);
     case 'check':
       return checkServer(server, managerOf(connection), { ...task.options, ...work });
+    case 'vacuum-plan':
+      return server.vacuum.preview(task.table);
     case 'backup-owner':
       return describeOwner(server, task.dest);
     case 'reconcile':
@@ -136,6 +138,7 @@ const KINDS: ReadonlySet<string> = new Set([
   'read',
   'snapshot',
   'snapshot-export',
+  'vacuum-plan',
   'backup-owner',
   'reconcile',
   ...MIGRATION_KINDS,
@@ -155,6 +158,7 @@ export function taskOf(value: unknown): Task {
   if (kind === 'diff') return diffOf(task!);
   if (kind === 'archive') return archiveOf(task!);
   if (kind === 'snapshot') return { task: kind, action: snapshotActionOf(task!['action']) };
+  if (kind === 'vacuum-plan') requireText('table', task!['table']);
   if (kind === 'snapshot-export' && typeof task!['snapshot'] !== 'string') {
     throw new IllegalArgumentException('snapshot must be a name');
   }

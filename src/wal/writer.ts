@@ -78,6 +78,8 @@ export class LogWriter {
   #syncedOffset = 0;
   /** The last `roomFor` also made room for a record that names the skipped commits' tables. */
   #hasRoomForSkipped = false;
+  /** The commits that have skipped the log since it was opened. */
+  skippedCount = 0;
   #openHigh = 0;
   #openLow = 0;
   #openDurability = 0;
@@ -253,6 +255,7 @@ export class LogWriter {
     this.#checkAlive();
     this.#checkTso(tsoHigh, tsoLow);
     this.#encoder.skip(tsoHigh, tsoLow);
+    this.skippedCount++;
     this.#gathering.addSkipped(tsoHigh, tsoLow);
     this.#progress.reportSoon();
   }

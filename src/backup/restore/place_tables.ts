@@ -1,9 +1,11 @@
 /** Adds built tables to the store, all in one commit. */
+import { recordCopies } from '../../engine/index.ts';
 import type { BackupHost, TableIds, TableState, TableToPlace } from '../../engine/index.ts';
 import type { Edit, FileRecord, RegionRecord, TableRecord } from '../../manifest/index.ts';
 import {
   TableExistsException,
   TsoNotCalibrated,
+  canonicalTableName,
   familySettings,
   parseTableName,
 } from '../../model/index.ts';
@@ -22,6 +24,8 @@ export interface PlaceOptions {
   readonly control: Control;
   /** Ids that were already taken for the tables. */
   readonly ids?: ReadonlyMap<BuiltTable, TableIds>;
+  /** The new names of renamed tables, by their names in the backup. */
+  readonly rename?: Readonly<Record<string, string>>;
   /** Further edits for the same commit. */
   readonly further?: readonly Edit[];
 }
@@ -55,7 +59,11 @@ export async function placeTables(builder: TableBuilder, options: PlaceOptions):
         return [...records, ...server.archive.copiesOf(records)];
       },
     }));
-    await server.schema.placeTables(options.control, places, options.further);
+    const descents = Object.entries(options.rename ?? {}).map(
+      ([from, to]) => [canonicalTableName(to), canonicalTableName(from)] as const,
+    );
+    const further = [...(options.further ?? []), ...recordCopies(server.manifest, descents)];
+    await server.schema.placeTables(options.control, places, further);
     builder.placed();
   });
   return placedTso;

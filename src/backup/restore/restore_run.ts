@@ -248,6 +248,7 @@ export class Restore {
     const options = {
       overwrite: this.#options.overwrite === true,
       restamp: this.#options.restamp === true,
+      rename: this.#options.rename ?? {},
       namespaces: this.#namespaces,
       control: { kind: 'restoreBackup', asOf: `${this.#tso}` } as const,
     };

@@ -1,10 +1,12 @@
 /** `cellar vacuum`. */
 import type { Command } from 'commander';
-import type { VacuumResult } from '../../model/index.ts';
+import type { VacuumPlan } from '../../engine/index.ts';
+import type { VacuumHolder, VacuumResult } from '../../model/index.ts';
 import type { CliContext } from '../runtime/context.ts';
 import { requireCellar } from '../targets/hbase.ts';
 import { targetCommand, withStore } from '../targets/target.ts';
 import type { TargetOptions } from '../targets/target.ts';
+import { runOrAsk } from '../targets/task.ts';
 
 const HELP = `
 Flushes all tables, compacts TABLE, gives up its history, deletes the old WAL segments and rewrites
@@ -15,9 +17,12 @@ chain or feed needs is kept, and listed. TABLE may also be a table that was just
 export function addVacuumCommand(program: Command, context: CliContext): void {
   targetCommand(program, 'vacuum <TABLE>')
     .description("remove a table's deleted data and its history from the disk")
+    .option('--dry-run', 'print what would be removed and what would keep it, and change nothing')
     .addHelpText('after', HELP)
     .action(async (table: string, _: unknown, command: Command) => {
-      await withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {
+      const flags = command.optsWithGlobals<TargetOptions & { dryRun?: boolean }>();
+      if (flags.dryRun === true) return dryRun(context, flags, table);
+      await withStore(context, flags, async (store, printer) => {
         const { admin } = requireCellar(store, 'vacuum', 'use cellar compact --major');
         const result = await admin.vacuum(table);
         printer.either({ ...result }, vacuumText(result));
@@ -25,11 +30,36 @@ export function addVacuumCommand(program: Command, context: CliContext): void {
     });
 }
 
+async function dryRun(context: CliContext, flags: TargetOptions, table: string): Promise<void> {
+  const plan = await runOrAsk(context, flags, { task: 'vacuum-plan', table }, 'planning');
+  if (plan === null) return;
+  const printer = context.printer(flags);
+  printer.either({ dryRun: true, ...plan }, planText(plan));
+  await printer.flush();
+}
+
+function planText({ table, bytes, removes, holders }: VacuumPlan): string[] {
+  return [
+    `Would vacuum table ${table}, which has ${bytes} bytes of files, and remove:`,
+    ...removes.map(
+      ({ what, files, replacedBy }) =>
+        `  ${what}: ${files}, replaced by ${replacedBy ?? 'nothing'}`,
+    ),
+    ...holdersText(holders),
+  ];
+}
+
 function vacuumText(result: VacuumResult): string[] {
   const { table, bytesBefore, bytesAfter, oldestReadableTso, holders } = result;
   return [
     `Vacuumed table ${table}: ${bytesBefore} bytes of files before, ${bytesAfter} now`,
     `Its history starts at TSO ${oldestReadableTso}`,
+    ...holdersText(holders),
+  ];
+}
+
+function holdersText(holders: readonly VacuumHolder[]): string[] {
+  return [
     holders.length === 0
       ? 'No other copy of its deleted data is known'
       : 'Deleted data may remain in:',

@@ -30,6 +30,7 @@ import {
 import type { SnapshotDescription, TableSchema, TableSnapshotOptions } from '../../model/index.ts';
 import { takeCheckpoint } from './checkpoint.ts';
 import type { Capture, CaptureDependencies } from './checkpoint.ts';
+import { recordCopies } from './lineage.ts';
 import type { LogArchive } from '../install/log_archive.ts';
 import type { Catalog } from '../state/catalog.ts';
 import type { SchemaChanges, TableToPlace } from './schema_changes.ts';
@@ -174,7 +175,9 @@ export class TableSnapshots {
       const places = record.schemas.map((described, i) =>
         this.#place(record, i, { ...described, name: names[i]! }, null, true),
       );
-      await schema.placeTables({ kind: 'cloneSnapshot', snapshot: name }, places);
+      const descents = record.schemas.map((source, i) => [names[i]!, source.name] as const);
+      const lineage = recordCopies(this.#deps.manifest, descents);
+      await schema.placeTables({ kind: 'cloneSnapshot', snapshot: name }, places, lineage);
       await this.#markClones();
     });
   }

@@ -8,7 +8,7 @@ import { highOf, lowOf } from '../../cell/index.ts';
 import { DiskFullException, Mutex, parentOf } from '../../io/index.ts';
 import { LEDGER_TABLE, familyFolders, storeFilePaths } from '../../manifest/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
-import { TableNotFoundException, canonicalTableName } from '../../model/index.ts';
+import { TableNotFoundException, canonicalTableName, isHiddenTable } from '../../model/index.ts';
 import type { VacuumHolder, VacuumResult } from '../../model/index.ts';
 import { LogReader } from '../../wal/index.ts';
 import type { Background } from '../background/scheduler.ts';
@@ -19,8 +19,11 @@ import type { Catalog } from '../state/catalog.ts';
 import type { PastTables } from '../state/past_tables.ts';
 import type { ReadPoint } from '../state/read_point.ts';
 import type { TableState } from '../state/table_state.ts';
-import { findHolders } from './vacuum_holders.ts';
+import { descentsOfFiles, recordDescents } from './lineage.ts';
+import { findCopies, findHolders } from './vacuum_holders.ts';
 import type { HolderDependencies } from './vacuum_holders.ts';
+import { planVacuum, sumBytes } from './vacuum_plan.ts';
+import type { VacuumPlan } from './vacuum_plan.ts';
 
 /** A busy store always has scans under way. They get a second to end before they are reported. */
 const READER_WAITS_MAX = 50;
@@ -41,6 +44,8 @@ export class Vacuum {
    * transactions that still hold cells.
    */
   eraseTransactions: () => Promise<VacuumHolder[]> = () => Promise.resolve([]);
+  /** Set by `txn/`. Returns the same transactions, and erases nothing. */
+  listTransactions: () => VacuumHolder[] = () => [];
   readonly #deps: VacuumDependencies;
   readonly #mutex = new Mutex();
 
@@ -53,7 +58,33 @@ export class Vacuum {
    * TableNotFoundException, and what a flush, a compaction or a manifest commit throws.
    */
   run(name: string): Promise<VacuumResult> {
-    return this.#mutex.run(() => this.#run(name));
+    const { waivers } = this.#deps.background.compactor;
+    return this.#mutex.run(() => this.#run(name).finally(() => waivers.clear()));
+  }
+
+  /** Returns what `run` would do, and changes nothing. Throws TableNotFoundException. */
+  async preview(name: string): Promise<VacuumPlan> {
+    if (isHiddenTable(name)) throw new TableNotFoundException(`Table '${name}' was not found`);
+    const { files, readPoint } = this.#deps;
+    const tables = this.#tablesNamed(name);
+    const unremoved = files.unnamed([...new Set(await this.#listFiles(tables))]);
+    const horizon = readPoint.appliedTso + 1n;
+    const facts = { table: tables[0]!, horizon, firstSegment: 0, unremoved };
+    const holders = [...(await findHolders(this.#deps, facts)), ...this.listTransactions()];
+    return { ...(await this.#plan(tables)), holders };
+  }
+
+  async #plan(tables: readonly TableState[]): Promise<Omit<VacuumPlan, 'holders'>> {
+    const { env, layout, log } = this.#deps;
+    const { name, settings } = tables[0]!;
+    return planVacuum({
+      table: name,
+      live: this.#filesOf(tables.filter(({ current }) => current.droppedTso === null)),
+      dropped: this.#filesOf(tables.filter(({ current }) => current.droppedTso !== null)),
+      isCompactionEnabled: settings.compactionEnabled,
+      walSegments: log?.segments.length ?? 0,
+      freeBytes: (await env.fs.freeBytes?.(layout.dir).catch(() => null)) ?? Infinity,
+    });
   }
 
   /**
@@ -68,7 +99,12 @@ export class Vacuum {
     const { catalog, manifest, past } = this.#deps;
     const tables = this.#tablesNamed(name);
     const table = tables[0]!;
+    const { isShortOfSpace } = await this.#plan(tables);
     const transactions = await this.eraseTransactions();
+    // The compaction ends the sharing of files, from which these are known.
+    const descents = recordDescents(manifest, descentsOfFiles(manifest));
+    if (isShortOfSpace) await this.#saveSpace(tables);
+    if (descents.length > 0) await this.#withSpace(tables, () => manifest.commit(descents));
     const firstSegment = await this.#withSpace(tables, () => this.#renewLog(table));
     const before = this.#filesOf(tables);
     const ledger = catalog.find(hiddenName(LEDGER_TABLE));
@@ -80,7 +116,7 @@ export class Vacuum {
     });
     await manifest.rewrite();
     const unremoved = await this.#settleRemovals(all, paths);
-    const facts = { table, tables, before, horizon, firstSegment, unremoved };
+    const facts = { table, horizon, firstSegment, unremoved };
     return {
       table: table.name,
       oldestReadableTso: past.floors.earliest(table.id),
@@ -92,14 +128,15 @@ export class Vacuum {
 
   /** Returns the live table, if any, then the dropped ones: a truncate or restore leaves one too. */
   #tablesNamed(name: string): TableState[] {
-    const { catalog, past, queue } = this.#deps;
+    const { catalog, past, queue, manifest } = this.#deps;
     queue.admission.checkTakesWrites();
     const canonical = canonicalTableName(name);
     const dropped = past.dropped.flatMap(({ table }) => (table.name === canonical ? [table] : []));
     if (catalog.find(name) !== undefined) return [catalog.get(name), ...dropped];
     if (dropped.length > 0) return dropped.toReversed();
+    const copies = new Set(findCopies(manifest, canonical).map((one) => `${one.kind} ${one.name}`));
     throw new TableNotFoundException(
-      `Table '${canonical}' was not found. If it was dropped, the WAL, the manifest, snapshots and backups may still hold its data: create an empty table of that name and vacuum it`,
+      `Table '${canonical}' was not found. If it was dropped, ${[...copies, 'the WAL'].join(', ')} and the manifest may still hold its data: create an empty table of that name and vacuum it`,
     );
   }
 
@@ -108,14 +145,39 @@ export class Vacuum {
     return tables.flatMap(({ regions }) => regions.flatMap(({ id }) => [...manifest.filesOf(id)]));
   }
 
-  /** Runs `step`. On a full disk, gives up the history that is there already and tries again. */
+  /** Runs `step`. On a full disk, saves space and tries again. */
   async #withSpace<T>(tables: readonly TableState[], step: () => Promise<T>): Promise<T> {
     try {
       return await step();
     } catch (error) {
       if (!(error instanceof DiskFullException)) throw error;
-      await this.#giveUpHistory(tables);
+      await this.#saveSpace(tables);
       return step();
+    }
+  }
+
+  /**
+   * Gives up the history that is there already, and lets the tables' compactions write none until
+   * the vacuum ends. That is not the default, because a transaction that begins while such a
+   * compaction is being installed finds its snapshot too old.
+   */
+  async #saveSpace(tables: readonly TableState[]): Promise<void> {
+    const { background, archive, pins, past, log } = this.#deps;
+    const skippedCount = log?.skippedCount;
+    await this.#giveUpHistory(tables);
+    const hasSkipped = (await this.#firstSkippedOfChains()) !== null;
+    const chainsNeedFiles = (): boolean =>
+      archive.chainsNeedAbove() !== null && (hasSkipped || log?.skippedCount !== skippedCount);
+    const hasOnlyReaders = (): boolean => pins.oldest() !== null && pins.promisedFrom(0n) === null;
+    for (const table of tables) {
+      background.compactor.waivers.set(table, {
+        holds: () =>
+          pins.oldest() === null &&
+          archive.historyNeededFrom(table.id) === null &&
+          !chainsNeedFiles(),
+        settle: () => this.#waitForReaders(hasOnlyReaders),
+        raiseHorizon: (tso) => past.floors.raise(table.id, tso),
+      });
     }
   }
 
@@ -238,10 +300,4 @@ export class Vacuum {
     for (const folder of folders) await env.fs.syncFolder(folder);
     return unremoved;
   }
-}
-
-/** Regions share files after a split, so each path counts once. */
-function sumBytes(records: readonly FileRecord[]): number {
-  const sizes = new Map(records.map(({ path, sizeBytes }) => [path, sizeBytes]));
-  return [...sizes.values()].reduce((sum, size) => sum + size, 0);
 }

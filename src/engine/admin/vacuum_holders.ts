@@ -2,8 +2,8 @@
 import { toStringBinary } from '../../cell/index.ts';
 import { listIfPermitted } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { lostAndFound, lostFiles, tablePath } from '../../manifest/index.ts';
-import type { DataLayout, FileRecord, Manifest } from '../../manifest/index.ts';
+import { lostAndFound, lostFiles } from '../../manifest/index.ts';
+import type { DataLayout, Manifest } from '../../manifest/index.ts';
 import type { VacuumHolder, VacuumHolderKind } from '../../model/index.ts';
 import type { LogWriter } from '../../wal/index.ts';
 import { FEED_OWNER, backupDetail, backupFolder } from '../install/log_archive.ts';
@@ -11,6 +11,7 @@ import type { LogArchive } from '../install/log_archive.ts';
 import type { Pins } from '../state/pins.ts';
 import type { StoreFiles } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
+import { relativesOf } from './lineage.ts';
 
 const BOUNDARIES_SHOWN_MAX = 5;
 
@@ -27,10 +28,6 @@ export interface HolderDependencies {
 /** What a vacuum has worked on and left behind. */
 export interface VacuumFacts {
   readonly table: TableState;
-  /** `table` and the dropped tables of its name. */
-  readonly tables: readonly TableState[];
-  /** Their files before the compaction. */
-  readonly before: readonly FileRecord[];
   /** The history up to this TSO was to go. */
   readonly horizon: bigint;
   /** The WAL segments below this number were to go. */
@@ -52,8 +49,7 @@ export async function findHolders(
 ): Promise<VacuumHolder[]> {
   const holders = [
     ...findReaders(deps, facts),
-    ...findSharedFiles(deps.manifest, facts),
-    ...findBackups(deps.manifest, facts.table),
+    ...findCopies(deps.manifest, facts.table.name),
     ...findLogHolders(deps, facts),
     ...(deps.manifest.get('table', facts.table.id) === undefined ? [] : findInTable(facts.table)),
     ...facts.unremoved.map((path) => describeUnremoved(deps, path)),
@@ -77,41 +73,33 @@ function describeUnremoved({ files, layout }: HolderDependencies, path: string):
   return holder('file', layout.relative(path), detail);
 }
 
-/** Finds the snapshots of the table, and the snapshots and tables that share its old files. */
-function findSharedFiles(manifest: Manifest, facts: VacuumFacts): VacuumHolder[] {
-  const { name } = facts.table;
-  const snapshots = [...manifest.all('snapshot')];
-  const ofTable = snapshots.filter(({ schemas }) => schemas.some((one) => one.name === name));
-  const paths = new Set([
-    ...facts.before.map(({ path }) => path),
-    ...ofTable.flatMap(({ fileIds }) => fileIds.map((id) => manifest.get('file', id)?.path)),
-  ]);
-  const folder = `data/${tablePath(name)}/`;
-  const shared = [...manifest.all('file')].filter(
-    ({ path, regionId }) => regionId !== null && (paths.has(path) || path.startsWith(folder)),
+/** Returns the snapshots, tables and backups that have a copy of the table or of a relative. */
+export function findCopies(manifest: Manifest, name: string): VacuumHolder[] {
+  const relatives = relativesOf(manifest, name);
+  const snapshots = [...manifest.all('snapshot')].filter(({ schemas }) =>
+    schemas.some((schema) => relatives.has(schema.name)),
   );
-  const ids = new Set(shared.map(({ id }) => id));
-  const sharing = snapshots.filter(({ fileIds }) => fileIds.some((id) => ids.has(id)));
-  const clones = shared.flatMap(({ tableId }) => manifest.get('table', tableId)?.name ?? []);
+  const tables = new Set([...manifest.all('table')].map((table) => table.name));
+  const detail =
+    'has had cells in common with the table: delete the data there too, and vacuum it. It stays listed after that';
   return [
-    ...[...ofTable, ...sharing].map((snapshot) =>
+    ...snapshots.map((snapshot) =>
       holder('snapshot', snapshot.name, 'keeps old store files: delete it, then vacuum again'),
     ),
-    ...clones
-      .filter((clone) => clone !== name)
-      .map((clone) =>
-        holder('clone', clone, 'shares old store files: delete the data there too, and vacuum it'),
-      ),
+    ...[...relatives]
+      .filter((other) => other !== name && tables.has(other))
+      .map((other) => holder('clone', other, detail)),
+    ...findBackups(manifest, relatives),
   ];
 }
 
-function findBackups(manifest: Manifest, table: TableState): VacuumHolder[] {
+function findBackups(manifest: Manifest, names: ReadonlySet<string>): VacuumHolder[] {
   const detail =
-    'may hold the table as it was: take a full backup now, prune the older ones, and vacuum again. The folder stays listed after that';
+    'may hold the table as it was: take a full backup now, prune or delete the older ones, and vacuum again. The folder stays listed after that';
   return [...manifest.all('backup')]
     .filter((record) => {
       const { all, tables } = backupDetail(record);
-      return all || tables.includes(table.name);
+      return all || tables.some((name) => names.has(name));
     })
     .map((record) => holder('backup', backupFolder(record), detail));
 }

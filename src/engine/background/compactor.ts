@@ -26,7 +26,7 @@ import type {
 } from '../../region/index.ts';
 import { compactionRulesOf } from './compaction_rules.ts';
 import { switchFiles } from '../install/file_switch.ts';
-import type { FileSwitchDependencies } from '../install/file_switch.ts';
+import type { FileSwitchDependencies, HistoryWaiver } from '../install/file_switch.ts';
 import type { Logger } from '../logger.ts';
 import type { FilePlace } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
@@ -79,6 +79,8 @@ export class Compactor {
   readonly #putOff = new Map<Region, TableState>();
   /** Files that a compaction could not read. Minor compactions go around them. */
   readonly #damaged = new WeakSet<StoreFile>();
+  /** The tables that a vacuum is working on while the disk is short of space. */
+  readonly waivers: Map<TableState, HistoryWaiver> = new Map();
   #isStopped = false;
   compactions = 0;
   failures = 0;
@@ -234,7 +236,8 @@ export class Compactor {
   }
 
   #start(place: FilePlace, files: readonly StoreFile[], isMajor: boolean): Promise<void> {
-    const work = (): Promise<void> => this.#compact(place, files, isMajor);
+    const work = (): Promise<void> =>
+      this.#compact(place, files, isMajor, this.waivers.get(place.table));
     const compaction = this.#deps.files.withPinned(place.region.current, work).finally(() => {
       this.#running.delete(keyOf(place));
       this.#startWaiting();
@@ -247,7 +250,7 @@ export class Compactor {
   #inputOf(
     place: FilePlace,
     chosen: readonly StoreFile[],
-    { path, historyPath }: { readonly path: string; readonly historyPath: string },
+    { path, historyPath }: { readonly path: string; readonly historyPath: string | null },
   ): RewriteInput | null {
     const { files, nowMs, bytesPerSecondMax } = this.#deps;
     const store = storeAt(place);
@@ -279,10 +282,18 @@ export class Compactor {
     };
   }
 
-  async #compact(place: FilePlace, chosen: readonly StoreFile[], isMajor: boolean): Promise<void> {
+  async #compact(
+    place: FilePlace,
+    chosen: readonly StoreFile[],
+    isMajor: boolean,
+    offered?: HistoryWaiver,
+  ): Promise<void> {
     const { env, files } = this.#deps;
     const { table, region, family } = place;
-    const input = this.#inputOf(place, chosen, await files.place(place));
+    const paths = await files.place(place);
+    if (offered !== undefined) await offered.settle();
+    const waiver = offered?.holds() === true ? offered : undefined;
+    const input = this.#inputOf(place, chosen, waiver ? { ...paths, historyPath: null } : paths);
     if (input === null) return;
     const flags = isMajor && chosen.length === fileCountAt(place) ? ['major'] : [];
     const output = await env.executor.run(rewriteJob(input)).catch((error: unknown) => {
@@ -293,7 +304,13 @@ export class Compactor {
     const names = { table: table.name, region: region.encodedName, family: family.settings.name };
     const level = 1 + Math.max(0, ...chosen.map((file) => file.info.level));
     const change = { place, output, flush: null, inputs: chosen, isSynced: true, flags, level };
-    if ((await switchFiles(this.#deps, { kind: 'compact', ...names }, [change])) === 0) return;
+    if (waiver !== undefined) await waiver.settle();
+    const control = { kind: 'compact', ...names } as const;
+    if ((await switchFiles(this.#deps, control, [{ ...change, waiver }])) === 0) {
+      // A reader that came meanwhile needs the history after all.
+      if (waiver !== undefined) await this.#compact(place, chosen, isMajor);
+      return;
+    }
     this.compactions++;
     // One compaction may not take all that a load has left.
     if (!isMajor && this.#deps.isAutomatic && chosen.length >= this.#rules.filesMax)

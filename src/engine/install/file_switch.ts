@@ -26,6 +26,18 @@ export interface StoreSwitch {
   readonly isSynced: boolean;
   readonly flags: readonly string[];
   readonly level: number;
+  /** For a compaction that wrote no history file. */
+  readonly waiver?: HistoryWaiver | undefined;
+}
+
+/** Lets a compaction drop cells without keeping them as history, which takes as much space again. */
+export interface HistoryWaiver {
+  /** Returns whether no reader, backup or feed needs the table's history at this instant. */
+  readonly holds: () => boolean;
+  /** Gives running scans a moment to end. */
+  readonly settle: () => Promise<void>;
+  /** Refuses reads of the table below the TSO, and returns the edit that makes that durable. */
+  readonly raiseHorizon: (tso: bigint) => Edit;
 }
 
 /**
@@ -42,7 +54,8 @@ export interface FileSwitchDependencies {
 
 /**
  * Installs the rewrites as one commit and returns how many were installed. A rewrite whose region,
- * family or table is gone is left out, and its output is deleted. Throws as `install` does.
+ * family or table is gone, or whose waiver no longer holds, is left out, and its output is deleted.
+ * Throws as `install` does.
  */
 export async function switchFiles(
   deps: FileSwitchDependencies,
@@ -59,7 +72,7 @@ export async function switchFiles(
     control,
     syncsLate: switches.length > 0 && switches.every(({ isSynced }) => !isSynced),
     plan: (takeTso) => {
-      live = switches.filter(hasItsInputs);
+      live = switches.filter(hasItsInputs).filter(({ waiver }) => waiver?.holds() ?? true);
       if (live.length === 0 && further === null) return STALE;
       return planSwitch(deps, live, takeTso(), further);
     },
@@ -89,6 +102,7 @@ function planSwitch(
   return {
     edits: [
       ...switches.flatMap((change, i) => buildEdits(change, written[i]!)),
+      ...switches.flatMap(({ waiver }) => waiver?.raiseHorizon(tso) ?? []),
       ...(further?.(written.flat()) ?? []),
     ],
     flushes: switches.flatMap(({ place: { region, family }, flush }) =>

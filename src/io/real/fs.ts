@@ -257,6 +257,11 @@ export class RealFs implements FileSystem {
     );
   }
 
+  async freeBytes(path: string): Promise<number> {
+    const { bavail, bsize } = await guard('stat', path, () => promises.statfs(path));
+    return bavail * bsize;
+  }
+
   lockHolder(path: string): Promise<LockHolder | null> {
     return guard('read the lock of', path, () => realLockHolder(path));
   }

@@ -18,6 +18,9 @@ async function expectErasedByCommand(dir: string): Promise<void> {
   for (const command of ['put t SECRET-key f:q SECRET-value', 'flush t', 'delete t SECRET-key']) {
     expect(await cellar(`${command} --data ${dir}`)).toMatchObject({ status: 0 });
   }
+  expect((await cellar(`vacuum t --dry-run --data ${dir}`)).text).toMatch(
+    /store files: \d, replaced/,
+  );
   expect(filesWithSecret(dir)).not.toEqual([]);
   const { text } = await cellar(`vacuum t --data ${dir}`);
   expect(text).toMatch(/^Vacuumed table t: \d+ bytes of files before, 0 now\n.*\nNo other copy/);

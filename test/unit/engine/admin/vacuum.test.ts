@@ -4,6 +4,8 @@ import { openReadOnly } from '../../../../src/backup/index.ts';
 import { open } from '../../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
+import { removeSettingsUnder } from '../../../../src/manifest/index.ts';
+import { hold } from '../../../support/races.ts';
 import { contentOf, openOn } from '../../../support/transactions.ts';
 import { KEY, LIVE, VALUE, filesWithSecret, withSecret } from '../../../support/vacuum.ts';
 
@@ -200,7 +202,39 @@ describe('keeps and names', () => {
       await db.admin.deleteSnapshot('monday');
       expect(await holdersOf(db)).toEqual(['clone copy']);
       await db.table('copy').delete(KEY);
-      await expectErased(db, env, 'copy');
+      // The store does not know that the same row was deleted in both.
+      expect(await holdersOf(db, 'copy')).toEqual(['clone t']);
+      expect(filesWithSecret(env.crash({ keepUnsynced: 0 }))).toEqual([]);
+    }));
+
+  test.each(['this release', 'an earlier release'])(
+    'the relatives of a clone of %s, at every run',
+    (by) =>
+      withSecret(async (db, env) => {
+        await db.backups.create('/b', { tables: ['t'], standalone: true });
+        await db.admin.snapshot('s', 't');
+        await db.admin.snapshot('unrelated', 'other');
+        for (const name of ['copy', 'twin']) await db.admin.cloneSnapshot('s', name);
+        const { manifest } = db.server;
+        if (by === 'this release') await db.admin.compact('copy', { major: true });
+        else await manifest.commit(removeSettingsUnder(manifest, 'table.source/'));
+        await db.admin.disableTable('t');
+        await db.admin.dropTable('t');
+        await db.admin.vacuum('t');
+        await expect(db.admin.vacuum('t')).rejects.toThrow('snapshot s, clone copy');
+        const holders = ['snapshot s', 'clone twin', 'backup /b'];
+        expect(await holdersOf(db, 'copy')).toEqual(holders);
+        await db.close();
+        await using again = await openOn(env);
+        expect(await holdersOf(again, 'copy')).toEqual(holders);
+      }),
+  );
+
+  test('a table that was restored under another name', () =>
+    withSecret(async (db) => {
+      await db.backups.create('/b', { standalone: true });
+      await db.backups.restore('/b', { tables: ['t'], rename: { t: 'before' } });
+      expect(await holdersOf(db)).toEqual(['clone before', 'backup /b']);
     }));
 
   test.each(['FSYNC_WAL', 'SKIP_WAL'] as const)(
@@ -283,6 +317,71 @@ describe('keeps and names', () => {
       ]);
     }));
 });
+
+describe('on a disk that is short of space', () => {
+  const reportNoSpace = (env: SimEnv) =>
+    Object.assign(env.fs, { freeBytes: () => Promise.resolve(0) });
+
+  test.each(['says so', 'fills up'])('writes no removed cell if the disk %s', (how) =>
+    withSecret(async (db, env, putTso) => {
+      await db.admin.flush();
+      await db.table('t').delete(KEY);
+      if (how === 'says so') reportNoSpace(env);
+      const failure = how === 'says so' ? 'io' : 'full';
+      env.fs.failWhen = ({ kind, path }) =>
+        kind === 'write' && path.endsWith('.history') ? failure : null;
+      // A crash between the compaction and the end must not leave a past without the row.
+      const compact = db.server.background.compactTable.bind(db.server.background);
+      let after = env;
+      db.server.background.compactTable = async (...args) => {
+        await compact(...args);
+        if (after === env) after = env.crash({ keepUnsynced: 0 });
+      };
+      await expectErased(db, env);
+      expect(await contentOf(db)).toEqual(LIVE);
+      const read = openOn(after).then((again) =>
+        contentOf(again, 't', putTso).finally(() => again.close()),
+      );
+      await expect(after.drive(read)).rejects.toMatchObject(TOO_OLD);
+    }),
+  );
+
+  test.each(['a pin', 'a backup chain'])('keeps what %s comes to need meanwhile', (who) =>
+    withSecret(async (db, env) => {
+      await db.backups.create('/b');
+      await db.table('t').delete(KEY);
+      reportNoSpace(env);
+      await db.admin.flush();
+      const { reached, go } = hold(db.server.files, 'syncFolderOf');
+      const vacuumed = db.admin.vacuum('t');
+      await reached;
+      const pin = who === 'a pin' ? await db.snapshot() : null;
+      if (pin === null) await db.table('t').delete('a', { durability: 'SKIP_WAL' });
+      go();
+      await vacuumed;
+      if (pin !== null) {
+        expect(await db.table('t').scan({ raw: true, asOf: pin.tso }).toArray()).toHaveLength(3);
+      }
+      await db.backups.create('/b', { incremental: true });
+      await using restored = await openReadOnly(env, '/b');
+      expect(await restored.table('t').count()).toBe(pin === null ? 1 : 2);
+    }),
+  );
+});
+
+test('a preview changes nothing, and names the holders that the vacuum names', () =>
+  withSecret(async (db, env, putTso) => {
+    await db.admin.snapshot('s', 't');
+    await db.transaction({ label: 'open' }).begin();
+    await db.table('t').delete(KEY);
+    const files = filesWithSecret(env);
+    const { removes, holders } = await db.server.vacuum.preview('t');
+    expect(removes).toMatchObject([{ what: 'store files', files: 1 }, { what: 'WAL segments' }]);
+    expect(filesWithSecret(env)).toEqual(files);
+    expect(await contentOf(db, 't', putTso)).toHaveLength(3);
+    expect(holders).toHaveLength(2);
+    expect((await db.admin.vacuum('t')).holders).toEqual(holders);
+  }));
 
 test('refuses a missing or hidden table, and a store that is opened to read', () =>
   withSecret(async (db, env) => {

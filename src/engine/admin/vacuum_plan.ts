@@ -1,0 +1,67 @@
+/** Works out what a vacuum removes, what replaces it and how it finds the room. It does no I/O. */
+import type { FileRecord } from '../../manifest/index.ts';
+import type { VacuumHolder } from '../../model/index.ts';
+
+/** Room that a vacuum leaves to the WAL and to the flushes of writers. */
+const SPARE_BYTES: number = 256 * 1024 * 1024;
+
+export interface PlanFacts {
+  readonly table: string;
+  /** The files of the live table, and of the dropped tables of its name. */
+  readonly live: readonly FileRecord[];
+  readonly dropped: readonly FileRecord[];
+  readonly isCompactionEnabled: boolean;
+  readonly walSegments: number;
+  /** Infinity if the disk does not say. */
+  readonly freeBytes: number;
+}
+
+/** Files that go, unless a holder keeps them. */
+export interface VacuumRemoval {
+  readonly what: 'store files' | 'history files' | 'files of dropped tables' | 'WAL segments';
+  readonly files: number;
+  /** Null if the data is given up. */
+  readonly replacedBy: string | null;
+}
+
+export interface VacuumPlan {
+  readonly table: string;
+  readonly removes: readonly VacuumRemoval[];
+  /** The size of the table's store files and history files. */
+  readonly bytes: number;
+  /** The disk may not hold the removed cells twice, so compactions do not write them as history. */
+  readonly isShortOfSpace: boolean;
+  readonly holders: readonly VacuumHolder[];
+}
+
+/** Returns the plan. The holders are looked up separately, because a vacuum does so at its end. */
+export function planVacuum(facts: PlanFacts): Omit<VacuumPlan, 'holders'> {
+  const { table, live, dropped, walSegments, freeBytes } = facts;
+  const history = live.filter(({ kind }) => kind === 'history');
+  const compacted = facts.isCompactionEnabled ? live.filter(({ kind }) => kind !== 'history') : [];
+  const removes: VacuumRemoval[] = [
+    {
+      what: 'store files',
+      files: sizesOf(compacted).length,
+      replacedBy: 'files of their live cells',
+    },
+    { what: 'history files', files: sizesOf(history).length, replacedBy: null },
+    { what: 'files of dropped tables', files: sizesOf(dropped).length, replacedBy: null },
+    { what: 'WAL segments', files: walSegments, replacedBy: 'a flush of all tables' },
+  ];
+  return {
+    table,
+    removes: removes.filter(({ files }) => files > 0),
+    bytes: sumBytes([...live, ...dropped]),
+    isShortOfSpace: freeBytes < sumBytes(compacted) + SPARE_BYTES,
+  };
+}
+
+/** Returns the size of the files on the disk. */
+export const sumBytes = (records: readonly FileRecord[]): number =>
+  sizesOf(records).reduce((sum, size) => sum + size, 0);
+
+/** Regions share files after a split, so each path counts once. */
+const sizesOf = (records: readonly FileRecord[]): number[] => [
+  ...new Map(records.map(({ path, sizeBytes }) => [path, sizeBytes])).values(),
+];
