@@ -57,7 +57,7 @@ import type { SnapshotRead } from './snapshot_reads.ts';
 import { SharedMemory } from './staging/staging.ts';
 import { Stager } from './staging/stager.ts';
 import { Txn, statusOfRecord } from './txn.ts';
-import { eraseDecided } from './vacuum.ts';
+import { eraseDecided, listUndecided } from './vacuum.ts';
 
 export interface ManagerOptions {
   readonly knobs?: Partial<TransactionKnobs>;
@@ -124,6 +124,7 @@ export class TransactionManager implements Transactions {
       if (!force) manager.#damage.check();
       return manager.decider.guardDrop(table, familyIds, force);
     };
+    server.vacuum.listTransactions = () => listUndecided(manager.registry);
     server.vacuum.eraseTransactions = () => {
       manager.#damage.check();
       return eraseDecided(manager.ledger, manager.registry);

@@ -8,13 +8,18 @@ import type { Registry } from './registry.ts';
  * of other tables count too: a slot in use may have the rest of an earlier, larger transaction.
  */
 export async function eraseDecided(ledger: Ledger, registry: Registry): Promise<VacuumHolder[]> {
-  const undecided = [...registry.all()].map(({ state, facts }): VacuumHolder => ({
-    kind: 'transaction',
-    name: facts.label,
-    detail: `is ${state} and may hold cells: commit it or roll it back, then vacuum again`,
-  }));
+  const undecided = listUndecided(registry);
   await registry.withFreeSlots(async (slots) => {
     for (const slot of slots) await ledger.erasePieces(slot);
   });
   return undecided;
+}
+
+/** Returns the undecided transactions as holders. */
+export function listUndecided(registry: Registry): VacuumHolder[] {
+  return [...registry.all()].map(({ state, facts }): VacuumHolder => ({
+    kind: 'transaction',
+    name: facts.label,
+    detail: `is ${state} and may hold cells: commit it or roll it back, then vacuum again`,
+  }));
 }
