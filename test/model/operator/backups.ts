@@ -1,8 +1,5 @@
 /** Backups of every kind, merges, prunes and restores. */
 import {
-  deleteBackups,
-  listBackups,
-  mergeBackups,
   pruneBackups,
   prunedIds,
   restoreBackup,
@@ -11,17 +8,14 @@ import {
 import type { RestoreOptions } from '../../../src/backup/index.ts';
 import { describe, differences, filtered, overlaid, readContent } from './content.ts';
 import type { Content } from './content.ts';
+import { together } from './machine.ts';
+import { isIntact, list } from './restorable.ts';
 import { adoptNewStore } from './transfers.ts';
 import { BACKUP_FOLDERS, check, isPlain, STORES } from './world.ts';
 import type { BackupModel, Command, Draw, Store, World } from './world.ts';
 
 const covers = (backup: BackupModel, tables: readonly string[] | null) =>
   backup.tables === null || tables?.every((name) => backup.tables!.includes(name)) === true;
-
-const list = (world: World, dest: string) =>
-  world.machine.inspect(async ({ env }) =>
-    (await env.fs.stat(dest)) === null ? [] : (await listBackups(env, dest)).backups,
-  );
 
 /** A table stays disabled only if it was so at the restored point or at the backup's end. */
 function expectEnabled(backup: BackupModel, restored: Content, found: Content) {
@@ -33,6 +27,7 @@ function expectEnabled(backup: BackupModel, restored: Content, found: Content) {
 
 /** Asserts that a backup verifies, and restores what the model has for its end and a point before. */
 async function expectRestorable(world: World, dest: string, id: string, backup: BackupModel) {
+  if (!isIntact(backup)) return;
   const point = world.pick(backup.points);
   await world.machine.inspect(async (process) => {
     const { faults } = await verifyBackups(process.env, dest, [id]);
@@ -57,7 +52,7 @@ async function expectRestorable(world: World, dest: string, id: string, backup: 
 }
 
 /** Asserts that for each backup which a prune takes, a newer one of its store and tables stays. */
-function expectNewestKept(all: readonly BackupModel[], removed: readonly BackupModel[]) {
+export function expectNewestKept(all: readonly BackupModel[], removed: readonly BackupModel[]) {
   for (const gone of removed) {
     const standsFor = (one: BackupModel) =>
       !removed.includes(one) &&
@@ -102,12 +97,12 @@ export const backup: Draw = (world) => {
       : { standalone: random.chance(hasOwn ? 0.6 : 0.1), link: random.chance(0.2) }),
     ...selection,
   };
-  return backingUp(world, { dir, dest }, options);
+  return backingUp(world, { dir, dest, prunesMeanwhile: hasOwn && random.chance(0.15) }, options);
 };
 
-function backingUp(
+export function backingUp(
   world: World,
-  { dir, dest }: { dir: string; dest: string },
+  { dir, dest, prunesMeanwhile = false }: { dir: string; dest: string; prunesMeanwhile?: boolean },
   options: { incremental: boolean; standalone?: boolean; link?: boolean; tables?: string[] },
 ): Command {
   const { incremental } = options;
@@ -117,9 +112,16 @@ function backingUp(
     const models = world.backups.get(dest)!;
     const hasTables = (options.tables ?? []).every((name) => store.content.has(name));
     const canGoOn = options.tables === undefined && hasChain(store, [...models.values()]);
+    const delayMs = prunesMeanwhile && models.size > 0 ? world.random.int(100) : null;
     const outcome = await world.attemptOn(
       dir,
-      (db, { work }) => db.backups.create(dest, { ...options, ...work }),
+      (db, { env, work }) =>
+        together([
+          db.backups.create(dest, { ...options, ...work }),
+          delayMs === null
+            ? null
+            : env.timers.sleep(delayMs).then(() => pruneBackups(env, dest, { chains: 1 }, work)),
+        ]),
       store.damage === null && hasTables && store.content.size > 0 && (!incremental || canGoOn),
     );
     await world.expectUnchanged(dir);
@@ -128,7 +130,7 @@ function backingUp(
     // An interrupted merge leaves two backups with one end.
     const ends = new Set(listed.map(({ toTso }) => toTso));
     check(
-      [...models.keys()].every((tso) => ends.has(tso)),
+      prunesMeanwhile || [...models.keys()].every((tso) => ends.has(tso)),
       'a backup removed another',
     );
     if (outcome.kind !== 'interrupted') {
@@ -140,6 +142,9 @@ function backingUp(
       const points = store.points.filter(({ tso }) => tso > fromTso && kind === 'incremental');
       const model: BackupModel = {
         order: world.next(),
+        toTso,
+        parent: kind === 'full' ? undefined : models.get(fromTso),
+        isHarmed: false,
         identity: store.identity,
         dir,
         tables: all ? null : tables,
@@ -169,8 +174,10 @@ function backingUp(
         going.map((one) => models.get(one.toTso)!),
       );
     }
+    if (prunesMeanwhile) await noteRemovals(world, dest);
   };
-  return { text: `backup ${dir} to ${dest} ${JSON.stringify(options)}`, targets: [dir, dest], run };
+  const text = `backup ${dir} to ${dest} ${JSON.stringify({ ...options, prunesMeanwhile })}`;
+  return { text, targets: [dir, dest], run };
 }
 
 /** Backs up all tables and then one, and restores without naming a backup or a table. */
@@ -190,7 +197,7 @@ export const restoreAfterPartial: Draw = (world) => {
 };
 
 /** Takes the removals into the model, asserts that one of the rest restores, and returns them. */
-async function noteRemovals(world: World, dest: string) {
+export async function noteRemovals(world: World, dest: string) {
   const models = world.backups.get(dest)!;
   const listed = await list(world, dest);
   const removed = [...models].filter(([tso]) => !listed.some(({ toTso }) => toTso === tso));
@@ -202,50 +209,8 @@ async function noteRemovals(world: World, dest: string) {
   return removed.map(([, model]) => model);
 }
 
-const pickFolder = (world: World, countMin: number) =>
+export const pickFolder = (world: World, countMin: number) =>
   world.pick(BACKUP_FOLDERS.filter((dest) => world.backups.get(dest)!.size >= countMin));
-
-export const prune: Draw = (world) => {
-  const dest = pickFolder(world, 2);
-  if (dest === undefined) return null;
-  const rule = world.random.chance(0.8) ? { chains: 1 } : { ageMs: world.random.int(3_600_000) };
-  const run = async () => {
-    await world.attempt(({ env }) => pruneBackups(env, dest, rule), true);
-    const removed = await noteRemovals(world, dest);
-    expectNewestKept([...world.backups.get(dest)!.values()], removed);
-  };
-  return { text: `prune ${dest} ${JSON.stringify(rule)}`, targets: [dest], run };
-};
-
-/** Merges a backup with its parent, or deletes one. */
-export const tidy: Draw = (world) => {
-  const dest = pickFolder(world, 2);
-  if (dest === undefined) return null;
-  const toTso = world.pick(world.backups.get(dest)!.keys())!;
-  const merges = world.random.chance(0.7);
-  const run = async () => {
-    const listed = await list(world, dest);
-    const chosen = listed.find((one) => one.toTso === toTso);
-    const parent = listed.find(({ id }) => id === chosen?.parentId);
-    if (chosen === undefined || (merges && parent === undefined)) return;
-    const goes = world.backups.get(dest)!.get(merges ? parent!.toTso : toTso)!;
-    const outcome = await world.attempt<unknown>(
-      ({ env, work }) =>
-        merges
-          ? mergeBackups(env, dest, [parent!.id, chosen.id], work)
-          : deleteBackups(env, dest, [chosen.id], false),
-      false,
-    );
-    const removed = await noteRemovals(world, dest);
-    const mayGo = outcome.kind === 'refused' ? [] : [goes];
-    check(
-      removed.every((one) => mayGo.includes(one)),
-      'a backup is gone that was not named',
-    );
-    check(outcome.kind !== 'done' || removed.length === 1, 'the named backup is still there');
-  };
-  return { text: `${merges ? 'merge' : 'delete'} ${toTso} in ${dest}`, targets: [dest], run };
-};
 
 /** Returns the newest of one store's backups, if that leaves out no table unasked. */
 function newestOf(backups: BackupModel[], tables: string[] | null) {
@@ -336,7 +301,11 @@ function restoring(
     const fits = target === undefined || (isPlain(target) && options.overwrite === true);
     const outcome = await world.attempt(
       ({ env, work }) => restoreBackup(env, dest, dir, { ...all, ...work }),
-      isNamed && fits && restored[0]!.size > 0 && point?.mayLackHistory !== true,
+      isNamed &&
+        isIntact(chosen.named) &&
+        fits &&
+        restored[0]!.size > 0 &&
+        point?.mayLackHistory !== true,
     );
     check(outcome.kind !== 'done' || restored.length > 0, 'a restore chose without being asked');
     if (target === undefined)
@@ -347,7 +316,9 @@ function restoring(
   };
   const which = isNamed ? `backup ${toTso} as of ${point?.tso ?? 'its end'}` : 'the newest';
   const how = `tables ${table ?? 'all'}, overwrite ${options.overwrite}`;
-  return { text: `restore ${which} of ${dest} into ${dir}, ${how}`, targets: [dir], run };
+  // A restore that is killed leaves its lease.
+  const targets = [dir, `${dest}/.reading-`];
+  return { text: `restore ${which} of ${dest} into ${dir}, ${how}`, targets, run };
 }
 
 async function expectRestoredInto(world: World, dir: string, kind: string, restored: Content[]) {

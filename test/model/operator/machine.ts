@@ -219,6 +219,16 @@ async function runCommandLine(
   throw Object.assign(new Error(`status ${status}: ${why}`), { code: 'EXIT_STATUS' });
 }
 
+/** Waits for commands that overlap, and then throws the first failure. */
+export async function together(commands: (Promise<unknown> | null)[]) {
+  const outcomes = await Promise.allSettled(commands.filter((one) => one !== null));
+  const errors = outcomes.flatMap((one) =>
+    one.status === 'rejected' ? [one.reason as Error] : [],
+  );
+  errors.forEach(rethrowBugs);
+  if (errors[0] !== undefined) throw errors[0];
+}
+
 /** An error without a code is no refusal, but a bug. */
 function rethrowBugs(error: Error & { code?: unknown }) {
   if (error instanceof InvariantError || typeof error.code !== 'string') throw error;

@@ -2,7 +2,7 @@
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { PULL_POSITION_PREFIX } from '../../../src/manifest/index.ts';
 import { cancelPush, pullTables, pushStore } from '../../../src/migration/index.ts';
-import { describe, differences, filtered, overlaid, readContent } from './content.ts';
+import { describe, differences, filtered, overlaid, readContent, type Content } from './content.ts';
 import { FAR_DIR, type Process } from './machine.ts';
 import { FAR_URL, serveFar } from './network.ts';
 import { check, isPlain, TABLES, type Command, type Draw, type World } from './world.ts';
@@ -56,6 +56,60 @@ async function createForeign(world: World, name: string) {
   const cells = new Map(values.map(([row, value]) => [`${row} f`, value]));
   world.far.content.set(name, { families: ['f'], isEnabled: true, cells });
   world.far.owners.delete(name);
+  for (const value of cells.values()) world.foreignValues.add(value);
+}
+
+/** Somebody else writes to a table that is being pushed, perhaps before a gap in the source's feed. */
+export const intrude: Draw = (world) => {
+  const [name, identity] = world.pick(world.far.owners) ?? [];
+  const table = world.far.content.get(name ?? '');
+  if (name === undefined || table?.isEnabled !== true) return null;
+  const key =
+    (world.random.chance(0.5) && world.pick(table.cells.keys())) || `theirs ${table.families[0]}`;
+  const dir = world.pickStore((store) => store.identity === identity && store.damage === null);
+  const durability = world.pick(['SKIP_WAL', 'FSYNC_WAL'] as const)!;
+  const put = (db: StoreConnection, cell: string, value: string) => {
+    const [row, family] = cell.split(' ') as [string, string];
+    return db
+      .table(name)
+      .put(row, { [`${family}:q`]: value }, { durability })
+      .then(() => db.admin.flush(name));
+  };
+  const run = async () => {
+    const value = `v${world.next()}`;
+    world.interruption = null;
+    await world.attempt(async (process) => {
+      await using db = await process.open(FAR_DIR);
+      await put(db, key, value);
+    }, false);
+    world.far.content = await observeFar(world);
+    world.foreignValues.add(value);
+    // The source writes a value again, so its content stays what the model has.
+    const cells = [...(world.stores.get(dir ?? '')?.content.get(name)?.cells ?? [])];
+    const again = cells.find(([cell]) => cell === key) ?? cells[0];
+    if (again !== undefined) await world.attemptOn(dir!, (db) => put(db, ...again), false);
+  };
+  const text = `others write ${key} to far table ${name}, and ${dir} writes with ${durability}`;
+  return { text, targets: [FAR_DIR, dir ?? FAR_DIR], run };
+};
+
+const valuesOf = (content: Content) =>
+  [...content.values()].flatMap(({ cells }) => [...cells.values()]);
+
+/** Asserts that each of others' values which has left the far tables is in a snapshot. */
+async function expectForeignKept(world: World, found: Content) {
+  const left = valuesOf(found);
+  const gone = valuesOf(world.far.content).filter(
+    (value) => world.foreignValues.has(value) && !left.includes(value),
+  );
+  if (gone.length === 0) return;
+  const kept = await world.machine.inspect(async (process) => {
+    const db = await process.open(FAR_DIR);
+    for (const { name } of await db.admin.listSnapshots()) await db.admin.cloneSnapshot(name, name);
+    return valuesOf(await readContent(db));
+  });
+  for (const value of gone) check(kept.includes(value), `a push has lost another's value ${value}`);
+  world.journal.count('kept in a snapshot');
 }
 
 export const othersWrite: Draw = (world) => {
@@ -69,6 +123,7 @@ export const replaceFar: Draw = (world) => {
   const run = async () => {
     await world.machine.remove(FAR_DIR);
     world.far = { content: new Map(), owners: new Map() };
+    world.foreignValues.clear();
     for (const name of names) await createForeign(world, name);
   };
   return { text: `another server, with [${names.join()}], has the URL`, targets: [FAR_DIR], run };
@@ -114,6 +169,7 @@ export const push: Draw = (world) => {
     for (const name of found.keys()) {
       if (!isFirstRefusal && mayTake(name)) far.owners.set(name, store.identity);
     }
+    await expectForeignKept(world, found);
     far.content = found;
     const cutOver = store.push?.cutOver ?? [];
     if (outcome.kind === 'done') {

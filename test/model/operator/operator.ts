@@ -1,11 +1,13 @@
 /**
  * An operator in the simulator: a seeded run of commands on stores, backups, exports and a far
  * server. A command may be interrupted at any I/O, and is then given again, at once or after the
- * world has changed. A plain model holds the content of each copy, and three things are asserted:
+ * world has changed. A plain model holds the content of each copy, and four things are asserted:
  *
  * 1. After success the content is the model's, or a reported loss covers the difference.
  * 2. After a refusal no content has changed.
  * 3. What belongs to others never changes: other folders, foreign files, others' far tables.
+ *    Their cells in a table that a push empties are kept in a snapshot.
+ * 4. No command makes a table's newest restorable state older, unless it named that backup.
  *
  * So that refusing everything does not pass, a command must succeed where the model knows no reason
  * against it. `npm run sim -- --operator` runs it.
@@ -15,10 +17,20 @@ import { loadChecksums } from '../../../src/hfile/checksums.ts';
 import { loadAdminCodec } from '../../../src/wire/admin/codec.ts';
 import { Journal } from '../sim/journal.ts';
 import { createStore, truncateInShell, work } from './application.ts';
-import { backup, prune, restore, restoreAfterPartial, tidy } from './backups.ts';
+import { backup, restore, restoreAfterPartial } from './backups.ts';
+import { harmBackup, overlap, prune, rotate, tidy } from './deleting.ts';
 import * as folders from './folders.ts';
 import { INTERRUPTIONS } from './machine.ts';
-import { cancel, othersWrite, pull, pullReplacedTable, push, replaceFar } from './migration.ts';
+import {
+  cancel,
+  intrude,
+  othersWrite,
+  pull,
+  pullReplacedTable,
+  push,
+  replaceFar,
+} from './migration.ts';
+import { expectNoOlder, newestStates } from './restorable.ts';
 import { exportTables, fork, importTable } from './transfers.ts';
 import { check, World, type Command, type Draw } from './world.ts';
 
@@ -65,15 +77,31 @@ const THEMES: Record<string, Draw[]> = {
     othersWrite,
     othersWrite,
     replaceFar,
+    intrude,
+    intrude,
     cancel,
     createStore,
     pullReplacedTable,
   ],
   transfers: [backup, restore, repair, fork, exportTables, importTable, truncateInShell],
+  deleting: [
+    backup,
+    backup,
+    backup,
+    backup,
+    prune,
+    prune,
+    tidy,
+    harmBackup,
+    overlap,
+    rotate,
+    copyFolder,
+    createStore,
+  ],
 };
-/** `pullReplacedTable` takes four or five processes, so only its own theme pays for it. */
+/** Commands that take several processes are paid for only by their own theme. */
 const EVERYTHING = [...new Set([...Object.values(THEMES).flat(), removeStore])].filter(
-  (draw) => draw !== pullReplacedTable,
+  (draw) => draw !== pullReplacedTable && draw !== rotate,
 );
 
 interface OperatorOptions {
@@ -131,7 +159,9 @@ export class OperatorSimulation {
     this.journal.note(() => `${this.journal.step}: ${isRepeat ? 'again: ' : ''}${command.text}`);
     const foreign = new Set(world.foreignFiles);
     world.wasInterrupted = false;
+    const restorable = newestStates(world, command.names);
     await command.run();
+    await expectNoOlder(world, restorable);
     const [before, after] = [this.#files, await world.machine.files()];
     for (const path of new Set([...before.keys(), ...after.keys()])) {
       // A new store is built beside its place, in a folder whose name begins with that of the place.

@@ -73,6 +73,11 @@ export interface BackupModel {
   readonly tables: readonly string[] | null;
   readonly content: Content;
   readonly points: Store['points'];
+  readonly toTso: bigint;
+  /** The backup that it continues, even if a merge has joined the two since. */
+  readonly parent: BackupModel | undefined;
+  /** Whether one of its own files was harmed. */
+  isHarmed: boolean;
   readonly isStandalone: boolean;
   readonly mayHavePending: boolean;
 }
@@ -85,6 +90,8 @@ export interface Command {
   readonly text: string;
   /** The folders that it may change. */
   readonly targets: readonly string[];
+  /** The backup that it names for deletion or harm, which may cost the states that need it. */
+  readonly names?: BackupModel | undefined;
   run(): Promise<void>;
 }
 
@@ -104,6 +111,8 @@ export class World {
     content: new Map(),
     owners: new Map(),
   };
+  /** The values that other people have written to the far server. */
+  readonly foreignValues = new Set<string>();
   /** Files of other people within the operator's folders. */
   readonly foreignFiles = new Set<string>();
   /** What strikes the next process. */
