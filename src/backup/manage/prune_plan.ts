@@ -115,7 +115,8 @@ function judge(facts: PruneFacts, chain: Chain, newer: readonly Chain[], count: 
   const ofCopy = ofStore.filter((other) => isOfSameCopy(facts, chain, other));
   if (!isInScope(facts, chain)) return { reason: 'other-copy' };
   if (outranking(ofCopy, chain).length < count) {
-    return facts.owner === null ? { reason: 'other-copy' } : 'kept';
+    const inScope = ofStore.filter((other) => isInScope(facts, other));
+    return outranking(inScope, chain).length < count ? 'kept' : { reason: 'other-copy' };
   }
   const intact = ofCopy.filter((other) => damageIn(facts, other).length === 0);
   const successors = outranking(intact, chain).slice(0, count);

@@ -23,7 +23,7 @@ import type { TargetOptions } from '../targets/target.ts';
 import { parseAsOf } from '../options/arguments.ts';
 import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
 import type { CliContext, GlobalOptions } from '../runtime/context.ts';
-import { addDeleteAndPrune } from './backup_prune.ts';
+import { addDeleteAndPrune } from './backup/prune.ts';
 import { addBandwidth, addParallel, parsePairs } from './export.ts';
 import type { Printer } from '../runtime/output.ts';
 import { runOrAsk } from '../targets/task.ts';

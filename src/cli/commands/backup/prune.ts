@@ -1,15 +1,15 @@
 /** `cellar backup delete` and `cellar backup prune`. */
 import type { Command } from 'commander';
-import { deleteBackups, pruneBackups, storeText } from '../../backup/index.ts';
-import type { Backup, PrunePlan, PruneRule, SparedChain } from '../../backup/index.ts';
-import { EXIT_FAILED, UsageError } from '../runtime/context.ts';
-import type { CliContext } from '../runtime/context.ts';
-import type { Printer } from '../runtime/output.ts';
-import { guarded, workProgress } from '../runtime/work_progress.ts';
-import { addTargetOptions } from '../targets/target.ts';
-import type { TargetOptions } from '../targets/target.ts';
-import { runOrAsk } from '../targets/task.ts';
-import { addBandwidth } from './export.ts';
+import { deleteBackups, pruneBackups, storeText } from '../../../backup/index.ts';
+import type { Backup, PrunePlan, PruneRule, SparedChain } from '../../../backup/index.ts';
+import { EXIT_FAILED, UsageError } from '../../runtime/context.ts';
+import type { CliContext } from '../../runtime/context.ts';
+import type { Printer } from '../../runtime/output.ts';
+import { guarded, workProgress } from '../../runtime/work_progress.ts';
+import { addTargetOptions } from '../../targets/target.ts';
+import type { TargetOptions } from '../../targets/target.ts';
+import { runOrAsk } from '../../targets/task.ts';
+import { addBandwidth } from '../export.ts';
 
 const PRUNE_HELP = `
 A chain is deleted only after the chains that replace it have been verified. Damage is named, and the

@@ -1,0 +1,161 @@
+/** A prune or a merge deletes nothing until its replacement is proven. */
+import { expect, test } from 'vitest';
+import {
+  deleteBackups,
+  listBackups,
+  mergeBackups,
+  openReadOnly,
+  pruneBackups,
+  prunedIds,
+  restoreBackup,
+  verifyBackups,
+} from '../../../src/backup/index.ts';
+import type { BackupOptions } from '../../../src/backup/index.ts';
+import type { StoreConnection } from '../../../src/embedded/index.ts';
+import { ReadOnlyException, type SimEnv } from '../../../src/io/index.ts';
+import { copyTree } from '../../support/copy_tree.ts';
+import { hold, INCREMENTAL } from '../../support/races.ts';
+import { onStore } from '../../support/transactions.ts';
+
+const prune = (env: SimEnv, chains = 1) => pruneBackups(env, '/b', { chains });
+const idsIn = async (env: SimEnv) => (await listBackups(env, '/b')).backups.map(({ id }) => id);
+const within = (id: string) => (path: unknown) => String(path).includes(`${id}/files/`);
+
+/** Takes a backup of each kind, after a write. */
+async function take(store: StoreConnection, ...kinds: BackupOptions[]) {
+  const ids: string[] = [];
+  for (const options of kinds) {
+    await store.table('t').put(`r${ids.length}`, { 'f:q': '' });
+    ids.push((await store.backups.create('/b', options)).id);
+  }
+  return ids;
+}
+
+async function harm({ fs }: SimEnv, id: string, file = /\/(?:files|log)\//) {
+  const path = fs.paths().find((one) => one.includes(`${id}/`) && file.test(one))!;
+  const bytes = Buffer.from(fs.peek(path));
+  bytes[40] ^= 1;
+  await fs.remove(path);
+  fs.plant(path, bytes);
+}
+
+test.each([2, 3])('damage in backup %i of the newest chain spares the chain before', (index) =>
+  onStore(1, async (store, env) => {
+    const ids = await take(store, {}, {}, {}, INCREMENTAL);
+    await harm(env, ids[index]);
+    const plan = await prune(env);
+    expect(plan).toMatchObject({ damaged: [{ id: ids[index] }], spared: [{ reason: 'damage' }] });
+    expect(await idsIn(env)).toEqual(ids.slice(1));
+    const fresh = await take(store, {});
+    expect((await prune(env)).damaged).toEqual([]);
+    expect(await idsIn(env)).toEqual(fresh);
+  }),
+);
+
+test('an unreadable manifest spares the chain that it may continue', () =>
+  onStore(1, async (store, env) => {
+    const ids = await take(store, {}, { standalone: true }, INCREMENTAL);
+    await harm(env, ids[2], /backup.json/);
+    expect(await prune(env)).toMatchObject({ pruned: [], damaged: [{ id: ids[2] }] });
+  }));
+
+test('a backup without its parent replaces nothing, and goes once it is replaced', () =>
+  onStore(1, async (store, env) => {
+    const ids = await take(store, {}, {}, INCREMENTAL);
+    await env.fs.remove(`/b/${ids[1]}`);
+    expect(await prune(env)).toMatchObject({ pruned: [], damaged: [{ id: ids[2] }] });
+    await take(store, {});
+    expect(prunedIds(await prune(env))).toEqual([ids[2], ids[0]]);
+  }));
+
+test('with nothing to delete, nothing is verified', () =>
+  onStore(1, async (store, env) => {
+    await take(store, {}, {});
+    env.fs.failWhen = ({ path }) => (path.includes('/files/') ? 'io' : null);
+    expect(await prune(env, 2)).toEqual({ pruned: [], spared: [], damaged: [] });
+  }));
+
+test("a dropped table's last intact backup stays, and a truncated one's goes", () =>
+  onStore(1, async (store, env) => {
+    await store.admin.createTable({ name: 'u', families: ['f'] });
+    const ids = await take(store, {}, {}, {});
+    await store.admin.disableTable('u');
+    await store.admin.dropTable('u');
+    const [truncated] = await take(store, {});
+    await store.admin.truncateTable('t');
+    await take(store, {});
+    await harm(env, ids[2]);
+    const plan = await prune(env);
+    expect(prunedIds(plan)).toEqual([truncated, ids[0]]);
+    expect(plan.spared.at(-1)).toMatchObject({ reason: 'last-backup', tables: ['u'] });
+  }));
+
+test('a view keeps its chain until it is closed or its process dies', async () => {
+  let after!: SimEnv;
+  await onStore(1, async (store, env) => {
+    const [id] = await take(store, {}, {});
+    const view = await openReadOnly(env, `/b/${id}`);
+    expect((await prune(env)).spared).toMatchObject([{ reason: 'being-read' }]);
+    expect(await view.table('t').count()).toBe(1);
+    after = env.crash({ keepUnsynced: 1 });
+    await view.close();
+    expect(prunedIds(await prune(env))).toEqual([id]);
+  });
+  expect(prunedIds(await after.drive(prune(after)))).toHaveLength(1);
+  expect(after.fs.paths().join()).not.toContain('.reading');
+});
+
+test('a restore needs no lease, and says so if its backup is deleted', () =>
+  onStore(1, async (store, env) => {
+    const [id] = await take(store, {}, {});
+    const lock = env.fs.lockFolder.bind(env.fs);
+    env.fs.lockFolder = (dir, note) =>
+      dir.startsWith('/b')
+        ? Promise.reject(new ReadOnlyException('read only', dir))
+        : lock(dir, note);
+    expect((await restoreBackup(env, '/b', '/whole', { id })).tables).toEqual(['t']);
+    const { reached, go } = hold(env.fs, 'open', within(id));
+    const restored = restoreBackup(env, '/b', '/cut', { id });
+    await reached;
+    env.fs.lockFolder = lock;
+    await prune(env);
+    go();
+    await expect(restored).rejects.toThrow('was deleted or merged');
+  }));
+
+test('a verification takes a pruned backup for no damage', () =>
+  onStore(1, async (store, env) => {
+    const [id] = await take(store, {}, {});
+    const { reached, go } = hold(env.fs, 'open', within(id));
+    const verified = verifyBackups(env, '/b', null);
+    await reached;
+    await prune(env);
+    go();
+    expect((await verified).faults).toEqual([]);
+  }));
+
+test('a replacement that is deleted after its verification does not count', () =>
+  onStore(1, async (store, env) => {
+    const ids = await take(store, {}, {});
+    const { reached, go } = hold(env.fs, 'lockFolder');
+    const pruned = prune(env);
+    await reached;
+    await deleteBackups(env, '/b', [ids[1]], false);
+    go();
+    expect(prunedIds(await pruned)).toEqual([]);
+  }));
+
+test('a merge keeps its sources if one of them, or its earlier result, is damaged', () =>
+  onStore(1, async (store, env) => {
+    const ids = await take(store, {}, INCREMENTAL);
+    await copyTree(env, '/b', '/before');
+    const { id } = await mergeBackups(env, '/b', ids);
+    for (const source of ids) await env.fs.rename(`/before/${source}`, `/b/${source}`);
+    await harm(env, id);
+    await expect(mergeBackups(env, '/b', ids)).rejects.toThrow('is damaged');
+    expect(prunedIds(await prune(env))).toEqual([]);
+    await deleteBackups(env, '/b', [id], false);
+    await harm(env, ids[1]);
+    await expect(mergeBackups(env, '/b', ids)).rejects.toThrow('is damaged');
+    expect(await idsIn(env)).toEqual(ids);
+  }));
