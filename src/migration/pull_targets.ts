@@ -75,7 +75,7 @@ export class PullTargets {
   async keepEndangered(name: string, incoming: readonly Cell[]): Promise<void> {
     const store = this.#store;
     const table = store.table(name);
-    let endangered;
+    let endangered: ReturnType<typeof endangeredBy> | undefined;
     for await (const result of table.scan(scanAround(incoming))) {
       const cells = (endangered ??= endangeredBy(incoming))(result.cells);
       if (cells.length === 0) continue;
