@@ -10,6 +10,7 @@
  *     id, kind (full, incremental), parentId, storeId, createdMs, fromTso, toTso
  *     storeDir        the path of the data folder; absent: not known
  *     storeInode      the inode of its `manifest` folder, in decimal; absent: not known
+ *     places          storeDir and storeInode of the merged backups; absent if they are all the same
  *     branch          id, sinceTso (copies.ts); absent in the first branch of a store's backups
  *     all, tables     every table, including those created later, or only the named ones
  *     linked          files are links to those of the store: to damage one is to damage both
@@ -131,6 +132,7 @@ export interface Backup {
   readonly storeDir?: string;
   /** Tells that folder from a copy at the same path. Only a prune needs it. */
   readonly storeInode?: string;
+  readonly places?: readonly Pick<Backup, 'storeDir' | 'storeInode'>[];
   readonly branch?: BackupBranch;
   readonly createdMs: number;
   readonly fromTso: bigint;

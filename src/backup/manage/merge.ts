@@ -13,6 +13,7 @@ import { changingBackups } from '../common/folder_lock.ts';
 import { MERGING, removeBackups, sweepLeftovers } from './delete.ts';
 import { listReaders } from './readers.ts';
 import type { Readers } from './readers.ts';
+import { mergedPlaces } from './places.ts';
 import { verifyFiles } from './verify.ts';
 
 export interface MergePlan {
@@ -115,6 +116,7 @@ async function writeMerged(work: Work, dest: string, plan: MergePlan): Promise<B
       storeId,
       ...(storeDir === undefined ? {} : { storeDir }),
       ...(storeInode === undefined ? {} : { storeInode }),
+      ...mergedPlaces(row),
       ...(branch === undefined ? {} : { branch }),
       createdMs,
       toTso,

@@ -8,6 +8,7 @@ import type { BackupOwner } from '../create/own_backups.ts';
 import type { VerifyOptions } from '../formats/verify_export.ts';
 import { removeBackups } from './delete.ts';
 import type { DeleteOptions } from './delete.ts';
+import { placesOf } from './places.ts';
 import { planPrune, prunedIds } from './prune_plan.ts';
 import type { PruneFacts, PrunePlan, PruneRule } from './prune_plan.ts';
 import { listReaders } from './readers.ts';
@@ -68,7 +69,7 @@ async function readFolder(env: Env, dest: string): Promise<Omit<PruneFacts, 'own
 
 async function findVacated({ fs }: Env, { backups }: BackupSet): Promise<Set<string>> {
   const vacated = new Set<string>();
-  for (const dir of new Set(backups.flatMap(({ storeDir }) => storeDir ?? []))) {
+  for (const dir of new Set(placesOf(backups).flatMap(({ storeDir }) => storeDir ?? []))) {
     // A path that this user may not look at counts as occupied.
     if ((await fs.stat(dir).catch(() => undefined)) === null) vacated.add(dir);
   }

@@ -5,6 +5,7 @@ import type { BackupSet, BrokenBackup } from '../chain/chains.ts';
 import { branchKey } from '../chain/copies.ts';
 import type { Backup } from '../chain/format.ts';
 import type { BackupOwner, StorePlace } from '../create/own_backups.ts';
+import { placesOf } from './places.ts';
 import type { Readers } from './readers.ts';
 
 /** What `prune` keeps: so many of the newest chains, or those that reach into the last `ageMs`. */
@@ -175,7 +176,8 @@ function newestStates(chain: Chain): Map<string, bigint> {
 /** Returns whether every data folder that wrote into `chain` also wrote into `newer`. */
 function isOfSameCopy(facts: PruneFacts, chain: Chain, newer: Chain): boolean {
   if (branchKey(chain[0]!) !== branchKey(newer[0]!)) return false;
-  return chain.every((backup) => newer.some((other) => isSameFolder(facts, backup, other)));
+  const later = placesOf(newer);
+  return placesOf(chain).every((place) => later.some((other) => isSameFolder(facts, place, other)));
 }
 
 function isInScope(facts: PruneFacts, chain: Chain): boolean {
@@ -187,15 +189,16 @@ function isInScope(facts: PruneFacts, chain: Chain): boolean {
   for (const id of recorded.flatMap(({ replaces }) => replaces)) ids.add(id);
   // Earlier releases, which wrote no path, kept no record of a standalone backup either.
   const isRecorded = ({ id, storeDir }: Backup): boolean => storeDir === undefined || ids.has(id);
-  return chain.every((backup) => isRecorded(backup) && isSameFolder(facts, backup, owner));
+  return (
+    chain.every(isRecorded) && placesOf(chain).every((place) => isSameFolder(facts, place, owner))
+  );
 }
 
 /** A copy has another inode or another path. A folder that was renamed has left its old path. */
 function isSameFolder({ vacated }: PruneFacts, earlier: StorePlace, later: StorePlace): boolean {
-  if (earlier.storeDir === undefined) return true;
   if (earlier.storeInode === undefined) return earlier.storeDir === later.storeDir;
   if (earlier.storeInode !== later.storeInode) return false;
-  return earlier.storeDir === later.storeDir || vacated.has(earlier.storeDir);
+  return earlier.storeDir === later.storeDir || vacated.has(earlier.storeDir ?? '');
 }
 
 function damageIn({ damage }: PruneFacts, chain: Chain): BrokenBackup[] {

@@ -297,6 +297,21 @@ test(
 
 describe('prune', () => {
   test(
+    "keeps an original's backup that was merged with its copy's",
+    onSite(async (site) => {
+      const full = await site.backUp('/db', 'a');
+      await copyTree(site.env, '/db', '/copy');
+      const { id } = await site.backUp('/copy', 'x', INCREMENTAL);
+      await mergeBackups(site.env, '/b', [full.id, id]);
+      await site.backUp('/copy', 'y');
+      expect(await pruneBackups(site.env, '/b', { chains: 1 })).toMatchObject({
+        pruned: [],
+        spared: [{ reason: 'other-copy' }],
+      });
+    }),
+  );
+
+  test(
     'by age does not follow a clock that leapt after the last backup',
     onSite(async (site) => {
       const day = 86_400_000;
