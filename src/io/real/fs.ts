@@ -251,6 +251,17 @@ export class RealFs implements FileSystem {
     return guard('lock', path, () => lockRealFolderToRead(path));
   }
 
+  inodeOf(path: string): Promise<string> {
+    return guard('stat', path, async () =>
+      String((await promises.stat(path, { bigint: true })).ino),
+    );
+  }
+
+  async freeBytes(path: string): Promise<number> {
+    const { bavail, bsize } = await guard('stat', path, () => promises.statfs(path));
+    return bavail * bsize;
+  }
+
   lockHolder(path: string): Promise<LockHolder | null> {
     return guard('read the lock of', path, () => realLockHolder(path));
   }
