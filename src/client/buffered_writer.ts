@@ -2,7 +2,7 @@
  * Collects puts and deletes into batches, as HBase's BufferedMutator does. One batch is in flight
  * while the next fills, so the writes of a row keep their order and memory is bounded.
  */
-import { StoreException, realEnv, isBytes } from '../io/index.ts';
+import { NO_SCOPE, StoreException, realEnv, isBytes, runInScope } from '../io/index.ts';
 import {
   IllegalArgumentException,
   StoreClosedException,
@@ -142,8 +142,8 @@ export class BufferedWriter implements AsyncDisposable {
     const batch = this.#buffer;
     this.#buffer = [];
     this.#bytes = 0;
-    this.#sending = this.#table
-      .batch(batch)
+    // The batch has the writes of all producers, not of the transaction that happens to send it.
+    this.#sending = runInScope(NO_SCOPE, this.#timers, () => this.#table.batch(batch))
       .catch((error: Error) => batch.map((): OperationOutcome => ({ ok: false, error })))
       .then((outcomes) => {
         this.#sending = null;

@@ -5,7 +5,7 @@
  */
 import { afterMicrotasks, toError } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
-import { WatchedPromise } from './watched_promise.ts';
+import { FulfilledPromise, WatchedPromise } from './watched_promise.ts';
 import type { RejectionListener } from './watched_promise.ts';
 
 /** How an attempt's work has ended. */
@@ -72,7 +72,7 @@ export class OperationList {
       const operation = prepare();
       const before = isWrite ? this.#allRun : this.#writesRun;
       const result = before === null ? operation() : before.then(operation);
-      if (!(result instanceof Promise)) return Promise.resolve(result);
+      if (!(result instanceof Promise)) return new FulfilledPromise(result, this.#onRejection);
       running = result;
       this.#enter(running, isWrite);
     } catch (error) {
@@ -118,7 +118,7 @@ export class OperationList {
 
   /**
    * The failures of operations that were begun together are shown together, and never at once.
-   * Whether one counts as handled then does not depend on the speed of the connection.
+   * One `try` around their `Promise.all` then handles them all, on a connection of any speed.
    */
   async #report(): Promise<void> {
     await this.#allRun;

@@ -104,6 +104,6 @@ export function tooManyConflicts({ region, attemptsMax }: TransactRequest): Erro
 /** Returns the error of a write by which a retried `work` would invalidate its own transaction. */
 export function invalidatesItself(table: string, row: Uint8Array): Error {
   return new TransactionConflictException(
-    `a transaction conflicted on row '${toStringBinary(row)}' of table ${table}, and its work writes that row outside the transaction, so it can never commit: write the row through tx, or after transact`,
+    `a transaction conflicted on row '${toStringBinary(row)}' of table ${table}, and its work writes that row outside the transaction, which would make it conflict again: write the row through tx, or after transact`,
   );
 }

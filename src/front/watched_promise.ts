@@ -40,6 +40,26 @@ export class WatchedPromise<T> extends Promise<T> {
 // Derived promises are made as plain ones, because the constructor takes no executor.
 void Object.defineProperty(WatchedPromise, Symbol.species, { value: Promise });
 
+/** The promise of an operation that has succeeded at once. Only what is chained to it can fail. */
+export class FulfilledPromise<T> extends Promise<T> {
+  readonly #listener: RejectionListener;
+
+  constructor(value: T, listener: RejectionListener) {
+    super((resolve) => resolve(value));
+    this.#listener = listener;
+  }
+
+  override then<A = T, B = never>(
+    onValue?: ((value: T) => A | PromiseLike<A>) | null,
+    onError?: ((error: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    return new WatchedPromise(super.then(onValue, onError), this.#listener);
+  }
+}
+
+// With the constructor of plain promises, `await` takes its short way, and does not call `then`.
+Reflect.deleteProperty(FulfilledPromise.prototype, 'constructor');
+
 /** Returns whether this is one of the nameless functions by which the language links promises. */
 const isBuiltIn = (handler: unknown): boolean =>
   typeof handler === 'function' && handler.name === '' && /\[native code\]/.test(String(handler));

@@ -13,7 +13,7 @@ import {
   u32,
   u64,
 } from '../../cell/index.ts';
-import type { BatchRequest, ReadRequest, ScanRequest, WriteRequest } from '../../front/index.ts';
+import type { ReadRequest, ScanRequest, WriteRequest } from '../../front/index.ts';
 import { MAX_RESULT_SIZE_DEFAULT, READ_DEFAULT, STORE_LIMIT_NONE } from '../../model/index.ts';
 import type { Nonce, PutOptions, TimeRange, TimeRangeSpec } from '../../model/index.ts';
 import {
@@ -27,7 +27,6 @@ import {
 } from '../../mutation/index.ts';
 import type { CallerCondition, CallerMutation } from '../../mutation/index.ts';
 import { toFilterSpec } from '../portable_filter.ts';
-import type { Session } from '../rpc/session.ts';
 
 type Members = Record<string, unknown>;
 export type HiddenListener = NonNullable<PutOptions['onHidden']>;
@@ -116,34 +115,19 @@ export const nonceOf = (bytes: Uint8Array): Nonce => ({
 export class WriteArguments {
   /** Each `onHidden` is sent as `{ listener }`, with its index in this list. */
   readonly listeners: HiddenListener[] = [];
-  readonly #nonces: Pick<Session, 'takeNonce'> | null;
 
-  /**
-   * With `nonces`, every write gets a nonce, so that it can be repeated. Puts need one too: a repeated
-   * batch must not apply a put again over the increment that followed it.
-   */
-  constructor(nonces: Pick<Session, 'takeNonce'> | null) {
-    this.#nonces = nonces;
-  }
-
-  /** Returns the call that makes this write. Throws as `toFilterSpec` does. */
-  call({ kind, row, mutations, condition }: WriteRequest): MethodCall {
-    // The first nonce of an atomic change stands for all its mutations.
-    const nonce = mutations.some((one) => one.nonce !== null)
-      ? undefined
-      : this.#nonces?.takeNonce();
+  /** Returns the call of a write. `nonce` stands for all its mutations; `condition` is its own. */
+  call(
+    { kind, row, mutations }: WriteRequest,
+    nonce: Nonce | undefined,
+    condition: Members | null,
+  ): MethodCall {
     if (kind === 'single') return this.mutation(mutations[0]!, nonce);
     const list = mutations.map((one, i) =>
       operationOf(this.mutation(one, i === 0 ? nonce : undefined)),
     );
     if (kind === 'mutateRows') return [kind, list];
-    return condition === null ? [kind, row, list] : [kind, row, conditionOf(condition), list];
-  }
-
-  /** Returns the request as an operation of a batch. Throws as `toFilterSpec` does. */
-  operation(request: BatchRequest): Members {
-    if (request.kind === 'get') return { get: request.row, options: readOptions(request) };
-    return operationOf(this.call(request));
+    return condition === null ? [kind, row, list] : [kind, row, condition, list];
   }
 
   /** Returns the call of one mutation. `nonce` is for one that has none. */
@@ -165,7 +149,8 @@ export class WriteArguments {
   }
 }
 
-function operationOf([method, row, first, second]: MethodCall): Members {
+/** Returns a call as an operation of a batch. */
+export function operationOf([method, row, first, second]: MethodCall): Members {
   switch (method) {
     case 'put':
       return second === undefined

@@ -3,15 +3,11 @@
  * sent again. A call goes out at once unless an earlier one waits. Each call names the unanswered
  * call before it, and the server refuses it if that one did not get through.
  */
-import { mapKeyOf } from '../../cell/index.ts';
-import type { BatchRequest } from '../../front/index.ts';
 import { inMicrotask, toError } from '../../io/index.ts';
 
 /** A call's place in the line, from `join` to `leave`. */
 export interface Place {
   readonly number: number;
-  /** Its operations, if it may be repeated after the server has run it. */
-  readonly repeated: readonly BatchRequest[];
   /** Set while it is ready to be sent and waits for an earlier call. */
   send: (() => void) | null;
 }
@@ -25,8 +21,6 @@ export class CallLine {
   /** A call has come back to be sent again. */
   #hasReturns = false;
   #isDue = false;
-  /** The rows of the conditions in `#sent`, by `mapKeyOf`. */
-  readonly #conditions = new Set<string>();
   readonly #isLocal: () => boolean;
 
   /** `isLocal` says whether calls now run in this process, where they must not pass the sent ones. */
@@ -39,8 +33,8 @@ export class CallLine {
   }
 
   /** Returns the place of a new call. Call `send` with it in the same synchronous step. */
-  join(repeated: readonly BatchRequest[]): Place {
-    return { number: ++this.#count, repeated, send: null };
+  join(): Place {
+    return { number: ++this.#count, send: null };
   }
 
   /**
@@ -52,7 +46,7 @@ export class CallLine {
     send: (follows: number) => Promise<T>,
     bound: (turn: Promise<void>) => Promise<void>,
   ): Promise<T> {
-    if (this.#waiting.size === 0 && this.#maySend(place)) return send(this.#markSent(place));
+    if (this.#waiting.size === 0 && this.#maySend()) return send(this.#markSent(place));
     this.#waiting.add(place);
     this.#advanceSoon();
     return new Promise((resolve, reject) => {
@@ -83,37 +77,21 @@ export class CallLine {
 
   /** Ends a call's place. Idempotent. */
   leave(place: Place): void {
-    if (this.#sent.delete(place)) {
-      for (const { kind, row } of place.repeated) {
-        if (kind === 'checkAndMutate') this.#conditions.delete(mapKeyOf(row));
-      }
-    }
+    this.#sent.delete(place);
     if (this.#lastSent === place) this.#lastSent = null;
     if (this.#waiting.size === 0) return;
     this.#waiting.delete(place);
     this.#advanceSoon();
   }
 
-  /**
-   * A condition that did not hold leaves no nonce behind, so its repeat is judged anew. No later
-   * write of its row is sent until it is answered, because the repeat would see that write.
-   */
-  #maySend({ repeated }: Place): boolean {
-    if (this.#sent.size > 0 && this.#isLocal()) return false;
-    const isTested = ({ row }: { row: Uint8Array }): boolean => this.#conditions.has(mapKeyOf(row));
-    return (
-      this.#conditions.size === 0 ||
-      !repeated.some((request) => request.kind !== 'get' && request.mutations.some(isTested))
-    );
+  #maySend(): boolean {
+    return this.#sent.size === 0 || !this.#isLocal();
   }
 
   #markSent(place: Place): number {
     const follows = this.#lastSent?.number ?? 0;
     place.send = null;
     this.#sent.add((this.#lastSent = place));
-    for (const { kind, row } of place.repeated) {
-      if (kind === 'checkAndMutate') this.#conditions.add(mapKeyOf(row));
-    }
     return follows;
   }
 
@@ -135,7 +113,7 @@ export class CallLine {
       this.#hasReturns = false;
     }
     for (const place of this.#waiting) {
-      if (place.send === null || this.#hasReturns || !this.#maySend(place)) return;
+      if (place.send === null || this.#hasReturns || !this.#maySend()) return;
       this.#waiting.delete(place);
       place.send();
     }

@@ -11,6 +11,7 @@ export class Invoker {
   readonly limits: Limits;
   /** Null for a server. */
   readonly folder: SharedFolder | null;
+  readonly conditions: Link['conditions'];
   readonly #link: Link;
   readonly #isPart: boolean;
 
@@ -18,6 +19,7 @@ export class Invoker {
     this.session = link.session;
     this.folder = link.folder;
     this.limits = limits;
+    this.conditions = link.conditions;
     this.#link = link;
     this.#isPart = isPart;
   }

@@ -1,19 +1,20 @@
 /** Carries the calls of one connection to a Cellar server, or to the holder of a shared folder. */
 import type { Socket } from 'node:net';
 import { NO_BYTES } from '../../cell/index.ts';
-import type { BatchRequest } from '../../front/index.ts';
 import { currentScope, runInScope, sharedBytes } from '../../io/index.ts';
 import type { WorkScope } from '../../io/index.ts';
-import type { StoreStatus } from '../../model/index.ts';
+import type { Nonce, StoreStatus } from '../../model/index.ts';
 import { durabilityNumber, durabilityWord } from '../../mutation/index.ts';
 import {
   EXTENSION_METHOD,
   EXTENSION_SERVICE,
   decodeValues,
   encodeCall,
+  refusesGetters,
   setFollows,
+  withoutGetters,
 } from '../../wire/extension/index.ts';
-import type { ExtensionTarget } from '../../wire/extension/index.ts';
+import type { ExtensionTarget, TransactStep } from '../../wire/extension/index.ts';
 import type { ProtoReader } from '../../wire/index.ts';
 import { copyMessage } from '../cluster/registry.ts';
 import {
@@ -28,6 +29,8 @@ import type { Channel } from '../rpc/channel.ts';
 import type { Operation, Repeatable, Session } from '../rpc/session.ts';
 import { CallLine } from './call_line.ts';
 import type { Place } from './call_line.ts';
+import { OpenConditions } from './open_conditions.ts';
+import type { IsAnyCommitted } from './open_conditions.ts';
 
 const INVOKE: Uint8Array = Buffer.from(EXTENSION_METHOD);
 
@@ -57,8 +60,8 @@ export interface Call {
   readonly method: string;
   readonly args: readonly unknown[];
   readonly isRepeatable: Repeatable;
-  /** The operations of a table's write. */
-  readonly requests?: readonly BatchRequest[];
+  /** Called before a repeat of a call that the server may have run. It may change `args`. */
+  readonly revise?: (isAnyCommitted: IsAnyCommitted) => Promise<void>;
   /** It commits a mutation that names no durability. */
   readonly needsDefault?: boolean;
 }
@@ -81,6 +84,7 @@ const decode = (reader: ProtoReader): Response =>
 export class Link {
   readonly session: Session;
   readonly folder: SharedFolder | null;
+  readonly conditions: OpenConditions = new OpenConditions();
   readonly #options: LinkOptions;
   readonly #line = new CallLine(() => this.#local !== null);
   /** The socket whose peer was told the durability, and the default that this peer applies. */
@@ -104,28 +108,39 @@ export class Link {
   /** Encodes the call before it returns, sends it in its turn, and returns the method's result. */
   async send(op: Operation, call: Call): Promise<unknown> {
     const line = this.#line;
-    const { target, method, args, isRepeatable, requests = [] } = call;
-    const place = line.join(isRepeatable === 'write' ? requests : []);
+    const { target, method, args, isRepeatable } = call;
+    const place = line.join();
     const scope = currentScope();
-    const message = encodeCall(
-      this.#options.authorization,
-      target,
-      method,
-      args,
-      scope,
-      place.number,
-    );
-    const send = (follows: number): Promise<Response | null> =>
-      this.#local === null
-        ? this.#sendRemote(op, place, call, setFollows(message, follows))
-        : this.#runLocal(op, place, message, scope);
+    const encode = (): Uint8Array =>
+      encodeCall(this.#options.authorization, target, method, args, scope, place.number);
+    let message = encode();
+    let needsRevision = false;
+    const revise = async (): Promise<null> => {
+      line.takeBack(place);
+      await call.revise!((nonces) => this.#isAnyCommitted(op, nonces));
+      message = encode();
+      needsRevision = false;
+      return null;
+    };
+    const send = (follows: number): Promise<Response | null> => {
+      if (needsRevision) return revise();
+      if (this.#local !== null) return this.#runLocal(op, place, message, scope);
+      return this.#sendRemote(op, place, call, setFollows(message, follows));
+    };
     let response: Response | null = null;
     try {
       while (response === null) {
         try {
           response = await line.send(place, send, (turn) => op.within(turn));
+          // Without its getters, the delete of a column in a load would be that of its row.
+          if (response?.[0] === false && refusesGetters(response[1]) && method !== 'load') {
+            line.takeBack(place);
+            message = withoutGetters(message);
+            response = null;
+          }
         } catch (failure) {
           op.judge(failure, isRepeatable);
+          needsRevision = op.isInDoubt && call.revise !== undefined;
           line.takeBack(place);
           // A folder's `dial` does the waiting.
           if (this.folder === null || !(failure instanceof Unanswered)) await op.pause();
@@ -168,6 +183,15 @@ export class Link {
     throw new UnsupportedOperationException(
       `cannot write with durability ${durabilityWord(named)}: ${this.#options.address.key} is of an earlier release, and applies ${durabilityWord(durability)} to all callers. Upgrade it, or give all the same durability`,
     );
+  }
+
+  /** Asks as for a transaction that was lost with its socket, which servers of 0.2.0 answer too. */
+  async #isAnyCommitted(op: Operation, nonces: readonly Nonce[]): Promise<boolean> {
+    const call = [['session'], 'transactEnd', ['', null, nonces]] as const;
+    const [isOk, step] = this.#local
+      ? [true, await this.#local(...call)]
+      : await this.#call(op, encodeCall(this.#options.authorization, ...call, [], 0));
+    return isOk === true && (step as TransactStep).state === 'committed';
   }
 
   async #greet(op: Operation): Promise<void> {

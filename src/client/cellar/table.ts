@@ -20,9 +20,12 @@ import type { Bytes, Operation, OperationOutcome, ReadOptions, Table } from '../
 import { batchWith } from '../../model/conveniences.ts';
 import { ownRow } from '../../mutation/index.ts';
 import type { HiddenReport } from '../../wire/extension/index.ts';
-import { WriteArguments, readOptions, scanOptions } from './arguments.ts';
+import { WriteArguments, conditionOf, operationOf, readOptions, scanOptions } from './arguments.ts';
 import type { MethodCall } from './arguments.ts';
 import type { Invoker } from './invoker.ts';
+import type { Call } from './link.ts';
+import { failOvertaken } from './open_conditions.ts';
+import type { IsAnyCommitted, OpenCondition } from './open_conditions.ts';
 import { scanRemotely } from './scan.ts';
 import type { RemoteTransactor } from './transact.ts';
 
@@ -70,7 +73,7 @@ export function serverTable(
   const send = <T>(request: () => WriteRequest): Promise<T> =>
     whileOpen(invoker, () => {
       const write = new RemoteWrite(invoker, name);
-      return write.send(write.arguments.call(write.add(request())));
+      return write.send(write.call(request()));
     });
   // In a folder's holder, the embedded table makes the request itself.
   const write = <T>(method: string, args: unknown[], request: () => WriteRequest): Promise<T> =>
@@ -81,8 +84,7 @@ export function serverTable(
         return invoker.write(target, 'batch', operations);
       }
       const write = new RemoteWrite(invoker, name);
-      const accept = (one: Operation): unknown =>
-        write.arguments.operation(write.add(toRequest(one)));
+      const accept = (one: Operation): unknown => write.operation(toRequest(one));
       return sendBatch(operations, accept, (accepted) => write.send(['batch', accepted]));
     });
   return {
@@ -122,7 +124,8 @@ const hasNoFilter = (one: unknown): boolean =>
 
 /** One call of a table's method that writes. */
 class RemoteWrite {
-  readonly arguments: WriteArguments;
+  readonly #arguments = new WriteArguments();
+  readonly #conditions: OpenCondition[] = [];
   readonly #invoker: Invoker;
   readonly #table: string;
   readonly #requests: BatchRequest[] = [];
@@ -130,33 +133,56 @@ class RemoteWrite {
   constructor(invoker: Invoker, table: string) {
     this.#invoker = invoker;
     this.#table = table;
-    this.arguments = new WriteArguments(invoker.repeatsWrites ? invoker.session : null);
   }
 
-  add<R extends BatchRequest>(request: R): R {
+  /** Adds a write, and returns its call. Throws as `toFilterSpec` does. */
+  call(request: WriteRequest): MethodCall {
+    const { repeatsWrites, session, conditions } = this.#invoker;
+    const condition = request.condition && conditionOf(request.condition);
+    // Puts need a nonce too: a repeat must not apply a put again over the increment that followed it.
+    const needsNonce = repeatsWrites && request.mutations.every(({ nonce }) => nonce === null);
+    const nonce = needsNonce ? session.takeNonce() : undefined;
+    const open = repeatsWrites ? conditions.add(this.#table, request, nonce, condition) : null;
+    if (open !== null) this.#conditions.push(open);
     this.#requests.push(request);
-    return request;
+    return this.#arguments.call(request, nonce, condition);
+  }
+
+  /** As `call`, for an operation of a batch. */
+  operation(request: BatchRequest): unknown {
+    if (request.kind !== 'get') return operationOf(this.call(request));
+    this.#requests.push(request);
+    return { get: request.row, options: readOptions(request) };
   }
 
   /** Returns the method's result, after it has called the `onHidden` of the puts. */
   send<T>([method, ...args]: MethodCall): Promise<T> {
     const invoker = this.#invoker;
     const requests = this.#requests;
-    const { listeners } = this.arguments;
+    const { listeners } = this.#arguments;
     const isRepeatable = invoker.repeatsWrites && !writesAfterReading(requests) && 'write';
     const needsDefault = requests.some(
       (one) => one.kind !== 'get' && one.mutations.some(({ durability }) => durability === 0),
     );
     const target = ['table', this.#table] as const;
-    const call = { target, method, args, isRepeatable, requests, needsDefault } as const;
-    if (listeners.length === 0) return invoker.invoke(call);
+    const call = { target, method, args, isRepeatable, needsDefault } as const;
+    if (listeners.length === 0) return this.#invoke(call);
     const reporting = { method: 'reporting', args: [this.#table, method, args] };
-    return invoker
-      .invoke<[T, HiddenReport[]]>({ ...call, ...reporting, target: ['session'] })
-      .then(([value, hidden]) => {
+    return this.#invoke<[T, HiddenReport[]]>({ ...call, ...reporting, target: ['session'] }).then(
+      ([value, hidden]) => {
         for (const [index, put] of hidden) listeners[index]!(put);
         return value;
-      });
+      },
+    );
+  }
+
+  #invoke<T>(call: Call): Promise<T> {
+    const invoker = this.#invoker;
+    const open = this.#conditions;
+    if (open.length === 0) return invoker.invoke(call);
+    const revise = (test: IsAnyCommitted): Promise<void> => failOvertaken(open, test);
+    const close = (): void => open.forEach((one) => invoker.conditions.close(one));
+    return invoker.invoke<T>({ ...call, revise }).finally(close);
   }
 }
 

@@ -24,8 +24,8 @@ type Work<T> = (tx: never) => Promise<T>;
 
 /** The transactions of one connection, and of its views with other limits. */
 export class RemoteTransactor {
-  /** The server sends them again only when they have changed. */
-  #shapes: TableShapes | null = null;
+  /** Fetched once for each version. Without them, the server alone checks the writes. */
+  #shapes: { version: string; tables: Promise<TableShapes | null> } | null = null;
   #contenders = 0;
   readonly #waiting: (() => void)[] = [];
 
@@ -49,6 +49,16 @@ export class RemoteTransactor {
     });
   }
 
+  #shapesOf(invoker: Invoker, version: string | undefined): Promise<TableShapes | null> | null {
+    if (version === undefined) return null;
+    if (this.#shapes?.version === version) return this.#shapes.tables;
+    const tables = invoker
+      .read<TableShapes>(['session'], 'tableShapes')
+      .catch(() => (this.#shapes = null));
+    this.#shapes = { version, tables };
+    return tables;
+  }
+
   /** Returns null if the transaction was lost with its socket, and did not commit. */
   async #runOnSocket<T>(
     invoker: Invoker,
@@ -58,22 +68,21 @@ export class RemoteTransactor {
     counts: { attempts: number },
   ): Promise<TransactResult<T> | null> {
     const scope = currentScope();
-    let shapes = this.#shapes;
-    const begin = [...beginArguments(request), nonce, shapes?.version ?? ''];
+    const begin = [...beginArguments(request), nonce];
     let step = await invoker.read<TransactStep>(['session'], 'transactBegin', ...begin);
     let attempt!: RemoteAttempt;
     let outcome!: WorkOutcome<T>;
     let isContender = false;
     try {
       for (let isRetry = false; step.state === 'work'; isRetry = true) {
-        if (step.shapes !== 'unchanged') shapes = this.#shapes = step.shapes ?? null;
+        const shapes = await this.#shapesOf(invoker, step.shapesVersion);
         attempt = new RemoteAttempt(invoker, request, step, shapes, nonce);
         counts.attempts++;
         const run = (): Promise<WorkOutcome<T>> => attempt.run(work);
         const { timers } = invoker.session.env;
         outcome = await (isRetry ? runInScope([...scope, step.id], timers, run) : run());
         // A nested transaction must not wait: the contenders may all be waiting for its caller.
-        if (!isRetry && scope.length === 0) {
+        if (!isContender && scope.length === 0 && (attempt.hasWrites || 'error' in outcome)) {
           isContender = true;
           if (++this.#contenders > CONTENDERS_MAX)
             await new Promise<void>((go) => this.#waiting.push(go));

@@ -21,20 +21,27 @@ import type {
   WorkStep,
 } from '../../wire/extension/index.ts';
 import { TimeoutException } from '../errors.ts';
+import { Operation, codeOf } from '../rpc/session.ts';
 import { WriteArguments, nonceOf, readOptions, scanOptions } from './arguments.ts';
 import type { HiddenListener, MethodCall } from './arguments.ts';
 import type { Invoker } from './invoker.ts';
 
 const SESSION = ['session'] as const;
+const POLL_MS = 1000;
+
+/** Returns whether the error says only that a call did not reach its transaction. */
+const isUnsent = (error: unknown, signal: AbortSignal | undefined): boolean =>
+  error === signal?.reason || /^(Connection|Timeout|StoreClosed)Exception$/.test(codeOf(error));
 
 export class RemoteAttempt {
+  hasWrites = false;
   readonly #invoker: Invoker;
   readonly #request: TransactRequest;
   readonly #step: WorkStep;
   /** Null with a server of an earlier release, which refuses a write only when it arrives. */
   readonly #shapes: TableShapes | null;
   readonly #operations = new OperationList();
-  readonly #arguments = new WriteArguments(null);
+  readonly #arguments = new WriteArguments();
   readonly #writes: QueuedWrite[] = [];
   /** Those that the commit may have; undefined if a lost transaction is not run again. */
   readonly #nonces: Nonce[] | undefined;
@@ -97,7 +104,7 @@ export class RemoteAttempt {
   /** Throws what `tx.table` throws on an embedded store. */
   #shapeOf(name: string, table: string | null): TableShape | null {
     if (this.#shapes === null) return null;
-    const shape = this.#shapes.tables.get(name);
+    const shape = this.#shapes.get(name);
     if (shape !== undefined && !isError(shape)) return shape;
     // If the table was created or altered during this attempt, its use makes the server retry.
     this.#send([], table, ['scan', { limit: 0 }]).catch(() => undefined);
@@ -106,6 +113,7 @@ export class RemoteAttempt {
 
   #note(mutation: CallerMutation): MethodCall {
     if (mutation.nonce !== null) this.#nonces?.push(nonceOf(mutation.nonce));
+    this.hasWrites = true;
     this.#needsDefault ||= mutation.durability === 0 && this.#request.durability === 0;
     return this.#arguments.mutation(mutation);
   }
@@ -129,17 +137,32 @@ export class RemoteAttempt {
   async finish(outcome: WorkOutcome<unknown>): Promise<TransactStep> {
     const invoker = this.#invoker;
     const { id } = this.#step;
-    const nonces = this.#nonces;
+    const hasFailed = 'error' in outcome;
+    const nonces = hasFailed ? this.#nonces && [] : this.#nonces;
+    const call = {
+      target: SESSION,
+      isRepeatable: hasFailed || (nonces !== undefined && 'write'),
+    } as const;
+    // The wait for a turn is polled, so that the time limit of one call does not end it.
+    const waitMs = Math.min(invoker.limits.timeoutMs / 2, POLL_MS);
     try {
-      if ('error' in outcome)
-        return await invoker.read(SESSION, 'transactEnd', id, null, nonces && []);
-      return await invoker.invoke({
-        target: SESSION,
+      let step = await invoker.invoke<TransactStep>({
+        ...call,
         method: 'transactEnd',
-        args: [id, this.#writes, nonces],
-        isRepeatable: nonces === undefined ? false : 'write',
-        needsDefault: this.#needsDefault,
+        args: [id, hasFailed ? null : this.#writes, nonces, waitMs],
+        needsDefault: this.#needsDefault && !hasFailed,
       });
+      while (step.state === 'waiting') {
+        const args = [id, nonces, waitMs];
+        step = await invoker
+          .invoke<TransactStep>({ ...call, method: 'transactWait', args })
+          .catch((error: unknown) => {
+            // A transaction that waits before its commit commits without a further call.
+            if (hasFailed || !isUnsent(error, invoker.limits.signal)) throw error;
+            throw new Operation(invoker.session, 'transact', invoker.limits).unknown(error);
+          });
+      }
+      return step;
     } catch (error) {
       void invoker.release(id);
       const isVerdict = error instanceof TransactionConflictException;

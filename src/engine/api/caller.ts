@@ -80,6 +80,11 @@ export class Caller {
     return this.#server.track(() => transact(this.#server, request, caller, work));
   }
 
+  /** Returns whether the client's transaction of this id waits for a turn. */
+  waitsForTurn(id: string): boolean {
+    return this.#server.turns.isWaiting(id);
+  }
+
   /** A number that changes whenever the result of `tableShapes` may. */
   get catalogVersion(): number {
     return this.#server.catalog.version;

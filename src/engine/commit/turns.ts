@@ -89,7 +89,7 @@ export class Turns {
   /** The transactions whose work is running again, by id. */
   readonly retrying: Map<string, Contender> = new Map();
   readonly #env: Pick<Env, 'timers' | 'random'>;
-  readonly #turns = new Map<Contender, Turn>();
+  readonly #turns = new Map<string, Turn>();
   readonly #queues = new Map<string, Turn[]>();
   /** Of the running turns, those that cover ranges, and those that hold back plain writes. */
   readonly #withRanges = new Set<Turn>();
@@ -145,13 +145,32 @@ export class Turns {
       for (const [key, row] of rows) {
         if (blocks(this.#runningAt(rowKey(table, key)))) keys.push(rowKey(table, key));
         for (const turn of this.#withRanges) {
+          if (!blocks(turn)) continue;
           const { lost, reads } = turn.contender;
           const covers = [lost, reads].some((sets) => sets?.get(table)?.hasInRange(row));
-          if (covers && blocks(turn)) keys.push(turn.keys[0]!);
+          if (covers) keys.push(turn.keys[0]!);
         }
       }
     }
     return keys;
+  }
+
+  /** Returns whether the transaction of this id waits for a turn. */
+  isWaiting(id: string): boolean {
+    return this.#turns.get(id)?.lease === null;
+  }
+
+  /** Returns whether the running code is the work of a transaction that has its turn. */
+  isCalledInTurn(): boolean {
+    return currentScope().some((id) => this.#turns.has(id) && this.retrying.has(id));
+  }
+
+  /** Lets the plain writes go on that wait for the turns of clients. */
+  stopHoldingForClients(): void {
+    const { size } = this.#holding;
+    for (const turn of this.#holding)
+      if (turn.contender.session !== null) this.#holding.delete(turn);
+    if (this.#holding.size < size) this.onRelease();
   }
 
   /** Whether no plain write has to wait or is refused. */
@@ -190,7 +209,7 @@ export class Turns {
   }
 
   #join(turn: Turn): void {
-    this.#turns.set(turn.contender, turn);
+    this.#turns.set(turn.contender.id, turn);
     for (const key of turn.keys) {
       let queue = this.#queues.get(key);
       if (queue === undefined) this.#queues.set(key, (queue = []));
@@ -202,9 +221,9 @@ export class Turns {
 
   /** Takes the contender's turn out of its queues, and returns their keys. */
   #remove(contender: Contender): readonly string[] {
-    const turn = this.#turns.get(contender);
+    const turn = this.#turns.get(contender.id);
     if (turn === undefined) return [];
-    this.#turns.delete(contender);
+    this.#turns.delete(contender.id);
     turn.lease?.cancel();
     for (const key of turn.keys) {
       const queue = this.#queues.get(key)!;

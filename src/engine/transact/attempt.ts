@@ -6,7 +6,6 @@
  */
 import { OperationList, transactionTable } from '../../front/index.ts';
 import type { TransactRegion, TransactRequest, WorkOutcome } from '../../front/index.ts';
-import { andThen } from '../../io/index.ts';
 import type { TransactTable } from '../../model/index.ts';
 import type { RegionBounds } from '../../mutation/index.ts';
 import type { MutationBuffer } from '../../region/index.ts';
@@ -127,7 +126,7 @@ export class Attempt {
       return this.#views.every((view) => view.hasReadSnapshot) ? NOTHING_WRITTEN : STALE;
     }
     if (!this.#isCurrent()) return STALE;
-    const { queue } = this.#server;
+    const { queue, rows } = this.#server;
     const test = this.#conflictTest(this.tested);
     const wait = test.update();
     if (wait === null) {
@@ -137,7 +136,11 @@ export class Attempt {
         return this.#apply();
       }
     }
-    return andThen<void | null, CommitOutcome | null>(wait, () =>
+    // Plain writes that were called before the commit must not come after it.
+    const earlier = this.#views.map(({ table, writes }) =>
+      writes.isEmpty ? null : rows.afterWaiting(table),
+    );
+    return Promise.all([wait, ...earlier].filter((one) => one !== null)).then(() =>
       lockedCommit(this.#server, () => this.#plan(test, mayCommit)),
     );
   }

@@ -5,6 +5,9 @@ import { rowSetOf } from '../state/row_set.ts';
 import type { TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
 
+/** A server with too many unanswered calls would not read those of the client whose turn it is. */
+const HELD_FOR_CLIENTS_MAX = 400;
+
 interface HeldWrite {
   readonly table: TableState;
   readonly rows: readonly Uint8Array[];
@@ -25,7 +28,10 @@ export class HeldWrites {
   /** Returns whether a write of this row may skip `hold`. */
   isFree(table: TableState, row: Uint8Array): boolean {
     const turns = this.#turns;
-    return turns.isIdle || (!this.#isHeld(table, row) && !turns.findInvalidated(table, row));
+    if (turns.isIdle) return true;
+    // The work of a turn must not queue after a write that waits for this very turn.
+    const isHeld = turns.isCalledInTurn() ? turns.isHeld(table, row) : this.#isHeld(table, row);
+    return !isHeld && turns.findInvalidated(table, row) === null;
   }
 
   /**
@@ -48,6 +54,7 @@ export class HeldWrites {
         }
       };
       this.#keep({ table, rows, start: settle });
+      if (this.#writes.length > HELD_FOR_CLIENTS_MAX) this.#turns.stopHoldingForClients();
     });
   }
 

@@ -59,7 +59,8 @@ interface Begun<T> {
   readonly wait: Promise<void>;
 }
 
-type Line = WriteLine<RowOperation<unknown>>;
+/** Null stands in line for a transaction, which then commits by itself. */
+type Line = WriteLine<RowOperation<unknown> | null>;
 
 const POOL_MAX = 64;
 
@@ -174,6 +175,12 @@ export class RowWriter {
     return line.park(operation, sinceMs ?? this.#nowMs(), mapKeyOf(intended), wait);
   }
 
+  /** Resolves when the writes that now stand in the table's line have begun; null if none does. */
+  afterWaiting(table: TableState): Promise<void> | null {
+    const line = this.#lines.get(table);
+    return line === undefined || line.isOpen ? null : line.join(null, 0);
+  }
+
   /** Resolves when every write was applied or has failed, unless it waits for a write intent. */
   async settled(): Promise<void> {
     for (const table of this.#catalog.tables()) await this.#lines.get(table)?.idle();
@@ -189,7 +196,7 @@ export class RowWriter {
     if (line === undefined) {
       line = new WriteLine(this.#env.timers, (operation, sinceMs) => {
         this.#queue.admission.checkTakesWrites();
-        return this.run(operation, sinceMs);
+        return operation === null ? Promise.resolve() : this.run(operation, sinceMs);
       });
       this.#lines.set(table, line);
     }

@@ -15,7 +15,8 @@ const ADMIN = methodNames(`createNamespace dropNamespace listNamespaces createTa
 const TRANSACTIONS = methodNames('begin load prepare commit rollback status list fence');
 const XA = methodNames('start end load prepare commit rollback forget recover');
 const SESSION = methodNames(`scanOpen scanNext pin openPin feedOpen feedNext transactBegin
-  transactCall transactEnd reporting taskOpen taskNext release setDurability`);
+  transactCall transactEnd reporting taskOpen taskNext release setDurability
+  transactWait tableShapes`);
 
 /** The names of all methods. */
 export const METHODS: ReadonlySet<unknown> = new Set([

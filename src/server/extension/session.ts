@@ -20,7 +20,7 @@ import type {
   HiddenReport,
   QueuedWrite,
   ScanPage,
-  WorkStep,
+  TableShapes,
   TaskStep,
   TransactStep,
 } from '../../wire/extension/index.ts';
@@ -244,27 +244,22 @@ export class ClientSession {
     return Promise.race([work, expired]).finally(() => timer.cancel());
   }
 
-  /**
-   * Begins a transaction over one region of `table`, or over all tables if `table` is null. A client
-   * that passes the version of the table shapes that it has is sent every newer one.
-   */
+  tableShapes(): TableShapes {
+    return this.caller.tableShapes();
+  }
+
+  /** Begins a transaction over one region of `table`, or over all tables if `table` is null. */
   transactBegin(
     table: string | null,
     target: TransactTarget,
     given: TransactOptions = {},
     nonce?: Nonce,
-    shapesVersion?: string,
   ): Promise<TransactStep> {
     requireObject(given, 'Options of transact');
     const options = nonce === undefined ? given : { ...given, nonce };
     const id = this.#newId('transaction');
     const { caller } = this;
-    const shapes = (): WorkStep['shapes'] => {
-      const version = `${this.#prefix}-${caller.catalogVersion}`;
-      if (shapesVersion === undefined || shapesVersion === version) return 'unchanged';
-      return { version: (shapesVersion = version), tables: caller.tableShapes() };
-    };
-    const transaction = new DrivenTransaction(id, shapes);
+    const transaction = new DrivenTransaction(id, () => `${this.#prefix}-${caller.catalogVersion}`);
     this.#keep(id, transaction);
     const step = transaction.begin(async (work) => {
       const request =
@@ -284,10 +279,29 @@ export class ClientSession {
     return this.#find<DrivenTransaction>('transaction', id).call(writes, table, method, args);
   }
 
-  /** With `nonces`, all that the commit may have had, the call may be repeated on a new socket. */
-  transactEnd(id: string, writes: QueuedWrite[] | null, nonces?: Nonce[]): Promise<TransactStep> {
+  /** Ends the work of an attempt, and returns as `transactWait` does. */
+  transactEnd(
+    id: string,
+    writes: QueuedWrite[] | null,
+    nonces?: Nonce[],
+    waitMs?: number,
+  ): Promise<TransactStep> {
+    if (this.#resources.has(id)) void this.#find<DrivenTransaction>('transaction', id).end(writes);
+    return this.transactWait(id, nonces, waitMs);
+  }
+
+  /**
+   * Returns the transaction's next step, or `waiting` if it still waits for a turn after `waitMs`.
+   * With `nonces`, all that the commit may have had, the call may be repeated on a new socket.
+   */
+  transactWait(id: string, nonces?: Nonce[], waitMs?: number): Promise<TransactStep> {
     if (nonces !== undefined && !this.#resources.has(id)) return this.#outcomeOf(nonces);
-    return this.#step(id, this.#find<DrivenTransaction>('transaction', id).end(writes));
+    const { step } = this.#find<DrivenTransaction>('transaction', id);
+    if (typeof waitMs !== 'number' || this.#isDirect) return this.#step(id, step);
+    const poll = async (): Promise<TransactStep> =>
+      (await this.#within(step, Math.min(waitMs, WAIT_MS_MAX))) ??
+      (this.caller.waitsForTurn(id) ? { state: 'waiting' } : step);
+    return this.#step(id, poll());
   }
 
   async #outcomeOf(nonces: readonly Nonce[]): Promise<TransactStep> {
@@ -303,7 +317,7 @@ export class ClientSession {
     try {
       return (step = await next);
     } finally {
-      if (step?.state !== 'work') await this.release(id);
+      if (step?.state !== 'work' && step?.state !== 'waiting') await this.release(id);
     }
   }
 

@@ -2,12 +2,7 @@
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { GroupTransaction, TransactResult, WideTransaction } from '../../model/index.ts';
 import type { RegionBounds } from '../../mutation/index.ts';
-import type {
-  HiddenReport,
-  QueuedWrite,
-  TransactStep,
-  WorkStep,
-} from '../../wire/extension/index.ts';
+import type { HiddenReport, QueuedWrite, TransactStep } from '../../wire/extension/index.ts';
 import { listenForHidden } from './hidden_puts.ts';
 import { callMethod, methodNames } from './methods.ts';
 
@@ -27,16 +22,18 @@ interface Work {
 }
 
 export class DrivenTransaction {
+  /** The result of the last `begin` or `end`. */
+  step!: Promise<TransactStep>;
   readonly #id: string;
-  readonly #shapes: () => WorkStep['shapes'];
+  readonly #shapesVersion: () => string;
   readonly #hidden: HiddenReport[] = [];
   #work: Work | null = null;
   #isAbandoned = false;
   #resolve!: (step: TransactStep) => void;
   #reject!: (error: unknown) => void;
 
-  constructor(id: string, shapes: () => WorkStep['shapes']) {
-    this.#shapes = shapes;
+  constructor(id: string, shapesVersion: () => string) {
+    this.#shapesVersion = shapesVersion;
     this.#id = id;
   }
 
@@ -51,7 +48,12 @@ export class DrivenTransaction {
       new Promise((resolve, reject) => {
         if (this.#isAbandoned) return reject(new WorkFailed());
         this.#work = { tx, resolve, reject, failure: null };
-        this.#resolve({ state: 'work', id: this.#id, region, shapes: this.#shapes() });
+        this.#resolve({
+          state: 'work',
+          id: this.#id,
+          region,
+          shapesVersion: this.#shapesVersion(),
+        });
       });
     run(work).then(
       ({ tso, attempts }) =>
@@ -63,10 +65,10 @@ export class DrivenTransaction {
   }
 
   #nextStep(): Promise<TransactStep> {
-    return new Promise((resolve, reject) => {
+    return (this.step = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
-    });
+    }));
   }
 
   /** Applies the queued writes, then runs one operation. */

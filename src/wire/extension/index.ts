@@ -35,11 +35,11 @@ export type QueuedWrite = readonly [table: string | null, method: 'put' | 'delet
 
 /**
  * The state of an interactive transaction: its work is to run (again), or it has ended. One that is
- * `lost` ended with its socket, and did not commit.
+ * `lost` ended with its socket, and did not commit. One that is `waiting` for its turn is polled.
  */
 export type TransactStep =
   | WorkStep
-  | { readonly state: 'failed' | 'lost' }
+  | { readonly state: 'failed' | 'lost' | 'waiting' }
   | {
       readonly state: 'committed';
       readonly tso: bigint | null;
@@ -50,16 +50,14 @@ export type TransactStep =
 export interface WorkStep {
   readonly state: 'work';
   readonly id: string;
-  readonly shapes?: TableShapes | 'unchanged' | undefined;
+  /** Changes whenever the result of `tableShapes` may. */
+  readonly shapesVersion?: string;
   /** That of `table.transact`. */
   readonly region?: RegionBounds | null;
 }
 
 /** For each table by name, its shape or the error that a transaction gets for it. */
-export interface TableShapes {
-  readonly version: string;
-  readonly tables: ReadonlyMap<string, TableShape | Error>;
-}
+export type TableShapes = ReadonlyMap<string, TableShape | Error>;
 
 /** A call of the `onHidden` that was sent as `{ listener }`. */
 export type HiddenReport = readonly [listener: number, put: HiddenPut];

@@ -66,6 +66,14 @@ export function encodeCall(
   return writer.take();
 }
 
+/** Returns whether this is the error of a server of 0.2.0 or earlier for an instance's getters. */
+export const refusesGetters = (error: unknown): boolean =>
+  isError(error) && error.message === `Malformed values: kind ${INSTANCE} is unknown`;
+
+/** Returns a request as clients of those releases send it: with only the own members of instances. */
+export const withoutGetters = (request: Uint8Array): Uint8Array =>
+  encodeValues(decodeValues(request, ({ message }) => new Error(message)));
+
 /** Sets the last value of a request, which differs each time that it is sent, and returns it. */
 export function setFollows(request: Uint8Array, follows: number): Uint8Array {
   wordsOf(request).setFloat64(request.length - 8, follows, true);

@@ -37,6 +37,14 @@ async function exercise(db) {
     families: [{ name: 'f', VERSIONS: 3 }, 'g'],
     SPLITS: ['m'],
   });
+  class Spec {
+    name = 'u';
+    families = ['f'];
+    get title() {
+      return this.name;
+    }
+  }
+  await db.admin.createTable(new Spec());
   const table = db.table('t');
   const seen = [];
   const onHidden = ({ marker }) => seen.push(marker.type);

@@ -187,7 +187,7 @@ class Generator extends Choices {
       ['increment', 'append'],
       this.list(7, () => this.#workStep()),
     );
-    const label = this.#has.labels && { label: this.pick(-1, 9, this.#near([128, 256, 65_536])) };
+    const label = this.#has.labels && { label: this.pick(-1, 9, this.#near([128, 300, 65_536])) };
     const isolation = this.some(4, { snapshot: true });
     return { kind: 'transact', ...isolation, ...label, ...this.#style(), work };
   }

@@ -13,7 +13,7 @@ import { showResult, showRow } from './outcomes.ts';
 import type { RowOperation, TransactStep, WorkStep } from './program.ts';
 
 /** A label of up to this length must be accepted. Any other may be refused. */
-const SAFE_LABEL = 128;
+const SAFE_LABEL = 300;
 /** Writes past `tx` go to rows after this key, which no scan of a transaction reaches. */
 const OUTSIDE = 'x';
 

@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { connect, pageFilter } from '../../../src/index.ts';
 import { durabilityWord } from '../../../src/mutation/index.ts';
+import { ClientSession } from '../../../src/server/extension/session.ts';
 import { CallRunner } from '../../../src/server/rpc/call_runner.ts';
 import { RemoteException } from '../../../src/server/rpc/exceptions.ts';
 import { ACTIONS_PER_TURN } from '../../../src/server/rpc/turns.ts';
@@ -39,6 +40,23 @@ test('a repeated condition does not see the write that was called after it', asy
   const checked = table.checkAndMutate('a', { column: 'f:q', value: '1' }, { delete: 'a' });
   await table.put('a', VALUES);
   expect([(await checked).processed, await table.exists('a')]).toEqual([false, true]);
+});
+
+test('the wait for a turn may outlast the time limit of a call', async () => {
+  await using proxy = await proxiedServer();
+  await using db = await connect(proxy.url, { timeoutMs: 1000 });
+  using polls = vi.spyOn(ClientSession.prototype, 'transactWait');
+  const add = (tx) => tx.table('t').increment('a', { 'f:n': 1 });
+  // A turn with the longest lease.
+  const { turns } = proxy.store.server;
+  const other = turns.contend(-1, [], null);
+  other.keys.add(`${proxy.store.server.catalog.get('t').id}:a`);
+  other.workMs = 5000;
+  await turns.take(other);
+  const waiting = db.transact(add);
+  await vi.waitUntil(() => polls.mock.calls.length > 2, 10_000);
+  turns.end(other);
+  expect((await waiting).value).toEqual({ 'f:n': 1n });
 });
 
 test('a long batch gives the rows that it gives on an embedded store', async () => {

@@ -41,6 +41,13 @@ describe.each([...WAYS, 'native'] as const)('%s', (way) => {
     }
   });
 
+  test('an error in a callback of an operation aborts the whole', async () => {
+    const table = (await reach(way)).table('t');
+    const work = async (tx) => void tx.increment('debit', ONE).then(() => tx.put('', ONE));
+    expect(await outcomeOf(table.transact('a', work))).toBe('IllegalArgumentException');
+    expect(await table.count()).toBe(0);
+  });
+
   test('operations take effect in call order, and the commit and a close wait for them', async () => {
     const db = await reach(way);
     const seen = [];
@@ -96,6 +103,17 @@ describe.each(WAYS)('%s', (way) => {
       tx.table('u').put('c', ONE);
     });
     expect([attempts, await db.table('u').count()]).toEqual([2, 2]);
+  });
+
+  test('a commit follows the plain writes that were called before it', async () => {
+    const db = await reach(way);
+    const table = db.table('t');
+    await table.put('cold', ONE);
+    await db.admin.flush('t');
+    const earlier = Array.from({ length: 400 }, () => table.increment('cold', ONE));
+    earlier.push(table.put('b', ONE));
+    await Promise.all([...earlier, table.transact('b', async (tx) => tx.delete('b'))]);
+    expect(await table.exists('b')).toBe(false);
   });
 
   test('all transactions on a hot row commit', async () => {
