@@ -122,9 +122,9 @@ function judge(facts: PruneFacts, chain: Chain, newer: readonly Chain[], count: 
   const intact = ofCopy.filter((other) => damageIn(facts, other).length === 0);
   const successors = outranking(intact, chain).slice(0, count);
   if (successors.length < count) return { reason: 'damage' };
-  // A newer backup whose manifest cannot be read just now may be the end of this very chain.
-  const newestId = successors[0]!.at(-1)!.id;
-  if (unreadable(facts).some(({ id }) => id > newestId)) return { reason: 'damage' };
+  // A later backup whose manifest cannot be read just now may continue this very chain, and have
+  // the last state of a table.
+  if (unreadable(facts).some(({ id }) => id > chain.at(-1)!.id)) return { reason: 'damage' };
 
   const { holders, tables } = findNewerStates(chain, [...successors, ...intact]);
   if (tables.length > 0) return { reason: 'last-backup', tables };

@@ -59,6 +59,21 @@ test('an unreadable manifest spares the chain that it may continue', () =>
     expect(await prune(env)).toMatchObject({ pruned: [], damaged: [{ id: ids[2] }] });
   }));
 
+test('a manifest that is unreadable for a moment does not cost a dropped table its backup', () =>
+  onStore(1, async (store, env) => {
+    await take(store, {});
+    await store.admin.createTable({ name: 'u', families: ['f'] });
+    const [id] = await take(store, INCREMENTAL);
+    await store.admin.disableTable('u');
+    await store.admin.dropTable('u');
+    await take(store, {});
+    await harm(env, id, /backup.json/);
+    expect((await prune(env)).damaged).toMatchObject([{ id }]);
+    // The second flip of the bit undoes the first.
+    await harm(env, id, /backup.json/);
+    expect((await restoreBackup(env, '/b', '/back', { id })).tables).toContain('u');
+  }));
+
 test('a backup without its parent replaces nothing, and goes once it is replaced', () =>
   onStore(1, async (store, env) => {
     const ids = await take(store, {}, {}, INCREMENTAL);
