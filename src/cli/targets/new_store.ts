@@ -7,7 +7,7 @@ import { isHiddenTable } from '../../model/index.ts';
 
 /**
  * Returns the result of `work`, which may create a store in `folder` and closes it again. If it
- * throws or returns null, a folder that was absent or empty is left so, unless it has a table.
+ * throws or returns null, a folder that had no entry of a store is left so, unless it has a table.
  */
 export async function withNewStore<T>(
   env: Env,
@@ -16,7 +16,9 @@ export async function withNewStore<T>(
 ): Promise<T> {
   const { fs } = env;
   const before = await fs.stat(folder);
-  const isNew = before === null || (before.isDirectory && (await fs.list(folder)).length === 0);
+  // Some file systems ignore case.
+  const isOfStore = (name: string): boolean => STORE_ENTRIES.includes(name.toLowerCase());
+  const isNew = before === null || (before.isDirectory && !(await fs.list(folder)).some(isOfStore));
   let result: T | null = null;
   try {
     return (result = await work());

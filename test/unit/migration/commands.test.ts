@@ -55,6 +55,13 @@ describe('cellar push and pull', TIMEOUT, () => {
     await s.cluster.admin.createTable({ name: s.name, families: ['f'] });
     const tried = await cli.run(words(`pull ${s.url} --tables ${s.name} --data absent --dry-run`));
     expect(tried.stdout).toContain('would be created');
+    for (const path of ['home/notes', 'project/data']) {
+      const [folder, name] = path.split('/');
+      await fs.ensureFolder(path);
+      await cli.run(words(`pull ${s.url} --tables ${s.name} --data ${folder} --dry-run`));
+      expect(await fs.list(folder)).toContain(name);
+    }
+    expect(await fs.list('home')).toEqual(['notes']);
     expect(await fs.stat('absent')).toBe(null);
     expect(await fs.list('empty')).toEqual([]);
     expect(await fs.list('old')).toContain('manifest');
