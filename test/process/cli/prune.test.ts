@@ -51,6 +51,16 @@ test("a copy at its original's path leaves the original's chains", async () => {
   expect(ids()).toEqual([original[1], newest]);
 });
 
+test('a prune of the wrong folder or store says so', async () => {
+  const { run, ids } = await site();
+  expect(await run('backup prune ~/db --keep 1')).toContain('~/db holds no backups');
+  await run('restore ~/b ~/restored');
+  expect(await run('backup prune ~/b --keep 1 --data ~/restored')).toContain('--all-stores');
+  expect(ids()).toHaveLength(2);
+  await run(PRUNE);
+  expect((await run(PRUNE)).trim()).toBe('Nothing to delete');
+});
+
 test('a store that was renamed prunes its earlier chains', async () => {
   const { dir, run, ids } = await site();
   renameSync(`${dir}/db`, `${dir}/moved`);

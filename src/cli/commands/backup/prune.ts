@@ -1,7 +1,13 @@
 /** `cellar backup delete` and `cellar backup prune`. */
 import type { Command } from 'commander';
-import { deleteBackups, pruneBackups, storeText } from '../../../backup/index.ts';
-import type { Backup, PrunePlan, PruneRule, SparedChain } from '../../../backup/index.ts';
+import { deleteBackups, listBackups, pruneBackups, storeText } from '../../../backup/index.ts';
+import type {
+  Backup,
+  BackupOwner,
+  PrunePlan,
+  PruneRule,
+  SparedChain,
+} from '../../../backup/index.ts';
 import { EXIT_FAILED, UsageError } from '../../runtime/context.ts';
 import type { CliContext } from '../../runtime/context.ts';
 import type { Printer } from '../../runtime/output.ts';
@@ -60,8 +66,13 @@ export function addDeleteAndPrune(group: Command, context: CliContext): void {
     .action(async (dest: string, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<PruneFlags>();
       await releasingWal(context, flags, dest, async (printer) => {
-        const plan = await prune(context, flags, dest);
+        const owner = await findOwner(context, flags, dest);
+        if (owner === null) return;
+        const plan = await prune(context, flags, dest, owner);
         if (plan === null) return;
+        if (plan.pruned.length === 0 && !printer.json) {
+          printer.line(await explainEmptyPlan(context, dest, owner));
+        }
         printPlan(printer, flags, dest, plan);
         if (plan.damaged.length > 0) context.exitStatus = EXIT_FAILED;
       });
@@ -90,17 +101,36 @@ async function releasingWal(
   await reconcile();
 }
 
+/** Returns the store to which the prune is limited, if any, or null after Ctrl-C. */
+async function findOwner(
+  context: CliContext,
+  flags: PruneFlags,
+  dest: string,
+): Promise<BackupOwner | undefined | null> {
+  if (!namesStore(context, flags) || flags.allStores === true) return undefined;
+  return await runOrAsk(context, flags, { task: 'backup-owner', dest }, 'listing');
+}
+
+/** Returns the line of a prune that deletes nothing. It points out a wrong folder or store. */
+async function explainEmptyPlan(
+  { io }: CliContext,
+  dest: string,
+  owner: BackupOwner | undefined,
+): Promise<string> {
+  const { backups, broken } = await listBackups(io.env, dest);
+  const hasOwn = backups.some(({ storeId }) => owner === undefined || storeId === owner.storeId);
+  if (hasOwn || broken.length > 0) return 'Nothing to delete';
+  if (backups.length === 0) return `Nothing to delete: ${dest} holds no backups`;
+  return `Nothing to delete: ${dest} holds only backups of other stores; --all-stores prunes those`;
+}
+
 /** Returns null after Ctrl-C. */
 async function prune(
   context: CliContext,
   flags: PruneFlags,
   dest: string,
+  owner: BackupOwner | undefined,
 ): Promise<PrunePlan | null> {
-  const isLimited = namesStore(context, flags) && flags.allStores !== true;
-  const owner = isLimited
-    ? await runOrAsk(context, flags, { task: 'backup-owner', dest }, 'listing')
-    : undefined;
-  if (owner === null) return null;
   const progress = workProgress(context, 'verifying');
   return guarded(context, progress, () =>
     pruneBackups(context.io.env, dest, flags.keep, {
@@ -131,7 +161,6 @@ function printPlan(printer: Printer, flags: PruneFlags, dest: string, plan: Prun
       printDeleted(printer, flags, { id: backup.id, ...storeFields(backup), replacedBy }, text);
     }
   }
-  if (plan.pruned.length === 0 && !printer.json) printer.line('Nothing to delete');
   for (const spared of plan.spared) {
     const { chain, ...why } = spared;
     const first = chain[0]!;
