@@ -312,7 +312,7 @@ export class Restore {
     for (const name of [...wanted, ...Object.keys(rename).map(canonicalTableName)]) {
       if (names.includes(name)) continue;
       throw new TableNotFoundException(
-        `as of ${this.#tso} there was no table ${name}; there were ${names.join(', ')}`,
+        `as of ${this.#tso} there was no table ${name}; there were ${names.join(', ')}. If it was dropped, choose an earlier point with --id or --as-of`,
       );
     }
     const targets = wanted.map((name) => this.#target(name));

@@ -79,6 +79,8 @@ test('damage gives status 1, and a spared chain goes with the printed command', 
   for (const command of ['disable t', 'drop t', 'create u f', 'backup create ~/b'])
     await run(`${command} --data ~/db`);
   const [, command] = /last backup of table t;.* cellar (.*)/.exec(await run(PRUNE))!;
+  expect(await run('restore ~/b ~/back --tables t', 1)).toContain('with --id or --as-of');
+  await run(`restore ~/b ~/back --tables t --id ${first}`);
   expect(await run(command)).toContain(`Deleted ${first}`);
 });
 
