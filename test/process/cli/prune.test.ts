@@ -1,6 +1,7 @@
 /** `backup prune` and `backup merge` on the real disk, where copies of a folder differ by inode. */
 import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { ApiClient, ApiException } from '../../../src/client/txn/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import { cellar, scratchFolder, serverWithTable } from '../../support/security.ts';
 
@@ -59,6 +60,19 @@ test('a prune of the wrong folder or store says so', async () => {
   expect(ids()).toHaveLength(2);
   await run(PRUNE);
   expect((await run(PRUNE)).trim()).toBe('Nothing to delete');
+});
+
+test('a prune through a server of an earlier release names the way out', async () => {
+  const { dir, run } = await site();
+  const connection = await open(`${dir}/served`);
+  onTestFinished(() => connection.close());
+  await serverWithTable({ connection, port: 0 });
+  using _old = vi.spyOn(ApiClient.prototype, 'postLines').mockImplementation(() => {
+    throw new ApiException('IllegalArgumentException', 'task is one of export', 400, false);
+  });
+  const prune = 'backup prune ~/b --keep 1 --data ~/served --dry-run';
+  expect(await run(prune, 2)).toContain('give --all-stores');
+  expect(await run(`${prune} --all-stores`)).toContain('Would delete');
 });
 
 test('a store that was renamed prunes its earlier chains', async () => {

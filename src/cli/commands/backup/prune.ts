@@ -8,6 +8,7 @@ import type {
   PruneRule,
   SparedChain,
 } from '../../../backup/index.ts';
+import { ApiException } from '../../../client/txn/index.ts';
 import { EXIT_FAILED, UsageError } from '../../runtime/context.ts';
 import type { CliContext } from '../../runtime/context.ts';
 import type { Printer } from '../../runtime/output.ts';
@@ -108,7 +109,15 @@ async function findOwner(
   dest: string,
 ): Promise<BackupOwner | undefined | null> {
   if (!namesStore(context, flags) || flags.allStores === true) return undefined;
-  return await runOrAsk(context, flags, { task: 'backup-owner', dest }, 'listing');
+  try {
+    return await runOrAsk(context, flags, { task: 'backup-owner', dest }, 'listing');
+  } catch (error) {
+    if (!(error instanceof ApiException) || !error.message.startsWith('task is one of'))
+      throw error;
+    throw new UsageError(
+      `the server is of an earlier release, and cannot name its own backups: upgrade it, or give --all-stores to prune every store in ${dest}`,
+    );
+  }
 }
 
 /** Returns the line of a prune that deletes nothing. It points out a wrong folder or store. */
