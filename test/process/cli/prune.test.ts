@@ -1,6 +1,7 @@
 /** `backup prune` and `backup merge` on the real disk, where copies of a folder differ by inode. */
 import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { ApiClient, ApiException } from '../../../src/client/txn/index.ts';
 import { open } from '../../../src/embedded/index.ts';
 import { cellar, scratchFolder, serverWithTable } from '../../support/security.ts';
 
@@ -51,6 +52,29 @@ test("a copy at its original's path leaves the original's chains", async () => {
   expect(ids()).toEqual([original[1], newest]);
 });
 
+test('a prune of the wrong folder or store says so', async () => {
+  const { run, ids } = await site();
+  expect(await run('backup prune ~/db --keep 1')).toContain('~/db holds no backups');
+  await run('restore ~/b ~/restored');
+  expect(await run('backup prune ~/b --keep 1 --data ~/restored')).toContain('--all-stores');
+  expect(ids()).toHaveLength(2);
+  await run(PRUNE);
+  expect((await run(PRUNE)).trim()).toBe('Nothing to delete');
+});
+
+test('a prune through a server of an earlier release names the way out', async () => {
+  const { dir, run } = await site();
+  const connection = await open(`${dir}/served`);
+  onTestFinished(() => connection.close());
+  await serverWithTable({ connection, port: 0 });
+  using _old = vi.spyOn(ApiClient.prototype, 'postLines').mockImplementation(() => {
+    throw new ApiException('IllegalArgumentException', 'task is one of export', 400, false);
+  });
+  const prune = 'backup prune ~/b --keep 1 --data ~/served --dry-run';
+  expect(await run(prune, 2)).toContain('give --all-stores');
+  expect(await run(`${prune} --all-stores`)).toContain('Would delete');
+});
+
 test('a store that was renamed prunes its earlier chains', async () => {
   const { dir, run, ids } = await site();
   renameSync(`${dir}/db`, `${dir}/moved`);
@@ -69,6 +93,8 @@ test('damage gives status 1, and a spared chain goes with the printed command', 
   for (const command of ['disable t', 'drop t', 'create u f', 'backup create ~/b'])
     await run(`${command} --data ~/db`);
   const [, command] = /last backup of table t;.* cellar (.*)/.exec(await run(PRUNE))!;
+  expect(await run('restore ~/b ~/back --tables t', 1)).toContain('with --id or --as-of');
+  await run(`restore ~/b ~/back --tables t --id ${first}`);
   expect(await run(command)).toContain(`Deleted ${first}`);
 });
 
