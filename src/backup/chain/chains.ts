@@ -193,11 +193,16 @@ export function chooseChain(set: BackupSet, asOf: AsOfMoment, options: ChainOpti
 }
 
 /** Returns where the backup `id` ended, which may have been merged into this one since. */
-function endOf({ parts, replaces, toTso }: Backup, id: string): bigint {
-  // Every backup that was taken, and not merged, contributed one part.
-  const taken = replaces.filter((old) => closingId(old) === old);
-  return parts[taken.indexOf(closingId(id))]?.toTso ?? toTso;
-}
+const endOf = (backup: Backup, id: string): bigint =>
+  takenEnds(backup)[takenIds(backup).indexOf(closingId(id))] ?? backup.toTso;
+
+/** Returns the ids of the backups that were taken, not merged, and are now this one, in order. */
+export const takenIds = ({ id, replaces }: Backup): string[] =>
+  [...replaces, id].filter((one) => closingId(one) === one);
+
+/** Returns the TSO at which each of `takenIds` ended. */
+export const takenEnds = ({ ends, parts }: Backup): readonly bigint[] =>
+  ends ?? parts.map(({ toTso }) => toTso);
 
 /** Prefers a chain of all tables, and then the newest of `backups`. */
 function chainCovering(set: BackupSet, backups: readonly Backup[], tso: bigint): ChosenChain {

@@ -6,7 +6,8 @@
  *     DEST/<id>/log/<n>/…          log segments with the records of one part (wal/format.ts), whole records as they were
  *     DEST/.partial-<id>/          running, or interrupted
  *
- *     format "cellar-backup", version 1; 3 with a ledger in some part (2: one without heuristic outcomes); 4 with a branch
+ *     format "cellar-backup", version 1; 3 with a ledger in some part (2: one without heuristic outcomes); 4 with a branch;
+ *                     5 with ends
  *     id, kind (full, incremental), parentId, storeId, createdMs, fromTso, toTso
  *     storeDir        the path of the data folder; absent: not known
  *     storeInode      the inode of its `manifest` folder, in decimal; absent: not known
@@ -14,6 +15,8 @@
  *     all, tables     every table, including those created later, or only the named ones
  *     linked          files are links to those of the store: to damage one is to damage both
  *     replaces        backups that were merged into this one
+ *     ends            the toTso of each backup in `replaces` that was taken, not merged, in order;
+ *                     absent: each of them is one part
  *     prepared        transactions that were PREPARED at toTso; absent: not known
  *     parts           in the order of time, each [fromTso, toTso]:
  *       kind base     the state at toTso: files
@@ -41,7 +44,7 @@ import { leavesFolder, readSealed, writeSealed } from '../common/sealed_json.ts'
 export const BACKUP_MANIFEST = 'backup.json';
 export const PARTIAL_PREFIX = '.partial-';
 const FORMAT = 'cellar-backup';
-const VERSION_MAX = 4;
+const VERSION_MAX = 5;
 
 /**
  * Why a file is in a backup:
@@ -139,6 +142,7 @@ export interface Backup {
   readonly tables: readonly string[];
   readonly linked: boolean;
   readonly replaces: readonly string[];
+  readonly ends?: readonly bigint[];
   readonly prepared?: readonly PreparedName[];
   readonly parts: readonly BackupPart[];
 }
@@ -149,9 +153,11 @@ export type BackupBody = Omit<Backup, 'format' | 'version'>;
 /**
  * Returns the backup with the lowest version whose readers understand it. A reader of version 1
  * takes staged files for those of a table; one of version 2 forgets heuristic XA outcomes; one of
- * version 3 takes two copies of a store for one.
+ * version 3 takes two copies of a store for one; one of version 4 restores the wrong state for the
+ * id of a backup whose part was joined with others.
  */
 export function sealedOf(body: BackupBody): Backup {
+  if (body.ends !== undefined) return { format: FORMAT, version: 5, ...body };
   const hasLedger = body.parts.some(({ ledger }) => ledger !== undefined);
   const version = body.branch !== undefined ? 4 : hasLedger ? 3 : 1;
   return { format: FORMAT, version, ...body };

@@ -3,14 +3,16 @@ import type { Env } from '../../io/index.ts';
 import { StoreException } from '../../io/index.ts';
 import { Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
-import { findBackup, isBackupOf, listBackups } from '../chain/chains.ts';
+import { findBackup, isBackupOf, listBackups, takenEnds } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import { sealedOf, writeBackup } from '../chain/format.ts';
 import type { Backup, BackupPart } from '../chain/format.ts';
 import { copyChecked, syncFolders } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
 import { changingBackups } from '../common/folder_lock.ts';
+import type { VerifyOptions } from '../formats/verify_export.ts';
 import { MERGING, removeBackups, sweepLeftovers } from './delete.ts';
+import { groupParts, joinParts } from './join_parts.ts';
 import { listReaders } from './readers.ts';
 import type { Readers } from './readers.ts';
 import { verifyFiles } from './verify.ts';
@@ -26,19 +28,20 @@ export interface MergePlan {
 
 /**
  * Replaces consecutive backups of a chain by one that covers the same points in time, and returns
- * it. Throws BackupException if they are not consecutive, are being read or are damaged.
+ * it. Throws BackupException if they are not consecutive, are being read or are damaged. With
+ * `quick`, files that are carried over unchanged are verified by their CRCs only.
  */
 export async function mergeBackups(
   env: Env,
   dest: string,
   ids: readonly string[],
-  options: WorkOptions = {},
+  options: VerifyOptions = {},
 ): Promise<Backup> {
   const work = new Work(env, options);
   return changingBackups(work, dest, async () => {
     const plan = planMerge(await listBackups(env, dest), ids, await listReaders(env, dest));
     if (plan.published !== null) await requireReplaceable(work, dest, plan, plan.published);
-    const merged = plan.published ?? (await writeMerged(work, dest, plan));
+    const merged = plan.published ?? (await writeMerged(work, dest, plan, options.quick === true));
     // The last first, so that a crash leaves a chain.
     await removeBackups(env, dest, plan.sources.map(({ id }) => id).reverse());
     return merged;
@@ -84,18 +87,32 @@ async function requireReplaceable(
   dest: string,
   { sources }: MergePlan,
   backup: Backup,
-  dir = `${dest}/${backup.id}`,
 ): Promise<void> {
-  const [fault] = (await verifyFiles(work, dir, backup, false)).faults;
+  await requireIntact(work, dest, `${dest}/${backup.id}`, backup, false);
+  refuseRead(sources, await listReaders(work.env, dest));
+}
+
+async function requireIntact(
+  work: Work,
+  dest: string,
+  dir: string,
+  backup: Backup,
+  isQuick: boolean,
+): Promise<void> {
+  const [fault] = (await verifyFiles(work, dir, backup, isQuick)).faults;
   if (fault !== undefined) {
     throw new BackupException(
       `cannot merge: ${fault.path} is damaged: ${fault.what}; nothing was deleted, and "cellar backup verify ${dest}" names the damaged backups`,
     );
   }
-  refuseRead(sources, await listReaders(work.env, dest));
 }
 
-async function writeMerged(work: Work, dest: string, plan: MergePlan): Promise<Backup> {
+async function writeMerged(
+  work: Work,
+  dest: string,
+  plan: MergePlan,
+  isQuick: boolean,
+): Promise<Backup> {
   const { id, sources: row } = plan;
   const { env } = work;
   const first = row[0]!;
@@ -103,12 +120,8 @@ async function writeMerged(work: Work, dest: string, plan: MergePlan): Promise<B
   const partial = `${dest}/${MERGING}${id}`;
   await sweepLeftovers(env, dest);
   try {
-    const parts: BackupPart[] = [];
-    for (const backup of row) {
-      for (const part of backup.parts) {
-        parts.push(await movePart(work, `${dest}/${backup.id}`, partial, part, parts.length));
-      }
-    }
+    const parts = await writeParts(work, dest, row, partial, isQuick);
+    const ends = row.flatMap(takenEnds);
     const { storeId, storeDir, storeInode, branch, createdMs, toTso, all, tables, prepared } = last;
     const merged = {
       id,
@@ -125,12 +138,13 @@ async function writeMerged(work: Work, dest: string, plan: MergePlan): Promise<B
       fromTso: first.fromTso,
       linked: row.some(({ linked }) => linked),
       replaces: row.flatMap((backup) => [backup.id, ...backup.replaces]),
+      ...(ends.length === parts.length ? {} : { ends }),
       ...(prepared === undefined ? {} : { prepared }),
       parts,
     };
     await env.fs.ensureFolder(partial);
     await writeBackup(env, partial, merged);
-    await requireReplaceable(work, dest, plan, sealedOf(merged), partial);
+    refuseRead(row, await listReaders(env, dest));
     await env.fs.rename(partial, `${dest}/${id}`);
     await env.fs.syncFolder(dest).catch(async (error: unknown) => {
       await env.fs.rename(`${dest}/${id}`, partial);
@@ -141,6 +155,33 @@ async function writeMerged(work: Work, dest: string, plan: MergePlan): Promise<B
     await env.fs.remove(partial);
     throw error;
   }
+}
+
+/** Joins or links the parts of `row` into `partial`, and verifies each result. */
+async function writeParts(
+  work: Work,
+  dest: string,
+  row: readonly Backup[],
+  partial: string,
+  isQuick: boolean,
+): Promise<BackupPart[]> {
+  const verify = (dir: string, part: BackupPart, byCrc: boolean): Promise<void> =>
+    requireIntact(work, dest, dir, { ...row[0]!, parts: [part] }, byCrc);
+  const placed = row.flatMap(({ id, parts }) =>
+    parts.map((part) => ({ dir: `${dest}/${id}`, part })),
+  );
+  const written: BackupPart[] = [];
+  for (const [index, group] of groupParts(placed).entries()) {
+    const isJoined = group.length > 1;
+    // A joined segment gets a new CRC, which would hide damage in its sources.
+    if (isJoined) for (const { dir, part } of group) await verify(dir, part, true);
+    const part = isJoined
+      ? await joinParts(work, group, partial, `${index}/log`)
+      : await movePart(work, group[0]!.dir, partial, group[0]!.part, index);
+    await verify(partial, part, isQuick && !isJoined);
+    written.push(part);
+  }
+  return written;
 }
 
 /** Returns the backups in order. Throws BackupException unless each follows the one before. */

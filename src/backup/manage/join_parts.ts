@@ -1,0 +1,111 @@
+/**
+ * Joins consecutive parts of a chain into one with a single WAL segment. Frequent backups consist
+ * of tiny segments, each with a copy of the catalog, and a merge that kept them would save nothing.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { loadCrc32c } from '../../codec/index.ts';
+import { KIND_OWN_MIN, LogReader, SEGMENT_HEADER_SIZE } from '../../wal/index.ts';
+import { sealRecords, segmentPath, segmentSeed } from '../../wal/index.ts';
+import type { Work } from '../../work/index.ts';
+import type { BackupPart } from '../chain/format.ts';
+import { logOfPart } from '../chain/part_log.ts';
+import { CHUNK_SIZE, CheckedWriter, syncFolders } from '../common/checked_file.ts';
+import { recordStart } from '../create/log_copy.ts';
+
+/** A larger part is linked, because rewriting it costs more than its few files do. */
+const PART_BYTES_MAX: number = 4 << 20;
+const JOINED_BYTES_MAX: number = 64 << 20;
+
+/** A part, and the folder of its backup. */
+export interface PlacedPart {
+  readonly dir: string;
+  readonly part: BackupPart;
+}
+
+/** Returns consecutive parts in groups, each of which can become one part. */
+export function groupParts(parts: readonly PlacedPart[]): PlacedPart[][] {
+  const groups: PlacedPart[][] = [];
+  let bytes = 0;
+  for (const placed of parts) {
+    const group = groups.at(-1);
+    bytes += logBytesOf(placed.part);
+    if (group !== undefined && bytes <= JOINED_BYTES_MAX && canJoin(group[0]!.part, placed.part)) {
+      group.push(placed);
+    } else {
+      groups.push([placed]);
+      bytes = logBytesOf(placed.part);
+    }
+  }
+  return groups;
+}
+
+const logBytesOf = ({ log }: BackupPart): number =>
+  log.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+
+/** A restore takes the schemas, and the meaning of a store file, from the part that has them. */
+const canJoin = (a: BackupPart, b: BackupPart): boolean =>
+  isSmallLog(a) && isSmallLog(b) && isDeepStrictEqual(schemasOf(a), schemasOf(b));
+
+const isSmallLog = (part: BackupPart): boolean =>
+  part.log.length > 0 &&
+  part.files.length + part.skipped.length === 0 &&
+  logBytesOf(part) <= PART_BYTES_MAX;
+
+const schemasOf = ({ catalog, ledger }: BackupPart): unknown => ({
+  namespaces: catalog.namespaces,
+  tables: catalog.tables.map(({ record }) => record),
+  ledger: ledger?.record,
+});
+
+/**
+ * Writes the records of a group into one segment in `top/dir`, durably, and returns the part that
+ * replaces the group. Throws CorruptionException if a record is damaged or missing.
+ */
+export async function joinParts(
+  work: Work,
+  group: readonly PlacedPart[],
+  top: string,
+  dir: string,
+): Promise<BackupPart> {
+  const first = group[0]!;
+  const { segment } = logOfPart(first.dir, first.part)!.bounds.startAt!;
+  const path = segmentPath(dir, segment);
+  await work.env.fs.ensureFolder(`${top}/${dir}`);
+  const writer = await CheckedWriter.create(work, `${top}/${path}`);
+  try {
+    for (const placed of group) await appendRecords(work, placed, writer, segment);
+    const entry = await writer.finish(path);
+    await syncFolders(work.env, [`${top}/${dir}`], top);
+    return { ...group.at(-1)!.part, fromTso: first.part.fromTso, log: [entry] };
+  } catch (error) {
+    await writer.abort();
+    throw error;
+  }
+}
+
+/** Leaves out the log's own records, which end segments. The first part gives the header. */
+async function appendRecords(
+  work: Work,
+  { dir, part }: PlacedPart,
+  writer: CheckedWriter,
+  segment: number,
+): Promise<void> {
+  const { dirs, bounds } = logOfPart(dir, part)!;
+  const crc32c = await loadCrc32c();
+  const batchBytes = Math.min(CHUNK_SIZE, logBytesOf(part));
+  await using reader = new LogReader(work.env, dirs, { ...bounds, batchBytes, crc32c });
+  const { record } = reader;
+  while (await reader.nextBatch()) {
+    if (writer.sizeBytes === 0) writer.add(reader.headerBytes);
+    const records: Uint8Array[] = [];
+    while (reader.next()) {
+      const at = recordStart(record);
+      if (record.kind < KIND_OWN_MIN) records.push(record.buf.subarray(at, at + record.size));
+    }
+    const bytes = Buffer.concat(records);
+    const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    // A record's CRC covers the number of its segment.
+    sealRecords(words, 0, bytes.length, segmentSeed(segment), segment, SEGMENT_HEADER_SIZE, crc32c);
+    await writer.write(bytes);
+  }
+}
