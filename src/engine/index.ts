@@ -31,6 +31,7 @@ export {
   ARCHIVED_FLAG,
   ARCHIVE_SETTING,
   backupDetail,
+  backupFolder,
   locationKey,
   packBackupDetail,
 } from './install/log_archive.ts';

@@ -97,6 +97,8 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   transactConflicts = 0;
   /** Memory of the running interactive transactions. */
   transactBytes = 0;
+  /** Runs in `close` after the last operation has ended, while the engine still works. */
+  afterLastOperation: (() => Promise<void>) | null = null;
   readonly #lock: FolderLock | null;
   readonly #claim: FolderClaim | null;
   /** Operations that `close` waits for. */
@@ -255,6 +257,11 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
 
   async sync(): Promise<void> {
     this.checkOpen();
+    await this.syncCommits();
+  }
+
+  /** As `sync`, and also allowed while the store closes. */
+  async syncCommits(): Promise<void> {
     await this.log?.sync();
     await this.lateSyncs.settled();
   }
@@ -304,6 +311,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     if (this.#running > 0) {
       await new Promise<void>((resolve) => (this.#whenIdle = resolve));
     }
+    if (this.afterLastOperation !== null) await attempt(this.afterLastOperation);
     let isFlushed = false;
     await attempt(async () => {
       await this.splitter.stop();

@@ -13,9 +13,9 @@ export interface Hole {
   readonly to: number;
 }
 
-/** Returns `fs` with some of its operations replaced. */
-export function overriding(fs: FileSystem, replaced: Partial<FileSystem>): FileSystem {
-  return new Proxy(fs, {
+/** Returns a view of `base` with some members replaced. Its other methods do not see them. */
+export function overriding<T extends object>(base: T, replaced: Partial<NoInfer<T>>): T {
+  return new Proxy(base, {
     get(target, name) {
       const member: unknown = Reflect.get(replaced, name) ?? Reflect.get(target, name);
       return typeof member === 'function' ? (member.bind(target) as unknown) : member;

@@ -7,10 +7,11 @@
  *     setting                value
  *     log.archive.from       TSO in decimal digits: the log above it is kept until the setting goes
  *     log.archive.released   TSO in decimal digits: the last load whose files are no longer kept
+ *     log.archive.limit.KEY  bytes that are kept for the folder of backups with this key; 0: the default
  */
 import { Mutex } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { put, remove } from '../../manifest/index.ts';
+import { put, remove, settingsUnder } from '../../manifest/index.ts';
 import type { BackupRecord, DataLayout, FileRecord, Manifest } from '../../manifest/index.ts';
 import { tableSettings } from '../../model/index.ts';
 import { tsoFrom } from '../../tso/index.ts';
@@ -24,6 +25,9 @@ import type { StoreFiles } from '../state/store_files.ts';
 export const ARCHIVE_SETTING = 'log.archive.from';
 
 const RELEASED_SETTING = 'log.archive.released';
+const LIMIT_PREFIX = 'log.archive.limit.';
+/** The default limit is the size of the store, beyond which a full backup is cheaper, or this. */
+const LIMIT_BYTES_MIN: number = 1 << 30;
 
 /** Of a record that names a file once more for the archive. */
 export const ARCHIVED_FLAG = 'archived';
@@ -137,6 +141,26 @@ export class LogArchive {
     return leastOf(backupNeeds([...this.#manifest.all('backup')]));
   }
 
+  /**
+   * Limits what is kept for the chains in the folder with this key; null is the default. The limit
+   * stays in the manifest, because a store that is opened without its schedule needs it most.
+   */
+  async limitChains(key: string, bytesMax: number | null): Promise<void> {
+    const value = String(bytesMax ?? 0);
+    if (this.#manifest.get('setting', LIMIT_PREFIX + key)?.value === value) return;
+    await this.#manifest.saveSetting(LIMIT_PREFIX + key, value);
+  }
+
+  /** Returns the bytes that a limit of `limitChains` stands for now. */
+  resolveLimit(bytesMax: number | null): number {
+    return bytesMax ?? Math.max(LIMIT_BYTES_MIN, this.storeBytes());
+  }
+
+  /** Returns the size of the live store files, which a full backup copies. */
+  storeBytes(): number {
+    return this.#sumFiles(({ kind, removedTso }) => kind === 'store' && removedTso === null);
+  }
+
   /** The TSO of the last commit whose files were kept and have been released; 0 if there is none. */
   get releasedTso(): bigint {
     return BigInt(this.#manifest.get('setting', RELEASED_SETTING)?.value ?? 0);
@@ -179,6 +203,7 @@ export class LogArchive {
   }
 
   async #prune(): Promise<number> {
+    await this.#endChainsOverLimit();
     const { enable_feature_binlog: isFed, binlog_max_bytes: bytesMax } = this.#oracle.knobs;
     this.#feedFloor = isFed && bytesMax > 0 ? await this.#firstWithin(bytesMax) : 0n;
     const needed = this.neededAbove();
@@ -205,6 +230,38 @@ export class LogArchive {
       }
     }
     return removed;
+  }
+
+  /** Marks the backups of such chains as standalone, so that only a full backup can follow. */
+  async #endChainsOverLimit(): Promise<void> {
+    for (const [key, value] of settingsUnder(this.#manifest, LIMIT_PREFIX)) {
+      const records = (): BackupRecord[] =>
+        [...this.#manifest.all('backup')].filter((record) => locationKey(record) === key);
+      for (const { tso } of backupNeeds(records())) {
+        if (await this.#fitsAbove(tso, this.resolveLimit(Number(value) || null))) continue;
+        // Older chains end too, or they would need the WAL again once this one does not supersede them.
+        const ended = records().filter(({ toTso }) => toTso <= tso);
+        await this.#manifest.commit(ended.map((record) => put('backup', asStandalone(record))));
+      }
+    }
+  }
+
+  /** Returns whether the archive's segments and loaded files above `tso` fit into so many bytes. */
+  async #fitsAbove(tso: bigint, bytesMax: number): Promise<boolean> {
+    const loadedBytes = this.#sumFiles(
+      ({ flags, addedTso }) => addedTso > tso && flags.includes(ARCHIVED_FLAG),
+    );
+    if (loadedBytes > bytesMax) return false;
+    const live = this.#log?.segments[0];
+    if (live === undefined || joinHalves(live.firstHigh, live.firstLow) <= tso) return true;
+    return (await this.#firstWithin(bytesMax - loadedBytes)) <= tso;
+  }
+
+  /** Counts a file once, however many records name it. */
+  #sumFiles(counts: (record: FileRecord) => boolean): number {
+    const records = [...this.#manifest.all('file')].filter(counts);
+    const sizes = new Map(records.map(({ path, sizeBytes }) => [path, sizeBytes]));
+    return [...sizes.values()].reduce((sum, sizeBytes) => sum + sizeBytes, 0);
   }
 
   /** The first TSO of the newest segments that fit into so many bytes; 0 if all do. */
@@ -252,6 +309,11 @@ export function backupDetail(record: BackupRecord): BackupDetail {
   }
 }
 
+const asStandalone = (record: BackupRecord): BackupRecord => ({
+  ...record,
+  detail: packBackupDetail({ ...backupDetail(record), standalone: true }),
+});
+
 /** The newest backup of each chain, unless a newer chain at the same place has all its tables. */
 function backupNeeds(records: readonly BackupRecord[]): LogNeed[] {
   // An incremental one that is under way still needs what its parent needs.
@@ -261,8 +323,10 @@ function backupNeeds(records: readonly BackupRecord[]): LogNeed[] {
   const parents = new Set(live.map(({ parentId }) => parentId));
   const newest = live.filter(({ id }) => !parents.has(id));
   const chained = newest.filter((record) => backupDetail(record).standalone !== true);
+  // The newest nearly always supersedes all others, which ends each search at once.
+  const newestFirst = chained.toSorted((a, b) => Number(b.toTso - a.toTso));
   return chained
-    .filter((record) => !chained.some((other) => supersedes(other, record)))
+    .filter((record) => !newestFirst.some((other) => supersedes(other, record)))
     .map((record) => ({
       tso: record.toTso,
       owner: `backup ${record.id} in ${backupFolder(record)}`,
