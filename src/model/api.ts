@@ -3,6 +3,7 @@
  * HBase have in common. `Connection`, `Table` and `Admin` extend them with what only Cellar has:
  * every commit is stamped with one TSO (64 bits, `bigint`), and mutations return it.
  */
+import type { BackupStatus } from './backup_status.ts';
 import type {
   AmountInput,
   Amounts,
@@ -595,6 +596,8 @@ export interface StoreStatus {
   readonly logFailure?: string;
   /** The errors of live store files that a read or a compaction found damaged or missing. */
   readonly damagedFiles?: readonly string[];
+  /** Absent: the store is open without the option `backup`. */
+  readonly backup?: BackupStatus;
   readonly counters: Readonly<Record<string, number>>;
 }
 

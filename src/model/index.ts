@@ -20,6 +20,7 @@ export * from './descriptors/describe.ts';
 export * from './read_spec.ts';
 export * from './typed_table.ts';
 export * from './vacuum.ts';
+export * from './backup_status.ts';
 export * from './while_disabled.ts';
 export * from './column_types/attribute.ts';
 export * from './column_types/save.ts';
