@@ -3,7 +3,7 @@
  * by accident; a released name stays for good (test/release).
  */
 export { StoreConnection, open } from './embedded/index.ts';
-export type { StoreOptions } from './embedded/index.ts';
+export type { BackupScheduleOptions, StoreOptions } from './embedded/index.ts';
 export { openShared } from './shared/index.ts';
 export type { SharedOptions } from './shared/index.ts';
 export { EmbeddedConnection } from './engine/index.ts';
@@ -173,6 +173,7 @@ export type {
   SourceExplanation,
   SourceRuledOut,
   StoreStatus,
+  BackupStatus,
   Table,
   TableDescription,
   TableHistory,

@@ -45,3 +45,6 @@ export {
   withLogSource,
 } from './transfer/wal_replay.ts';
 export type { LogSource, ReplayOptions, ReplayReport } from './transfer/wal_replay.ts';
+export { BackupSchedule } from './schedule/schedule.ts';
+export { loadSchedule, saveSchedule } from './schedule/settings.ts';
+export type { ScheduleSettings } from './schedule/settings.ts';

@@ -1,4 +1,6 @@
 export { Backups } from './backups.ts';
+export { parseBackupOption } from './backup_option.ts';
+export type { BackupScheduleOptions } from './backup_option.ts';
 export type { ServerBackups } from './served.ts';
 export { StoreConnection, open } from './open.ts';
 export type { StoreOptions } from './open.ts';

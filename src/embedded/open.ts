@@ -1,9 +1,11 @@
 /** The public `open`: the engine, transactions, the change feed and backups on one connection. */
+import { BackupSchedule, loadSchedule, saveSchedule } from '../backup/index.ts';
+import type { ScheduleSettings } from '../backup/index.ts';
 import { LeasedPins, changesOf, followRows } from '../feed/index.ts';
 import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
 import { EmbeddedConnection, openServer, transactOverAll } from '../engine/index.ts';
 import type { OpenOptions, RegionServer } from '../engine/index.ts';
-import { FolderLockedException } from '../io/index.ts';
+import { FolderLockedException, RealFs } from '../io/index.ts';
 import { settingsUnder } from '../manifest/index.ts';
 import {
   IllegalArgumentException,
@@ -24,6 +26,8 @@ import type {
   XaResource,
 } from '../model/index.ts';
 import { nonceBytes } from '../mutation/index.ts';
+import { parseBackupOption } from './backup_option.ts';
+import type { BackupScheduleOptions } from './backup_option.ts';
 import { Backups } from './backups.ts';
 import { KNOBS, KNOB_SETTING, findKnob, isTsoKnob, knobSet, knobValue } from './knobs.ts';
 import type { KnobSet, KnobValue } from './knobs.ts';
@@ -34,6 +38,8 @@ import type { TransactionKnobs } from '../txn/index.ts';
 export interface StoreOptions extends OpenOptions {
   /** Settings of two-phase transactions; see docs/settings.md. */
   readonly transactions?: Partial<TransactionKnobs>;
+  /** Keeps the store backed up while it is open; see docs/backup.md. */
+  readonly backup?: BackupScheduleOptions | undefined;
 }
 
 export class StoreConnection extends EmbeddedConnection implements TransactionalConnection {
@@ -41,6 +47,8 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   readonly backups: Backups = new Backups(this);
   /** @internal The pins of the HTTP API. */
   readonly leasedPins: LeasedPins = new LeasedPins(this.server);
+  /** @internal Null without the option `backup`. */
+  backupSchedule: BackupSchedule | null = null;
 
   constructor(server: RegionServer, transactions: TransactionManager) {
     super(server);
@@ -81,7 +89,23 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   }
 
   override status(): StoreStatus {
-    return { ...super.status(), transactions: this.transactions.pending() };
+    const status = { ...super.status(), transactions: this.transactions.pending() };
+    const backup = this.backupSchedule?.status();
+    return backup === undefined ? status : { ...status, backup };
+  }
+
+  /**
+   * @internal Called by a holder that serves other processes. After a takeover it goes on with the
+   * last holder's backups, unless it has its own, because the other callers still count on them.
+   */
+  async inheritBackups(isTakeover: boolean): Promise<void> {
+    const { server } = this;
+    const inherited = isTakeover ? loadSchedule(server.manifest) : null;
+    if (inherited !== null) this.backupSchedule ??= new BackupSchedule(server, inherited);
+    // A store must open on a full disk too.
+    await saveSchedule(server.manifest, this.backupSchedule?.settings ?? null).catch(
+      (err: unknown) => server.logger.warn({ err }, 'failed to record the settings of backups'),
+    );
   }
 
   /** The XA interface to two-phase transactions. */
@@ -149,7 +173,8 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
  */
 export async function open(dir?: string, options: StoreOptions = {}): Promise<StoreConnection> {
   requireObject(options, 'Options of open');
-  const { transactions, ...engine } = options;
+  const { transactions, backup, ...engine } = options;
+  const schedule = backup === undefined ? null : parseSchedule(dir, backup, engine);
   const server = await openServer(dir, engine).catch(adviseSharing);
   try {
     const kept = keptKnobs(server);
@@ -157,11 +182,23 @@ export async function open(dir?: string, options: StoreOptions = {}): Promise<St
       if (!Object.hasOwn(engine.oracle ?? {}, name)) server.oracle.setKnob(name, value);
     }
     const knobs = { ...kept.transactions, ...transactions };
-    return new StoreConnection(server, await TransactionManager.open(server, { knobs }));
+    if (schedule !== null) await BackupSchedule.checkFolder(server, schedule.to);
+    const store = new StoreConnection(server, await TransactionManager.open(server, { knobs }));
+    if (schedule !== null) store.backupSchedule = new BackupSchedule(server, schedule);
+    return store;
   } catch (error) {
     await server.close();
     throw error;
   }
+}
+
+function parseSchedule(
+  dir: string | undefined,
+  backup: BackupScheduleOptions,
+  { env }: OpenOptions,
+): ScheduleSettings {
+  if (dir !== undefined) return parseBackupOption(backup, env?.fs ?? new RealFs());
+  throw new IllegalArgumentException('cannot back up a store in memory: give it a data folder');
 }
 
 function adviseSharing(error: unknown): never {

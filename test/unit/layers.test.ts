@@ -65,6 +65,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'formats',
     'create',
     'manage',
+    'schedule',
     'restore',
     'views',
     'transfer',

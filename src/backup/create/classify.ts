@@ -2,6 +2,7 @@
 import { locationKey, packBackupDetail } from '../../engine/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { BackupRecord, Edit } from '../../manifest/index.ts';
+import { closingId } from '../chain/chains.ts';
 import type { Backup, BackupBody } from '../chain/format.ts';
 
 /** What a store has read of its manifest and of a folder of backups. */
@@ -19,6 +20,8 @@ export interface FolderFacts {
   readonly pathPrefixes: readonly string[];
   /** The new or merged backups that have the store's id and no record, by TSO. */
   readonly unrecorded: readonly Backup[];
+  /** The ids of the new or merged backups whose manifest could not be read. */
+  readonly unreadable: readonly string[];
 }
 
 /**
@@ -93,7 +96,11 @@ export const foreignBackups = (backups: readonly Classified[]): Backup[] =>
 export function buildEdits(facts: FolderFacts, own: readonly BackupRecord[]): Edit[] {
   const staying = new Set([...own.map(({ id }) => id), ...facts.underWay]);
   const unchanged = new Set(facts.records);
-  const gone = facts.records.filter((one) => !staying.has(one.id) && belongsHere(facts, one));
+  // The record of its last source is the only proof that a merged backup is the store's own.
+  const proofs = new Set(facts.unreadable.map(closingId));
+  const gone = facts.records.filter(
+    (one) => !staying.has(one.id) && !proofs.has(closingId(one.id)) && belongsHere(facts, one),
+  );
   return [
     ...gone.map(({ id }) => remove('backup', id)),
     ...own.filter((one) => !unchanged.has(one)).map((one) => put('backup', one)),

@@ -25,6 +25,7 @@ import {
   readKey,
   removeAbandoned,
   removeKey,
+  requireKey,
   writeKey,
 } from './destination.ts';
 import { recordOf } from './classify.ts';
@@ -35,10 +36,21 @@ import { tableNames } from './store_state.ts';
 import { fullBackup, incrementalBackup } from './take.ts';
 import type { BackupOptions, Target } from './take.ts';
 
+/** What a schedule prescribes for its backups. */
+export interface Scheduled {
+  /** The key that the folder must have. */
+  readonly key: string;
+  /** The backup to continue, which need not be the newest while two chains overlap. */
+  readonly parentId?: string;
+  /** Runs when the backup is written and has no name yet. */
+  readonly afterCopy?: (() => Promise<void>) | undefined;
+}
+
 interface Plan extends Target {
   readonly dest: string;
   /** The folder's key, or the one that it gets if it has none. */
   readonly key: string;
+  readonly hasKey: boolean;
   /** Null for a full backup. */
   readonly parent: Backup | null;
 }
@@ -52,9 +64,10 @@ export async function createBackup(
   server: RegionServer,
   dest: string,
   options: BackupOptions = {},
+  scheduled: Scheduled | null = null,
 ): Promise<Backup> {
   const { env, archive } = server;
-  const plan = await planBackup(server, dest, options);
+  const plan = await planBackup(server, dest, options, scheduled);
   const { id, partial, parent, work } = plan;
   const removeFolders = await newFoldersOf(env, dest);
   let published: Backup | null = null;
@@ -64,6 +77,7 @@ export async function createBackup(
     await removeAbandoned(server, dest);
     await env.fs.ensureFolder(partial);
     const body = parent === null ? await fullBackup(plan) : await incrementalBackup(plan, parent);
+    await scheduled?.afterCopy?.();
     const backup = await changingBackups(work, dest, async () => {
       const { backup, record } = await publish(plan, body);
       published = backup;
@@ -78,7 +92,9 @@ export async function createBackup(
       server.logger.warn({ err: error, id }, 'failed to release the WAL after a backup');
       return published;
     }
-    await undo(server, [() => env.fs.remove(partial), () => forget(server, id), removeFolders]);
+    // A rename that a schedule has abandoned may still happen. Its next survey settles the record.
+    const unrecord = scheduled === null ? [() => forget(server, id)] : [];
+    await undo(server, [() => env.fs.remove(partial), ...unrecord, removeFolders]);
     throw error;
   } finally {
     archive.underWay.delete(id);
@@ -90,6 +106,7 @@ async function planBackup(
   server: RegionServer,
   dest: string,
   options: BackupOptions,
+  scheduled: Scheduled | null,
 ): Promise<Plan> {
   const { env } = server;
   requireFolder(env, 'backup');
@@ -102,7 +119,10 @@ async function planBackup(
   await checkDestination(server, dest);
   const tables = options.tables === undefined ? null : tableNames(server, options.tables);
   const survey = await surveyBackups(server, dest);
-  const parent = incremental ? await chooseParent(server, survey, tables) : null;
+  if (scheduled !== null) requireKey(dest, survey.key, scheduled.key);
+  const parent = incremental
+    ? await chooseParent(server, survey, tables, scheduled?.parentId)
+    : null;
   if (parent !== null) await requireChain(server, survey, parent);
   const id = nextId(env, survey.ids);
   const key = survey.key ?? newKey(env);
@@ -120,6 +140,7 @@ async function planBackup(
       }),
     dest,
     key,
+    hasKey: survey.key !== null,
     parent,
   };
 }
@@ -135,11 +156,13 @@ function recordAt(location: string, body: BackupBody, options: BackupOptions): B
  * the folder's lock, and calls `record` to bring the store's manifest up to date.
  */
 async function publish(
-  { server, dest, key, id, partial, parent, options }: Plan,
+  { server, dest, key, hasKey, id, partial, parent, options }: Plan,
   body: BackupBody,
 ): Promise<{ readonly backup: Backup; readonly record: () => Promise<void> }> {
   const { env, manifest } = server;
   const knownKey = await readKey(env, dest);
+  // A disk that was unmounted since the plan must not pass its key on to its mount point.
+  if (hasKey) requireKey(dest, knownKey, key);
   try {
     if (knownKey === null) await writeKey(env, dest, key);
     // Backups may have been taken, merged or deleted since the plan.

@@ -12,6 +12,7 @@ import { IllegalArgumentException } from '../../model/index.ts';
 import { partialsIn } from '../chain/chains.ts';
 import { PARTIAL_PREFIX } from '../chain/format.ts';
 import { crcText } from '../common/checked_file.ts';
+import { BackupException } from '../common/errors.ts';
 import { EXPORT_MANIFEST, EXPORT_MARKER } from '../formats/export_manifest.ts';
 
 /** Throws IoException or IllegalArgumentException if backups must not be written to `dest`. */
@@ -33,11 +34,19 @@ export async function checkDestination({ env, layout }: BackupHost, dest: string
   }
 }
 
-/** Returns the folder's key, or null if no backup was ever completed in it. */
+/** Returns the folder's key, or null if no store has used it for backups yet. */
 export async function readKey(env: Env, dest: string): Promise<string | null> {
   const path = `${dest}/${KEY_FILE}`;
   if ((await env.fs.stat(path)) === null) return null;
   return Buffer.from(await env.fs.readFile(path)).toString('latin1');
+}
+
+/** Throws BackupException unless the key `found` in `dest` is the one that is expected there. */
+export function requireKey(dest: string, found: string | null, expected: string): void {
+  if (found === expected) return;
+  throw new BackupException(
+    `${dest} is not the folder that has this store's backups: mount its disk or, to begin anew there, take a full backup with 'cellar backup create'`,
+  );
 }
 
 export const newKey = (env: Env): string => Buffer.from(env.random.bytes(8)).toString('hex');

@@ -60,7 +60,7 @@ async function readFacts(server: BackupHost, dest: string): Promise<FolderFacts>
   const newestId = ids.findLast((id) => recorded.has(id)) ?? '';
   const isNew = (id: string): boolean =>
     !recorded.has(id) && (id > newestId || closingId(id) !== id);
-  const { backups } = await readBackups(env, dest, ids.filter(isNew));
+  const { backups, broken } = await readBackups(env, dest, ids.filter(isNew));
   return {
     records,
     underWay,
@@ -70,6 +70,7 @@ async function readFacts(server: BackupHost, dest: string): Promise<FolderFacts>
     // Earlier releases recorded a relative path as it was typed.
     pathPrefixes: [locationOf(server, dest, ''), `${dest}#`],
     unrecorded: backups.filter(({ storeId }) => storeId === manifest.store.storeId),
+    unreadable: broken.map(({ id }) => id),
   };
 }
 

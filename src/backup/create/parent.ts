@@ -12,20 +12,21 @@ import type { Survey } from './own_backups.ts';
 
 /**
  * Returns the store's newest backup in the folder that has the tables `wanted`. For null that is a
- * backup of all tables, or of some if the folder has no chain of all. Throws BackupException, which
- * asks for a full backup.
+ * backup of all tables, or of some if the folder has no chain of all. With `onlyId` no other backup
+ * will do. Throws BackupException, which asks for a full backup.
  */
 export async function chooseParent(
   server: BackupHost,
   survey: Survey,
   wanted: readonly string[] | null,
+  onlyId?: string,
 ): Promise<Backup> {
   const { dest, own, last } = survey;
   refuseRival(survey);
   const chained = own.filter((record) => backupDetail(record).standalone !== true);
   const fitting = chained.filter((record) => hasTables(backupDetail(record), wanted));
   const ofAll = wanted === null ? fitting.filter((record) => backupDetail(record).all) : [];
-  const candidates = ofAll.length > 0 ? ofAll : fitting;
+  const candidates = (ofAll.length > 0 ? ofAll : fitting).filter(({ id }) => id === (onlyId ?? id));
   const parent =
     candidates[0]?.id === last?.id ? last : await firstReadable(server, dest, candidates);
   if (parent === null) {

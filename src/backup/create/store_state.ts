@@ -11,6 +11,8 @@ import type { PreparedReader } from './backup_transactions.ts';
 export interface StoreState {
   readonly capture: Capture;
   readonly prepared: readonly LedgerRecord[];
+  /** Releases the WAL early. The caller must hold the staged files of `prepared` by then. */
+  readonly releaseLog: () => void;
 }
 
 export interface StateWishes {
@@ -61,7 +63,7 @@ export async function withState<T>(
     const { ledger } = splitLedger(capture.tables);
     const prepared = ledger === null ? [] : await preparedAsOf(capture.tso);
     history.release();
-    return await use({ capture, prepared });
+    return await use({ capture, prepared, releaseLog: () => log.release() });
   } finally {
     history.release();
     log.release();

@@ -98,7 +98,7 @@ export async function fullBackup(target: Target): Promise<BackupBody> {
 /** Copies the checkpoint's files. Returns the base part and the prepared transactions. */
 async function captured(
   target: Target,
-  { capture, prepared }: StoreState,
+  { capture, prepared, releaseLog }: StoreState,
   logAt: LogPlace | null,
 ): Promise<Pick<Backup, 'parts' | 'prepared'>> {
   const { server, options } = target;
@@ -107,6 +107,8 @@ async function captured(
   const tableIds =
     options.tables === undefined ? null : new Set(own.map(({ record }) => record.id));
   const staged = stagedRecords(server, prepared, { from: tso, to: tso }, tableIds);
+  // During the copy only the backup's record holds the WAL, so the folder's limit applies.
+  releaseLog();
   try {
     const part: BackupPart = {
       kind: 'base',

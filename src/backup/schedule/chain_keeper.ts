@@ -1,0 +1,227 @@
+/** The steps by which a schedule changes its chains: it extends, merges, renews and prunes them. */
+import type { ArchiveHold, RegionServer } from '../../engine/index.ts';
+import { CorruptionException, Mutex } from '../../io/index.ts';
+import type { BackupRecord } from '../../manifest/index.ts';
+import { physicalMsOf } from '../../tso/index.ts';
+import { backupIdsIn, takenIds } from '../chain/chains.ts';
+import { readBackup, sizeOf } from '../chain/format.ts';
+import type { Backup } from '../chain/format.ts';
+import { BackupException } from '../common/errors.ts';
+import { createBackup } from '../create/create_backup.ts';
+import { describeOwner, reconcile } from '../create/own_backups.ts';
+import { mergeBackups } from '../manage/merge.ts';
+import { pruneBackups } from '../manage/prune.ts';
+import { listReaders } from '../manage/readers.ts';
+import type { Run } from './job.ts';
+import { linkChains, needsNewChain, chooseMerged } from './policy.ts';
+import type { Chain, Increment } from './policy.ts';
+import type { ScheduleSettings } from './settings.ts';
+import type { Target } from './target.ts';
+
+/** A full backup that failed, perhaps near its end, may take a tenth of the time in retries. */
+const RETRY_FACTOR = 10;
+const RETRY_MS_MAX = 3_600_000;
+const PRUNE_BYTES_PER_SECOND_MAX: number = 64 << 20;
+
+type KnownIncrement = Increment & Pick<Backup, 'replaces'>;
+
+export class ChainKeeper {
+  readonly #server: RegionServer;
+  readonly #target: Target;
+  readonly #settings: ScheduleSettings;
+  /** Held by each step that changes the end of a chain, or the ids in it. */
+  readonly #mutex = new Mutex();
+  /** By id. A backup never changes, so its manifest is read once. */
+  readonly #increments = new Map<string, KnownIncrement>();
+  #fullFailure: { readonly error: unknown; readonly retryAtMs: number } | null = null;
+  /** The WAL that the full backup of a renewal needs, and the WAL's byte count at its start. */
+  #renewal: { readonly hold: ArchiveHold; readonly fromBytes: number } | null = null;
+  #isExtending = false;
+
+  constructor(server: RegionServer, target: Target, settings: ScheduleSettings) {
+    this.#server = server;
+    this.#target = target;
+    this.#settings = settings;
+  }
+
+  /** Whether an incremental backup still holds the WAL of a chain that its limit has ended. */
+  get holdsEndedChain(): boolean {
+    return this.#isExtending && this.#target.growingChain() === null;
+  }
+
+  /** Releases the WAL of a renewal that has outgrown the limit. Its full backup then stays alone. */
+  limitRenewal(bytesMax: number): void {
+    const renewal = this.#renewal;
+    if (renewal === null) return;
+    if (this.#server.log!.metrics.bytes - renewal.fromBytes > bytesMax) renewal.hold.release();
+  }
+
+  /** Lets the next full backup begin at once, whenever the last one failed. */
+  retryNow(): void {
+    this.#fullFailure = null;
+  }
+
+  /** Backs up what has changed, in a new chain if the last cannot go on. Throws as a backup does. */
+  backUp(run: Run): Promise<void> {
+    return this.#mutex.run(async () => {
+      const { server } = run;
+      const key = await this.#target.identify(server);
+      await server.archive.limitChains(key, this.#settings.logBytesMax);
+      // Also in an idle store, which must notice that its backups were deleted.
+      await reconcile(server, this.#target.path);
+      const end = this.#target.growingChain()?.at(-1);
+      if (end !== undefined && end.toTso >= server.readPoint.appliedTso) return;
+      if (end !== undefined && (await this.#tryToExtend(run, end.id))) return;
+      // The commits during the copy, of which its own flush is one, need not wait for an interval.
+      await this.#tryToExtend(run, (await this.#takeFull(run)).id);
+    });
+  }
+
+  /** Merges as `chooseMerged` says, and lets backups in between. Throws as a merge does. */
+  async merge(run: Run): Promise<void> {
+    while (await this.#mutex.run(() => this.#mergeOnce(run)));
+    for (const id of this.#increments.keys()) {
+      if (this.#server.manifest.get('backup', id) === undefined) this.#increments.delete(id);
+    }
+  }
+
+  /**
+   * Begins a new chain if that is due. The old one goes on during the full backup, which may take
+   * hours, and ends after it, so that no point in time falls between the two.
+   */
+  async renew(run: Run): Promise<void> {
+    if (!(await this.#mutex.run(() => this.#needsRenewal(run)))) return;
+    const { archive, readPoint, log } = this.#server;
+    const hold = archive.hold(readPoint.appliedTso, `a new chain in ${this.#target.path}`);
+    this.#renewal = { hold, fromBytes: log!.metrics.bytes };
+    try {
+      const full = await this.#takeFull(run, () => this.backUp(run));
+      await this.#mutex.run(() => this.#extend(run, full.id));
+    } finally {
+      this.#renewal = null;
+      hold.release();
+    }
+  }
+
+  /** Returns the ids of the backups that ended before `keepMs`, outside the newest chain. */
+  listExpired(): string[] {
+    const oldestMs = this.#server.oracle.nowMs() - this.#settings.keepMs;
+    const isOld = ({ toTso }: BackupRecord): boolean => physicalMsOf(toTso) < oldestMs;
+    const records = this.#target.records();
+    const chains = linkChains(records);
+    const kept = new Set(chains.filter((one) => one === chains.at(-1) || !one.every(isOld)).flat());
+    return records.filter((record) => isOld(record) && !kept.has(record)).map(({ id }) => id);
+  }
+
+  /** Prunes the store's own chains. Throws as a prune does, and BackupException at damage. */
+  async prune({ server, isStopped }: Run): Promise<void> {
+    const { path } = this.#target;
+    const rule = { ageMs: this.#settings.keepMs };
+    const { damaged } = await pruneBackups(server.env, path, rule, {
+      owner: await this.#mutex.run(() => describeOwner(server, path)),
+      quick: true,
+      bytesPerSecondMax: PRUNE_BYTES_PER_SECOND_MAX,
+      isStopped,
+    });
+    await this.#mutex.run(() => reconcile(server, path));
+    const [first] = damaged;
+    if (first !== undefined) throw new BackupException(`${first.id} is damaged: ${first.what}`);
+  }
+
+  /** Returns false if the chain cannot go on. */
+  async #tryToExtend(run: Run, parentId: string): Promise<boolean> {
+    try {
+      await this.#extend(run, parentId);
+      return true;
+    } catch (error) {
+      if (!(error instanceof BackupException || error instanceof CorruptionException)) throw error;
+      this.#server.logger.info({ reason: error.message }, 'beginning a new chain of backups');
+      return false;
+    }
+  }
+
+  async #extend({ server, isStopped }: Run, parentId: string): Promise<void> {
+    const { path, remembered } = this.#target;
+    const options = { incremental: true, isStopped };
+    this.#isExtending = true;
+    try {
+      await createBackup(server, path, options, { key: remembered!.key, parentId });
+    } finally {
+      this.#isExtending = false;
+    }
+  }
+
+  async #takeFull({ server, isStopped }: Run, afterCopy?: () => Promise<void>): Promise<Backup> {
+    const { path, remembered } = this.#target;
+    const { clock } = server.env;
+    const startMs = clock.monotonicMs();
+    if (this.#fullFailure !== null && startMs < this.#fullFailure.retryAtMs) {
+      throw this.#fullFailure.error;
+    }
+    try {
+      const options = { isStopped, parallel: 1 };
+      return await createBackup(server, path, options, { key: remembered!.key, afterCopy });
+    } catch (error) {
+      const restMs = Math.min(RETRY_FACTOR * (clock.monotonicMs() - startMs), RETRY_MS_MAX);
+      this.#fullFailure = { error, retryAtMs: startMs + restMs };
+      throw error;
+    }
+  }
+
+  async #needsRenewal(run: Run): Promise<boolean> {
+    const { archive } = this.#server;
+    const chain = this.#target.growingChain();
+    if (chain === null) return false;
+    const increments = await this.#readIncrements(run, chain);
+    return needsNewChain({
+      incrementBytes: increments.reduce((sum, { bytes }) => sum + bytes, 0),
+      storeBytes: archive.storeBytes(),
+      spanMs: physicalMsOf(chain.at(-1)!.toTso) - physicalMsOf(chain[0]!.toTso),
+      keepMs: this.#settings.keepMs,
+      chainCount: this.#target.intactChains().length,
+    });
+  }
+
+  /** Returns false if nothing is to be merged. */
+  async #mergeOnce(run: Run): Promise<boolean> {
+    const { server, isStopped } = run;
+    const { path } = this.#target;
+    const growingId = this.#target.growingChain()?.[0]?.id;
+    const present = new Set(await backupIdsIn(server.env, path));
+    for (const chain of this.#target.intactChains().reverse()) {
+      const increments = await this.#readIncrements(run, chain);
+      // A merge removes its first source last. Repeating it removes what an interruption has left.
+      const interrupted = increments.find(({ replaces }) => present.has(replaces[0] ?? ''));
+      const ids = interrupted?.replaces ?? chooseMerged(increments, chain[0]!.id === growingId);
+      const isRead = async (): Promise<boolean> => {
+        const readers = await listReaders(server.env, path);
+        return ids.some((id) => readers.has(id));
+      };
+      if (ids.length === 0 || (await isRead())) continue;
+      try {
+        await mergeBackups(server.env, path, ids, { isStopped, quick: true });
+      } catch (error) {
+        // A restore that has begun meanwhile is no failure.
+        if (error instanceof BackupException && (await isRead())) continue;
+        throw error;
+      }
+      await reconcile(server, path);
+      return true;
+    }
+    return false;
+  }
+
+  async #readIncrements({ server }: Run, chain: Chain): Promise<KnownIncrement[]> {
+    const ids = chain.slice(1).map(({ id }) => id);
+    for (const id of ids.filter((one) => !this.#increments.has(one))) {
+      const backup = await readBackup(server.env, `${this.#target.path}/${id}`);
+      this.#increments.set(id, {
+        id,
+        bytes: sizeOf(backup),
+        taken: takenIds(backup).length,
+        replaces: backup.replaces,
+      });
+    }
+    return ids.map((id) => this.#increments.get(id)!);
+  }
+}

@@ -1,0 +1,75 @@
+/** One recurring job of a schedule. Its runs never overlap, and never throw. */
+import type { RegionServer } from '../../engine/index.ts';
+import { overriding, toError } from '../../io/index.ts';
+import type { TargetAccess, TargetIo } from './target_io.ts';
+
+/** The context of one run. */
+export interface Run {
+  /** The engine, with I/O that can be abandoned. It stays usable while the store closes. */
+  readonly server: RegionServer;
+  readonly isStopped: () => boolean;
+}
+
+export class Job {
+  /** Why the last run failed; null if it did not. */
+  warning: string | null = null;
+  readonly #server: RegionServer;
+  readonly #io: TargetIo;
+  readonly #action: string;
+  #running: Promise<void> | null = null;
+  #access: TargetAccess | null = null;
+  /** Why the current run was ended. Null if that is no failure. */
+  #ending: { readonly reason: string | null } | null = null;
+
+  /** `action` completes "failed to". */
+  constructor(server: RegionServer, io: TargetIo, action: string) {
+    this.#server = server;
+    this.#io = io;
+    this.#action = action;
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== null;
+  }
+
+  /** Starts a run unless one is under way, and resolves when either has ended. */
+  run(work: (run: Run) => Promise<void>): Promise<void> {
+    return (this.#running ??= this.#run(work).finally(() => (this.#running = null)));
+  }
+
+  /** Resolves when the current run, if any, has ended. */
+  async settled(): Promise<void> {
+    await this.#running;
+  }
+
+  /** Ends the current run without waiting for the target. With a reason it counts as failed. */
+  end(reason: string | null): void {
+    this.#ending ??= { reason };
+    this.#access?.abandon(reason ?? 'interrupted');
+  }
+
+  async #run(work: (run: Run) => Promise<void>): Promise<void> {
+    const { env, isStopped } = (this.#access = this.#io.access());
+    this.#ending = null;
+    const server = overriding(this.#server, {
+      env,
+      checkOpen: () => undefined,
+      track: (operation) => operation(),
+      sync: () => this.#server.syncCommits(),
+    });
+    try {
+      await work({ server, isStopped });
+      this.warning = null;
+    } catch (error) {
+      this.#report(toError(error));
+    }
+  }
+
+  #report(error: Error): void {
+    const { reason } = this.#ending ?? { reason: error.message };
+    if (reason === null) return;
+    const warning = `failed to ${this.#action}: ${reason}`;
+    if (warning !== this.warning) this.#server.logger.warn({ err: error }, warning);
+    this.warning = warning;
+  }
+}

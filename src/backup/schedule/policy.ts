@@ -1,0 +1,105 @@
+/** What a schedule decides, as pure functions of the store's records of its backups. */
+import { backupDetail } from '../../engine/index.ts';
+import type { BackupRecord } from '../../manifest/index.ts';
+
+/** So many backups of one tier are merged into one of the next. */
+const MERGE_WIDTH = 16;
+/** A larger backup is mostly whole WAL segments, so a merge would read much to save few files. */
+const MERGED_BYTES_MAX: number = 64 << 20;
+/** A shorter WAL replays in seconds, which is not worth a new chain however small the store. */
+const REPLAY_BYTES_MIN: number = 64 << 20;
+/** With more chains than this, that minimum grows in proportion, which bounds their number. */
+const CHAINS_FEW = 16;
+const LAG_GRACE_MS = 30_000;
+
+/** A full backup of all tables, and the incremental ones that follow it without a gap. */
+export type Chain = readonly BackupRecord[];
+
+/** An incremental backup. */
+export interface Increment {
+  readonly id: string;
+  readonly bytes: number;
+  /** The number of backups that were taken and are now this one. */
+  readonly taken: number;
+}
+
+/** Returns the chains among one folder's complete backups, in the order of their ends. */
+export function linkChains(records: readonly BackupRecord[]): Chain[] {
+  const ordered = records.toSorted((a, b) => Number(a.toTso - b.toTso));
+  // By TSO, because a merge changes ids. Of two followers, the later one replaced the earlier.
+  const followers = new Map(ordered.map((record) => [record.fromTso, record]));
+  const follow = (full: BackupRecord): Chain => {
+    const chain = [full];
+    for (let next; (next = followers.get(chain.at(-1)!.toTso)) !== undefined;) chain.push(next);
+    return chain;
+  };
+  return ordered
+    .filter((record) => record.kind === 'full' && backupDetail(record).all)
+    .map(follow)
+    .sort((a, b) => Number(a.at(-1)!.toTso - b.at(-1)!.toTso));
+}
+
+/** Returns the newest TSO that a restore reaches without a damaged backup, or null. */
+export function findRestorable(
+  chains: readonly Chain[],
+  isDamaged: (id: string) => boolean,
+): bigint | null {
+  let newest: bigint | null = null;
+  for (const chain of chains) {
+    for (const { id, toTso } of chain) {
+      if (isDamaged(id)) break;
+      if (newest === null || toTso > newest) newest = toTso;
+    }
+  }
+  return newest;
+}
+
+/**
+ * Returns the ids of a chain's increments that are to be merged next, or none. While the chain
+ * grows, only backups of like size are merged, so their number and the rewrites of a record grow
+ * with the logarithm of its length.
+ */
+export function chooseMerged(increments: readonly Increment[], isGrowing: boolean): string[] {
+  const stretches: Increment[][] = [[]];
+  for (const increment of increments) {
+    if (increment.bytes >= MERGED_BYTES_MAX) stretches.push([]);
+    else stretches.at(-1)!.push(increment);
+  }
+  const growing = isGrowing ? stretches.pop()! : [];
+  const chosen = stretches.find(({ length }) => length > 1)?.slice(-MERGE_WIDTH);
+  return (chosen ?? findFullTier(growing)).map(({ id }) => id);
+}
+
+/** Returns the oldest consecutive backups that fill a tier, the lowest tier first; or none. */
+function findFullTier(increments: readonly Increment[]): readonly Increment[] {
+  const most = increments.reduce((count, { taken }) => Math.max(count, taken), 0);
+  for (let tier = 1; tier <= most; tier *= MERGE_WIDTH) {
+    let from = 0;
+    let count = 0;
+    for (const [i, { taken }] of increments.entries()) {
+      if (taken >= tier * MERGE_WIDTH) [from, count] = [i + 1, 0];
+      else if (taken >= tier && ++count === MERGE_WIDTH) return increments.slice(from, i + 1);
+    }
+  }
+  return [];
+}
+
+/**
+ * Returns whether a new chain is to begin. Chains are deleted whole, so one that spans half of
+ * `keepMs` ends too: otherwise its oldest data would never expire.
+ */
+export function needsNewChain(chain: {
+  readonly incrementBytes: number;
+  readonly storeBytes: number;
+  readonly spanMs: number;
+  readonly keepMs: number;
+  readonly chainCount: number;
+}): boolean {
+  const { incrementBytes, storeBytes, spanMs, keepMs, chainCount } = chain;
+  const bytesMin = REPLAY_BYTES_MIN * Math.max(1, chainCount / CHAINS_FEW);
+  return incrementBytes > Math.max(storeBytes, bytesMin) || spanMs >= keepMs / 2;
+}
+
+/** Returns whether a lag deserves a warning. It allows for one missed interval and a slow backup. */
+export const isBehind = (lagMs: number, everyMs: number): boolean =>
+  lagMs > 2 * everyMs + LAG_GRACE_MS;

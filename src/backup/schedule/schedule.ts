@@ -1,0 +1,245 @@
+/**
+ * Keeps an open store backed up. Five jobs run beside each other, so that a long or failing one
+ * holds up no backup. Writers wait for none of them.
+ */
+import type { RegionServer } from '../../engine/index.ts';
+import { CorruptionException, FileNotFoundException, IoException, within } from '../../io/index.ts';
+import type { Timer } from '../../io/index.ts';
+import type { BackupStatus } from '../../model/index.ts';
+import { physicalMsOf } from '../../tso/index.ts';
+import { BackupException } from '../common/errors.ts';
+import { checkDestination } from '../create/destination.ts';
+import { ChainKeeper } from './chain_keeper.ts';
+import { findDamage } from './find_damage.ts';
+import { Job } from './job.ts';
+import type { Run } from './job.ts';
+import { isBehind } from './policy.ts';
+import type { ScheduleSettings } from './settings.ts';
+import { Target } from './target.ts';
+import { TargetIo } from './target_io.ts';
+
+/** The clock and the WAL's growth are looked at this often, whatever the interval. */
+const POLL_MS = 1000;
+const HOUR_MS = 3_600_000;
+const CHECK_EVERY_MS: number = 24 * HOUR_MS;
+/** The least time between two checks, and before a prune that deleted too little is repeated. */
+const REPEAT_MS: number = HOUR_MS;
+/** A backup is taken early at this share of the WAL's limit, so a working target never meets it. */
+const EARLY_SHARE = 0.25;
+const OPEN_WAIT_MS = 2000;
+const DAMAGE = [BackupException, CorruptionException, FileNotFoundException];
+
+export class BackupSchedule {
+  readonly settings: ScheduleSettings;
+  readonly #server: RegionServer;
+  readonly #target: Target;
+  readonly #keeper: ChainKeeper;
+  readonly #jobs: Readonly<Record<'backup' | 'merge' | 'renew' | 'prune' | 'check', Job>>;
+  readonly #openedMs: number;
+  #timer: Timer;
+  /** The monotonic time and the WAL's byte count at the start of the last backup. */
+  #lastBackup = { atMs: -Infinity, logBytes: 0 };
+  #lastPrune = { atMs: -Infinity, expired: new Set<string>() };
+  #lastCheckAtMs = -Infinity;
+  /** Damage is suspected, or may have been repaired since it was found. */
+  #isCheckWanted: boolean;
+  /** The last time at which the backups up to `tso` were seen to have every commit. */
+  #caughtUp: { readonly tso: bigint | null; readonly ms: number };
+  /** The last commit, once the store closes. */
+  #closedTso: bigint | null = null;
+
+  /**
+   * Throws if `to` is a place that can never take the store's backups. A folder that fails or does
+   * not respond is left to the schedule's warnings, because the store must open without it.
+   */
+  static async checkFolder(server: RegionServer, to: string): Promise<void> {
+    const check = async (): Promise<void> => {
+      const stat = await server.env.fs.stat(to).catch(() => null);
+      await checkDestination(server, to).catch((error: unknown) => {
+        if (!(error instanceof IoException) || stat?.isDirectory === false) throw error;
+      });
+    };
+    await within(server.env.timers, OPEN_WAIT_MS, check(), undefined);
+  }
+
+  /** Starts the schedule, which ends when the store closes. */
+  constructor(server: RegionServer, settings: ScheduleSettings) {
+    const { to } = settings;
+    const io = new TargetIo(server.env, server.layout.dir);
+    this.settings = settings;
+    this.#server = server;
+    this.#target = new Target(server.manifest, to);
+    this.#keeper = new ChainKeeper(server, this.#target, settings);
+    this.#jobs = {
+      backup: new Job(server, io, `back up to ${to}`),
+      merge: new Job(server, io, `merge the backups in ${to}`),
+      renew: new Job(server, io, `begin a new chain of backups in ${to}`),
+      prune: new Job(server, io, `prune the backups in ${to}`),
+      check: new Job(server, io, `check the store and its backups in ${to}`),
+    };
+    this.#openedMs = server.oracle.nowMs();
+    this.#caughtUp = { tso: null, ms: this.#openedMs };
+    this.#isCheckWanted = this.#target.describeDamage().length > 0;
+    this.#timer = server.env.timers.after(0, () => this.#poll());
+    server.afterLastOperation = () => this.#close();
+  }
+
+  /** Returns the current state, without any I/O. */
+  status(): BackupStatus {
+    const { to, everyMs, keepMs } = this.settings;
+    const restorableTso = this.#target.restorableTso();
+    const lagMs = this.#measureLag(restorableTso);
+    // A store that was closed for a week is not late while it takes its first backup.
+    const isLate = isBehind(Math.min(lagMs, this.#server.oracle.nowMs() - this.#openedMs), everyMs);
+    return {
+      to,
+      everyMs,
+      keepMs,
+      restorableTso,
+      restorableUntilMs: restorableTso === null ? null : physicalMsOf(restorableTso) - 1,
+      lagMs,
+      checkedMs: this.#target.remembered?.check?.endMs ?? null,
+      warnings: [
+        ...Object.values(this.#jobs).flatMap(({ warning }) => warning ?? []),
+        ...this.#target.describeDamage(),
+        ...(isLate ? [`the backups in ${to} are ${Math.round(lagMs / 1000)} s behind`] : []),
+      ],
+    };
+  }
+
+  /** Does what the clock says is due without waiting for the timer, and resolves at its end. */
+  async runDue(): Promise<void> {
+    await this.#settled();
+    this.#poll();
+    await this.#settled();
+  }
+
+  #poll(): void {
+    if (this.#closedTso !== null) return;
+    const { env, archive, log } = this.#server;
+    const { everyMs, logBytesMax } = this.settings;
+    const dueInMs = (): number => this.#lastBackup.atMs + everyMs - env.clock.monotonicMs();
+    const limitBytes = archive.resolveLimit(logBytesMax);
+    this.#keeper.limitRenewal(limitBytes);
+    if (this.#keeper.holdsEndedChain) {
+      const reason = `the folder is too slow: more than ${limitBytes} bytes of WAL waited for it`;
+      for (const job of [this.#jobs.backup, this.#jobs.renew]) job.end(reason);
+    }
+    this.#measureLag(this.#target.restorableTso());
+    const isEarly = log!.metrics.bytes - this.#lastBackup.logBytes > EARLY_SHARE * limitBytes;
+    if (dueInMs() <= 0 || isEarly) void this.#jobs.backup.run((run) => this.#backUp(run));
+    const waitMs = Math.min(POLL_MS, dueInMs() > 0 ? Math.ceil(dueInMs()) : everyMs / 4);
+    this.#timer.cancel();
+    this.#timer = env.timers.after(waitMs, () => this.#poll());
+  }
+
+  #measureLag(restorableTso: bigint | null): number {
+    const { oracle, readPoint } = this.#server;
+    const nowMs = oracle.nowMs();
+    if (restorableTso === null) return Math.max(0, nowMs - this.#openedMs);
+    if (restorableTso >= (this.#closedTso ?? readPoint.appliedTso)) {
+      this.#caughtUp = { tso: restorableTso, ms: nowMs };
+      return 0;
+    }
+    const { tso, ms } = this.#caughtUp;
+    return Math.max(1, nowMs - (tso === restorableTso ? ms : physicalMsOf(restorableTso)));
+  }
+
+  async #backUp(run: Run): Promise<void> {
+    const { env, log, background } = this.#server;
+    this.#lastBackup = { atMs: env.clock.monotonicMs(), logBytes: log!.metrics.bytes };
+    try {
+      await this.#keeper.backUp(run);
+    } catch (error) {
+      // A flush applies the WAL's limit too, but bulk loads cause none.
+      await background.releaseLog();
+      throw error;
+    } finally {
+      // Also after a failure: a prune may free the space that the backup lacked.
+      if (!run.isStopped()) this.#pruneIfDue();
+      this.#checkIfDue();
+    }
+    if (run.isStopped()) return;
+    this.#start(this.#jobs.merge, async (next) => {
+      // A prune would have to verify the merged backups again, and then under the folder's lock.
+      await this.#jobs.prune.settled();
+      await this.#keeper.merge(next);
+    });
+    this.#start(this.#jobs.renew, (next) => this.#keeper.renew(next));
+  }
+
+  #pruneIfDue(): void {
+    const { prune } = this.#jobs;
+    const expired = this.#keeper.listExpired();
+    if (expired.length === 0) prune.warning = null;
+    if (expired.length === 0 || prune.isRunning) return;
+    const atMs = this.#server.env.clock.monotonicMs();
+    // Some chains are spared for good, such as the last one of a dropped table.
+    const isRepeat = expired.every((id) => this.#lastPrune.expired.has(id));
+    const restMs = Math.min(REPEAT_MS, this.settings.keepMs / 2);
+    if (isRepeat && atMs - this.#lastPrune.atMs < restMs) return;
+    this.#start(prune, async (run) => {
+      await this.#target.identify(run.server);
+      this.#lastPrune = { atMs, expired: new Set(expired) };
+      await this.#keeper.prune(run);
+    });
+  }
+
+  #checkIfDue(): void {
+    const { env, oracle, logger } = this.#server;
+    const { remembered } = this.#target;
+    if (remembered === null || this.#closedTso !== null) return;
+    const ageMs = Math.abs(oracle.nowMs() - (remembered.check?.endMs ?? remembered.sinceMs));
+    // A short `keep` must not let the last intact chain expire before damage is noticed.
+    const everyMs = Math.min(CHECK_EVERY_MS, this.settings.keepMs / 2);
+    if (ageMs < everyMs && !this.#isCheckWanted) return;
+    if (env.clock.monotonicMs() - this.#lastCheckAtMs < Math.min(REPEAT_MS, everyMs)) return;
+    void this.#jobs.check.run(async (run) => {
+      await this.#target.identify(run.server);
+      this.#lastCheckAtMs = env.clock.monotonicMs();
+      const findings = await findDamage(run, this.#target);
+      // A disk that went away meanwhile would make every backup look damaged.
+      await this.#target.identify(run.server);
+      await this.#target.saveCheck(findings, oracle.nowMs());
+      this.#isCheckWanted = false;
+      for (const warning of this.#target.describeDamage()) logger.warn({}, warning);
+    });
+  }
+
+  /** Starts a job. If it meets damage, a check follows, which finds out what can be restored. */
+  #start(job: Job, work: (run: Run) => Promise<void>): void {
+    void job.run((run) =>
+      work(run).catch((error: unknown) => {
+        if (DAMAGE.some((kind) => error instanceof kind)) this.#isCheckWanted = true;
+        throw error;
+      }),
+    );
+  }
+
+  async #settled(): Promise<void> {
+    // In order, because the backup starts the others.
+    for (const job of Object.values(this.#jobs)) await job.settled();
+  }
+
+  /** Merges, renewals and prunes get the time too, or a short-lived program would never do them. */
+  async #close(): Promise<void> {
+    const { env, readPoint } = this.#server;
+    const { closeTimeoutMs } = this.settings;
+    const { backup, check } = this.#jobs;
+    this.#closedTso = readPoint.appliedTso;
+    this.#timer.cancel();
+    check.end(null);
+    let isOver = false;
+    const finish = async (): Promise<void> => {
+      await backup.settled();
+      this.#keeper.retryNow();
+      if (!isOver) await backup.run((run) => this.#backUp(run));
+      await this.#settled();
+    };
+    await within(env.timers, closeTimeoutMs, finish(), undefined);
+    isOver = true;
+    const reason = `the store closed after waiting ${closeTimeoutMs} ms`;
+    for (const job of Object.values(this.#jobs)) job.end(reason);
+    await this.#settled();
+  }
+}

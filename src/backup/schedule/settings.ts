@@ -1,0 +1,34 @@
+/**
+ * The settings of a schedule. The manifest has those of the folder's last holder, so that a process
+ * which takes a shared folder over goes on with its backups.
+ */
+import type { Manifest } from '../../manifest/index.ts';
+
+/** On disk: its value is `ScheduleSettings` in JSON. */
+const SETTING = 'backup.schedule';
+
+export interface ScheduleSettings {
+  /** An absolute path. */
+  readonly to: string;
+  readonly everyMs: number;
+  readonly keepMs: number;
+  readonly closeTimeoutMs: number;
+  /** Null: in proportion to the store. */
+  readonly logBytesMax: number | null;
+}
+
+/** Returns the settings of the last holder, or null if it took no backups. */
+export function loadSchedule(manifest: Manifest): ScheduleSettings | null {
+  const text = manifest.get('setting', SETTING)?.value;
+  return text === undefined ? null : (JSON.parse(text) as ScheduleSettings);
+}
+
+/** Records the settings of this holder, unless the manifest has them. */
+export async function saveSchedule(
+  manifest: Manifest,
+  settings: ScheduleSettings | null,
+): Promise<void> {
+  const text = settings === null ? null : JSON.stringify(settings);
+  if (text === (manifest.get('setting', SETTING)?.value ?? null)) return;
+  await manifest.saveSetting(SETTING, text);
+}

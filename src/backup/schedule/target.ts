@@ -1,0 +1,137 @@
+/**
+ * What a store knows of the folder that its schedule writes to. All of it is in the manifest, so it
+ * is known at an open without the folder.
+ *
+ *     setting                value, in JSON
+ *     backup.target.<path>   `Remembered`
+ */
+import { backupDetail, backupFolder, locationKey } from '../../engine/index.ts';
+import type { BackupHost } from '../../engine/index.ts';
+import type { BackupRecord, Manifest } from '../../manifest/index.ts';
+import { Work } from '../../work/index.ts';
+import { ensureDurableFolder } from '../common/checked_file.ts';
+import { changingBackups } from '../common/folder_lock.ts';
+import { checkDestination, newKey, readKey, requireKey, writeKey } from '../create/destination.ts';
+import { findRestorable, linkChains } from './policy.ts';
+import type { Chain } from './policy.ts';
+
+const SETTING_PREFIX = 'backup.target.';
+
+/** What a check found. */
+export interface Findings {
+  /** The first damage in the store's own files, or null. */
+  readonly store: string | null;
+  /** The first damage in each damaged backup, by its id. */
+  readonly backups: Readonly<Record<string, string>>;
+}
+
+interface Remembered {
+  /** The folder's key. It outlasts the records of the backups, which a repair removes. */
+  readonly key: string;
+  readonly sinceMs: number;
+  readonly check: (Findings & { readonly endMs: number }) | null;
+}
+
+export class Target {
+  readonly path: string;
+  readonly #manifest: Manifest;
+  #remembered: Remembered | null;
+
+  constructor(manifest: Manifest, path: string) {
+    this.path = path;
+    this.#manifest = manifest;
+    const text = manifest.get('setting', SETTING_PREFIX + path)?.value;
+    this.#remembered = text === undefined ? null : (JSON.parse(text) as Remembered);
+  }
+
+  /** Null until the folder has been reached once. */
+  get remembered(): Remembered | null {
+    return this.#remembered;
+  }
+
+  /**
+   * Returns the folder's key. Only a store that never backed up to this path creates the folder.
+   * Throws BackupException if the path leads to another folder than before, such as the mount point
+   * of an absent disk, unless an operator has since taken a backup of the store there.
+   */
+  async identify(server: BackupHost): Promise<string> {
+    const records = this.#complete();
+    const earlier = records.findLast((record) => backupFolder(record) === this.path);
+    const known = this.#remembered?.key ?? (earlier === undefined ? null : locationKey(earlier));
+    const found = known === null ? await this.#claim(server) : await readKey(server.env, this.path);
+    const isAccepted = known === null || records.some((record) => locationKey(record) === found);
+    const key = isAccepted ? found! : known;
+    requireKey(this.path, found, key);
+    if (key !== this.#remembered?.key) {
+      await this.#save({ key, sinceMs: server.oracle.nowMs(), check: null });
+    }
+    return key;
+  }
+
+  /** Returns the records of the store's complete backups in the folder. */
+  records(): BackupRecord[] {
+    return this.#complete().filter((record) => locationKey(record) === this.#remembered?.key);
+  }
+
+  /** Returns the chains in which no damage is known, in the order of their ends. */
+  intactChains(): Chain[] {
+    return linkChains(this.records()).filter(
+      (chain) => !chain.some(({ id }) => this.#isDamaged(id)),
+    );
+  }
+
+  /** Returns the chain that the next backup continues, or null if that must be a full one. */
+  growingChain(): Chain | null {
+    const newest = this.records()
+      .sort((a, b) => Number(b.toTso - a.toTso))
+      .find((record) => backupDetail(record).all && backupDetail(record).standalone !== true);
+    return this.intactChains().find((chain) => chain.at(-1) === newest) ?? null;
+  }
+
+  /** Returns the newest TSO that can be restored, or null. */
+  restorableTso(): bigint | null {
+    return findRestorable(linkChains(this.records()), (id) => this.#isDamaged(id));
+  }
+
+  /** Returns warnings of the damage that the last check found, without backups deleted since. */
+  describeDamage(): string[] {
+    const { store = null, backups = {} } = this.#remembered?.check ?? {};
+    const damaged = Object.keys(backups).filter((id) => this.#manifest.get('backup', id));
+    const warnings = store === null ? [] : [`the store is damaged: ${store}; run 'cellar check'`];
+    const [id] = damaged;
+    if (id === undefined) return warnings;
+    const subject = damaged.length === 1 ? `${id} is` : `${id} and ${damaged.length - 1} more are`;
+    const remedy = `run 'cellar backup verify ${this.path}'`;
+    return [...warnings, `backup ${subject} damaged: ${backups[id]}; ${remedy}`];
+  }
+
+  /** Records the result of a check, which must have followed `identify`. */
+  saveCheck(findings: Findings, endMs: number): Promise<void> {
+    return this.#save({ ...this.#remembered!, check: { ...findings, endMs } });
+  }
+
+  #isDamaged(id: string): boolean {
+    return this.#remembered?.check?.backups[id] !== undefined;
+  }
+
+  #complete(): BackupRecord[] {
+    return [...this.#manifest.all('backup')].filter(({ state }) => state === 'complete');
+  }
+
+  async #claim(server: BackupHost): Promise<string> {
+    const { env } = server;
+    await checkDestination(server, this.path);
+    await ensureDurableFolder(env, this.path);
+    return changingBackups(new Work(env, {}), this.path, async () => {
+      const found = await readKey(env, this.path);
+      const key = found ?? newKey(env);
+      if (found === null) await writeKey(env, this.path, key);
+      return key;
+    });
+  }
+
+  async #save(remembered: Remembered): Promise<void> {
+    await this.#manifest.saveSetting(SETTING_PREFIX + this.path, JSON.stringify(remembered));
+    this.#remembered = remembered;
+  }
+}

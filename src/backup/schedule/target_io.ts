@@ -1,0 +1,162 @@
+/**
+ * I/O on a folder of backups that may be slow or may hang. A system call cannot be cancelled, so a
+ * job that must end abandons it: the call's promise rejects, and the job unwinds and releases what
+ * it holds in the store. For the folder, that is the same as a crash.
+ */
+import { IoException, overriding } from '../../io/index.ts';
+import type { Env, FileHandle, FileSystem, FolderLock } from '../../io/index.ts';
+
+/** Node has four threads for all files. Calls that hang must leave some to the WAL and to reads. */
+const CALLS_MAX = 2;
+const CALL_TIMEOUT_MS: number = 5 * 60_000;
+
+/** Runs a call on `path`. `discard` releases a result that arrives after it was abandoned. */
+type Guard = <T>(
+  path: string,
+  call: () => Promise<T>,
+  discard?: (late: T) => Promise<void>,
+) => Promise<T>;
+
+/** The access of one job. */
+export interface TargetAccess {
+  /** Its sleeps keep no process alive. */
+  readonly env: Env;
+  readonly isStopped: () => boolean;
+  /** Fails the job's pending and later calls with an IoException that has this message. */
+  readonly abandon: (message: string) => void;
+}
+
+export class TargetIo {
+  readonly #env: Env;
+  readonly #storeDir: string;
+  readonly #waiting = new Set<() => Promise<void>>();
+  #running = 0;
+
+  /** Every path outside `storeDir` counts as the target's, because its parents may hang with it. */
+  constructor(env: Env, storeDir: string) {
+    this.#env = env;
+    this.#storeDir = storeDir;
+  }
+
+  /** Returns a new access. All of them share the limit on concurrent calls. */
+  access(): TargetAccess {
+    const { fs, timers } = this.#env;
+    const pending = new Set<() => void>();
+    let reason: string | null = null;
+    const abandon = (message: string): void => {
+      reason ??= message;
+      for (const fail of pending) fail();
+    };
+    const guard: Guard = (path, call, discard) => {
+      if (this.#isOfStore(path)) return call();
+      if (reason !== null) return Promise.reject(new IoException(reason, path));
+      return new Promise((resolve, reject) => {
+        const timer = timers.after(CALL_TIMEOUT_MS, () => abandon(`${path} does not respond`));
+        const leave = (): void => {
+          timer.cancel();
+          pending.delete(fail);
+          this.#waiting.delete(start);
+        };
+        const fail = (): void => {
+          leave();
+          reject(new IoException(reason!, path));
+        };
+        const start = (): Promise<void> =>
+          call()
+            .then((result) => (reason === null ? resolve(result) : discard?.(result)))
+            .catch(reject)
+            .finally(leave);
+        pending.add(fail);
+        this.#enqueue(start);
+      });
+    };
+    const env: Env = {
+      ...this.#env,
+      fs: this.#guardFs(fs, guard),
+      timers: {
+        after: (ms, task, keepsAlive) => timers.after(ms, task, keepsAlive),
+        soon: (task) => timers.soon(task),
+        sleep: (ms) => new Promise((resolve) => timers.after(ms, resolve)),
+      },
+    };
+    return { env, isStopped: () => reason !== null, abandon };
+  }
+
+  #isOfStore(path: string): boolean {
+    return `${path}/`.startsWith(`${this.#storeDir}/`);
+  }
+
+  #enqueue(start: () => Promise<void>): void {
+    this.#waiting.add(start);
+    if (this.#running < CALLS_MAX) void this.#drain();
+  }
+
+  async #drain(): Promise<void> {
+    this.#running++;
+    for (const start of this.#waiting) {
+      this.#waiting.delete(start);
+      await start();
+    }
+    this.#running--;
+  }
+
+  /** As `guard`, for a call that frees a resource: if it is abandoned, it still runs in its turn. */
+  async #free(guard: Guard, path: string, free: () => Promise<void>): Promise<void> {
+    let isStarted = false;
+    try {
+      await guard(path, () => {
+        isStarted = true;
+        return free();
+      });
+    } catch (error) {
+      if (isStarted) throw error;
+      this.#enqueue(() => free().catch(() => undefined));
+    }
+  }
+
+  #guardFs(fs: FileSystem, guard: Guard): FileSystem {
+    const close = (handle: FileHandle): Promise<void> => handle.close();
+    const release = (lock: FolderLock): Promise<void> => lock.release();
+    return overriding(fs, {
+      open: async (path, mode) => {
+        const handle = await guard(path, () => fs.open(path, mode), close);
+        return this.#isOfStore(path) ? handle : this.#guardHandle(handle, guard);
+      },
+      lockFolder: async (path, note) => {
+        const lock = await guard(path, () => fs.lockFolder(path, note), release);
+        return {
+          setAddress: (address) => guard(path, () => lock.setAddress(address)),
+          release: () => this.#free(guard, path, () => lock.release()),
+        };
+      },
+      lockHolder: (path) => guard(path, () => fs.lockHolder(path)),
+      readFile: (path) => guard(path, () => fs.readFile(path)),
+      list: (path) => guard(path, () => fs.list(path)),
+      stat: (path) => guard(path, () => fs.stat(path)),
+      realPath: (path) => guard(path, () => fs.realPath(path)),
+      ensureFolder: (path) => guard(path, () => fs.ensureFolder(path)),
+      remove: (path) => guard(path, () => fs.remove(path)),
+      syncFolder: (path) => guard(path, () => fs.syncFolder(path)),
+      rename: (from, to) => guard(to, () => fs.rename(from, to)),
+      link: (from, to) => guard(to, () => fs.link(from, to)),
+      copy: (from, to) => guard(to, () => fs.copy(from, to)),
+      clone: (from, to) => guard(to, () => fs.clone(from, to)),
+    });
+  }
+
+  #guardHandle(handle: FileHandle, guard: Guard): FileHandle {
+    const { path } = handle;
+    return {
+      path,
+      read: (buf, at) => guard(path, () => handle.read(buf, at)),
+      write: (data, at) => guard(path, () => handle.write(data, at)),
+      sync: () => guard(path, () => handle.sync()),
+      truncate: (sizeBytes) => guard(path, () => handle.truncate(sizeBytes)),
+      size: () => guard(path, () => handle.size()),
+      close: () => this.#free(guard, path, () => handle.close()),
+      readSync: (buf, at) => handle.readSync(buf, at),
+      writeSync: (data, at) => handle.writeSync(data, at),
+      syncSync: () => handle.syncSync(),
+    };
+  }
+}

@@ -1,0 +1,64 @@
+/** The option `backup` of `open` and `openShared`. */
+import path from 'node:path';
+import type { ScheduleSettings } from '../backup/index.ts';
+import type { FileSystem } from '../io/index.ts';
+import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
+import { parseAmount } from './named_options.ts';
+
+/** A duration is a number of milliseconds, or a text with a unit: `30s`, `5m`, `12h`, `7d`. */
+export interface BackupScheduleOptions {
+  /** The folder of backups, outside the data folder. It is created for the first backup. */
+  readonly to: string;
+  /** The interval of incremental backups. Default: one minute. */
+  readonly every?: number | string | undefined;
+  /** How far back the store stays restorable. Default: seven days. */
+  readonly keep?: number | string | undefined;
+  /** How long `close` waits for the last backup. Default: ten seconds. */
+  readonly closeTimeout?: number | string | undefined;
+  /**
+   * The WAL that is kept for a folder that takes no backups. Beyond it the chain ends, and the next
+   * backup is a full one. Default: the size of the store's files, and at least 1 GiB.
+   */
+  readonly logBytesMax?: number | string | undefined;
+}
+
+const NAMES: ReadonlySet<string> = new Set(['to', 'every', 'keep', 'closeTimeout', 'logBytesMax']);
+/** The minimums also catch a number that was meant as seconds or days. */
+const EVERY_MS_MIN = 100;
+const KEEP_MS_MIN = 1000;
+const LOG_BYTES_MIN: number = 1 << 20;
+
+/** Returns the settings, with an absolute path. Throws IllegalArgumentException. */
+export function parseBackupOption(given: BackupScheduleOptions, fs: FileSystem): ScheduleSettings {
+  checkOptionNames(given, NAMES, 'backup');
+  const { to, every = '1m', keep = '7d', closeTimeout = '10s', logBytesMax } = given;
+  if (typeof to !== 'string' || to === '' || /^[a-z][\w+.-]+:\/\/|\0/i.test(to)) {
+    throw new IllegalArgumentException(`backup.to must be the path of a folder, not ${shown(to)}`);
+  }
+  // One spelling, because the store remembers its folders of backups by their paths.
+  const absolute = fs.absolute?.(to) ?? to;
+  const uncSlash = absolute.startsWith('//') ? '/' : '';
+  return {
+    to: uncSlash + path.posix.normalize(absolute).replace(/(?<=[^:])\/$/, ''),
+    everyMs: parseAtLeast('every', 'ms', every, EVERY_MS_MIN),
+    keepMs: parseAtLeast('keep', 'ms', keep, KEEP_MS_MIN),
+    closeTimeoutMs: parseAtLeast('closeTimeout', 'ms', closeTimeout, 0),
+    logBytesMax:
+      logBytesMax === undefined
+        ? null
+        : parseAtLeast('logBytesMax', 'bytes', logBytesMax, LOG_BYTES_MIN),
+  };
+}
+
+function parseAtLeast(name: string, unit: string, given: number | string, least: number): number {
+  if (unit === 'ms' && typeof given === 'string' && !/^\d+ ?(?:ms|[smhd])$/.test(given)) {
+    throw new IllegalArgumentException(
+      `backup.${name} must be a duration such as 30s, 5m, 12h or 7d, not ${shown(given)}`,
+    );
+  }
+  const amount = typeof given === 'string' ? parseAmount(`backup.${name}`, unit, given) : given;
+  if (Number.isSafeInteger(amount) && amount >= least) return amount;
+  throw new IllegalArgumentException(
+    `backup.${name} must be a whole number of at least ${least} ${unit}, not ${shown(given)}`,
+  );
+}

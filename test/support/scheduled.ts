@@ -1,0 +1,101 @@
+/** A store with automatic backups on a test machine, whose schedule the test steps. */
+import { onTestFinished } from 'vitest';
+import { listBackups, restoreBackup } from '../../src/backup/index.ts';
+import type { RestoreOptions } from '../../src/backup/index.ts';
+import { open } from '../../src/embedded/index.ts';
+import type { BackupScheduleOptions, StoreConnection } from '../../src/embedded/index.ts';
+import { overriding } from '../../src/io/index.ts';
+import type { Env, FileSystem } from '../../src/io/index.ts';
+import { TestMachine } from '../../src/testing/test_machine.ts';
+
+export const MINUTE = 60_000;
+export const DAY = 24 * 60 * MINUTE;
+export const TO = '/mnt/backups';
+
+export class Site {
+  readonly machine: TestMachine;
+  db!: StoreConnection;
+  /** Is awaited before each file is opened, so that a test can stall the target. */
+  beforeOpen: (path: string) => unknown = () => undefined;
+  #restores = 0;
+
+  constructor(seed = 0) {
+    this.machine = new TestMachine({ now: Date.UTC(2030, 0, 1), seed });
+    onTestFinished(() => this.db.close().catch(() => undefined));
+  }
+
+  /** Returns a site with the table `t`, and its first chain: a full and an incremental backup. */
+  static async start(backup: Partial<BackupScheduleOptions> = {}, seed = 0) {
+    const site = new Site(seed);
+    await site.open(null);
+    await site.db.admin.createTable({ name: 't', families: ['f'] });
+    await site.db.close();
+    await site.open(backup);
+    await site.pass(0);
+    return site;
+  }
+
+  get fs(): FileSystem {
+    return this.machine.env.fs;
+  }
+
+  get status() {
+    return this.db.status().backup!;
+  }
+
+  async open(backup: Partial<BackupScheduleOptions> | null = {}) {
+    const { fs } = this;
+    const env: Env = {
+      ...this.machine.env,
+      fs: overriding(fs, {
+        open: async (path, mode) => {
+          await this.beforeOpen(path);
+          return fs.open(path, mode);
+        },
+      }),
+    };
+    const option = backup === null ? undefined : { to: TO, ...backup };
+    this.db = await open('/data', { env, logSegmentBytes: 65_536, backup: option });
+  }
+
+  put(row: string, value: string | Uint8Array = row) {
+    return this.db.table('t').put(row, { 'f:q': value });
+  }
+
+  /** Advances the clock, and waits for the work that is then due. */
+  async pass(ms = MINUTE) {
+    this.machine.clock.advance(ms);
+    await this.db.backupSchedule!.runDue();
+  }
+
+  async backups() {
+    return (await listBackups(this.machine.env, TO)).backups;
+  }
+
+  /** Returns a letter for each backup: `f` for a full one, `i` for an incremental one. */
+  async kinds() {
+    return (await this.backups()).map(({ kind }) => kind[0]).join('');
+  }
+
+  /** Restores into a new store, and returns the values of `t` by their rows. */
+  async restored(options: RestoreOptions = {}) {
+    const dir = `/restored${this.#restores++}`;
+    const { env } = this.machine;
+    await restoreBackup(env, TO, dir, options);
+    const copy = await open(dir, { env, logSegmentBytes: 65_536 });
+    const rows = await copy.table('t').scan().toArray();
+    await copy.close();
+    await this.fs.remove(dir);
+    return Object.fromEntries(
+      rows.map((one) => [Buffer.from(one.row).toString(), one.text('f:q')]),
+    );
+  }
+
+  /** Returns the paths of the files below a folder. */
+  async files(dir = TO): Promise<string[]> {
+    const stat = await this.fs.stat(dir);
+    if (stat?.isDirectory !== true) return stat === null ? [] : [dir];
+    const names = await this.fs.list(dir);
+    return (await Promise.all(names.map((name) => this.files(`${dir}/${name}`)))).flat();
+  }
+}

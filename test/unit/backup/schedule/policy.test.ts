@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { needsNewChain, chooseMerged } from '../../../../src/backup/schedule/policy.ts';
+import type { Increment } from '../../../../src/backup/schedule/policy.ts';
+
+const MIB = 1 << 20;
+
+test('a growing chain has as many backups as the hex digits of their count add up to', () => {
+  const chain: Increment[] = [];
+  for (let i = 0; i < 0x123a; i++) {
+    chain.push({ id: `${i}`, bytes: 1, taken: 1 });
+    for (let ids; (ids = chooseMerged(chain, true)).length > 0;) {
+      const gone = chain.splice(-ids.length);
+      expect(gone.map(({ id }) => id)).toEqual(ids);
+      const taken = gone.reduce((sum, one) => sum + one.taken, 0);
+      chain.push({ id: `${i}m`, bytes: taken, taken });
+    }
+  }
+  expect(chain).toHaveLength(1 + 2 + 3 + 0xa);
+});
+
+test.each([
+  { sizes: [1, 1], isGrowing: true, want: [] },
+  { sizes: [1, 1], isGrowing: false, want: ['0', '1'] },
+  { sizes: [1, 1, 64, 1], isGrowing: true, want: ['0', '1'] },
+  { sizes: [1, 64, 64, 1], isGrowing: false, want: [] },
+])('of $sizes MiB, growing $isGrowing, $want are merged', ({ sizes, isGrowing, want }) => {
+  const chain = sizes.map((size, i) => ({ id: `${i}`, bytes: size * MIB, taken: 1 }));
+  expect(chooseMerged(chain, isGrowing)).toEqual(want);
+});
+
+test.each([
+  [{ incrementBytes: 63 * MIB }, false],
+  [{ incrementBytes: 65 * MIB }, true],
+  [{ incrementBytes: 65 * MIB, storeBytes: 66 * MIB }, false],
+  [{ incrementBytes: 65 * MIB, chainCount: 32 }, false],
+  [{ spanMs: 499 }, false],
+  [{ spanMs: 500 }, true],
+])('%o needs a new chain: %s', (facts, want) => {
+  const chain = { incrementBytes: 1, storeBytes: 0, spanMs: 0, keepMs: 1000, chainCount: 1 };
+  expect(needsNewChain({ ...chain, ...facts })).toBe(want);
+});
