@@ -176,6 +176,7 @@ export class Membership implements SharedFolder {
     const store = await open(this.path, { ...this.#options, ...again, address: SHARED_ADDRESS });
     try {
       this.#checkStore(store.transactions.serverId);
+      await store.inheritBackups(again.mustExist === true);
       const server = await LocalServer.start(store, { onHandOver: () => this.#handOver() });
       this.#held = { store, server };
       this.local = server.call;

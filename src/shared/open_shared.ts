@@ -1,12 +1,14 @@
 /** `openShared`: one folder for several processes. */
 import { FolderConnection, parseTimeout } from '../client/index.ts';
 import type { SharedConnection } from '../client/index.ts';
+import { parseBackupOption } from '../embedded/index.ts';
 import type { StoreOptions } from '../embedded/index.ts';
 import { settingsOf } from '../engine/index.ts';
 import { realEnv } from '../io/index.ts';
 import { IllegalArgumentException, requireObject, shown } from '../model/index.ts';
 import { durabilityNumber, toDurability } from '../mutation/index.ts';
 import { checkTransactionKnobs } from '../txn/index.ts';
+import { checkHolderBackup } from './holder_backup.ts';
 import { Membership } from './membership.ts';
 
 /** They describe one open, and a takeover could come at any time. */
@@ -33,14 +35,18 @@ export async function openShared(
     throw new IllegalArgumentException(`The data folder must be a path, not ${shown(folder)}`);
   }
   requireObject(options, 'Options of openShared');
-  const { timeoutMs: given, ...storeOptions } = options;
+  const { timeoutMs: given, backup, ...storeOptions } = options;
   const timeoutMs = parseTimeout(given);
   checkStoreOptions(storeOptions);
   const env = realEnv({ workersMax: 0 });
-  const membership = new Membership(env.fs.absolute!(folder), storeOptions, env);
+  // The path is resolved now, because the working directory may change before a takeover.
+  const to = backup === undefined ? null : parseBackupOption(backup, env.fs).to;
+  const held = to === null ? storeOptions : { ...storeOptions, backup: { ...backup, to } };
+  const membership = new Membership(env.fs.absolute!(folder), held, env);
   const connection = new FolderConnection(membership, await membership.join(timeoutMs), timeoutMs);
   try {
     await checkDurability(connection, folder, storeOptions);
+    if (to !== null) await checkHolderBackup(connection, folder, to);
   } catch (error) {
     await connection.close();
     throw error;

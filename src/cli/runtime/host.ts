@@ -1,6 +1,5 @@
 /** The process around `cellar serve`, as a parameter, so that tests run the command in process. */
-import type { KnobSet } from '../../embedded/index.ts';
-import type { OpenOptions } from '../../engine/index.ts';
+import type { KnobSet, StoreOptions } from '../../embedded/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Connection } from '../../model/index.ts';
 import { programName } from './program_name.ts';
@@ -9,7 +8,7 @@ import { onHangup } from './hangup.ts';
 /** How a store is opened; without a folder it is in memory. */
 export type OpenStore = (
   dir?: string,
-  options?: OpenOptions & { readonly knobs?: KnobSet },
+  options?: StoreOptions & { readonly knobs?: KnobSet },
 ) => Promise<Connection>;
 
 /** The process around the command. */

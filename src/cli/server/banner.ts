@@ -30,7 +30,7 @@ export async function describeStore(
   connection: Connection,
   sync: SyncMeasure | null,
 ): Promise<string[]> {
-  const { data, durability } = connection.status();
+  const { data, durability, backup } = connection.status();
   const guarantee =
     data === null
       ? 'none: a store in memory is gone when the process ends'
@@ -39,6 +39,10 @@ export async function describeStore(
     data === null ? 'Cellar: a store in memory' : `Cellar: the store in ${data}`,
     ...section('durability', [guarantee]),
     ...section('disk', sync === null ? [] : [describeSync(sync)]),
+    ...section(
+      'backups',
+      backup === undefined ? [] : [`to ${backup.to}, every ${backup.everyMs / 1000} s`],
+    ),
     ...section('tables', await describeHoldings(connection)),
   ];
 }

@@ -26,6 +26,8 @@ import type { GatewayConfig, GatewayFlags } from './gateway_options.ts';
 import { addListenerTlsOptions, listenerTlsOf } from './listener_tls.ts';
 import type { ListenerTlsFlags } from './listener_tls.ts';
 import { shellWord } from '../runtime/program_name.ts';
+import { addBackupFlags, backupOptionOf } from './backup_flags.ts';
+import type { BackupFlags } from './backup_flags.ts';
 import { describeListeners, describeStore, readyLine } from './banner.ts';
 import type { ServeHost } from '../runtime/host.ts';
 import { createLogger } from './store.ts';
@@ -55,7 +57,7 @@ server is ready: ready, rpc, zookeeper (host:port), http (a URL; null if off), a
 data (null in memory), durability, syncMedianMs, reallySyncs, tables, pid, and for each gateway
 that is on thrift, thrift2 (host:port) or rest (a URL).`;
 
-export interface ServeOptions extends GatewayFlags, ListenerTlsFlags {
+export interface ServeOptions extends BackupFlags, GatewayFlags, ListenerTlsFlags {
   /** A file of settings and credentials. */
   readonly config?: string;
   /** Settings, as NAME=VALUE. */
@@ -132,6 +134,7 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
         await runServe({ ...options, set, ...(folder === undefined ? {} : { dir: folder }) }, host),
       );
     });
+  addBackupFlags(serve);
   addListenerTlsOptions(serve, '');
   addGatewayFlags(serve, parsePortOrOff);
   addOptionFlags(serve);
@@ -241,15 +244,19 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
   const open = (): Promise<Connection> =>
     host.open(options.dir, {
       ...config.options,
+      ...backupOptionOf(options),
       logger,
       ...(config.hasKnobs ? { knobs: config.knobs } : {}),
       ...(options.durability === undefined ? {} : { durability: options.durability }),
     });
-  const connection = await openFromHolder(options.dir ?? '', open, host.env, stop.signal, (pid) =>
-    write(`taking the folder over from process ${pid}, which goes on through this server`),
-  );
+  let isTakeover = false;
+  const connection = await openFromHolder(options.dir ?? '', open, host.env, stop.signal, (pid) => {
+    isTakeover = true;
+    write(`taking the folder over from process ${pid}, which goes on through this server`);
+  });
   let local: LocalServer | null = null;
   try {
+    if (hasRealFolder(connection)) await connection.inheritBackups(isTakeover);
     // First, because the programs that shared the folder are waiting.
     if (hasRealFolder(connection))
       local = await LocalServer.start(connection, { allowedPaths, memory });

@@ -1,0 +1,35 @@
+/** The flags by which `cellar serve` sets the option `backup` of `open`. */
+import type { Command } from 'commander';
+import type { StoreOptions } from '../../embedded/index.ts';
+import { UsageError } from '../runtime/context.ts';
+
+export interface BackupFlags {
+  readonly backup?: string;
+  readonly backupEvery?: string;
+  readonly backupKeep?: string;
+  readonly backupCloseTimeout?: string;
+  readonly backupLogBytesMax?: string;
+}
+
+/** Adds the flags to the command. */
+export function addBackupFlags(serve: Command): void {
+  serve
+    .option('--backup <DIR>', 'keep the store backed up in this folder')
+    .option('--backup-every <TIME>', 'interval of those backups (default: 1m)')
+    .option('--backup-keep <TIME>', 'how far back they reach (default: 7d)')
+    .option('--backup-close-timeout <TIME>', 'wait for the last one at a stop (default: 10s)')
+    .option('--backup-log-bytes-max <BYTES>', 'WAL that is kept while they fail');
+}
+
+/** Returns the option, if it is asked for. Throws UsageError for its settings without a folder. */
+export function backupOptionOf(flags: BackupFlags): Pick<StoreOptions, 'backup'> {
+  const settings = {
+    every: flags.backupEvery,
+    keep: flags.backupKeep,
+    closeTimeout: flags.backupCloseTimeout,
+    logBytesMax: flags.backupLogBytesMax,
+  };
+  if (flags.backup !== undefined) return { backup: { to: flags.backup, ...settings } };
+  if (Object.values(settings).every((value) => value === undefined)) return {};
+  throw new UsageError('the flags that begin with --backup- need --backup DIR');
+}
