@@ -61,6 +61,7 @@ export function Overview(props: { status: StatusJson; samples: readonly Sample[]
           Compactions: 'compactions',
         })}
       </div>
+      {status.backup !== null && <Backups backup={status.backup} />}
       <Card title="Slow requests" aside={`${requests.slow_ms} ms or more, newest first`}>
         <List
           label="Slow requests"
@@ -120,6 +121,29 @@ function Durability({ status }: { status: StatusJson }): JSX.Element {
             : `up to ${time(tsoMs(status.durable_point))} UTC`,
           'Write-ahead log': size(status.log_bytes),
           'History files': size(status.history_bytes),
+          ...(status.backup === null ? { 'Automatic backups': 'off' } : {}),
+        }}
+      />
+    </Card>
+  );
+}
+
+function Backups({ backup }: { backup: NonNullable<StatusJson['backup']> }): JSX.Element {
+  const { restorable_until_ms: untilMs, checked_ms: checkedMs, lag_ms: lagMs, warnings } = backup;
+  return (
+    <Card
+      title="Backups"
+      aside={warnings.length === 0 ? 'no warnings' : plural(warnings.length, 'warning')}
+    >
+      <p class="figure">
+        {untilMs === null ? 'No backup to restore' : `Restorable up to ${time(untilMs)} UTC`}
+      </p>
+      <Facts
+        facts={{
+          Lag: lagMs === 0 ? 'none: every commit is backed up' : duration(lagMs),
+          Folder: backup.to,
+          Schedule: `every ${duration(backup.every_ms)}, kept for ${duration(backup.keep_ms)}`,
+          'Last check': checkedMs === null ? 'none yet' : `${time(checkedMs)} UTC`,
         }}
       />
     </Card>

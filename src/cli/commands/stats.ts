@@ -1,6 +1,6 @@
 /** `cellar stats`: figures of the store. */
 import type { Command } from 'commander';
-import type { PendingTransactions, StoreStatus } from '../../model/index.ts';
+import type { BackupStatus, PendingTransactions, StoreStatus } from '../../model/index.ts';
 import type { CliContext } from '../runtime/context.ts';
 import { fileLines } from './files.ts';
 import { regionLines } from './region.ts';
@@ -51,6 +51,16 @@ function pendingLines(pending: PendingTransactions | undefined): [string, unknow
   return damage === undefined ? [counts] : [counts, ['', `refused: ${damage}`]];
 }
 
+function backupLines(backup: BackupStatus | undefined): [string, unknown][] {
+  if (backup === undefined) return [];
+  const { to, restorableUntilMs: untilMs, warnings } = backup;
+  return [
+    ['backups', to],
+    ['restorable until', untilMs === null ? '(no backup)' : new Date(untilMs).toISOString()],
+    ...warnings.map((warning): [string, unknown] => ['backup warning', warning]),
+  ];
+}
+
 /** One figure a line. */
 export function statusLines(status: StoreStatus): string[] {
   const figures: [string, unknown][] = [
@@ -64,6 +74,7 @@ export function statusLines(status: StoreStatus): string[] {
     ['memstore bytes', `${status.memstoreHeapBytes} of ${status.memstoreLimitBytes}`],
     ['log bytes on disk', status.logBytes],
     ...pendingLines(status.transactions),
+    ...backupLines(status.backup),
     ...Object.entries(status.counters),
     ...(status.fatal === null ? [] : ([['fatal', status.fatal]] as [string, unknown][])),
   ];

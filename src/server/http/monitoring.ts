@@ -21,7 +21,7 @@ export function addMonitoringRoutes(
   app.get('/health', (_request, reply) => {
     const now = connection.status();
     const { status, problems } = judgeHealth(connection, now);
-    const { data, durability, readPoint, tables, transactions } = now;
+    const { data, durability, readPoint, tables, transactions, backup } = now;
     return reply
       .code(status === 'read-only' ? 503 : 200)
       .header('cache-control', 'no-store')
@@ -35,6 +35,7 @@ export function addMonitoringRoutes(
         readPoint: readPoint.toString(),
         serverId: store?.transactions.serverId,
         transactions: transactions?.damage,
+        backup: backup && { ...backup, restorableTso: backup.restorableTso?.toString() ?? null },
       });
   });
   addMetricsRoute(app, () => {

@@ -1,5 +1,5 @@
 /** Metrics of a store's status. */
-import type { HistoryStatus, StoreStatus } from '../../model/index.ts';
+import type { BackupStatus, HistoryStatus, StoreStatus } from '../../model/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
 import type { Health } from './health.ts';
 import { counter, gauge } from './metric.ts';
@@ -37,6 +37,7 @@ export function storeMetrics(status: StoreStatus, health: Health['status']): Met
     gauge('cellar_read_point_seconds', 'Newest visible commit.', physicalSeconds(readPoint)),
     gauge('cellar_durable_point_seconds', 'Newest synced commit.', physicalSeconds(durablePoint)),
     ...historyMetrics(status.history),
+    ...(status.backup === undefined ? [] : backupMetrics(status.backup)),
     ...counterMetrics(status.counters),
   ];
 }
@@ -54,6 +55,28 @@ function historyMetrics(history: HistoryStatus): Metric[] {
       'Oldest read timestamp that a scan, pin or hold needs.',
       oldestReaderTso === null ? [] : physicalSeconds(oldestReaderTso),
     ),
+  ];
+}
+
+/** A time that is not known is 0 rather than absent, so that an alert on its age fires. */
+function backupMetrics({ restorableUntilMs, lagMs, checkedMs, warnings }: BackupStatus): Metric[] {
+  return [
+    gauge(
+      'cellar_backup_restorable_until_seconds',
+      'Time up to which the store can be restored.',
+      (restorableUntilMs ?? 0) / 1000,
+    ),
+    gauge(
+      'cellar_backup_lag_seconds',
+      'How long a commit may have waited for its backup.',
+      lagMs / 1000,
+    ),
+    gauge(
+      'cellar_backup_checked_seconds',
+      'End of the last check of the store and its backups.',
+      (checkedMs ?? 0) / 1000,
+    ),
+    gauge('cellar_backup_warnings', 'Current warnings about backups.', warnings.length),
   ];
 }
 

@@ -105,6 +105,17 @@ export interface StatusJson {
   readonly regions: number;
   readonly log_bytes: number;
   readonly history_bytes: number;
+  /** Null on a server that takes no backups by itself. */
+  readonly backup: {
+    readonly to: string;
+    readonly every_ms: number;
+    readonly keep_ms: number;
+    readonly restorable_tso: string | null;
+    readonly restorable_until_ms: number | null;
+    readonly lag_ms: number;
+    readonly checked_ms: number | null;
+    readonly warnings: readonly string[];
+  } | null;
   readonly memory: {
     readonly memstore_bytes: number;
     readonly memstore_limit_bytes: number;

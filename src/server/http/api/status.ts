@@ -1,5 +1,6 @@
 /** `GET /api/status`: health, memory, counters, request latency and slow requests. */
 import type { FastifyInstance } from 'fastify';
+import type { BackupStatus } from '../../../model/index.ts';
 import { judgeHealth } from '../../metrics/health.ts';
 import { REQUEST_BOUNDS_MS } from '../../metrics/request_log.ts';
 import type { RequestLog } from '../../metrics/request_log.ts';
@@ -39,6 +40,17 @@ export function addStatusRoute(
   }));
 }
 
+const backupJson = (backup: BackupStatus): StatusJson['backup'] => ({
+  to: backup.to,
+  every_ms: backup.everyMs,
+  keep_ms: backup.keepMs,
+  restorable_tso: backup.restorableTso?.toString() ?? null,
+  restorable_until_ms: backup.restorableUntilMs,
+  lag_ms: backup.lagMs,
+  checked_ms: backup.checkedMs,
+  warnings: backup.warnings,
+});
+
 function collectStatus(deps: ApiDependencies, requests: RequestLog, caller: Caller): StatusJson {
   const { connection, authenticator } = deps;
   const { consoleView } = deps.options;
@@ -60,6 +72,7 @@ function collectStatus(deps: ApiDependencies, requests: RequestLog, caller: Call
     regions: connection.service.catalog.userTables().flatMap(({ regions }) => regions).length,
     log_bytes: status.logBytes,
     history_bytes: status.history.bytes,
+    backup: status.backup === undefined ? null : backupJson(status.backup),
     memory: {
       memstore_bytes: status.memstoreHeapBytes,
       memstore_limit_bytes: status.memstoreLimitBytes,

@@ -6,6 +6,7 @@ const number = { type: 'number' };
 const flag = { type: 'boolean' };
 const anyObject = { type: 'object' };
 const textOrNull = { type: ['string', 'null'] };
+const numberOrNull = { type: ['number', 'null'] };
 const decimal = { type: 'string', pattern: '^\\d+$' };
 
 type Members = Readonly<Record<string, Schema>>;
@@ -50,7 +51,17 @@ function serverSchemas(): Members {
         tables: number,
         readPoint: decimal,
       },
-      { serverId: text, problems: { type: 'array', items: text } },
+      {
+        serverId: text,
+        problems: { type: 'array', items: text },
+        backup: object({
+          to: text,
+          ...all(number, 'everyMs keepMs lagMs'),
+          restorableTso: textOrNull,
+          ...all(numberOrNull, 'restorableUntilMs checkedMs'),
+          warnings: list(text),
+        }),
+      },
     ),
     Address: object({ address: textOrNull }),
     Settings: ok({ knobs: list(object({ name: text, value: {} })) }),
@@ -63,6 +74,16 @@ function serverSchemas(): Members {
       durability: text,
       ...all(decimal, 'read_point durable_point'),
       ...all(number, 'now_ms tables regions log_bytes history_bytes'),
+      backup: {
+        ...object({
+          to: text,
+          ...all(number, 'every_ms keep_ms lag_ms'),
+          restorable_tso: textOrNull,
+          ...all(numberOrNull, 'restorable_until_ms checked_ms'),
+          warnings: list(text),
+        }),
+        type: ['object', 'null'],
+      },
       memory: object(all(number, `${memory} resident_bytes`)),
       transactions: object(all(number, 'open prepared')),
       counters: { type: 'object', additionalProperties: number },

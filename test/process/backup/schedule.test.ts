@@ -1,0 +1,160 @@
+/** Automatic backups in real processes: under kills, in a server, and in a shared folder. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { renameSync, rmSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import {
+  connect,
+  open,
+  openShared,
+  realEnv,
+  restoreBackup,
+  verifyBackups,
+} from '../../../src/index.ts';
+import { PATIENT, kill, scratchFolder, start } from '../../support/processes.ts';
+
+/** `npm run suite -- schedule` kills 50 times. */
+const KILLS = Number(process.env['CELLAR_BACKUP_KILLS'] ?? 5);
+const LIBRARY = new URL('../../../dist/bundle/library.js', import.meta.url).href;
+const env = realEnv({ workersMax: 0 });
+
+/** Starts a program in `top` that has opened `db`. `keep` is short, so that kills meet every job. */
+function program(top: string, body: string) {
+  const text = `
+    import { open } from '${LIBRARY}';
+    const backup = { to: 'backups', every: '1s', keep: '10s' };
+    const db = await open('data', { backup, memstoreBytes: 4 << 20, logSegmentBytes: 1 << 20 });
+    if (db.status().tables === 0) await db.admin.createTable({ name: 't', families: ['f'] });
+    ${body}`;
+  const child = spawn(process.execPath, ['--input-type=module', '-e', text], {
+    cwd: top,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  onTestFinished(() => kill(child));
+  return child;
+}
+
+async function restoredRows(top: string) {
+  await restoreBackup(env, `${top}/backups`, `${top}/restored`);
+  await using db = await open(`${top}/restored`, { env });
+  const rows = new Set<string>();
+  for await (const { row } of db.table('t').scan()) rows.add(Buffer.from(row).toString());
+  return rows;
+}
+
+test(`after ${KILLS} kills a restore has every commit up to the reported point`, async () => {
+  const top = scratchFolder();
+  const commits = new Map<string, bigint>();
+  const warnings = new Set<string>();
+  let reported = 0n;
+  for (let round = 0; round < KILLS; round++) {
+    const child = program(
+      top,
+      `const print = (...fields) => console.log(JSON.stringify(fields));
+      setInterval(() => {
+        const { restorableTso, warnings } = db.status().backup;
+        print(null, String(restorableTso ?? 0), warnings);
+      }, 10);
+      let count = 0;
+      const put = async (row) => print(row, String(await db.table('t').put(row, { 'f:q': row })));
+      for (;;) await Promise.all(Array.from({ length: 8 }, () => put('${round}-' + count++)));`,
+    );
+    const lines = createInterface(child.stdout).on('line', (line) => {
+      // The kill may cut the last line.
+      if (!/["\]]\]$/.test(line)) return;
+      const [row, tso, found = []] = JSON.parse(line);
+      if (row === null) reported = BigInt(tso);
+      else commits.set(row, BigInt(tso));
+      for (const warning of found) warnings.add(warning);
+    });
+    const closed = once(lines, 'close');
+    await once(lines, 'line');
+    if (round === KILLS - 1) {
+      const hasOwn = () => reported > (commits.get(`${round}-0`) ?? reported);
+      await expect.poll(hasOwn, PATIENT).toBe(true);
+    }
+    // A backup begins at each whole second, so most kills come during one.
+    await sleep((round % 3) * 1000 + Math.random() * 150);
+    expect(child.exitCode).toBeNull();
+    await kill(child);
+    await closed;
+  }
+  rmSync(`${top}/data`, { recursive: true });
+  const rows = await restoredRows(top);
+  expect([...commits].filter(([row, tso]) => tso <= reported && !rows.has(row))).toEqual([]);
+  expect([...warnings]).toEqual([]);
+  expect((await verifyBackups(env, `${top}/backups`, null)).faults).toEqual([]);
+}, 900_000);
+
+test('the schedule keeps no process alive', async () => {
+  expect(await once(program(scratchFolder(), ''), 'exit')).toEqual([0, null]);
+}, 60_000);
+
+test('a server reports its backups, serves without them, and takes one when it stops', async () => {
+  const top = scratchFolder();
+  const to = `${top}/backups`;
+  const server = start(
+    'serve',
+    `${top}/data`,
+    '--port',
+    '0',
+    '--json',
+    '--backup',
+    to,
+    '--backup-every',
+    '200ms',
+  );
+  const { http, rpc } = await server.json();
+  const get = (route: string) => fetch(`${http}${route}`);
+  const json = async (route: string) => JSON.parse(await (await get(route)).text());
+  await using db = await connect(`hbase+rpc://${rpc}`);
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  await expect.poll(async () => (await db.status()).backup!.lagMs, PATIENT).toBe(0);
+  const { restorableTso, restorableUntilMs } = (await db.status()).backup!;
+  expect(await json('/health')).toMatchObject({
+    status: 'ok',
+    backup: { to, restorableTso: `${restorableTso}`, restorableUntilMs },
+  });
+  expect((await json('/api/status')).backup.restorable_until_ms).toBe(restorableUntilMs);
+
+  renameSync(to, `${top}/disk`);
+  await db.table('t').put('a', { 'f:q': 'a' });
+  await expect.poll(async () => (await json('/health')).reason, PATIENT).toContain('mount its');
+  expect((await get('/health')).status).toBe(200);
+  const metrics = await (await get('/metrics')).text();
+  expect(metrics).toContain(
+    `cellar_backup_restorable_until_seconds ${restorableUntilMs! / 1000}\n`,
+  );
+  expect(metrics).toMatch(/^cellar_backup_warnings [1-9]/m);
+
+  renameSync(`${top}/disk`, to);
+  server.child.kill('SIGTERM');
+  expect(await once(server.child, 'exit')).toEqual([0, null]);
+  expect([...(await restoredRows(top))]).toEqual(['a']);
+}, 300_000);
+
+test('the backups of a shared folder go on in whichever process takes it over', async () => {
+  const top = scratchFolder();
+  const [data, to] = [`${top}/data`, `${top}/backups`];
+  const first = await openShared(data, { backup: { to } });
+  const second = await openShared(data);
+  await expect(openShared(data, { backup: { to: `${top}/other` } })).rejects.toThrow(
+    `its holder takes them to ${to}`,
+  );
+  await second.admin.createTable({ name: 't', families: ['f'] });
+  await first.close();
+  await second.table('t').put('a', { 'f:q': 'a' });
+  const server = start('serve', data, '--port', '0', '--json');
+  await server.json();
+  expect((await second.status()).backup).toMatchObject({ to });
+  await kill(server.child);
+  await second.table('t').put('b', { 'f:q': 'b' });
+  await second.close();
+  expect([...(await restoredRows(top))]).toEqual(['a', 'b']);
+
+  await using later = await openShared(data);
+  expect((await later.status()).backup).toBeUndefined();
+  await expect(openShared(data, { backup: { to } })).rejects.toThrow('its holder takes none');
+}, 300_000);
