@@ -47,7 +47,7 @@ export class Driver {
         return rate(() => this.#readOnce(turn.from, turn.to));
       case 'mix':
         if (turn.mix.keys === 'zipf') this.#zipf ??= new Zipf(this.#layout.rows);
-        return rate(() => this.#mix(turn.mix, turn.ms));
+        return rate(() => this.#mix(turn.mix, turn.ms)).finally(() => this.#store.check?.());
       case 'overwrite':
         return rate(() => this.#overwrite(turn.rows));
       case 'get-wait': {

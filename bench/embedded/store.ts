@@ -31,6 +31,8 @@ export interface Store {
   increment(key: Uint8Array): unknown;
   /** Moves all rows to files. A store may `loadAgain` first, to have older versions there. */
   flush?(loadAgain: () => Promise<unknown>): Promise<void>;
+  /** Throws if background work that belongs to the measurement is not being done. */
+  check?(): void;
   close(): unknown;
 }
 

@@ -1,5 +1,5 @@
 /** Turns saved results into the Markdown of docs/bench.md and the README. */
-import { CLIFFS } from '../embedded/stores/cliffs.ts';
+import { CLIFFS, PLAIN } from '../embedded/stores/cliffs.ts';
 import type { Row } from '../run/turns.ts';
 import type { Part } from '../run/workloads.ts';
 import { figureOf, formatFigure, formatRatio, rankPeers, ratioOf, shareOf } from './figures.ts';
@@ -16,6 +16,8 @@ const ratio = (heading: string, name: string): Column => [
   heading,
   (row) => formatRatio(ratioOf(row, name)),
 ];
+
+const share = (name: string): Column => ['share', (row) => formatRatio(shareOf(row, name))];
 
 const peer = (heading: string, name: string): Column => [
   heading,
@@ -40,6 +42,13 @@ const COLUMNS: Readonly<Record<Exclude<Part, 'cliffs'>, readonly Column[]>> = {
     peer('classic-level', 'classic-level'),
     ratio('ratio', 'cellar:64'),
     ratio('ratio with Snappy', 'cellar:snappy'),
+  ],
+  backups: [
+    figure('no backups', `cellar:${PLAIN}`),
+    figure('every minute', 'cellar:backup'),
+    share('cellar:backup'),
+    figure('every second', 'cellar:backup-1s'),
+    share('cellar:backup-1s'),
   ],
   server: [
     figure('Cellar', 'cellar'),

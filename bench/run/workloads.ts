@@ -1,7 +1,7 @@
 /** Every workload of `npm run bench`, in the order in which it runs. */
 import type { Dataset, Layout, Mix, Scale, Turn, Unit, Workload } from './plan.ts';
 
-export const PARTS = ['embedded', 'outgrown', 'cliffs', 'server', 'memory'] as const;
+export const PARTS = ['embedded', 'outgrown', 'cliffs', 'backups', 'server', 'memory'] as const;
 export type Part = (typeof PARTS)[number];
 
 /** Operations under way at a time. */
@@ -17,6 +17,8 @@ const EMBEDDED: Timing = { warmMs: 1000, turnMs: 400, turns: 4 };
 const SERVER: Timing = { warmMs: 1500, turnMs: 600, turns: 3 };
 const CLIFFS: Timing = { warmMs: 1200, turnMs: 250, turns: 4 };
 const OUTGROWN: Timing = { warmMs: 2000, turnMs: 1000, turns: 4 };
+/** With three stores in turn, a workload lasts beyond the default interval of one minute. */
+const BACKUPS: Timing = { warmMs: 2000, turnMs: 2000, turns: 10 };
 const LARGE: Timing = { warmMs: 2000, turnMs: 5000, turns: 4 };
 /** Long enough for the JVMs of client and server to compile their hot paths. */
 const JVM_WARM_MS = 8000;
@@ -32,6 +34,7 @@ const YCSB_B: Mix = { callers: CALLERS, keys: 'zipf', read: 0.95, update: 0.05 }
 const YCSB_A: Mix = { callers: CALLERS, keys: 'zipf', read: 0.5, update: 0.5 };
 const YCSB_E: Mix = { callers: CALLERS, keys: 'zipf', scan: 0.95, insert: 0.05 };
 const SCANS: Mix = { callers: CALLERS, keys: 'uniform', scan: 1, scanRows: 50 };
+const PUTS: Mix = { callers: 64, keys: 'ascending', insert: 1 };
 const COUNTER: Mix = { callers: 64, keys: 'one', increment: 1 };
 
 /** Returns the datasets of a part. A workload's full name is `dataset/workload`. */
@@ -40,6 +43,7 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
     embedded: EMBEDDED,
     outgrown: OUTGROWN,
     cliffs: CLIFFS,
+    backups: BACKUPS,
     server: SERVER,
     memory: LARGE,
   }[part];
@@ -52,6 +56,7 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
   });
   if (part === 'memory') return [large({ ...layout(50_000_000), regions: 100 }, timing)];
   if (part === 'cliffs') return [cliffs(layout(30_000, 10, 40), timing)];
+  if (part === 'backups') return [backedUp({ ...layout(0), rows: 0 }, timing)];
   if (part === 'outgrown') {
     return [outgrown({ ...layout(1_000_000, 10, 40), isText: true }, timing, scale)];
   }
@@ -97,10 +102,15 @@ function cached(layout: Layout, timing: Timing): Dataset {
 }
 
 function empty(layout: Layout, timing: Timing): Dataset {
-  const puts: Mix = { callers: 64, keys: 'ascending', insert: 1 };
   return dataset('empty', layout, [
-    mixed('puts', 'durable puts, 64 writers, ascending keys', puts, timing),
+    mixed('puts', 'durable puts, 64 writers, ascending keys', PUTS, timing),
     mixed('counter', 'hot counter, 64 writers', COUNTER, timing),
+  ]);
+}
+
+function backedUp(layout: Layout, timing: Timing): Dataset {
+  return dataset('backups', layout, [
+    mixed('writers', 'durable puts, 64 writers, ascending keys', PUTS, timing),
   ]);
 }
 

@@ -107,6 +107,11 @@ function wrap(
       return count;
     },
     increment: (key) => table.increment(key, { 'f:n': 1 }),
+    check() {
+      const { backup } = connection.status();
+      if (backup?.restorableTso === null) throw new Error('no backup was taken');
+      if (backup?.warnings[0] !== undefined) throw new Error(backup.warnings[0]);
+    },
     close: () => connection.close(),
   };
 }

@@ -1,9 +1,10 @@
 /** The embedded stores by name. Each peer runs with its defaults and with its documented best settings. */
+import path from 'node:path';
 import type { Part } from '../../run/workloads.ts';
 import { MEBIBYTE } from '../store.ts';
 import type { OpenStore } from '../store.ts';
 import { cellar } from './cellar.ts';
-import { CLIFFS } from './cliffs.ts';
+import { CLIFFS, PLAIN } from './cliffs.ts';
 import { level } from './level.ts';
 import { lmdb } from './lmdb.ts';
 import { sqlite } from './sqlite.ts';
@@ -20,6 +21,10 @@ const tunedLevel = (bytes: number): OpenStore =>
     iterator: { highWaterMarkBytes: MEBIBYTE },
     getSync: true,
   });
+const backedUp =
+  (schedule: object): OpenStore =>
+  (options) =>
+    cellar({ backup: { to: path.join(options.dir, 'backups'), ...schedule } })(options);
 
 export const PEER_PACKAGES: readonly string[] = ['lmdb', 'classic-level', 'better-sqlite3'];
 
@@ -45,6 +50,11 @@ export const STORES_OF_PART: Readonly<
   cliffs: Object.fromEntries(
     Object.entries(CLIFFS).map(([name, usage]) => [`cellar:${name}`, cellar({}, usage)]),
   ),
+  backups: {
+    [`cellar:${PLAIN}`]: cellar({}),
+    'cellar:backup': backedUp({}),
+    'cellar:backup-1s': backedUp({ every: '1s' }),
+  },
   memory: { 'cellar:128': cellar(limited(TUNED)) },
 };
 
