@@ -2,7 +2,7 @@ export { Backups } from './backups.ts';
 export { parseBackupOption } from './backup_option.ts';
 export type { BackupScheduleOptions } from './backup_option.ts';
 export type { ServerBackups } from './served.ts';
-export { StoreConnection, open } from './open.ts';
+export { StoreConnection, inheritBackups, open } from './open.ts';
 export type { StoreOptions } from './open.ts';
 export {
   OPEN_OPTIONS,

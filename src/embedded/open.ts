@@ -94,20 +94,6 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
     return backup === undefined ? status : { ...status, backup };
   }
 
-  /**
-   * @internal Called by a holder that serves other processes. After a takeover it goes on with the
-   * last holder's backups, unless it has its own, because the other callers still count on them.
-   */
-  async inheritBackups(isTakeover: boolean): Promise<void> {
-    const { server } = this;
-    const inherited = isTakeover ? loadSchedule(server.manifest) : null;
-    if (inherited !== null) this.backupSchedule ??= new BackupSchedule(server, inherited);
-    // A store must open on a full disk too.
-    await saveSchedule(server.manifest, this.backupSchedule?.settings ?? null).catch(
-      (err: unknown) => server.logger.warn({ err }, 'failed to record the settings of backups'),
-    );
-  }
-
   /** The XA interface to two-phase transactions. */
   get xa(): XaResource {
     return new XaVerbs(this.transactions);
@@ -190,6 +176,20 @@ export async function open(dir?: string, options: StoreOptions = {}): Promise<St
     await server.close();
     throw error;
   }
+}
+
+/**
+ * Called by a holder that serves other processes. After a takeover it goes on with the
+ * last holder's backups, unless it has its own, because the other callers still count on them.
+ */
+export async function inheritBackups(store: StoreConnection, isTakeover: boolean): Promise<void> {
+  const { server } = store;
+  const inherited = isTakeover ? loadSchedule(server.manifest) : null;
+  if (inherited !== null) store.backupSchedule ??= new BackupSchedule(server, inherited);
+  // A store must open on a full disk too.
+  await saveSchedule(server.manifest, store.backupSchedule?.settings ?? null).catch(
+    (err: unknown) => server.logger.warn({ err }, 'failed to record the settings of backups'),
+  );
 }
 
 function parseSchedule(

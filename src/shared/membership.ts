@@ -7,7 +7,7 @@
  */
 import { ConnectionException, TimeoutException, dialHolder } from '../client/index.ts';
 import type { LocalCall, LocalSocket, SharedFolder } from '../client/index.ts';
-import { open } from '../embedded/index.ts';
+import { inheritBackups, open } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
 import { FolderLockedException, IoException, SHARED_ADDRESS } from '../io/index.ts';
 import { isWanted, readHolderRecord } from '../io/index.ts';
@@ -176,7 +176,7 @@ export class Membership implements SharedFolder {
     const store = await open(this.path, { ...this.#options, ...again, address: SHARED_ADDRESS });
     try {
       this.#checkStore(store.transactions.serverId);
-      await store.inheritBackups(again.mustExist === true);
+      await inheritBackups(store, again.mustExist === true);
       const server = await LocalServer.start(store, { onHandOver: () => this.#handOver() });
       this.#held = { store, server };
       this.local = server.call;

@@ -22,10 +22,18 @@ export interface BackupSet {
   readonly broken: readonly BrokenBackup[];
 }
 
+const LISTINGS_MAX = 5;
+
 /** Reads the manifests of all backups in a folder. Throws FileNotFoundException. */
 export async function listBackups(env: Env, dir: string): Promise<BackupSet> {
   await requireFolder(env, dir);
-  return readBackups(env, dir, await env.fs.list(dir));
+  for (let listings = 1; ; listings++) {
+    const names = await env.fs.list(dir);
+    const set = await readBackups(env, dir, names);
+    // A backup that has vanished may have been merged into one that this listing lacks.
+    const listed = names.filter((name) => BACKUP_ID.test(name)).length;
+    if (set.backups.length + set.broken.length >= listed || listings === LISTINGS_MAX) return set;
+  }
 }
 
 /** Returns the names in a folder that are ids of backups, in order, and reads none of them. */

@@ -1,6 +1,6 @@
 /**
  * Keeps an open store backed up. Five jobs run beside each other, so that a long or failing one
- * holds up no backup. Writers wait for none of them.
+ * stops no backup; only a merge takes turns with them. Writers wait for none of them.
  */
 import type { RegionServer } from '../../engine/index.ts';
 import { CorruptionException, FileNotFoundException, IoException, within } from '../../io/index.ts';
@@ -8,14 +8,13 @@ import type { Timer } from '../../io/index.ts';
 import type { BackupStatus } from '../../model/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
 import { BackupException } from '../common/errors.ts';
-import { checkDestination } from '../create/destination.ts';
 import { ChainKeeper } from './chain_keeper.ts';
 import { findDamage } from './find_damage.ts';
 import { Job } from './job.ts';
 import type { Run } from './job.ts';
 import { isBehind } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
-import { Target } from './target.ts';
+import { Target, checkTarget } from './target.ts';
 import { TargetIo } from './target_io.ts';
 
 /** The clock and the WAL's growth are looked at this often, whatever the interval. */
@@ -53,13 +52,10 @@ export class BackupSchedule {
    * not respond is left to the schedule's warnings, because the store must open without it.
    */
   static async checkFolder(server: RegionServer, to: string): Promise<void> {
-    const check = async (): Promise<void> => {
-      const stat = await server.env.fs.stat(to).catch(() => null);
-      await checkDestination(server, to).catch((error: unknown) => {
-        if (!(error instanceof IoException) || stat?.isDirectory === false) throw error;
-      });
-    };
-    await within(server.env.timers, OPEN_WAIT_MS, check(), undefined);
+    const checked = checkTarget(server, to).catch((error: unknown) => {
+      if (!(error instanceof IoException)) throw error;
+    });
+    await within(server.env.timers, OPEN_WAIT_MS, checked, undefined);
   }
 
   /** Starts the schedule, which ends when the store closes. */

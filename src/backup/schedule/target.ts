@@ -8,6 +8,7 @@
 import { backupDetail, backupFolder, locationKey } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import type { BackupRecord, Manifest } from '../../manifest/index.ts';
+import { IllegalArgumentException } from '../../model/index.ts';
 import { Work } from '../../work/index.ts';
 import { ensureDurableFolder } from '../common/checked_file.ts';
 import { changingBackups } from '../common/folder_lock.ts';
@@ -30,6 +31,17 @@ interface Remembered {
   readonly key: string;
   readonly sinceMs: number;
   readonly check: (Findings & { readonly endMs: number }) | null;
+}
+
+/** Throws IllegalArgumentException if `to` can never take the store's backups, and IoException. */
+export async function checkTarget(server: BackupHost, to: string): Promise<void> {
+  const { fs } = server.env;
+  const refusal = (why: string): Error =>
+    new IllegalArgumentException(`cannot back up to ${to}: ${why}`);
+  if ((await fs.stat(to))?.isDirectory === false) throw refusal('it is a file');
+  await checkDestination(server, to);
+  // The backups and that store would compete for the folder's lock.
+  if ((await fs.stat(`${to}/manifest/CURRENT`)) !== null) throw refusal('it holds a store');
 }
 
 export class Target {
@@ -120,7 +132,7 @@ export class Target {
 
   async #claim(server: BackupHost): Promise<string> {
     const { env } = server;
-    await checkDestination(server, this.path);
+    await checkTarget(server, this.path);
     await ensureDurableFolder(env, this.path);
     return changingBackups(new Work(env, {}), this.path, async () => {
       const found = await readKey(env, this.path);

@@ -14,7 +14,7 @@ import {
   parseHostPort,
   startServerWithin,
 } from '../../server/index.ts';
-import { OPEN_OPTIONS, StoreConnection } from '../../embedded/index.ts';
+import { OPEN_OPTIONS, StoreConnection, inheritBackups } from '../../embedded/index.ts';
 import type { HostPort, ServerOptions } from '../../server/index.ts';
 import { openFromHolder } from '../../shared/index.ts';
 import { DEMO_VIEW } from '../demo/data.ts';
@@ -256,7 +256,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
   });
   let local: LocalServer | null = null;
   try {
-    if (hasRealFolder(connection)) await connection.inheritBackups(isTakeover);
+    if (hasRealFolder(connection)) await inheritBackups(connection, isTakeover);
     // First, because the programs that shared the folder are waiting.
     if (hasRealFolder(connection))
       local = await LocalServer.start(connection, { allowedPaths, memory });

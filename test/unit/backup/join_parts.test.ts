@@ -1,6 +1,7 @@
 /** A merge joins small parts, and every point in time and every id keeps its meaning. */
 import { expect, test } from 'vitest';
-import { mergeBackups, verifyBackups } from '../../../src/backup/index.ts';
+import { listBackups, mergeBackups, verifyBackups } from '../../../src/backup/index.ts';
+import { overriding } from '../../../src/io/index.ts';
 import { Site, TO } from '../../support/scheduled.ts';
 
 test('parts are joined across WAL segments and reopens, but not across a schema change', async () => {
@@ -29,4 +30,19 @@ test('parts are joined across WAL segments and reopens, but not across a schema 
     expect(await site.restored({ id })).toEqual({ r: `end ${i}` });
   }
   expect(await site.restored({ id: inner.id })).toEqual({ r: 'end 2' });
+});
+
+test('a listing that a merge overtakes has the merged backup', async () => {
+  const site = await Site.start();
+  await site.db.close();
+  const { env } = site.machine;
+  const ids = (await site.backups()).map(({ id }) => id);
+  let merged;
+  const list = async (path: string) => {
+    const names = await env.fs.list(path);
+    merged ??= await mergeBackups(env, TO, ids);
+    return names;
+  };
+  const { backups } = await listBackups({ ...env, fs: overriding(env.fs, { list }) }, TO);
+  expect(backups).toEqual([merged]);
 });

@@ -16,9 +16,11 @@ test.each([
   [{ to: '/b', logBytesMax: '1k' }, 'at least 1048576 bytes'],
   [{ to: '/data/b' }, 'must be outside it'],
   [{ to: '/file' }, 'is a file'],
+  [{ to: '/other' }, 'holds a store'],
 ])('backup: %o is refused', async (backup, message) => {
   const machine = new TestMachine();
   await (await machine.env.fs.open('/file', 'create')).close();
+  await (await machine.open('/other')).close();
   await expect(machine.open('/data', { backup: backup as never })).rejects.toThrow(message);
   await (await machine.open('/data')).close();
 });

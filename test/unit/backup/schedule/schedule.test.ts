@@ -221,6 +221,21 @@ describe('a target that fails', () => {
     },
   );
 
+  test('holds a bounded amount of files that bypassed the WAL', async () => {
+    const site = await Site.start({ logBytesMax: LIMIT });
+    await site.fs.rename(TO, '/disk');
+    await site.db.setKnob('txn_spill_bytes', 65_536);
+    const transaction = site.db.transaction({ label: 'large' });
+    await transaction.begin();
+    await transaction.load([{ table: 't', put: 'p', values: { 'f:q': Buffer.alloc(LIMIT) } }]);
+    await transaction.prepare();
+    await transaction.commit();
+    await site.db.server.installer.whenRecorded();
+    expect(site.db.server.archive.needs()).toHaveLength(1);
+    await site.pass();
+    expect(site.db.server.archive.needs()).toEqual([]);
+  });
+
   test.each([
     { during: 'an incremental backup', pattern: /partial/, ms: MINUTE },
     { during: 'the full backup of a new chain', pattern: /partial.*\/files\//, ms: 4 * DAY },
