@@ -1,4 +1,5 @@
 /** The steps by which a schedule changes its chains: it extends, merges, renews and prunes them. */
+import { backupDetail } from '../../engine/index.ts';
 import type { ArchiveHold, RegionServer } from '../../engine/index.ts';
 import { CorruptionException, Mutex } from '../../io/index.ts';
 import type { BackupRecord } from '../../manifest/index.ts';
@@ -36,7 +37,8 @@ export class ChainKeeper {
   #fullFailure: { readonly error: unknown; readonly retryAtMs: number } | null = null;
   /** The WAL that the full backup of a renewal needs, and the WAL's byte count at its start. */
   #renewal: { readonly hold: ArchiveHold; readonly fromBytes: number } | null = null;
-  #isExtending = false;
+  /** The parent of the incremental backup that is under way. */
+  #parentId: string | null = null;
 
   constructor(server: RegionServer, target: Target, settings: ScheduleSettings) {
     this.#server = server;
@@ -46,7 +48,8 @@ export class ChainKeeper {
 
   /** Whether an incremental backup still holds the WAL of a chain that its limit has ended. */
   get holdsEndedChain(): boolean {
-    return this.#isExtending && this.#target.growingChain() === null;
+    const parent = this.#server.manifest.get('backup', this.#parentId ?? '');
+    return parent !== undefined && backupDetail(parent).standalone === true;
   }
 
   /** Releases the WAL of a renewal that has outgrown the limit. Its full backup then stays alone. */
@@ -143,11 +146,11 @@ export class ChainKeeper {
   async #extend({ server, isStopped }: Run, parentId: string): Promise<void> {
     const { path, remembered } = this.#target;
     const options = { incremental: true, isStopped };
-    this.#isExtending = true;
+    this.#parentId = parentId;
     try {
       await createBackup(server, path, options, { key: remembered!.key, parentId });
     } finally {
-      this.#isExtending = false;
+      this.#parentId = null;
     }
   }
 

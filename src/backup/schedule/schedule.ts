@@ -132,7 +132,7 @@ export class BackupSchedule {
   #measureLag(restorableTso: bigint | null): number {
     const { oracle, readPoint } = this.#server;
     const nowMs = oracle.nowMs();
-    if (restorableTso === null) return Math.max(0, nowMs - this.#openedMs);
+    if (restorableTso === null) return Math.max(1, nowMs - this.#openedMs);
     if (restorableTso >= (this.#closedTso ?? readPoint.appliedTso)) {
       this.#caughtUp = { tso: restorableTso, ms: nowMs };
       return 0;

@@ -40,7 +40,7 @@ test('a month at the defaults keeps a week, in few files and at a steady cost', 
   expect((await verifyBackups(site.machine.env, TO, null)).faults).toEqual([]);
 }, 1_800_000);
 
-test.each(seeds(4))(
+test.each(seeds(8))(
   'the reported point survives crashes and faults, seed %i',
   async (seed) => {
     const random = new SeededRandom(seed);
@@ -52,7 +52,7 @@ test.each(seeds(4))(
       void commits.set(`${commits.size}`, await site.put(`${commits.size}`));
     const rowsUpTo = (tso: bigint) =>
       Object.fromEntries([...commits].filter(([, at]) => at <= tso).map(([row]) => [row, row]));
-    for (let round = 0; round < 8; round++) {
+    for (let round = 0; round < 4; round++) {
       const faultEvery = [1e9, 300, 50][random.int(3)]!;
       let callsLeft = 1 + random.int(1500);
       let reported = site.status.restorableTso!;
