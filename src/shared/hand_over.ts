@@ -1,5 +1,6 @@
 /** How a server gets a folder that programs share. They go on through its local socket. */
 import { dialHolder } from '../client/index.ts';
+import { StoreConnection, inheritBackups } from '../embedded/index.ts';
 import { FolderLockedException, SHARED_ADDRESS, readHolderRecord, setWanted } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 
@@ -9,8 +10,8 @@ const WAIT_MS = 60_000;
 
 /**
  * Returns the result of `open`. While that finds the folder held by `openShared`, the holder is
- * asked to give it up, and `onAsking` gets its process id. Throws what `open` throws, and the
- * signal's reason.
+ * asked to give it up, and `onAsking` gets its process id. The store then goes on with that holder's
+ * backups. Throws what `open` throws, and the signal's reason.
  */
 export async function openFromHolder<T>(
   folder: string,
@@ -25,7 +26,9 @@ export async function openFromHolder<T>(
     for (; ; await timers.sleep(POLL_MS)) {
       signal.throwIfAborted();
       try {
-        return await open();
+        const opened = await open();
+        if (opened instanceof StoreConnection) await inheritBackups(opened, askedPid !== null);
+        return opened;
       } catch (error) {
         if (!(error instanceof FolderLockedException)) throw error;
         // A holder removes its LOCK just before the kernel's lock goes, and then has no name.

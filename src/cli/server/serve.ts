@@ -14,7 +14,7 @@ import {
   parseHostPort,
   startServerWithin,
 } from '../../server/index.ts';
-import { OPEN_OPTIONS, StoreConnection, inheritBackups } from '../../embedded/index.ts';
+import { OPEN_OPTIONS, StoreConnection } from '../../embedded/index.ts';
 import type { HostPort, ServerOptions } from '../../server/index.ts';
 import { openFromHolder } from '../../shared/index.ts';
 import { DEMO_VIEW } from '../demo/data.ts';
@@ -249,14 +249,11 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       ...(config.hasKnobs ? { knobs: config.knobs } : {}),
       ...(options.durability === undefined ? {} : { durability: options.durability }),
     });
-  let isTakeover = false;
-  const connection = await openFromHolder(options.dir ?? '', open, host.env, stop.signal, (pid) => {
-    isTakeover = true;
-    write(`taking the folder over from process ${pid}, which goes on through this server`);
-  });
+  const connection = await openFromHolder(options.dir ?? '', open, host.env, stop.signal, (pid) =>
+    write(`taking the folder over from process ${pid}, which goes on through this server`),
+  );
   let local: LocalServer | null = null;
   try {
-    if (hasRealFolder(connection)) await inheritBackups(connection, isTakeover);
     // First, because the programs that shared the folder are waiting.
     if (hasRealFolder(connection))
       local = await LocalServer.start(connection, { allowedPaths, memory });
