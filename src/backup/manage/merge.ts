@@ -15,6 +15,7 @@ import { MERGING, removeBackups, sweepLeftovers } from './delete.ts';
 import { groupParts, joinParts } from './join_parts.ts';
 import { listReaders } from './readers.ts';
 import type { Readers } from './readers.ts';
+import { mergedPlaces } from './places.ts';
 import { verifyFiles } from './verify.ts';
 
 export interface MergePlan {
@@ -128,6 +129,7 @@ async function writeMerged(
       storeId,
       ...(storeDir === undefined ? {} : { storeDir }),
       ...(storeInode === undefined ? {} : { storeInode }),
+      ...mergedPlaces(row),
       ...(branch === undefined ? {} : { branch }),
       createdMs,
       toTso,

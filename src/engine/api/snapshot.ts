@@ -1,12 +1,14 @@
 /** A pinned moment of an embedded store, and read-only tables as of it. */
+import { withDefault } from '../../model/argument_copy.ts';
 import {
   DoNotRetryIOException,
   IllegalArgumentException,
   TsoNotCalibrated,
   checkOptionNames,
+  checkText,
+  requireText,
 } from '../../model/index.ts';
 import type {
-  AsOf,
   Bytes,
   ExplainTarget,
   PinDescription,
@@ -54,7 +56,13 @@ export async function pinSnapshot(
   if (leaseMs !== undefined && (!Number.isSafeInteger(leaseMs) || leaseMs < 1)) {
     throw new IllegalArgumentException(`leaseMs must be a whole number of at least 1`);
   }
-  if (name !== undefined) server.pins.checkFree(name);
+  if (name !== undefined) {
+    for (const [what, text] of Object.entries({ name, owner })) {
+      requireText(what, text);
+      checkText(text, what);
+    }
+    server.pins.checkFree(name);
+  }
   const holder = owner === '' ? 'a snapshot' : owner;
   const tso = name === undefined ? await takeMoment(server) : await server.tso();
   const hold = server.pins.holdSnapshot(tso, holder, leaseMs ?? LEASE_MS);
@@ -138,9 +146,9 @@ class TableAsOf implements SnapshotTable {
     return this.#table.name;
   }
 
-  #options<T extends ReadOptions>(options: T | undefined): T | { readonly asOf: AsOf } {
+  #options<T extends ReadOptions>(options: T | undefined): T {
     this.#check();
-    return { asOf: this.#asOf, ...options };
+    return withDefault(options, 'asOf', this.#asOf);
   }
 
   async get(row: Bytes, options?: ReadOptions): Promise<Result | null> {

@@ -5,9 +5,12 @@
  * to wait, for a lock, a block or admission, goes through `lockedCommit`, after its turn in the
  * table's `WriteLine`.
  */
+import type { Turns } from '../commit/turns.ts';
+import { HeldWrites } from './held_writes.ts';
 import type { Env } from '../../io/index.ts';
 import { SharedOptions } from '../commit/commit_options.ts';
 import type { CommitOptions, CommitQueue } from '../commit/commit_queue.ts';
+import type { Reads } from '../read/reads.ts';
 import type { Catalog } from '../state/catalog.ts';
 import { highOf, lowOf, mapKeyOf } from '../../cell/index.ts';
 import type { ReadPoint } from '../state/read_point.ts';
@@ -64,8 +67,10 @@ export class RowWriter {
   readonly #env: Env;
   readonly #catalog: Catalog;
   readonly #queue: CommitQueue;
+  readonly #reads: Reads;
   readonly #readPoint: ReadPoint;
   readonly #publish: ((tso: bigint) => Promise<void>) | null;
+  readonly #held: HeldWrites;
   readonly #pool: MutationBuffer[] = [];
   readonly #lines = new WeakMap<TableState, Line>();
   /** For the commits that ask for nothing special. */
@@ -78,13 +83,17 @@ export class RowWriter {
     readonly env: Env;
     readonly catalog: Catalog;
     readonly queue: CommitQueue;
+    readonly reads: Reads;
     readonly readPoint: ReadPoint;
+    readonly turns: Turns;
     readonly publish: ((tso: bigint) => Promise<void>) | null;
   }) {
     this.#env = deps.env;
     this.#catalog = deps.catalog;
     this.#queue = deps.queue;
+    this.#reads = deps.reads;
     this.#readPoint = deps.readPoint;
+    this.#held = new HeldWrites(deps.turns);
     this.#publish = deps.publish;
   }
 
@@ -104,15 +113,16 @@ export class RowWriter {
   freeRegionOf(table: TableState, row: Uint8Array): Region | null {
     // What was there before has to be read first.
     if (table.gate !== null || table.settings.changeBefore) return null;
-    if (this.#lines.get(table)?.isOpen === false) return null;
+    if (this.#lines.get(table)?.isOpen === false || !this.#held.isFree(table, row)) return null;
     const region = table.regionOf(row);
     return region.locks.isFree(row) && !isIntended(table, row) ? region : null;
   }
 
-  /** Waits until commits up to this one, whatever their durability, may be acknowledged. */
-  async acknowledged(tso: bigint): Promise<void> {
-    await this.#readPoint.whenPassed(highOf(tso), lowOf(tso), undefined);
-    await this.#publish?.(tso);
+  /** Waits until commits up to this one may be acknowledged. `durability` is their weakest, if known. */
+  acknowledged(tso: bigint, durability: number = 0): Promise<void> {
+    const passed = this.#readPoint.whenPassed(highOf(tso), lowOf(tso), undefined);
+    // Only TSOs that do not lie in synced records have to be published.
+    return durability === FSYNC_WAL ? passed : passed.then(() => this.#publish?.(tso));
   }
 
   /**
@@ -145,15 +155,28 @@ export class RowWriter {
     return this.#locked(this.#lineOf(table), operation, begun, sinceMs);
   }
 
-  /** Runs an operation under its row locks, after the table's writes that already wait in line. */
+  /**
+   * Runs an operation under its row locks, after the table's writes that already wait in line.
+   * Throws as `Catalog#writable` and `HeldWrites#hold` do.
+   */
   runLocked<T>(operation: RowOperation<T>, sinceMs?: number): Promise<T> {
     const table = this.#catalog.writable(operation.tableName);
+    if (sinceMs === undefined) {
+      const start = (): Promise<T> => this.run(operation, this.#nowMs());
+      const held = this.#held.hold(table, operation.rows ?? [operation.row], start);
+      if (held !== null) return held;
+    }
     const line = this.#lineOf(table);
     if (!line.isOpen) return line.join(operation, this.#nowMs());
     const intended = intendedRowOf(table, operation);
     if (intended === undefined) return this.#locked(line, operation, null, sinceMs);
     const wait = (): Promise<void> => table.intents!.free(intended);
     return line.park(operation, sinceMs ?? this.#nowMs(), mapKeyOf(intended), wait);
+  }
+
+  /** Resolves when every write was applied or has failed, unless it waits for a write intent. */
+  async settled(): Promise<void> {
+    for (const table of this.#catalog.tables()) await this.#lines.get(table)?.idle();
   }
 
   /** Whole milliseconds need no heap number in each waiting write. */
@@ -212,7 +235,7 @@ export class RowWriter {
       };
     };
     try {
-      return (await lockedCommit(this.#queue, makePlan)).answer;
+      return (await lockedCommit({ queue: this.#queue, reads: this.#reads }, makePlan)).answer;
     } catch (error) {
       return this.#failedOnData(error);
     } finally {

@@ -1,0 +1,240 @@
+/**
+ * One attempt of an interactive transaction. It reads what was applied when it began, synced or not,
+ * as read-modify-write does, and keeps its writes to itself. It commits unless a row that it has read
+ * (serializable) or written (snapshot isolation) was written since. Every outcome, an error too,
+ * waits for the read point before the caller gets it.
+ */
+import { OperationList, transactionTable } from '../../front/index.ts';
+import type { TransactRegion, TransactRequest, WorkOutcome } from '../../front/index.ts';
+import { andThen } from '../../io/index.ts';
+import type { TransactTable } from '../../model/index.ts';
+import type { RegionBounds } from '../../mutation/index.ts';
+import type { MutationBuffer } from '../../region/index.ts';
+import type { CommitPart } from '../commit/commit_queue.ts';
+import { ConflictTest } from '../read/conflict_test.ts';
+import type { RegionServer } from '../region_server.ts';
+import type { PastHold } from '../state/pins.ts';
+import type { TableRows } from '../state/row_set.ts';
+import type { TableState } from '../state/table_state.ts';
+import { reportHidden } from '../write/hidden_puts.ts';
+import { lockedCommit, seeTable } from '../write/locked_commit.ts';
+import type { WritePlan } from '../write/locked_commit.ts';
+import { TransactMemory } from './memory.ts';
+import type { Snapshot } from './own_writes.ts';
+import { TransactView } from './view.ts';
+
+/** `tso` is null if nothing was written. `rows` is empty if a table was altered or dropped. */
+export type CommitOutcome =
+  | { readonly state: 'done'; readonly tso: bigint | null }
+  | { readonly state: 'lost'; readonly rows: TableRows };
+
+const NOTHING_WRITTEN: CommitOutcome = { state: 'done', tso: null };
+const STALE: CommitOutcome = { state: 'lost', rows: new Map() };
+
+export class Attempt {
+  readonly written: TableRows = new Map();
+  readonly #read: TableRows = new Map();
+  readonly #server: RegionServer;
+  readonly #request: TransactRequest;
+  readonly #defaultDurability: number;
+  readonly #snapshot: Snapshot;
+  readonly #hold: PastHold;
+  readonly #operations = new OperationList();
+  readonly #views: TransactView[] = [];
+  /** The table that the work sees, for each of `#views`. */
+  readonly #tables: TransactTable[] = [];
+  /** The encoded writes, and their durability. */
+  readonly #parts: CommitPart[] = [];
+  #durability = 0;
+  #throttle: Promise<void> | null = null;
+
+  constructor(server: RegionServer, request: TransactRequest, defaultDurability: number) {
+    const { readPoint, reads, pins } = server;
+    this.#server = server;
+    this.#request = request;
+    this.#defaultDurability = defaultDurability;
+    const nowMs = reads.clock.followedMs();
+    const { appliedHigh: high, appliedLow: low, appliedTso: tso } = readPoint;
+    const memory = new TransactMemory(server);
+    this.#snapshot = { server, tso, moment: { high, low, nowMs }, memory };
+    this.#hold = pins.hold(tso, 'a transaction');
+  }
+
+  /** The rows and ranges in which another's write is a conflict. */
+  get tested(): TableRows {
+    return this.#request.isSnapshot ? this.written : this.#read;
+  }
+
+  /** The nonce of the commit: the first that a write carried, or else the request's. */
+  get nonce(): Uint8Array | null {
+    for (const { writes } of this.#views) if (writes.nonce !== null) return writes.nonce;
+    return this.#request.nonce;
+  }
+
+  /** Runs the work and all operations that it begins. Never rejects. */
+  run<T>(work: (tx: never, region: RegionBounds | null) => Promise<T>): Promise<WorkOutcome<T>> {
+    const { catalog } = this.#server;
+    const { region } = this.#request;
+    return this.#operations.runWork(() => {
+      if (region === null) {
+        const table = (name: string): TransactTable => this.#open(catalog.writable(name), null);
+        return work({ table } as never, null);
+      }
+      const table = catalog.writable(region.table);
+      const bounds = this.#boundsOf(table, region);
+      return work(this.#open(table, bounds) as never, bounds);
+    });
+  }
+
+  /** The attempt keeps these bounds if the region splits meanwhile: a commit may span regions. */
+  #boundsOf(table: TableState, { target }: TransactRegion): RegionBounds {
+    const { encodedName, startKey, endKey } =
+      'region' in target
+        ? this.#server.splitter.region(table, target.region)
+        : table.regionOf(target);
+    return { encodedName, startKey, endKey };
+  }
+
+  #open(table: TableState, bounds: RegionBounds | null): TransactTable {
+    const index = this.#views.findIndex((view) => view.table === table);
+    if (index >= 0) return this.#tables[index]!;
+    const view = new TransactView(this.#snapshot, table, bounds);
+    this.#read.set(table, view.read);
+    this.written.set(table, view.writes.rows);
+    this.#views.push(view);
+    this.#tables.push(transactionTable(this.#operations, view));
+    return this.#tables.at(-1)!;
+  }
+
+  /** Ends an attempt whose work has failed. The error stands only if the reads behind it do. */
+  async checkReads(): Promise<CommitOutcome> {
+    const test = this.#conflictTest(this.#read);
+    while (this.#isCurrent()) {
+      const wait = test.update();
+      if (wait === null) return lossOf(test) ?? NOTHING_WRITTEN;
+      await wait;
+    }
+    return STALE;
+  }
+
+  /**
+   * Commits the writes, unless there is a conflict. Returns null, with nothing written, if
+   * `mayCommit` returns false in the commit step. Throws as that and as `lockedCommit` do. Like a
+   * row write, it is synchronous and takes no locks unless it has to wait.
+   */
+  commit(mayCommit: () => boolean): CommitOutcome | null | Promise<CommitOutcome | null> {
+    if (this.#views.every(({ writes }) => writes.isEmpty)) {
+      return this.#views.every((view) => view.hasReadSnapshot) ? NOTHING_WRITTEN : STALE;
+    }
+    if (!this.#isCurrent()) return STALE;
+    const { queue } = this.#server;
+    const test = this.#conflictTest(this.tested);
+    const wait = test.update();
+    if (wait === null) {
+      if (test.found.size > 0 || !mayCommit()) return lossOf(test);
+      if (this.#isFree() && queue.admission.tryAdmitParts(this.#encode())) {
+        this.#throttle = queue.pacer.repay();
+        return this.#apply();
+      }
+    }
+    return andThen<void | null, CommitOutcome | null>(wait, () =>
+      lockedCommit(this.#server, () => this.#plan(test, mayCommit)),
+    );
+  }
+
+  #isFree(): boolean {
+    const { rows } = this.#server;
+    for (const [table, written] of this.written) {
+      if (table.gate !== null) return false;
+      for (const row of written.rows.values())
+        if (rows.freeRegionOf(table, row) === null) return false;
+    }
+    return true;
+  }
+
+  #plan(test: ConflictTest, mayCommit: () => boolean): WritePlan<CommitOutcome | null> {
+    return {
+      // Also those that were only read: a bulk load has its TSO before the regions have its files.
+      tables: this.#views.map(({ table }) => seeTable(table)),
+      rows: [...this.written].flatMap(([table, { rows }]) =>
+        Array.from(rows.values(), (row) => ({ table, region: table.regionOf(row), row })),
+      ),
+      ownsIntents: false,
+      isThrottledAfter: true,
+      prepare: () => (this.#isCurrent() ? this.#encode() : []),
+      obstacle: () => test.update(),
+      commit: (parts) => {
+        if (parts.length === 0 || !this.#isCurrent()) return STALE;
+        return test.found.size > 0 || !mayCommit() ? lossOf(test) : this.#apply();
+      },
+    };
+  }
+
+  /** Encodes the writes for the regions that the tables have now, and returns `#parts`. */
+  #encode(): readonly CommitPart[] {
+    const requested = this.#request.durability;
+    this.#releaseParts();
+    const parts = this.#parts;
+    for (const { table, writes } of this.#views) {
+      const bufferOf = (row: Uint8Array): MutationBuffer => {
+        const region = table.regionOf(row);
+        let part = parts.findLast((one) => one.region === region);
+        if (!part) parts.push((part = { table, region, mutation: this.#server.rows.take() }));
+        return part.mutation;
+      };
+      const own = writes.encode(bufferOf, requested, this.#defaultDurability);
+      this.#durability = Math.max(this.#durability, requested, own);
+    }
+    return parts;
+  }
+
+  #apply(): CommitOutcome {
+    const { queue, readPoint } = this.#server;
+    const { label } = this.#request;
+    queue.commitParts(this.#parts, {
+      durability: this.#durability,
+      nonce: this.nonce,
+      label,
+      batchMs: 0,
+    });
+    this.#releaseParts();
+    return { state: 'done', tso: readPoint.appliedTso };
+  }
+
+  #releaseParts(): void {
+    while (this.#parts.length > 0) this.#server.rows.release(this.#parts.pop()!.mutation);
+  }
+
+  /** Waits until the commit or, for null, everything that was read is visible to all readers. */
+  acknowledged(tso: bigint | null): Promise<unknown> {
+    const server = this.#server;
+    const { high, low } = this.#snapshot.moment;
+    if (tso === null) return server.readPoint.whenPassed(high, low, undefined);
+    let done = server.rows.acknowledged(tso, this.#durability);
+    for (const {
+      name,
+      writes: { watched },
+    } of this.#views) {
+      if (watched.length > 0) done = done.then(() => reportHidden(server, name, watched, tso));
+    }
+    return this.#throttle === null ? done : Promise.all([done, this.#throttle]);
+  }
+
+  release(): void {
+    this.#releaseParts();
+    this.#hold.release();
+    this.#snapshot.memory.release();
+  }
+
+  #conflictTest(rows: TableRows): ConflictTest {
+    const { high, low } = this.#snapshot.moment;
+    return new ConflictTest(this.#server, rows, high, low);
+  }
+
+  #isCurrent(): boolean {
+    return this.#views.every((view) => view.isCurrent && view.hasReadSnapshot);
+  }
+}
+
+const lossOf = ({ found }: ConflictTest): CommitOutcome | null =>
+  found.size === 0 ? null : { state: 'lost', rows: found };
