@@ -1,11 +1,13 @@
 /** `openShared`: one folder for several processes. */
 import { FolderConnection, parseTimeout } from '../client/index.ts';
 import type { SharedConnection } from '../client/index.ts';
+import { parseBackupOption } from '../embedded/index.ts';
 import type { StoreOptions } from '../embedded/index.ts';
 import { settingsOf } from '../engine/index.ts';
 import { realEnv } from '../io/index.ts';
 import { IllegalArgumentException, requireObject, shown } from '../model/index.ts';
 import { checkTransactionKnobs } from '../txn/index.ts';
+import { checkHolderBackup } from './holder_backup.ts';
 import { Membership } from './membership.ts';
 
 /** They describe one open, and a takeover could come at any time. */
@@ -34,13 +36,23 @@ export async function openShared(
     throw new IllegalArgumentException(`The data folder must be a path, not ${shown(folder)}`);
   }
   requireObject(options, 'Options of openShared');
-  const { timeoutMs: given, ...storeOptions } = options;
+  const { timeoutMs: given, backup, ...storeOptions } = options;
   const timeoutMs = parseTimeout(given);
   checkStoreOptions(storeOptions);
   const env = realEnv({ workersMax: 0 });
-  const membership = new Membership(env.fs.absolute!(folder), storeOptions, env);
+  // The path is resolved now, because the working directory may change before a takeover.
+  const to = backup === undefined ? null : parseBackupOption(backup, env.fs).to;
+  const held = to === null ? storeOptions : { ...storeOptions, backup: { ...backup, to } };
+  const membership = new Membership(env.fs.absolute!(folder), held, env);
   const serverId = await membership.join(timeoutMs);
-  return new FolderConnection(membership, serverId, timeoutMs, storeOptions.durability);
+  const connection = new FolderConnection(membership, serverId, timeoutMs, storeOptions.durability);
+  try {
+    if (to !== null) await checkHolderBackup(connection, folder, to);
+  } catch (error) {
+    await connection.close();
+    throw error;
+  }
+  return connection;
 }
 
 /** A caller that joins a holder must not learn of its mistake only when it takes over. */

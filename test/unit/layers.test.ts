@@ -66,6 +66,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     'formats',
     'create',
     'manage',
+    'schedule',
     'restore',
     'views',
     'transfer',

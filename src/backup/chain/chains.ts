@@ -22,10 +22,18 @@ export interface BackupSet {
   readonly broken: readonly BrokenBackup[];
 }
 
+const LISTINGS_MAX = 5;
+
 /** Reads the manifests of all backups in a folder. Throws FileNotFoundException. */
 export async function listBackups(env: Env, dir: string): Promise<BackupSet> {
   await requireFolder(env, dir);
-  return readBackups(env, dir, await env.fs.list(dir));
+  for (let listings = 1; ; listings++) {
+    const names = await env.fs.list(dir);
+    const set = await readBackups(env, dir, names);
+    // A backup that has vanished may have been merged into one that this listing lacks.
+    const listed = names.filter((name) => BACKUP_ID.test(name)).length;
+    if (set.backups.length + set.broken.length >= listed || listings === LISTINGS_MAX) return set;
+  }
 }
 
 /** Returns the names in a folder that are ids of backups, in order, and reads none of them. */
@@ -193,11 +201,16 @@ export function chooseChain(set: BackupSet, asOf: AsOfMoment, options: ChainOpti
 }
 
 /** Returns where the backup `id` ended, which may have been merged into this one since. */
-function endOf({ parts, replaces, toTso }: Backup, id: string): bigint {
-  // Every backup that was taken, and not merged, contributed one part.
-  const taken = replaces.filter((old) => closingId(old) === old);
-  return parts[taken.indexOf(closingId(id))]?.toTso ?? toTso;
-}
+const endOf = (backup: Backup, id: string): bigint =>
+  takenEnds(backup)[takenIds(backup).indexOf(closingId(id))] ?? backup.toTso;
+
+/** Returns the ids of the backups that were taken, not merged, and are now this one, in order. */
+export const takenIds = ({ id, replaces }: Backup): string[] =>
+  [...replaces, id].filter((one) => closingId(one) === one);
+
+/** Returns the TSO at which each of `takenIds` ended. */
+export const takenEnds = ({ ends, parts }: Backup): readonly bigint[] =>
+  ends ?? parts.map(({ toTso }) => toTso);
 
 /** Prefers a chain of all tables, and then the newest of `backups`. */
 function chainCovering(set: BackupSet, backups: readonly Backup[], tso: bigint): ChosenChain {
