@@ -22,10 +22,6 @@ test('a month at the defaults keeps a week, in few files and at a steady cost', 
       expect(site.status.warnings).toEqual([]);
     }
     days.push({ calls, files: (await site.files()).length, tso });
-    if (process.env['SHOW'])
-      process.stderr.write(
-        `${day} ${calls} ${days.at(-1)!.files} ${process.cpuUsage().user / 1e6} ${process.memoryUsage().heapUsed >> 20}\n`,
-      );
   }
   const callsOfWeek = (from: number) =>
     days.slice(from, from + 7).reduce((sum, day) => sum + day.calls, 0);
