@@ -1,5 +1,5 @@
 /** Tells a store's own backups in a folder from others, and derives its records. It does no I/O. */
-import { locationKey, packBackupDetail } from '../../engine/index.ts';
+import { packBackupDetail } from '../../engine/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { BackupRecord, Edit } from '../../manifest/index.ts';
 import { closingId } from '../chain/chains.ts';
@@ -18,6 +18,8 @@ export interface FolderFacts {
   readonly location: string;
   /** How the location of a record of this path begins, whatever its key. */
   readonly pathPrefixes: readonly string[];
+  /** The recorded locations with this key from which the folder has moved. A copy has not moved. */
+  readonly movedFrom: ReadonlySet<string>;
   /** The new or merged backups that have the store's id and no record, by TSO. */
   readonly unrecorded: readonly Backup[];
   /** The ids of the new or merged backups whose manifest could not be read. */
@@ -75,10 +77,9 @@ function classifyByRecords(facts: FolderFacts): Classified[] {
 }
 
 /** Returns the record of a backup that is in the folder: the same object, if it is up to date. */
-function refresh({ key, location }: FolderFacts, record: BackupRecord): BackupRecord {
+function refresh({ movedFrom, location }: FolderFacts, record: BackupRecord): BackupRecord {
   // A record that kept the old path of a moved folder could outlive the folder, and hold the WAL.
-  const isMoved = locationKey(record) === key && record.location !== location;
-  const here = isMoved ? { ...record, location } : record;
+  const here = movedFrom.has(record.location) ? { ...record, location } : record;
   return here.state === 'running' ? { ...here, state: 'complete' } : here;
 }
 
@@ -111,10 +112,10 @@ export function buildEdits(facts: FolderFacts, own: readonly BackupRecord[]): Ed
  * A folder that was removed and recreated has another key. One without a key may be the mount point
  * of a disk that will be back.
  */
-function belongsHere({ key, pathPrefixes }: FolderFacts, record: BackupRecord): boolean {
+function belongsHere({ key, pathPrefixes, movedFrom }: FolderFacts, record: BackupRecord): boolean {
   const isAtPath = pathPrefixes.some((prefix) => record.location.startsWith(prefix));
   if (key === null) return isAtPath && record.state === 'running';
-  return isAtPath || locationKey(record) === key;
+  return isAtPath || movedFrom.has(record.location);
 }
 
 /** Returns the manifest record of a complete backup. */

@@ -4,8 +4,9 @@
  * record that is committed with it, or its control record in the WAL.
  */
 import { highOf, lowOf } from '../../cell/index.ts';
+import { backupFolder, locationKey } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
-import { CorruptionException } from '../../io/index.ts';
+import { CorruptionException, IoException } from '../../io/index.ts';
 import { resolvePlace } from '../../manifest/index.ts';
 import type { BackupRecord, Edit } from '../../manifest/index.ts';
 import { LogReader, controlOf } from '../../wal/index.ts';
@@ -33,9 +34,18 @@ export interface Survey {
   readonly edits: readonly Edit[];
 }
 
+export interface SurveyOptions {
+  /** If the folder is a copy, it takes over the records of its original, which is not looked at. */
+  readonly replacesOriginal?: boolean;
+}
+
 /** Looks at `dest`, which may be absent, and changes nothing. Reads only new backups and `last`. */
-export async function surveyBackups(server: BackupHost, dest: string): Promise<Survey> {
-  const facts = await readFacts(server, dest);
+export async function surveyBackups(
+  server: BackupHost,
+  dest: string,
+  options: SurveyOptions = {},
+): Promise<Survey> {
+  const facts = await readFacts(server, dest, options);
   const backups = classify(facts, await findLogged(server, facts));
   const own = ownRecords(backups);
   return {
@@ -49,7 +59,11 @@ export async function surveyBackups(server: BackupHost, dest: string): Promise<S
   };
 }
 
-async function readFacts(server: BackupHost, dest: string): Promise<FolderFacts> {
+async function readFacts(
+  server: BackupHost,
+  dest: string,
+  { replacesOriginal = false }: SurveyOptions,
+): Promise<FolderFacts> {
   const { env, manifest, archive } = server;
   // Taken before the listing, so that a backup which ends meanwhile does not seem to be missing.
   const records = [...manifest.all('backup')];
@@ -61,17 +75,41 @@ async function readFacts(server: BackupHost, dest: string): Promise<FolderFacts>
   const isNew = (id: string): boolean =>
     !recorded.has(id) && (id > newestId || closingId(id) !== id);
   const { backups, broken } = await readBackups(env, dest, ids.filter(isNew));
+  const location = locationOf(server, dest, key);
+  const movedFrom = new Set<string>();
+  for (const other of new Set(records.map((record) => record.location))) {
+    if (other === location || locationKey({ location: other }) !== key) continue;
+    if (replacesOriginal || !(await isSeparateFolder(server, other, dest))) movedFrom.add(other);
+  }
   return {
     records,
     underWay,
     ids,
     key,
-    location: locationOf(server, dest, key),
+    location,
+    movedFrom,
     // Earlier releases recorded a relative path as it was typed.
     pathPrefixes: [locationOf(server, dest, ''), `${dest}#`],
     unrecorded: backups.filter(({ storeId }) => storeId === manifest.store.storeId),
     unreadable: broken.map(({ id }) => id),
   };
+}
+
+/** Returns whether the folder of a recorded location is still there, and is not `dest`. */
+async function isSeparateFolder(
+  { env }: BackupHost,
+  location: string,
+  dest: string,
+): Promise<boolean> {
+  const folder = backupFolder({ location });
+  try {
+    if ((await readKey(env, folder)) !== locationKey({ location })) return false;
+    return (await resolvePlace(env.fs, folder)) !== (await resolvePlace(env.fs, dest));
+  } catch (error) {
+    if (!(error instanceof IoException)) throw error;
+    // A folder that cannot be read keeps its records, and must not fail the work on another.
+    return true;
+  }
 }
 
 /** Earlier releases wrote the manifest record last, and none for a standalone backup. */
@@ -163,9 +201,13 @@ export async function closedInLog(
  * Brings the store's records of the backups in `dest` up to date, after backups were merged or
  * deleted there, and removes what a crash left unfinished.
  */
-export async function reconcile(server: BackupHost, dest: string): Promise<void> {
+export async function reconcile(
+  server: BackupHost,
+  dest: string,
+  options: SurveyOptions = {},
+): Promise<void> {
   if ((await server.env.fs.stat(dest)) === null) return;
-  const { edits } = await surveyBackups(server, dest);
+  const { edits } = await surveyBackups(server, dest, options);
   await removeAbandoned(server, dest);
   if (edits.length > 0) await server.manifest.commit(edits);
 }

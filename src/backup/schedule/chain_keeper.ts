@@ -70,8 +70,9 @@ export class ChainKeeper {
       const { server } = run;
       const key = await this.#target.identify(server);
       await server.archive.limitChains(key, this.#settings.logBytesMax);
-      // Also in an idle store, which must notice that its backups were deleted.
-      await reconcile(server, this.#target.path);
+      // Also in an idle store, which must notice that its backups were deleted. The status counts
+      // every record with the folder's key, so none may stay for a backup that only a copy has.
+      await reconcile(server, this.#target.path, { replacesOriginal: true });
       const end = this.#target.growingChain()?.at(-1);
       if (end !== undefined && end.toTso >= server.readPoint.appliedTso) return;
       if (end !== undefined && (await this.#tryToExtend(run, end.id))) return;

@@ -2,11 +2,13 @@
 import { expect, test } from 'vitest';
 import {
   deleteBackups,
+  describeOwner,
   listBackups,
   mergeBackups,
   openReadOnly,
   pruneBackups,
   prunedIds,
+  reconcile,
   restoreBackup,
   verifyBackups,
 } from '../../../src/backup/index.ts';
@@ -173,4 +175,23 @@ test('a merge keeps its sources if one of them, or its earlier result, is damage
     await harm(env, ids[1]);
     await expect(mergeBackups(env, '/b', ids)).rejects.toThrow('is damaged');
     expect(await idsIn(env)).toEqual(ids);
+  }));
+
+test("a prune of a copied folder leaves the store's records of the original", () =>
+  onStore(1, async (store, env) => {
+    const { server } = store;
+    const pruneOwn = async (dest: string) => {
+      const owner = await describeOwner(server, dest);
+      const plan = await pruneBackups(env, dest, { chains: 1 }, { owner });
+      await reconcile(server, dest);
+      return prunedIds(plan);
+    };
+    const [old] = await take(store, {}, {});
+    await copyTree(env, '/b', '/copy');
+    const [last] = await take(store, INCREMENTAL);
+    const records = [...server.manifest.all('backup')];
+    expect(await pruneOwn('/copy')).toEqual([old]);
+    expect([...server.manifest.all('backup')]).toEqual(records);
+    expect(await pruneOwn('/b')).toEqual([old]);
+    expect((await store.backups.create('/b', INCREMENTAL)).parentId).toBe(last);
   }));

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { deleteBackups, verifyBackups } from '../../../../src/backup/index.ts';
 import { judgeHealth } from '../../../../src/server/metrics/health.ts';
+import { copyTree } from '../../../support/copy_tree.ts';
 import { DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 
 const LIMIT = 1 << 20;
@@ -100,6 +101,16 @@ describe('a working target', () => {
     await writeBeyondLimit(site);
     await site.pass(0);
     expect(await site.kinds()).toMatch(/^fii+$/);
+  });
+
+  test('is brought up to date if it is an older copy of the last one', async () => {
+    const site = await Site.start({ to: '/old' });
+    await copyTree(site.machine.env, '/old', TO);
+    await site.put('a');
+    await site.db.close();
+    await site.open();
+    await site.pass();
+    expect(await site.restored()).toEqual({ a: 'a' });
   });
 
   test("keeps another store's old backups", async () => {
