@@ -193,6 +193,14 @@ function rowOf(set: BackupSet, ids: readonly string[]): Backup[] {
   for (const [i, backup] of row.entries()) {
     const before = row[i - 1];
     if (before === undefined) continue;
+    if (before === backup) {
+      const named = [...new Set(ids)].filter((id) => findBackup(set, id) === backup);
+      throw new BackupException(
+        named.length === 1
+          ? `backup ${named[0]} is named twice`
+          : `backups ${named.join(', ')} are already merged into ${backup.id}`,
+      );
+    }
     const hangs = isBackupOf(before, backup.parentId ?? '');
     if (!hangs || before.toTso !== backup.fromTso) {
       throw new BackupException(

@@ -195,3 +195,12 @@ test("a prune of a copied folder leaves the store's records of the original", ()
     expect(await pruneOwn('/b')).toEqual([old]);
     expect((await store.backups.create('/b', INCREMENTAL)).parentId).toBe(last);
   }));
+
+test('a repeated merge says that it is done', () =>
+  onStore(1, async (store, env) => {
+    const ids = await take(store, {}, INCREMENTAL);
+    await expect(mergeBackups(env, '/b', [ids[0], ids[0]])).rejects.toThrow('is named twice');
+    const { id } = await mergeBackups(env, '/b', ids);
+    await expect(mergeBackups(env, '/b', ids)).rejects.toThrow(`are already merged into ${id}`);
+    expect(await idsIn(env)).toEqual([id]);
+  }));
