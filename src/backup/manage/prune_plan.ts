@@ -38,6 +38,8 @@ export interface PrunedChain {
 export type SpareReason =
   /** It has the last state of tables that newer chains lack. */
   | { readonly reason: 'last-backup'; readonly tables: readonly string[] }
+  /** The intact chains that could replace it share their files with the store, and it does not. */
+  | { readonly reason: 'last-independent' }
   | { readonly reason: 'being-read'; readonly reader: string }
   /** A newer backup is damaged. */
   | { readonly reason: 'damage' }
@@ -126,8 +128,12 @@ function judge(facts: PruneFacts, chain: Chain, newer: readonly Chain[], count: 
   // the last state of a table.
   if (unreadable(facts).some(({ id }) => id > chain.at(-1)!.id)) return { reason: 'damage' };
 
-  const { holders, tables } = findNewerStates(chain, [...successors, ...intact]);
+  const candidates = [...successors, ...intact];
+  const { tables } = findNewerStates(chain, candidates);
   if (tables.length > 0) return { reason: 'last-backup', tables };
+  const asSafe = candidates.filter(([first]) => chain[0]!.linked || !first!.linked);
+  const { holders, tables: onlyLinked } = findNewerStates(chain, asSafe);
+  if (onlyLinked.length > 0) return { reason: 'last-independent' };
   const read = chain.find(({ id }) => facts.readers.has(id));
   if (read !== undefined) return { reason: 'being-read', reader: facts.readers.get(read.id)! };
   return { replacedBy: [...new Set([...successors, ...holders])] };

@@ -204,3 +204,18 @@ test('a repeated merge says that it is done', () =>
     await expect(mergeBackups(env, '/b', ids)).rejects.toThrow(`are already merged into ${id}`);
     expect(await idsIn(env)).toEqual([id]);
   }));
+
+test('a linked backup replaces linked ones, but not the last intact independent one', () =>
+  onStore(1, async (store, env) => {
+    const ids = await take(store, {}, {}, {}, { link: true }, { link: true });
+    await harm(env, ids[2]);
+    const plan = await prune(env);
+    expect(prunedIds(plan)).toEqual([ids[3], ids[0]]);
+    expect(plan.spared.at(-1)).toMatchObject({
+      reason: 'last-independent',
+      chain: [{ id: ids[1] }],
+    });
+    const fresh = await take(store, {});
+    await prune(env);
+    expect(await idsIn(env)).toEqual(fresh);
+  }));

@@ -188,6 +188,8 @@ function reasonText(spared: SparedChain, command: string): string {
   switch (spared.reason) {
     case 'last-backup':
       return `it is the last backup of table ${spared.tables.join(', ')}; to delete it, run: ${command}`;
+    case 'last-independent':
+      return `the backups that would replace it share their files with the store; take a full backup without --link, or run: ${command}`;
     case 'being-read':
       return `it is being read by ${spared.reader}`;
     case 'damage':
