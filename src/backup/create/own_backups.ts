@@ -139,13 +139,17 @@ export async function locateStore({ env, layout }: BackupHost): Promise<StorePla
 export interface BackupOwner extends StorePlace {
   readonly storeId: string;
   readonly ids: readonly string[];
+  /** The ids of the folder's other backups. One that is in neither list has appeared since. */
+  readonly otherIds: readonly string[];
 }
 
 /** Returns what limits a prune of `dest` to this store. It changes nothing. */
 export async function describeOwner(server: BackupHost, dest: string): Promise<BackupOwner> {
-  const { own } = await surveyBackups(server, dest);
+  const survey = await surveyBackups(server, dest);
+  const own = new Set(survey.own.map(({ id }) => id));
+  const otherIds = survey.ids.filter((id) => !own.has(id));
   const { storeId } = server.manifest.store;
-  return { storeId, ...(await locateStore(server)), ids: own.map(({ id }) => id) };
+  return { storeId, ...(await locateStore(server)), ids: [...own], otherIds };
 }
 
 /** Returns the first of these backups whose `backup.json` is intact, or null. */

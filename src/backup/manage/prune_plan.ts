@@ -65,10 +65,13 @@ export function planPrune(facts: PruneFacts, rule: PruneRule): PrunePlan {
   const kept: Chain[] = [];
   const spared: SparedChain[] = [];
   const replaced = new Map<Chain, readonly Chain[]>();
+  const surveyed = owner === null ? null : new Set([...owner.ids, ...owner.otherIds]);
   for (const chain of chainsNewestFirst(set)) {
     if (owner !== null && chain[0]!.storeId !== owner.storeId) continue;
     const isOld = chain.every(({ createdMs }) => createdMs < oldestMs);
-    const verdict = isOld ? judge(facts, chain, kept, count) : 'kept';
+    // A running store may have extended or merged the chain since it named its backups.
+    const isSurveyed = chain.every(({ id }) => surveyed?.has(id) ?? true);
+    const verdict = isOld && isSurveyed ? judge(facts, chain, kept, count) : 'kept';
     if (verdict !== 'kept' && 'replacedBy' in verdict) replaced.set(chain, verdict.replacedBy);
     else kept.push(chain);
     if (verdict !== 'kept' && 'reason' in verdict) spared.push({ ...verdict, chain });

@@ -219,3 +219,13 @@ test('a linked backup replaces linked ones, but not the last intact independent 
     await prune(env);
     expect(await idsIn(env)).toEqual(fresh);
   }));
+
+test("a chain that the store extends during a prune is not called another copy's", () =>
+  onStore(1, async (store, env) => {
+    const [old] = await take(store, {}, {});
+    const owner = await describeOwner(store.server, '/b');
+    await take(store, INCREMENTAL, {});
+    const plan = await pruneBackups(env, '/b', { chains: 1 }, { owner });
+    expect(plan.spared).toEqual([]);
+    expect(prunedIds(plan)).toEqual([old]);
+  }));
