@@ -14,7 +14,7 @@ import { mergeBackups } from '../manage/merge.ts';
 import { pruneBackups } from '../manage/prune.ts';
 import { listReaders } from '../manage/readers.ts';
 import type { Run } from './job.ts';
-import { linkChains, needsNewChain, chooseMerged } from './policy.ts';
+import { findForks, linkChains, needsNewChain, chooseMerged } from './policy.ts';
 import type { Chain, Increment } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
 import type { Target } from './target.ts';
@@ -196,7 +196,9 @@ export class ChainKeeper {
       const increments = await this.#readIncrements(run, chain);
       // A merge removes its first source last. Repeating it removes what an interruption has left.
       const interrupted = increments.find(({ replaces }) => present.has(replaces[0] ?? ''));
-      const ids = interrupted?.replaces ?? chooseMerged(increments, chain[0]!.id === growingId);
+      const forkIds = findForks(chain, this.#target.records());
+      const ids =
+        interrupted?.replaces ?? chooseMerged(increments, chain[0]!.id === growingId, forkIds);
       const isRead = async (): Promise<boolean> => {
         const readers = await listReaders(server.env, path);
         return ids.some((id) => readers.has(id));

@@ -39,6 +39,13 @@ export function linkChains(records: readonly BackupRecord[]): Chain[] {
     .sort((a, b) => Number(a.at(-1)!.toTso - b.at(-1)!.toTso));
 }
 
+/** Returns the ids of the chain's backups that one outside it follows, as after two at once. */
+export function findForks(chain: Chain, records: readonly BackupRecord[]): string[] {
+  const ids = new Set(chain.map(({ id }) => id));
+  const starts = new Set(records.filter(({ id }) => !ids.has(id)).map(({ fromTso }) => fromTso));
+  return chain.filter(({ toTso }) => starts.has(toTso)).map(({ id }) => id);
+}
+
 /** Returns the newest TSO that a restore reaches without a damaged backup, or null. */
 export function findRestorable(
   chains: readonly Chain[],
@@ -57,13 +64,19 @@ export function findRestorable(
 /**
  * Returns the ids of a chain's increments that are to be merged next, or none. While the chain
  * grows, only backups of like size are merged, so their number and the rewrites of a record grow
- * with the logarithm of its length.
+ * with the logarithm of its length. A merge ends at each of `forkIds`, whose second follower would
+ * otherwise lose its parent.
  */
-export function chooseMerged(increments: readonly Increment[], isGrowing: boolean): string[] {
+export function chooseMerged(
+  increments: readonly Increment[],
+  isGrowing: boolean,
+  forkIds: readonly string[] = [],
+): string[] {
   const stretches: Increment[][] = [[]];
   for (const increment of increments) {
     if (increment.bytes >= MERGED_BYTES_MAX) stretches.push([]);
     else stretches.at(-1)!.push(increment);
+    if (forkIds.includes(increment.id)) stretches.push([]);
   }
   const growing = isGrowing ? stretches.pop()! : [];
   const chosen = stretches.find(({ length }) => length > 1)?.slice(-MERGE_WIDTH);

@@ -113,6 +113,23 @@ describe('a working target', () => {
     expect(await site.restored()).toEqual({ a: 'a' });
   });
 
+  test('is still merged after a backup by hand has overlapped with an automatic one', async () => {
+    const site = await Site.start();
+    const { reached, resume } = stall(site, /partial.*\.wal$/);
+    const byHand = site.db.backups.create(TO, { incremental: true });
+    await reached;
+    site.beforeOpen = () => undefined;
+    await site.put('r').then(() => site.pass());
+    resume();
+    const { id, parentId } = await byHand;
+    expect((await site.backups()).filter((one) => one.parentId === parentId)).toHaveLength(2);
+    for (let i = 0; i < 15; i++) await site.put('r', `${i}`).then(() => site.pass());
+    expect(site.status.warnings).toEqual([]);
+    expect(await site.kinds()).toBe('fiii');
+    expect(await site.restored()).toEqual({ r: '14' });
+    expect(await site.restored({ id })).toEqual({});
+  });
+
   test("keeps another store's old backups", async () => {
     const site = await Site.start();
     await using other = await site.machine.open('/other');
