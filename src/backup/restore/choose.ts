@@ -1,19 +1,15 @@
 /** Decides which store's backups a restore uses. It never guesses between stores. */
 import type { Env } from '../../io/index.ts';
-import { put, resolvePlace } from '../../manifest/index.ts';
-import type { Edit, ManifestReader } from '../../manifest/index.ts';
+import { resolvePlace } from '../../manifest/index.ts';
+import type { ManifestReader } from '../../manifest/index.ts';
 import { canonicalTableName } from '../../model/index.ts';
 import { chooseChain } from '../chain/chains.ts';
 import type { BackupSet, ChosenChain } from '../chain/chains.ts';
 import { copiesText, groupByCopy, storeText } from '../chain/copies.ts';
 import type { Backup } from '../chain/format.ts';
+import { findLostStore, originOf } from '../chain/origin.ts';
 import { BackupException } from '../common/errors.ts';
-
-/** A manifest setting: the id of the store from which this one was restored or forked. */
-const ORIGIN_SETTING = 'store.origin';
-
-export const putOrigin = ({ storeId }: Backup): Edit =>
-  put('setting', { name: ORIGIN_SETTING, value: storeId });
+import { hasHadSchedule } from '../schedule/target.ts';
 
 export interface ChoiceOptions {
   /** A TSO, or a time, which includes all commits of its millisecond. Default: the newest state. */
@@ -53,7 +49,8 @@ export async function chooseForRestore(
     return { ...chooseChain(set, asOf, { id, tables, among: named }), isForeign: false };
   }
   const own = target === null ? [] : await ownAmong(env, named, target);
-  const origin = target?.manifest.get('setting', ORIGIN_SETTING)?.value;
+  if (target !== null && own.length > 0) await refuseAfterLoss(env, named, target, own.at(-1)!);
+  const origin = target === null ? null : originOf(target.manifest);
   const inherited = named.filter(({ storeId }) => storeId === origin);
   const among =
     own.length > 0 ? own : onlyCopy(set.dir, inherited.length > 0 ? inherited : named, tables);
@@ -70,6 +67,21 @@ export function refuseForeign(
   const last = chain.at(-1)!;
   throw new BackupException(
     `cannot overwrite ${replaced.join(', ')}: backup ${last.id} is of another store, ${storeText(last)}; if that is meant, name it with --store ${last.storeId.slice(0, 8)} or --id ${last.id}`,
+  );
+}
+
+/** Automatic backups of a store that began empty must not pass for those of the one that was lost. */
+async function refuseAfterLoss(
+  env: Env,
+  backups: readonly Backup[],
+  { dir, manifest }: ExistingStore,
+  own: Backup,
+): Promise<void> {
+  if (!hasHadSchedule(manifest)) return;
+  const lost = findLostStore(backups, await resolvePlace(env.fs, dir), manifest);
+  if (lost === null) return;
+  throw new BackupException(
+    `${storeText(own)} began empty in the place of ${storeText(lost)}, and both have backups: choose with --store ${lost.storeId.slice(0, 8)} for the earlier data, or --store ${own.storeId.slice(0, 8)}`,
   );
 }
 

@@ -98,6 +98,7 @@ export class BackupSchedule {
       warnings: [
         ...Object.values(this.#jobs).flatMap(({ warning }) => warning ?? []),
         ...this.#target.describeDamage(),
+        ...this.#target.describeLostStore(),
         ...(isLate ? [`the backups in ${to} are ${Math.round(lagMs / 1000)} s behind`] : []),
       ],
     };
@@ -146,6 +147,7 @@ export class BackupSchedule {
     this.#lastBackup = { atMs: env.clock.monotonicMs(), logBytes: log!.metrics.bytes };
     try {
       await this.#keeper.backUp(run);
+      await this.#target.searchForLostStore(run.server);
     } catch (error) {
       // A flush applies the WAL's limit too, but bulk loads cause none.
       await background.releaseLog();

@@ -7,9 +7,12 @@
  */
 import { backupDetail, backupFolder, locationKey } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
-import type { BackupRecord, Manifest } from '../../manifest/index.ts';
+import { resolvePlace, settingsUnder } from '../../manifest/index.ts';
+import type { BackupRecord, Manifest, ManifestReader } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import { Work } from '../../work/index.ts';
+import { backupIdsIn, readBackups } from '../chain/chains.ts';
+import { findLostStore } from '../chain/origin.ts';
 import { ensureDurableFolder } from '../common/checked_file.ts';
 import { changingBackups } from '../common/folder_lock.ts';
 import { checkDestination, newKey, readKey, requireKey, writeKey } from '../create/destination.ts';
@@ -44,10 +47,16 @@ export async function checkTarget(server: BackupHost, to: string): Promise<void>
   if ((await fs.stat(`${to}/manifest/CURRENT`)) !== null) throw refusal('it holds a store');
 }
 
+/** Returns whether the store's automatic backups have ever reached a folder. */
+export const hasHadSchedule = (manifest: ManifestReader): boolean =>
+  settingsUnder(manifest, SETTING_PREFIX).size > 0;
+
 export class Target {
   readonly path: string;
   readonly #manifest: Manifest;
   #remembered: Remembered | null;
+  /** Undefined until the folder has been searched. */
+  #lostStoreId: string | null | undefined;
 
   constructor(manifest: Manifest, path: string) {
     this.path = path;
@@ -115,6 +124,25 @@ export class Target {
     const subject = damaged.length === 1 ? `${id} is` : `${id} and ${damaged.length - 1} more are`;
     const remedy = `run 'cellar backup verify ${this.path}'`;
     return [...warnings, `backup ${subject} damaged: ${backups[id]}; ${remedy}`];
+  }
+
+  /** Looks for the backups of a lost store, until a search finds none. Throws IoException. */
+  async searchForLostStore({ env, layout, manifest }: BackupHost): Promise<void> {
+    if (this.#lostStoreId === null) return;
+    const ids = await backupIdsIn(env, this.path);
+    const unrecorded = ids.filter((id) => manifest.get('backup', id) === undefined);
+    const { backups } = await readBackups(env, this.path, unrecorded);
+    const place = await resolvePlace(env.fs, layout.dir);
+    this.#lostStoreId = findLostStore(backups, place, manifest)?.storeId ?? null;
+  }
+
+  /** Returns a warning if the last search found a lost store. */
+  describeLostStore(): string[] {
+    const id = this.#lostStoreId?.slice(0, 8);
+    if (id === undefined) return [];
+    return [
+      `this store began empty in the place of store ${id}, whose backups are in ${this.path}: restore them into a new folder with 'cellar restore --store ${id}', or give this store another folder of backups`,
+    ];
   }
 
   /** Records the result of a check, which must have followed `identify`. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { deleteBackups, verifyBackups } from '../../../../src/backup/index.ts';
+import { deleteBackups, restoreBackup, verifyBackups } from '../../../../src/backup/index.ts';
 import { judgeHealth } from '../../../../src/server/metrics/health.ts';
 import { copyTree } from '../../../support/copy_tree.ts';
 import { DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
@@ -334,4 +334,27 @@ describe('the daily check', () => {
     for (const row of 'bc') await site.put(row).then(() => site.pass(8 * DAY));
     expect(await site.restored()).toEqual({ a: 'a', b: 'b', c: 'c' });
   });
+});
+
+test('a store that began empty after a loss does not pass for the lost one', async () => {
+  const site = await Site.start();
+  const { env } = site.machine;
+  const store = site.db.server.manifest.store.storeId.slice(0, 8);
+  await site.put('a');
+  await site.db.close();
+  await site.fs.remove('/data');
+  site.machine.clock.advance(MINUTE);
+  await site.open();
+  await site.db.admin.createTable({ name: 't', families: ['f'] });
+  await site.db.close();
+  expect(site.status.warnings).toEqual([expect.stringContaining(`--store ${store}`)]);
+  await expect(restoreBackup(env, TO, '/data', { overwrite: true })).rejects.toThrow(
+    `--store ${store} for the earlier data`,
+  );
+  await site.fs.remove('/data');
+  await restoreBackup(env, TO, '/data', { store });
+  await site.open();
+  await site.pass();
+  expect(site.status.warnings).toEqual([]);
+  expect(await site.db.table('t').exists('a')).toBe(true);
 });
