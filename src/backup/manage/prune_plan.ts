@@ -38,6 +38,8 @@ export interface PrunedChain {
 export type SpareReason =
   /** It has the last state of tables that newer chains lack. */
   | { readonly reason: 'last-backup'; readonly tables: readonly string[] }
+  /** The intact chains that could replace it share their files with the store, and it does not. */
+  | { readonly reason: 'last-independent' }
   | { readonly reason: 'being-read'; readonly reader: string }
   /** A newer backup is damaged. */
   | { readonly reason: 'damage' }
@@ -63,10 +65,13 @@ export function planPrune(facts: PruneFacts, rule: PruneRule): PrunePlan {
   const kept: Chain[] = [];
   const spared: SparedChain[] = [];
   const replaced = new Map<Chain, readonly Chain[]>();
+  const surveyed = owner === null ? null : new Set([...owner.ids, ...owner.otherIds]);
   for (const chain of chainsNewestFirst(set)) {
     if (owner !== null && chain[0]!.storeId !== owner.storeId) continue;
     const isOld = chain.every(({ createdMs }) => createdMs < oldestMs);
-    const verdict = isOld ? judge(facts, chain, kept, count) : 'kept';
+    // A running store may have extended or merged the chain since it named its backups.
+    const isSurveyed = chain.every(({ id }) => surveyed?.has(id) ?? true);
+    const verdict = isOld && isSurveyed ? judge(facts, chain, kept, count) : 'kept';
     if (verdict !== 'kept' && 'replacedBy' in verdict) replaced.set(chain, verdict.replacedBy);
     else kept.push(chain);
     if (verdict !== 'kept' && 'reason' in verdict) spared.push({ ...verdict, chain });
@@ -126,8 +131,12 @@ function judge(facts: PruneFacts, chain: Chain, newer: readonly Chain[], count: 
   // the last state of a table.
   if (unreadable(facts).some(({ id }) => id > chain.at(-1)!.id)) return { reason: 'damage' };
 
-  const { holders, tables } = findNewerStates(chain, [...successors, ...intact]);
+  const candidates = [...successors, ...intact];
+  const { tables } = findNewerStates(chain, candidates);
   if (tables.length > 0) return { reason: 'last-backup', tables };
+  const asSafe = candidates.filter(([first]) => chain[0]!.linked || !first!.linked);
+  const { holders, tables: onlyLinked } = findNewerStates(chain, asSafe);
+  if (onlyLinked.length > 0) return { reason: 'last-independent' };
   const read = chain.find(({ id }) => facts.readers.has(id));
   if (read !== undefined) return { reason: 'being-read', reader: facts.readers.get(read.id)! };
   return { replacedBy: [...new Set([...successors, ...holders])] };

@@ -2,11 +2,13 @@
 import { expect, test } from 'vitest';
 import {
   deleteBackups,
+  describeOwner,
   listBackups,
   mergeBackups,
   openReadOnly,
   pruneBackups,
   prunedIds,
+  reconcile,
   restoreBackup,
   verifyBackups,
 } from '../../../src/backup/index.ts';
@@ -173,4 +175,57 @@ test('a merge keeps its sources if one of them, or its earlier result, is damage
     await harm(env, ids[1]);
     await expect(mergeBackups(env, '/b', ids)).rejects.toThrow('is damaged');
     expect(await idsIn(env)).toEqual(ids);
+  }));
+
+test("a prune of a copied folder leaves the store's records of the original", () =>
+  onStore(1, async (store, env) => {
+    const { server } = store;
+    const pruneOwn = async (dest: string) => {
+      const owner = await describeOwner(server, dest);
+      const plan = await pruneBackups(env, dest, { chains: 1 }, { owner });
+      await reconcile(server, dest);
+      return prunedIds(plan);
+    };
+    const [old] = await take(store, {}, {});
+    await copyTree(env, '/b', '/copy');
+    const [last] = await take(store, INCREMENTAL);
+    const records = [...server.manifest.all('backup')];
+    expect(await pruneOwn('/copy')).toEqual([old]);
+    expect([...server.manifest.all('backup')]).toEqual(records);
+    expect(await pruneOwn('/b')).toEqual([old]);
+    expect((await store.backups.create('/b', INCREMENTAL)).parentId).toBe(last);
+  }));
+
+test('a repeated merge says that it is done', () =>
+  onStore(1, async (store, env) => {
+    const ids = await take(store, {}, INCREMENTAL);
+    await expect(mergeBackups(env, '/b', [ids[0], ids[0]])).rejects.toThrow('is named twice');
+    const { id } = await mergeBackups(env, '/b', ids);
+    await expect(mergeBackups(env, '/b', ids)).rejects.toThrow(`are already merged into ${id}`);
+    expect(await idsIn(env)).toEqual([id]);
+  }));
+
+test('a linked backup replaces linked ones, but not the last intact independent one', () =>
+  onStore(1, async (store, env) => {
+    const ids = await take(store, {}, {}, {}, { link: true }, { link: true });
+    await harm(env, ids[2]);
+    const plan = await prune(env);
+    expect(prunedIds(plan)).toEqual([ids[3], ids[0]]);
+    expect(plan.spared.at(-1)).toMatchObject({
+      reason: 'last-independent',
+      chain: [{ id: ids[1] }],
+    });
+    const fresh = await take(store, {});
+    await prune(env);
+    expect(await idsIn(env)).toEqual(fresh);
+  }));
+
+test("a chain that the store extends during a prune is not called another copy's", () =>
+  onStore(1, async (store, env) => {
+    const [old] = await take(store, {}, {});
+    const owner = await describeOwner(store.server, '/b');
+    await take(store, INCREMENTAL, {});
+    const plan = await pruneBackups(env, '/b', { chains: 1 }, { owner });
+    expect(plan.spared).toEqual([]);
+    expect(prunedIds(plan)).toEqual([old]);
   }));

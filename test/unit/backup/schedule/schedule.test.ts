@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { deleteBackups, verifyBackups } from '../../../../src/backup/index.ts';
+import { deleteBackups, restoreBackup, verifyBackups } from '../../../../src/backup/index.ts';
 import { judgeHealth } from '../../../../src/server/metrics/health.ts';
+import { copyTree } from '../../../support/copy_tree.ts';
 import { DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 
 const LIMIT = 1 << 20;
@@ -100,6 +101,33 @@ describe('a working target', () => {
     await writeBeyondLimit(site);
     await site.pass(0);
     expect(await site.kinds()).toMatch(/^fii+$/);
+  });
+
+  test('is brought up to date if it is an older copy of the last one', async () => {
+    const site = await Site.start({ to: '/old' });
+    await copyTree(site.machine.env, '/old', TO);
+    await site.put('a');
+    await site.db.close();
+    await site.open();
+    await site.pass();
+    expect(await site.restored()).toEqual({ a: 'a' });
+  });
+
+  test('is still merged after a backup by hand has overlapped with an automatic one', async () => {
+    const site = await Site.start();
+    const { reached, resume } = stall(site, /partial.*\.wal$/);
+    const byHand = site.db.backups.create(TO, { incremental: true });
+    await reached;
+    site.beforeOpen = () => undefined;
+    await site.put('r').then(() => site.pass());
+    resume();
+    const { id, parentId } = await byHand;
+    expect((await site.backups()).filter((one) => one.parentId === parentId)).toHaveLength(2);
+    for (let i = 0; i < 15; i++) await site.put('r', `${i}`).then(() => site.pass());
+    expect(site.status.warnings).toEqual([]);
+    expect(await site.kinds()).toBe('fiii');
+    expect(await site.restored()).toEqual({ r: '14' });
+    expect(await site.restored({ id })).toEqual({});
   });
 
   test("keeps another store's old backups", async () => {
@@ -306,4 +334,27 @@ describe('the daily check', () => {
     for (const row of 'bc') await site.put(row).then(() => site.pass(8 * DAY));
     expect(await site.restored()).toEqual({ a: 'a', b: 'b', c: 'c' });
   });
+});
+
+test('a store that began empty after a loss does not pass for the lost one', async () => {
+  const site = await Site.start();
+  const { env } = site.machine;
+  const store = site.db.server.manifest.store.storeId.slice(0, 8);
+  await site.put('a');
+  await site.db.close();
+  await site.fs.remove('/data');
+  site.machine.clock.advance(MINUTE);
+  await site.open();
+  await site.db.admin.createTable({ name: 't', families: ['f'] });
+  await site.db.close();
+  expect(site.status.warnings).toEqual([expect.stringContaining(`--store ${store}`)]);
+  await expect(restoreBackup(env, TO, '/data', { overwrite: true })).rejects.toThrow(
+    `--store ${store} for the earlier data`,
+  );
+  await site.fs.remove('/data');
+  await restoreBackup(env, TO, '/data', { store });
+  await site.open();
+  await site.pass();
+  expect(site.status.warnings).toEqual([]);
+  expect(await site.db.table('t').exists('a')).toBe(true);
 });
