@@ -41,6 +41,8 @@ const ROWS: Readonly<Record<NamedOption, Row>> = {
   compactionBytesPerSecond: ['int', 'bytes', 'write rate of compactions; 0: no limit'],
   offPeakHours: ['text', '', 'START-END: local hours in which larger files are compacted'],
   autoCompact: ['bool', '', 'run compactions automatically'],
+  tableDefaults: ['text', '', 'NAME=VALUE,…: settings of hbase-site.xml for all tables'],
+  acceptCoprocessors: ['bool', '', 'let a table name a coprocessor, which does not run'],
   historyRetentionMs: ['int', 'ms', 'how long overwritten and deleted cells stay readable'],
   historyBytesMax: ['int', 'bytes', 'history of one table; by default a tenth of it, or 256 MiB'],
   historyFilesMax: ['int', '', 'history files of a family above which small ones are merged'],
@@ -83,7 +85,10 @@ function describeOptions(): OptionDescription[] {
 
 function plain(value: Settings[NamedOption]): OptionDescription['default'] {
   if (typeof value === 'bigint') return String(value);
-  return typeof value === 'object' && value !== null ? `${value.start}-${value.end}` : value;
+  if (typeof value !== 'object' || value === null) return value;
+  if ('start' in value) return `${value.start}-${value.end}`;
+  const pairs = Object.entries(value).map((pair) => pair.join('='));
+  return pairs.length === 0 ? null : pairs.join(',');
 }
 
 /** Returns the options with the values that an open store uses. */
@@ -123,6 +128,11 @@ function parseValue({ name, option, type, unit }: OptionDescription, given: unkn
   if (option === 'tsoFloor') {
     if (!/^\d+$/.test(given)) throw refusal('a TSO');
     return BigInt(given);
+  }
+  if (option === 'tableDefaults') {
+    const pairs = given.split(',').map((pair) => pair.split('=').map((part) => part.trim()));
+    if (pairs.some((pair) => pair.length !== 2)) throw refusal('NAME=VALUE pairs between commas');
+    return Object.fromEntries(pairs);
   }
   if (option !== 'offPeakHours') return given;
   const hours = /^(\d+)-(\d+)$/.exec(given);

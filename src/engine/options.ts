@@ -4,10 +4,11 @@ import type { Env } from '../io/index.ts';
 import {
   IllegalArgumentException,
   checkOptionNames,
+  checkTableDefaults,
   requireObject,
   shown,
 } from '../model/index.ts';
-import type { Durability } from '../model/index.ts';
+import type { Durability, TableDefaults } from '../model/index.ts';
 import type { OffPeakHours } from '../region/index.ts';
 import { checkKnobs } from '../tso/index.ts';
 import type { TsoKnobs } from '../tso/index.ts';
@@ -43,6 +44,13 @@ export interface OpenOptions {
   readonly offPeakHours?: OffPeakHours;
   /** Whether compactions start automatically. Default true. */
   readonly autoCompact?: boolean;
+  /**
+   * Settings of hbase-site.xml for the tables that do not have their own, such as
+   * `hbase.server.keyvalue.maxsize`; see docs/settings.md.
+   */
+  readonly tableDefaults?: TableDefaults;
+  /** Whether a table may be given a coprocessor, which does not run. Default true. */
+  readonly acceptCoprocessors?: boolean;
   /**
    * How long overwritten, deleted and dropped data stays readable with `asOf`. The store remembers
    * it; initially one hour.
@@ -94,6 +102,8 @@ const OPTION_NAMES: ReadonlySet<string> = new Set([
   'compactionBytesPerSecond',
   'offPeakHours',
   'autoCompact',
+  'tableDefaults',
+  'acceptCoprocessors',
   'historyRetentionMs',
   'historyBytesMax',
   'historyFilesMax',
@@ -134,6 +144,8 @@ export interface Settings {
   readonly compactionBytesPerSecond: number;
   readonly offPeakHours: OffPeakHours | null;
   readonly autoCompact: boolean;
+  readonly tableDefaults: TableDefaults;
+  readonly acceptCoprocessors: boolean;
   readonly historyRetentionMs: number;
   /** Null: in proportion to the table. */
   readonly historyBytesMax: number | null;
@@ -185,6 +197,8 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     ),
     offPeakHours: hoursOf(options.offPeakHours),
     autoCompact: flagOf('autoCompact', options.autoCompact, true),
+    tableDefaults: defaultsOf(options.tableDefaults),
+    acceptCoprocessors: flagOf('acceptCoprocessors', options.acceptCoprocessors, true),
     historyRetentionMs: countOf('historyRetentionMs', options.historyRetentionMs, HOUR_MS, 0),
     givenHistory: {
       historyRetentionMs: options.historyRetentionMs,
@@ -234,6 +248,12 @@ function hoursOf(hours: OffPeakHours | undefined): OffPeakHours | null {
     );
   }
   return hours;
+}
+
+function defaultsOf(defaults: TableDefaults = {}): TableDefaults {
+  requireObject(defaults, 'tableDefaults');
+  checkTableDefaults(defaults);
+  return { ...defaults };
 }
 
 function knobsOf(knobs: Partial<TsoKnobs> | undefined): Partial<TsoKnobs> {

@@ -156,6 +156,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       clock: this.env.clock,
       past: this.past,
       logger: this.logger,
+      settings: this.settings,
       isDiskFull: async () => this.log !== null && isDiskFull(this.env.fs, this.layout),
       flush: (table) => this.background.flushTable(table),
       freeLogIfFull: () => this.background.freeLogIfFull(),
@@ -178,7 +179,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       retentionMs: this.settings.historyRetentionMs,
     });
     const past = new PastTables({ catalog: this.catalog, manifest: this.manifest, floors });
-    past.load(this.files);
+    past.load(this);
     return past;
   }
 

@@ -12,6 +12,8 @@ export * from './values.ts';
 export * from './times.ts';
 export * from './descriptors/attributes.ts';
 export * from './descriptors/sanity.ts';
+export * from './descriptors/table_defaults.ts';
+export * from './descriptors/coprocessors.ts';
 export * from './descriptors/schema_parse.ts';
 export * from './descriptors/family_settings.ts';
 export * from './descriptors/splits.ts';

@@ -18,15 +18,23 @@ import {
   checkTexts,
   parseTable,
   parseTableName,
+  refuseNewCoprocessors,
   splitKeysOf,
   withFamily,
   withModifiedFamily,
   withoutFamily,
 } from '../../model/index.ts';
-import type { DropOptions, FamilySpec, TableSchema, TableSpec } from '../../model/index.ts';
+import type {
+  DropOptions,
+  FamilySpec,
+  TableDefaults,
+  TableSchema,
+  TableSpec,
+} from '../../model/index.ts';
 import type { Control } from '../../wal/index.ts';
 import type { Installer } from '../install/installer.ts';
 import type { Logger } from '../logger.ts';
+import type { Settings } from '../options.ts';
 import type { Catalog } from '../state/catalog.ts';
 import type { FamilyState, TableState } from '../state/table_state.ts';
 import {
@@ -44,6 +52,7 @@ export interface SchemaDependencies extends TableEditSources {
   readonly catalog: Catalog;
   readonly installer: Installer;
   readonly logger: Logger;
+  readonly settings: Pick<Settings, 'tableDefaults' | 'acceptCoprocessors'>;
   readonly isDiskFull: () => Promise<boolean>;
   readonly flush: (table: TableState) => Promise<void>;
   readonly freeLogIfFull: () => Promise<void>;
@@ -79,12 +88,14 @@ interface Replacement {
 
 export class SchemaChanges {
   readonly #deps: SchemaDependencies;
+  readonly #defaults: TableDefaults;
   readonly #mutex = new Mutex();
   /** Runs behind the table's write barrier. */
   dropGuard: DropGuard = () => Promise.resolve();
 
   constructor(deps: SchemaDependencies) {
     this.#deps = deps;
+    this.#defaults = deps.settings.tableDefaults;
   }
 
   /** Waits for the changes under way. */
@@ -136,8 +147,8 @@ export class SchemaChanges {
   }
 
   async createTable(spec: TableSpec): Promise<void> {
-    const schema = parseTable(spec);
-    refuseNewFaults(null, schema);
+    const schema = parseTable(spec, this.#defaults);
+    this.#checkChange(null, schema);
     const startKeys = ['', ...splitKeysOf(spec)].map(toKey);
     const place = { schema, startKeys, enabled: true, replaces: null };
     await this.inOrder(() =>
@@ -271,24 +282,31 @@ export class SchemaChanges {
   }
 
   async alterTable(spec: TableSpec): Promise<void> {
-    await this.redescribe(spec.name, (old) => alterSchema(old, { ...spec, name: old.name }));
+    await this.redescribe(spec.name, (old) =>
+      alterSchema(old, { ...spec, name: old.name }, this.#defaults),
+    );
   }
 
   addFamily(name: string, family: FamilySpec | string): Promise<void> {
-    return this.redescribe(name, (old) => withFamily(old, family));
+    return this.redescribe(name, (old) => withFamily(old, family, this.#defaults));
   }
 
   modifyFamily(name: string, family: FamilySpec): Promise<void> {
-    return this.redescribe(name, (old) => withModifiedFamily(old, family));
+    return this.redescribe(name, (old) => withModifiedFamily(old, family, this.#defaults));
   }
 
   dropFamily(name: string, family: string, options: DropOptions = {}): Promise<void> {
     return this.redescribe(name, (old) => withoutFamily(old, family), options);
   }
 
+  #checkChange(old: TableSchema | null, next: TableSchema): void {
+    refuseNewFaults(old, next, this.#defaults);
+    if (!this.#deps.settings.acceptCoprocessors) refuseNewCoprocessors(old, next);
+  }
+
   async #alter(table: TableState, schema: TableSchema, force: boolean): Promise<void> {
     const { manifest, past, installer } = this.#deps;
-    refuseNewFaults(table.schema, schema);
+    this.#checkChange(table.schema, schema);
     const names = new Set(schema.families.map(({ name }) => name));
     const leaving = table.families.filter(({ settings }) => !names.has(settings.name));
     let keepsHistory = true;

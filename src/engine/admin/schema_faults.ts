@@ -10,7 +10,7 @@ import {
   hasSanityChecks,
   withBypassHint,
 } from '../../model/index.ts';
-import type { FamilySchema, TableSchema } from '../../model/index.ts';
+import type { FamilySchema, TableDefaults, TableSchema } from '../../model/index.ts';
 import { isSplitPolicy } from './split_policy.ts';
 
 const COMPACTION_POLICY = 'hbase.hstore.defaultengine.compactionpolicy.class';
@@ -70,9 +70,13 @@ interface Fault {
 }
 
 /** Throws DoNotRetryIOException for a fault of `next` that `old` (null: a new table) lacks. */
-export function refuseNewFaults(old: TableSchema | null, next: TableSchema): void {
-  const known = old === null ? [] : [...faultsOf(old)].map(({ message }) => message);
-  for (const { message } of faultsOf(next)) {
+export function refuseNewFaults(
+  old: TableSchema | null,
+  next: TableSchema,
+  defaults: TableDefaults,
+): void {
+  const known = old === null ? [] : [...faultsOf(old, defaults)].map(({ message }) => message);
+  for (const { message } of faultsOf(next, defaults)) {
     if (!known.includes(message)) throw new DoNotRetryIOException(message);
   }
 }
@@ -93,8 +97,8 @@ export function withoutFaults(table: TableSchema): TableSchema {
 const settingOf = ({ attributes, configuration }: Described, key: string): string | undefined =>
   configuration[key] ?? attributes[key];
 
-function* faultsOf(table: TableSchema): Generator<Fault> {
-  if (hasSanityChecks(table)) {
+function* faultsOf(table: TableSchema, defaults: TableDefaults = {}): Generator<Fault> {
+  if (hasSanityChecks(table, defaults)) {
     for (const fault of [...numberFaults(table), ...sizeFaults(table), ...policyFaults(table)]) {
       yield { ...fault, message: withBypassHint(fault.message) };
     }

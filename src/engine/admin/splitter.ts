@@ -246,7 +246,8 @@ export class Splitter {
 
 const settingName = (name: RegionSwitch): string => `switch.${name}`;
 
-const policyOf = (table: TableState): SplitPolicy => splitPolicyOf(table.schema, table.settings);
+const policyOf = (table: TableState): SplitPolicy =>
+  splitPolicyOf(table.current.configured, table.settings);
 
 const isAllowed = (what: 'split' | 'merge', { schema }: TableState): boolean =>
   schema.attributes[what === 'split' ? 'SPLIT_ENABLED' : 'MERGE_ENABLED']?.toLowerCase() !==

@@ -144,7 +144,7 @@ export class Compactor {
     const oldestFirst = files.toReversed();
     const sizes = oldestFirst.map((file) => file.info);
     const rules = compactionRulesOf(
-      table.schema,
+      table.current.configured,
       store.settings.name,
       isLoading ? LOAD_RULES : this.#rulesNow(table),
     );

@@ -114,7 +114,7 @@ export class VersionSwap {
     const { manifest, readPoint } = this.#deps;
     const { current } = table;
     const isAltered = record.schemas.at(-1)?.tso !== current.describedTso;
-    const described = isAltered ? current.with(descriptorOf(record)) : current;
+    const described = isAltered ? current.with(descriptorOf(this.#deps, record)) : current;
     const leaving = new Map(current.regions.map((region) => [region.id, region]));
     const created: Region[] = [];
     const regions = regionRecordsOf(manifest, table.id).map((regionRecord) => {

@@ -144,7 +144,7 @@ async function recover(opened: Opened): Promise<RegionServer> {
   const files = await StoreFiles.create({ env, layout, manifest, logger, settings });
   const catalog = new Catalog();
   await forgetUnsynced(manifest, logger);
-  catalog.load({ manifest, files });
+  catalog.load({ manifest, files, settings });
   // The oracle starts after the replay, and until then no leap of the clock can be recognized.
   const nonces = new Nonces(() => (server.current?.oracle ?? env.clock).nowMs());
   nonces.restore(manifest.all('nonces'));

@@ -8,8 +8,9 @@ import type {
   SchemaVersion,
   TableRecord,
 } from '../../manifest/index.ts';
-import { familySettings, tableSettings } from '../../model/index.ts';
+import { familySettings, tableSettings, withTableDefaults } from '../../model/index.ts';
 import { Region, RegionVersion, Store } from '../../region/index.ts';
+import type { Settings } from '../options.ts';
 import { liveRecords } from './store_files.ts';
 import type { StoreFiles } from './store_files.ts';
 import { TableState } from './table_state.ts';
@@ -19,11 +20,12 @@ import type { FamilyState, TableVersionFields } from './table_version.ts';
 export interface VersionSources {
   readonly manifest: Manifest;
   readonly files: StoreFiles;
+  readonly settings: Pick<Settings, 'tableDefaults'>;
 }
 
 /** Returns the table of a manifest record, with its files and with empty memstores. */
 export function loadTable(sources: VersionSources, record: TableRecord): TableState {
-  const descriptor = descriptorOf(record);
+  const descriptor = descriptorOf(sources, record);
   const regions = regionRecordsOf(sources.manifest, record.id).map((region) =>
     loadRegion(sources, region, descriptor.families, record.schemas),
   );
@@ -35,13 +37,15 @@ export function loadTable(sources: VersionSources, record: TableRecord): TableSt
 
 /** Returns the newest descriptor of a table record, parsed. */
 export function descriptorOf(
+  sources: VersionSources,
   record: TableRecord,
-): Pick<TableVersionFields, 'describedTso' | 'schema' | 'settings' | 'families'> {
+): Pick<TableVersionFields, 'describedTso' | 'schema' | 'configured' | 'settings' | 'families'> {
   const newest = record.schemas.at(-1);
   invariant(newest !== undefined, `table ${record.name} has a schema`);
   const { tso, schema } = newest;
-  const settings = tableSettings(schema);
-  return { describedTso: tso, schema, settings, families: familiesOf(newest) };
+  const configured = withTableDefaults(schema, sources.settings.tableDefaults);
+  const settings = tableSettings(configured);
+  return { describedTso: tso, schema, configured, settings, families: familiesOf(newest) };
 }
 
 /** Returns the families of a descriptor in byte order of their names, as a schema keeps them. */

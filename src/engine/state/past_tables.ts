@@ -19,7 +19,7 @@ import type { RegionVersion, SourceWishes } from '../../region/index.ts';
 import { familiesOf, loadTable } from './load_versions.ts';
 import type { Catalog } from './catalog.ts';
 import type { HistoryFloor } from './history_floor.ts';
-import type { StoreFiles } from './store_files.ts';
+import type { VersionSources } from './load_versions.ts';
 import { TableState } from './table_state.ts';
 import type { FamilyState } from './table_version.ts';
 import { tsoText } from './tso_text.ts';
@@ -77,10 +77,10 @@ export class PastTables {
   }
 
   /** Finds the dropped tables that are still kept, at open. */
-  load(files: StoreFiles): void {
+  load(sources: VersionSources): void {
     for (const record of this.#manifest.all('table')) {
       if (record.droppedTso === null) continue;
-      this.add(loadTable({ manifest: this.#manifest, files }, record), record.droppedTso);
+      this.add(loadTable(sources, record), record.droppedTso);
     }
   }
 

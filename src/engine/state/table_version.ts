@@ -29,13 +29,22 @@ const COLUMN_CACHE_MAX = 1024;
 /** The content of a `TableVersion`. */
 export type TableVersionFields = Pick<
   TableVersion,
-  'describedTso' | 'schema' | 'settings' | 'families' | 'enabled' | 'droppedTso' | 'regions'
+  | 'describedTso'
+  | 'schema'
+  | 'configured'
+  | 'settings'
+  | 'families'
+  | 'enabled'
+  | 'droppedTso'
+  | 'regions'
 >;
 
 export class TableVersion {
   /** The commit that set this descriptor. Reads as of an earlier TSO use an older one. */
   readonly describedTso: bigint;
   readonly schema: TableSchema;
+  /** The descriptor with the store's `tableDefaults`. It is neither stored nor shown. */
+  readonly configured: TableSchema;
   readonly settings: TableSettings;
   /** In byte order of their names. The index is a mutation's family index and a store's index. */
   readonly families: readonly FamilyState[];
@@ -52,6 +61,7 @@ export class TableVersion {
   constructor(fields: TableVersionFields) {
     this.describedTso = fields.describedTso;
     this.schema = fields.schema;
+    this.configured = fields.configured;
     this.settings = fields.settings;
     this.families = fields.families;
     this.enabled = fields.enabled;
@@ -68,7 +78,7 @@ export class TableVersion {
   with(changes: Partial<TableVersionFields>): TableVersion {
     const { describedTso, schema, settings, families, enabled, droppedTso, regions } = this;
     const fields = { describedTso, schema, settings, families, enabled, droppedTso, regions };
-    return new TableVersion({ ...fields, ...changes });
+    return new TableVersion({ ...fields, configured: this.configured, ...changes });
   }
 
   /** Returns the family's index, or -1 if the table has no such family. */

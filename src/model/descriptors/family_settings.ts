@@ -70,7 +70,7 @@ const CELL_SIZE_LARGEST: number = 192 * 1024 * 1024;
 function maxCellSize({ attributes, configuration }: TableSchema): number {
   const text = attributes[MAX_CELL_SIZE] ?? configuration[MAX_CELL_SIZE];
   const size = text === undefined ? MAX_CELL_SIZE_DEFAULT : Number(text);
-  if (!Number.isSafeInteger(size)) return MAX_CELL_SIZE_DEFAULT;
+  if (!Number.isInteger(size)) return MAX_CELL_SIZE_DEFAULT;
   return size <= 0 ? CELL_SIZE_LARGEST : Math.min(size, CELL_SIZE_LARGEST);
 }
 

@@ -6,6 +6,7 @@ import { FAMILY_ATTRIBUTES, TABLE_ATTRIBUTES, findAttribute } from './attributes
 import { DoNotRetryIOException } from '../errors.ts';
 import { checkFamilyName, parseTableName, requireText } from '../names.ts';
 import type { FamilySchema, TableSchema } from './schema.ts';
+import type { TableDefaults } from './table_defaults.ts';
 import { checkText } from '../values.ts';
 
 const SANITY_CHECKS = 'hbase.table.sanity.checks';
@@ -21,7 +22,7 @@ const TABLE_NUMBERS = ['MAX_FILESIZE', 'MEMSTORE_FLUSHSIZE', 'REGION_REPLICATION
 const FAMILY_NUMBERS = ['VERSIONS', 'MIN_VERSIONS', 'TTL', 'BLOCKSIZE', 'DFS_REPLICATION'] as const;
 
 /** Throws for a descriptor that must not be stored; IllegalArgumentException for illegal names. */
-export function checkTable(table: TableSchema): void {
+export function checkTable(table: TableSchema, defaults: TableDefaults = {}): void {
   parseTableName(table.name);
   for (const family of table.families) checkFamilyName(family.name);
   for (const family of table.families) checkAlways(family);
@@ -31,14 +32,18 @@ export function checkTable(table: TableSchema): void {
   }
   for (const name of TABLE_NUMBERS) numberOf(table, name, true);
   checkHasFamily(table);
-  if (!hasSanityChecks(table)) return;
+  if (!hasSanityChecks(table, defaults)) return;
   checkTableAttributes(table);
   for (const family of table.families) checkFamily(family);
 }
 
-/** Returns false if the table has turned off the checks that HBase lets it turn off. */
-export function hasSanityChecks({ attributes, configuration }: TableSchema): boolean {
-  return (attributes[SANITY_CHECKS] ?? configuration[SANITY_CHECKS])?.toLowerCase() !== 'false';
+/** Returns false if the table, or else the server, has turned off the checks that HBase lets it turn off. */
+export function hasSanityChecks(
+  { attributes, configuration }: TableSchema,
+  defaults: TableDefaults,
+): boolean {
+  const text = attributes[SANITY_CHECKS] ?? configuration[SANITY_CHECKS] ?? defaults[SANITY_CHECKS];
+  return text?.toLowerCase() !== 'false';
 }
 
 /** Returns the message of such a check, with HBase's remedy. */

@@ -18,6 +18,7 @@ import { IllegalArgumentException, InvalidFamilyOperationException } from '../er
 import { canonicalTableName, checkFamilyName } from '../names.ts';
 import { checkTable } from './sanity.ts';
 import type { FamilySchema, FamilySpec, TableSchema, TableSpec } from './schema.ts';
+import type { TableDefaults } from './table_defaults.ts';
 import { closest, shown } from '../values.ts';
 
 /** Members of a TableSpec that say how to cut the new table, not what it is: `splitKeysOf` reads them. */
@@ -31,7 +32,7 @@ interface Described {
 const NOTHING: Described = { attributes: {}, configuration: {} };
 
 /** A new table. Throws IllegalArgumentException or DoNotRetryIOException, naming what is wrong. */
-export function parseTable(spec: TableSpec): TableSchema {
+export function parseTable(spec: TableSpec, defaults?: TableDefaults): TableSchema {
   const name = canonicalTableName(specName(spec, 'table'));
   const families = familySpecs(spec, name).map((family) => parseFamily(family));
   for (const [index, family] of families.entries()) {
@@ -42,7 +43,7 @@ export function parseTable(spec: TableSpec): TableSchema {
     }
   }
   const table = { name, ...applyTable(NOTHING, spec, name, true), families: sorted(families) };
-  checkTable(table);
+  checkTable(table, defaults);
   return table;
 }
 
@@ -50,7 +51,11 @@ export function parseTable(spec: TableSpec): TableSchema {
  * The descriptor after a change: attributes of the table and of the families named; a family that is new is added, one
  * with `METHOD: 'delete'` is dropped, other families stay as they are. The name in `spec` must be the table's.
  */
-export function alterSchema(old: TableSchema, spec: TableSpec): TableSchema {
+export function alterSchema(
+  old: TableSchema,
+  spec: TableSpec,
+  defaults?: TableDefaults,
+): TableSchema {
   const name = canonicalTableName(specName(spec, 'table'));
   if (name !== old.name) {
     throw new IllegalArgumentException(`A table cannot be renamed: ${old.name} to ${name}`);
@@ -62,11 +67,11 @@ export function alterSchema(old: TableSchema, spec: TableSpec): TableSchema {
       table = withoutFamily(table, familyName);
     } else {
       table = hasFamily(table, familyName)
-        ? withModifiedFamily(table, family)
-        : withFamily(table, family);
+        ? withModifiedFamily(table, family, defaults)
+        : withFamily(table, family, defaults);
     }
   }
-  checkTable(table);
+  checkTable(table, defaults);
   return table;
 }
 
@@ -79,7 +84,11 @@ export function parseFamily(spec: FamilySpec | string): FamilySchema {
 }
 
 /** The table with a further family (HBase: addColumnFamily). */
-export function withFamily(table: TableSchema, spec: FamilySpec | string): TableSchema {
+export function withFamily(
+  table: TableSchema,
+  spec: FamilySpec | string,
+  defaults?: TableDefaults,
+): TableSchema {
   const family = parseFamily(spec);
   if (hasFamily(table, family.name)) {
     throw new InvalidFamilyOperationException(
@@ -87,12 +96,16 @@ export function withFamily(table: TableSchema, spec: FamilySpec | string): Table
     );
   }
   const next = { ...table, families: sorted([...table.families, family]) };
-  checkTable(next);
+  checkTable(next, defaults);
   return next;
 }
 
 /** The table with changed attributes of one family; attributes not named stay (HBase's shell: alter). */
-export function withModifiedFamily(table: TableSchema, spec: FamilySpec | string): TableSchema {
+export function withModifiedFamily(
+  table: TableSchema,
+  spec: FamilySpec | string,
+  defaults?: TableDefaults,
+): TableSchema {
   const name = typeof spec === 'string' ? spec : specName(spec, 'family');
   const old = table.families.find((family) => family.name === name);
   if (old === undefined) {
@@ -103,7 +116,7 @@ export function withModifiedFamily(table: TableSchema, spec: FamilySpec | string
   const family = typeof spec === 'string' ? old : { name, ...applyFamily(old, spec, name) };
   const families = table.families.map((other) => (other === old ? family : other));
   const next = { ...table, families };
-  checkTable(next);
+  checkTable(next, defaults);
   return next;
 }
 

@@ -87,7 +87,8 @@ function regionHandlers(cluster: Cluster): AdminHandlers {
         info: encodeRegionInfo(info),
         compaction: request.withCompaction === true ? compaction : null,
         splittable:
-          place !== null && !splitPolicyOf(place.table.schema, place.table.settings).isDisabled,
+          place !== null &&
+          !splitPolicyOf(place.table.current.configured, place.table.settings).isDisabled,
         mergeable: region !== null,
         splitRow: request.withSplitRow === true && region !== null ? await middleRow(region) : null,
       };

@@ -4,7 +4,7 @@ import {
   IllegalArgumentException,
   NoSuchColumnFamilyException,
   checkHasFamily,
-  otherTableKey,
+  coprocessorsOf,
 } from '../../model/index.ts';
 import type { FamilySchema, TableSchema } from '../../model/index.ts';
 import {
@@ -134,7 +134,11 @@ function changers(master: Master): AdminHandlers {
         // As a change, it would be refused with InvalidFamilyOperationException for the last family.
         checkHasFamily(next);
         await schema.redescribe(name, (old) =>
-          checked(master, old, alterSchema(old, changeOf(old, next))),
+          checked(
+            master,
+            old,
+            alterSchema(old, changeOf(old, next), master.engine.settings.tableDefaults),
+          ),
         );
         warnOfCoprocessors(master, next);
       }),
@@ -171,7 +175,9 @@ function familyChangers(master: Master): AdminHandlers {
         const family = familyOf(request);
         await schema.redescribe(table.name, (now) => {
           const old = now.families.find(({ name }) => name === family.name);
-          return checked(master, now, withModifiedFamily(now, familyChangeOf(old ?? null, family)));
+          const change = familyChangeOf(old ?? null, family);
+          const { tableDefaults } = master.engine.settings;
+          return checked(master, now, withModifiedFamily(now, change, tableDefaults));
         });
       }),
     DeleteColumn: (request, call) =>
@@ -286,12 +292,11 @@ function selectTables(master: Master, request: Decoded<'GetNames'>): TableSchema
 const BUILT_IN = /\.coprocessor\.(MultiRowMutationEndpoint|AggregateImplementation)(\||$)/;
 
 /** A test of an application would pass without its observer, and nobody would know. */
-function warnOfCoprocessors({ engine }: Master, { name, attributes }: TableSchema): void {
-  for (const [key, coprocessor] of Object.entries(attributes)) {
-    if (otherTableKey(key)?.startsWith('coprocessor') !== true || BUILT_IN.test(coprocessor))
-      continue;
+function warnOfCoprocessors({ engine }: Master, table: TableSchema): void {
+  for (const coprocessor of coprocessorsOf(table)) {
+    if (BUILT_IN.test(coprocessor)) continue;
     engine.logger.warn(
-      { table: name, coprocessor },
+      { table: table.name, coprocessor },
       'the table names a coprocessor, which will not run',
     );
   }
