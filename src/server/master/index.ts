@@ -1,4 +1,5 @@
 /** The master's services: administration (MasterService), repair (HbckService) and locks. */
+import type { ClusterFiles } from '../access/cluster_files.ts';
 import type { Cluster } from '../meta/index.ts';
 import type { RpcService } from '../rpc/service.ts';
 import { clusterStatus } from './cluster_status.ts';
@@ -13,13 +14,13 @@ import { switchHandlers } from './switches.ts';
 import { tableHandlers } from './tables.ts';
 import { schemaService } from './service.ts';
 
-export function masterServices(cluster: Cluster): RpcService[] {
+export function masterServices(cluster: Cluster, files?: ClusterFiles): RpcService[] {
   const master = new Master(cluster);
   const locks = new Locks(cluster.engine.env, master.procedures);
-  return [masterService(master, locks), hbckService(master), lockService(locks)];
+  return [masterService(master, locks, files), hbckService(master), lockService(locks)];
 }
 
-function masterService(master: Master, locks: Locks): RpcService {
+function masterService(master: Master, locks: Locks, files?: ClusterFiles): RpcService {
   return schemaService(
     'MasterService',
     {
@@ -28,7 +29,7 @@ function masterService(master: Master, locks: Locks): RpcService {
       ...tableHandlers(master),
       ...namespaceHandlers(master),
       ...regionHandlers(master),
-      ...snapshotHandlers(master),
+      ...snapshotHandlers(master, files),
       GetLocks: () => ({ resources: locks.resources() }),
       GetClusterStatus: (request, call) => ({
         status: clusterStatus(master, request.values, call),

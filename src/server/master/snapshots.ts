@@ -10,6 +10,7 @@ import {
 import { canonicalTableName } from '../../model/index.ts';
 import type { SnapshotDescription } from '../../model/index.ts';
 import type { Decoded, Encodable } from '../../wire/admin/schema.ts';
+import type { ClusterFiles } from '../access/cluster_files.ts';
 import { RemoteException } from '../rpc/exceptions.ts';
 import { checkNewTable } from './master.ts';
 import type { Master } from './master.ts';
@@ -29,7 +30,7 @@ interface Told {
   readonly maxFileSize: string | null;
 }
 
-export function snapshotHandlers(master: Master): AdminHandlers {
+export function snapshotHandlers(master: Master, files?: ClusterFiles): AdminHandlers {
   const { snapshots } = master.engine;
   /** What was asked for with each. */
   const told = new Map<string, Told>();
@@ -48,9 +49,10 @@ export function snapshotHandlers(master: Master): AdminHandlers {
           }
           const { type = FLUSH, ttl = '0', maxFileSize = null } = asked;
           const options = { MAX_FILESIZE: maxFileSize ?? 0 };
-          await takings.run(name, () =>
-            snapshots.create(name, snapshotTable(master, asked), options),
-          );
+          await takings.run(name, async () => {
+            await snapshots.create(name, snapshotTable(master, asked), options);
+            await files?.publishSnapshot(name);
+          });
           told.set(name, { type, owner: call.peer.user, ttl, maxFileSize });
         },
       );
@@ -63,12 +65,14 @@ export function snapshotHandlers(master: Master): AdminHandlers {
       const name = snapshotOf(request).name ?? '';
       await snapshots.delete(name);
       told.delete(name);
+      await files?.withdrawSnapshot(name);
       return {};
     },
     IsSnapshotDone: (request) => {
       const name = snapshotOf(request).name ?? '';
-      if (all().some((snapshot) => snapshot.name === name)) return { value: true };
       if (takings.isRunning(name)) return { value: false };
+      if (all().some((snapshot) => snapshot.name === name)) return { value: true };
+      takings.throwFailure(name);
       throw new RemoteException(
         'UnknownSnapshotException',
         `Snapshot ${name} is not currently running or one of the known completed snapshots.`,
@@ -101,11 +105,13 @@ class Takings {
     }
   }
 
-  /** Throws what the last one of this name failed with. */
   isRunning(name: string): boolean {
-    for (const taking of this.#running) if (taking.name === name) return true;
+    return [...this.#running].some((taking) => taking.name === name);
+  }
+
+  /** Throws what the last one of this name failed with, if it failed. */
+  throwFailure(name: string): void {
     if (this.#failures.has(name)) throw this.#failures.get(name);
-    return false;
   }
 }
 

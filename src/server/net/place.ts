@@ -18,6 +18,8 @@ export class ServerPlace {
   httpPort = 0;
   /** The listeners use TLS. */
   isSecure = false;
+  /** HBase: zookeeper.znode.parent. */
+  znodeParent = '/hbase';
 
   constructor(deps: {
     readonly startCode: number;

@@ -6,4 +6,6 @@ export interface ProtocolServer {
   accept(socket: Socket): void;
   /** Lets running requests finish for a bounded time and ends every connection. Idempotent. */
   close(): Promise<void>;
+  /** Cuts every connection. Only a handler that replaces the accepted sockets needs it. */
+  cut?(): void;
 }

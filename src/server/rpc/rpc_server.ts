@@ -70,6 +70,10 @@ export class RpcServer implements ProtocolServer {
     this.#connections.add(connection);
   }
 
+  cut(): void {
+    for (const connection of this.#connections) connection.destroy();
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -79,13 +83,7 @@ export class RpcServer implements ProtocolServer {
     for (const connection of this.#connections) connection.close();
     if (this.#connections.size === 0) return;
     const { env, limits } = this.#context;
-    const timer = env.timers.after(
-      limits.closeTimeoutMs,
-      () => {
-        for (const connection of this.#connections) connection.destroy();
-      },
-      true,
-    );
+    const timer = env.timers.after(limits.closeTimeoutMs, () => this.cut(), true);
     await new Promise<void>((resolve) => (this.#whenEmpty = resolve));
     timer.cancel();
   }

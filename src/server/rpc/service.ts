@@ -10,6 +10,7 @@ import type { BatchLimits, CellBatch } from '../../region/index.ts';
 import type { SourceState } from '../../cell/index.ts';
 import type { ScanSpec } from '../../model/index.ts';
 import type { AllowedPaths } from '../access/allowed_paths.ts';
+import type { ClusterFiles } from '../access/cluster_files.ts';
 import type { ServerPlace } from '../net/place.ts';
 import type { RequestLog } from '../metrics/request_log.ts';
 import type { RpcLimits } from './limits.ts';
@@ -91,6 +92,7 @@ export interface ServerDependencies {
   readonly memory: RequestMemory;
   /** Every path that a request names must pass these checks. */
   readonly paths: AllowedPaths;
+  readonly files?: ClusterFiles | undefined;
   readonly requests: RequestLog;
   /** The clients come through a shared folder's socket, and have proved its secret. */
   readonly isLocal?: boolean;

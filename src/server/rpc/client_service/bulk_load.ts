@@ -12,8 +12,9 @@ import type { FileSystem } from '../../../io/index.ts';
 import { WrongRegionException } from '../../../model/index.ts';
 import { ProtoReader, ProtoWriter, latin1 } from '../../../wire/index.ts';
 import type { AllowedPaths } from '../../access/allowed_paths.ts';
+import type { ClusterFiles } from '../../access/cluster_files.ts';
 import { RemoteException } from '../exceptions.ts';
-import type { RpcAnswer, RpcCall } from '../service.ts';
+import type { RpcAnswer, RpcCall, ServerDependencies } from '../service.ts';
 import type { FoundRegion, RegionFinder } from './regions.ts';
 
 const LOADED: Uint8Array = Uint8Array.of(0x08, 1);
@@ -23,6 +24,7 @@ export class BulkLoads {
   readonly #engine: RegionService;
   readonly #regions: RegionFinder;
   readonly #paths: AllowedPaths;
+  readonly #files: ClusterFiles | undefined;
   /** Where clients have their files. */
   readonly #from: FileSystem;
 
@@ -30,9 +32,10 @@ export class BulkLoads {
     engine: RegionService,
     regions: RegionFinder,
     machine: FileSystem,
-    paths: AllowedPaths,
+    { paths, files }: Pick<ServerDependencies, 'paths' | 'files'>,
   ) {
     this.#paths = paths;
+    this.#files = files;
     this.#engine = engine;
     this.#regions = regions;
     this.#from = engine.isInMemory ? machine : engine.env.fs;
@@ -73,7 +76,7 @@ export class BulkLoads {
           found = this.#regions.store(reader.message());
           break;
         case 2:
-          files.push(readFamilyPath(reader.message()));
+          files.push(readFamilyPath(reader.message(), this.#files));
           break;
         case 6:
           copies = reader.bool();
@@ -110,9 +113,11 @@ export class BulkLoads {
    */
   async #checkFiles(files: readonly { readonly path: string }[]): Promise<boolean> {
     const { isInMemory, layout } = this.#engine;
+    const mountDir = this.#files?.mountDir;
     let isRemovable = true;
     for (const { path } of files) {
       if (!isInMemory && (await this.#paths.isInside(path, `${layout.tmp}/bulk`))) continue;
+      if (mountDir !== undefined && (await this.#paths.isInside(path, mountDir))) continue;
       await this.#paths.check(path);
       isRemovable &&= await this.#paths.mayRemove(path);
     }
@@ -120,7 +125,10 @@ export class BulkLoads {
   }
 }
 
-function readFamilyPath(reader: ProtoReader): { family: string; path: string } {
+function readFamilyPath(
+  reader: ProtoReader,
+  files: ClusterFiles | undefined,
+): { family: string; path: string } {
   let family = '';
   let path = '';
   while (reader.next()) {
@@ -128,7 +136,7 @@ function readFamilyPath(reader: ProtoReader): { family: string; path: string } {
     else if (reader.field === 2) path = reader.string();
     else reader.skip();
   }
-  return { family, path: localPath(path) };
+  return { family, path: files?.resolve(path) ?? localPath(path) };
 }
 
 /**

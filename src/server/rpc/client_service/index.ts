@@ -21,7 +21,7 @@ export function clientService(deps: ServerDependencies): RpcService {
   const answerBytesMax = limits.scanBytesMax;
   const multi = new Multi({ engine, regions, gets, mutates, endpoints, answerBytesMax });
   const scans = new Scans({ engine, env, regions, scanners, limits });
-  const bulkLoads = new BulkLoads(engine, regions, env.fs, deps.paths);
+  const bulkLoads = new BulkLoads(engine, regions, env.fs, deps);
   const methods: [string, RpcMethod][] = [
     ['Get', (call) => gets.get(call)],
     ['Mutate', (call) => mutates.mutate(call)],
