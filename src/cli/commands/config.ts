@@ -9,7 +9,9 @@ import {
 } from '../../embedded/index.ts';
 import type { KnobValue, OptionDescription, OptionValue } from '../../embedded/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
-import { GATEWAY_SETTINGS, describeGatewaySettings } from '../server/gateway_options.ts';
+import { LISTENER_SETTINGS } from '../server/config_file.ts';
+import { describeGatewaySettings } from '../server/gateway_options.ts';
+import { describeRpcSettings } from '../server/rpc_options.ts';
 import type { GatewaySetting } from '../server/gateway_options.ts';
 import { addTargetOptions, apiOf, engineOf, withTarget } from '../targets/target.ts';
 import type { Target, TargetOptions } from '../targets/target.ts';
@@ -67,17 +69,17 @@ async function list(flags: ConfigFlags, context: CliContext): Promise<void> {
 }
 
 async function settingsOf(flags: ConfigFlags, context: CliContext): Promise<readonly Listed[]> {
-  const gateways = describeGatewaySettings();
+  const listeners = [...describeRpcSettings(), ...describeGatewaySettings()];
   const folder = flags.data ?? context.io.variables['CELLAR_DATA'];
   if (flags.server === undefined && (folder === undefined || folder === '')) {
     return [
       ...KNOBS.map((knob) => ({ ...knob, value: knob.default })),
       ...OPEN_OPTIONS.map((option) => ({ ...option, value: option.default })),
-      ...gateways.map((setting) => ({ ...setting, value: setting.default })),
+      ...listeners.map((setting) => ({ ...setting, value: setting.default })),
     ];
   }
   const own = await withTarget(context, flags, settingsAt);
-  return [...own, ...gateways.map((setting) => ({ ...setting, value: null }))];
+  return [...own, ...listeners.map((setting) => ({ ...setting, value: null }))];
 }
 
 const NO_SETTINGS = 'its settings are in hbase-site.xml';
@@ -122,7 +124,7 @@ async function set(
   context: CliContext,
 ): Promise<void> {
   const printer = context.printer(flags);
-  if (GATEWAY_SETTINGS.includes(name)) {
+  if (LISTENER_SETTINGS.includes(name)) {
     throw new IllegalArgumentException(
       `${name} is fixed while a server runs: give it to serve or gateway with --set or in a config file`,
     );

@@ -1,4 +1,5 @@
 /** The process around `cellar serve`, as a parameter, so that tests run the command in process. */
+import { createInterface } from 'node:readline';
 import type { KnobSet } from '../../embedded/index.ts';
 import type { OpenOptions } from '../../engine/index.ts';
 import type { Env } from '../../io/index.ts';
@@ -24,6 +25,8 @@ export interface ServeHost {
   onStop(task: () => void): () => void;
   /** Calls `task` once standard input ends, as it does when the process at its other end is gone. */
   onInputEnd(task: () => void): () => void;
+  /** Calls `task` with each further line of standard input. Absent: there is no input. */
+  onInputLine?(task: (line: string) => void): () => void;
   /** Ends the process at once. */
   exit(status: number): void;
   /** How a user calls this program, e.g. `cellar`. */
@@ -53,6 +56,12 @@ export function processHost(env: Env, open: OpenStore): ServeHost {
       return () => {
         process.stdin.off('end', task).off('error', task).pause();
       };
+    },
+    onInputLine: (task) => {
+      const lines = createInterface({ input: process.stdin }).on('line', task);
+      // A failed input has ended, which `onInputEnd` reports.
+      lines.on('error', () => undefined);
+      return () => lines.close();
     },
     exit: (status) => process.exit(status),
     program: programName(process.argv[1] ?? ''),

@@ -87,11 +87,13 @@ export function readyLine(
   { connection, addresses }: RunningServer,
   advertised: string | null,
   sync: SyncMeasure | null,
+  znodeParent?: string,
 ): string {
   const { data, durability, tables } = connection.status();
   return JSON.stringify({
     ready: true,
     ...addresses,
+    znodeParent,
     advertised,
     data,
     durability,

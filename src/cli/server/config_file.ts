@@ -15,11 +15,15 @@ import type { KnobSet } from '../../embedded/index.ts';
 import type { OpenOptions } from '../../engine/index.ts';
 import type { Env } from '../../io/index.ts';
 import { closest, IllegalArgumentException } from '../../model/index.ts';
-import type { ApiOptions } from '../../server/index.ts';
+import type { ApiOptions, RpcLimits } from '../../server/index.ts';
 import { decodeText } from '../../text/index.ts';
 import { GATEWAY_SETTINGS, parseGatewayConfig } from './gateway_options.ts';
 import type { GatewayConfig } from './gateway_options.ts';
 import { parseHttpConfig } from './http_config.ts';
+import { RPC_SETTINGS, parseRpcLimits } from './rpc_options.ts';
+
+/** The settings that belong to a server's listeners, not to its store. */
+export const LISTENER_SETTINGS: readonly string[] = [...GATEWAY_SETTINGS, ...RPC_SETTINGS];
 
 export interface Config {
   readonly knobs: KnobSet;
@@ -28,6 +32,7 @@ export interface Config {
   readonly options: OpenOptions;
   readonly api: ApiOptions;
   readonly gateways: GatewayConfig;
+  readonly rpcLimits: Partial<RpcLimits>;
 }
 
 export interface ConfigSources {
@@ -48,13 +53,13 @@ export async function readConfig(sources: ConfigSources): Promise<Config> {
   const values: (readonly [string, unknown])[] = [
     ...Object.entries(named),
     ...Object.entries(knobsOfEnvironment(variables)),
-    ...[...OPEN_OPTIONS.map(({ name }) => name), ...GATEWAY_SETTINGS]
+    ...[...OPEN_OPTIONS.map(({ name }) => name), ...LISTENER_SETTINGS]
       .map((name) => [name, variables[`CELLAR_${name.toUpperCase()}`] ?? ''] as const)
       .filter(([, value]) => value !== ''),
     ...(sources.flags ?? []).map(flagOf),
   ];
   const knobs = values.filter(
-    ([name]) => findOption(name) === undefined && !GATEWAY_SETTINGS.includes(name),
+    ([name]) => findOption(name) === undefined && !LISTENER_SETTINGS.includes(name),
   );
   for (const [name] of knobs) requireKnob(name, name in named ? ` in ${path}` : '');
   return {
@@ -62,12 +67,13 @@ export async function readConfig(sources: ConfigSources): Promise<Config> {
     hasKnobs: knobs.length > 0,
     options: parseOptions(values),
     gateways: parseGatewayConfig(values),
+    rpcLimits: parseRpcLimits(values),
     api: parseHttpConfig(http, path ?? ''),
   };
 }
 
 const settingNames = (): string[] =>
-  [...KNOBS, ...OPEN_OPTIONS].map(({ name }) => name).concat(GATEWAY_SETTINGS);
+  [...KNOBS, ...OPEN_OPTIONS].map(({ name }) => name).concat(LISTENER_SETTINGS);
 
 /**
  * Returns a warning for each variable that nearly names a setting. They are not refused, because

@@ -30,13 +30,17 @@ const MEMORY_SETTING = {
 
 /** `thriftPort` by `thrift_port`. */
 const PORT_SETTINGS = new Map(GATEWAYS.map(({ name }) => [`${name}_port`, `${name}Port`]));
-/** `idleTimeoutMs` by `gateway_idle_timeout_ms`. */
-const LIMIT_SETTINGS = new Map(
-  Object.keys(GATEWAY_LIMITS).map((limit) => [
-    `gateway_${limit.replaceAll(/[A-Z]/g, '_$&').toLowerCase()}`,
-    limit as keyof GatewayLimits,
-  ]),
-);
+const LIMIT_SETTINGS = limitsBySetting('gateway', GATEWAY_LIMITS);
+
+/** Returns the limits' names by their settings: `idleTimeoutMs` by `gateway_idle_timeout_ms`. */
+export function limitsBySetting<T extends object>(prefix: string, limits: T): Map<string, keyof T> {
+  return new Map(
+    Object.keys(limits).map((limit) => [
+      `${prefix}_${limit.replaceAll(/[A-Z]/g, '_$&').toLowerCase()}`,
+      limit as keyof T,
+    ]),
+  );
+}
 
 /** The names of the gateways' settings in the config file and in `--set`. */
 export const GATEWAY_SETTINGS: readonly string[] = [
@@ -57,7 +61,8 @@ const LIMIT_MEANINGS: Readonly<Record<keyof GatewayLimits, string>> = {
   closeTimeoutMs: 'wait for running requests when a gateway closes',
 };
 
-const unitOf = (name: string): 'ms' | 'bytes' | '' =>
+/** Returns the unit that a setting's name implies. */
+export const unitOf = (name: string): 'ms' | 'bytes' | '' =>
   name.endsWith('_ms') ? 'ms' : name.includes('_bytes') ? 'bytes' : '';
 
 export type GatewaySetting = Omit<OptionDescription, 'option' | 'kept'>;

@@ -9,10 +9,10 @@ import {
   HTTP_PORT,
   LocalServer,
   RPC_PORT,
+  RestartableServer,
   ZOOKEEPER_PORT,
   hostPortText,
   parseHostPort,
-  startServerWithin,
 } from '../../server/index.ts';
 import { OPEN_OPTIONS, StoreConnection } from '../../embedded/index.ts';
 import type { HostPort, ServerOptions } from '../../server/index.ts';
@@ -20,15 +20,18 @@ import { openFromHolder } from '../../shared/index.ts';
 import { DEMO_VIEW } from '../demo/data.ts';
 import { demoCommands, loadDemo } from '../demo/demo.ts';
 import { misspeltVariables, readConfig } from './config_file.ts';
+import type { Config } from './config_file.ts';
 import { demoProgress } from '../demo/progress.ts';
 import { addGatewayFlags, gatewayPort, gatewaysOf, requestMemoryOf } from './gateway_options.ts';
-import type { GatewayConfig, GatewayFlags } from './gateway_options.ts';
+import type { GatewayFlags } from './gateway_options.ts';
 import { addListenerTlsOptions, listenerTlsOf } from './listener_tls.ts';
 import type { ListenerTlsFlags } from './listener_tls.ts';
 import { shellWord } from '../runtime/program_name.ts';
 import { describeListeners, describeStore, readyLine } from './banner.ts';
 import type { ServeHost } from '../runtime/host.ts';
 import { createLogger } from './store.ts';
+import { addTestFlags, obeyInput } from './test_options.ts';
+import type { TestFlags } from './test_options.ts';
 
 export { processHost } from '../runtime/host.ts';
 export type { OpenStore, ServeHost } from '../runtime/host.ts';
@@ -53,9 +56,9 @@ Before you listen beyond 127.0.0.1, read docs/security.md: only --tls-client-ca 
 With --json the banner stays on standard error, and one line on standard output reports that the
 server is ready: ready, rpc, zookeeper (host:port), http (a URL; null if off), advertised (or null),
 data (null in memory), durability, syncMedianMs, reallySyncs, tables, pid, and for each gateway
-that is on thrift, thrift2 (host:port) or rest (a URL).`;
+that is on thrift, thrift2 (host:port) or rest (a URL), and znodeParent if it was given.`;
 
-export interface ServeOptions extends GatewayFlags, ListenerTlsFlags {
+export interface ServeOptions extends GatewayFlags, ListenerTlsFlags, TestFlags {
   /** A file of settings and credentials. */
   readonly config?: string;
   /** Settings, as NAME=VALUE. */
@@ -71,6 +74,7 @@ export interface ServeOptions extends GatewayFlags, ListenerTlsFlags {
   /** Absent: off. */
   readonly zookeeperPort?: PortOrOff;
   readonly advertise?: HostPort;
+  readonly znodeParent?: string;
   readonly host: string;
   readonly json: boolean;
   readonly stopWithInput?: boolean;
@@ -107,6 +111,7 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
     )
     .option('--http-port <N>', 'HTTP API, console and metrics; 0 or off', parsePortOrOff, HTTP_PORT)
     .option('--advertise <HOST:PORT>', 'the address that clients are sent to', parseAdvertised)
+    .option('--znode-parent <PATH>', "the clients' zookeeper.znode.parent (default: /hbase)")
     .option('--host <HOST>', 'address to listen on', HTTP_HOST)
     .option('--config <FILE>', 'settings, users and tokens (or CELLAR_CONFIG)')
     .option('--set <NAME=VALUE...>', 'any setting, see `cellar config list`')
@@ -134,6 +139,7 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
     });
   addListenerTlsOptions(serve, '');
   addGatewayFlags(serve, parsePortOrOff);
+  addTestFlags(serve);
   addOptionFlags(serve);
   return serve;
 }
@@ -233,7 +239,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     ...(options.set === undefined ? {} : { flags: options.set }),
   });
   for (const warning of misspeltVariables(host.variables ?? {})) logger.warn({}, warning);
-  const listeners = buildListeners(options, config.gateways);
+  const listeners = buildListeners(options, config);
   const memory = requestMemoryOf(options, config.gateways, listeners);
   const tls = await listenerTlsOf(options, host, '');
   const { allowPath: allowedPaths, rpcTunnel, slowRequestMs } = options;
@@ -258,7 +264,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     const banner = await describeStore(connection, sync);
     banner.push(...suggestCommands(options, host.program));
     stop.signal.throwIfAborted();
-    const server = await startServerWithin(memory, {
+    const serverOptions = {
       connection,
       env: host.env,
       host: options.host,
@@ -275,18 +281,24 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
       ...(allowedPaths === undefined ? {} : { allowedPaths }),
       ...(slowRequestMs === undefined ? {} : { slowRequestMs }),
       ...(options.advertise === undefined ? {} : { advertise: options.advertise }),
+      ...(options.znodeParent === undefined ? {} : { znodeParent: options.znodeParent }),
       logger,
-    });
+    };
+    const restartable = new RestartableServer(memory, serverOptions, options);
+    const server = await restartable.start();
+    const endCommands = options.inputCommands === true ? obeyInput(restartable, host) : null;
     try {
       const advertised = options.advertise === undefined ? null : hostPortText(options.advertise);
       const { users = [], tokens = [] } = config.api.auth ?? {};
       const hasUsers = users.length + tokens.length > 0;
       const facts = { advertised, tls, allowedPaths: allowedPaths ?? [], hasUsers };
       for (const line of [...banner, ...describeListeners(server, facts)]) write(line);
-      if (options.json) host.stdout.write(`${readyLine(server, advertised, sync)}\n`);
+      if (options.json)
+        host.stdout.write(`${readyLine(server, advertised, sync, options.znodeParent)}\n`);
       await stop.stopAsked;
     } finally {
-      await server.close();
+      await endCommands?.();
+      await restartable.stop();
     }
   } finally {
     await local?.close();
@@ -330,7 +342,10 @@ function suggestCommands(options: ServeOptions, program: string): string[] {
   return demoCommands(program, `--data ${shellWord(dir)}`, isReached);
 }
 
-function buildListeners(options: ServeOptions, config: GatewayConfig): Listeners {
+function buildListeners(
+  options: ServeOptions,
+  { gateways: config, rpcLimits: limits }: Config,
+): Listeners {
   const { port, rpcPort = 'off', zookeeperPort = 'off', httpPort } = options;
   const gateways = gatewaysOf(options, config);
   if (port !== undefined) {
@@ -338,7 +353,7 @@ function buildListeners(options: ServeOptions, config: GatewayConfig): Listeners
     const isThriftOff = isRpcOff || gatewayPort('thrift', options, config) === 'off';
     return {
       port,
-      ...(isRpcOff ? { rpc: false } : {}),
+      rpc: !isRpcOff && { limits },
       ...(options.zookeeperPort === 'off' ? { zookeeper: false } : {}),
       ...(httpPort === 'off' ? { http: false } : {}),
       thrift: !isThriftOff && { limits: config.limits },
@@ -351,7 +366,7 @@ function buildListeners(options: ServeOptions, config: GatewayConfig): Listeners
   }
   return {
     ...gateways,
-    ...(rpcPort === 'off' ? {} : { rpc: { port: rpcPort } }),
+    ...(rpcPort === 'off' ? {} : { rpc: { port: rpcPort, limits } }),
     ...(zookeeperPort === 'off' ? {} : { zookeeper: { port: zookeeperPort } }),
     ...(httpPort === 'off' ? {} : { http: { port: httpPort } }),
   };

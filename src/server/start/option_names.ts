@@ -12,6 +12,7 @@ const NAMES = Object.keys({
   port: true,
   rpc: true,
   zookeeper: true,
+  znodeParent: true,
   http: true,
   thrift: true,
   thrift2: true,

@@ -9,6 +9,8 @@ import type { Env, FileSystem } from '../../io/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { Connection } from '../../model/index.ts';
 import { AllowedPaths } from '../access/allowed_paths.ts';
+import type { ClusterFiles } from '../access/cluster_files.ts';
+import { checkZnodeParent } from '../zookeeper/index.ts';
 import { announce } from './announce.ts';
 import type { ProtocolServer } from '../net/protocol_server.ts';
 import { Fixtures } from '../admin/fixtures.ts';
@@ -46,20 +48,33 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
   return startServerWithin(createRequestMemory(options), options);
 }
 
+/** State that outlives a server whose store is served again. */
+export interface LastingState {
+  readonly fixtures?: Fixtures;
+  readonly files?: ClusterFiles | undefined;
+}
+
+export interface KillableServer extends RunningServer {
+  /** As `close`, but cuts the connections first, so that running requests get no response. */
+  kill(): Promise<void>;
+}
+
 /** As `startServer`, with a request memory that other listeners of the process share. */
 export async function startServerWithin(
   memory: RequestMemory,
   options: ServerOptions,
-): Promise<RunningServer> {
+  lasting: LastingState = {},
+): Promise<KillableServer> {
   const env = options.env ?? realEnv();
   const { slowRequestMs = 0 } = options;
   if (typeof slowRequestMs !== 'number' || !(slowRequestMs >= 0)) {
     throw new IllegalArgumentException('slowRequestMs must be a number of milliseconds, 0 or more');
   }
+  if (options.znodeParent !== undefined) checkZnodeParent(options.znodeParent);
   // Not with the machine's `env`: a store in memory would put its files on the disk.
   const own = options.env === undefined ? {} : { env };
   const connection = options.connection ?? (await open(undefined, own));
-  const server = new Server(connection, env, memory, options);
+  const server = new Server(connection, env, memory, options, lasting);
   try {
     await server.start();
   } catch (error) {
@@ -75,7 +90,7 @@ type NativeProtocols = Readonly<Record<'rpc' | 'zookeeper', ProtocolServer>>;
 const named = <T>(options: T | false | undefined): T | undefined =>
   options === false ? undefined : options;
 
-class Server implements RunningServer {
+class Server implements KillableServer {
   addresses: ServerAddresses = { rpc: null, zookeeper: null, http: null };
   readonly exposed: string[] = [];
   readonly connection: Connection;
@@ -84,6 +99,8 @@ class Server implements RunningServer {
   readonly #options: ServerOptions;
   readonly #place: ServerPlace;
   readonly #fixtures: Fixtures;
+  readonly #files: ClusterFiles | undefined;
+  readonly #sockets = new Set<Socket>();
   readonly #requests: RequestLog;
   readonly #listeners: Listener[] = [];
   readonly #protocols: ProtocolServer[] = [];
@@ -101,9 +118,16 @@ class Server implements RunningServer {
   #isAnnounced = false;
   #closing: Promise<void> | null = null;
 
-  constructor(connection: Connection, env: Env, memory: RequestMemory, options: ServerOptions) {
+  constructor(
+    connection: Connection,
+    env: Env,
+    memory: RequestMemory,
+    options: ServerOptions,
+    lasting: LastingState,
+  ) {
     this.connection = connection;
-    this.#fixtures = new Fixtures(connection);
+    this.#fixtures = lasting.fixtures ?? new Fixtures(connection);
+    this.#files = lasting.files;
     const store = connection instanceof StoreConnection ? connection.service : null;
     const logger = options.logger ?? store?.logger;
     this.#logger = logger;
@@ -122,6 +146,7 @@ class Server implements RunningServer {
       clusterId: uuidOf(store?.manifest.store.storeId ?? ''),
       advertised: options.advertise ?? null,
     });
+    if (options.znodeParent !== undefined) this.#place.znodeParent = options.znodeParent;
   }
 
   async start(): Promise<void> {
@@ -255,7 +280,16 @@ class Server implements RunningServer {
 
   /** Users guard a listener only if it speaks nothing but HTTP. */
   async #listen(options: ListenerOptions, isHttp = false): Promise<Listener> {
-    const listener = await Listener.start({ ...options, tls: this.#tls, logger: this.#logger });
+    const accept = (socket: Socket): void => {
+      this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
+      options.accept(socket);
+    };
+    const listener = await Listener.start({
+      ...options,
+      accept,
+      tls: this.#tls,
+      logger: this.#logger,
+    });
     const isGuarded = this.#tls?.requiresClientCertificate === true || (isHttp && this.#hasUsers);
     if (!listener.isLoopback && !isGuarded) this.exposed.push(listener.address);
     this.#listeners.push(listener);
@@ -297,6 +331,7 @@ class Server implements RunningServer {
         logger: this.#options.logger ?? connection.service.logger,
         limits: this.#rpcLimits(),
         paths: this.#paths,
+        files: this.#files,
         memory: this.#memory,
         requests: this.#requests,
       },
@@ -358,6 +393,13 @@ class Server implements RunningServer {
 
   reset(fixture?: string): Promise<void> {
     return this.#fixtures.reset(fixture);
+  }
+
+  async kill(): Promise<void> {
+    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close()));
+    for (const socket of this.#sockets) socket.destroy();
+    for (const protocol of this.#protocols) protocol.cut?.();
+    await this.close();
   }
 
   close(): Promise<void> {

@@ -35,6 +35,8 @@ export interface ServerOptions {
   readonly port?: number;
   readonly rpc?: (DoorOptions & { readonly limits?: Partial<RpcLimits> }) | false;
   readonly zookeeper?: DoorOptions | false;
+  /** The clients' `zookeeper.znode.parent`. Default `/hbase`. */
+  readonly znodeParent?: string;
   readonly http?:
     | false
     | (DoorOptions & {

@@ -31,7 +31,7 @@ export async function serve(
     ...SERVICES.map((make) => make(deps)),
     registryService(cluster),
     bootstrapNodeService(cluster),
-    ...masterServices(cluster),
+    ...masterServices(cluster, deps.files),
     adminService(cluster, deps),
     extensionService(deps, auth),
   ];

@@ -1,1 +1,2 @@
 export { ZooKeeperServer } from './zookeeper_server.ts';
+export { checkZnodeParent } from './znodes.ts';

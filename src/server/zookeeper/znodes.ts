@@ -1,6 +1,6 @@
 /**
  * The znodes that HBase's clients and tools read. Data of a node: byte 0xff, int32 length of
- * an id, the id, "PBUF", a message; without the head for namespaces.
+ * an id, the id, "PBUF", a message; without the head for namespaces. `/hbase` is the znode parent.
  *
  *     /hbase/hbaseid               ClusterId { 1 cluster_id }
  *     /hbase/master                Master { 1 master, 2 rpc_version, 3 info_port }
@@ -9,6 +9,7 @@
  *     /hbase/running               ClusterUp { 1 start_date }
  *     /hbase/backup-masters, /hbase/table/<table>, /hbase/namespace/<namespace>
  */
+import { IllegalArgumentException, shown } from '../../model/index.ts';
 import { EXTENSION_FIELD, EXTENSION_VERSION } from '../../wire/extension/index.ts';
 import {
   MessageWriter,
@@ -20,7 +21,6 @@ import {
 } from '../../wire/index.ts';
 import type { Cluster } from '../meta/index.ts';
 
-export const ROOT = '/hbase';
 const OPEN = 3;
 
 export interface Znode {
@@ -43,13 +43,29 @@ export function znodeAt(
   path: string,
   peer: { readonly localAddress: string },
 ): Znode | null {
-  if (path === '/') return folder(['hbase', 'zookeeper']);
-  if (path === '/zookeeper') return folder([]);
-  if (path !== ROOT && !path.startsWith(`${ROOT}/`)) return null;
-  const [, , top, name, ...rest] = path.split('/');
+  const parent = cluster.place.znodeParent;
+  if (path !== parent && !path.startsWith(`${parent}/`)) return outerNode(parent, path);
+  const [, top, name, ...rest] = path.slice(parent.length).split('/');
   if (rest.length > 0) return null;
   if (top === undefined) return folder(TOP_NAMES);
   return name === undefined ? topNode(cluster, top, peer) : lowerNode(cluster, top, name, peer);
+}
+
+/** Returns a node above the znode parent, or ZooKeeper's own; null for any other path. */
+function outerNode(parent: string, path: string): Znode | null {
+  const prefix = path === '/' ? path : `${path}/`;
+  const children = [parent, '/zookeeper']
+    .filter((known) => path !== '' && known.startsWith(prefix))
+    .map((known) => known.slice(prefix.length).split('/')[0]!);
+  return children.length > 0 || path === '/zookeeper' ? folder([...new Set(children)]) : null;
+}
+
+/** Throws IllegalArgumentException unless this is an absolute path below ZooKeeper's root. */
+export function checkZnodeParent(parent: string): void {
+  if (typeof parent === 'string' && /^(?:\/(?!\.\.?(?:\/|$))[^/\p{Cc}]+)+$/u.test(parent)) return;
+  throw new IllegalArgumentException(
+    `the znode parent must be a path such as /hbase, not ${shown(parent)}`,
+  );
 }
 
 const TOP_NAMES = [

@@ -219,3 +219,29 @@ describe('response bodies, as ZooKeeper 3.8 sends them', () => {
     );
   });
 });
+
+describe('a chosen znode parent', () => {
+  test('has the znodes, and can be reached from the root', async () => {
+    await using own = await startServer({ port: 0, znodeParent: '/apps/secure' });
+    const client = await FrameClient.open(own.addresses.zookeeper!);
+    client.socket.write(connectPacket(true));
+    await client.frame();
+    const children = async (path: string): Promise<string[] | number> => {
+      client.socket.write(request(1, 8, path));
+      const reply = await client.frame();
+      return reply.readInt32BE(12) || (reply.toString('latin1', 16).match(/[a-z-]+/g) ?? []);
+    };
+    expect(await children('/')).toEqual(['apps', 'zookeeper']);
+    expect(await children('/apps')).toEqual(['secure']);
+    expect(await children('/apps/secure/namespace')).toEqual(['default', 'hbase']);
+    for (const path of ['/hbase', '/app', '/apps/secure2']) expect(await children(path)).toBe(-101);
+    client.close();
+  });
+
+  test.each(['', '/', 'hbase', '/hbase/', '/a//b', '/a/..'])(
+    '%j is refused',
+    async (znodeParent) => {
+      await expect(startServer({ port: 0, znodeParent })).rejects.toThrow('znode parent');
+    },
+  );
+});

@@ -40,12 +40,23 @@ test.each([
   ['memstore_bytes = 5 hours', 'memstore_bytes must be a whole number'],
   ['memstore_bytes = 5', 'at least 1048576'],
   ['request_memory_bytes = much', 'request_memory_bytes must be a whole number'],
+  ['rpc_scanner_lease_ms = 0', 'rpc_scanner_lease_ms must be from 1'],
+  ['rpc_frame_bytes_max = 2g', 'to 2147483647'],
   ['salvage = yes', 'true or false'],
   ['memstore = 5', 'memstore'],
   ['memstore_byte = 2m', 'memstore_byte in /c; did you mean memstore_bytes?'],
   ['[main]\nsalvage = true', '/c:1: expected name = value (without [sections])'],
 ])('%j is refused', async (text, message) => {
   await expect(configOf(text)).rejects.toThrow(message);
+});
+
+test('RPC limits and table defaults come from every source', async () => {
+  const file = '{"rpc_calls_max": 5, "table_defaults": {"hbase.table.max.rowsize": "9"}}';
+  const config = await configOf(file, { CELLAR_RPC_FRAME_BYTES_MAX: '1m' }, [
+    'rpc_scanner_lease_ms=2s',
+  ]);
+  expect(config.rpcLimits).toEqual({ callsMax: 5, frameBytesMax: 1 << 20, scannerLeaseMs: 2000 });
+  expect(config.options).toEqual({ tableDefaults: { 'hbase.table.max.rowsize': '9' } });
 });
 
 test('serve hands its flags to open', async () => {

@@ -1,0 +1,77 @@
+/** The options of `cellar serve` with which a test kit stands in for a cluster and its outages. */
+import { InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
+import { Mutex, toError } from '../../io/index.ts';
+import { IllegalArgumentException, shown } from '../../model/index.ts';
+import type { ClusterFolders, MountedFs, RestartableServer } from '../../server/index.ts';
+import type { ServeHost } from '../runtime/host.ts';
+
+export interface TestFlags extends ClusterFolders {
+  readonly inputCommands?: boolean;
+}
+
+export function addTestFlags(serve: Command): void {
+  serve
+    .option('--input-commands', 'obey stop, kill and start on standard input: for tests of outages')
+    .option(
+      '--default-fs <URI=DIR>',
+      "bulk loads move files of the clients' fs.defaultFS out of DIR",
+      parseMount,
+    )
+    .option(
+      '--snapshot-dir <DIR>',
+      "also write the snapshots of HBase's clients there, as into hbase.rootdir",
+      parseFolder,
+    );
+}
+
+function parseMount(text: string): MountedFs {
+  const [, uri, dir] = /^([a-z][a-z\d+.-]*:\/\/[^/=]+)\/?=(.+)$/.exec(text) ?? [];
+  if (uri === undefined || dir === undefined)
+    throw new InvalidArgumentError('not scheme://name=DIR');
+  return { uri, dir };
+}
+
+function parseFolder(text: string): string {
+  if (text === '') throw new InvalidArgumentError('not a folder');
+  return text;
+}
+
+const COMMANDS = new Map<string, (server: RestartableServer) => Promise<unknown>>([
+  ['stop', (server) => server.stop()],
+  ['kill', (server) => server.kill()],
+  ['start', (server) => server.start()],
+  ['start-zookeeper', (server) => server.startZooKeeper()],
+]);
+
+/**
+ * Runs each line of standard input as a command, and reports its outcome in a line of standard
+ * output. Returns a function that ends this and waits for the commands.
+ */
+export function obeyInput(server: RestartableServer, host: ServeHost): () => Promise<void> {
+  const mutex = new Mutex();
+  const release = host.onInputLine?.((line) => {
+    const command = line.trim();
+    if (command === '') return;
+    void mutex.run(async () => {
+      const error = await runCommand(server, command).then(
+        () => null,
+        (cause: unknown) => toError(cause).message,
+      );
+      host.stdout.write(`${JSON.stringify({ command, error })}\n`);
+    });
+  });
+  return async () => {
+    release?.();
+    await mutex.settled();
+  };
+}
+
+async function runCommand(server: RestartableServer, command: string): Promise<void> {
+  const run = COMMANDS.get(command);
+  if (run === undefined) {
+    const known = [...COMMANDS.keys()].join(', ');
+    throw new IllegalArgumentException(`unknown command ${shown(command)}; give one of ${known}`);
+  }
+  await run(server);
+}

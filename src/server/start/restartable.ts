@@ -1,0 +1,83 @@
+/**
+ * A server that tests stop and start while its store stays open. Each start is a new server on the
+ * same ports: it has a new start code, and none of the earlier connections and scanners.
+ */
+import type { RequestMemory } from '../../budget/index.ts';
+import { StoreConnection } from '../../embedded/index.ts';
+import type { Env } from '../../io/index.ts';
+import type { Connection } from '../../model/index.ts';
+import { ClusterFiles } from '../access/cluster_files.ts';
+import type { ClusterFolders } from '../access/cluster_files.ts';
+import { Fixtures } from '../admin/fixtures.ts';
+import { parseHostPort } from '../net/place.ts';
+import { startServerWithin } from './server.ts';
+import type { KillableServer } from './server.ts';
+import type { RunningServer, ServerAddresses, ServerOptions } from './server_api.ts';
+
+type Options = ServerOptions & { readonly connection: Connection; readonly env: Env };
+
+/** Its methods must not run concurrently. Each may be repeated. */
+export class RestartableServer {
+  readonly #launch: (options: ServerOptions) => Promise<KillableServer>;
+  #options: ServerOptions;
+  #addresses: ServerAddresses | null = null;
+  #server: KillableServer | null = null;
+  #zooKeeper: RunningServer | null = null;
+
+  constructor(memory: RequestMemory, options: Options, folders: ClusterFolders = {}) {
+    const { connection, env } = options;
+    const isOwn = connection instanceof StoreConnection;
+    const files = isOwn ? new ClusterFiles(connection, env, folders) : undefined;
+    const lasting = { fixtures: new Fixtures(connection), files };
+    this.#launch = (given) => startServerWithin(memory, given, lasting);
+    this.#options = options;
+  }
+
+  /** Returns the server, after starting it if it is stopped. Throws as `startServer` does. */
+  async start(): Promise<RunningServer> {
+    if (this.#server !== null) return this.#server;
+    await this.stop();
+    this.#server = await this.#launch(this.#options);
+    this.#addresses = this.#server.addresses;
+    this.#options = withPorts(this.#options, this.#addresses);
+    return this.#server;
+  }
+
+  /** Lets running requests finish, and closes every port. */
+  async stop(): Promise<void> {
+    const running = this.#server ?? this.#zooKeeper;
+    this.#server = this.#zooKeeper = null;
+    await running?.close();
+  }
+
+  /** Closes every port. Running requests get no response, but may still take effect. */
+  async kill(): Promise<void> {
+    await this.#server?.kill();
+    await this.stop();
+  }
+
+  /** Lets ZooKeeper answer while the server is stopped, as it does when HBase is down. */
+  async startZooKeeper(): Promise<void> {
+    const { zookeeper = null, rpc = null } = this.#addresses ?? {};
+    if ((this.#server ?? this.#zooKeeper) !== null || zookeeper === null) return;
+    const options = { ...this.#options };
+    delete options.thrift2;
+    delete options.rest;
+    this.#zooKeeper = await this.#launch({ ...options, rpc: false, http: false, thrift: false });
+    this.#zooKeeper.advertise(options.advertise ?? parseHostPort(rpc ?? ''));
+  }
+}
+
+const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(':') + 1));
+
+/** Returns the options with the ports that the listeners got. */
+function withPorts(options: ServerOptions, addresses: ServerAddresses): ServerOptions {
+  const fixed: Record<string, unknown> = {};
+  for (const name of Object.keys(addresses) as (keyof ServerAddresses)[]) {
+    const address = addresses[name] ?? null;
+    if (address !== null) fixed[name] = { ...options[name], port: portOf(address) };
+  }
+  const shared = addresses.rpc ?? addresses.zookeeper ?? addresses.http ?? addresses.thrift;
+  if (options.port === 0 && shared !== undefined) fixed['port'] = portOf(shared);
+  return { ...options, ...fixed };
+}

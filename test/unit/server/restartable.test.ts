@@ -1,0 +1,114 @@
+/** Stops and starts of a server whose store stays open, and the folders that stand in for HDFS. */
+import { readFileSync } from 'node:fs';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { RequestMemory } from '../../../src/budget/index.ts';
+import { open } from '../../../src/embedded/index.ts';
+import { memoryEnv } from '../../../src/io/index.ts';
+import { RestartableServer } from '../../../src/server/index.ts';
+import { FrameClient } from './rpc/frame_client.ts';
+import { getRequest, message, nested, region } from './rpc/messages.ts';
+
+async function serve(listeners: object = { port: 0 }) {
+  const env = memoryEnv();
+  const connection = await open();
+  await connection.admin.createTable({ name: 't', families: ['f'] });
+  const folders = { defaultFs: { uri: 'test://one', dir: '/disk' }, snapshotDir: '/root' };
+  const server = new RestartableServer(
+    new RequestMemory(1 << 26),
+    { connection, env, ...listeners },
+    folders,
+  );
+  onTestFinished(() => server.kill().then(() => connection.close()));
+  const first = await server.start();
+  const { name } = (await connection.regions('t'))[0]!;
+  return { fs: env.fs, connection, server, first, name, rpc: first.addresses.rpc! };
+}
+
+const snapshot = (name: string): Uint8Array =>
+  message((w) =>
+    nested(w, 1, (description) => {
+      description.string(1, name);
+      description.string(2, 't');
+    }),
+  );
+
+test.each([
+  { port: 0 },
+  { port: 0, thrift: { port: 0 }, rest: { port: 0 } },
+  { rpc: { port: 0 }, zookeeper: { port: 0 }, http: { port: 0 }, thrift2: { port: 0 } },
+])('%j comes back with its ports and fixtures', async (listeners) => {
+  const { connection, server, first, name, rpc } = await serve(listeners);
+  const get = async () =>
+    (await FrameClient.connect(rpc)).call('Get', getRequest(name, { row: 'r' }));
+  await first.keepFixture('empty');
+  await connection.table('t').put('r', { 'f:q': 'v' });
+  await server.stop();
+  await server.stop();
+  await server.startZooKeeper();
+  (await FrameClient.open(first.addresses.zookeeper!)).close();
+  await expect(get()).rejects.toThrow();
+  const second = await server.start();
+  expect(await server.start()).toBe(second);
+  expect(second.addresses).toEqual(first.addresses);
+  expect((await get()).cells.length).toBeGreaterThan(0);
+  await second.reset('empty');
+  expect(await connection.table('t').count()).toBe(0);
+});
+
+test.each([
+  ['stop', 'answered'],
+  ['kill', 'cut'],
+] as const)('at a %s, a running call is %s', async (command, wanted) => {
+  const { connection, server, rpc } = await serve();
+  const master = await FrameClient.connect(rpc, { service: 'MasterService' });
+  let ended: Promise<void> | undefined;
+  vi.spyOn(connection.service.snapshots, 'delete').mockImplementation(async () => {
+    ended = server[command]();
+    await new Promise((resolve) => setImmediate(resolve));
+  });
+  expect(
+    await master.call('DeleteSnapshot', snapshot('s')).then(
+      () => 'answered',
+      () => 'cut',
+    ),
+  ).toBe(wanted);
+  master.close();
+  await ended;
+});
+
+test('a bulk load moves files of the default file system, and cannot leave it', async () => {
+  const { fs, name, rpc } = await serve();
+  const hfile = readFileSync(new URL('../../support/golden/hfile/minimal.hfile', import.meta.url));
+  await fs.ensureFolder('/disk');
+  for (const path of ['/disk/a', '/disk/b', '/outside'])
+    await (await fs.open(path, 'create')).write(hfile, 0);
+  const client = await FrameClient.connect(rpc);
+  const load = (path: string) =>
+    client.call(
+      'BulkLoadHFile',
+      message((w) => {
+        region(w, name);
+        nested(w, 2, (pair) => {
+          pair.string(1, 'f');
+          pair.string(2, path);
+        });
+      }),
+    );
+  for (const path of ['test://one/../outside', '/outside', 'test://one2/a']) {
+    await expect(load(path), path).rejects.toThrow();
+  }
+  for (const path of ['test://one/a', '/b', 'file:/outside']) await load(path);
+  expect(await fs.list('/disk')).toEqual([]);
+  expect(await fs.stat('/outside')).not.toBeNull();
+});
+
+test('snapshots appear in the root directory, and only those are removed from it', async () => {
+  const { fs, rpc } = await serve();
+  await fs.ensureFolder('/root/.hbase-snapshot/foreign/content');
+  const master = await FrameClient.connect(rpc, { service: 'MasterService' });
+  for (const name of ['own', 'foreign']) await master.call('Snapshot', snapshot(name));
+  await expect.poll(() => fs.stat('/root/.hbase-snapshot/own/data.manifest')).not.toBeNull();
+  for (const name of ['own', 'foreign']) await master.call('DeleteSnapshot', snapshot(name));
+  expect(await fs.stat('/root/.hbase-snapshot/own')).toBeNull();
+  expect(await fs.list('/root/.hbase-snapshot/foreign')).toEqual(['content']);
+});
