@@ -34,6 +34,9 @@
   <build>
     <resources>
       <resource>
+        <directory>src/main/resources</directory>
+      </resource>
+      <resource>
         <directory>../../../build/server</directory>
         <targetPath>io/cellardb/testing/server</targetPath>
       </resource>

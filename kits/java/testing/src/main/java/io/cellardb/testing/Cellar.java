@@ -1,7 +1,14 @@
 package io.cellardb.testing;
 
+import io.cellardb.testing.internal.PrivateDisk;
+import io.cellardb.testing.internal.ServerSettings;
+import io.cellardb.testing.internal.TestFolders;
+import java.io.File;
 import java.io.IOException;
 import java.net.URLEncoder;
+import java.nio.file.Files;
+import java.util.Collections;
+import java.util.List;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hbase.HBaseConfiguration;
 import org.apache.hadoop.hbase.client.Connection;
@@ -12,31 +19,49 @@ public final class Cellar implements AutoCloseable {
   /** The server's own reset to nothing would also remove the fixtures that later tests need. */
   private static final String EMPTY = "cellar-empty";
 
-  private final CellarServer server;
   private final Configuration conf;
+  private final File folder;
+  private PrivateDisk disk;
+  private CellarServer server;
   private Connection connection;
   private boolean isClosed;
 
-  private Cellar(CellarServer server) throws IOException {
-    this.server = server;
-    conf = server.configure(HBaseConfiguration.create());
-    keepFixture(EMPTY);
+  private Cellar(Configuration conf) throws IOException {
+    this.conf = conf;
+    folder = Files.createTempDirectory("cellar-test-").toFile();
   }
 
   /**
-   * Starts a server on a free port.
+   * Starts a server on a free port, with the server settings of hbase-site.xml.
    *
    * @param arguments further options of {@code cellar serve}
    * @throws IOException with the server's output, if it does not start
    */
   public static Cellar start(String... arguments) throws IOException {
-    CellarServer server = CellarServer.start(arguments);
+    Cellar cellar = new Cellar(HBaseConfiguration.create());
     try {
-      return new Cellar(server);
+      cellar.launch(arguments);
+      return cellar;
     } catch (IOException | RuntimeException | Error e) {
-      server.close();
+      cellar.close();
       throw e;
     }
+  }
+
+  private synchronized void launch(String[] further) throws IOException {
+    disk = TestFolders.startDisk(conf, folder);
+    ServerSettings settings = new ServerSettings(conf);
+    settings.warnOfIgnored();
+    List<String> arguments = settings.arguments();
+    Collections.addAll(arguments, further);
+    server = CellarServer.start(arguments.toArray(new String[0]));
+    server.configure(conf);
+    keepFixture(EMPTY);
+  }
+
+  /** Returns the means to stop, kill and start HBase while the store is kept. */
+  public HBaseControl hbase() {
+    return server.hbase();
   }
 
   /** Returns the server, for its addresses and output. */
@@ -44,7 +69,10 @@ public final class Cellar implements AutoCloseable {
     return server;
   }
 
-  /** Returns the clients' configuration. Changes apply to connections that are opened later. */
+  /**
+   * Returns the clients' configuration, whose default file system is a private one. Changes apply
+   * to connections that are opened later.
+   */
   public Configuration configuration() {
     return conf;
   }
@@ -70,8 +98,12 @@ public final class Cellar implements AutoCloseable {
     reset(EMPTY);
   }
 
-  /** Returns the store to a fixture. Throws, and changes nothing, if there is no such fixture. */
+  /**
+   * Ends an outage, and returns the store to a fixture. Throws, and changes no data, if there is no
+   * such fixture.
+   */
   public synchronized void reset(String fixture) throws IOException {
+    hbase().start();
     server.post("/api/admin/reset?fixture=" + URLEncoder.encode(fixture, "UTF-8"));
     // Tables come back in new regions, and a stale location would cost a retry and a pause.
     if (connection != null && !connection.isClosed()) {
@@ -79,7 +111,10 @@ public final class Cellar implements AutoCloseable {
     }
   }
 
-  /** Closes the connection and stops the server. A second call does nothing. */
+  /**
+   * Closes the connection, stops the server and deletes the private file system. A second call does
+   * nothing.
+   */
   @Override
   public synchronized void close() throws IOException {
     isClosed = true;
@@ -87,6 +122,11 @@ public final class Cellar implements AutoCloseable {
       if (connection != null) {
         connection.close();
       }
+    } finally {
+      if (disk != null) {
+        disk.close();
+      }
+      TestFolders.delete(folder);
     }
   }
 }

@@ -2,12 +2,14 @@ package io.cellardb.testing;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.cellardb.testing.internal.Quorums;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
 import java.net.Proxy;
 import java.net.URI;
 import java.util.Arrays;
+import java.util.Optional;
 import java.util.Scanner;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -16,12 +18,13 @@ import org.apache.hadoop.conf.Configuration;
 /** A server with an empty store in memory, and its addresses. {@link Cellar} adds a client. */
 public final class CellarServer implements AutoCloseable {
   private static final int REQUEST_MS_MAX = 120_000;
-  private static final String CLIENT_QUORUM_KEY = "hbase.client.zookeeper.quorum";
 
   private final ServerProcess process;
+  private final HBaseControl hbase;
 
   private CellarServer(ServerProcess process) {
     this.process = process;
+    hbase = new HBaseControl(process);
   }
 
   /**
@@ -41,14 +44,27 @@ public final class CellarServer implements AutoCloseable {
    * @throws IllegalArgumentException if the server has no such listener
    */
   public String address(String listener) {
+    return readField(listener)
+        .orElseThrow(
+            () ->
+                new IllegalArgumentException(
+                    "Cellar has no listener "
+                        + listener
+                        + "; start it with --"
+                        + listener
+                        + "-port 0"));
+  }
+
+  private Optional<String> readField(String name) {
     Matcher field =
-        Pattern.compile("\"" + Pattern.quote(listener) + "\":\"([^\"]+)\"")
+        Pattern.compile("\"" + Pattern.quote(name) + "\":\"([^\"]+)\"")
             .matcher(process.readyLine());
-    if (!field.find()) {
-      throw new IllegalArgumentException(
-          "Cellar has no listener " + listener + "; start it with --" + listener + "-port 0");
-    }
-    return field.group(1);
+    return field.find() ? Optional.of(field.group(1)) : Optional.empty();
+  }
+
+  /** Returns the means to stop, kill and start HBase while the store is kept. */
+  public HBaseControl hbase() {
+    return hbase;
   }
 
   /** Returns the port at which HBase's clients find ZooKeeper. */
@@ -60,14 +76,8 @@ public final class CellarServer implements AutoCloseable {
   /** Points the configuration at this server, whichever registry it uses, and returns it. */
   public Configuration configure(Configuration conf) {
     String zooKeeper = address("zookeeper");
-    conf.set("hbase.zookeeper.quorum", zooKeeper.substring(0, zooKeeper.lastIndexOf(':')));
-    conf.setInt("hbase.zookeeper.property.clientPort", zooKeeperPort());
-    conf.set("zookeeper.znode.parent", "/hbase");
-    // Clients prefer this quorum, and a hbase-site.xml may point it at a real cluster. If it were
-    // only unset, HBaseConfiguration.create(conf) would read it from that file again.
-    if (conf.get(CLIENT_QUORUM_KEY) != null) {
-      conf.set(CLIENT_QUORUM_KEY, zooKeeper);
-    }
+    Quorums.point(conf, zooKeeper.substring(0, zooKeeper.lastIndexOf(':')), zooKeeperPort());
+    conf.set("zookeeper.znode.parent", readField("znodeParent").orElse("/hbase"));
     conf.set("hbase.masters", address("rpc"));
     conf.set("hbase.client.bootstrap.servers", address("rpc"));
     return conf;
@@ -83,6 +93,9 @@ public final class CellarServer implements AutoCloseable {
     // Another server may have the port by now, and a reset would destroy its content.
     if (!process.isRunning()) {
       throw new IOException("cannot POST " + path + ": Cellar has ended; its output:\n" + output());
+    }
+    if (!hbase.isRunning()) {
+      throw new IOException("cannot POST " + path + ": HBase is stopped; call hbase().start()");
     }
     HttpURLConnection request =
         (HttpURLConnection)

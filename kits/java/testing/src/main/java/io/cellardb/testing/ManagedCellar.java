@@ -53,6 +53,11 @@ public abstract class ManagedCellar {
     return get().connection();
   }
 
+  /** See {@link Cellar#hbase}. */
+  public HBaseControl hbase() {
+    return get().hbase();
+  }
+
   /** See {@link Cellar#keepFixture}. */
   public void keepFixture(String name) throws IOException {
     get().keepFixture(name);

@@ -3,6 +3,7 @@ package io.cellardb.testing;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
+import io.cellardb.testing.internal.TestLog;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -12,7 +13,10 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.regex.Pattern;
 
 /**
  * A process of {@code cellar serve}. It stops when its standard input ends, so it also ends with a
@@ -26,9 +30,18 @@ final class ServerProcess {
   /** Starts the line with which Cellar refuses to start. Any other source would refuse too. */
   private static final String OWN_ERROR = "\n{\"error\":";
 
+  /** A log line of level warn or above. Slow requests are left out: a test machine has many. */
+  private static final Pattern WARNING =
+      Pattern.compile("^\\{\"level\":[456]0,(?!.*\"msg\":\"slow request\")");
+
   private final Process process;
   private final Deque<String> output = new ArrayDeque<>();
   private final CountDownLatch readyOrEnded = new CountDownLatch(1);
+  private final BlockingQueue<String> outcomes = new LinkedBlockingQueue<>();
+
+  /** Above one only after a caller was interrupted, or gave up, before its outcome arrived. */
+  private int outcomesDue;
+
   private volatile String readyLine;
 
   /** Starts the first source that runs here. The exception has the output of every attempt. */
@@ -37,7 +50,9 @@ final class ServerProcess {
     for (ServerCommands.Source source : ServerCommands.sources()) {
       try {
         List<String> command = new ArrayList<>(source.prepare());
-        command.addAll(Arrays.asList("serve", "--json", "--stop-with-input", "--port", "0"));
+        command.addAll(
+            Arrays.asList(
+                "serve", "--json", "--stop-with-input", "--input-commands", "--port", "0"));
         command.addAll(arguments);
         return new ServerProcess(command);
       } catch (InterruptedIOException e) {
@@ -61,6 +76,8 @@ final class ServerProcess {
     // These describe the developer's own store, which tests must not open or reset.
     builder.environment().remove("CELLAR_DATA");
     builder.environment().remove("CELLAR_CONFIG");
+    // A variable ranks below every option, so each way to accept coprocessors overrides it.
+    builder.environment().putIfAbsent("CELLAR_ACCEPT_COPROCESSORS", "false");
     process = builder.start();
     Thread reader = new Thread(this::readOutput, "cellar-output");
     reader.setDaemon(true);
@@ -95,6 +112,8 @@ final class ServerProcess {
         if (readyLine == null && line.startsWith("{\"ready\":true")) {
           readyLine = line;
           readyOrEnded.countDown();
+        } else if (line.startsWith("{\"command\":")) {
+          outcomes.add(line);
         } else {
           record(line);
         }
@@ -102,16 +121,49 @@ final class ServerProcess {
     } catch (IOException e) {
       record("cannot read the rest of the output: " + e);
     } finally {
+      outcomes.add("it has ended");
       readyOrEnded.countDown();
     }
   }
 
   private void record(String line) {
+    if (WARNING.matcher(line).find()) {
+      TestLog.warn(line);
+    }
     synchronized (output) {
       if (output.size() == OUTPUT_LINES_MAX) {
         output.removeFirst();
       }
       output.addLast(line);
+    }
+  }
+
+  /** Sends one of the server's input commands and waits for it. Throws if it fails. */
+  synchronized void command(String command) throws IOException {
+    String outcome = "it has ended";
+    if (isRunning()) {
+      process.getOutputStream().write((command + "\n").getBytes(UTF_8));
+      process.getOutputStream().flush();
+      for (outcomesDue++; outcomesDue > 0; outcomesDue--) {
+        outcome = awaitOutcome(command);
+      }
+    }
+    if (!outcome.endsWith("\"error\":null}")) {
+      throw new IOException(
+          "cannot " + command + " Cellar: " + outcome + "; its output:\n" + output());
+    }
+  }
+
+  private String awaitOutcome(String command) throws IOException {
+    try {
+      String outcome = outcomes.poll(START_SECONDS_MAX, SECONDS);
+      if (outcome == null) {
+        throw new IOException("Cellar did not " + command + " in time; its output:\n" + output());
+      }
+      return outcome;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("interrupted while waiting for Cellar to " + command);
     }
   }
 

@@ -12,6 +12,7 @@ import org.apache.hadoop.hbase.ClusterMetrics;
 import org.apache.hadoop.hbase.HBaseTestingUtility;
 import org.apache.hadoop.hbase.MiniHBaseCluster;
 import org.apache.hadoop.hbase.ServerName;
+import org.apache.hadoop.hbase.StartMiniClusterOption;
 import org.apache.hadoop.hbase.client.RegionInfo;
 import org.apache.hadoop.hbase.regionserver.OnlineRegions;
 import org.apache.hadoop.hbase.regionserver.Region;
@@ -21,9 +22,16 @@ import org.apache.hadoop.hbase.testing.TestingHBaseClusterOption;
 /** The implementation of {@link TestingHBaseCluster}. */
 public final class CellarTestingCluster implements TestingHBaseCluster {
   private final HBaseTestingUtility utility;
+  private final StartMiniClusterOption shape;
 
   public CellarTestingCluster(TestingHBaseClusterOption option) {
     utility = new HBaseTestingUtility(option.conf());
+    shape =
+        StartMiniClusterOption.builder()
+            .numRegionServers(option.getNumRegionServers())
+            .createRootDir(option.isCreateRootDir())
+            .createWALDir(option.isCreateWALDir())
+            .build();
   }
 
   @Override
@@ -34,7 +42,7 @@ public final class CellarTestingCluster implements TestingHBaseCluster {
   @Override
   public void start() throws Exception {
     require(!isClusterRunning(), "cannot start the cluster: it is running");
-    utility.startMiniCluster();
+    utility.startMiniCluster(shape);
   }
 
   @Override
@@ -51,7 +59,7 @@ public final class CellarTestingCluster implements TestingHBaseCluster {
   @Override
   public void startHBaseCluster() throws Exception {
     require(isClusterRunning(), "cannot start HBase alone: call start() first");
-    utility.startMiniHBaseCluster();
+    utility.startMiniHBaseCluster(shape);
   }
 
   @Override
@@ -98,18 +106,19 @@ public final class CellarTestingCluster implements TestingHBaseCluster {
   }
 
   @Override
-  public void startRegionServer() {
-    throw Unsupported.internals("startRegionServer");
+  public void startRegionServer() throws IOException {
+    runningCluster().startRegionServer();
   }
 
   @Override
-  public void startRegionServer(String host, int port) {
-    throw Unsupported.internals("startRegionServer");
+  public void startRegionServer(String host, int port) throws IOException {
+    runningCluster().startRegionServer();
   }
 
   @Override
-  public CompletableFuture<Void> stopRegionServer(ServerName server) {
-    throw Unsupported.internals("stopRegionServer");
+  public CompletableFuture<Void> stopRegionServer(ServerName server) throws IOException {
+    runningCluster().stopRegionServer(server);
+    return CompletableFuture.completedFuture(null);
   }
 
   @Override
@@ -122,10 +131,17 @@ public final class CellarTestingCluster implements TestingHBaseCluster {
     throw Unsupported.internals("getOnlineRegionsInterface");
   }
 
+  private MiniHBaseCluster runningCluster() {
+    require(isHBaseClusterRunning(), "cannot start or stop a region server: HBase is not running");
+    return utility.getHBaseCluster();
+  }
+
   private Optional<ClusterMetrics> readMetrics() {
     MiniHBaseCluster cluster = utility.getHBaseCluster();
     try {
-      return cluster == null ? Optional.empty() : Optional.of(cluster.getClusterMetrics());
+      return cluster == null || cluster.getNumLiveRegionServers() == 0
+          ? Optional.empty()
+          : Optional.of(cluster.getClusterMetrics());
     } catch (IOException e) {
       throw new UncheckedIOException("cannot read the cluster's servers", e);
     }

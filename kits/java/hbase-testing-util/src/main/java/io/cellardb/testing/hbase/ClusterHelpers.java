@@ -1,14 +1,12 @@
 package io.cellardb.testing.hbase;
 
-import java.io.File;
+import io.cellardb.testing.CellarServer;
+import io.cellardb.testing.internal.Quorums;
+import io.cellardb.testing.internal.ServerSettings;
 import java.io.IOException;
-import java.util.Arrays;
 import java.util.List;
 import org.apache.hadoop.conf.Configuration;
-import org.apache.hadoop.fs.FileSystem;
-import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.hbase.HBaseCluster;
-import org.apache.hadoop.hbase.HBaseZKTestingUtility;
 import org.apache.hadoop.hbase.HConstants;
 import org.apache.hadoop.hbase.MiniHBaseCluster;
 import org.apache.hadoop.hbase.StartMiniClusterOption;
@@ -17,124 +15,206 @@ import org.apache.hadoop.hbase.client.Admin;
 import org.apache.hadoop.hbase.client.Connection;
 import org.apache.hadoop.hbase.client.ConnectionFactory;
 import org.apache.hadoop.hbase.client.HBaseAdmin;
+import org.apache.hadoop.hbase.zookeeper.MiniZooKeeperCluster;
 
 /** The methods of HBaseTestingUtility that start, stop and reach the cluster. */
-public abstract class ClusterHelpers extends HBaseZKTestingUtility {
-  private static final String[] COPROCESSOR_KEYS = {
-    "hbase.coprocessor.region.classes",
-    "hbase.coprocessor.user.region.classes",
-    "hbase.coprocessor.master.classes",
-    "hbase.coprocessor.regionserver.classes",
-    "hbase.coprocessor.wal.classes"
-  };
-  private static final List<String> BUILT_IN_ENDPOINTS =
-      Arrays.asList(
-          "org.apache.hadoop.hbase.coprocessor.MultiRowMutationEndpoint",
-          "org.apache.hadoop.hbase.coprocessor.AggregateImplementation");
+public abstract class ClusterHelpers extends FileHelpers {
+  private static final String LOOPBACK = "127.0.0.1";
+
+  /** The server while ZooKeeper is a real one. Otherwise the ZooKeeper has the server. */
+  private ClusterProcess separateProcess;
 
   private volatile MiniHBaseCluster cluster;
   private Connection connection;
 
-  ClusterHelpers(Configuration conf) {
-    super(conf);
+  ClusterHelpers(Configuration given) {
+    super(given);
+    // The hbase-site.xml of HBase's test jar does this, unless the project's own hides it.
+    if (conf.getResource("hbase-site.xml") == null) {
+      conf.setIfUnset(ServerSettings.SANITY_CHECKS, "false");
+    }
   }
 
   public MiniHBaseCluster startMiniCluster() throws Exception {
-    return startMiniCluster(StartMiniClusterOption.builder().build());
+    return startMiniCluster(1);
   }
 
   public MiniHBaseCluster startMiniCluster(boolean createWalDir) throws Exception {
-    return startMiniCluster();
+    return startMiniCluster(1, false, createWalDir);
   }
 
   public MiniHBaseCluster startMiniCluster(int workers) throws Exception {
-    return startMiniCluster();
+    return startMiniCluster(workers, false);
   }
 
   public MiniHBaseCluster startMiniCluster(int workers, boolean createRootDir) throws Exception {
-    return startMiniCluster();
+    return startMiniCluster(workers, createRootDir, false);
   }
 
   public MiniHBaseCluster startMiniCluster(int workers, boolean createRootDir, boolean createWalDir)
       throws Exception {
-    return startMiniCluster();
+    return startMiniCluster(
+        withServers(workers).createRootDir(createRootDir).createWALDir(createWalDir).build());
   }
 
   public MiniHBaseCluster startMiniCluster(int masters, int workers) throws Exception {
-    return startMiniCluster();
+    return startMiniCluster(workers);
   }
 
   public MiniHBaseCluster startMiniCluster(int masters, int workers, boolean createRootDir)
       throws Exception {
-    return startMiniCluster();
+    return startMiniCluster(workers, createRootDir);
   }
 
   public MiniHBaseCluster startMiniCluster(int masters, int workers, String[] dataNodeHosts)
       throws Exception {
-    return startMiniCluster();
+    return startMiniCluster(workers);
   }
 
   public MiniHBaseCluster startMiniCluster(int masters, int regionServers, int dataNodes)
       throws Exception {
-    return startMiniCluster();
+    return startMiniCluster(regionServers);
   }
 
-  /** Starts one server whatever the option's counts are. See {@link #startMiniHBaseCluster()}. */
-  public MiniHBaseCluster startMiniCluster(StartMiniClusterOption option) throws Exception {
-    return startMiniHBaseCluster();
+  /** Starts a private file system, ZooKeeper and HBase, as far as they do not run. */
+  public synchronized MiniHBaseCluster startMiniCluster(StartMiniClusterOption option)
+      throws Exception {
+    checkStart();
+    startMiniDFSCluster(option.getNumDataNodes());
+    return startMiniHBaseCluster(option);
   }
 
-  public MiniHBaseCluster startMiniHBaseCluster(StartMiniClusterOption option)
-      throws IOException, InterruptedException {
-    return startMiniHBaseCluster();
+  public MiniHBaseCluster startMiniHBaseCluster() throws IOException, InterruptedException {
+    return startMiniHBaseCluster(1, 1);
   }
 
   public MiniHBaseCluster startMiniHBaseCluster(int masters, int regionServers)
       throws IOException, InterruptedException {
-    return startMiniHBaseCluster();
+    return startMiniHBaseCluster(withServers(regionServers).build());
   }
 
   /**
-   * Starts an empty server, and points the configuration at it.
+   * Starts one server whatever the option's counts are, and points the configuration at it. It has
+   * the rows of the last start, unless the root directory is a new one.
    *
    * @throws IllegalStateException if a cluster is running
    * @throws UnsupportedOperationException if the configuration names a coprocessor
    * @throws IOException with the server's output, if it does not start
    */
-  public synchronized MiniHBaseCluster startMiniHBaseCluster()
+  public synchronized MiniHBaseCluster startMiniHBaseCluster(StartMiniClusterOption option)
       throws IOException, InterruptedException {
+    checkStart();
+    createRootDir(option.isCreateRootDir());
+    if (option.isCreateWALDir()) {
+      createWALRootDir();
+    }
+    restartHBaseCluster(option);
+    return cluster;
+  }
+
+  public void restartHBaseCluster(int regionServers) throws IOException, InterruptedException {
+    restartHBaseCluster(withServers(regionServers).build());
+  }
+
+  /** The server keeps its port, whichever are given. */
+  public void restartHBaseCluster(int regionServers, List<Integer> ports)
+      throws IOException, InterruptedException {
+    restartHBaseCluster(regionServers);
+  }
+
+  /** Starts HBase on the current root directory, after stopping it if it runs. */
+  public synchronized void restartHBaseCluster(StartMiniClusterOption option)
+      throws IOException, InterruptedException {
+    refuseCoprocessors();
+    shutdownMiniHBaseCluster();
+    MiniZooKeeperCluster zooKeeper = ensureZooKeeper();
+    ClusterProcess process = processFor(zooKeeper);
+    CellarServer server = process.startHBase(conf);
+    cluster =
+        new MiniHBaseCluster(
+            conf, new RegionServers(process, server.hbase(), option.getNumRegionServers()));
+    String quorum = conf.get(HConstants.ZOOKEEPER_QUORUM, LOOPBACK);
+    server.configure(conf);
+    if (process == separateProcess) {
+      int port = zooKeeper.getClientPort();
+      conf.set(HConstants.ZOOKEEPER_QUORUM, quorum);
+      Quorums.point(conf, LOOPBACK, port);
+      ZnodeCopier.copy(
+          server.address("zookeeper"),
+          LOOPBACK + ":" + port,
+          conf.get(HConstants.ZOOKEEPER_ZNODE_PARENT));
+    }
+  }
+
+  private static StartMiniClusterOption.Builder withServers(int count) {
+    return StartMiniClusterOption.builder().numRegionServers(count);
+  }
+
+  private void checkStart() {
     if (cluster != null && cluster.getNumLiveRegionServers() > 0) {
       throw new IllegalStateException("A mini-cluster is already running");
     }
     refuseCoprocessors();
-    closeConnection();
-    cluster = new MiniHBaseCluster(conf, ensureServer());
-    // Bulk loads stage their files here, and the default is a folder of HDFS.
-    conf.set("hbase.fs.tmp.dir", getDataTestDirOnTestFS("hbase-staging").toString());
-    return cluster;
   }
 
   /** A test that relies on an observer must not pass, or fail obscurely, without it. */
   private void refuseCoprocessors() {
-    for (String key : COPROCESSOR_KEYS) {
-      for (String name : conf.getTrimmedStrings(key)) {
-        if (!BUILT_IN_ENDPOINTS.contains(name)) {
-          throw Unsupported.internals("The coprocessor " + name + " in " + key);
-        }
-      }
+    List<String> named = ServerSettings.findCoprocessors(conf);
+    if (!named.isEmpty() && !ServerSettings.acceptsCoprocessors(conf)) {
+      throw Unsupported.because(
+          "The coprocessor " + named.get(0),
+          "the server runs no Java",
+          "to go on without it, set " + ServerSettings.ACCEPT_COPROCESSORS + " to true");
     }
   }
 
-  public void shutdownMiniCluster() throws IOException {
+  private MiniZooKeeperCluster ensureZooKeeper() throws IOException, InterruptedException {
+    try {
+      return getZkCluster() == null ? startMiniZKCluster() : getZkCluster();
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      throw e;
+    } catch (Exception e) {
+      throw new IOException("cannot start ZooKeeper", e);
+    }
+  }
+
+  private ClusterProcess processFor(MiniZooKeeperCluster zooKeeper) throws IOException {
+    if (zooKeeper.getClientPort() < 0) {
+      throw new IOException("cannot start HBase: its MiniZooKeeperCluster is not running");
+    }
+    // The compiler sees the kit's class, which is always an Owner. HBase's own class is none.
+    Object either = zooKeeper;
+    if (either instanceof ClusterProcess.Owner) {
+      return ((ClusterProcess.Owner) either).cellarProcess();
+    }
+    if (separateProcess == null) {
+      separateProcess = new ClusterProcess(0);
+    }
+    return separateProcess;
+  }
+
+  /** Stops everything that this utility has started, and discards the rows and files. */
+  public synchronized void shutdownMiniCluster() throws IOException {
     try {
       shutdownMiniHBaseCluster();
     } finally {
       shutdownMiniZKCluster();
+      shutdownMiniDFSCluster();
       cleanupTestDir();
     }
   }
 
-  /** Stops the server, which discards the store. The next start uses the same port. */
+  /** Also ends the server, and with it the rows. */
+  @Override
+  public synchronized void shutdownMiniZKCluster() throws IOException {
+    if (separateProcess != null) {
+      separateProcess.close();
+      separateProcess = null;
+    }
+    super.shutdownMiniZKCluster();
+  }
+
+  /** Stops HBase. ZooKeeper goes on, and the next start has the same rows and port. */
   public synchronized void shutdownMiniHBaseCluster() throws IOException {
     MiniHBaseCluster stopped = cluster;
     cluster = null;
@@ -147,7 +227,11 @@ public abstract class ClusterHelpers extends HBaseZKTestingUtility {
     }
   }
 
-  public void killMiniHBaseCluster() throws IOException {
+  /** As {@link #shutdownMiniHBaseCluster}, but running requests get no response. */
+  public synchronized void killMiniHBaseCluster() throws IOException {
+    if (cluster != null) {
+      cluster.killAll();
+    }
     shutdownMiniHBaseCluster();
   }
 
@@ -215,39 +299,6 @@ public abstract class ClusterHelpers extends HBaseZKTestingUtility {
 
   public void compact(TableName table, boolean major) throws IOException {
     runningCluster().compact(table, major);
-  }
-
-  /** Returns the local file system. */
-  public FileSystem getTestFileSystem() throws IOException {
-    return FileSystem.getLocal(conf);
-  }
-
-  public Path getDataTestDirOnTestFS() throws IOException {
-    return new Path(new File(getDataTestDir("fs").toString()).toURI());
-  }
-
-  public Path getDataTestDirOnTestFS(String name) throws IOException {
-    return new Path(getDataTestDirOnTestFS(), name);
-  }
-
-  public boolean cleanupDataTestDirOnTestFS() throws IOException {
-    return getTestFileSystem().delete(getDataTestDirOnTestFS(), true);
-  }
-
-  public boolean cleanupDataTestDirOnTestFS(String name) throws IOException {
-    return getTestFileSystem().delete(getDataTestDirOnTestFS(name), true);
-  }
-
-  /** Returns a local folder. The server keeps no files there. */
-  public Path getDefaultRootDirPath() throws IOException {
-    return getDataTestDirOnTestFS("hbase");
-  }
-
-  public Path createRootDir() throws IOException {
-    Path root = getDefaultRootDirPath();
-    getTestFileSystem().mkdirs(root);
-    conf.set(HConstants.HBASE_DIR, root.toString());
-    return root;
   }
 
   private MiniHBaseCluster runningCluster() {

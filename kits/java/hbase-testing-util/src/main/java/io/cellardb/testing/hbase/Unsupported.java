@@ -14,7 +14,7 @@ public final class Unsupported {
 
   /** Returns the error for a call that needs HDFS. */
   public static UnsupportedOperationException hdfs(String call) {
-    return because(call, "Cellar has no HDFS", "use getTestFileSystem(), which is the local one");
+    return because(call, "Cellar has no HDFS", "use getTestFileSystem(), which is a private one");
   }
 
   /** Returns the error for a call that needs a ZooKeeper apart from the server. */

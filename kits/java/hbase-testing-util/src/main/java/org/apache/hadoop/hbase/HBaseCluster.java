@@ -35,21 +35,14 @@ public abstract class HBaseCluster extends Configured implements Closeable {
     return false;
   }
 
-  public void startRegionServer(String host, int port) throws IOException {
-    throw Unsupported.internals("startRegionServer");
-  }
+  public abstract void startRegionServer(String host, int port) throws IOException;
 
-  public void stopRegionServer(ServerName server) throws IOException {
-    throw Unsupported.internals("stopRegionServer");
-  }
+  public abstract void stopRegionServer(ServerName server) throws IOException;
 
-  public void killRegionServer(ServerName server) throws IOException {
-    throw Unsupported.internals("killRegionServer");
-  }
+  public abstract void killRegionServer(ServerName server) throws IOException;
 
-  public void waitForRegionServerToStop(ServerName server, long timeoutMs) throws IOException {
-    throw Unsupported.internals("waitForRegionServerToStop");
-  }
+  public abstract void waitForRegionServerToStop(ServerName server, long timeoutMs)
+      throws IOException;
 
   public void startMaster(String host, int port) throws IOException {
     throw Unsupported.internals("startMaster");

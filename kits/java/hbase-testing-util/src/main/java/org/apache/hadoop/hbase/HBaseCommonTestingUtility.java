@@ -1,5 +1,6 @@
 package org.apache.hadoop.hbase;
 
+import io.cellardb.testing.internal.TestFolders;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -7,7 +8,6 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.UUID;
 import org.apache.hadoop.conf.Configuration;
-import org.apache.hadoop.fs.FileUtil;
 import org.apache.hadoop.fs.Path;
 
 /** The part of {@link HBaseTestingUtility} that needs no server: a configuration and a folder. */
@@ -46,9 +46,7 @@ public class HBaseCommonTestingUtility {
 
   /** Deletes the folder, unless hbase.testing.preserve.testdir is set. Returns false on failure. */
   public boolean cleanupTestDir() {
-    return Boolean.getBoolean("hbase.testing.preserve.testdir")
-        || !testDir.exists()
-        || FileUtil.fullyDelete(testDir);
+    return TestFolders.delete(testDir);
   }
 
   public static UUID getRandomUUID() {

@@ -13,8 +13,8 @@ import org.apache.hadoop.hbase.regionserver.HRegionServer;
 
 /**
  * Starts Cellar in the place of HBase's mini cluster, with the signatures of HBase's class of this
- * name. Each start gives an empty store. The superclasses have the methods that work; this class
- * adds those that throw UnsupportedOperationException.
+ * name. The superclasses have the methods that work; this class adds those that throw
+ * UnsupportedOperationException.
  *
  * <p>Overloads with a parameter of a server's type are left out, because javac would then need
  * hbase-server for every call of that name. Hadoop's mini clusters are declared as Object, because
@@ -38,18 +38,6 @@ public class HBaseTestingUtility extends RowHelpers {
     return new HBaseTestingUtility(conf);
   }
 
-  public void restartHBaseCluster(int regionServers) throws IOException, InterruptedException {
-    throw Unsupported.because(
-        "restartHBaseCluster",
-        "the store is in memory and ends with the server",
-        "call startMiniHBaseCluster() for an empty one");
-  }
-
-  public void restartHBaseCluster(StartMiniClusterOption option)
-      throws IOException, InterruptedException {
-    restartHBaseCluster(option.getNumRegionServers());
-  }
-
   public Object startMiniMapReduceCluster() throws IOException {
     throw Unsupported.because(
         "startMiniMapReduceCluster",
@@ -59,13 +47,6 @@ public class HBaseTestingUtility extends RowHelpers {
 
   /** Does nothing, as in HBase when none was started. */
   public void shutdownMiniMapReduceCluster() {}
-
-  /** Does nothing, as in HBase when none was started. */
-  public void shutdownMiniDFSCluster() throws IOException {}
-
-  public Object startMiniDFSCluster(int dataNodes) throws Exception {
-    throw Unsupported.hdfs("startMiniDFSCluster");
-  }
 
   public Object getDFSCluster() {
     throw Unsupported.hdfs("getDFSCluster");

@@ -1,16 +1,20 @@
 package org.apache.hadoop.hbase;
 
+import io.cellardb.testing.hbase.QuorumWatcher;
 import io.cellardb.testing.hbase.ServerAsZooKeeper;
-import io.cellardb.testing.hbase.Unsupported;
 import java.io.IOException;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hbase.zookeeper.MiniZooKeeperCluster;
 
-/** The ZooKeeper part of {@link HBaseTestingUtility}. Starting it starts the whole server. */
+/**
+ * The ZooKeeper part of {@link HBaseTestingUtility}. HBase's own class of this name may be ahead on
+ * the class path, so the subclasses use only members that both have.
+ */
 public class HBaseZKTestingUtility extends HBaseCommonTestingUtility {
   private static final String PORT_KEY = "test.hbase.zookeeper.property.clientPort";
 
-  private volatile ServerAsZooKeeper zooKeeper;
+  private volatile MiniZooKeeperCluster zooKeeper;
+  private boolean isHandedOver;
 
   public HBaseZKTestingUtility() {
     this(null);
@@ -28,8 +32,14 @@ public class HBaseZKTestingUtility extends HBaseCommonTestingUtility {
    * Starts one server, on the first of these ports, else on the port that the setting
    * test.hbase.zookeeper.property.clientPort names, else on a free one.
    */
-  public MiniZooKeeperCluster startMiniZKCluster(int servers, int... ports) throws Exception {
-    return startServer(ports != null && ports.length > 0 ? ports[0] : 0);
+  public synchronized MiniZooKeeperCluster startMiniZKCluster(int servers, int... ports)
+      throws Exception {
+    if (zooKeeper != null) {
+      throw new IOException("cannot start ZooKeeper: it is already running");
+    }
+    boolean isChosen = ports != null && ports.length > 0 && ports[0] > 0;
+    zooKeeper = new ServerAsZooKeeper(conf, isChosen ? ports[0] : conf.getInt(PORT_KEY, 0));
+    return zooKeeper;
   }
 
   /** Returns null unless it is started. */
@@ -37,34 +47,21 @@ public class HBaseZKTestingUtility extends HBaseCommonTestingUtility {
     return zooKeeper;
   }
 
-  public void setZkCluster(MiniZooKeeperCluster other) {
-    throw Unsupported.zooKeeper("setZkCluster");
+  /** Lets HBase use this started ZooKeeper. The caller shuts it down. */
+  public synchronized void setZkCluster(MiniZooKeeperCluster started) {
+    conf.setInt(HConstants.ZOOKEEPER_CLIENT_PORT, started.getClientPort());
+    zooKeeper = started;
+    isHandedOver = true;
   }
 
   public synchronized void shutdownMiniZKCluster() throws IOException {
-    if (zooKeeper != null) {
+    if (zooKeeper != null && !isHandedOver) {
       zooKeeper.shutdown();
       zooKeeper = null;
     }
   }
 
-  /** Starts the server unless it runs, and returns it. */
-  protected final synchronized ServerAsZooKeeper ensureServer() throws IOException {
-    if (zooKeeper == null) {
-      return startServer(0);
-    }
-    zooKeeper.ensureRunning();
-    return zooKeeper;
-  }
-
-  private synchronized ServerAsZooKeeper startServer(int port) throws IOException {
-    if (zooKeeper != null) {
-      throw new IOException("cannot start ZooKeeper: it is already running");
-    }
-    ServerAsZooKeeper started =
-        new ServerAsZooKeeper(conf, port > 0 ? port : conf.getInt(PORT_KEY, 0));
-    started.ensureRunning();
-    zooKeeper = started;
-    return started;
+  public QuorumWatcher getZooKeeperWatcher() throws IOException {
+    return new QuorumWatcher(conf);
   }
 }

@@ -1,8 +1,9 @@
 package org.apache.hadoop.hbase;
 
-import io.cellardb.testing.hbase.ServerAsZooKeeper;
+import io.cellardb.testing.hbase.RegionServers;
 import io.cellardb.testing.hbase.Unsupported;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
@@ -18,23 +19,23 @@ import org.apache.hadoop.hbase.regionserver.HRegionServer;
 import org.apache.hadoop.hbase.util.JVMClusterUtil;
 
 /**
- * The running server, with the signatures of HBase's class of this name. The methods that return or
- * control a master, region server or region throw UnsupportedOperationException.
+ * The running server, with the signatures of HBase's class of this name. The methods that control a
+ * master, or return a master, region server or region, throw UnsupportedOperationException.
  */
 public class MiniHBaseCluster extends HBaseCluster {
   private static final long COMPACTION_MS_MAX = 600_000;
   private static final long POLL_MS = 10;
 
-  private final ServerAsZooKeeper server;
+  private final RegionServers servers;
   private final CountDownLatch stopped = new CountDownLatch(1);
 
   /** Apart from the utility's connection, which tests close. */
   private Connection connection;
 
   /** Wraps a running server. Tests get their instance from {@link HBaseTestingUtility}. */
-  public MiniHBaseCluster(Configuration conf, ServerAsZooKeeper server) {
+  public MiniHBaseCluster(Configuration conf, RegionServers servers) {
     super(conf);
-    this.server = server;
+    this.servers = servers;
   }
 
   public Configuration getConfiguration() {
@@ -53,7 +54,7 @@ public class MiniHBaseCluster extends HBaseCluster {
   }
 
   public int getNumLiveRegionServers() {
-    return isRunning() ? 1 : 0;
+    return servers.countLive();
   }
 
   /** Returns null if the table has no such region. */
@@ -103,9 +104,86 @@ public class MiniHBaseCluster extends HBaseCluster {
         () -> admin.getCompactionState(table) == CompactionState.NONE);
   }
 
-  /** Stops the server, which discards the store. */
+  /** Returns when the server serves. The result is null, because it is no thread of this JVM. */
+  public JVMClusterUtil.RegionServerThread startRegionServer() throws IOException {
+    servers.start();
+    return null;
+  }
+
+  public JVMClusterUtil.RegionServerThread startRegionServerAndWait(long timeoutMs)
+      throws IOException {
+    return startRegionServer();
+  }
+
+  /** Ignores the address, as HBase's mini cluster does. */
   @Override
-  public synchronized void shutdown() throws IOException {
+  public void startRegionServer(String host, int port) throws IOException {
+    servers.start();
+  }
+
+  /**
+   * Returns when the server has stopped. The result is null, because it is no thread of this JVM.
+   */
+  public JVMClusterUtil.RegionServerThread stopRegionServer(int index) {
+    stopUnchecked(index, false);
+    return null;
+  }
+
+  public JVMClusterUtil.RegionServerThread stopRegionServer(int index, boolean shutdownFs) {
+    return stopRegionServer(index);
+  }
+
+  @Override
+  public void stopRegionServer(ServerName server) throws IOException {
+    servers.stop(indexOf(server), false);
+  }
+
+  @Override
+  public void killRegionServer(ServerName server) throws IOException {
+    servers.stop(indexOf(server), true);
+  }
+
+  public String abortRegionServer(int index) {
+    stopUnchecked(index, true);
+    return "RS:" + index;
+  }
+
+  public String waitOnRegionServer(int index) {
+    try {
+      servers.awaitStop(index);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    return "RS:" + index;
+  }
+
+  @Override
+  public void waitForRegionServerToStop(ServerName server, long timeoutMs) throws IOException {
+    if (Waiter.waitFor(getConf(), timeoutMs, POLL_MS, false, servers::forgetStopped) < 0) {
+      throw new IOException(server + " has not stopped after " + timeoutMs + " ms");
+    }
+  }
+
+  /** Returns the index of the server that holds every region; -1 during an outage. */
+  public int getServerWithMeta() {
+    return servers.firstLive();
+  }
+
+  public void killAll() {
+    try {
+      end(true);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Stops HBase. The rows are kept for the utility's next start. */
+  @Override
+  public void shutdown() throws IOException {
+    end(false);
+  }
+
+  private synchronized void end(boolean isKill) throws IOException {
     if (!isRunning()) {
       return;
     }
@@ -114,8 +192,11 @@ public class MiniHBaseCluster extends HBaseCluster {
         connection.close();
       }
     } finally {
-      server.shutdown();
-      stopped.countDown();
+      try {
+        servers.shutdown(isKill);
+      } finally {
+        stopped.countDown();
+      }
     }
   }
 
@@ -184,37 +265,8 @@ public class MiniHBaseCluster extends HBaseCluster {
     throw Unsupported.internals("getLiveRegionServerThreads");
   }
 
-  public JVMClusterUtil.RegionServerThread startRegionServer() throws IOException {
-    throw Unsupported.internals("startRegionServer");
-  }
-
-  public JVMClusterUtil.RegionServerThread startRegionServerAndWait(long timeoutMs)
-      throws IOException {
-    throw Unsupported.internals("startRegionServerAndWait");
-  }
-
-  public JVMClusterUtil.RegionServerThread stopRegionServer(int index) {
-    throw Unsupported.internals("stopRegionServer");
-  }
-
-  public JVMClusterUtil.RegionServerThread stopRegionServer(int index, boolean shutdownFs) {
-    throw Unsupported.internals("stopRegionServer");
-  }
-
-  public String abortRegionServer(int index) {
-    throw Unsupported.internals("abortRegionServer");
-  }
-
-  public String waitOnRegionServer(int index) {
-    throw Unsupported.internals("waitOnRegionServer");
-  }
-
   public int getServerWith(byte[] regionName) {
     throw Unsupported.internals("getServerWith");
-  }
-
-  public int getServerWithMeta() {
-    throw Unsupported.internals("getServerWithMeta");
   }
 
   public List<HRegion> getRegions(TableName table) {
@@ -229,6 +281,21 @@ public class MiniHBaseCluster extends HBaseCluster {
     throw Unsupported.internals("findRegionsForTable");
   }
 
+  private void stopUnchecked(int index, boolean isKill) {
+    try {
+      servers.stop(index, isKill);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private int indexOf(ServerName server) throws IOException {
+    if (servers.countLive() == 0 || !ServerName.isSameAddress(server, getServerHoldingMeta())) {
+      throw new IllegalArgumentException("cannot stop " + server + ": it is no live region server");
+    }
+    return servers.firstLive();
+  }
+
   private boolean isRunning() {
     return stopped.getCount() > 0;
   }
@@ -240,6 +307,9 @@ public class MiniHBaseCluster extends HBaseCluster {
   private synchronized Admin admin() throws IOException {
     if (!isRunning()) {
       throw new IOException("cannot reach the mini cluster: it has been shut down");
+    }
+    if (servers.countLive() == 0) {
+      throw new IOException("cannot reach the master: it stops with the last region server");
     }
     if (connection == null) {
       connection = ConnectionFactory.createConnection(getConf());

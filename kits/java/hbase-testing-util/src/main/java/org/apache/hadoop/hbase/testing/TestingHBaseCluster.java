@@ -11,9 +11,8 @@ import org.apache.hadoop.hbase.regionserver.OnlineRegions;
 import org.apache.hadoop.hbase.regionserver.Region;
 
 /**
- * Cellar, with the signatures of HBase's interface of this name. Each start gives an empty store.
- * The methods that add, stop or look into a master or region server throw
- * UnsupportedOperationException.
+ * Cellar, with the signatures of HBase's interface of this name. The methods that add or stop a
+ * master, or look into a region server, throw UnsupportedOperationException.
  */
 public interface TestingHBaseCluster {
   static TestingHBaseCluster create(TestingHBaseClusterOption option) {
@@ -29,7 +28,7 @@ public interface TestingHBaseCluster {
 
   boolean isClusterRunning();
 
-  /** Starts an empty server on the same port, after {@link #stopHBaseCluster}. */
+  /** Starts HBase with the same rows and port, after {@link #stopHBaseCluster}. */
   void startHBaseCluster() throws Exception;
 
   void stopHBaseCluster() throws Exception;

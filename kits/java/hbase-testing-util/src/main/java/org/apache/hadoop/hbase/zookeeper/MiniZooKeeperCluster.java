@@ -1,46 +1,98 @@
 package org.apache.hadoop.hbase.zookeeper;
 
+import io.cellardb.testing.hbase.ClusterProcess;
 import io.cellardb.testing.hbase.Unsupported;
 import java.io.File;
 import java.io.IOException;
-import java.util.Collections;
+import java.net.BindException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.util.ArrayList;
 import java.util.List;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hbase.net.Address;
 
 /**
- * The type that {@code getZkCluster()} returns, for applications without hbase-zookeeper. It cannot
- * be started by itself. With hbase-zookeeper on the class path either class may be loaded, so the
- * kit relies only on members that both have.
+ * A server in the role of ZooKeeper, with the signatures of HBase's class of this name. With
+ * hbase-zookeeper on the class path either class may be loaded, so the kit relies only on members
+ * that both have.
  */
-public class MiniZooKeeperCluster {
-  public MiniZooKeeperCluster() {}
+public class MiniZooKeeperCluster implements ClusterProcess.Owner {
+  private final Configuration conf;
+  private final List<Integer> ports = new ArrayList<>();
+  private int defaultPort;
+  private volatile ClusterProcess process;
 
-  public MiniZooKeeperCluster(Configuration conf) {}
-
-  public int startup(File folder) throws IOException, InterruptedException {
-    throw Unsupported.zooKeeper("MiniZooKeeperCluster.startup");
+  public MiniZooKeeperCluster() {
+    this(new Configuration(false));
   }
 
-  public int startup(File folder, int servers) throws IOException, InterruptedException {
-    return startup(folder);
+  public MiniZooKeeperCluster(Configuration conf) {
+    this.conf = conf;
+  }
+
+  public int startup(File folder) throws IOException, InterruptedException {
+    return startup(folder, 1);
+  }
+
+  /**
+   * Starts one server and returns its port: the first added one, else the first free one from the
+   * default port on, else any. Returns -1, as HBase does, if the added port is in use.
+   */
+  public synchronized int startup(File folder, int servers)
+      throws IOException, InterruptedException {
+    shutdown();
+    int added = ports.isEmpty() ? 0 : ports.get(0);
+    if (servers <= 0 || (added > 0 && !isFree(added))) {
+      return -1;
+    }
+    int port = added > 0 ? added : defaultPort;
+    while (port > 0 && !isFree(port)) {
+      port++;
+    }
+    ClusterProcess started = new ClusterProcess(port);
+    started.startZooKeeper(conf);
+    process = started;
+    ports.clear();
+    ports.add(started.port());
+    return started.port();
+  }
+
+  private static boolean isFree(int port) throws IOException {
+    try (ServerSocket probe = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+      return true;
+    } catch (BindException e) {
+      return false;
+    }
   }
 
   public void setDefaultClientPort(int port) {
-    throw Unsupported.zooKeeper("setDefaultClientPort");
+    if (port <= 0) {
+      throw new IllegalArgumentException("the default client port must be positive, not " + port);
+    }
+    defaultPort = port;
   }
 
   public void addClientPort(int port) {
-    throw Unsupported.zooKeeper("addClientPort");
+    ports.add(port);
   }
+
+  /** Has no effect: a session lasts as long as its connection. */
+  public void setTickTime(int tickMs) {}
 
   /** Returns the port, or -1 if no server runs. */
   public int getClientPort() {
-    return -1;
+    ClusterProcess running = process;
+    return running == null ? -1 : running.port();
   }
 
   public List<Integer> getClientPortList() {
-    return Collections.emptyList();
+    return ports;
+  }
+
+  @Override
+  public ClusterProcess cellarProcess() {
+    return process;
   }
 
   public Address getAddress() {
@@ -48,7 +100,7 @@ public class MiniZooKeeperCluster {
   }
 
   public int getZooKeeperServerNum() {
-    return 0;
+    return process == null ? 0 : 1;
   }
 
   public int getBackupZooKeeperServerNum() {
@@ -63,6 +115,12 @@ public class MiniZooKeeperCluster {
     throw Unsupported.zooKeeper("killOneBackupZooKeeperServer");
   }
 
-  /** Does nothing, since this instance was never started. */
-  public void shutdown() throws IOException {}
+  /** Ends the server, and with it an HBase that was started on this ZooKeeper. */
+  public synchronized void shutdown() throws IOException {
+    if (process != null) {
+      process.close();
+      process = null;
+      ports.clear();
+    }
+  }
 }
