@@ -3,6 +3,7 @@
  * CompoundConfiguration). They are never stored in a descriptor.
  */
 import { IllegalArgumentException } from '../errors.ts';
+import { isHiddenTable } from '../names.ts';
 import { shown } from '../values.ts';
 import type { TableSchema } from './schema.ts';
 
@@ -58,6 +59,8 @@ export function checkTableDefaults(defaults: TableDefaults): void {
 
 /** Returns the descriptor with each default that it does not override. */
 export function withTableDefaults(table: TableSchema, defaults: TableDefaults): TableSchema {
+  // The store's own tables must take what the store writes, whatever limits users' tables have.
+  if (isHiddenTable(table.name)) return table;
   const attributes = { ...table.attributes };
   for (const [name, value] of Object.entries(defaults)) {
     if (name in table.configuration || name in table.attributes) continue;

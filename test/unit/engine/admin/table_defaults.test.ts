@@ -27,6 +27,17 @@ test('a limit holds for old, altered and truncated tables, and only while it is 
   await db.close();
 });
 
+test("a small limit does not bind the store's own tables", async () => {
+  await using db = await open(undefined, { tableDefaults: { [CELL]: '50' } });
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  const txn = db.transaction({ label: 'x'.repeat(100) });
+  await txn.begin();
+  await txn.load([{ table: 't', put: 'r', values: { 'f:q': 'v' } }]);
+  await txn.prepare();
+  await txn.commit();
+  expect(await db.table('t').count()).toBe(1);
+});
+
 test('sanity checks are off for every change, unless the table turns them on', async () => {
   await using db = await open(undefined, { tableDefaults: { [SANITY]: 'false' } });
   const small = { name: 't', families: ['f'], MEMSTORE_FLUSHSIZE: 4096 };
