@@ -32,6 +32,16 @@
     <junit5.version>5.6.2</junit5.version>
   </properties>
 
+  <profiles>
+    <profile>
+      <!-- Compiles the tests against the sources, so that nothing has to be installed. -->
+      <id>with-tests</id>
+      <modules>
+        <module>tests</module>
+      </modules>
+    </profile>
+  </profiles>
+
   <build>
     <pluginManagement>
       <plugins>

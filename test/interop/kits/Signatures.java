@@ -16,9 +16,14 @@ import java.util.jar.JarFile;
  * arguments are the kit's jars, the stand-ins first.
  */
 public class Signatures {
-  /** These return classes of Hadoop's test jars in HBase, and Object in the kit. */
+  /** In HBase these return classes of jars that a test may lack. The last is the kit's own. */
   static final Set<String> EXEMPT =
-      Set.of("getDFSCluster", "startMiniDFSCluster", "startMiniMapReduceCluster");
+      Set.of(
+          "getDFSCluster",
+          "startMiniDFSCluster",
+          "startMiniMapReduceCluster",
+          "getZooKeeperWatcher",
+          "cellarProcess");
 
   public static void main(String[] jars) throws Exception {
     List<String> paths = new ArrayList<>(Arrays.asList(jars));

@@ -8,12 +8,18 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.cellardb.testing.Cellar;
 import io.cellardb.testing.CellarServer;
+import io.cellardb.testing.HBaseControl;
+import io.cellardb.tests.contract.Rows;
+import java.io.File;
 import java.io.IOException;
 import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.FileSystem;
+import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.hbase.HBaseConfiguration;
 import org.apache.hadoop.hbase.client.Connection;
 import org.apache.hadoop.hbase.zookeeper.ZKConfig;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class CellarTest {
   @Test
@@ -29,6 +35,48 @@ class CellarTest {
       assertTrue(message.contains("no fixture 'other'"), message);
       assertEquals("a", Rows.keys(cellar.connection()));
     }
+  }
+
+  @Test
+  void anOutageKeepsRowsAndFixturesAndAResetEndsIt() throws Exception {
+    HBaseControl hbase;
+    try (Cellar cellar = Cellar.start("--znode-parent", "/other")) {
+      hbase = cellar.hbase();
+      Rows.add(cellar.connection(), "a");
+      cellar.keepFixture("one");
+      hbase.stop();
+      hbase.stop();
+      Rows.assertOutage(cellar.configuration());
+      assertThrows(IOException.class, () -> cellar.keepFixture("two"));
+      hbase.start();
+      hbase.start();
+      Rows.add(cellar.connection(), "b");
+      assertEquals("a b", Rows.keys(cellar.connection()));
+      Thread.currentThread().interrupt();
+      assertThrows(IOException.class, hbase::stop);
+      assertTrue(Thread.interrupted());
+      hbase.start();
+      hbase.kill();
+      Rows.assertOutage(cellar.configuration());
+      cellar.reset("one");
+      assertEquals("a", Rows.keys(cellar.connection()));
+    }
+    assertThrows(IOException.class, hbase::start);
+  }
+
+  @Test
+  void eachServerHasItsOwnFileSystem(@TempDir File real) throws Exception {
+    Path path = new Path(real.getPath());
+    File folder;
+    try (Cellar one = Cellar.start();
+        Cellar two = Cellar.start()) {
+      assertFalse(FileSystem.get(one.configuration()).delete(path, true));
+      assertTrue(FileSystem.get(one.configuration()).mkdirs(path));
+      assertFalse(FileSystem.get(two.configuration()).exists(path));
+      folder = new File(one.configuration().get("hadoop.tmp.dir")).getParentFile();
+    }
+    assertTrue(real.exists());
+    assertFalse(folder.exists());
   }
 
   @Test

@@ -2,17 +2,19 @@ package io.cellardb.tests;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.cellardb.tests.contract.Rows;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import org.apache.hadoop.conf.Configuration;
-import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.hbase.HBaseTestingUtility;
 import org.apache.hadoop.hbase.MiniHBaseCluster;
 import org.apache.hadoop.hbase.StartMiniClusterOption;
@@ -43,13 +45,15 @@ class MiniClusterTest {
   }
 
   @Test
-  void eachStartGivesAnEmptyStoreOnTheSamePort() throws Exception {
+  void aNewRootDirectoryGivesAnEmptyStoreOnTheSamePort() throws Exception {
     int port = util.startMiniZKCluster().getClientPort();
     util.startMiniHBaseCluster(StartMiniClusterOption.builder().numRegionServers(4).build());
     util.createTable(T, "f");
-    util.shutdownMiniHBaseCluster();
-    assertFalse(listens(port));
+    util.killMiniHBaseCluster();
     util.startMiniHBaseCluster();
+    assertTrue(util.getAdmin().tableExists(T));
+    util.shutdownMiniHBaseCluster();
+    util.startMiniHBaseCluster(StartMiniClusterOption.builder().createRootDir(true).build());
     assertEquals(port, util.getZkCluster().getClientPort());
     assertEquals(0, util.getAdmin().listTableNames().length);
     util.shutdownMiniCluster();
@@ -82,20 +86,25 @@ class MiniClusterTest {
         "org.apache.hadoop.hbase.coprocessor.MultiRowMutationEndpoint");
     MiniHBaseCluster cluster = util.startMiniCluster();
     message =
-        assertThrows(UnsupportedOperationException.class, () -> cluster.abortRegionServer(0))
+        assertThrows(UnsupportedOperationException.class, () -> cluster.abortMaster(0))
             .getMessage();
     assertTrue(message.contains("insides of a region server"), message);
     assertThrows(UnsupportedOperationException.class, () -> cluster.getRegions(T));
-    assertThrows(UnsupportedOperationException.class, () -> util.restartHBaseCluster(1));
   }
 
   @Test
-  void theTestFolderIsRemoved() throws Exception {
+  void aZooKeeperServesOneClusterAfterAnother() throws Exception {
     util.startMiniCluster();
-    Path file = util.getDataTestDirOnTestFS("file");
-    util.getTestFileSystem().create(file).close();
-    util.shutdownMiniCluster();
-    assertFalse(util.getTestFileSystem().exists(file));
+    util.createTable(T, "f");
+    HBaseTestingUtility second = new HBaseTestingUtility();
+    second.setZkCluster(util.getZkCluster());
+    assertThrows(UnsupportedOperationException.class, second::startMiniCluster);
+    second.shutdownMiniCluster();
+    assertTrue(util.getAdmin().tableExists(T));
+    util.shutdownMiniHBaseCluster();
+    second.startMiniCluster();
+    assertFalse(second.getAdmin().tableExists(T));
+    second.shutdownMiniCluster();
   }
 
   @Test
@@ -107,12 +116,17 @@ class MiniClusterTest {
     try (Connection connection = ConnectionFactory.createConnection(cluster.getConf())) {
       assertEquals(connection.getAdmin().getMaster(), cluster.getActiveMasterAddress().get());
       assertEquals(1, cluster.getRegionServerAddresses().size());
-      assertThrows(UnsupportedOperationException.class, cluster::startRegionServer);
+      assertNotEquals("file", FileSystem.get(cluster.getConf()).getScheme());
+      Rows.add(connection, "a");
+      cluster.stopRegionServer(cluster.getRegionServerAddresses().get(0)).get();
+      Rows.assertOutage(cluster.getConf());
+      cluster.startRegionServer();
       cluster.stopHBaseCluster();
       assertTrue(cluster.isClusterRunning());
       assertFalse(cluster.getActiveMasterAddress().isPresent());
       cluster.startHBaseCluster();
       assertTrue(cluster.isHBaseClusterRunning());
+      assertEquals("a", Rows.keys(connection));
     } finally {
       cluster.stop();
     }

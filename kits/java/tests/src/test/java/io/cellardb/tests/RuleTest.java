@@ -4,6 +4,7 @@ import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertThrows;
 
 import io.cellardb.testing.CellarRule;
+import io.cellardb.tests.contract.Rows;
 import org.junit.BeforeClass;
 import org.junit.ClassRule;
 import org.junit.Rule;

@@ -27,12 +27,8 @@ public abstract class ClusterHelpers extends FileHelpers {
   private volatile MiniHBaseCluster cluster;
   private Connection connection;
 
-  ClusterHelpers(Configuration given) {
-    super(given);
-    // The hbase-site.xml of HBase's test jar does this, unless the project's own hides it.
-    if (conf.getResource("hbase-site.xml") == null) {
-      conf.setIfUnset(ServerSettings.SANITY_CHECKS, "false");
-    }
+  ClusterHelpers(Configuration conf) {
+    super(conf);
   }
 
   public MiniHBaseCluster startMiniCluster() throws Exception {

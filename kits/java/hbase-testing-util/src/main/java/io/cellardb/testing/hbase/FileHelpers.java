@@ -4,7 +4,6 @@ import io.cellardb.testing.internal.PrivateDisk;
 import io.cellardb.testing.internal.TestFolders;
 import java.io.File;
 import java.io.IOException;
-import java.net.URI;
 import java.nio.file.Files;
 import java.util.UUID;
 import org.apache.hadoop.conf.Configuration;
@@ -85,7 +84,7 @@ public abstract class FileHelpers extends HBaseZKTestingUtility {
   }
 
   public Path createRootDir(boolean isNew) throws IOException {
-    Path root = getDefaultRootDirPath(isNew);
+    Path root = qualify(getDefaultRootDirPath(isNew));
     File local = PrivateDisk.localFile(root.toUri(), conf);
     // Loading Hadoop's file systems would slow down the start of tests that use none.
     if (local == null) {
@@ -98,7 +97,7 @@ public abstract class FileHelpers extends HBaseZKTestingUtility {
   }
 
   public Path createWALRootDir() throws IOException {
-    Path root = newDirOnTestFs();
+    Path root = qualify(newDirOnTestFs());
     getTestFileSystem().mkdirs(root);
     conf.set("hbase.wal.dir", root.toString());
     return root;
@@ -113,13 +112,17 @@ public abstract class FileHelpers extends HBaseZKTestingUtility {
     return TestFolders.delete(localDir());
   }
 
+  /** As in HBase, a local one is not qualified, so a test may take it before the start. */
   private Path newDirOnTestFs() {
-    URI fs = FileSystem.getDefaultUri(conf);
-    String parent =
-        "file".equals(fs.getScheme())
-            ? localDir().toURI().getPath()
-            : "/user/" + System.getProperty("user.name") + "/test-data";
-    return new Path(fs.getScheme(), fs.getAuthority(), parent + "/" + UUID.randomUUID());
+    String name = UUID.randomUUID().toString();
+    if ("file".equals(FileSystem.getDefaultUri(conf).getScheme())) {
+      return getDataTestDir(name);
+    }
+    return qualify(new Path("/user/" + System.getProperty("user.name") + "/test-data", name));
+  }
+
+  private Path qualify(Path absolute) {
+    return absolute.makeQualified(FileSystem.getDefaultUri(conf), new Path("/"));
   }
 
   private File localDir() {

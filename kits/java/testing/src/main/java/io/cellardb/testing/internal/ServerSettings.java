@@ -16,8 +16,8 @@ import org.apache.hadoop.hbase.HConstants;
 /** Translates the server settings of a Configuration into options of {@code cellar serve}. */
 public final class ServerSettings {
   public static final String ACCEPT_COPROCESSORS = "cellar.accept.coprocessors";
-  public static final String SANITY_CHECKS = "hbase.table.sanity.checks";
 
+  private static final String SANITY_CHECKS = "hbase.table.sanity.checks";
   private static final String SPLIT_POLICY = "hbase.regionserver.region.split.policy";
   private static final String STOCK_POLICY =
       "org\\.apache\\.hadoop\\.hbase\\.regionserver\\."

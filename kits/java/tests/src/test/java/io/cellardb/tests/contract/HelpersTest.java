@@ -1,4 +1,4 @@
-package io.cellardb.tests;
+package io.cellardb.tests.contract;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** The helpers of HBaseTestingUtility. This class also runs on HBase's own mini cluster. */
+/** The helpers of HBaseTestingUtility. */
 class HelpersTest {
   static final HBaseTestingUtility UTIL = new HBaseTestingUtility();
   static final byte[] F = Bytes.toBytes("f");

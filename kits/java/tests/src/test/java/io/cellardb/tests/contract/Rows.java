@@ -1,24 +1,28 @@
-package io.cellardb.tests;
+package io.cellardb.tests.contract;
+
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hbase.TableName;
 import org.apache.hadoop.hbase.client.ColumnFamilyDescriptorBuilder;
 import org.apache.hadoop.hbase.client.Connection;
+import org.apache.hadoop.hbase.client.ConnectionFactory;
 import org.apache.hadoop.hbase.client.Put;
 import org.apache.hadoop.hbase.client.TableDescriptorBuilder;
 import org.apache.hadoop.hbase.util.Bytes;
 
-/** One table, for tests that look at which rows a reset has left. */
-final class Rows {
-  static final TableName TABLE = TableName.valueOf("rows");
-  static final byte[] F = Bytes.toBytes("f");
+/** One table, for tests that look at which rows a reset or an outage has left. */
+public final class Rows {
+  public static final TableName TABLE = TableName.valueOf("rows");
+  public static final byte[] F = Bytes.toBytes("f");
 
   private Rows() {}
 
   /** Adds a row, after creating the table if it is absent. */
-  static void add(Connection connection, String key) throws IOException {
+  public static void add(Connection connection, String key) throws IOException {
     if (!connection.getAdmin().tableExists(TABLE)) {
       connection
           .getAdmin()
@@ -30,8 +34,19 @@ final class Rows {
     connection.getTable(TABLE).put(new Put(Bytes.toBytes(key)).addColumn(F, F, F));
   }
 
+  /** Asserts that a new client, which gives up soon, can connect but cannot write. */
+  public static void assertOutage(Configuration conf) throws IOException {
+    Configuration hasty = new Configuration(conf);
+    hasty.setInt("hbase.client.retries.number", 1);
+    hasty.setInt("hbase.client.operation.timeout", 3000);
+    try (Connection connection = ConnectionFactory.createConnection(hasty)) {
+      Put put = new Put(Bytes.toBytes("during")).addColumn(F, F, F);
+      assertThrows(IOException.class, () -> connection.getTable(TABLE).put(put));
+    }
+  }
+
   /** Returns the keys with spaces between them, or null if there is no table. */
-  static String keys(Connection connection) throws IOException {
+  public static String keys(Connection connection) throws IOException {
     if (!connection.getAdmin().tableExists(TABLE)) {
       return null;
     }
