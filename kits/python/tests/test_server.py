@@ -7,6 +7,7 @@ import subprocess
 import sys
 import time
 from contextlib import closing
+from http.client import HTTPConnection
 from importlib.metadata import version
 from pathlib import Path
 
@@ -72,6 +73,23 @@ def test_the_developers_store_is_ignored(monkeypatch, tmp_path):
     with Server() as server:
         server.reset()
     assert list(tmp_path.iterdir()) == []
+
+
+def test_the_servers_warnings_are_logged(monkeypatch, caplog):
+    monkeypatch.setenv("CELLAR_MEMSTORE_BYTE", "1")
+    with Server():
+        assert "did you mean CELLAR_MEMSTORE_BYTES" in caplog.text
+
+
+@pytest.mark.parametrize("arguments", [[], ["--accept-coprocessors"]])
+def test_a_coprocessor_is_refused_unless_accepted(arguments):
+    schema = '{"coprocessor$1": "|org.example.Observer|1|", "ColumnSchema": [{"name": "d"}]}'
+    with Server("--rest-port", "0", *arguments) as server:
+        with closing(HTTPConnection(server.address("rest").removeprefix("http://"))) as rest:
+            rest.request("PUT", "/t/schema", schema, {"Content-Type": "application/json"})
+            assert (b"org.example.Observer" in rest.getresponse().read()) == (not arguments)
+        with closing(server.connect()) as db:
+            assert db.tables() == ([b"t"] if arguments else [])
 
 
 def test_cellar_bin_comes_first_and_has_no_fallback(monkeypatch, tmp_path):

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import json
+import logging
 import os
+import queue
+import re
 import subprocess
 import threading
 from collections import deque
@@ -12,7 +15,7 @@ from typing import Any
 
 from cellardb.command import SOURCES, commands
 
-_SERVE = ("serve", "--json", "--stop-with-input", "--port", "0")
+_SERVE = ("serve", "--json", "--stop-with-input", "--input-commands", "--port", "0")
 _START_SECONDS_MAX = 120
 _STOP_SECONDS_MAX = 10
 _OUTPUT_LINES_MAX = 200
@@ -20,6 +23,11 @@ _OUTPUT_LINES_MAX = 200
 _OWN_ERROR = '\n{"error":'
 # These describe the developer's own store, which tests must not open or reset.
 _HIDDEN_VARIABLES = ("CELLAR_DATA", "CELLAR_CONFIG")
+# This is a variable so that both --accept-coprocessors and --set override it.
+_DEFAULT_VARIABLES = {"CELLAR_ACCEPT_COPROCESSORS": "false"}
+# A log line of level warn or above. Slow requests are left out: a test machine has many.
+_WARNING = re.compile(r'\{"level":[456]0,(?!.*"msg":"slow request")')
+_LOG = logging.getLogger("cellardb")
 
 
 class CellarError(RuntimeError):
@@ -53,6 +61,11 @@ class ServerProcess:
         self.is_stopped = False
         self._output: deque[str] = deque(maxlen=_OUTPUT_LINES_MAX)
         self._ready_or_ended = threading.Event()
+        self._errors: queue.SimpleQueue[str | None] = queue.SimpleQueue()
+        # Above one only after a caller was interrupted, or gave up, before its outcome arrived.
+        self._outcomes_due = 0
+        self._command_lock = threading.Lock()
+        variables = {**_DEFAULT_VARIABLES, **os.environ}
         self._process = subprocess.Popen(
             command,
             stdin=subprocess.PIPE,
@@ -60,7 +73,7 @@ class ServerProcess:
             stderr=subprocess.STDOUT,
             # A buffer's lock could be held in a forked child for ever.
             bufsize=0,
-            env={k: v for k, v in os.environ.items() if k not in _HIDDEN_VARIABLES},
+            env={k: v for k, v in variables.items() if k not in _HIDDEN_VARIABLES},
             # Ctrl-C is for the tests: their teardown, or a debugger, still needs the server.
             start_new_session=True,
         )
@@ -86,6 +99,25 @@ class ServerProcess:
         """Returns the last lines that the server has printed."""
         return "".join(self._output.copy())
 
+    def command(self, command: str) -> None:
+        """Sends one of the server's input commands and waits for it. Raises CellarError."""
+        assert self._process.stdin is not None
+        with self._command_lock:
+            try:
+                self._process.stdin.write(f"{command}\n".encode())
+                self._outcomes_due += 1
+                while self._outcomes_due > 0:
+                    error = self._errors.get(timeout=_START_SECONDS_MAX)
+                    self._outcomes_due -= 1
+            except ValueError:
+                error = "this server has been closed"
+            except OSError:
+                error = "it has ended"
+            except queue.Empty:
+                error = f"no response after {_START_SECONDS_MAX} s"
+        if error is not None:
+            raise CellarError(f"cannot {command} Cellar: {error}; its output:\n{self.output()}")
+
     def stop(self) -> None:
         """Stops the server and waits until its ports are free. Kills one that does not stop."""
         self.is_stopped = True
@@ -109,7 +141,15 @@ class ServerProcess:
                     if not self.ready and line.startswith(b'{"ready":true'):
                         self.ready = json.loads(line)
                         self._ready_or_ended.set()
+                    elif line.startswith(b'{"command":'):
+                        self._errors.put(json.loads(line)["error"])
                     else:
-                        self._output.append(line.decode(errors="replace"))
+                        self._record(line.decode(errors="replace"))
         finally:
+            self._errors.put("it has ended")
             self._ready_or_ended.set()
+
+    def _record(self, line: str) -> None:
+        self._output.append(line)
+        if _WARNING.match(line):
+            _LOG.warning("%s", line.rstrip())

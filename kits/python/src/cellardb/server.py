@@ -23,6 +23,7 @@ class Server:
     def __init__(self, *arguments: str) -> None:
         """Starts `cellar serve` with these further options. Raises CellarError with its output."""
         self._process = ServerProcess.start(arguments)
+        self._is_down = False
         try:
             self.keep_fixture(_EMPTY)
         except BaseException:
@@ -74,8 +75,28 @@ class Server:
         self._post("fixture", name)
 
     def reset(self, fixture: str | None = None) -> None:
-        """Returns the store to a fixture, or empties it. Raises CellarError for an unknown name."""
+        """Ends an outage, and returns the store to a fixture or empties it.
+
+        Raises CellarError for an unknown name.
+        """
+        if self._is_down:
+            self.start()
         self._post("reset", _EMPTY if fixture is None else fixture)
+
+    def stop(self) -> None:
+        """Closes the ports after the running requests have finished. Rows and fixtures are kept."""
+        self._is_down = True
+        self._process.command("stop")
+
+    def kill(self) -> None:
+        """As `stop`, but running requests get no response. They may still take effect."""
+        self._is_down = True
+        self._process.command("kill")
+
+    def start(self) -> None:
+        """Serves again on the same ports, if stopped. Raises CellarError if one is taken."""
+        self._process.command("start")
+        self._is_down = False
 
     def output(self) -> str:
         """Returns the last lines that the server has logged."""
@@ -96,6 +117,8 @@ class Server:
         # Another server may have the port by now, and a reset would destroy its content.
         if self._process.is_stopped:
             raise CellarError(f"cannot POST {path}: this server has been closed; start a new one")
+        if self._is_down:
+            raise CellarError(f"cannot POST {path}: this server is stopped; call start()")
         # Not urllib, which would send the request to the proxy that the environment names.
         connection = HTTPConnection(urlsplit(self.http).netloc, timeout=_REQUEST_SECONDS_MAX)
         try:
