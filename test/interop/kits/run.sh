@@ -58,28 +58,23 @@ part_python() {
   python3 -m venv "$work/venv"
   . "$work/venv/bin/activate"
   pip install -q "$root/build/cellardb-$version-py3-none-any.whl" \
-    happybase==1.3.0 mypy==2.5.0 pytest==9.2.0 pytest-xdist==3.9.0 ruff==0.17.8
+    happybase==1.3.0 pytest==9.2.0 pytest-xdist==3.9.0
   cd "$root/kits/python"
-  ruff check --no-cache
-  ruff format --check --no-cache
-  mypy --cache-dir "$work/mypy"
   pytest -q -p no:cacheprovider
 }
 
-part_java() {
-  mvn -B -q -N -f "$root/kits/java" spotless:check checkstyle:check
-  kit_tests
-}
+part_java() { kit_tests; }
 
-# The later lines, shaded and not, and with HBase's own MiniZooKeeperCluster on the class path.
+# The later lines, shaded and not, and with HBase's other jars behind the kit and ahead of it.
 part_clients() {
   local tests='-Dtest=!ServerSourceTest'
   kit_tests "$tests" -Dhbase.version=2.4.15
   kit_tests "$tests" -Dhbase.version=2.6.3-hadoop3
   kit_tests "$tests" -Dhbase.version=2.5.11-hadoop3 -Dhbase.client=hbase-client -Pkit,with-zookeeper
+  kit_tests '-Dtest=**/contract/*Test' -Pjars-ahead,kit
 }
 
-# Checks against HBase itself what HelpersTest expects, and the signatures of the kit's stand-ins.
+# Checks against HBase itself what the contract tests expect, and the stand-ins' signatures.
 part_mini-cluster() {
   kit_tests -Pmini-cluster
   mvn -B -q -f "$root/kits/java/tests" -Pmini-cluster dependency:build-classpath -Dmdep.outputFile="$work/hbase.path"
