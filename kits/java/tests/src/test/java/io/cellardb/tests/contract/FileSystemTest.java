@@ -59,7 +59,7 @@ class FileSystemTest {
     util = new HBaseTestingUtility(site);
     early = util.getDataTestDirOnTestFS("early");
     util.startMiniCluster();
-    assertNotEquals("file", util.getTestFileSystem().getScheme());
+    assertNotEquals("file", util.getTestFileSystem().getUri().getScheme());
     fs = util.getTestFileSystem();
   }
 
@@ -69,7 +69,7 @@ class FileSystemTest {
     util.shutdownMiniCluster();
     assertThrows(IOException.class, () -> fs.mkdirs(new Path("/late")));
     assertFalse(folder.exists());
-    assertEquals("file", util.getTestFileSystem().getScheme());
+    assertEquals("file", util.getTestFileSystem().getUri().getScheme());
   }
 
   static Path write(String path, String text) throws IOException {

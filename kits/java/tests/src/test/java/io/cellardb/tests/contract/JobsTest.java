@@ -34,7 +34,7 @@ class JobsTest {
   @BeforeAll
   static void start() throws Exception {
     UTIL.startMiniCluster();
-    assertNotEquals("file", UTIL.getTestFileSystem().getScheme());
+    assertNotEquals("file", UTIL.getTestFileSystem().getUri().getScheme());
   }
 
   @AfterAll

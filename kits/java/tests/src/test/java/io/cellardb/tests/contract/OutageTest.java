@@ -77,7 +77,7 @@ class OutageTest {
   void aClusterWithoutDfsStaysOnTheLocalFileSystem() throws Exception {
     util.startMiniZKCluster();
     util.startMiniHBaseCluster();
-    assertEquals("file", util.getTestFileSystem().getScheme());
+    assertEquals("file", util.getTestFileSystem().getUri().getScheme());
     String root = util.getConfiguration().get("hbase.rootdir");
     assertTrue(root.contains(util.getDataTestDir().toString()), root);
     Rows.add(util.getConnection(), "a");
