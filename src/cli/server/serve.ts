@@ -242,7 +242,7 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
   const listeners = buildListeners(options, config);
   const memory = requestMemoryOf(options, config.gateways, listeners);
   const tls = await listenerTlsOf(options, host, '');
-  const { allowPath: allowedPaths, rpcTunnel, slowRequestMs } = options;
+  const { allowPath: allowedPaths } = options;
   const write = (line: string): void => void host.stderr.write(`${line}\n`);
   const open = (): Promise<Connection> =>
     host.open(options.dir, {
@@ -267,21 +267,8 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     const serverOptions = {
       connection,
       env: host.env,
-      host: options.host,
-      ...withHttp(listeners, {
-        api: {
-          ...config.api,
-          allowReset: options.allowReset === true,
-          ...(options.demo ? { consoleView: DEMO_VIEW } : {}),
-        },
-        ...(rpcTunnel === undefined ? {} : { rpcTunnel }),
-      }),
-      auth: config.api.auth ?? {},
+      ...serverOptionsOf(options, config, listeners),
       ...(tls === undefined ? {} : { tls }),
-      ...(allowedPaths === undefined ? {} : { allowedPaths }),
-      ...(slowRequestMs === undefined ? {} : { slowRequestMs }),
-      ...(options.advertise === undefined ? {} : { advertise: options.advertise }),
-      ...(options.znodeParent === undefined ? {} : { znodeParent: options.znodeParent }),
       logger,
     };
     const restartable = new RestartableServer(memory, serverOptions, options);
@@ -304,6 +291,31 @@ async function serveUntil(options: ServeOptions, host: ServeHost, stop: Stop): P
     await local?.close();
     await connection.close();
   }
+}
+
+/** Returns the server's options that follow from the flags and the config file alone. */
+function serverOptionsOf(
+  options: ServeOptions,
+  config: Config,
+  listeners: Listeners,
+): Omit<ServerOptions, 'connection' | 'env'> {
+  const { allowPath: allowedPaths, rpcTunnel, slowRequestMs, advertise, znodeParent } = options;
+  return {
+    host: options.host,
+    ...withHttp(listeners, {
+      api: {
+        ...config.api,
+        allowReset: options.allowReset === true,
+        ...(options.demo ? { consoleView: DEMO_VIEW } : {}),
+      },
+      ...(rpcTunnel === undefined ? {} : { rpcTunnel }),
+    }),
+    auth: config.api.auth ?? {},
+    ...(allowedPaths === undefined ? {} : { allowedPaths }),
+    ...(slowRequestMs === undefined ? {} : { slowRequestMs }),
+    ...(advertise === undefined ? {} : { advertise }),
+    ...(znodeParent === undefined ? {} : { znodeParent }),
+  };
 }
 
 const hasRealFolder = (connection: Connection): connection is StoreConnection =>
