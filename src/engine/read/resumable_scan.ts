@@ -81,6 +81,12 @@ export class ResumableScan implements ReleasableScan {
     }
   }
 
+  hasMore(): boolean {
+    const scanner = this.#scanner;
+    if (scanner === null) return !this.#isClosed;
+    return scanner.hasMore() || this.#continuesAfter(scanner);
+  }
+
   isFilterDone(): boolean {
     return this.#scanner?.isFilterDone() === true;
   }

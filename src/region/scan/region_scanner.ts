@@ -137,6 +137,18 @@ export class RegionScanner {
     return END;
   }
 
+  /**
+   * Whether there may be another row behind those that were read: false only if that is known to be the end. Between rows, it
+   * looks at what comes next.
+   */
+  hasMore(): boolean {
+    if (this.#stage !== SEEK_ROW) return this.#stage !== ENDED;
+    if (this.#seekStores() === WAIT) return true;
+    const first = this.#firstStore();
+    if (first === null || this.#isPastEnd(first.source.cell)) return false;
+    return !this.isFilterDone();
+  }
+
   /** The filter wants nothing more of the region. */
   isFilterDone(): boolean {
     if (this.#stage !== IN_ROW && this.#stage !== IN_LAZY) this.#resetFilter();
