@@ -3,13 +3,7 @@ import { BackupSchedule, loadSchedule, saveSchedule } from '../backup/index.ts';
 import type { ScheduleSettings } from '../backup/index.ts';
 import { LeasedPins, changesOf, followRows } from '../feed/index.ts';
 import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
-import {
-  Caller,
-  EmbeddedConnection,
-  checkUserTable,
-  openServer,
-  transact,
-} from '../engine/index.ts';
+import { EmbeddedConnection, checkUserTable, openServer, transact } from '../engine/index.ts';
 import type { OpenOptions, RegionServer } from '../engine/index.ts';
 import { toTransact } from '../front/index.ts';
 import { FolderLockedException, RealFs } from '../io/index.ts';
@@ -80,11 +74,6 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
     return server.track(() =>
       transact(server, toTransact(work, options), caller, (tx) => work(tx)),
     );
-  }
-
-  /** @internal Returns the store for a server's client. A `durability` of 0 stands for the store's. */
-  caller(durability: number): Caller {
-    return new Caller(this.server, durability);
   }
 
   /** @internal Returns the TSO of the commit that had this nonce; null if there was none. */

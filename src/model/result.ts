@@ -3,16 +3,7 @@
  * valid after the scan moves on.
  */
 import { inspect, type InspectOptions } from 'node:util';
-import {
-  LATEST,
-  compareRanges,
-  timestampAt,
-  toBytes,
-  toStringBinary,
-  u16,
-  u32,
-  u64,
-} from '../cell/index.ts';
+import { LATEST, compareRanges, toBytes, toStringBinary, u16, u32, u64 } from '../cell/index.ts';
 import { IllegalArgumentException } from './errors.ts';
 import type { Bytes, Column } from './requests.ts';
 import { columnName, describeContent, lazyContent } from './result_content.ts';
@@ -214,16 +205,6 @@ export class Result {
   /** @internal The length of `packed`. */
   get byteLength(): number {
     return this.#to - this.#from;
-  }
-
-  /** @internal Returns whether a cell has a timestamp above `ms`, without decoding the cells. */
-  hasCellAfter(ms: number): boolean {
-    const buf = this.#buf;
-    for (let at = this.#from; at < this.#to; at += PACKED_CELL_HEADER + u32(buf, at)) {
-      const stampAt = timestampAt(buf, at + PACKED_CELL_HEADER);
-      if (u32(buf, stampAt) * 2 ** 32 + u32(buf, stampAt + 4) > ms) return true;
-    }
-    return false;
   }
 
   #range(at: number, length: number): Uint8Array {

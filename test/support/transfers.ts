@@ -1,7 +1,8 @@
 /** A writer of transfers over three tables that keep a sum, and a model that knows the state at every commit. */
-import { transactOverAll } from '../../src/engine/index.ts';
+import { transact } from '../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../src/engine/index.ts';
-import type { Connection } from '../../src/model/index.ts';
+import { toTransact } from '../../src/front/index.ts';
+import type { Connection, WideTransaction } from '../../src/model/index.ts';
 
 export const TABLES = ['a', 'ns:b', 'c'];
 export const ROWS = 12;
@@ -124,17 +125,15 @@ export class Transfers {
     values: (key: string) => Record<string, string>,
   ): Promise<bigint> {
     const { server } = this.#store;
-    const { tso } = await transactOverAll(
-      server,
-      async (transaction) => {
-        for (const { table, row, key } of sides) {
-          const balance = (await transaction.table(table).get(row))?.text('f:n');
-          if (balance !== String(this.#state.get(key)!)) throw new Error(`${key} has ${balance}`);
-          transaction.table(table).put(row, values(key));
-        }
-      },
-      {},
-    );
+    const work = async (transaction: WideTransaction) => {
+      for (const { table, row, key } of sides) {
+        const balance = (await transaction.table(table).get(row))?.text('f:n');
+        if (balance !== String(this.#state.get(key)!)) throw new Error(`${key} has ${balance}`);
+        transaction.table(table).put(row, values(key));
+      }
+    };
+    const caller = { durability: server.durability, client: null };
+    const { tso } = await transact(server, toTransact(work, {}), caller, work);
     if (tso === null) throw new Error('a transfer writes');
     return tso;
   }

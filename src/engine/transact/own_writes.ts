@@ -16,6 +16,7 @@ import {
   u32,
   u64,
 } from '../../cell/index.ts';
+import { PACKED_CELL_HEADER } from '../../model/index.ts';
 import type { Cell, Result } from '../../model/index.ts';
 import { MUTATE_DELETE, ttlOfTags } from '../../mutation/index.ts';
 import type { CallerMutation } from '../../mutation/index.ts';
@@ -91,7 +92,7 @@ export class OwnWrites {
   /** Records that the transaction has read these cells. */
   noteRead(result: Result): void {
     // The commit's own time is at least that of the snapshot.
-    if (!result.hasCellAfter(this.#snapshot.moment.nowMs)) return;
+    if (!hasCellAfter(result, this.#snapshot.moment.nowMs)) return;
     let newest = 0n;
     for (const cell of result.cells) {
       if (cell.ts > newest && !this.#isProvisional(cell)) newest = cell.ts;
@@ -252,3 +253,12 @@ function valueOf({ buf, at }: MutationBuffer, index: number): Uint8Array {
 
 const columnKey = (family: string, qualifier: Uint8Array): string =>
   `${family}:${mapKeyOf(qualifier)}`;
+
+/** Returns whether a cell has a timestamp above `ms`, without decoding the cells. */
+function hasCellAfter({ packed }: Result, ms: number): boolean {
+  for (let at = 0; at < packed.length; at += PACKED_CELL_HEADER + u32(packed, at)) {
+    const stampAt = timestampAt(packed, at + PACKED_CELL_HEADER);
+    if (u32(packed, stampAt) * 2 ** 32 + u32(packed, stampAt + 4) > ms) return true;
+  }
+  return false;
+}

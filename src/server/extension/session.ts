@@ -93,7 +93,7 @@ export class ClientSession {
     isDirect: boolean = false,
   ) {
     this.#isDirect = isDirect;
-    this.caller = deps.connection.caller(0);
+    this.caller = deps.connection.service.caller(0);
     this.timers = deps.env.timers;
     this.#all = all;
     this.#deps = deps;
@@ -106,7 +106,7 @@ export class ClientSession {
 
   /** Sets the durability of the client's later writes for which no mutation or table names one. */
   setDurability(durability: Durability): void {
-    this.caller = this.#deps.connection.caller(toDurability(durability));
+    this.caller = this.#deps.connection.service.caller(toDurability(durability));
   }
 
   #newId(kind: string, requestBytes = 0): string {

@@ -233,10 +233,12 @@ describe('transact', () => {
       const loaded = store.admin.bulkLoad('t', '/in');
       await reached;
       const { value } = await store.transact(async (tx) => {
-        const first = await tx.table('t').exists('a');
+        // The read may wait for the load, whose TSO is within the snapshot.
+        const first = tx.table('t').exists('a');
+        await env.timers.sleep(50);
         go();
         await loaded;
-        return [first, await tx.table('t').exists('r')];
+        return [await first, await tx.table('t').exists('r')];
       });
       expect(value[0]).toBe(value[1]);
     }));

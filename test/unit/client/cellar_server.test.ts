@@ -93,7 +93,7 @@ test('every method of an embedded store but getSync is there', async () => {
     'server',
     'service',
     'leasedPins',
-    'caller',
+    'backupSchedule',
     'commitOf',
     'followRows',
     'recovery',

@@ -55,7 +55,7 @@ test('a stalled client costs the others one lease, however many turns it waits f
     const stalled = Array.from({ length: 20 }, (_, i) => {
       let runs = 0;
       const work = async (tx) => void (await Promise.all([add(tx), ++runs > 1 && stall]));
-      return db.caller(0).transact(toTransact(work), { id: `${i}`, session }, work);
+      return db.service.caller(0).transact(toTransact(work), { id: `${i}`, session }, work);
     });
     await stalled[0];
     const startMs = clock.monotonicMs();
