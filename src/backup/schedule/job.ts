@@ -1,5 +1,6 @@
 /** One recurring job of a schedule. Its runs never overlap, and never throw. */
-import type { RegionServer } from '../../engine/index.ts';
+import { SILENT } from '../../engine/index.ts';
+import type { Logger, RegionServer } from '../../engine/index.ts';
 import { overriding, toError } from '../../io/index.ts';
 import type { TargetAccess, TargetIo } from './target_io.ts';
 
@@ -8,6 +9,12 @@ export interface Run {
   /** The engine, with I/O that can be abandoned. It stays usable while the store closes. */
   readonly server: RegionServer;
   readonly isStopped: () => boolean;
+}
+
+/** Without a logger, Node prints the warning: backups must not stop unnoticed. */
+export function warnOwner(logger: Logger, warning: string, fields: object = {}): void {
+  if (logger === SILENT) process.emitWarning(warning, 'CellarBackupWarning');
+  else logger.warn(fields, warning);
 }
 
 export class Job {
@@ -69,7 +76,7 @@ export class Job {
     const { reason } = this.#ending ?? { reason: error.message };
     if (reason === null) return;
     const warning = `failed to ${this.#action}: ${reason}`;
-    if (warning !== this.warning) this.#server.logger.warn({ err: error }, warning);
+    if (warning !== this.warning) warnOwner(this.#server.logger, warning, { err: error });
     this.warning = warning;
   }
 }

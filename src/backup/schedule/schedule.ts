@@ -10,7 +10,7 @@ import { physicalMsOf } from '../../tso/index.ts';
 import { BackupException } from '../common/errors.ts';
 import { ChainKeeper } from './chain_keeper.ts';
 import { findDamage } from './find_damage.ts';
-import { Job } from './job.ts';
+import { Job, warnOwner } from './job.ts';
 import type { Run } from './job.ts';
 import { isBehind } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
@@ -200,7 +200,7 @@ export class BackupSchedule {
       await this.#target.identify(run.server);
       await this.#target.saveCheck(findings, oracle.nowMs());
       this.#isCheckWanted = false;
-      for (const warning of this.#target.describeDamage()) logger.warn({}, warning);
+      for (const warning of this.#target.describeDamage()) warnOwner(logger, warning);
     });
   }
 

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { open } from '../../../../src/embedded/index.ts';
 import { TestMachine } from '../../../../src/testing/test_machine.ts';
 
@@ -29,11 +29,16 @@ test('a store in memory refuses the option', async () => {
   await expect(open(undefined, { backup: { to: '/b' } })).rejects.toThrow('in memory');
 });
 
-test('a store opens although its target fails', async () => {
+test('a store opens although its target fails, and warns without a logger', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
   const machine = new TestMachine();
   machine.disk.failWhen = ({ path }) => (path.startsWith('/b') ? 'io' : null);
   await using db = await machine.open('/data', { backup: { to: '/b' } });
   await db.backupSchedule!.runDue();
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('device error'), 'CellarBackupWarning'],
+  ]);
   expect(db.status().backup).toMatchObject({
     everyMs: 60_000,
     keepMs: 7 * 86_400_000,
