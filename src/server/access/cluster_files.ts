@@ -7,6 +7,7 @@ import { exportSnapshot } from '../../backup/index.ts';
 import type { StoreConnection } from '../../embedded/index.ts';
 import { Mutex } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
+import { SnapshotExistsException } from '../../model/index.ts';
 import { SNAPSHOTS } from '../../rootdir/index.ts';
 
 /** A Hadoop file system whose files are those of a local folder. */
@@ -51,14 +52,29 @@ export class ClusterFiles {
     return inner.startsWith('/') ? defaultFs.dir + posix.normalize(inner) : null;
   }
 
+  /**
+   * Makes room for a new snapshot. Throws SnapshotExistsException if the folder has one of this name
+   * from elsewhere, which jobs would read in the place of the new one.
+   */
+  async prepareSnapshot(name: string): Promise<void> {
+    const { snapshotDir } = this.#folders;
+    if (snapshotDir === undefined) return;
+    // Cellar's own clients delete snapshots without the master, and leave their folders.
+    await this.withdrawSnapshot(name);
+    const { fs } = this.#env;
+    const folder = `${snapshotDir}/${SNAPSHOTS}`;
+    if ((await fs.stat(folder)) === null || !(await fs.list(folder)).includes(name)) return;
+    throw new SnapshotExistsException(
+      `Snapshot '${name}' already stored on the filesystem: remove ${folder}/${name}, or choose another name`,
+    );
+  }
+
   /** Writes the snapshot in HBase's layout. A failure is logged: the snapshot itself is usable. */
   async publishSnapshot(name: string): Promise<void> {
     const { snapshotDir } = this.#folders;
     if (snapshotDir === undefined) return;
     const { server } = this.#connection;
     try {
-      // A reset deletes snapshots without the master, and leaves their folders.
-      await this.withdrawSnapshot(name);
       await this.#exports.run(() => exportSnapshot(server, this.#env, name, snapshotDir));
       this.#published.add(name);
     } catch (error) {

@@ -6,6 +6,7 @@ import { Mutex } from '../../io/index.ts';
 import { StoreConnection } from '../../embedded/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { Connection } from '../../model/index.ts';
+import type { ClusterFiles } from '../access/cluster_files.ts';
 
 const RESERVED: ReadonlySet<string> = new Set(['default', 'hbase']);
 
@@ -22,11 +23,13 @@ interface Fixture {
 /** Its own calls run one after the other. Not safe against others who create or drop tables meanwhile. */
 export class Fixtures {
   readonly #connection: Connection;
+  readonly #files: ClusterFiles | undefined;
   readonly #byName = new Map<string, Fixture>();
   readonly #mutex = new Mutex();
 
-  constructor(connection: Connection) {
+  constructor(connection: Connection, files?: ClusterFiles) {
     this.#connection = connection;
+    this.#files = files;
   }
 
   /** Names what the store holds now; the name may be used again. */
@@ -118,7 +121,9 @@ export class Fixtures {
   async #deleteSnapshots(kept: ReadonlySet<string>): Promise<void> {
     const { admin } = this.#connection;
     for (const { name } of await admin.listSnapshots()) {
-      if (!kept.has(name)) await admin.deleteSnapshot(name);
+      if (kept.has(name)) continue;
+      await admin.deleteSnapshot(name);
+      await this.#files?.withdrawSnapshot(name);
     }
   }
 

@@ -50,6 +50,7 @@ export function snapshotHandlers(master: Master, files?: ClusterFiles): AdminHan
           const { type = FLUSH, ttl = '0', maxFileSize = null } = asked;
           const options = { MAX_FILESIZE: maxFileSize ?? 0 };
           await takings.run(name, async () => {
+            await files?.prepareSnapshot(name);
             await snapshots.create(name, snapshotTable(master, asked), options);
             await files?.publishSnapshot(name);
           });

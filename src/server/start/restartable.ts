@@ -28,7 +28,7 @@ export class RestartableServer {
     const { connection, env } = options;
     const isOwn = connection instanceof StoreConnection;
     const files = isOwn ? new ClusterFiles(connection, env, folders) : undefined;
-    const lasting = { fixtures: new Fixtures(connection), files };
+    const lasting = { fixtures: new Fixtures(connection, files), files };
     this.#launch = (given) => startServerWithin(memory, given, lasting);
     this.#options = options;
   }

@@ -103,12 +103,31 @@ test('a bulk load moves files of the default file system, and cannot leave it', 
 });
 
 test('snapshots appear in the root directory, and only those are removed from it', async () => {
-  const { fs, rpc } = await serve();
+  const { connection, fs, rpc } = await serve();
   await fs.ensureFolder('/root/.hbase-snapshot/foreign/content');
   const master = await FrameClient.connect(rpc, { service: 'MasterService' });
-  for (const name of ['own', 'foreign']) await master.call('Snapshot', snapshot(name));
+  await master.call('Snapshot', snapshot('own'));
+  // A job would read the folder's snapshot in the place of the new one.
+  await expect(master.call('Snapshot', snapshot('foreign'))).rejects.toThrow('already stored');
+  await connection.admin.snapshot('foreign', 't');
   await expect.poll(() => fs.stat('/root/.hbase-snapshot/own/data.manifest')).not.toBeNull();
   for (const name of ['own', 'foreign']) await master.call('DeleteSnapshot', snapshot(name));
   expect(await fs.stat('/root/.hbase-snapshot/own')).toBeNull();
   expect(await fs.list('/root/.hbase-snapshot/foreign')).toEqual(['content']);
+});
+
+test('a reset removes the snapshots that it deletes from the root directory too', async () => {
+  const { connection, first, fs, rpc } = await serve();
+  const master = await FrameClient.connect(rpc, { service: 'MasterService' });
+  const take = async (name: string) => {
+    await master.call('Snapshot', snapshot(name));
+    await expect.poll(() => fs.stat(`/root/.hbase-snapshot/${name}`)).not.toBeNull();
+  };
+  await take('kept');
+  await first.keepFixture('start');
+  await take('later');
+  await connection.admin.deleteSnapshot('later');
+  await take('later');
+  await first.reset('start');
+  expect(await fs.list('/root/.hbase-snapshot')).toEqual(['kept']);
 });
