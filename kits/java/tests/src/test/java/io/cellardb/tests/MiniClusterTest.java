@@ -108,6 +108,27 @@ class MiniClusterTest {
   }
 
   @Test
+  void aSharedConfigurationStaysPrivateWhileAClusterRuns() throws Exception {
+    util.startMiniCluster();
+    util.createTable(T, "f");
+    Configuration conf = util.getConfiguration();
+    String first = conf.get("fs.defaultFS");
+    HBaseTestingUtility second = new HBaseTestingUtility(conf);
+    assertEquals(first, conf.get("fs.defaultFS"));
+    util.restartHBaseCluster(1);
+    assertTrue(util.getAdmin().tableExists(T));
+    second.startMiniDFSCluster(1);
+    assertNotEquals(first, conf.get("fs.defaultFS"));
+    second.shutdownMiniCluster();
+    assertEquals(first, conf.get("fs.defaultFS"));
+    second.startMiniDFSCluster(1);
+    util.shutdownMiniCluster();
+    assertEquals("cellarfs", FileSystem.get(conf).getScheme());
+    second.shutdownMiniCluster();
+    assertEquals("file", FileSystem.get(conf).getScheme());
+  }
+
+  @Test
   void testingHBaseCluster() throws Exception {
     TestingHBaseCluster cluster =
         TestingHBaseCluster.create(TestingHBaseClusterOption.builder().build());

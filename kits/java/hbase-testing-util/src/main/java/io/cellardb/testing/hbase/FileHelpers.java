@@ -14,29 +14,40 @@ import org.apache.hadoop.hbase.HBaseZKTestingUtility;
 /** The methods of HBaseTestingUtility for files. A private disk has the place of HDFS. */
 public abstract class FileHelpers extends HBaseZKTestingUtility {
   private PrivateDisk disk;
+  private String earlierDefaultFs;
   private Path dirOnTestFs;
 
   FileHelpers(Configuration given) {
     super(given);
-    TestFolders.redirectBasics(conf, localDir());
+    // HBase would hand the real disk to the users of a running cluster's configuration.
+    if (!PrivateDisk.isOpen(defaultFs())) {
+      TestFolders.redirectBasics(conf, localDir());
+    }
   }
 
   /** Makes an empty private file system the default one. Returns null: there is no HDFS. */
   public synchronized Object startMiniDFSCluster(int dataNodes) throws Exception {
     if (disk == null) {
+      earlierDefaultFs = defaultFs();
       disk = TestFolders.startDisk(conf, localDir());
       dirOnTestFs = null;
     }
     return null;
   }
 
-  /** Makes the local file system the default one again, as HBase does. */
+  /**
+   * Makes the local file system the default one again, as HBase does, unless another running
+   * cluster shares the configuration.
+   */
   public synchronized void shutdownMiniDFSCluster() throws IOException {
     if (disk != null) {
       disk.close();
       disk = null;
       dirOnTestFs = null;
-      FileSystem.setDefaultUri(conf, "file:///");
+      if (!PrivateDisk.isOpen(defaultFs())) {
+        boolean isShared = PrivateDisk.isOpen(earlierDefaultFs);
+        FileSystem.setDefaultUri(conf, isShared ? earlierDefaultFs : "file:///");
+      }
     }
   }
 
@@ -123,6 +134,10 @@ public abstract class FileHelpers extends HBaseZKTestingUtility {
 
   private Path qualify(Path absolute) {
     return absolute.makeQualified(FileSystem.getDefaultUri(conf), new Path("/"));
+  }
+
+  private String defaultFs() {
+    return conf.get(FileSystem.FS_DEFAULT_NAME_KEY);
   }
 
   private File localDir() {

@@ -44,6 +44,13 @@ public final class PrivateDisk implements AutoCloseable {
     System.clearProperty(rootKey(uri));
   }
 
+  /** Returns whether this value of fs.defaultFS, which may be null, is a disk that is in use. */
+  public static boolean isOpen(String defaultFs) {
+    return defaultFs != null
+        && defaultFs.startsWith(SCHEME + "://")
+        && System.getProperty(rootKey(URI.create(defaultFs))) != null;
+  }
+
   /** Returns the local file behind a URI; null unless that is on a private disk or the real one. */
   public static File localFile(URI uri, Configuration conf) {
     if ("file".equals(uri.getScheme())) {
