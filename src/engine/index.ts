@@ -43,7 +43,7 @@ export { MERGED_FLAG, PART_FLAG, liveRecords, rowsOf } from './state/store_files
 export { ConflictTest } from './read/conflict_test.ts';
 export { type TableRows, rowSetOf } from './state/row_set.ts';
 export { transact } from './transact/transact.ts';
-export type { Caller } from './api/caller.ts';
+export { Caller } from './api/caller.ts';
 export { checkUserTable, hiddenName } from './state/catalog.ts';
 export { TransactView } from './transact/view.ts';
 export { readerStampOf } from './state/file_stamp.ts';

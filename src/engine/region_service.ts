@@ -3,7 +3,6 @@
  * Each member lists the methods that are allowed. The commit queue, the installer, the WAL, store
  * files and manifest edits are left out, so a protocol handler cannot bypass their rules.
  */
-import { Caller } from './api/caller.ts';
 import type { RegionServer } from './region_server.ts';
 import { sharedMs } from './write/batch_time.ts';
 import type { PutsAny } from './write/batch_time.ts';
@@ -83,8 +82,6 @@ export interface RegionService
       | 'describeRegions'
       | 'describeFiles'
     > {
-  /** Returns the store for one of Cellar's own clients. A `durability` of 0 stands for the store's. */
-  readonly caller: (durability: number) => Caller;
   /** The store has no folder. */
   readonly isInMemory: boolean;
   readonly catalog: Part<'catalog', 'find' | 'get' | 'enabled' | 'userTables'>;
@@ -101,7 +98,6 @@ export function createRegionService(server: RegionServer): RegionService {
     layout,
     settings,
     logger,
-    caller: (durability) => new Caller(server, durability),
     isInMemory: server.log === null,
     catalog,
     manifest,

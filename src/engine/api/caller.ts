@@ -20,7 +20,7 @@ export class Caller {
   readonly #tables = new Map<string, Table>();
 
   /** A `durability` of 0 stands for the store's. */
-  constructor(server: RegionServer, durability: number) {
+  constructor({ server }: { readonly server: RegionServer }, durability: number) {
     this.#server = server;
     this.#durability = durability || server.durability;
   }

@@ -4,7 +4,8 @@ import type { Lease } from '../../budget/index.ts';
 import { toRegionTransact, toScan, toTransact } from '../../front/index.ts';
 import type { Timers } from '../../io/index.ts';
 import { ConnectionException } from '../../client/index.ts';
-import type { Caller, EmbeddedScanner } from '../../engine/index.ts';
+import { Caller } from '../../engine/index.ts';
+import type { EmbeddedScanner } from '../../engine/index.ts';
 import type { Change, ChangesOptions } from '../../feed/index.ts';
 import { DoNotRetryIOException, RegionTooBusyException, requireObject } from '../../model/index.ts';
 import type {
@@ -93,7 +94,7 @@ export class ClientSession {
     isDirect: boolean = false,
   ) {
     this.#isDirect = isDirect;
-    this.caller = deps.connection.service.caller(0);
+    this.caller = new Caller(deps.connection, 0);
     this.timers = deps.env.timers;
     this.#all = all;
     this.#deps = deps;
@@ -106,7 +107,7 @@ export class ClientSession {
 
   /** Sets the durability of the client's later writes for which no mutation or table names one. */
   setDurability(durability: Durability): void {
-    this.caller = this.#deps.connection.service.caller(toDurability(durability));
+    this.caller = new Caller(this.#deps.connection, toDurability(durability));
   }
 
   #newId(kind: string, requestBytes = 0): string {

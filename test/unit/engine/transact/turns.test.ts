@@ -1,5 +1,6 @@
 /** Transactions that lose a conflict get turns, on a simulated clock. */
 import { expect, test } from 'vitest';
+import { Caller } from '../../../../src/engine/index.ts';
 import { TURN_LEASE_MS_MIN } from '../../../../src/engine/commit/turns.ts';
 import { toTransact } from '../../../../src/front/index.ts';
 import { onStore } from '../../../support/transactions.ts';
@@ -55,7 +56,7 @@ test('a stalled client costs the others one lease, however many turns it waits f
     const stalled = Array.from({ length: 20 }, (_, i) => {
       let runs = 0;
       const work = async (tx) => void (await Promise.all([add(tx), ++runs > 1 && stall]));
-      return db.service.caller(0).transact(toTransact(work), { id: `${i}`, session }, work);
+      return new Caller(db, 0).transact(toTransact(work), { id: `${i}`, session }, work);
     });
     await stalled[0];
     const startMs = clock.monotonicMs();
