@@ -1,6 +1,6 @@
 /** `cellar tso`, `txn`, `changes`, `config` on a folder and on a server, which say the same. */
 import { afterEach, describe, expect, test } from 'vitest';
-import { GATEWAY_SETTINGS } from '../../../src/cli/server/gateway_options.ts';
+import { LISTENER_SETTINGS } from '../../../src/cli/server/config_file.ts';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -245,7 +245,7 @@ const SPECIFIED: Readonly<Record<string, readonly [string, boolean | number, boo
 };
 /** How long and how much of the feed's log is kept, and snapshot transactions' own time-out of 600 s. */
 const ADDED = [
-  ...GATEWAY_SETTINGS,
+  ...LISTENER_SETTINGS,
   'binlog_ttl_seconds',
   'binlog_max_bytes',
   'txn_snapshot_prepared_timeout_second',
