@@ -14,6 +14,7 @@ import { pathToFileURL } from 'node:url';
 import { rolldown } from 'rolldown';
 import { parseAst } from 'rolldown/parseAst';
 import { ENTRIES, writeBundledEntries } from './entries.mjs';
+import { sharedHelpers } from './shared_helpers.mjs';
 
 // Loaded at their first use, by themselves: native, WebAssembly, or large and used by few.
 const LATER = [
@@ -126,7 +127,7 @@ async function joined(dist, input, external, plugins = [], options = {}) {
     input,
     platform: 'node',
     external,
-    plugins: [...plugins, moduleUrls(dist)],
+    plugins: [...plugins, moduleUrls(dist), sharedHelpers()],
   });
   const { output } = await build.generate({
     format: 'cjs',
