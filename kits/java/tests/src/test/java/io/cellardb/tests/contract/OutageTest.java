@@ -14,6 +14,7 @@ import org.apache.hadoop.hbase.ServerName;
 import org.apache.hadoop.hbase.client.Connection;
 import org.apache.hadoop.hbase.client.ConnectionFactory;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -21,6 +22,13 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(600)
 class OutageTest {
   final HBaseTestingUtility util = new HBaseTestingUtility();
+
+  /** HBase's web UIs unpack into java.io.tmpdir, which an earlier cluster may have removed. */
+  @BeforeEach
+  void turnOffWebUis() {
+    util.getConfiguration().setInt("hbase.master.info.port", -1);
+    util.getConfiguration().setInt("hbase.regionserver.info.port", -1);
+  }
 
   @AfterEach
   void stop() throws Exception {
