@@ -87,7 +87,7 @@ export class Link {
   readonly conditions: OpenConditions = new OpenConditions();
   readonly #options: LinkOptions;
   readonly #line = new CallLine(() => this.#local !== null);
-  /** The socket whose peer was told the durability, and the default that this peer applies. */
+  /** The socket on which the durability was sent, and the default that its peer applies. */
   #greeted: { readonly channel: Channel; readonly durability: number } | null = null;
 
   constructor(session: Session, options: LinkOptions) {

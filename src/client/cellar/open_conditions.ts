@@ -1,8 +1,8 @@
 /**
  * Keeps a repeated `checkAndMutate` from seeing a write that was called after it.
  *
- * A condition that did not hold leaves no nonce behind, so its repeat is judged anew. But if a later
- * write of its row has been committed, the condition was judged before that. It is then repeated as
+ * A condition that did not hold leaves no nonce behind, so its repeat is checked again. But if a later
+ * write of its row has been committed, the condition was checked before that. It is then repeated as
  * one that never holds, and its own nonce still reports a first run that has committed.
  */
 import { mapKeyOf } from '../../cell/index.ts';
