@@ -58,7 +58,7 @@ async function measure(
       const mine = ++tso;
       log.begin({ kind: KIND_COMMIT, tsoHigh: 0, tsoLow: mine, nonce, label: null, durability });
       log.group(1, 1);
-      log.cell(cell, 0, CELL_LENGTH);
+      log.edit(cell, 0, CELL_LENGTH);
       log.end();
       await waiters.reached(mine);
       longestMs = Math.max(longestMs, env.clock.monotonicMs() - startMs);

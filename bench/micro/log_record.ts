@@ -25,7 +25,7 @@ export function addLogRecords(suite: Benchmark.Suite): void {
   const encode = (withNonce: number): number => {
     writer.begin(batch, SIZE_MAX, heads[withNonce]!);
     writer.group(1, 1);
-    writer.cell(cell, 0, CELL_LENGTH);
+    writer.edit(cell, 0, CELL_LENGTH);
     return writer.end();
   };
   const size = encode(0);

@@ -6,3 +6,4 @@ export * from './words.ts';
 export * from './halves.ts';
 export * from './kept_key.ts';
 export * from './string_binary.ts';
+export * from './row_edit.ts';

@@ -14,15 +14,28 @@ export class KeptKey {
   set({ block, words, at, qualifierAt, timestampAt }: CellView): void {
     const keyAt = at + KEY_AT;
     const length = timestampAt + 9 - keyAt;
-    if (length > this.buf.length) {
-      this.buf = new Uint8Array(2 * length);
-      this.#words = wordsOf(this.buf);
-    }
+    if (length > this.buf.length) this.#grow(length);
     const isShort = length >= 16 && length < WORD_COPY_MAX;
     if (words && isShort) copyWords(words, keyAt, this.#words, 0, length);
     else copyBytes(block, keyAt, this.buf, 0, length);
     this.length = length;
     this.#qualifierAt = qualifierAt - keyAt;
+  }
+
+  /** Takes the key that `cell`, whose row and family this key has, would have with another qualifier. */
+  setQualifier(cell: CellView, from: Uint8Array, at: number, length: number): void {
+    const timestampAt = this.#qualifierAt + length;
+    this.length = timestampAt + 9;
+    if (this.length > this.buf.length) this.#grow(this.length);
+    copyBytes(from, at, this.buf, this.#qualifierAt, length);
+    copyBytes(cell.block, cell.timestampAt, this.buf, timestampAt, 9);
+  }
+
+  #grow(length: number): void {
+    const grown = new Uint8Array(2 * length);
+    grown.set(this.buf);
+    this.buf = grown;
+    this.#words = wordsOf(grown);
   }
 
   /** Returns whether the cell has this key's row and family. */

@@ -20,7 +20,6 @@
  * cell, tells which. The write number (the commit's TSO) is kept beside the cell too, never inside.
  */
 import { putU16, putU32, u16, u32 } from './bytes.ts';
-import { sameWords } from './words.ts';
 
 /** Cell types. On disk and on the wire: they never change. */
 export const TYPE_MINIMUM = 0; // Fake keys only.
@@ -159,15 +158,6 @@ function tagsFault(buf: Uint8Array, at: number, length: number): string | null {
     tagAt += 2 + tagLength;
   }
   return null;
-}
-
-/** Whether the KeyValues at two places of blocks, given by their words, have the same row, family and qualifier. */
-export function sameColumnAt(a: DataView, aAt: number, b: DataView, bAt: number): boolean {
-  const keyLength = a.getInt32(aAt);
-  // A key ends with nine bytes of timestamp and type.
-  return (
-    keyLength === b.getInt32(bAt) && sameWords(a, aAt + KEY_AT, b, bAt + KEY_AT, keyLength - 9)
-  );
 }
 
 /** A put or a marker: other types are of keys to seek to. */

@@ -86,7 +86,13 @@ export function copyRange(
   toAt: number,
   length: number,
 ): void {
-  if (fromWords !== null && length >= 16 && length < WORD_COPY_MAX) {
-    copyWords(fromWords, fromAt, toWords, toAt, length);
-  } else copyBytes(from, fromAt, to, toAt, length);
+  if (fromWords === null || length < 4 || length >= WORD_COPY_MAX) {
+    copyBytes(from, fromAt, to, toAt, length);
+  } else if (length >= 16) copyWords(fromWords, fromAt, toWords, toAt, length);
+  else {
+    const last = length - 4;
+    for (let i = 0; i < last; i += 4)
+      toWords.setInt32(toAt + i, fromWords.getInt32(fromAt + i, true), true);
+    toWords.setInt32(toAt + last, fromWords.getInt32(fromAt + last, true), true);
+  }
 }

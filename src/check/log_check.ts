@@ -32,7 +32,7 @@ export function checkCells(manifest: ManifestReader, record: LogRecord): void {
       const what = `the log has cells of table ${record.tableId}, family ${record.familyId}, which the manifest does not know,`;
       throw new CorruptionException(what, record.path, record.offset);
     }
-    while (record.nextCell());
+    while (record.nextEdit());
   }
 }
 

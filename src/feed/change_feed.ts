@@ -274,7 +274,7 @@ class Feed {
       }
       while (record.nextCell()) {
         if (!isWanted) continue;
-        const cell = changeCell(record.buf, record.cellAt, record.cellLength, name, family);
+        const cell = changeCell(record.cellBuf, record.cellAt, record.cellLength, name, family);
         if (isBefore) before!.push(cell);
         else cells.push(cell);
       }

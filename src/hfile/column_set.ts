@@ -3,7 +3,6 @@
  * not ask the file. In the file info each stands after a byte with its length, in byte order.
  */
 import { compareBytes } from '../cell/index.ts';
-import type { CellView } from '../cell/index.ts';
 import { check } from '../codec/index.ts';
 import { compareShort } from './data_block.ts';
 
@@ -17,7 +16,7 @@ export class ColumnSet {
   /** Index of the qualifier that the next cell probably has. */
   #next = 0;
 
-  add({ block, qualifierAt, qualifierLength, timestampAt }: CellView): void {
+  add(block: Uint8Array, qualifierAt: number, qualifierLength: number): void {
     const all = this.#qualifiers;
     if (all === null) return;
     for (let tries = all.length; tries > 0; tries--) {
@@ -29,7 +28,7 @@ export class ColumnSet {
       this.#qualifiers = null;
       return;
     }
-    all.push(Uint8Array.from(block.subarray(qualifierAt, timestampAt)));
+    all.push(Uint8Array.from(block.subarray(qualifierAt, qualifierAt + qualifierLength)));
     all.sort(compareBytes);
   }
 

@@ -15,7 +15,7 @@ import {
   copyBytes,
   u16,
 } from '../cell/index.ts';
-import type { CellView } from '../cell/index.ts';
+import type { CellView, SortedEdit } from '../cell/index.ts';
 import {
   BlockOutput,
   MAGIC_BLOOM_META,
@@ -38,6 +38,7 @@ import type { Codec, CompressionName } from '../codec/index.ts';
 import { IndexWriter, indexKeyBetween } from './index_writer.ts';
 import type { IndexSummary } from './index_writer.ts';
 import type { BlockCursor } from './rows/block_cursor.ts';
+import { ENTRY_CELLS_MAX } from './rows/row_block.ts';
 import { RowBlockBuilder } from './rows/row_block_builder.ts';
 import { TRAILER_SIZE, encodeFileInfo, encodeTrailer } from './metadata.ts';
 import { CellStatistics, fileInfoOf } from './writer_info.ts';
@@ -301,6 +302,35 @@ export class HFileWriter {
     if (cells === 0) return isDue;
     (this.#block as RowBlockBuilder).appendEncoded(row.block!, from, row.nextAt, cells, plainSize);
     this.#last.set(cell);
+    return isDue;
+  }
+
+  /** Returns whether `appendEdit` can take an edit, whose first cell in key order is `first`. */
+  takesEdit(first: CellView, { count, qualifierLength, valueLength }: SortedEdit): boolean {
+    if (!(this.#block instanceof RowBlockBuilder) || this.#bloomType === 'ROWCOL') return false;
+    const sharedSize = first.valueAt - first.at - first.qualifierLength;
+    let size = first.length;
+    for (let i = 1; i < count; i++) {
+      const length = sharedSize + qualifierLength[i]! + valueLength[i]!;
+      if (length > this.#statistics.biggestLength) return false;
+      size += length;
+    }
+    // `append` might cut a longer row.
+    return count <= ENTRY_CELLS_MAX && size <= (ROW_CUT_FACTOR - 1) * this.#blockSizeBytes;
+  }
+
+  /** As `append` of each cell of an edit that it `takesEdit`. The edit is all that the file gets of its row. */
+  appendEdit(first: CellView, edit: SortedEdit): boolean {
+    const isDue = this.append(first);
+    (this.#block as RowBlockBuilder).appendRest(first, edit);
+    this.#statistics.addRest(first, edit);
+    const last = edit.count - 1;
+    this.#last.setQualifier(
+      first,
+      edit.block,
+      edit.qualifierAt[last]!,
+      edit.qualifierLength[last]!,
+    );
     return isDue;
   }
 

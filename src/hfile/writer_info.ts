@@ -1,6 +1,6 @@
 /** What a writer counts while cells go by, and the file info it makes of that (keys in properties.ts). */
-import { TYPE_PUT, joinHalves, putU32, putU64, u32 } from '../cell/index.ts';
-import type { CellView } from '../cell/index.ts';
+import { KEY_AT, TYPE_PUT, joinHalves, putU32, putU64, u32 } from '../cell/index.ts';
+import type { CellView, SortedEdit } from '../cell/index.ts';
 import type { BloomType } from './bloom.ts';
 import type { EncodingName } from './block_decoding.ts';
 import { ColumnSet } from './column_set.ts';
@@ -91,7 +91,7 @@ export class CellStatistics {
     }
     if (type === TYPE_PUT) {
       this.putCount++;
-      this.columns.add(cell);
+      this.columns.add(block, cell.qualifierAt, cell.qualifierLength);
       if (high < this.#putMinHigh || (high === this.#putMinHigh && low < this.#putMinLow)) {
         this.#putMinHigh = high;
         this.#putMinLow = low;
@@ -111,6 +111,24 @@ export class CellStatistics {
       this.#writeMaxHigh = writeHigh;
       this.#writeMaxLow = writeLow;
     }
+  }
+
+  /** Counts the rest of an edit whose first cell was added last. None of it is the biggest cell. */
+  addRest(first: CellView, edit: SortedEdit): void {
+    const { block, count, qualifierAt, qualifierLength, valueLength } = edit;
+    const cells = count - 1;
+    let keyBytes = cells * (first.valueAt - first.at - KEY_AT - first.qualifierLength);
+    let valueBytes = 0;
+    for (let i = 1; i < count; i++) {
+      keyBytes += qualifierLength[i]!;
+      valueBytes += valueLength[i]!;
+      this.columns.add(block, qualifierAt[i]!, qualifierLength[i]!);
+    }
+    this.cellCount += cells;
+    this.putCount += cells;
+    this.keyBytes += keyBytes;
+    this.valueBytes += valueBytes;
+    this.cellBytes += cells * KEY_AT + keyBytes + valueBytes;
   }
 
   get earliestPut(): bigint {

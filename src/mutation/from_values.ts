@@ -46,6 +46,7 @@ import {
   addDeleteCells,
   addIncrementCells,
   addPutCells,
+  isAscii,
   writeValue,
 } from './value_cells.ts';
 import type { CellSink } from './value_cells.ts';
@@ -234,11 +235,6 @@ class CellList implements CellSink {
 const tagsOf = ({ ttlMs }: ListedCell, hasOneTtl: boolean): Uint8Array =>
   hasOneTtl || ttlMs === 0 ? EMPTY : ttlTags(ttlMs);
 
-function isAscii(text: string): boolean {
-  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) > 0x7f) return false;
-  return true;
-}
-
 /** As `splitColumn`, without a buffer for the qualifier. Returns null unless the column is ASCII text with a colon. */
 function splitAscii(column: Column): { family: string; qualifier: string } | null {
   const colon = typeof column === 'string' && isAscii(column) ? column.indexOf(':') : -1;
@@ -281,7 +277,7 @@ function writeCell(
   putU32(buf, stampAt, cell.timestampHigh);
   putU32(buf, stampAt + 4, cell.timestampLow);
   buf[stampAt + 8] = cell.type;
-  writeValue(cell.value, buf, stampAt + 9);
+  writeValue(cell.value, buf, stampAt + 9, valueLength);
   if (tags.length > 0) {
     putU16(buf, stampAt + 9 + valueLength, tags.length);
     buf.set(tags, stampAt + 11 + valueLength);

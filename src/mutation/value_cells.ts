@@ -47,6 +47,8 @@ export interface CellSink {
 }
 
 const EMPTY: Uint8Array = new Uint8Array(0);
+/** Up to here a loop over the characters is cheaper than a native call. */
+const SHORT_TEXT_MAX = 24;
 const DELTA_OPTIONS: ReadonlySet<string> = new Set([
   'ts',
   'ttl',
@@ -229,6 +231,7 @@ function toAmount(amount: bigint | number): bigint {
 /** Checks a value and returns the length of its bytes. */
 function valueLength(value: Value, column: Column): number {
   if (typeof value === 'string') {
+    if (value.length <= SHORT_TEXT_MAX && isAscii(value)) return value.length;
     if (!value.isWellFormed()) checkText(value, `The value of ${describeColumn(column)}`);
     return Buffer.byteLength(value, 'utf8');
   }
@@ -245,10 +248,18 @@ function valueLength(value: Value, column: Column): number {
 }
 
 /** Writes a checked value: text as UTF-8, a bigint as 8 bytes, big-endian two's complement. */
-export function writeValue(value: Value, buf: Buffer, at: number): void {
-  if (typeof value === 'string') buf.write(value, at, 'utf8');
-  else if (typeof value === 'bigint') putU64(buf, at, BigInt.asUintN(64, value));
+export function writeValue(value: Value, buf: Buffer, at: number, length: number): void {
+  if (typeof value === 'string') {
+    if (length > SHORT_TEXT_MAX || length !== value.length) buf.write(value, at);
+    else for (let i = 0; i < length; i++) buf[at + i] = value.charCodeAt(i);
+  } else if (typeof value === 'bigint') putU64(buf, at, BigInt.asUintN(64, value));
   else buf.set(value, at);
+}
+
+/** Returns whether each character is one byte in UTF-8. */
+export function isAscii(text: string): boolean {
+  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) > 0x7f) return false;
+  return true;
 }
 
 function describeColumn(column: Column): string {

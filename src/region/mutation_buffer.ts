@@ -1,6 +1,6 @@
 /**
- * The cells of one commit while they are on their way into log and memstore: KeyValues one after another in one
- * buffer, each with the index of its family. Nothing here is an object a cell.
+ * The cells of one commit on their way into the WAL and the memstores: row edits (cell/row_edit.ts),
+ * one after another in one buffer, each with the index of its family.
  *
  * Timestamps: a cell that asked for LATEST is written with 2^63-1 and stamped in the commit step (`stamp`), with the
  * commit's millisecond or with its floor, the newest timestamp that the operation has read, if that is later
@@ -8,31 +8,40 @@
  */
 import { invariant } from '../io/index.ts';
 import {
+  BEFORE_LOW,
+  EDIT_CELLS_MAX,
   KEY_AT,
   KEY_OVERHEAD,
+  LATER_HEADER_SIZE,
+  LATER_QUALIFIER_MAX,
+  LATER_VALUE_MAX,
   LATEST_HIGH,
-  BEFORE_LOW,
   LATEST_LOW,
   ROW_AT,
   TAG_TTL,
+  TIMESTAMP_FROM_KEY_END,
+  TIMESTAMP_SIZE,
   TYPE_PUT,
-  WORD_COPY_MAX,
   compareRanges,
-  copyBytes,
-  copyWords,
+  copyRange,
+  expandCell,
+  expandedLength,
+  laterCellEnd,
+  laterCellsAt,
   putU16,
   putU32,
-  sameColumnAt,
+  qualifierAtOf,
+  sharedSizeOf,
   timestampAt,
   u16,
   u32,
   wordsOf,
 } from '../cell/index.ts';
+import { hasRepeat, survivorsOf } from './replaced_cells.ts';
 
 const INITIAL_SIZE = 1024;
 /** A buffer that grew past this is not worth keeping in a pool. */
 export const POOLED_SIZE_MAX: number = 256 * 1024;
-const PAIRWISE_CELLS_MAX = 24;
 const TTL_TAG_SIZE = 2 + 2 + 1 + 8;
 
 /** What was visible of the rows before the commit: KeyValues by family, ascending, for the log alone. */
@@ -45,10 +54,14 @@ export interface OldCells {
 export class MutationBuffer {
   buf: Uint8Array = Buffer.allocUnsafeSlow(INITIAL_SIZE);
   words: DataView = wordsOf(this.buf);
-  /** Bytes used. */
+  /** Bytes of `buf` that are used. */
+  end = 0;
+  /** The number of cells, and their size as KeyValues, by which all limits count. */
+  cellCount = 0;
   size = 0;
-  /** Cells. Entry i of the arrays below belongs to cell i; entries past `count` are stale. */
+  /** The number of edits. Entry i of the arrays below belongs to edit i; entries past `count` are stale. */
   count = 0;
+  readonly cells: number[] = [];
   readonly at: number[] = [];
   readonly length: number[] = [];
   /** Index of the family in its table, in byte order of the names. */
@@ -63,14 +76,17 @@ export class MutationBuffer {
   /** Old values that go into the log with the commit; null: the table does not keep them. */
   old: OldCells | null = null;
   #ordered = true;
+  /** The greatest qualifier of the last edit, once it has later cells. */
+  #greatestAt = 0;
+  #greatestLength = 0;
+  #sharedSize = 0;
   /** What the last KeyValue was copied from, and from the second of it on its words. */
   #source: Uint8Array | null = null;
   #sourceWords: DataView | null = null;
 
   clear(): void {
     this.#source = this.#sourceWords = null;
-    this.size = 0;
-    this.count = 0;
+    this.end = this.size = this.count = this.cellCount = 0;
     this.latestPut = false;
     this.latestMarker = false;
     this.hasBefore = false;
@@ -79,7 +95,7 @@ export class MutationBuffer {
   }
 
   /**
-   * Adds a cell and gives the offset of its value, `valueLength` bytes that the caller fills at once (the next `add` may
+   * Begins an edit with a cell, and returns the offset of its value, `valueLength` bytes that the caller fills at once (the next `add` may
    * move the buffer). `ttlMs` 0 means none; the floor counts only for LATEST.
    */
   add(cell: {
@@ -94,8 +110,6 @@ export class MutationBuffer {
     readonly ttlMs: number;
     readonly floorHigh: number;
     readonly floorLow: number;
-    /** The cell added last has the same row and family, so they are copied from it by words. */
-    readonly sharesRow?: boolean;
   }): number {
     const { row, family, qualifier, valueLength, ttlMs } = cell;
     const keyLength = KEY_OVERHEAD + row.length + family.length + qualifier.length;
@@ -103,18 +117,12 @@ export class MutationBuffer {
     const at = this.#begin(cell.familyIndex, length, cell.floorHigh, cell.floorLow);
     const { buf, words } = this;
     const familyAt = at + ROW_AT + row.length + 1;
-    const startLength = familyAt + family.length - at;
-    if (cell.sharesRow === true && startLength >= 16) {
-      copyWords(words, this.at[this.count - 2]!, words, at, startLength);
-    } else {
-      words.setUint16(at + KEY_AT, row.length);
-      copySmall(row, buf, at + ROW_AT);
-      buf[familyAt - 1] = family.length;
-      copySmall(family, buf, familyAt);
-    }
+    words.setUint16(at + KEY_AT, row.length);
+    copySmall(row, buf, at + ROW_AT);
+    buf[familyAt - 1] = family.length;
     words.setUint32(at, keyLength);
     words.setUint32(at + 4, valueLength);
-    const end = copySmall(qualifier, buf, at + startLength);
+    const end = copySmall(qualifier, buf, copySmall(family, buf, familyAt));
     words.setUint32(end, cell.timestampHigh);
     words.setUint32(end + 4, cell.timestampLow);
     buf[end + 8] = cell.type;
@@ -125,6 +133,81 @@ export class MutationBuffer {
     const valueAt = end + 9;
     if (ttlMs > 0) writeTtlTag(buf, valueAt + valueLength, ttlMs);
     return valueAt;
+  }
+
+  /**
+   * Adds a later cell to the last edit, which has no tags. Returns the offset of its value as `add`
+   * does, or -1 if the cell must begin an edit of its own.
+   */
+  addLater(qualifier: Uint8Array, from: number, length: number, valueLength: number): number {
+    const index = this.count - 1;
+    const cells = this.cells[index]!;
+    if (length > LATER_QUALIFIER_MAX || valueLength > LATER_VALUE_MAX) return -1;
+    if (cells === EDIT_CELLS_MAX) return -1;
+    if (cells === 1) this.#noteFirstCell(this.at[index]!);
+    const at = this.end;
+    const size = LATER_HEADER_SIZE + length + valueLength;
+    if (at + size > this.buf.length) this.#grow(at + size);
+    const { buf } = this;
+    const qualifierAt = at + LATER_HEADER_SIZE;
+    for (let i = 0; i < length; i++) buf[qualifierAt + i] = qualifier[from + i]!;
+    if (compareRanges(buf, qualifierAt, length, buf, this.#greatestAt, this.#greatestLength) > 0) {
+      this.#greatestAt = qualifierAt;
+      this.#greatestLength = length;
+    } else if (this.#lastEditHas(qualifierAt, length)) return -1;
+    buf[at] = length;
+    putU16(buf, at + 1, valueLength);
+    this.cells[index] = cells + 1;
+    this.length[index] = this.length[index]! + size;
+    this.end = at + size;
+    this.size += this.#sharedSize + size;
+    this.cellCount++;
+    return qualifierAt + length;
+  }
+
+  #noteFirstCell(at: number): void {
+    this.#greatestAt = qualifierAtOf(this.buf, at);
+    this.#greatestLength = timestampAt(this.buf, at) - this.#greatestAt;
+    this.#sharedSize = sharedSizeOf(this.buf, at);
+  }
+
+  #lastEditHas(qualifierAt: number, length: number): boolean {
+    const { buf } = this;
+    return this.someQualifier(
+      this.count - 1,
+      (at, own) => own === length && compareRanges(buf, at, own, buf, qualifierAt, length) === 0,
+    );
+  }
+
+  /** Calls `test` with the range in `buf` of each qualifier of an edit. Returns true as soon as it does. */
+  someQualifier(index: number, test: (at: number, length: number) => boolean): boolean {
+    const { buf } = this;
+    const editAt = this.at[index]!;
+    const firstAt = qualifierAtOf(buf, editAt);
+    if (test(firstAt, timestampAt(buf, editAt) - firstAt)) return true;
+    let at = laterCellsAt(buf, editAt);
+    for (let left = this.cells[index]! - 1; left > 0; left--, at = laterCellEnd(buf, at)) {
+      if (test(at + LATER_HEADER_SIZE, buf[at]!)) return true;
+    }
+    return false;
+  }
+
+  /** As `addLater`, for a KeyValue without tags, whose value is copied too. Returns whether it was added. */
+  addLaterKeyValue(source: Uint8Array, sourceAt: number): boolean {
+    const qualifierAt = qualifierAtOf(source, sourceAt);
+    const stampAt = timestampAt(source, sourceAt);
+    const valueLength = u32(source, sourceAt + 4);
+    const at = this.addLater(source, qualifierAt, stampAt - qualifierAt, valueLength);
+    if (at >= 0) this.#copy(source, stampAt + TIMESTAMP_FROM_KEY_END, at, valueLength);
+    return at >= 0;
+  }
+
+  #copy(source: Uint8Array, sourceAt: number, at: number, length: number): void {
+    if (source !== this.#source) {
+      this.#source = source;
+      this.#sourceWords = null;
+    } else this.#sourceWords ??= wordsOf(source);
+    copyRange(source, this.#sourceWords, sourceAt, this.buf, this.words, at, length);
   }
 
   /**
@@ -140,13 +223,7 @@ export class MutationBuffer {
     floorLow = 0,
   ): void {
     const at = this.#begin(familyIndex, length, floorHigh, floorLow);
-    if (source !== this.#source) {
-      this.#source = source;
-      this.#sourceWords = null;
-    } else this.#sourceWords ??= wordsOf(source);
-    const words = this.#sourceWords;
-    if (words && length < WORD_COPY_MAX) copyWords(words, sourceAt, this.words, at, length);
-    else copyBytes(source, sourceAt, this.buf, at, length);
+    this.#copy(source, sourceAt, at, length);
     const stampAt = timestampAt(this.buf, at);
     if (u32(this.buf, stampAt) !== LATEST_HIGH || u32(this.buf, stampAt + 4) !== LATEST_LOW) return;
     if (this.buf[stampAt + 8] === TYPE_PUT) this.latestPut = true;
@@ -158,7 +235,7 @@ export class MutationBuffer {
    * commit takes the first stamp of a millisecond, so that the marker covers everything older.
    */
   addStaged(familyIndex: number, source: Uint8Array, sourceAt: number, length: number): void {
-    const at = this.size;
+    const at = this.end;
     this.addKeyValue(familyIndex, source, sourceAt, length);
     const stampAt = timestampAt(this.buf, at);
     if (u32(this.buf, stampAt) !== LATEST_HIGH) return;
@@ -166,7 +243,7 @@ export class MutationBuffer {
   }
 
   #begin(familyIndex: number, length: number, floorHigh: number, floorLow: number): number {
-    const at = this.size;
+    const at = this.end;
     if (at + length > this.buf.length) this.#grow(at + length);
     const index = this.count++;
     if (index > 0 && this.family[index - 1]! > familyIndex) this.#ordered = false;
@@ -175,18 +252,21 @@ export class MutationBuffer {
     this.family[index] = familyIndex;
     this.#floorHigh[index] = floorHigh;
     this.#floorLow[index] = floorLow;
-    this.size = at + length;
+    this.cells[index] = 1;
+    this.end = at + length;
+    this.size += length;
+    this.cellCount++;
     return at;
   }
 
   #grow(size: number): void {
     const grown = Buffer.allocUnsafeSlow(Math.max(size, this.buf.length * 2));
-    grown.set(this.buf.subarray(0, this.size));
+    grown.set(this.buf.subarray(0, this.end));
     this.buf = grown;
     this.words = wordsOf(grown);
   }
 
-  /** Gives every LATEST cell the commit's millisecond, or its floor if that is later. Costs one look a cell. */
+  /** Gives every LATEST cell the commit's millisecond, or its floor if that is later. */
   stamp(millisHigh: number, millisLow: number): void {
     if (this.hasBefore) this.#stampBefore(millisHigh, millisLow);
     if (!this.latestPut && !this.latestMarker) return;
@@ -218,68 +298,69 @@ export class MutationBuffer {
    * replaces the earlier before it is logged. After `stamp`. `distinct` says that the caller knows no key repeats.
    */
   settle(distinct: boolean): void {
-    if (!distinct && this.#mayRepeatKey()) this.#dropReplaced();
-    if (!this.#ordered) this.#orderByFamily();
-  }
-
-  /** Compares few cells pairwise, which is far cheaper than sorting them. */
-  #mayRepeatKey(): boolean {
-    const { count, words } = this;
-    if (count > PAIRWISE_CELLS_MAX) return true;
-    for (let i = 1; i < count; i++) {
-      for (let j = 0; j < i; j++) {
-        if (sameColumnAt(words, this.at[i]!, words, this.at[j]!)) return true;
-      }
+    if (!distinct && this.count > 1 && this.#mayRepeatKey()) {
+      this.#expand();
+      this.#select(survivorsOf(this.buf, this.at, this.count));
     }
-    return false;
-  }
-
-  #dropReplaced(): void {
+    if (this.#ordered) return;
     const order = Array.from({ length: this.count }, (_, i) => i);
-    order.sort((a, b) => this.#compareKeys(a, b) || a - b);
-    const replaced = new Set<number>();
-    for (let i = 1; i < order.length; i++) {
-      if (this.#compareKeys(order[i - 1]!, order[i]!) === 0) replaced.add(order[i - 1]!);
-    }
-    if (replaced.size > 0) this.#keep((index) => !replaced.has(index));
-  }
-
-  #compareKeys(a: number, b: number): number {
-    const aAt = this.at[a]!;
-    const bAt = this.at[b]!;
-    const { buf } = this;
-    return compareRanges(buf, aAt + KEY_AT, u32(buf, aAt), buf, bAt + KEY_AT, u32(buf, bAt));
-  }
-
-  #keep(wanted: (index: number) => boolean): void {
-    let kept = 0;
-    for (let i = 0; i < this.count; i++) {
-      if (!wanted(i)) continue;
-      this.at[kept] = this.at[i]!;
-      this.length[kept] = this.length[i]!;
-      this.family[kept] = this.family[i]!;
-      kept++;
-    }
-    this.count = kept;
-  }
-
-  #orderByFamily(): void {
-    const order = Array.from({ length: this.count }, (_, i) => i);
-    order.sort((a, b) => this.family[a]! - this.family[b]! || a - b);
-    const [at, length, family] = [this.at, this.length, this.family].map((values) =>
-      order.map((index) => values[index]!),
-    );
-    for (let i = 0; i < this.count; i++) {
-      this.at[i] = at![i]!;
-      this.length[i] = length![i]!;
-      this.family[i] = family![i]!;
-    }
+    this.#select(order.sort((a, b) => this.family[a]! - this.family[b]! || a - b));
     this.#ordered = true;
   }
 
-  /** A hash of the row of cell `index`, for the rule on markers and puts of one millisecond (FNV-1a, 32 bits). */
+  /** Compares hashes, which is far cheaper than sorting: first of the edits' rows, then of all columns. */
+  #mayRepeatKey(): boolean {
+    const { buf, count } = this;
+    const rows: number[] = [];
+    for (let i = 0; i < count; i++) {
+      const type = buf[timestampAt(buf, this.at[i]!) + TIMESTAMP_SIZE]!;
+      rows.push(this.rowHash(i, (this.family[i]! << 16) | (type << 8)) | 0);
+    }
+    if (!hasRepeat(rows)) return false;
+    const columns: number[] = [];
+    rows.forEach((row, i) =>
+      this.someQualifier(i, (at, length) => {
+        columns.push(hashBytes(buf, at, length, row) | 0);
+        return false;
+      }),
+    );
+    return hasRepeat(columns);
+  }
+
+  /** Makes each cell an edit of its own, in the same order. First cells stay where they are. */
+  #expand(): void {
+    const { count, size, cellCount } = this;
+    const order: number[] = [];
+    for (let i = 0; i < count; i++) {
+      order.push(i);
+      if (this.cells[i] === 1) continue;
+      const editAt = this.at[i]!;
+      const end = editAt + this.length[i]!;
+      let at = laterCellsAt(this.buf, editAt);
+      this.length[i] = at - editAt;
+      this.cells[i] = 1;
+      for (; at < end; at = laterCellEnd(this.buf, at)) {
+        order.push(this.count);
+        const to = this.#begin(this.family[i]!, expandedLength(this.buf, editAt, at), 0, 0);
+        expandCell(this.buf, this.words, editAt, at, this.buf, this.words, to);
+      }
+    }
+    this.size = size;
+    this.cellCount = cellCount;
+    this.#select(order);
+  }
+
+  /** Keeps these edits, in this order. */
+  #select(order: readonly number[]): void {
+    for (const values of [this.at, this.length, this.family, this.cells]) {
+      order.map((index) => values[index]!).forEach((value, i) => (values[i] = value));
+    }
+    this.count = order.length;
+  }
+
+  /** A hash of the row of edit `index`, for the rule on markers and puts of one millisecond (FNV-1a, 32 bits). */
   rowHash(index: number, seed: number): number {
-    invariant(index < this.count, 'cell index within the commit', index, this.count);
+    invariant(index < this.count, 'edit index within the commit', index, this.count);
     const at = this.at[index]!;
     return hashBytes(this.buf, at + ROW_AT, u16(this.buf, at + KEY_AT), seed);
   }

@@ -4,7 +4,7 @@
  * reads as of before the switch still find it. Runs on a worker: everything it needs is in its input.
  */
 import { READY, WAIT, highOf, lowOf } from '../cell/index.ts';
-import type { CellSource, CellView, RowRun, RunSink } from '../cell/index.ts';
+import type { CellSource, RowRun, RunSink } from '../cell/index.ts';
 import type { Env, Job } from '../io/index.ts';
 import {
   BlockCache,
@@ -17,7 +17,7 @@ import {
 } from '../hfile/index.ts';
 import type { Checksums, FileStamp, HFileIdentity, HFileSummary } from '../hfile/index.ts';
 import type { FamilySettings } from '../model/index.ts';
-import { imageCursor } from './memstore/index.ts';
+import { ImageCursor, imageCursor } from './memstore/index.ts';
 import type { MemstoreImage } from './memstore/index.ts';
 import { CompactionMatcher, mergeOf } from './scan/index.ts';
 import type { CompactionKind, CompactionSpec } from './scan/index.ts';
@@ -176,16 +176,26 @@ async function copyCells(copy: Copy): Promise<number> {
     await pace.keep(target.drainedBytes);
   };
   const row = input.memstores.length === 0 && matcher.keepsPlainRows ? new SoleRun() : null;
+  const image = source instanceof ImageCursor && matcher.keepsPlainRows ? source : null;
   let cellsRead = 0;
   let state = source.seekToFirst();
   for (; state === WAIT; state = source.seekToFirst()) await source.load();
   while (state === READY) {
     const { cell } = source;
     const whole = row !== null && matcher.startsRow(cell) ? row.of(source) : null;
-    if (whole !== null && output.takesRow(whole)) {
-      cellsRead -= output.cellCount;
-      const isDue = output.appendRow(whole);
-      cellsRead += output.cellCount;
+    const edit = image !== null && matcher.startsRow(cell) ? image.soleEdit() : null;
+    const { writer } = output;
+    if (edit !== null && writer?.takesEdit(cell, edit) === true) {
+      cellsRead += edit.count;
+      const isDue = writer.appendEdit(cell, edit);
+      state = image!.passEdit();
+      if (isDue) await drain(output);
+      continue;
+    }
+    if (whole !== null && writer?.takesRow(whole) === true) {
+      cellsRead -= writer.cellCount;
+      const isDue = writer.appendRow(whole);
+      cellsRead += writer.cellCount;
       state = source.passRow!();
       if (isDue) await drain(output);
       continue;
@@ -193,8 +203,8 @@ async function copyCells(copy: Copy): Promise<number> {
     cellsRead++;
     const target = matcher.keeps(cell) ? output : history;
     if (target !== null) {
-      if (!target.isOpen) await target.open();
-      if (target.append(cell)) await drain(target);
+      if (target.writer === null) await target.open();
+      if (target.writer!.append(cell)) await drain(target);
     }
     state = source.next();
     for (; state === WAIT; state = source.next()) await source.load();
@@ -230,7 +240,7 @@ class Output {
   readonly #deps: OutputDependencies;
   readonly #path: string;
   readonly #isMajor: boolean;
-  #writer: HFileWriter | null = null;
+  writer: HFileWriter | null = null;
   /** Bytes that the last drain wrote. */
   drainedBytes = 0;
   #sizeBefore = 0;
@@ -241,14 +251,10 @@ class Output {
     this.#isMajor = isMajor;
   }
 
-  get isOpen(): boolean {
-    return this.#writer !== null;
-  }
-
   async open(): Promise<void> {
     const { env, input, checksums } = this.#deps;
     const { settings, hasTags, isSynced, nowMs } = input;
-    this.#writer = await HFileWriter.create(env.fs, this.#path, {
+    this.writer = await HFileWriter.create(env.fs, this.#path, {
       createdMs: nowMs,
       ...familyFileOptions(settings),
       hasTags,
@@ -258,36 +264,20 @@ class Output {
     });
   }
 
-  append(cell: CellView): boolean {
-    return this.#writer!.append(cell);
-  }
-
-  takesRow(row: BlockCursor): boolean {
-    return this.#writer?.takesRow(row) === true;
-  }
-
-  appendRow(row: BlockCursor): boolean {
-    return this.#writer!.appendRow(row);
-  }
-
-  get cellCount(): number {
-    return this.#writer!.cellCount;
-  }
-
   async drain(): Promise<void> {
-    const writer = this.#writer!;
+    const writer = this.writer!;
     await writer.drain();
     this.drainedBytes = writer.sizeBytes - this.#sizeBefore;
     this.#sizeBefore = writer.sizeBytes;
   }
 
   async finish(): Promise<HFileSummary | null> {
-    return this.#writer === null ? null : this.#writer.finish();
+    return this.writer === null ? null : this.writer.finish();
   }
 
   async abort(): Promise<void> {
-    if (this.#writer === null) return;
-    await this.#writer.abort();
+    if (this.writer === null) return;
+    await this.writer.abort();
     // A finished writer keeps its file, and the history file may fail after it.
     await this.#deps.env.fs.remove(this.#path);
   }

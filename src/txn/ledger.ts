@@ -154,7 +154,7 @@ export class Ledger {
     for (const { row, columns, pieces, tsoColumn } of puts) {
       if (tsoColumn !== undefined) {
         this.#encoder.put(mutation, table, row, { [tsoColumn]: 0n });
-        tsoAt = mutation.size - 8;
+        tsoAt = mutation.end - 8;
       }
       if (Object.keys(columns).length > 0) {
         this.#encoder.put(mutation, table, row, columns);

@@ -118,7 +118,7 @@ function encodeOperations(
       `a request of ${rowCount} rows is above txn_max_rows_per_request = ${limits.rowsMax}`,
     );
   }
-  const encoder = new CellEncoder();
+  const encoder = new CellEncoder('keyValues');
   const builder = new BatchBuilder(buffers.take());
   const rows = new RowScratch();
   const { mutation } = builder;

@@ -146,7 +146,7 @@ function cellLines(record: LogRecord): string[] {
 }
 
 function cellText(record: LogRecord): string {
-  const { buf, cellAt } = record;
+  const { cellBuf: buf, cellAt } = record;
   const textOf = (at: number, length: number): string =>
     toStringBinary(buf.subarray(at, at + length));
   const rowLength = rowLengthAt(buf, cellAt);

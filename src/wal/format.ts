@@ -5,7 +5,7 @@
  * Segment header:
  *     offset  size  field
  *          0     8  magic       "CELLWAL\n"
- *          8     4  version     1; a greater one is refused
+ *          8     4  version     2; a greater one is refused. In version 1, no edit has later cells
  *         12     4  crc         CRC-32C of bytes 16 … 64
  *         16     4  number      1 … 2^32-1, equals the file name's
  *         20     4  previous    number of the segment before it, 0 for the first of a log: finds missing segments
@@ -39,8 +39,8 @@
  * Body of a commit, groups one after the other (other kinds: opaque):
  *          0     4  table id
  *          4     4  family id; with its top bit set the group holds old values of the rows (CHANGE_BEFORE), not replayed
- *          8     4  bytes of the cells that follow
- *         12     n  cells, each: length (4) · KeyValue (cell/key_value.ts)
+ *          8     4  bytes of the edits that follow
+ *         12     n  edits, each: length (4), with its top bit set if it has later cells · row edit (cell/row_edit.ts)
  *
  * Let S be the greatest `synced to` of all whole records, later ones included. A position without a
  * whole record ends the log if it is at or after S. Before S it is damage (CorruptionException).
@@ -52,7 +52,7 @@ import { CorruptionException } from '../io/index.ts';
 import { LogVersionException } from './errors.ts';
 
 // On disk: these never change within a version.
-export const LOG_VERSION = 1;
+export const LOG_VERSION = 2;
 const SEGMENT_MAGIC: Uint8Array = Buffer.from('CELLWAL\n', 'latin1');
 export const SEGMENT_HEADER_SIZE = 64;
 export const STORE_ID_SIZE = 16;
@@ -79,6 +79,8 @@ export const FLAG_TRANSACTION = 4;
 export const TRANSACTION_SIZE = 8;
 /** Set in the family id of a group of old values: cells of the row before the commit (CHANGE_BEFORE). */
 export const BEFORE_GROUP = 0x80000000;
+/** Set in the length of an edit: what follows its first value are later cells, not tags. */
+export const HAS_LATER_CELLS = 0x80000000;
 export const DURABILITY_SHIFT = 4;
 
 /** Kinds of record. On disk. */

@@ -1,5 +1,20 @@
 /** A reused view of one log record, valid until its reader moves. Copy bytes to keep them. */
-import { joinHalves, keyValueFault, u16, u32, u64 } from '../cell/index.ts';
+import {
+  KEY_VALUE_OVERHEAD,
+  LATER_HEADER_SIZE,
+  NO_BYTES,
+  NO_WORDS,
+  expandCell,
+  expandedLength,
+  joinHalves,
+  keyValueFault,
+  laterCellEnd,
+  laterCellsAt,
+  u16,
+  u32,
+  u64,
+  wordsOf,
+} from '../cell/index.ts';
 import { CorruptionException } from '../io/index.ts';
 import {
   align8,
@@ -11,6 +26,7 @@ import {
   FLAG_TRANSACTION,
   FLAGS_AT,
   GROUP_HEADER_SIZE,
+  HAS_LATER_CELLS,
   KIND_AT,
   KIND_COMMIT,
   KIND_LOST,
@@ -27,7 +43,7 @@ import {
 } from './format.ts';
 
 /**
- * A reader's current record. Fields named `…At` are offsets into `buf`. To walk the cells without
+ * A reader's current record. Fields named `…At`, but for `cellAt`, are offsets into `buf`. To walk the cells without
  * allocation: `while (record.nextGroup()) while (record.nextCell()) …`.
  */
 export class LogRecord {
@@ -58,11 +74,22 @@ export class LogRecord {
   labelLength = 0;
   bodyAt = 0;
   bodyLength = 0;
-  /** The current group and cell, after `nextGroup` and `nextCell`. */
+  /** The current group, after `nextGroup`. */
   tableId = 0;
   familyId = 0;
+  /** The current row edit, after `nextEdit`. */
+  editAt = 0;
+  editLength = 0;
+  editCells = 0;
+  /** The current cell as a KeyValue, after `nextCell` and until the next move. */
+  cellBuf: Uint8Array = NO_BYTES;
   cellAt = 0;
   cellLength = 0;
+  /** The next later cell of the current edit; `#nextAt` if none is left. */
+  #laterAt = 0;
+  #words: DataView | null = null;
+  #expanded: Uint8Array = NO_BYTES;
+  #expandedWords: DataView = NO_WORDS;
   #at = 0;
   #hasLabel = false;
   #groupEnd = 0;
@@ -72,6 +99,7 @@ export class LogRecord {
   load(buf: Uint8Array, at: number, base: number): void {
     const flags = buf[at + FLAGS_AT]!;
     const length = u32(buf, at + LENGTH_AT);
+    if (buf !== this.buf) this.#words = null;
     this.buf = buf;
     this.#at = at;
     this.offset = base + at;
@@ -101,8 +129,13 @@ export class LogRecord {
 
   /** Goes back before the first group. */
   rewind(): void {
-    this.#nextAt = this.bodyAt;
+    this.#nextAt = this.#laterAt = this.bodyAt;
     this.#groupEnd = this.bodyAt;
+  }
+
+  /** The words of `buf`. */
+  get words(): DataView {
+    return (this.#words ??= wordsOf(this.buf));
   }
 
   get label(): string | null {
@@ -165,24 +198,51 @@ export class LogRecord {
     if (at + GROUP_HEADER_SIZE > end) this.#damaged('group header reaches past the body', at);
     this.tableId = u32(this.buf, at);
     this.familyId = u32(this.buf, at + 4);
-    this.#nextAt = at + GROUP_HEADER_SIZE;
+    this.#nextAt = this.#laterAt = at + GROUP_HEADER_SIZE;
     this.#groupEnd = this.#nextAt + u32(this.buf, at + 8);
     if (this.#groupEnd > end) this.#damaged('group reaches past the body', at);
     return true;
   }
 
-  /** Moves to the next cell of the current group; false after the last. Throws CorruptionException. */
-  nextCell(): boolean {
+  /** Moves to the next edit of the current group, and to its first cell; false after the last. Throws CorruptionException. */
+  nextEdit(): boolean {
+    const { buf } = this;
     const at = this.#nextAt;
     if (at === this.#groupEnd) return false;
     if (at + CELL_HEADER_SIZE > this.#groupEnd)
       this.#damaged('cell length reaches past its group', at);
-    this.cellAt = at + CELL_HEADER_SIZE;
-    this.cellLength = u32(this.buf, at);
-    this.#nextAt = this.cellAt + this.cellLength;
-    if (this.#nextAt > this.#groupEnd) this.#damaged('cell reaches past its group', at);
-    const fault = keyValueFault(this.buf, this.cellAt, this.cellLength);
+    const header = u32(buf, at);
+    const editAt = (this.editAt = this.cellAt = at + CELL_HEADER_SIZE);
+    this.editLength = header & ~HAS_LATER_CELLS;
+    const end = (this.#nextAt = editAt + this.editLength);
+    if (end > this.#groupEnd) this.#damaged('cell reaches past its group', at);
+    const hasLater = header >= HAS_LATER_CELLS && this.editLength >= KEY_VALUE_OVERHEAD;
+    let laterAt = (this.#laterAt = hasLater ? Math.min(laterCellsAt(buf, editAt), end) : end);
+    this.cellBuf = buf;
+    this.cellLength = laterAt - editAt;
+    const fault = keyValueFault(buf, editAt, this.cellLength);
     if (fault !== null) this.#damaged(fault, at);
+    for (this.editCells = 1; laterAt + LATER_HEADER_SIZE <= end; this.editCells++) {
+      laterAt = laterCellEnd(buf, laterAt);
+    }
+    if (laterAt !== end) this.#damaged('cell reaches past its edit', at);
+    return true;
+  }
+
+  /** Moves to the next cell of the current group; false after the last. Throws CorruptionException. */
+  nextCell(): boolean {
+    const { buf, editAt } = this;
+    const at = this.#laterAt;
+    if (at === this.#nextAt) return this.nextEdit();
+    this.cellLength = expandedLength(buf, editAt, at);
+    if (this.cellLength > this.#expanded.length) {
+      this.#expanded = new Uint8Array(2 * this.cellLength);
+      this.#expandedWords = wordsOf(this.#expanded);
+    }
+    expandCell(buf, this.words, editAt, at, this.#expanded, this.#expandedWords, 0);
+    this.cellBuf = this.#expanded;
+    this.cellAt = 0;
+    this.#laterAt = laterCellEnd(buf, at);
     return true;
   }
 

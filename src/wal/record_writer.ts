@@ -1,4 +1,4 @@
-/** Encodes records into a batch, without allocation: `begin`, then `group` and `cell`, then `end`. */
+/** Encodes records into a batch, without allocation: `begin`, then `group` and `edit`, then `end`. */
 import { LABEL_BYTES_MAX } from '../mutation/index.ts';
 import { NO_WORDS, WORD_COPY_MAX, copyBytes, copyWords, putU64 } from '../cell/index.ts';
 import { invariant } from '../io/index.ts';
@@ -12,6 +12,7 @@ import {
   FLAG_TRANSACTION,
   FLAGS_AT,
   GROUP_HEADER_SIZE,
+  HAS_LATER_CELLS,
   KIND_AT,
   LABEL_LENGTH_AT,
   LENGTH_AT,
@@ -132,15 +133,15 @@ export class RecordWriter {
     this.#at = at + GROUP_HEADER_SIZE;
   }
 
-  /** Copies the KeyValue of `length` bytes at `at` of `source` into the current group. */
-  cell(source: Uint8Array, at: number, length: number, words?: DataView): void {
-    invariant(this.#groupAt >= 0, 'a cell outside a group');
-    this.#words.setUint32(this.#at, length);
+  /** Copies the row edit at `at` of `source`, whose words are `words`, into the current group. */
+  edit(source: Uint8Array, at: number, length: number, words?: DataView, cells: number = 1): void {
+    invariant(this.#groupAt >= 0, 'an edit outside a group');
+    this.#words.setInt32(this.#at, cells > 1 ? length | HAS_LATER_CELLS : length);
     this.#at += CELL_HEADER_SIZE;
     this.bytes(source, at, length, words);
   }
 
-  /** Copies bytes into the body. For a KeyValue, `words` is a view of `source`. */
+  /** Copies bytes into the body. For an edit, `words` is a view of `source`. */
   bytes(source: Uint8Array, at: number, length: number, words?: DataView): void {
     const to = this.#at;
     invariant(to + length <= this.#limit, 'no room for the bytes of a record', length);

@@ -179,7 +179,7 @@ export class LogWriter {
     }
   }
 
-  /** Starts a commit's record, copying `head`. `group`, `cell` and `end` follow. TSOs must grow. */
+  /** Starts a commit's record, copying `head`. `group`, `edit` and `end` follow. TSOs must grow. */
   begin(head: RecordHead): void {
     this.#checkAlive();
     const { tsoHigh, tsoLow, kind, durability } = head;
@@ -198,9 +198,9 @@ export class LogWriter {
     this.#encoder.group(tableId, familyId);
   }
 
-  /** Copies the KeyValue at `at` of `buf` into the group. `words` is a view of `buf`. */
-  cell(buf: Uint8Array, at: number, length: number, words?: DataView): void {
-    this.#encoder.cell(buf, at, length, words);
+  /** Copies a row edit into the group; see `RecordWriter#edit`. */
+  edit(buf: Uint8Array, at: number, length: number, words?: DataView, cells?: number): void {
+    this.#encoder.edit(buf, at, length, words, cells);
   }
 
   /** Copies bytes of `buf` into the body of a record that is not a commit. */

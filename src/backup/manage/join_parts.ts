@@ -3,6 +3,7 @@
  * of tiny segments, each with a copy of the catalog, and a merge that kept them would save nothing.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { encodeSegmentHeader, decodeSegmentHeader } from '../../wal/format.ts';
 import { loadCrc32c } from '../../codec/index.ts';
 import { KIND_OWN_MIN, LogReader, SEGMENT_HEADER_SIZE } from '../../wal/index.ts';
 import { sealRecords, segmentPath, segmentSeed } from '../../wal/index.ts';
@@ -96,7 +97,10 @@ async function appendRecords(
   await using reader = new LogReader(work.env, dirs, { ...bounds, batchBytes, crc32c });
   const { record } = reader;
   while (await reader.nextBatch()) {
-    if (writer.sizeBytes === 0) writer.add(reader.headerBytes);
+    if (writer.sizeBytes === 0) {
+      // It is encoded again, because later parts may have a newer version of the format.
+      writer.add(encodeSegmentHeader(decodeSegmentHeader(reader.headerBytes, dir)));
+    }
     const records: Uint8Array[] = [];
     while (reader.next()) {
       const at = recordStart(record);

@@ -120,7 +120,8 @@ async function countLog(work: Work, dir: string, part: BackupPart): Promise<numb
       let count = 0;
       while (await reader.nextBatch()) {
         while (reader.next()) {
-          while (reader.record.nextGroup()) while (reader.record.nextCell()) count++;
+          while (reader.record.nextGroup())
+            while (reader.record.nextEdit()) count += reader.record.editCells;
         }
         work.check();
       }

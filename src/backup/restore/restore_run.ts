@@ -509,7 +509,7 @@ export class Restore {
       const target = this.#families.get(`${record.tableId}/${record.familyId}`);
       while (record.nextCell()) {
         if (target === undefined || isBefore) continue;
-        const { buf, cellAt, cellLength, tsoHigh, tsoLow } = record;
+        const { cellBuf: buf, cellAt, cellLength, tsoHigh, tsoLow } = record;
         target.table.gather(target.family, buf, cellAt, cellLength, tsoHigh, tsoLow);
         this.#work.cells++;
         isOurs ||= target.table !== this.#transactions?.table;

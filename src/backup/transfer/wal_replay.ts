@@ -411,7 +411,7 @@ class Replay {
           this.#dropped++;
           continue;
         }
-        const { buf, cellAt, cellLength } = record;
+        const { cellBuf: buf, cellAt, cellLength } = record;
         target.cells.add(buf.slice(cellAt, cellAt + cellLength));
         this.#cells++;
         this.#seen.add(table);

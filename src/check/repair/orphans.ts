@@ -98,11 +98,11 @@ export class Orphans {
       if (!record.nextCell()) continue;
       if (!isKnown) {
         const families = this.#logged.get(tableId) ?? new Map<number, string>();
-        this.#logged.set(tableId, families.set(familyId, familyOf(record.buf, record.cellAt)));
+        this.#logged.set(tableId, families.set(familyId, familyOf(record.cellBuf, record.cellAt)));
         tableIds.add(tableId);
       }
       do {
-        if (this.#decisions.note(record.buf, record.cellAt)) ledgerId = tableId;
+        if (this.#decisions.note(record.cellBuf, record.cellAt)) ledgerId = tableId;
       } while (record.nextCell());
     }
     const names = new Set(this.#tablesByTso.get(record.tso));

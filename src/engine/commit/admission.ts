@@ -145,8 +145,9 @@ export class Admission {
 function logBytesOf(parts: readonly RegionCells[], control: AdmitOptions['control']): number {
   let bytes = control === undefined ? 0 : RECORD_OVERHEAD + control.bodyLength;
   for (const { region, mutation } of parts) {
-    const { size, count, old } = mutation;
-    bytes += RECORD_OVERHEAD + size + count * CELL_OVERHEAD + region.stores.length * GROUP_OVERHEAD;
+    const { size, cellCount, old } = mutation;
+    bytes +=
+      RECORD_OVERHEAD + size + cellCount * CELL_OVERHEAD + region.stores.length * GROUP_OVERHEAD;
     if (old !== null) bytes += old.bytes + old.cells.length * (CELL_OVERHEAD + GROUP_OVERHEAD);
   }
   return bytes;

@@ -1,7 +1,7 @@
 /**
  * The one serial queue of commits. A commit takes its TSO, is encoded into the WAL's buffer and is
  * applied to the memstores in one synchronous step that cannot fail, because the caller has passed
- * `admission` in that same step. The step copies the cells twice, to the WAL and to the slabs.
+ * `admission` in that same step. The step copies each row edit twice, to the WAL and to the slabs.
  */
 import { StoreException, invariant } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
@@ -23,7 +23,7 @@ import type { WritePacer } from './write_pacer.ts';
 export interface CommitLog extends AdmissionLog {
   begin(header: RecordHead): void;
   group(tableId: number, familyId: number): void;
-  cell(buf: Uint8Array, at: number, length: number, words?: DataView): void;
+  edit(buf: Uint8Array, at: number, length: number, words?: DataView, cells?: number): void;
   end(): void;
   skippedTable(tableId: number): void;
   skipped(tsoHigh: number, tsoLow: number): void;
@@ -255,8 +255,10 @@ export class CommitQueue {
       }
       const at = mutation.at[i]!;
       const length = mutation.length[i]!;
-      if (logged) this.#log.cell(buf, at, length, words);
-      if (memstore.append(buf, at, length, high, low, words)) this.#indexer.appended(memstore);
+      const cells = mutation.cells[i]!;
+      if (logged) this.#log.edit(buf, at, length, words, cells);
+      if (memstore.append(buf, at, length, high, low, words, cells))
+        this.#indexer.appended(memstore);
     }
     if (familyIndex >= 0) this.memory.grew(memstore.heapBytes - heapBefore);
     if (keepsVersions) this.recentPuts.note(region, mutation);
@@ -274,7 +276,7 @@ export class CommitQueue {
       const family = old.family[i]!;
       if (family !== last) this.#log.group(tableId, families[family]!.id + BEFORE_GROUP);
       last = family;
-      this.#log.cell(cell, 0, cell.length);
+      this.#log.edit(cell, 0, cell.length);
     }
     // An empty group records that the rows had no cells.
     if (last < 0) this.#log.group(tableId, families[0]!.id + BEFORE_GROUP);

@@ -29,7 +29,7 @@ export class MemoryLog implements CommitLog {
     // The memstore has the cells.
   }
 
-  cell(): void {
+  edit(): void {
     // The memstore has the cells.
   }
 

@@ -86,13 +86,16 @@ export class RecentPuts {
       if (this.#entries.size >= ENTRIES_MAX) return;
       if (this.#runFrom > LOGICAL_MAX) this.#beginRun();
       const family = familyHash(buf, at, store.familyId);
-      const column = columnHash(buf, at, family);
       const type = buf[stampAt + 8];
-      if (type === TYPE_DELETE_FAMILY) this.#entries.set(family, DELETED);
-      else if (type === TYPE_DELETE_COLUMN) this.#entries.set(column, DELETED);
-      else if (type === TYPE_PUT && !this.#entries.has(column)) {
-        this.#entries.set(column, low & LOGICAL_MAX);
-      }
+      mutation.someQualifier(i, (qualifierAt, length) => {
+        const column = columnHash(buf, qualifierAt, length, family);
+        if (type === TYPE_DELETE_FAMILY) this.#entries.set(family, DELETED);
+        else if (type === TYPE_DELETE_COLUMN) this.#entries.set(column, DELETED);
+        else if (type === TYPE_PUT && !this.#entries.has(column)) {
+          this.#entries.set(column, low & LOGICAL_MAX);
+        }
+        return false;
+      });
     }
   }
 
@@ -142,11 +145,13 @@ export class RecentPuts {
       const isLatest = u32(buf, stampAt) === LATEST_HIGH && u32(buf, stampAt + 4) === LATEST_LOW;
       if (!isLatest || buf[stampAt + 8] !== TYPE_PUT) continue;
       const family = familyHash(buf, at, store.familyId);
-      const counter = this.#entries.get(columnHash(buf, at, family)) ?? DELETED;
-      // A deleted cell has no version to lose, and its batch's marker must hide the put too.
-      if (counter === DELETED || this.#entries.get(family) === DELETED) continue;
-      if (counter < this.#runFrom && !isLess(high, low, this.#high, this.#low + counter))
-        return true;
+      const meets = mutation.someQualifier(i, (qualifierAt, length) => {
+        const counter = this.#entries.get(columnHash(buf, qualifierAt, length, family)) ?? DELETED;
+        // A deleted cell has no version to lose, and its batch's marker must hide the put too.
+        if (counter === DELETED || this.#entries.get(family) === DELETED) return false;
+        return counter < this.#runFrom && !isLess(high, low, this.#high, this.#low + counter);
+      });
+      if (meets) return true;
     }
     return false;
   }
@@ -164,8 +169,6 @@ export class RecentPuts {
 const familyHash = (buf: Uint8Array, at: number, familyId: number): number =>
   hashBytes(buf, at + ROW_AT, u16(buf, at + KEY_AT), Math.imul(familyId, 0x9e3779b1)) & HASH_MASK;
 
-/** Continues `familyHash` over the family's name and the qualifier. */
-function columnHash(buf: Uint8Array, at: number, family: number): number {
-  const from = at + ROW_AT + u16(buf, at + KEY_AT);
-  return hashBytes(buf, from, timestampAt(buf, at) - from, family) & HASH_MASK;
-}
+/** Continues `familyHash` over a qualifier. */
+const columnHash = (buf: Uint8Array, at: number, length: number, family: number): number =>
+  hashBytes(buf, at, length, family) & HASH_MASK;

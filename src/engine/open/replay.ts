@@ -75,18 +75,18 @@ export class LogReplay {
 
   #skipGroup(record: LogRecord): void {
     // Every cell is looked at all the same: damage is told wherever it is.
-    while (record.nextCell());
+    while (record.nextEdit());
   }
 
   #replayGroup(record: LogRecord, table: TableState, familyIndex: number): void {
     const { tsoHigh, tsoLow } = record;
-    while (record.nextCell()) {
-      const { buf, cellAt, cellLength } = record;
-      const region = this.#regionOf(table, buf, cellAt);
+    while (record.nextEdit()) {
+      const { buf, words, editAt, editLength, editCells } = record;
+      const region = this.#regionOf(table, buf, editAt);
       const store: Store = region.stores[familyIndex]!;
       if (!isLess(store.flushedHigh, store.flushedLow, tsoHigh, tsoLow)) continue;
-      this.cells++;
-      store.memstore.insert(buf, cellAt, cellLength, tsoHigh, tsoLow);
+      this.cells += editCells;
+      store.memstore.insert(buf, editAt, editLength, tsoHigh, tsoLow, words, editCells);
     }
   }
 

@@ -182,7 +182,15 @@ export class OwnWrites {
       buffer.settle(false);
       for (let i = 0; i < buffer.count; i++) {
         const own = (memstores[buffer.family[i]!] ??= new Memstore());
-        own.insert(buffer.buf, buffer.at[i]!, buffer.length[i]!, high, low);
+        own.insert(
+          buffer.buf,
+          buffer.at[i]!,
+          buffer.length[i]!,
+          high,
+          low,
+          buffer.words,
+          buffer.cells[i],
+        );
       }
     });
     const key = mapKeyOf(mutation.row);

@@ -2,7 +2,7 @@
  * Encodes plain puts and deletes from caller values straight into a commit buffer, without the
  * byte form in between. The checks and the cells are those of mutation/value_cells.ts.
  */
-import { LATEST_HIGH, LATEST_LOW, highOf, lowOf } from '../../cell/index.ts';
+import { LATEST_HIGH, LATEST_LOW, TYPE_PUT, highOf, lowOf } from '../../cell/index.ts';
 import { toRow } from '../../model/index.ts';
 import type { Bytes, Column, DeleteSpec, PutOptions, Value, Values } from '../../model/index.ts';
 import { addDeleteCells, addPutCells, writeValue } from '../../mutation/index.ts';
@@ -19,6 +19,14 @@ export class CellEncoder implements CellSink {
   readonly #cell = newCellFields();
   #buffer: MutationBuffer | null = null;
   #table: TableState | null = null;
+  readonly #joinsCells: boolean;
+  /** The family of the buffer's last edit, if the next cell may join it; else -1. */
+  #openFamily = -1;
+
+  /** `keyValues` makes each cell an edit of its own, for a caller that sorts cells and does not commit them. */
+  constructor(form: 'edits' | 'keyValues' = 'edits') {
+    this.#joinsCells = form === 'edits';
+  }
 
   /** Adds the cells of a put. Returns true if no two of them can have the same key. */
   put(
@@ -42,14 +50,17 @@ export class CellEncoder implements CellSink {
     this.#buffer = buffer;
     this.#table = table;
     this.#cell.row = row;
-    this.#cell.familyIndex = -1;
-    this.#cell.sharesRow = false;
+    this.#openFamily = -1;
   }
 
   stamp(ts: bigint | null, ttlMs: number): void {
     const cell = this.#cell;
-    cell.timestampHigh = ts === null ? LATEST_HIGH : highOf(ts);
-    cell.timestampLow = ts === null ? LATEST_LOW : lowOf(ts);
+    const high = ts === null ? LATEST_HIGH : highOf(ts);
+    const low = ts === null ? LATEST_LOW : lowOf(ts);
+    if (high !== cell.timestampHigh || low !== cell.timestampLow || ttlMs > 0)
+      this.#openFamily = -1;
+    cell.timestampHigh = high;
+    cell.timestampLow = low;
     cell.ttlMs = ttlMs;
   }
 
@@ -58,15 +69,22 @@ export class CellEncoder implements CellSink {
     const table = this.#table!;
     const column = table.column(name);
     const cell = this.#cell;
-    cell.sharesRow = cell.familyIndex === column.familyIndex;
     cell.familyIndex = column.familyIndex;
     cell.family = column.familyBytes;
     cell.qualifier = column.qualifier;
     cell.type = type;
     cell.valueLength = length;
     checkCellSize(table, cell);
-    const at = buffer.add(cell);
-    writeValue(value, buffer.buf as Buffer, at);
+    const { qualifier, familyIndex } = column;
+    let at =
+      familyIndex === this.#openFamily
+        ? buffer.addLater(qualifier, 0, qualifier.length, length)
+        : -1;
+    if (at < 0) {
+      at = buffer.add(cell);
+      if (this.#joinsCells && type === TYPE_PUT && cell.ttlMs === 0) this.#openFamily = familyIndex;
+    }
+    writeValue(value, buffer.buf as Buffer, at, length);
   }
 }
 

@@ -62,7 +62,7 @@ export class PutGroup {
     // Signed: the set would make an object of each number above 2^31.
     const hash = hashBytes(row, 0, row.length, this.#table.id) | 0;
     if (this.count > 0) {
-      const isFull = buffer.size >= GROUP_BYTES || buffer.count >= GROUP_CELLS;
+      const isFull = buffer.size >= GROUP_BYTES || buffer.cellCount >= GROUP_CELLS;
       const fits = !isFull && this.#isDistinct && durability === this.#durability;
       if (!fits || this.#rows.has(hash)) return false;
     }

@@ -126,7 +126,7 @@ function* addVersionDeletes(context: WriteContext, mutation: ByteMutation): Step
   const { row, cells, from, to } = mutation;
   const counts = new Map<string, number>();
   for (let at = from; at < to; at += 4 + u32(cells, at)) {
-    const markerAt = buffer.size;
+    const markerAt = buffer.end;
     addCell(buffer, table, mutation, at + 4, NO_FLOOR);
     if (!isNewestVersion(cells, at + 4)) continue;
     const column = columnAt(table, cells, at + 4);

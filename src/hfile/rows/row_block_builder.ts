@@ -10,7 +10,7 @@ import {
   putU32,
   wordsOf,
 } from '../../cell/index.ts';
-import type { CellView, KeptKey } from '../../cell/index.ts';
+import type { CellView, KeptKey, SortedEdit } from '../../cell/index.ts';
 import { putVarint, putVlong } from '../../codec/index.ts';
 import {
   ENCODING_IDS,
@@ -41,6 +41,8 @@ export class RowBlockBuilder {
   readonly #shape: CellsShape;
   #entryCells = 0;
   #valueLength = 0;
+  /** Where the last cell's value ends. Its tags and write number follow. */
+  #valueEnd = 0;
 
   constructor(shape: CellsShape, capacity: number) {
     this.#shape = shape;
@@ -62,6 +64,7 @@ export class RowBlockBuilder {
     let at = isFresh ? this.#putFreshKey(cell) : this.#putLaterKey(cell, last);
     copyRange(block, cell.words ?? null, cell.valueAt, bytes, words, at, valueLength);
     at += valueLength;
+    this.#valueEnd = at;
     this.plainSize += cell.valueAt - cell.at + valueLength;
     if (this.#shape.hasTags) {
       at = putVarint(bytes, at, tagsLength);
@@ -93,6 +96,47 @@ export class RowBlockBuilder {
     this.length += to - from;
     this.cellCount += cells;
     this.plainSize += plainSize;
+  }
+
+  /**
+   * Adds the rest of an edit whose first cell was the last to be appended, and began a row. The
+   * bytes are those that `append` would write. The next cell is of another row.
+   */
+  appendRest(first: CellView, edit: SortedEdit): void {
+    const { block, count, qualifierAt, qualifierLength, valueAt, valueLength } = edit;
+    const startLength = first.qualifierAt - first.at - KEY_AT;
+    const stampEnd = first.block[first.timestampAt + FAST_SHARED_TIMESTAMP]!;
+    // All cells end as the first does: without tags, and with its write number.
+    const endAt = this.#valueEnd;
+    const endLength = this.length - endAt;
+    const plainEndLength = endLength + (this.#shape.hasTags ? TAGS_LENGTH_SIZE - 1 : 0);
+    for (let i = 1; i < count; i++) {
+      const from = qualifierAt[i]!;
+      const length = qualifierLength[i]!;
+      const size = valueLength[i]!;
+      const keyLength = startLength + length + TIMESTAMP_FROM_KEY_END;
+      this.#reserve(length + size + CELL_SLACK);
+      const { bytes, words } = this;
+      const before = qualifierAt[i - 1]!;
+      const sharedMax = Math.min(length, qualifierLength[i - 1]!);
+      let shared = 0;
+      while (shared < sharedMax && block[from + shared] === block[before + shared]) shared++;
+      let flags = FAST_SHARED_TIMESTAMP | FAST_SAME_TYPE;
+      let at = this.length + 1;
+      if (length === qualifierLength[i - 1]) flags |= FAST_SAME_KEY_LENGTH;
+      else at = putVarint(bytes, at, keyLength);
+      if (size === valueLength[i - 1]) flags |= FAST_SAME_VALUE_LENGTH;
+      else at = putVarint(bytes, at, size);
+      bytes[this.length] = flags;
+      at = putVarint(bytes, at, startLength + shared);
+      while (shared < length) bytes[at++] = block[from + shared++]!;
+      bytes[at++] = stampEnd;
+      copyRange(block, edit.words, valueAt[i]!, bytes, words, at, size);
+      copyRange(bytes, words, endAt, bytes, words, at + size, endLength);
+      this.length = at + size + endLength;
+      this.plainSize += KEY_AT + keyLength + size + plainEndLength;
+    }
+    this.cellCount += count - 1;
   }
 
   /** Completes the block: after it `bytes[0, length)` is what the block's frame takes. */

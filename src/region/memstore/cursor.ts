@@ -137,8 +137,9 @@ export class MemstoreCursor implements CellSource {
     if (this.#isInLinks()) return this.#standOnHead(nextColumnOf(this.#words, this.#head));
     const wide = this.#wide!;
     const next = wide.peek();
-    if (next === NO_REF || !this.cell.hasColumnOf(next)) return this.next();
     const probe = this.#probeOfCell(wide.probe);
+    if (!this.#isOfRow(next) || probe.compareQualifier(this.#blocks, next) !== 0)
+      return this.next();
     probe.timestampHigh = probe.timestampLow = 0;
     probe.type = TYPE_MINIMUM;
     return this.#standInTree(wide.reseek());

@@ -1,11 +1,30 @@
 /** A frozen memstore as plain data over shared memory, so that a worker flushes it without a copy of its cells. */
-import { END, READY } from '../../cell/index.ts';
+import {
+  EDIT_CELLS_MAX,
+  END,
+  READY,
+  SortedEdit,
+  TIMESTAMP_FROM_KEY_END,
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  u16,
+} from '../../cell/index.ts';
 import type { CellSource, SeekKey, SourceState } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
+import { editOf, storedQualifierAt, storedQualifierLength } from './edits.ts';
 import { Probe } from './probe.ts';
 import { firstCellOf, nextColumnOf, olderOf } from './rows.ts';
 import { SlabCell, sameRow } from './slab_cell.ts';
-import { NO_REF, TOUCH_COUNT, addBlocks, touchCells, weightOf } from './slabs.ts';
+import {
+  NO_REF,
+  REF_OFFSET_BITS,
+  TOUCH_COUNT,
+  addBlocks,
+  blockOf,
+  keyValueAt,
+  touchCells,
+  weightOf,
+} from './slabs.ts';
 import type { MemstoreStats } from './stats.ts';
 
 /** Survives structured cloning; the slabs are shared, not copied. Readers must not write to them. */
@@ -20,11 +39,11 @@ export interface MemstoreImage {
 }
 
 /** Opens a cursor over an image, in any thread. It answers as one over the memstore would, and never WAIT. */
-export function imageCursor(image: MemstoreImage): CellSource {
+export function imageCursor(image: MemstoreImage): ImageCursor {
   return new ImageCursor(image);
 }
 
-class ImageCursor implements CellSource {
+export class ImageCursor implements CellSource {
   readonly #blocks: Uint8Array[] = [];
   readonly #words: DataView[] = [];
   readonly cell: SlabCell = new SlabCell(this.#blocks, this.#words);
@@ -32,6 +51,7 @@ class ImageCursor implements CellSource {
   readonly #weights: ArrayBuffer[] = [];
   readonly #refs: Int32Array;
   readonly #probe: Probe = new Probe();
+  readonly #edit: SortedEdit = new SortedEdit();
   #at = -1;
   /** Keeps what `touchCells` answers. */
   #touched = 0;
@@ -59,6 +79,41 @@ class ImageCursor implements CellSource {
       this.#touched = (this.#touched + touched) & 0xff;
     }
     return this.#stand(at);
+  }
+
+  /**
+   * Returns the current row if it is one edit of several puts, else null. The cursor stands on the
+   * row's first cell. The result is valid until the next call.
+   */
+  soleEdit(): SortedEdit | null {
+    const blocks = this.#blocks;
+    const refs = this.#refs;
+    const from = this.#at;
+    const edit = editOf(blocks, refs[from]!);
+    let end = from + 1;
+    while (end < refs.length && editOf(blocks, refs[end]!) === edit) end++;
+    const count = end - from;
+    if (count === 1 || count > EDIT_CELLS_MAX) return null;
+    if (end < refs.length && sameRow(blocks, edit, refs[end]!)) return null;
+    if (this.cell.block[this.cell.timestampAt + TIMESTAMP_SIZE] !== TYPE_PUT) return null;
+    const sorted = this.#edit;
+    const block = (sorted.block = blockOf(blocks, edit));
+    const words = (sorted.words = this.#words[edit >>> REF_OFFSET_BITS]!);
+    const editAt = keyValueAt(edit);
+    sorted.count = count;
+    for (let i = 0; i < count; i++) {
+      const ref = refs[from + i]!;
+      const at = (sorted.qualifierAt[i] = storedQualifierAt(blocks, ref, block, editAt));
+      const length = (sorted.qualifierLength[i] = storedQualifierLength(ref, block, editAt, at));
+      sorted.valueAt[i] = at + length + (ref === edit ? TIMESTAMP_FROM_KEY_END : 0);
+      sorted.valueLength[i] = ref === edit ? words.getInt32(editAt + 4) : u16(block, at - 2);
+    }
+    return sorted;
+  }
+
+  /** Moves past the row that `soleEdit` has returned. */
+  passEdit(): SourceState {
+    return this.#stand(this.#at + this.#edit.count);
   }
 
   reseek(key: SeekKey): SourceState {

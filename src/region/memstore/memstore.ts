@@ -1,23 +1,28 @@
 /**
- * The cells of one store (a region's family) that are not in a store file yet. Cells lie in slabs
- * (slabs.ts) and are linked by row (rows.ts). A hash table finds a row (row_table.ts), and a B+tree
- * with one entry for each row orders them (sorted_index.ts). A cell takes about 18 bytes beyond its
- * own, and a row about 49.
+ * The cells of one store (a region's family) that are not in a store file yet. Row edits lie in slabs
+ * (slabs.ts), and their cells are linked by row (rows.ts). A hash table finds a row (row_table.ts), and a B+tree
+ * with one entry for each row orders them (sorted_index.ts). A cell takes about 16 bytes beyond its
+ * own, and a row about 55.
  */
 import {
   KEY_AT,
+  LATER_HEADER_SIZE,
   ROW_AT,
   TYPE_PUT,
-  WORD_COPY_MAX,
+  compareRanges,
   copyBytes,
   copyWords,
+  laterCellEnd,
+  laterCellsAt,
   sameWords,
+  sharedSizeOf,
   u32,
 } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import { Backlog } from './backlog.ts';
 import { MemstoreCursor } from './cursor.ts';
 import type { MemstoreParts } from './cursor.ts';
+import { STUB_REFS, editRefAt, editSizeOf, firstStubOf, writeStub } from './edits.ts';
 import type { MemstoreImage } from './image.ts';
 import { RowTable, hashRow } from './row_table.ts';
 import {
@@ -38,14 +43,15 @@ import {
   WRITE_NUMBER_SIZE,
   blockOf,
   keyValueAt,
-  slabSizeOf,
 } from './slabs.ts';
 import { SortedIndex } from './sorted_index.ts';
-import { countCell, emptyStats } from './stats.ts';
+import { countEdit, emptyStats } from './stats.ts';
 import type { MemstoreStats } from './stats.ts';
 
 /** The most that a cell takes in a slab beside its KeyValue: headers and alignment. */
-const RESERVE_OVERHEAD = 31;
+const RESERVE_OVERHEAD = 35;
+/** A native copy into shared memory may go byte by byte, so words win for longer than elsewhere. */
+const SHARED_WORD_COPY_MAX = 4096;
 /** About what the ordered index will take for a row of the backlog. */
 const INDEXED_SIZE = 16;
 
@@ -66,7 +72,7 @@ export interface MemstoreOptions {
  */
 export class Memstore {
   readonly #parts: MemstoreParts;
-  /** The row of the last cell. Only the first cell of a put is hashed. */
+  /** The row of the last edit. Successive edits of a row are hashed once. */
   #lastRow: number = NO_REF;
   /** As of the last write: the commit queue measures memory around writes only. */
   #indexBytes = 0;
@@ -126,8 +132,8 @@ export class Memstore {
   }
 
   /**
-   * Copies the well-formed KeyValue of `length` bytes at `at` with its write number (upper half below
-   * 2^31). It has tags if `length` exceeds key and value. A cell with the same key and write number,
+   * Copies the well-formed row edit of `cells` cells at `at` with its write number (upper half below
+   * 2^31). A single cell has tags if `length` exceeds key and value. A cell with the same key and write number,
    * as in a replayed log, is replaced. `words` are those of `buf`.
    */
   insert(
@@ -137,8 +143,10 @@ export class Memstore {
     writeHigh: number,
     writeLow: number,
     words?: DataView,
+    cells: number = 1,
   ): void {
-    if (this.append(buf, at, length, writeHigh, writeLow, words)) this.indexBacklog(Infinity);
+    if (this.append(buf, at, length, writeHigh, writeLow, words, cells))
+      this.indexBacklog(Infinity);
   }
 
   /**
@@ -152,6 +160,7 @@ export class Memstore {
     writeHigh: number,
     writeLow: number,
     words?: DataView,
+    cells: number = 1,
   ): boolean {
     const { slabs, table, rows, order, stats } = this.#parts;
     invariant(!this.#frozen, 'insert into a frozen memstore');
@@ -161,7 +170,7 @@ export class Memstore {
     probe.setKeyValue(buf, at, writeHigh, writeLow);
     const { rowLength } = probe;
     const withoutTags = KEY_AT + u32(buf, at) + u32(buf, at + 4);
-    const hasTags = length !== withoutTags;
+    const hasTags = cells === 1 && length !== withoutTags;
     invariant(rowLength > 0 && probe.qualifierLength >= 0, 'key of a cell is malformed');
     invariant(!hasTags || withoutTags + 2 < length, 'cell’s lengths differ', length);
 
@@ -172,27 +181,61 @@ export class Memstore {
       row = table.find(buf, at + ROW_AT, rowLength, hash);
     }
     const isNewRow = row === NO_REF;
-    const size = slabSizeOf(length);
-    const ref = isNewRow ? rowRefAt(slabs.place(ROW_HEADER_SIZE + size)) : slabs.place(size);
+    const size = editSizeOf(length, cells);
+    const ref = editRefAt(
+      isNewRow ? rowRefAt(slabs.place(ROW_HEADER_SIZE + size)) : slabs.place(size),
+    );
     const slab = slabs.words[ref >>> REF_OFFSET_BITS]!;
     const to = keyValueAt(ref);
     slab.setUint32(to - WRITE_NUMBER_SIZE, hasTags ? writeHigh + TAGS_FLAG : writeHigh);
     slab.setUint32(to - WRITE_NUMBER_SIZE + 4, writeLow);
-    if (words && length < WORD_COPY_MAX) copyWords(words, at, slab, to, length);
+    if (words && length < SHARED_WORD_COPY_MAX) copyWords(words, at, slab, to, length);
     else copyBytes(buf, at, blockOf(slabs.blocks, ref), to, length);
-    countCell(stats, probe, length);
+    countEdit(stats, probe, cells, length + (cells - 1) * sharedSizeOf(buf, at));
     if (hasTags) stats.tagCount++;
 
     this.#lastRow = isNewRow ? ref : row;
     if (hasTags || probe.type !== TYPE_PUT) rows.addFlag(this.#lastRow, ROW_MIXED);
+    if (isNewRow) rows.begin(ref);
+    else {
+      // Edits come in the order of their commits, except when a split or merge redistributes them.
+      const isNewest = writeLow === stats.maxWriteLow && writeHigh === stats.maxWriteHigh;
+      if (isNewest || !hasWriteAbove(slabs.words, row, writeHigh, writeLow))
+        rows.setNewest(row, ref);
+      this.#link(ref);
+    }
+    if (cells > 1) this.#linkLater(ref, buf, at, length);
     if (isNewRow) return this.#addRow(ref, hash);
-    // Cells come in the order of their commits, except when a split or merge redistributes them.
-    const isNewest = writeLow === stats.maxWriteLow && writeHigh === stats.maxWriteHigh;
-    if (isNewest || !hasWriteAbove(slabs.words, row, writeHigh, writeLow)) rows.setNewest(row, ref);
-    const replaced = rows.add(row, ref, probe);
-    if (replaced !== NO_REF) this.#uncount(replaced, probe.type);
     if (rows.wide !== null) this.#measureIndexes();
     return false;
+  }
+
+  /** Adds the cell whose key the probe holds to the last row. */
+  #link(ref: number): void {
+    const { rows, order } = this.#parts;
+    const replaced = rows.add(this.#lastRow, ref, order.probe);
+    if (replaced !== NO_REF) this.#uncount(replaced, order.probe.type);
+  }
+
+  /** Adds the later cells of an edit, whose first key the probe holds, to the last row. */
+  #linkLater(edit: number, buf: Uint8Array, editAt: number, length: number): void {
+    const { slabs, rows, order } = this.#parts;
+    const { probe } = order;
+    // While the qualifiers of a new row ascend, no place has to be searched.
+    let extendsRow = edit === this.#lastRow;
+    let stub = firstStubOf(edit, length);
+    for (let at = laterCellsAt(buf, editAt); at < editAt + length; at = laterCellEnd(buf, at)) {
+      const qualifierAt = at + LATER_HEADER_SIZE;
+      extendsRow &&=
+        compareRanges(buf, qualifierAt, buf[at]!, buf, probe.qualifierAt, probe.qualifierLength) >
+        0;
+      probe.qualifierAt = qualifierAt;
+      probe.qualifierLength = buf[at]!;
+      writeStub(slabs.words, stub, edit, at - editAt);
+      if (extendsRow) rows.extend(stub);
+      else this.#link(stub);
+      stub = (stub + STUB_REFS) | 0;
+    }
   }
 
   /** Indexes up to `most` rows of the backlog, about a microsecond each, and returns how many. */
@@ -250,9 +293,8 @@ export class Memstore {
 
   /** Returns whether the row stays in the backlog. */
   #addRow(row: number, hash: number): boolean {
-    const { table, rows, backlog } = this.#parts;
+    const { table, backlog } = this.#parts;
     table.add(row, hash);
-    rows.begin(row);
     backlog.add(row);
     // While scans alternate with writes, deferring saves nothing.
     if (backlog.wasRead) backlog.index(Infinity);

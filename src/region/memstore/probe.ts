@@ -20,6 +20,7 @@ import {
   u32,
 } from '../../cell/index.ts';
 import type { SeekKey } from '../../cell/index.ts';
+import { editOf, isStub, storedQualifierAt, storedQualifierLength } from './edits.ts';
 import { TAGS_FLAG, WRITE_NUMBER_SIZE, blockOf, keyValueAt } from './slabs.ts';
 
 /** Symbols in a prefix. */
@@ -82,9 +83,13 @@ export class Probe {
 
   /** The key of a stored cell. */
   setStored(blocks: readonly Uint8Array[], ref: number): void {
-    const block = blockOf(blocks, ref);
-    const at = keyValueAt(ref);
+    const edit = editOf(blocks, ref);
+    const block = blockOf(blocks, edit);
+    const at = keyValueAt(edit);
     this.setKeyValue(block, at, writeHighAt(block, at), u32(block, at - 4));
+    if (!isStub(ref)) return;
+    this.qualifierAt = storedQualifierAt(blocks, ref, block, at);
+    this.qualifierLength = storedQualifierLength(ref, block, at, this.qualifierAt);
   }
 
   /** The key of the KeyValue at `at` with a write number. */
@@ -173,8 +178,9 @@ export class Probe {
   /** Whether the first `count` symbols equal those of a stored cell. False, too, where a long row would have to be compared. */
   sharesStart(blocks: readonly Uint8Array[], ref: number, count: number): boolean {
     const { row, rowAt, rowLength } = this;
-    const block = blockOf(blocks, ref);
-    const at = keyValueAt(ref);
+    const edit = editOf(blocks, ref);
+    const block = blockOf(blocks, edit);
+    const at = keyValueAt(edit);
     const storedLength = u16(block, at + KEY_AT);
     const isInRow = count <= rowLength;
     if (isInRow ? count > storedLength : rowLength !== storedLength) return false;
@@ -184,15 +190,21 @@ export class Probe {
     for (let i = inRow - 1; i >= 0; i--) {
       if (row[rowAt + i] !== block[at + ROW_AT + i]) return false;
     }
-    return isInRow || this.#sharesInRow(block, at, count - rowLength - 1);
+    if (isInRow) return true;
+    const storedAt = storedQualifierAt(blocks, ref, block, at);
+    return this.#sharesInRow(ref, block, at, storedAt, count - rowLength - 1);
   }
 
   /** The same in an equal row, for so many symbols of qualifier, timestamp, type and write number. */
-  #sharesInRow(block: Uint8Array, at: number, count: number): boolean {
-    const { qualifier, qualifierAt, qualifierLength, rowLength } = this;
-    const familyLength = block[at + ROW_AT + rowLength]!;
-    const storedAt = at + ROW_AT + rowLength + 1 + familyLength;
-    const storedLength = u32(block, at) - KEY_OVERHEAD - rowLength - familyLength;
+  #sharesInRow(
+    ref: number,
+    block: Uint8Array,
+    at: number,
+    storedAt: number,
+    count: number,
+  ): boolean {
+    const { qualifier, qualifierAt, qualifierLength } = this;
+    const storedLength = storedQualifierLength(ref, block, at, storedAt);
     const isInQualifier = count <= qualifierLength;
     if (isInQualifier ? count > storedLength : qualifierLength !== storedLength) return false;
     const inQualifier = isInQualifier ? count : qualifierLength;
@@ -200,12 +212,12 @@ export class Probe {
       if (qualifier[qualifierAt + i] !== block[storedAt + i]) return false;
     }
     if (isInQualifier) return true;
-    const timestampAt = storedAt + qualifierLength;
+    const stampAt = timestampAt(block, at);
     const inTail = count - qualifierLength - 1;
     return (
-      sharesBytes(this.timestampHigh, u32(block, timestampAt), inTail) &&
-      sharesBytes(this.timestampLow, u32(block, timestampAt + 4), inTail - 4) &&
-      (inTail <= 8 || this.type === block[timestampAt + 8]) &&
+      sharesBytes(this.timestampHigh, u32(block, stampAt), inTail) &&
+      sharesBytes(this.timestampLow, u32(block, stampAt + 4), inTail - 4) &&
+      (inTail <= 8 || this.type === block[stampAt + 8]) &&
       sharesBytes(this.writeHigh, writeHighAt(block, at), inTail - 9) &&
       sharesBytes(this.writeLow, u32(block, at - 4), inTail - 13)
     );
@@ -213,8 +225,9 @@ export class Probe {
 
   /** Orders this key against a stored cell's, of which `from` symbols are known to be equal. Negative, 0 or positive. */
   compare(blocks: readonly Uint8Array[], ref: number, from: number): number {
-    const block = blockOf(blocks, ref);
-    const at = keyValueAt(ref);
+    const edit = editOf(blocks, ref);
+    const block = blockOf(blocks, edit);
+    const at = keyValueAt(edit);
     const rowLength = u16(block, at + KEY_AT);
     let known = from - rowLength - 1;
     if (known < 0) {
@@ -230,14 +243,18 @@ export class Probe {
       if (order !== 0) return order;
       known = 0;
     }
-    return this.#compareInRow(block, at, rowLength, known);
+    return this.#compareInRow(ref, block, at, storedQualifierAt(blocks, ref, block, at), known);
   }
 
   /** Goes on in an equal row; `known` bytes of the qualifier are equal, and all of it if more than there are. */
-  #compareInRow(block: Uint8Array, at: number, rowLength: number, known: number): number {
-    const familyLength = block[at + ROW_AT + rowLength]!;
-    const qualifierAt = at + ROW_AT + rowLength + 1 + familyLength;
-    const qualifierLength = u32(block, at) - KEY_OVERHEAD - rowLength - familyLength;
+  #compareInRow(
+    ref: number,
+    block: Uint8Array,
+    at: number,
+    qualifierAt: number,
+    known: number,
+  ): number {
+    const qualifierLength = storedQualifierLength(ref, block, at, qualifierAt);
     if (known <= qualifierLength) {
       const order = compareTail(
         this.qualifier,
@@ -250,24 +267,25 @@ export class Probe {
       );
       if (order !== 0) return order;
     }
-    return this.#compareVersionAt(block, at, qualifierAt + qualifierLength);
+    return this.#compareVersionAt(block, at, timestampAt(block, at));
   }
 
   /** Orders this key's qualifier against that of a stored cell of the same row. */
   compareQualifier(blocks: readonly Uint8Array[], ref: number): number {
-    const block = blockOf(blocks, ref);
-    const at = keyValueAt(ref);
-    const familyAt = at + ROW_AT + this.rowLength;
-    const storedAt = familyAt + 1 + block[familyAt]!;
-    const length = timestampAt(block, at) - storedAt;
+    const edit = editOf(blocks, ref);
+    const block = blockOf(blocks, edit);
+    const at = keyValueAt(edit);
+    const storedAt = storedQualifierAt(blocks, ref, block, at);
+    const length = storedQualifierLength(ref, block, at, storedAt);
     const { qualifier, qualifierAt, qualifierLength } = this;
     return compareTail(qualifier, qualifierAt, qualifierLength, block, storedAt, length, 0);
   }
 
   /** Orders this key against a stored cell of the same row and column. */
   compareVersion(blocks: readonly Uint8Array[], ref: number): number {
-    const block = blockOf(blocks, ref);
-    const at = keyValueAt(ref);
+    const edit = editOf(blocks, ref);
+    const block = blockOf(blocks, edit);
+    const at = keyValueAt(edit);
     return this.#compareVersionAt(block, at, timestampAt(block, at));
   }
 

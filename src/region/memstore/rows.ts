@@ -9,7 +9,7 @@
  * directly before that cell. All fields are little-endian int32, in memory only:
  *
  *     offset  field
- *        -12  ref of a cell with the row's greatest write number
+ *        -12  ref of an edit with the row's greatest write number
  *         -8  ref of the head of the row's first column
  *         -4  flags: ROW_WIDE, ROW_MIXED
  *          0  of every cell: ref of the next older version
@@ -116,7 +116,13 @@ export class Rows {
     this.#lastRow = this.#lastHead = row;
   }
 
-  /** Records the row's cell with the greatest write number. */
+  /** Links a column after that of the last `begin` or `extend`, which is the row's last. */
+  extend(ref: number): void {
+    write(this.#words, this.#lastHead, NEXT_COLUMN, ref);
+    this.#lastHead = ref;
+  }
+
+  /** Records the row's edit with the greatest write number. */
   setNewest(row: number, ref: number): void {
     write(this.#words, row, NEWEST, ref);
   }

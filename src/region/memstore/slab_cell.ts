@@ -4,17 +4,25 @@ import {
   KEY_AT,
   KEY_OVERHEAD,
   KEY_VALUE_OVERHEAD,
+  NO_BYTES,
+  NO_WORDS,
   ROW_AT,
-  sameColumnAt,
+  expandCell,
+  expandedLength,
   u16,
   u32,
+  wordsOf,
 } from '../../cell/index.ts';
+import { editOf, isStub, laterAtOf } from './edits.ts';
 import { REF_OFFSET_BITS, TAGS_FLAG, blockOf, keyValueAt } from './slabs.ts';
 
 /** A reused view; `load` points it at another cell. */
 export class SlabCell extends CellFields {
   readonly #blocks: readonly Uint8Array[];
   readonly #blockWords: readonly DataView[];
+  /** Where the later cell of an edit becomes a KeyValue. */
+  #own: Uint8Array = NO_BYTES;
+  #ownWords: DataView = NO_WORDS;
 
   /** Both by slab number. */
   constructor(blocks: readonly Uint8Array[], words: readonly DataView[]) {
@@ -23,17 +31,30 @@ export class SlabCell extends CellFields {
     this.#blockWords = words;
   }
 
-  /** Whether the cell of `ref` is of this one's row and column. */
-  hasColumnOf(ref: number): boolean {
-    const words = this.#blockWords[ref >>> REF_OFFSET_BITS]!;
-    return sameColumnAt(this.words!, this.at, words, keyValueAt(ref));
-  }
-
   /** Points the view at the cell of `ref`. */
   load(ref: number): void {
-    const block = blockOf(this.#blocks, ref);
-    const words = this.#blockWords[ref >>> REF_OFFSET_BITS]!;
-    const at = keyValueAt(ref);
+    const edit = editOf(this.#blocks, ref);
+    const block = blockOf(this.#blocks, edit);
+    const words = this.#blockWords[edit >>> REF_OFFSET_BITS]!;
+    const at = keyValueAt(edit);
+    const header = words.getUint32(at - 8);
+    this.writeHigh = header & ~TAGS_FLAG;
+    this.writeLow = words.getUint32(at - 4);
+    if (edit === ref) this.#standOn(block, words, at, header >= TAGS_FLAG);
+    else this.#expand(block, words, at, laterAtOf(this.#blocks, ref, at));
+  }
+
+  #expand(block: Uint8Array, words: DataView, at: number, laterAt: number): void {
+    const length = expandedLength(block, at, laterAt);
+    if (length > this.#own.length) {
+      this.#own = Buffer.allocUnsafe(2 * length);
+      this.#ownWords = wordsOf(this.#own);
+    }
+    expandCell(block, words, at, laterAt, this.#own, this.#ownWords, 0);
+    this.#standOn(this.#own, this.#ownWords, 0, false);
+  }
+
+  #standOn(block: Uint8Array, words: DataView, at: number, hasTags: boolean): void {
     const keyLength = words.getInt32(at);
     const valueLength = words.getInt32(at + 4);
     const rowLength = words.getUint16(at + KEY_AT);
@@ -42,7 +63,6 @@ export class SlabCell extends CellFields {
     const qualifierAt = at + ROW_AT + 1 + rowLength + familyLength;
     const valueAt = at + KEY_AT + keyLength;
     const end = valueAt + valueLength;
-    const header = words.getUint32(at - 8);
     this.block = block;
     this.words = words;
     this.at = at;
@@ -53,31 +73,26 @@ export class SlabCell extends CellFields {
     this.timestampAt = qualifierAt + qualifierLength;
     this.valueAt = valueAt;
     this.valueLength = valueLength;
-    this.writeLow = words.getUint32(at - 4);
-    if (header < TAGS_FLAG) {
-      this.writeHigh = header;
-      this.tagsAt = end;
-      this.tagsLength = 0;
-      this.length = end - at;
-    } else {
-      this.writeHigh = header - TAGS_FLAG;
-      this.tagsAt = end + 2;
-      this.tagsLength = u16(block, end);
-      this.length = end + 2 + this.tagsLength - at;
-    }
+    this.tagsAt = hasTags ? end + 2 : end;
+    this.tagsLength = hasTags ? u16(block, end) : 0;
+    this.length = this.tagsAt + this.tagsLength - at;
   }
 }
 
 /** Length of the KeyValue of a stored cell, tags included. */
 export function storedLength(blocks: readonly Uint8Array[], ref: number): number {
-  const block = blockOf(blocks, ref);
-  const at = keyValueAt(ref);
+  const edit = editOf(blocks, ref);
+  const block = blockOf(blocks, edit);
+  const at = keyValueAt(edit);
+  if (isStub(ref)) return expandedLength(block, at, laterAtOf(blocks, ref, at));
   const length = KEY_AT + u32(block, at) + u32(block, at + 4);
   return u32(block, at - 8) < TAGS_FLAG ? length : length + 2 + u16(block, at + length);
 }
 
 /** Whether a stored cell has the row of another. */
-export function sameRow(blocks: readonly Uint8Array[], ref: number, otherRef: number): boolean {
+export function sameRow(blocks: readonly Uint8Array[], a: number, b: number): boolean {
+  const ref = editOf(blocks, a);
+  const otherRef = editOf(blocks, b);
   const block = blockOf(blocks, ref);
   const other = blockOf(blocks, otherRef);
   const at = keyValueAt(ref) + KEY_AT;
@@ -91,7 +106,7 @@ export function sameRow(blocks: readonly Uint8Array[], ref: number, otherRef: nu
   return true;
 }
 
-/** Returns whether a stored cell has the row of `length` bytes at `at` of `row`. */
+/** Returns whether a stored edit has the row of `length` bytes at `at` of `row`. */
 export function hasRow(
   blocks: readonly Uint8Array[],
   ref: number,

@@ -41,11 +41,11 @@ export function emptyStats(): MemstoreStats {
   };
 }
 
-/** Counts a new cell of `length` bytes whose key `probe` holds. */
-export function countCell(stats: MemstoreStats, probe: Probe, length: number): void {
-  stats.cellCount++;
-  stats.cellBytes += length;
-  if (probe.type !== TYPE_PUT) stats.deleteCount++;
+/** Counts a new edit whose first key `probe` holds. `bytes` is the size of its cells as KeyValues. */
+export function countEdit(stats: MemstoreStats, probe: Probe, cells: number, bytes: number): void {
+  stats.cellCount += cells;
+  stats.cellBytes += bytes;
+  if (probe.type !== TYPE_PUT) stats.deleteCount += cells;
   const { writeHigh, writeLow, timestampHigh, timestampLow } = probe;
   if (isBelow(writeHigh, writeLow, stats.minWriteHigh, stats.minWriteLow)) {
     stats.minWriteHigh = writeHigh;

@@ -122,7 +122,7 @@ function commitOf(record: LogRecord): Commit {
   while (record.nextGroup()) {
     tableId = record.tableId;
     while (record.nextCell()) {
-      cells.push(fromKeyValue(record.buf, record.cellAt, record.cellLength, tso));
+      cells.push(fromKeyValue(record.cellBuf, record.cellAt, record.cellLength, tso));
       familyIds.push(record.familyId);
     }
   }

@@ -129,7 +129,7 @@ export class Log {
       durability: options.durability ?? FSYNC_WAL,
     });
     this.writer.group(3, 5);
-    this.writer.cell(cell, 0, cell.length);
+    this.writer.edit(cell, 0, cell.length);
     this.writer.end();
     return tso;
   }
@@ -154,7 +154,7 @@ export function showRecord(record: LogRecord): string {
   if (record.hasSkipped) parts.push(`skipped ${record.skippedFirst}-${record.skippedLast}`);
   while (record.nextGroup()) {
     while (record.nextCell()) {
-      const { buf, cellAt, cellLength } = record;
+      const { cellBuf: buf, cellAt, cellLength } = record;
       const rowLength = buf[cellAt + 9]!;
       const cell = Buffer.from(buf.slice(cellAt, cellAt + cellLength));
       const row = cell.subarray(10, 10 + rowLength).toString();

@@ -197,10 +197,10 @@ test('a record as text', async () => {
     const nonce = Buffer.from('00000000000000070000000000000009', 'hex');
     writer.begin({ kind: 1, ...halves, nonce, label: 'load-1', durability: FSYNC_WAL });
     writer.group(3, 5);
-    writer.cell(cell, 0, cell.length);
-    writer.cell(cell, 0, cell.length);
+    writer.edit(cell, 0, cell.length);
+    writer.edit(cell, 0, cell.length);
     writer.group(3, 6);
-    writer.cell(cell, 0, cell.length);
+    writer.edit(cell, 0, cell.length);
     writer.end();
     await writer.makeRoom(sizeOf());
     writer.appendControl(

@@ -122,10 +122,10 @@ describe('a flipped byte', () => {
 
 test('a newer version is refused and nothing is changed', async () => {
   const env = await smallLog(2, true);
-  env.fs.flip(FIRST, 11, 3); // 1 becomes 2.
+  env.fs.flip(FIRST, 11, 1); // 2 becomes 3.
   const before = env.fs.digest();
   await expect(recordsOf(env)).rejects.toThrow(LogVersionException);
-  await expect(recordsOf(env)).rejects.toThrow(`${FIRST} has log version 2`);
+  await expect(recordsOf(env)).rejects.toThrow(`${FIRST} has log version 3`);
   expect(env.fs.digest()).toBe(before);
 });
 

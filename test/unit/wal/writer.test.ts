@@ -443,7 +443,7 @@ describe('broken promises and the end', () => {
     log.writer.begin({ kind: 1, tsoHigh: 0, tsoLow: 7, nonce: null, label: null, durability: 4 });
     log.writer.group(1, 1);
     const cell = cellOf('row', 'v'.repeat(300_000));
-    expect(() => log.writer.cell(cell, 0, cell.length)).toThrow(InvariantError);
+    expect(() => log.writer.edit(cell, 0, cell.length)).toThrow(InvariantError);
   });
 
   test('a closed log refuses', async () => {
