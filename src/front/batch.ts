@@ -1,10 +1,8 @@
 /** The requests of a batch, whose operations succeed or fail one by one. */
-import { toError } from '../io/index.ts';
 import { IllegalArgumentException, requireArray } from '../model/index.ts';
 import type {
   CheckAndMutate,
   CheckAndMutateOutcome,
-  FailedOperation,
   Operation,
   OperationOutcome,
 } from '../model/index.ts';
@@ -31,35 +29,6 @@ export function toRequest(operation: Operation): BatchRequest {
   if ('mutateRow' in operation) return toRowWrite(operation.mutateRow, operation.mutations);
   if (!('checkAndMutate' in operation)) return toWrite(operation);
   return toCheckedWrite(operation.checkAndMutate, operation.condition, operation.action);
-}
-
-/** Returns the outcome of an operation that threw `error`. */
-export const failed = (error: unknown): FailedOperation => ({ ok: false, error: toError(error) });
-
-/**
- * Calls `send`, before it returns, with the operations that `accept` converts. An operation for
- * which that throws fails alone. Returns the outcomes of all, and throws what `send` throws.
- */
-export async function sendBatch<Accepted>(
-  operations: readonly Operation[],
-  accept: (operation: Operation) => Accepted,
-  send: (accepted: Accepted[]) => Promise<OperationOutcome[]>,
-): Promise<OperationOutcome[]> {
-  requireArray(operations, 'operations');
-  const { length } = operations;
-  const accepted: Accepted[] = [];
-  const refused = new Map<number, OperationOutcome>();
-  for (let i = 0; i < length; i++) {
-    try {
-      accepted.push(accept(operations[i]!));
-    } catch (error) {
-      refused.set(i, failed(error));
-    }
-  }
-  const outcomes = await send(accepted);
-  if (refused.size === 0) return outcomes;
-  let next = 0;
-  return Array.from({ length }, (_, i) => refused.get(i) ?? outcomes[next++]!);
 }
 
 /** Runs `checkAndMutateAll` as a batch. Throws IllegalArgumentException for any other operation. */

@@ -10,3 +10,4 @@ export * from './scanner.ts';
 export * from './transact_options.ts';
 export * from './transaction_table.ts';
 export * from './writes.ts';
+export { failed, sendBatch } from '../model/conveniences.ts';

@@ -1,6 +1,7 @@
 /** Options and methods that every kind of connection builds alike on its basic operations. */
-import type { BatchOptions, CreateTableOptions, OperationOutcome } from './api.ts';
-import { checkOptionNames } from './values.ts';
+import { toError } from '../io/index.ts';
+import type { BatchOptions, CreateTableOptions, FailedOperation } from './api.ts';
+import { checkOptionNames, requireArray } from './values.ts';
 
 const CREATE_NAMES: ReadonlySet<string> = new Set(['ifNotExists']);
 const BATCH_NAMES: ReadonlySet<string> = new Set(['throwOnError']);
@@ -21,14 +22,42 @@ export async function createWith(
 }
 
 /** Runs `batch`. Under `throwOnError`, throws the error of the first operation that failed. */
-export async function batchWith(
+export async function batchWith<Outcome extends { readonly ok: true } | FailedOperation>(
   options: BatchOptions,
-  batch: () => Promise<OperationOutcome[]>,
-): Promise<OperationOutcome[]> {
+  batch: () => Promise<Outcome[]>,
+): Promise<Outcome[]> {
   checkOptionNames(options, BATCH_NAMES, 'batch');
   const { throwOnError } = options;
   const outcomes = await batch();
-  const failed = throwOnError === true ? outcomes.find((one) => !one.ok) : undefined;
-  if (failed !== undefined) throw failed.error;
+  if (throwOnError === true) for (const one of outcomes) if (!one.ok) throw one.error;
   return outcomes;
+}
+
+/** Returns the outcome of an operation that threw `error`. */
+export const failed = (error: unknown): FailedOperation => ({ ok: false, error: toError(error) });
+
+/**
+ * Calls `send`, before it returns, with the operations that `accept` converts. An operation for
+ * which that throws fails alone. Returns the outcomes of all, and throws what `send` throws.
+ */
+export async function sendBatch<Given, Accepted, Outcome>(
+  operations: readonly Given[],
+  accept: (operation: Given) => Accepted,
+  send: (accepted: Accepted[]) => Promise<Outcome[]>,
+): Promise<(Outcome | FailedOperation)[]> {
+  requireArray(operations, 'operations');
+  const { length } = operations;
+  const accepted: Accepted[] = [];
+  const refused = new Map<number, FailedOperation>();
+  for (let i = 0; i < length; i++) {
+    try {
+      accepted.push(accept(operations[i]!));
+    } catch (error) {
+      refused.set(i, failed(error));
+    }
+  }
+  const outcomes = await send(accepted);
+  if (refused.size === 0) return outcomes;
+  let next = 0;
+  return Array.from({ length }, (_, i) => refused.get(i) ?? outcomes[next++]!);
 }

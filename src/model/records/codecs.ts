@@ -93,6 +93,18 @@ function decodeText(bytes: Uint8Array): string {
   throw new RangeError('the value is not UTF-8: read it with codecs.bytes');
 }
 
+function encodeDate(value: Date): Uint8Array {
+  if (!types.isDate(value)) refuse(value, 'date');
+  if (Number.isNaN(value.getTime())) throw new IllegalArgumentException('the Date is invalid');
+  return toValueBytes(BigInt(value.getTime()));
+}
+
+function decodeDate(bytes: Uint8Array): Date {
+  const date = new Date(Number(decodeValue(bytes, 'long')));
+  if (!Number.isNaN(date.getTime())) return date;
+  throw new RangeError('the value is outside the range of a Date: read it with codecs.long');
+}
+
 /** The built-in codecs. `int`, `long`, `double` and `boolean` are the forms of HBase's `Bytes`. */
 export interface Codecs {
   readonly text: Codec<string>;
@@ -101,6 +113,8 @@ export interface Codecs {
   readonly long: Codec<bigint>;
   readonly double: Codec<number>;
   readonly boolean: Codec<boolean>;
+  /** Unix milliseconds, in the form of `long`. */
+  readonly date: Codec<Date>;
   /** Stored values are not checked against `T`. */
   json<T = unknown>(): Codec<T>;
   /** Stored values are not checked against `T`. */
@@ -121,6 +135,7 @@ export const codecs: Codecs = {
   ),
   double: fixedSize<number>('double', (value) => typeof value === 'number'),
   boolean: fixedSize<boolean>('boolean', (value) => typeof value === 'boolean'),
+  date: { columnType: 'long', encode: encodeDate, decode: decodeDate },
   json: <T>(): Codec<T> => ({
     columnType: 'json',
     encode: encodeJson,

@@ -1,102 +1,146 @@
 /** Tables whose rows are objects: each property has a column and a codec, and its type is inferred. */
-import { copyArgument, withDefault } from '../argument_copy.ts';
-import type { Table } from '../api.ts';
-import { toUtf8 } from '../../cell/index.ts';
-import { columnName, familyOfName } from '../column_types/attribute.ts';
-import { saveColumnTypes, toValueType, type TypesAdmin } from '../column_types/save.ts';
-import { type ValueType } from '../column_types/values.ts';
+import { toError } from '../../io/index.ts';
+import type { GroupTransaction, OperationOutcome, Table, TransactTarget } from '../api.ts';
+import { saveColumnTypes } from '../column_types/save.ts';
+import { batchWith, failed, sendBatch } from '../conveniences.ts';
 import { IllegalArgumentException } from '../errors.ts';
-import type { Bytes, PutOptions, ReadOptions, ScanOptions } from '../requests.ts';
-import { type Result } from '../result.ts';
-import type { Codec } from './codecs.ts';
-import { rowCodec } from './row_codec.ts';
+import { canonicalTableName } from '../names.ts';
+import type { Bytes } from '../requests.ts';
+import type { TransactTable, WideTransaction } from '../transactions.ts';
+import { checkOptionNames, requireObject } from '../values.ts';
+import type { OrderedKey } from './ordered_key.ts';
+import { RecordSchema } from './record_schema.ts';
+import type {
+  ColumnCodecs,
+  TypedOutcome,
+  TypedSource,
+  TypedTable,
+  TypedTransaction,
+  TypedView,
+} from './typed_api.ts';
+import { DecodingScan, asScan } from './typed_scan.ts';
 
-/** Codecs by `family:qualifier`. */
-export type ColumnCodecs = Readonly<Record<`${string}:${string}`, Codec<unknown>>>;
+const OPTION_NAMES: ReadonlySet<string> = new Set(['key']);
 
-/** The values of a row. Each is optional, because a row may lack any column. */
-export type RowOf<C extends ColumnCodecs> = {
-  -readonly [K in keyof C]?: C[K] extends Codec<infer T> ? T : never;
-};
-
-/** A scanned row, with its key as UTF-8 text and as bytes. */
-interface TypedRow<C extends ColumnCodecs> {
-  readonly row: string;
-  readonly key: Uint8Array;
-  readonly values: RowOf<C>;
+/**
+ * Returns a view of a table that encodes and decodes these columns, and reads no others. The table
+ * may be that of a connection, a transaction or a pin. With `key`, rows are named by their parts.
+ * Throws IllegalArgumentException for a name that is no column, or a value that is no codec.
+ */
+export function typedTable<C extends ColumnCodecs, K = Bytes, T extends TypedSource = Table>(
+  table: T,
+  columns: C,
+  options: { readonly key?: OrderedKey<K> } = {},
+): TypedView<C, K, T> {
+  checkOptionNames(options, OPTION_NAMES, 'typedTable');
+  const schema = new RecordSchema(columns, options.key);
+  return viewOf(table, schema) as TypedView<C, K, T>;
 }
 
-export interface TypedTable<C extends ColumnCodecs> {
-  /** The table itself, for deletes, counters and all else. */
-  readonly raw: Table;
-  /** Writes the values that are not undefined. Throws IllegalArgumentException, naming the column. */
-  put(row: Bytes, values: RowOf<C>, options?: PutOptions): Promise<bigint>;
-  /** Returns null if the row has none of the columns. Throws RangeError for an undecodable value. */
-  get(row: Bytes, options?: ReadOptions): Promise<RowOf<C> | null>;
-  /** Yields each row that has one of the columns. `toArray` returns them all. */
-  scan(
-    options?: Omit<ScanOptions, 'batch' | 'raw'>,
-  ): AsyncIterable<TypedRow<C>> & { toArray(): Promise<TypedRow<C>[]> };
-  /**
-   * Records the codecs' types in the table, for the console and the command line. It alters the
-   * table only if a type differs. Throws NoSuchColumnFamilyException and what `alterTable` throws.
-   */
-  saveTypes(admin: TypesAdmin): Promise<void>;
+function viewOf(table: TypedSource, schema: RecordSchema): unknown {
+  requireObject(table, 'The table of typedTable');
+  return 'check' in table
+    ? transactionView(table as GroupTransaction, schema)
+    : tableView(table as Table, schema);
 }
 
-function typesOf(codecOf: ReadonlyMap<string, Codec<unknown>>): Map<string, ValueType> {
-  const found = new Map<string, ValueType>();
-  for (const [column, { columnType }] of codecOf) {
-    const family = familyOfName(column);
-    const name = columnName(family, toUtf8(column.slice(family.length + 1)));
-    if (columnType !== undefined) found.set(name, toValueType(columnType));
-  }
-  return found;
-}
-
-function checkCodec(column: string, codec: Partial<Codec<unknown>> | undefined): void {
-  if (!column.includes(':')) {
-    throw new IllegalArgumentException(`Cannot type ${column}: name a column as family:qualifier`);
-  }
-  if (typeof codec?.encode === 'function' && typeof codec.decode === 'function') return;
-  throw new IllegalArgumentException(
-    `Cannot type ${column}: a codec has encode and decode, as codecs.text and codecs.json() do`,
-  );
+/** `put` and `get` are not async functions, which would cost further promises for each call. */
+function tableView(table: Table, schema: RecordSchema): TypedTable<ColumnCodecs, unknown> {
+  const { codec, toValues, toRow } = schema;
+  const writable = (): Table => {
+    if (table.put !== undefined) return table;
+    throw new IllegalArgumentException(`Cannot write to table ${table.name} through a pin`);
+  };
+  return {
+    raw: table,
+    get(row, options) {
+      try {
+        return table.get(schema.row(row), schema.withColumns(options)).then(toValues);
+      } catch (error) {
+        return Promise.reject(toError(error));
+      }
+    },
+    getMany: async (rows, options) =>
+      (await table.getMany(schema.rows(rows), schema.withColumns(options))).map(toValues),
+    exists: async (row, options) => table.exists(schema.row(row), schema.withColumns(options)),
+    scan: (options) => new DecodingScan(() => table.scan(schema.scanOptions(options)), toRow),
+    count: async (options) => table.count(schema.scanOptions(options)),
+    put(row, values, options) {
+      try {
+        return writable().put(schema.row(row), codec.encode(values), options);
+      } catch (error) {
+        return Promise.reject(toError(error));
+      }
+    },
+    delete: async (row, spec) => writable().delete(schema.row(row), schema.deleteSpec(spec)),
+    async increment(row, amounts, options) {
+      const sums = await writable().increment(schema.row(row), schema.amounts(amounts), options);
+      return toValues(sums.result) as never;
+    },
+    batch: (operations, options = {}) =>
+      batchWith(options, () =>
+        sendBatch(operations, schema.toOperation, async (accepted) =>
+          (await writable().batch(accepted)).map((outcome) => decodeOutcome(outcome, schema)),
+        ),
+      ),
+    async transact(given, work, options) {
+      const isRegion = typeof given === 'object' && given !== null && 'region' in given;
+      const target = isRegion ? (given as TransactTarget) : schema.bound(given, false);
+      // The table refuses work that is no function.
+      if (typeof work !== 'function') return writable().transact(target, work, options);
+      return writable().transact(target, (tx) => work(transactionView(tx, schema)), options);
+    },
+    within: (scope: object) => viewOf(tableIn(scope, table.name), schema) as never,
+    saveTypes: async (admin) => saveColumnTypes(admin, table.name, schema.columnTypes()),
+  };
 }
 
 /**
- * Returns a view of a table that encodes and decodes these columns, and reads no others.
- * Throws IllegalArgumentException for a name that is no column, or a value that is no codec.
+ * A wrong argument throws at the call, and results derive from the transaction's own promises. So
+ * an error fails the transaction even if its work does not await the call.
  */
-export function typedTable<C extends ColumnCodecs>(table: Table, columns: C): TypedTable<C> {
-  const codecOf = new Map<string, Codec<unknown>>(Object.entries(columns));
-  for (const [column, codec] of codecOf) checkCodec(column, codec);
-  const codec = rowCodec(codecOf);
-  const { names } = codec;
-  const decode = (result: Result): RowOf<C> => codec.decode(result) as RowOf<C>;
-  async function* rowsOf(options?: ScanOptions): AsyncGenerator<TypedRow<C>> {
-    for await (const result of table.scan(withDefault(options, 'columns', names))) {
-      yield { row: result.rowText, key: result.row, values: decode(result) };
-    }
-  }
+function transactionView(
+  tx: GroupTransaction,
+  schema: RecordSchema,
+): TypedTransaction<ColumnCodecs, unknown> {
+  const { codec, toValues, toRow } = schema;
   return {
-    raw: table,
-    saveTypes: async (admin) => saveColumnTypes(admin, table.name, typesOf(codecOf)),
-    async put(row, values, options) {
-      return table.put(row, codec.encode(values), options);
+    raw: tx,
+    get: (row, options) => tx.get(schema.row(row), schema.withColumns(options)).then(toValues),
+    getMany(rows, options) {
+      const read = schema.withColumns(options);
+      return Promise.all(schema.rows(rows).map((row) => tx.get(row, read).then(toValues)));
     },
-    async get(row, options) {
-      const result = await table.get(row, withDefault(options, 'columns', names));
-      return result === null ? null : decode(result);
+    exists: (row, options) => tx.exists(schema.row(row), schema.withColumns(options)),
+    scan: (options) => asScan(tx.scan(schema.scanOptions(options)).then((all) => all.map(toRow))),
+    count: (options) => tx.scan(schema.scanOptions(options)).then((all) => all.length),
+    put(row, values, options): unknown {
+      tx.put(schema.row(row), codec.encode(values), options);
+      // Released programs may chain on the result.
+      return Promise.resolve();
     },
-    scan(options) {
-      const rows = rowsOf(copyArgument(options));
-      const toArray = async (): Promise<TypedRow<C>[]> => {
-        const all: TypedRow<C>[] = [];
-        for await (const row of rows) all.push(row);
-        return all;
-      };
-      return Object.assign(rows, { toArray });
-    },
+    delete: (row, spec) => tx.delete(schema.row(row), schema.deleteSpec(spec)),
+    increment: (row, amounts, options) =>
+      tx.increment(schema.row(row), schema.amounts(amounts), options),
   };
+}
+
+function decodeOutcome(
+  outcome: OperationOutcome,
+  schema: RecordSchema,
+): TypedOutcome<ColumnCodecs> {
+  if (!outcome.ok) return outcome;
+  try {
+    return { ok: true, tso: outcome.tso, values: schema.toValues(outcome.result) };
+  } catch (error) {
+    return failed(error);
+  }
+}
+
+function tableIn(scope: object, name: string): TypedSource {
+  requireObject(scope, 'The argument of within');
+  if ('table' in scope) return (scope as WideTransaction).table(name);
+  const table = scope as TransactTable;
+  if ('name' in scope && canonicalTableName(table.name) === canonicalTableName(name)) return table;
+  throw new IllegalArgumentException(`within takes a transaction or a pin that has table ${name}`);
 }

@@ -1,0 +1,155 @@
+/** The columns and key of a typed table: converts its arguments and results for the table beneath. */
+import { toUtf8 } from '../../cell/index.ts';
+import { copyArgument, withDefault } from '../argument_copy.ts';
+import { columnName, familyOfName } from '../column_types/attribute.ts';
+import { toValueType } from '../column_types/save.ts';
+import type { ValueType } from '../column_types/values.ts';
+import { IllegalArgumentException } from '../errors.ts';
+import type { Bytes, DeleteSpec, Operation, ReadOptions, ScanOptions } from '../requests.ts';
+import type { Result } from '../result.ts';
+import { requireArray, requireObject } from '../values.ts';
+import { codecs, type Codec } from './codecs.ts';
+import type { OrderedKey } from './ordered_key.ts';
+import { rowCodec, type RowCodec } from './row_codec.ts';
+import type { ColumnCodecs, RowOf, TypedOperation, TypedRow } from './typed_api.ts';
+
+/** Above the header of every part, so that a prefix with it lies after all keys of that prefix. */
+const AFTER_PARTS: Uint8Array = Uint8Array.of(0xff);
+
+/** Methods throw IllegalArgumentException for an argument, and RangeError for a stored row. */
+export class RecordSchema {
+  readonly codec: RowCodec;
+  readonly #codecOf: ReadonlyMap<string, Codec<unknown>>;
+  readonly #key: OrderedKey<unknown> | undefined;
+  readonly #allColumns: Pick<ReadOptions, 'columns'>;
+
+  constructor(columns: ColumnCodecs, key: OrderedKey<unknown> | undefined) {
+    requireObject(columns, 'The columns of a typed table');
+    this.#codecOf = new Map(Object.entries(columns));
+    for (const [column, codec] of this.#codecOf) checkCodec(column, codec);
+    if (key !== undefined && typeof key?.prefix !== 'function') {
+      throw new IllegalArgumentException('The key of a typed table must come from orderedKey');
+    }
+    this.codec = rowCodec(this.#codecOf);
+    this.#key = key;
+    this.#allColumns = { columns: this.codec.names };
+  }
+
+  readonly toValues = (result: Result | null): RowOf<ColumnCodecs> | null =>
+    result === null ? null : this.codec.decode(result);
+
+  readonly toRow = (result: Result): TypedRow<ColumnCodecs, unknown> => {
+    const key = result.row;
+    const row = this.#key === undefined ? result.rowText : this.#key.decode(key);
+    return { row, key, values: this.codec.decode(result) };
+  };
+
+  row(key: unknown): Bytes {
+    return this.#key === undefined ? (key as Bytes) : this.#key.encode(key);
+  }
+
+  rows(keys: readonly unknown[]): Bytes[] {
+    requireArray(keys, 'rows');
+    return Array.from(keys, (key) => this.row(key));
+  }
+
+  /** Returns the row of a whole key. For first parts, returns a row before or after all of theirs. */
+  bound(parts: unknown, isAfter: boolean): Bytes {
+    const key = this.#key;
+    if (key === undefined || (Array.isArray(parts) && parts.length === key.parts.length)) {
+      return this.row(parts);
+    }
+    const prefix = key.prefix(parts);
+    return isAfter && prefix.length > 0 ? Buffer.concat([prefix, AFTER_PARTS]) : prefix;
+  }
+
+  /** Returns the options with the declared columns, unless they name their own. */
+  withColumns(options: object | undefined): Pick<ReadOptions, 'columns'> {
+    if (options === undefined) return this.#allColumns;
+    return withDefault<ReadOptions, 'columns'>(options, 'columns', this.codec.names);
+  }
+
+  /** Returns the options with their bounds as row keys. */
+  withBounds(options: object | undefined): ScanOptions | undefined {
+    if (this.#key === undefined || options === undefined || options === null) return options;
+    requireObject(options, 'Options');
+    const range: { -readonly [N in keyof ScanOptions]: ScanOptions[N] } = copyArgument(options);
+    const { prefix, start, stop, startInclusive = true, stopInclusive = false } = range;
+    const isReversed = range.reversed === true;
+    if (prefix !== undefined) range.prefix = this.#key.prefix(prefix);
+    if (start !== undefined) range.start = this.bound(start, startInclusive === isReversed);
+    if (stop !== undefined) range.stop = this.bound(stop, stopInclusive !== isReversed);
+    return range;
+  }
+
+  scanOptions(options: object | undefined): ScanOptions {
+    return this.withColumns(this.withBounds(options));
+  }
+
+  /** Returns the amounts that are not undefined. An increment would ruin a double or a date. */
+  amounts(given: object): Record<string, bigint | number> {
+    requireObject(given, 'Amounts of increment');
+    const amounts = Object.entries(given).filter(([, amount]) => amount !== undefined);
+    for (const [column] of amounts) {
+      if (this.#codecOf.get(column) === codecs.long) continue;
+      throw new IllegalArgumentException(`Cannot increment ${column}: declare it as codecs.long`);
+    }
+    return Object.fromEntries(amounts);
+  }
+
+  deleteSpec(spec: DeleteSpec | undefined): DeleteSpec | undefined {
+    const columns = spec?.columns;
+    if (columns === undefined) return spec;
+    requireArray(columns, 'columns of delete');
+    // The table beneath takes an empty list for the whole row.
+    if (columns.length === 0) throw new IllegalArgumentException('No columns to delete');
+    for (const column of columns) {
+      if (this.#codecOf.has(column as string)) continue;
+      throw new IllegalArgumentException(`Cannot delete ${String(column)}: it has no codec`);
+    }
+    return spec;
+  }
+
+  /** Unknown members are passed on, for the table to refuse. */
+  readonly toOperation = (one: TypedOperation<ColumnCodecs, unknown>): Operation => {
+    requireObject(one, 'An operation');
+    if ('put' in one) {
+      const values = this.codec.encode(one.values);
+      return { ...one, put: this.row(one.put), values, options: one.options };
+    }
+    if ('delete' in one) {
+      return { ...one, delete: this.row(one.delete), spec: this.deleteSpec(one.spec) };
+    }
+    if ('increment' in one) {
+      const amounts = this.amounts(one.amounts);
+      return { ...one, increment: this.row(one.increment), amounts, options: one.options };
+    }
+    if ('get' in one) {
+      return { ...one, get: this.row(one.get), options: this.withColumns(one.options) };
+    }
+    throw new IllegalArgumentException(
+      'An operation of a typed table needs one of put, delete, increment, get',
+    );
+  };
+
+  /** Returns the types that `saveTypes` records. */
+  columnTypes(): Map<string, ValueType> {
+    const found = new Map<string, ValueType>();
+    for (const [column, { columnType }] of this.#codecOf) {
+      const family = familyOfName(column);
+      const name = columnName(family, toUtf8(column.slice(family.length + 1)));
+      if (columnType !== undefined) found.set(name, toValueType(columnType));
+    }
+    return found;
+  }
+}
+
+function checkCodec(column: string, codec: Partial<Codec<unknown>> | undefined): void {
+  if (!column.includes(':')) {
+    throw new IllegalArgumentException(`Cannot type ${column}: name a column as family:qualifier`);
+  }
+  if (typeof codec?.encode === 'function' && typeof codec.decode === 'function') return;
+  throw new IllegalArgumentException(
+    `Cannot type ${column}: a codec has encode and decode, as codecs.text and codecs.json() do`,
+  );
+}
