@@ -5,7 +5,7 @@
 //
 // All modules of a bundle stand in one function. There V8 compiles constants and functions of other modules into the code that uses
 // them, where it loads and checks what is imported at each use. A module that is imported later, by import(), would undo that for
-// all that it needs: `checkScope` refuses such a bundle.
+// all that it needs: `checkScope` refuses such a bundle. Code that few runs need goes into parts instead (split_bundle.mjs).
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
@@ -13,8 +13,11 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { rolldown } from 'rolldown';
 import { parseAst } from 'rolldown/parseAst';
+import { visit } from './bundle_graph.mjs';
+import { PROGRAM_PARTS } from './bundle_parts.mjs';
 import { ENTRIES, writeBundledEntries } from './entries.mjs';
 import { sharedHelpers } from './shared_helpers.mjs';
+import { splitBundle } from './split_bundle.mjs';
 
 // Loaded at their first use, by themselves: native, WebAssembly, or large and used by few.
 const LATER = [
@@ -55,12 +58,7 @@ const escaped = (code) =>
 /** Modules outside are imported as runCompiled wants it. Those inside are not imported any more. */
 function importing(code) {
   const starts = [];
-  const visit = (node) => {
-    if (node === null || typeof node !== 'object') return;
-    if (node.type === 'ImportExpression') starts.push(node.start);
-    for (const value of Object.values(node)) visit(value);
-  };
-  visit(parseAst(code));
+  visit(parseAst(code), (node) => node.type === 'ImportExpression' && starts.push(node.start));
   const pieces = [0, ...starts].map((from, i) => code.slice(from, starts[i] ?? code.length));
   return pieces.join('__');
 }
@@ -141,10 +139,10 @@ async function joined(dist, input, external, plugins = [], options = {}) {
     ...options,
   });
   await build.close();
-  const [{ code, moduleIds, exports }, more] = output;
+  const [{ code, moduleIds, modules, exports }, more] = output;
   if (more !== undefined) throw new Error(`${input} has a second part, ${more.fileName}`);
   checkScope(code, input);
-  return { code: constantClasses(code), moduleIds, exports };
+  return { code: constantClasses(code), moduleIds, modules, exports };
 }
 
 /**
@@ -207,10 +205,19 @@ async function writeLevel(dist) {
   writeFileSync(path.join(dist, 'bundle', 'level.cjs'), code);
 }
 
+/** Writes the parts of a bundle, and returns the rest of its code. */
+function writeParts(dist, code, options) {
+  const { main, files } = splitBundle(code, options);
+  for (const [name, text] of files) writeFileSync(path.join(dist, 'bundle', name), text);
+  return main;
+}
+
 /** Answers the modules inside. */
-async function write(dist, name, input, plugins = []) {
-  const { code, moduleIds } = await joined(dist, input, LATER, plugins);
-  const text = await asProgram(dist, importing(escaped(code)));
+async function write(dist, name, input, { plugins, parts }) {
+  const { code, moduleIds, modules } = await joined(dist, input, LATER, plugins);
+  const whole = importing(escaped(code));
+  const options = { name: path.parse(name).name, modules, parts, outer: ['__import'] };
+  const text = await asProgram(dist, parts ? writeParts(dist, whole, options) : whole);
   const id = createHash('sha256').update(text).digest('hex').slice(0, 12);
   writeFileSync(path.join(dist, 'bundle', name), `/*${id}*/${text}`, 'latin1');
   return moduleIds;
@@ -250,8 +257,10 @@ export async function bundle(dist) {
   const folder = path.join(dist, 'bundle');
   mkdirSync(folder, { recursive: true });
   const inside = [
-    ...(await write(dist, 'cellar.cjs', path.join(dist, 'cli/program.js'))),
-    ...(await write(dist, 'jobs.cjs', JOBS, [allJobs(dist)])),
+    ...(await write(dist, 'cellar.cjs', path.join(dist, 'cli/program.js'), {
+      parts: PROGRAM_PARTS,
+    })),
+    ...(await write(dist, 'jobs.cjs', JOBS, { plugins: [allJobs(dist)] })),
     ...(await writeCore(dist)),
   ];
   writeFileSync(

@@ -4,8 +4,13 @@ import { isBuiltin } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
+import { PROGRAM_PARTS } from '../bundle_parts.mjs';
 
-const BUNDLES = ['dist/bundle/cellar.cjs', 'dist/bundle/jobs.cjs'];
+const BUNDLES = [
+  'dist/bundle/cellar.cjs',
+  'dist/bundle/jobs.cjs',
+  ...Object.keys(PROGRAM_PARTS).map((part) => `dist/bundle/cellar.${part}.cjs`),
+];
 const OWN_FILES = [
   ...BUNDLES,
   'package.json',
