@@ -28,7 +28,8 @@ export function withDefault<T extends object, K extends keyof T>(
 ): T {
   if (options === undefined || options === null) return { [name]: value } as T;
   requireObject(options, 'Options');
-  const copy = isPlainObject(options) ? { ...options } : copyArgument(options);
+  // V8 gives a new shape to each copy that begins with a spread and then gets another member.
+  const copy = isPlainObject(options) ? { [name]: value, ...options } : copyArgument(options);
   if (copy[name] === undefined) copy[name] = value;
   return copy;
 }

@@ -2,7 +2,7 @@
  * A read as the engine runs it: options checked, bytes resolved, columns grouped by family, 64-bit numbers in halves.
  * Everything throws IllegalArgumentException (DoNotRetryIOException where HBase does), naming the option.
  */
-import { isDate } from '../io/index.ts';
+import { isDate, isPlainObject } from '../io/index.ts';
 import { LATEST, ROW_LENGTH_MAX, afterPrefix, compareBytes, equalBytes } from '../cell/index.ts';
 import { copyArgument } from './argument_copy.ts';
 import { DoNotRetryIOException, IllegalArgumentException } from './errors.ts';
@@ -124,10 +124,22 @@ const SCAN_NAMES: ReadonlySet<string> = new Set([
   'raw',
 ]);
 
+/** By a list of `prepareColumns`, the spec that reads just those columns. */
+const PREPARED = new WeakMap<readonly Column[], ReadSpec>();
+
+/** Returns a frozen list for the option `columns`, which reads do not parse and sort again. */
+export function prepareColumns(names: readonly string[]): readonly string[] {
+  const columns = Object.freeze([...names]);
+  PREPARED.set(columns, readSpec({ columns }));
+  return columns;
+}
+
 /** The spec of a get, exists or getMany. */
 export function normalizeRead(options: ReadOptions | undefined): ReadSpec {
   if (options === undefined) return READ_DEFAULT;
   requireObject(options, 'read');
+  const prepared = options.columns && PREPARED.get(options.columns);
+  if (prepared && isPlainObject(options) && Object.keys(options).length === 1) return prepared;
   checkOptionNames(options, READ_NAMES, 'a read');
   return readSpec(options);
 }
@@ -293,6 +305,9 @@ function familiesOf(
   requireArray(columns, 'columns');
   requireArray(families, 'families');
   if (columns.length === 0 && families.length === 0) return null;
+  const prepared = PREPARED.get(columns);
+  if (prepared && families.length + ranges.size === 0 && timeRange.isAllTime)
+    return prepared.families;
   const byFamily = new Map<string, Uint8Array[] | null>();
   for (const column of columns) {
     const { family, qualifier } = parseReadColumn(column);

@@ -3,7 +3,16 @@
  * valid after the scan moves on.
  */
 import { inspect, type InspectOptions } from 'node:util';
-import { LATEST, compareRanges, toBytes, toStringBinary, u16, u32, u64 } from '../cell/index.ts';
+import {
+  LATEST,
+  compareRanges,
+  toBytes,
+  toStringBinary,
+  u16,
+  u32,
+  u64,
+  wordsOf,
+} from '../cell/index.ts';
 import { IllegalArgumentException } from './errors.ts';
 import type { Bytes, Column } from './requests.ts';
 import { columnName, describeContent, lazyContent } from './result_content.ts';
@@ -83,6 +92,7 @@ const CONTENT: unique symbol = Symbol('content');
 export class Result {
   readonly #memory: ArrayBufferLike | null;
   readonly #buf: Uint8Array;
+  readonly #words: DataView | null;
   readonly #from: number;
   readonly #to: number;
   /** The column that was found last by its text, and the packed cell after its first one. */
@@ -93,7 +103,7 @@ export class Result {
   /** True when more cells of the same row follow in the next result (scan with `batch`). */
   readonly partial: boolean;
 
-  /** `buf[from, to)` holds `size` >= 1 packed cells and now belongs to the result. `memory`: that of `buf`, if it begins with it. */
+  /** `buf[from, to)` holds `size` >= 1 packed cells and now belongs to the result. `memory`: that of `buf`, if it begins with it; `words`: a view of `buf`. */
   constructor(
     buf: Uint8Array,
     from: number,
@@ -101,7 +111,9 @@ export class Result {
     size: number,
     partial: boolean,
     memory: ArrayBufferLike | null = null,
+    words: DataView | null = null,
   ) {
+    this.#words = words;
     this.#memory = memory;
     this.#buf = buf;
     this.#from = from;
@@ -119,7 +131,8 @@ export class Result {
 
   /** The row as UTF-8 text. */
   get rowText(): string {
-    return Buffer.from(this.row).toString('utf8');
+    const at = this.#from + PACKED_CELL_HEADER;
+    return this.#text(at + 10, u16(this.#buf, at + 8));
   }
 
   /** All cells in HBase's order. Decoded at each call. */
@@ -141,10 +154,8 @@ export class Result {
 
   /** Returns the column's value as UTF-8 text, or null. */
   text(column: Column): string | null {
-    const value = this.value(column);
-    return value === null
-      ? null
-      : Buffer.from(value.buffer, value.byteOffset, value.length).toString();
+    const at = this.#find(column);
+    return at < 0 ? null : this.#text(at + 8 + u32(this.#buf, at), u32(this.#buf, at + 4));
   }
 
   /**
@@ -202,9 +213,30 @@ export class Result {
     return this.#range(this.#from, this.#to - this.#from);
   }
 
+  /** @internal The buffer that `packed` is a view of. */
+  get packedIn(): Uint8Array {
+    return this.#buf;
+  }
+
+  /** @internal The words of `packedIn`. */
+  get packedWords(): DataView {
+    return this.#words ?? wordsOf(this.#buf);
+  }
+
+  /** @internal The offset of `packed` in `packedIn`. */
+  get packedAt(): number {
+    return this.#from;
+  }
+
   /** @internal The length of `packed`. */
   get byteLength(): number {
     return this.#to - this.#from;
+  }
+
+  #text(at: number, length: number): string {
+    const buf = this.#buf;
+    if (buf instanceof Buffer) return buf.toString(undefined, at, at + length);
+    return Buffer.from(buf.buffer, buf.byteOffset + at, length).toString();
   }
 
   #range(at: number, length: number): Uint8Array {

@@ -16,7 +16,7 @@ import {
 } from '../../front/index.ts';
 import type { WriteRequest } from '../../front/index.ts';
 import { toError } from '../../io/index.ts';
-import { READ_DEFAULT, requireArray } from '../../model/index.ts';
+import { requireArray } from '../../model/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith } from '../../model/conveniences.ts';
 import type { BatchOptions } from '../../model/index.ts';
@@ -293,10 +293,14 @@ export class EmbeddedTable implements Table {
     try {
       this.#server.checkOpen();
       const { reads } = this.#server;
-      if (options !== undefined) return reads.get(this.name, ownRow(row), toRead(options));
       const bytes = this.#rows.of(row);
-      const table = reads.table(this.name, READ_DEFAULT);
-      const answer = reads.getIn(table, table.regionOf(bytes), bytes, READ_DEFAULT);
+      const request = toRead(options);
+      const { spec } = request;
+      // A wait would outlast the scratch row, and a filter's code may reuse it.
+      if (spec.asOf !== null || spec.filter !== null)
+        return reads.get(this.name, ownRow(row), request);
+      const table = reads.table(this.name, spec);
+      const answer = reads.getIn(table, table.regionOf(bytes), bytes, spec);
       return answer instanceof Promise ? answer : Promise.resolve(answer);
     } catch (error) {
       return rejected(error);

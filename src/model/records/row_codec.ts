@@ -1,56 +1,164 @@
 /** The columns of a typed table, prepared once: converts a record to a row and back. */
+import {
+  KEY_AT,
+  ROW_AT,
+  TIMESTAMP_FROM_KEY_END,
+  compareBytes,
+  sameWords,
+  wordsOf,
+} from '../../cell/index.ts';
 import { IllegalArgumentException } from '../errors.ts';
-import type { CellInput } from '../requests.ts';
-import { splitColumn, type Result } from '../result.ts';
-import type { Values } from '../requests.ts';
+import { prepareColumns } from '../read_spec.ts';
+import type { Value, Values } from '../requests.ts';
+import { PACKED_CELL_HEADER, splitColumn } from '../result.ts';
+import type { Result } from '../result.ts';
+import { toValueBytes } from '../values.ts';
 import type { Codec } from './codecs.ts';
+import { InPlaceReader, formOf, plainValueOf } from './in_place.ts';
+import type { Form } from './in_place.ts';
 
-export interface RowCodec {
+interface PreparedColumn {
+  readonly name: string;
+  readonly codec: Codec<unknown>;
+  readonly form: Form;
+  /** As a KeyValue has it: the family's length, the family and the qualifier. */
+  readonly key: DataView;
+  readonly keyLength: number;
+  /** Its place in HBase's order of columns. */
+  readonly rank: number;
+}
+
+export class RowCodec {
   /** The `columns` of a read. */
   readonly names: readonly string[];
-  /** Returns the `values` of a write. Throws IllegalArgumentException, naming the column. */
-  encode(record: object): Values;
-  /** Returns the newest values of the declared columns. Throws RangeError, naming the column. */
-  decode(result: Result): Record<string, unknown>;
-}
+  readonly #declared: readonly PreparedColumn[];
+  readonly #sorted: readonly PreparedColumn[];
+  readonly #byName: ReadonlyMap<string, PreparedColumn>;
 
-export function rowCodec(codecOf: ReadonlyMap<string, Codec<unknown>>): RowCodec {
-  const names = [...codecOf.keys()];
-  const encode = ([column, value]: [string, unknown]): CellInput => {
-    const codec = codecOf.get(column);
-    if (codec === undefined) {
-      throw new IllegalArgumentException(
-        `Column ${column} has no codec; these have: ${names.join(', ')}`,
-      );
-    }
-    try {
-      return { ...splitColumn(column), value: codec.encode(value) };
-    } catch (cause) {
-      throw new IllegalArgumentException(`Cannot encode column ${column}: ${String(cause)}`, {
-        cause,
+  /** Throws IllegalArgumentException for a name that no column can have. */
+  constructor(codecOf: ReadonlyMap<string, Codec<unknown>>) {
+    this.names = prepareColumns([...codecOf.keys()]);
+    this.#sorted = [...codecOf]
+      .map(([name, codec]) => {
+        const { family, qualifier } = splitColumn(name);
+        return { name, codec, family: Buffer.from(family), qualifier };
+      })
+      .sort((a, b) => compareBytes(a.family, b.family) || compareBytes(a.qualifier, b.qualifier))
+      .map(({ name, codec, family, qualifier }, rank) => {
+        const key = Buffer.concat([Buffer.of(family.length), family, qualifier]);
+        return { name, codec, form: formOf(codec), key: wordsOf(key), keyLength: key.length, rank };
       });
+    this.#byName = new Map(this.#sorted.map((column) => [column.name, column]));
+    this.#declared = this.names.map((name) => this.#byName.get(name)!);
+  }
+
+  /**
+   * Returns the `values` of a write, in the order that the memstore takes without a search.
+   * Throws IllegalArgumentException, naming the column.
+   */
+  encode(record: object): Values {
+    const sorted = this.#sorted;
+    const byRank = new Array<Value | undefined>(sorted.length);
+    for (const name of Object.keys(record)) {
+      const value = (record as Record<string, unknown>)[name];
+      if (value === undefined) continue;
+      const column = this.#byName.get(name) ?? this.#refuse(name);
+      byRank[column.rank] = plainValueOf(column.form, value) ?? encodeWithCodec(column, value);
     }
-  };
-  const decode = (result: Result): Record<string, unknown> => {
-    const values: Record<string, unknown> = {};
-    for (const [column, codec] of codecOf) {
-      const bytes = result.value(column);
-      try {
-        if (bytes !== null) values[column] = codec.decode(bytes);
-      } catch (cause) {
-        throw new RangeError(`Cannot decode ${column} of row ${result.rowText}: ${String(cause)}`, {
-          cause,
-        });
-      }
+    const values: Record<string, Value> = {};
+    for (let rank = 0; rank < sorted.length; rank++) {
+      const value = byRank[rank];
+      if (value !== undefined) values[sorted[rank]!.name] = value;
     }
     return values;
-  };
-  return {
-    names,
-    decode,
-    encode: (record) =>
-      Object.entries(record)
-        .filter(([, value]) => value !== undefined)
-        .map(encode),
-  };
+  }
+
+  #refuse(name: string): never {
+    throw new IllegalArgumentException(
+      `Column ${name} has no codec; these have: ${this.names.join(', ')}`,
+    );
+  }
+
+  /** Returns the newest values of the declared columns. Throws RangeError, naming the column. */
+  decode(result: Result): Record<string, unknown> {
+    const { packedIn: buf, packedWords: words, packedAt: from } = result;
+    const to = from + result.byteLength;
+    const cellsAt = this.#findCells(words, from, to);
+    const reader = new InPlaceReader(buf, words, from, to);
+    const values: Record<string, unknown> = {};
+    for (const column of this.#declared) {
+      const at = cellsAt[column.rank];
+      if (at === undefined) continue;
+      const valueAt = at + KEY_AT + words.getInt32(at);
+      const length = words.getInt32(at + 4);
+      values[column.name] =
+        reader.read(column.form, valueAt, length) ??
+        decodeWithCodec(column, buf.subarray(valueAt, valueAt + length), result);
+    }
+    return values;
+  }
+
+  /** Returns the offset of each column's first KeyValue, by rank. */
+  #findCells(words: DataView, from: number, to: number): (number | undefined)[] {
+    const sorted = this.#sorted;
+    const cellsAt = new Array<number | undefined>(sorted.length);
+    let rank = 0;
+    for (
+      let packedAt = from;
+      packedAt < to;
+      packedAt += PACKED_CELL_HEADER + words.getInt32(packedAt)
+    ) {
+      const at = packedAt + PACKED_CELL_HEADER;
+      const keyAt = at + ROW_AT + words.getUint16(at + KEY_AT);
+      const length = at + KEY_AT + words.getInt32(at) - TIMESTAMP_FROM_KEY_END - keyAt;
+      // Cells come in the order of the ranks, so the first try mostly hits.
+      for (let tries = sorted.length; tries > 0; tries--) {
+        const isFound = hasKey(words, keyAt, length, sorted[rank]!);
+        if (isFound) cellsAt[rank] ??= at;
+        if (++rank === sorted.length) rank = 0;
+        if (isFound) break;
+      }
+    }
+    return cellsAt;
+  }
 }
+
+function hasKey(
+  words: DataView,
+  at: number,
+  length: number,
+  { key, keyLength }: PreparedColumn,
+): boolean {
+  if (length !== keyLength) return false;
+  if (length >= 4) return sameWords(words, at, key, 0, length);
+  return (
+    words.getUint16(at) === key.getUint16(0) &&
+    words.getUint8(at + length - 1) === key.getUint8(length - 1)
+  );
+}
+
+function encodeWithCodec({ name, codec }: PreparedColumn, value: unknown): Value {
+  try {
+    return toValueBytes(codec.encode(value));
+  } catch (cause) {
+    throw new IllegalArgumentException(`Cannot encode column ${name}: ${String(cause)}`, { cause });
+  }
+}
+
+function decodeWithCodec(
+  { name, codec }: PreparedColumn,
+  bytes: Uint8Array,
+  result: Result,
+): unknown {
+  try {
+    return codec.decode(bytes);
+  } catch (cause) {
+    throw new RangeError(`Cannot decode ${name} of row ${result.rowText}: ${String(cause)}`, {
+      cause,
+    });
+  }
+}
+
+/** Returns the prepared columns. Throws as the constructor does. */
+export const rowCodec = (codecOf: ReadonlyMap<string, Codec<unknown>>): RowCodec =>
+  new RowCodec(codecOf);
