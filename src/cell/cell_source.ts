@@ -9,6 +9,8 @@
  * read path can give up cleanly.
  */
 import { NO_BYTES } from './bytes.ts';
+import type { RowRoom } from './row_room.ts';
+
 export const END = 0;
 export const READY = 1;
 /** Bytes must be loaded, and the same call made again. */
@@ -118,6 +120,11 @@ export interface RowRun {
   reseek(key: SeekKey): SourceState;
   /** Completes `cell`, of which a move may give only the key and the lengths. */
   fillValue?(): void;
+  /**
+   * Writes the newest cell of each column, without moving. Returns false, perhaps after some cells,
+   * if the row has a marker or a tag, or cannot be written in one pass. Only on the row's first cell.
+   */
+  copyRow?(room: RowRoom): boolean;
 }
 
 /** Collects the runs of one row, the newest source first. */

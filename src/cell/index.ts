@@ -7,3 +7,4 @@ export * from './halves.ts';
 export * from './kept_key.ts';
 export * from './string_binary.ts';
 export * from './row_edit.ts';
+export * from './row_room.ts';

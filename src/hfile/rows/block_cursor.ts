@@ -22,7 +22,7 @@ import {
   copyRange,
   wordsOf,
 } from '../../cell/index.ts';
-import type { RowRun, SeekKey, SourceState } from '../../cell/index.ts';
+import type { RowRoom, RowRun, SeekKey, SourceState } from '../../cell/index.ts';
 import { vlongHigh, vlongLow, vlongSize } from '../../codec/index.ts';
 import { invariant } from '../../io/index.ts';
 import {
@@ -37,6 +37,7 @@ import {
   compareShort,
   compareVersion,
 } from '../data_block.ts';
+import { copyLaterCells } from './copy_entry.ts';
 import { varintAt, varintSize } from './row_block.ts';
 import type { RowBlock } from './row_block.ts';
 
@@ -240,6 +241,26 @@ export class BlockCursor implements RowRun {
     const from = this.valueAt + valueLength + varintSize(tagsLength);
     this.#words.setUint16(tagsAt - TAGS_LENGTH_SIZE, tagsLength);
     copyRange(bytes, words, from, this.#bytes, this.#words, tagsAt, tagsLength);
+  }
+
+  copyRow(room: RowRoom): boolean {
+    const block = this.block!;
+    const { cell } = this;
+    if (!block.isPlain(this.entry) || !block.hasWriteNumbers || this.isStamped) return false;
+    const at = room.add(cell.length, cell.writeHigh, cell.writeLow);
+    if (at < 0) return false;
+    const { bytes, words } = room;
+    copyRange(this.#bytes, this.#words, 0, bytes, words, at, cell.valueAt);
+    copyRange(
+      block.bytes,
+      block.words,
+      this.valueAt,
+      bytes,
+      words,
+      at + cell.valueAt,
+      cell.valueLength,
+    );
+    return copyLaterCells(block, this.nextAt, this.entryEnd, cell, room);
   }
 
   #grow(size: number, keptBytes: number): void {

@@ -6,7 +6,7 @@
  * readers filter by write number. Cells before the cursor never come up again.
  */
 import { END, READY, TYPE_MINIMUM, compareRanges } from '../../cell/index.ts';
-import type { CellSource, RunSink, SeekKey, SourceState } from '../../cell/index.ts';
+import type { CellSource, RowRoom, RunSink, SeekKey, SourceState } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import type { Backlog } from './backlog.ts';
 import { IndexCursor } from './index_cursor.ts';
@@ -22,7 +22,7 @@ import {
   olderOf,
 } from './rows.ts';
 import type { Rows } from './rows.ts';
-import { SlabCell, hasRow, sameRow } from './slab_cell.ts';
+import { SlabCell, copyCell, hasRow, sameRow } from './slab_cell.ts';
 import { NO_REF } from './slabs.ts';
 import type { Slabs } from './slabs.ts';
 import type { SortedIndex } from './sorted_index.ts';
@@ -169,6 +169,15 @@ export class MemstoreCursor implements CellSource {
     run.#isConfined = true;
     run.#enter(this.#row);
     return sink.add(run);
+  }
+
+  copyRow(room: RowRoom): boolean {
+    const words = this.#words;
+    if (flagsOf(words, this.#row) !== 0) return false;
+    for (let ref = firstCellOf(words, this.#row); ref !== NO_REF; ref = nextColumnOf(words, ref)) {
+      if (!copyCell(this.#blocks, words, ref, room)) return false;
+    }
+    return true;
   }
 
   passRow(): SourceState {

@@ -7,12 +7,15 @@ import {
   NO_BYTES,
   NO_WORDS,
   ROW_AT,
+  copyRange,
   expandCell,
   expandedLength,
+  laterCellsAt,
   u16,
   u32,
   wordsOf,
 } from '../../cell/index.ts';
+import type { RowRoom } from '../../cell/index.ts';
 import { editOf, isStub, laterAtOf } from './edits.ts';
 import { REF_OFFSET_BITS, TAGS_FLAG, blockOf, keyValueAt } from './slabs.ts';
 
@@ -77,6 +80,26 @@ export class SlabCell extends CellFields {
     this.tagsLength = hasTags ? u16(block, end) : 0;
     this.length = this.tagsAt + this.tagsLength - at;
   }
+}
+
+/** Writes a stored cell without tags as a KeyValue. Returns false if the room refuses it. */
+export function copyCell(
+  blocks: readonly Uint8Array[],
+  blockWords: readonly DataView[],
+  ref: number,
+  room: RowRoom,
+): boolean {
+  const edit = editOf(blocks, ref);
+  const block = blockOf(blocks, edit);
+  const words = blockWords[edit >>> REF_OFFSET_BITS]!;
+  const at = keyValueAt(edit);
+  const laterAt = edit === ref ? laterCellsAt(block, at) : laterAtOf(blocks, ref, at);
+  const length = edit === ref ? laterAt - at : expandedLength(block, at, laterAt);
+  const to = room.add(length, words.getUint32(at - 8), words.getUint32(at - 4));
+  if (to < 0) return false;
+  if (edit === ref) copyRange(block, words, at, room.bytes, room.words, to, length);
+  else expandCell(block, words, at, laterAt, room.bytes, room.words, to);
+  return true;
 }
 
 /** Length of the KeyValue of a stored cell, tags included. */

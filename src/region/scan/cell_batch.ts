@@ -7,7 +7,7 @@
  */
 import { sharedBytes } from '../../io/index.ts';
 import { CellFields, NO_BYTES, NO_WORDS, copyRange, u16, u32, wordsOf } from '../../cell/index.ts';
-import type { CellView } from '../../cell/index.ts';
+import type { CellView, RowRoom } from '../../cell/index.ts';
 import type { RowCells } from '../../filter/index.ts';
 import type { BlockCursor } from '../../hfile/index.ts';
 import { PACKED_CELL_HEADER, Result, RowTooBigException } from '../../model/index.ts';
@@ -187,6 +187,17 @@ export class CellBatch {
     return at + header;
   }
 
+  /** Points `room` at the free bytes after the open row, at least `bytesMin` of them. `setOpenRow` keeps what is written there. */
+  lendRoom(room: RowRoom, bytesMin: number): void {
+    if (this.#at + bytesMin > this.#chunkSize) this.#grow(bytesMin);
+    room.bytes = this.#chunk.bytes;
+    room.words = this.#chunk.words;
+    room.at = this.#at;
+    room.end = this.#chunkSize;
+    room.header = this.#header;
+    room.cells = 0;
+  }
+
   /** Whether the open row has reached a limit at which rows are cut into parts. */
   get wouldCut(): boolean {
     return this.openCells > 0 && this.#mustCut();
@@ -243,8 +254,16 @@ export class CellBatch {
   /** Hands out the open row, which has cells, without making it one of the finished results. */
   takeRow(): Result {
     if (this.#at - this.#openFrom > this.rowBytesMax) this.#checkOpenRow();
-    const { bytes, memory } = this.#chunk;
-    const result = new Result(bytes, this.#openFrom, this.#at, this.openCells, false, memory);
+    const { bytes, memory, words } = this.#chunk;
+    const result = new Result(
+      bytes,
+      this.#openFrom,
+      this.#at,
+      this.openCells,
+      false,
+      memory,
+      words,
+    );
     // A chunk made for one large row is that row's alone: a reader that is kept shall not keep it.
     if (this.#chunkSize > this.#chunkSizeMax) {
       this.#chunk = NO_CHUNK;
@@ -286,9 +305,17 @@ export class CellBatch {
   result(index: number): Result {
     const spans = this.#spans;
     const at = index * SPAN_FIELDS;
-    const { bytes, memory } = this.#chunks[spans[at]!]!;
+    const { bytes, memory, words } = this.#chunks[spans[at]!]!;
     const partial = spans[at + 4] === 1;
-    return new Result(bytes, spans[at + 1]!, spans[at + 2]!, spans[at + 3]!, partial, memory);
+    return new Result(
+      bytes,
+      spans[at + 1]!,
+      spans[at + 2]!,
+      spans[at + 3]!,
+      partial,
+      memory,
+      words,
+    );
   }
 
   /** Cells of the finished result at `index`. */

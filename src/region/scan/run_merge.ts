@@ -14,6 +14,7 @@ import type { CellBatch } from './cell_batch.ts';
 import { compareQualifiers, compareVersions } from './keys.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 import { oldestUnexpired } from './time_checks.ts';
+import { WholeRows } from './whole_rows.ts';
 
 /** One bit for each in a small integer. */
 const RUNS_MAX = 30;
@@ -44,6 +45,7 @@ export function readsNewest(spec: StoreScanSpec): boolean {
 /** Reusable: `begin` a read, then for each row `clear`, `add` its runs and `copyTo` a batch. */
 export class RunMerge {
   readonly #runs: RowRun[] = [];
+  readonly #whole: WholeRows = new WholeRows();
   #count = 0;
   #qualifiers: readonly Uint8Array[] | null = null;
   /** Index of the first of `#qualifiers` that the row has not passed. */
@@ -58,6 +60,7 @@ export class RunMerge {
   begin(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
     const oldest = oldestUnexpired(spec.settings.ttlSeconds, nowMs);
     this.#qualifiers = spec.qualifiers;
+    this.#whole.begin(spec.qualifiers, readHigh, readLow);
     this.#readHigh = readHigh;
     this.#readLow = readLow;
     this.#oldestHigh = oldest.high;
@@ -83,10 +86,12 @@ export class RunMerge {
   }
 
   /**
-   * Appends the row's cells to the batch's open row, and leaves every run at its END. Returns
+   * Appends the row's cells to the batch's open row, and uses the runs up. Returns
    * false, with the batch as it was, if the row needs the slow path. Throws RowTooBigException.
    */
   copyTo(batch: CellBatch): boolean {
+    const isAlone = this.#count === 1 && this.#skips === 0 && this.#oldestHigh < 0;
+    if (isAlone && this.#whole.copy(this.#runs[0]!, batch)) return true;
     const { openBytes, openCells } = batch;
     if (this.#merge(batch) && (this.#count === 0 || this.#copyRest(this.#runs[0]!, batch))) {
       return true;
