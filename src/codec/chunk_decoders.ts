@@ -57,7 +57,13 @@ function copyFours(from: DataView, fromAt: number, to: DataView, at: number, len
 }
 
 /** As `copyFours`, but writes up to 15 bytes too many. */
-function copySixteens(from: DataView, fromAt: number, to: DataView, at: number, length: number): void {
+function copySixteens(
+  from: DataView,
+  fromAt: number,
+  to: DataView,
+  at: number,
+  length: number,
+): void {
   for (let i = 0; i < length; i += 16) {
     to.setInt32(at + i, from.getInt32(fromAt + i, true), true);
     to.setInt32(at + i + 4, from.getInt32(fromAt + i + 4, true), true);
@@ -93,7 +99,8 @@ export function decodeSnappy(input: Uint8Array, sizeMax: number, into?: Uint8Arr
         copySixteens(inputWords, at + 1, words, filled, length);
         at += 1 + length;
       } else {
-        const offset = kind === 1 ? ((head >> 8) & 0xff) | ((head & 0xe0) << 3) : (head >> 8) & 0xffff;
+        const offset =
+          kind === 1 ? ((head >> 8) & 0xff) | ((head & 0xe0) << 3) : (head >> 8) & 0xffff;
         if (kind === 3 || offset < 4 || offset > filled) break;
         copySixteens(words, filled - offset, words, filled, length);
         at += 1 + kind;

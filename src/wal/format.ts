@@ -55,6 +55,8 @@ import { LogVersionException } from './errors.ts';
 export const LOG_VERSION = 2;
 const SEGMENT_MAGIC: Uint8Array = Buffer.from('CELLWAL\n', 'latin1');
 export const SEGMENT_HEADER_SIZE = 64;
+/** The version's last byte. No CRC covers it. */
+export const VERSION_LOW_AT = 11;
 export const STORE_ID_SIZE = 16;
 
 export const RECORD_MAGIC = 0xce77a106;

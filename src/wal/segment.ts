@@ -3,7 +3,9 @@ import type { Env, FileHandle, FileSystem } from '../io/index.ts';
 import { CorruptionException, listIfFolder } from '../io/index.ts';
 import {
   encodeSegmentHeader,
+  LOG_VERSION,
   SEGMENT_HEADER_SIZE,
+  VERSION_LOW_AT,
   segmentSeed,
   type SegmentHeader,
 } from './format.ts';
@@ -75,6 +77,18 @@ export function newSegmentInfo(
 export async function openSegment(fs: FileSystem, info: SegmentInfo): Promise<OpenSegment> {
   const handle = await fs.open(info.path, 'write');
   return { ...info, handle, seed: segmentSeed(info.number) };
+}
+
+/**
+ * Raises the version of a segment that an earlier release began, so that it refuses the records to
+ * come and does not take them for damage. One byte changes, so a crash leaves either version.
+ */
+export async function raiseVersion({ handle }: OpenSegment): Promise<void> {
+  const version = new Uint8Array(1);
+  await handle.read(version, VERSION_LOW_AT);
+  if (version[0] === LOG_VERSION) return;
+  await handle.write(Uint8Array.of(LOG_VERSION), VERSION_LOW_AT);
+  await handle.sync();
 }
 
 /** Reads the first bytes of a segment, fewer if the file is shorter than a header. */

@@ -2,7 +2,13 @@
 import type { Env } from '../io/index.ts';
 import { DiskFullException, toError, invariant } from '../io/index.ts';
 import { align8, NONCE_SIZE, RECORD_HEADER_SIZE, SEGMENT_HEADER_SIZE } from './format.ts';
-import { openSegment, writeZeros, type OpenSegment, type SegmentInfo } from './segment.ts';
+import {
+  openSegment,
+  raiseVersion,
+  writeZeros,
+  type OpenSegment,
+  type SegmentInfo,
+} from './segment.ts';
 import type { SegmentStore } from './segment_store.ts';
 
 /** Bytes that every segment keeps free, so that its end record and a close record always fit. */
@@ -174,6 +180,7 @@ export class LogSpace {
     await this.#store.announce(tail.info);
     const segment = await openSegment(this.#env.fs, tail.info);
     try {
+      await raiseVersion(segment);
       const kept = tail.offset + RESERVE;
       const wanted = Math.max(kept, Math.min(segmentBytes, tail.offset + size));
       if (segment.sizeBytes < wanted) await this.#grow(segment, wanted);

@@ -14,6 +14,7 @@ import {
   verifyExport,
 } from '../../src/index.ts';
 import type { StoreConnection } from '../../src/index.ts';
+import { mergeBackups } from '../../src/backup/index.ts';
 import { readColumnTypes } from '../../src/model/index.ts';
 import { repair } from '../support/check.ts';
 import { BACKED_UP, BEFORE_DELETE, cellsOf, dataOf, EARLY, LAST, RELEASES } from './fixture.ts';
@@ -116,6 +117,41 @@ describe.each(RELEASES)('written by %s', (release) => {
       await db.backups.import(dir, { create: true });
       expect(await cellsOf(db, 'App:People')).toEqual(BACKED_UP);
       await db.close();
+    },
+  );
+
+  test.each(['killed', 'closed'])(
+    'a chain of a %s store spans both versions of the WAL',
+    async (name) => {
+      const chain = unpack(release, 'chain-1');
+      await using db = await openAt(unpack(release, name));
+      await db.table('App:People').put('zz', { 'f:b': 'first', 'f:a': 'later cell' }, { ts: 7 });
+      await db.backups.create(chain, { incremental: true });
+      const expectWhole = async (target: string) => {
+        await restoreBackup(machine(), chain, path.join(work, target));
+        await using restored = await openAt(path.join(work, target));
+        expect(await cellsOf(restored, 'App:People')).toEqual([
+          ...LAST,
+          'zz f:a@7=later cell',
+          'zz f:b@7=first',
+        ]);
+        // The release must refuse a segment with a row edit, and not take it for damaged.
+        const versions = fs
+          .readdirSync(work, { recursive: true, encoding: 'utf8' })
+          .filter((file) => file.endsWith('.wal'))
+          .map((file) => fs.readFileSync(path.join(work, file)))
+          .filter((bytes) => bytes.includes('later cell'))
+          .map((bytes) => bytes.readUInt32BE(8));
+        expect(versions).toEqual([2, 2]);
+      };
+      await expectWhole('apart');
+      const { backups } = await listBackups(machine(), chain);
+      await mergeBackups(
+        machine(),
+        chain,
+        backups.slice(1).map(({ id }) => id),
+      );
+      await expectWhole('merged');
     },
   );
 

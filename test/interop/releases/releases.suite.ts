@@ -114,7 +114,10 @@ test.each(bothWays('f2c2e52f'))('a caller of %s follows a holder of %s', async (
     void tx.table('t').increment('n', ONE);
   });
   await holder.close();
-  expect([(await db.table('t').get('n')).int64('f:n'), db.isHolder]).toEqual([11n, true]);
+  // The release cannot take over a WAL of a newer version, and leaves it as it is.
+  if (host === 'current') await expect(db.table('t').get('n')).rejects.toThrow('log version 2');
+  const next = host === 'current' ? closing(await builds.current.openShared(folder)) : db;
+  expect([(await next.table('t').get('n')).int64('f:n'), next.isHolder]).toEqual([11n, true]);
 });
 
 test('a write is refused by a holder that would weaken its durability', async () => {
