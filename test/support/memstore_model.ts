@@ -98,6 +98,16 @@ export function encode(cell: ModelCell): Buffer {
   return buf;
 }
 
+/** Returns the row edit of cells that differ only in qualifier and value. */
+export function encodeEdit([first, ...later]: readonly ModelCell[]): Buffer {
+  const parts = later.flatMap(({ qualifier, value }) => [
+    Buffer.of(qualifier.length, value.length >> 8, value.length),
+    qualifier,
+    value,
+  ]);
+  return Buffer.concat([encode(first!), ...parts]);
+}
+
 /** Reads a whole cell back through the view's offsets. */
 export function decode(view: CellView): ModelCell {
   const block = Buffer.from(view.block.buffer, view.block.byteOffset, view.block.byteLength);

@@ -91,7 +91,7 @@ function killedStoreFiles(): Promise<Map<string, Uint8Array>> {
     await store.admin.createNamespace('ns');
     await store.admin.snapshot('s', 'fx');
     await store.table('fx').increment('a', { 'f:n': 1 });
-    await store.table('fx').put('y', { 'f:a': 'in the WAL' });
+    await store.table('fx').put('y', { 'f:a': 'in the WAL', 'f:c': 'later', 'f:b': '' });
     await store.table('fx').delete('z');
     await machine.kill();
     const files = new Map<string, Uint8Array>();

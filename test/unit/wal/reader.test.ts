@@ -237,3 +237,31 @@ test('a record as text', async () => {
     '1:320 tso=468412345646579754 time=2026-08-16T03:34:54.123Z close FSYNC_WAL 48 bytes',
   ]);
 });
+
+test.each([1, 2, 3, 4, 5, 7, 20])('a row edit that lacks %i bytes is damage', async (missing) => {
+  const env = machine();
+  const edit = Buffer.concat([cellOf('row1', 'a'), Buffer.of(1, 0, 2), Buffer.from('rbc')]);
+  await withLog(env, async ({ writer }) => {
+    for (const [i, length] of [edit.length, edit.length - missing].entries()) {
+      await writer.makeRoom(sizeOf());
+      writer.begin({
+        kind: 1,
+        tsoHigh: 0,
+        tsoLow: i + 1,
+        nonce: null,
+        label: null,
+        durability: FSYNC_WAL,
+      });
+      writer.group(3, 5);
+      writer.edit(edit, 0, length, undefined, 2);
+      writer.end();
+    }
+  });
+  const reader = new LogReader(env, [DIR]);
+  await env.drive(reader.nextBatch());
+  reader.next();
+  expect(describeRecord(reader.record, { cells: true })).toContain('row1 f:r/7/Put value=bc');
+  reader.next();
+  expect(() => showRecord(reader.record)).toThrow(CorruptionException);
+  await env.drive(reader.close());
+});

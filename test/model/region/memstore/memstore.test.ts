@@ -10,6 +10,7 @@ import {
   compareCells,
   decode,
   encode,
+  encodeEdit,
   high,
   low,
   seeded,
@@ -126,6 +127,17 @@ function randomCell(space: KeySpace, chance: Chance): ModelCell {
   };
 }
 
+/** Returns one cell, or several of one row edit, whose qualifiers may be in any order. */
+function randomEdit(space: KeySpace, chance: Chance): ModelCell[] {
+  const cells = [randomCell(space, chance)];
+  for (let left = cells[0]!.tags.length > 0 || chance(3) > 0 ? 0 : chance(8); left > 0; left--) {
+    const { qualifier, value } = randomCell(space, chance);
+    if (!cells.some((cell) => cell.qualifier.equals(qualifier)))
+      cells.push({ ...cells[0]!, qualifier, value });
+  }
+  return chance(2) === 0 ? cells : cells.sort(compareCells);
+}
+
 function randomKey(space: KeySpace, chance: Chance): ModelKey {
   const whole = space.row(chance);
   const row = chance(3) === 0 ? whole.subarray(0, chance(whole.length + 1)) : whole;
@@ -138,11 +150,17 @@ function randomKey(space: KeySpace, chance: Chance): ModelKey {
   };
 }
 
-function put(store: Memstore, cell: ModelCell, how: 'insert' | 'append' = 'insert'): void {
-  const bytes = encode(cell);
+function put(
+  store: Memstore,
+  edit: ModelCell | ModelCell[],
+  how: 'insert' | 'append' = 'insert',
+): void {
+  const cells = [edit].flat();
+  const { write } = cells[0]!;
+  const bytes = encodeEdit(cells);
   const padded = Buffer.concat([Buffer.from('before'), bytes, Buffer.from('after')]);
   const words = how === 'append' ? wordsOf(padded) : undefined;
-  store[how](padded, 6, bytes.length, high(cell.write), low(cell.write), words);
+  store[how](padded, 6, bytes.length, high(write), low(write), words, cells.length);
 }
 
 function all(source: CellSource): ModelCell[] {
@@ -239,9 +257,9 @@ describe.each(sampled(SPACES))('$name', (space) => {
       const store = new Memstore(given);
       const model = new ModelStore();
       for (let i = 0; i < space.cells; i++) {
-        const cell = randomCell(space, chance);
-        put(store, cell, given.how);
-        model.insert(cell);
+        const cells = randomEdit(space, chance);
+        put(store, cells, given.how);
+        for (const cell of cells) model.insert(cell);
         if (i % 300 === 299) store.indexBacklog(chance(400));
         if (i % 1000 === 7) store.check();
       }
@@ -269,9 +287,9 @@ describe.each(sampled(SPACES))('$name', (space) => {
     const model = new ModelStore();
     const insertSome = (count: number): void => {
       for (let i = 0; i < count; i++) {
-        const cell = randomCell(space, chance);
-        put(store, cell);
-        model.insert(cell);
+        const cells = randomEdit(space, chance);
+        put(store, cells);
+        for (const cell of cells) model.insert(cell);
       }
     };
     insertSome(50);

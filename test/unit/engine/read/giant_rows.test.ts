@@ -21,7 +21,8 @@ test.each(['get', 'getSync', 'scan'] as const)('%s refuses one, and reads others
   await using store = await open();
   await store.admin.createTable({ name: 't', families: ['f'] });
   const table = store.table('t');
-  await table.put('giant', { 'f:a': '1', 'f:b': '2', 'f:c': '3' });
+  // Like a real giant, the row fits no chunk, and so is collected cell by cell.
+  await table.put('giant', { 'f:a': '1', 'f:b': '2', 'f:c': '3'.repeat(100_000) });
   await table.put('small', { 'f:q': 'v' });
   const read = async (row: string): Promise<string | undefined> => {
     if (way !== 'scan') return (await table[way](row))?.rowText;
