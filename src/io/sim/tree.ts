@@ -43,11 +43,15 @@ export function partsOf(path: string): string[] {
   return parts;
 }
 
+/** A shorter journal is not worth a walk of the tree. */
+const TRIM_LENGTH_MIN = 1024;
+
 export class SimTree {
   readonly root: SimFolder;
   /** The form by which two names count as one; null where only equal names do. */
   fold: ((name: string) => string) | null = null;
   #journal: EntryChange[] = [];
+  #trimLength = TRIM_LENGTH_MIN;
 
   constructor(root: SimFolder = new SimFolder()) {
     this.root = root;
@@ -106,6 +110,23 @@ export class SimTree {
       else left.push(change);
     }
     this.#journal = left;
+    if (left.length >= this.#trimLength) this.#trim();
+  }
+
+  /**
+   * Forgets the changes within removed folders that no crash can bring back. Nobody syncs such a
+   * folder, so they would stay and make every later sync slower.
+   */
+  #trim(): void {
+    const reachable = new Set([this.root, ...this.#journal.flat().map(({ node }) => node)]);
+    for (const node of reachable) {
+      if (node?.kind === 'folder') for (const child of node.durable.values()) reachable.add(child);
+    }
+    // A rename stays, because it orders the changes of two entries.
+    this.#journal = this.#journal.filter(
+      (change) => change.length > 1 || reachable.has(change[0]!.folder),
+    );
+    this.#trimLength = Math.max(TRIM_LENGTH_MIN, 2 * this.#journal.length);
   }
 
   /** The picked changes with all earlier ones of the same entries, transitively. */
