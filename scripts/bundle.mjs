@@ -14,7 +14,7 @@ import { pathToFileURL } from 'node:url';
 import { rolldown } from 'rolldown';
 import { parseAst } from 'rolldown/parseAst';
 import { visit } from './bundle_graph.mjs';
-import { PROGRAM_PARTS } from './bundle_parts.mjs';
+import { LIBRARY_NEEDS, LIBRARY_PARTS, PROGRAM_PARTS } from './bundle_parts.mjs';
 import { ENTRIES, writeBundledEntries } from './entries.mjs';
 import { sharedHelpers } from './shared_helpers.mjs';
 import { splitBundle } from './split_bundle.mjs';
@@ -184,7 +184,15 @@ async function writeCore(dist) {
     .replaceAll(/(?<![.\w])require\((["']([\w:/]+)["'])\)/g, (call, quoted, name) =>
       isBuiltin(name) ? `__builtin(${quoted})` : call,
     );
-  const text = `${CORE_HEAD}(function (__filename) {\n${body}\n})(__file);\n`;
+  const outer = ['__filename', '__builtin', '__load'];
+  const main = writeParts(dist, body, {
+    name: 'core',
+    modules: core.modules,
+    parts: LIBRARY_PARTS,
+    needs: LIBRARY_NEEDS,
+    outer,
+  });
+  const text = `${CORE_HEAD}(function (__filename) {\n${main}\n})(__file);\n`;
   writeFileSync(path.join(dist, 'bundle', 'core.cjs'), text);
   return core.moduleIds;
 }

@@ -13,3 +13,17 @@ export const PROGRAM_PARTS = {
     'dist/backup/(?!common|schedule)\\w+',
   ),
 };
+
+/** The parts of the library. A store in a folder needs none to read, write, flush and close. */
+export const LIBRARY_PARTS = {
+  server: under('dist/(?:server|gateway|budget|shared|text)'),
+  client: under('dist/(?:client|wire)'),
+  tools: under('dist/(?:backup|migration|check|rootdir|tasks)'),
+  filters: under('dist/filter'),
+  feed: under('dist/feed/(?!leased_pins)\\w+'),
+  memory: under('dist/io/sim', 'dist/testing'),
+  trees: under('node_modules/(?:fs-extra|graceful-fs|jsonfile|universalify)'),
+};
+
+/** The server calls into `wire` for every request, so it gets those names as constants. */
+export const LIBRARY_NEEDS = { server: ['client'] };

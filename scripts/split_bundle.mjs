@@ -16,6 +16,7 @@ import { readStatements } from './bundle_graph.mjs';
  * @property {string} name A part's file is `<name>.<part>.cjs`, beside the bundle.
  * @property {import('./bundle_graph.mjs').Modules} modules
  * @property {Record<string, RegExp>} parts The module paths of each part. The first match counts.
+ * @property {Record<string, string[]>} [needs] The parts that a part loads at once in any case.
  * @property {string[]} outer Names that the code around the bundle defines.
  */
 
@@ -29,11 +30,13 @@ const TRIVIAL_LENGTH_MAX = 200;
  *
  * @type {(code: string, options: SplitOptions) => { main: string, files: Map<string, string> }}
  */
-export function splitBundle(code, { name, modules, parts, outer }) {
+export function splitBundle(code, { name, modules, parts, needs = {}, outer }) {
   const statements = readStatements(code, modules);
   const homes = chooseHomes(code, statements, parts);
   const names = Object.keys(parts);
-  const pieces = new Map([MAIN, ...names].map((part) => [part, cut(code, homes, part)]));
+  const pieces = new Map(
+    [MAIN, ...names].map((part) => [part, cut(code, homes, part, needs[part] ?? [])]),
+  );
   refuseCycles(pieces, names, []);
   const id = createHash('sha256').update(code).update(Object.values(parts).join()).digest('hex');
   const files = new Map();
@@ -123,8 +126,8 @@ const isTrivial = ({ start, end, uses, group }) =>
  * @property {string[]} bound The parts that are loaded with it, whose names it has as constants.
  */
 
-/** @type {(code: string, homes: Homes, part: string) => Piece} */
-function cut(code, homes, part) {
+/** @type {(code: string, homes: Homes, part: string, needs: string[]) => Piece} */
+function cut(code, homes, part, needs) {
   const own = [...homes.keys()].filter((statement) => homes.get(statement) === part);
   const imports = new Map();
   const direct = new Set([MAIN, part]);
@@ -133,7 +136,7 @@ function cut(code, homes, part) {
     if (home === part) continue;
     if (!imports.has(home)) imports.set(home, []);
     imports.get(home).push(name);
-    if (isAtLoad) direct.add(home);
+    if (isAtLoad || needs.includes(home)) direct.add(home);
   }
   let text = '';
   for (const statement of own) {
