@@ -1,6 +1,6 @@
 /** One open store: wires the engine's components together and shuts them down in order. */
 import type { Env, FolderLock, StoreException } from '../io/index.ts';
-import { putLogEnd } from '../manifest/index.ts';
+import { put, putLogEnd } from '../manifest/index.ts';
 import type { DataLayout, Edit, FolderClaim, Manifest } from '../manifest/index.ts';
 import { StoreClosedException } from '../model/index.ts';
 import type { FileDescription, RegionDescription, StoreStatus } from '../model/index.ts';
@@ -347,21 +347,33 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     if (!mayWrite) return;
     await this.log?.sync();
     const flushedEdits = isFlushed ? buildFlushedEdits(this) : [];
-    await this.oracle.close();
-    await this.log?.close();
-    await this.#noteLogEnd(flushedEdits);
+    const logEdits: Edit[] = [];
+    try {
+      await this.log?.close();
+      const end = this.log?.endPlace ?? null;
+      // The next open then knows how far the log goes, and misses even a whole last segment.
+      if (end !== null) logEdits.push(putLogEnd(end), ...flushedEdits);
+    } finally {
+      await this.#closeOracle(logEdits);
+    }
   }
 
   #mayWrite(): boolean {
     return this.fatal === null && this.#lock?.isLost?.() !== true;
   }
 
-  /** The next open knows how far the log goes, so that not even a missing last segment passes for its end. */
-  async #noteLogEnd(further: readonly Edit[]): Promise<void> {
-    const end = this.log?.endPlace ?? null;
-    if (end === null) return;
+  /** Saves the oracle's cursor and `logEdits`, with one sync if there are both. */
+  async #closeOracle(logEdits: readonly Edit[]): Promise<void> {
+    let unsaved = logEdits;
+    await this.oracle.close({
+      save: async (record) => {
+        await this.manifest.commit([put('oracle', record), ...logEdits]);
+        unsaved = [];
+      },
+    });
+    if (unsaved.length === 0) return;
     try {
-      await this.manifest.commit([putLogEnd(end), ...further]);
+      await this.manifest.commit(unsaved);
     } catch (error) {
       // The log is whole without it.
       this.logger.warn({ err: error }, 'failed to record the end of the WAL in the manifest');

@@ -87,15 +87,22 @@ export class FolderClaim {
     return claim;
   }
 
+  /** Returns the edits that spare a new store without links the commit of `renew`. */
+  firstEdits(): Edit[] {
+    if (this.#path === null || this.#shared.length > 0) return [];
+    return [put('setting', { name: SETTING, value: this.#nextClaim(undefined) })];
+  }
+
+  #nextClaim(before: string | undefined): string {
+    const last = Math.max(this.#count, parseClaim(before)?.count ?? 0);
+    return JSON.stringify({ path: this.#path, count: last + Math.sign(this.#shared.length) });
+  }
+
   /** Records a new claim: in the manifest through `commit`, then in the linked folders. */
   async renew(manifest: ManifestReader, commit: (edits: Edit[]) => Promise<void>): Promise<void> {
     if (this.#path === null) return;
     const before = manifest.get('setting', SETTING)?.value;
-    const last = Math.max(this.#count, parseClaim(before)?.count ?? 0);
-    const value = JSON.stringify({
-      path: this.#path,
-      count: last + Math.sign(this.#shared.length),
-    });
+    const value = this.#nextClaim(before);
     try {
       if (value !== before) await commit([put('setting', { name: SETTING, value })]);
       for (const shared of this.#shared) {

@@ -8,6 +8,7 @@ import {
   type Env,
   StoreException,
   isError,
+  parentOf,
 } from '../io/index.ts';
 import { FORMAT_VERSION, generationOf, KIND_CHECKPOINT, KIND_EDITS } from './format.ts';
 import type { ManifestCopy } from './manifest_copy.ts';
@@ -18,6 +19,7 @@ import {
   prepareSwitch,
   RecordFile,
   removeGeneration,
+  writePointer,
 } from './record_file.ts';
 import { type AnyEdit, packEdit, unpackEdit } from './state.ts';
 
@@ -69,6 +71,7 @@ export class Journal {
   #uncertain = false;
   /** Edits were appended that CURRENT does not vouch for. */
   #isAhead = false;
+  #isParentSynced = true;
 
   constructor(
     env: Env,
@@ -114,11 +117,21 @@ export class Journal {
   }
 
   /**
+   * Makes the next `append` sync the data folder first. A killed process may have left entries there
+   * unsynced, such as the copy's, and only new edits can come to depend on them.
+   */
+  syncParentBeforeAppend(): void {
+    this.#isParentSynced = false;
+  }
+
+  /**
    * Writes one record of edits and syncs it. DiskFullException: nothing was kept, and a later append may succeed,
    * unless `uncertain`. Any other error: unknown what was kept.
    */
   async append(edits: readonly unknown[], copying: { readonly mustSync: boolean }): Promise<void> {
     const payload = this.#packer.encode(edits);
+    if (!this.#isParentSynced) await this.#env.fs.syncFolder(parentOf(this.#folder));
+    this.#isParentSynced = true;
     let record: Uint8Array;
     try {
       record = await this.#file.append(KIND_EDITS, payload);
@@ -212,7 +225,7 @@ export class Journal {
   async #vouch(): Promise<void> {
     const { fs } = this.#env;
     try {
-      await prepareSwitch(fs, this.#folder, this.#file);
+      await writePointer(fs, this.#folder, this.#file);
       await performSwitch(fs, this.#folder);
     } catch (error) {
       // The old pointer names the same file and only vouches for less of it.

@@ -40,6 +40,8 @@ export interface ManifestOptions {
    * Edits beyond this and beyond the size of the last checkpoint make a new one. Default 64 KiB.
    */
   readonly checkpointAfterBytes?: number;
+  /** Edits that a new store starts with. They share the sync of its first record. Default: none. */
+  readonly firstEdits?: readonly Edit[];
 }
 
 export interface CommitOptions {
@@ -121,11 +123,14 @@ export class Manifest {
     const image = await readImage(env.fs, manifestCopyPath(dir));
     checkAgainstCopy(found, image);
     const state = stateOf(packer, found);
-    await env.fs.syncFolder(dir);
-    const file = await openFound(env, layout.manifest, found);
     const isCopied = image !== null && equalBytes(image.buf, found.buf);
+    // A killed process may not have synced the rename that made the file current. A file is copied
+    // only after that sync.
+    if (!isCopied) for (const folder of [dir, layout.manifest]) await env.fs.syncFolder(folder);
+    const file = await openFound(env, layout.manifest, found);
     const copy = new ManifestCopy(env.fs, dir, isCopied ? found : null);
     const journal = new Journal(env, layout.manifest, packer, file, checkpointEndOf(found), copy);
+    if (isCopied) journal.syncParentBeforeAppend();
     const manifest = new Manifest(journal, state, options);
     // A store that is killed soon after each open never finishes a checkpoint in the background.
     const isOverdue = journal.editBytes > OVERDUE_FACTOR * manifest.#checkpointLimit(journal);
@@ -149,6 +154,7 @@ export class Manifest {
     await env.fs.ensureFolder(folder);
     await env.fs.syncFolder(layout.dir);
     const state = stateOfNewStore(env);
+    for (const edit of options.firstEdits ?? []) state.apply(edit);
     const identity = { generation: 1, storeId: storeOf(state).storeId };
     const file = await createRecordFile(env, folder, packer, identity, state.capture());
     await prepareSwitch(env.fs, folder, file);
@@ -421,7 +427,8 @@ export class Manifest {
   ): Promise<void> {
     try {
       checkpoint.file = await journal.writeCheckpoint(edits);
-      if (!this.#closed) this.#wake();
+      // Also during a close, or each short run would write this checkpoint again and discard it.
+      this.#wake();
     } catch (error) {
       this.#giveUpCheckpoint(journal, error);
     }

@@ -128,6 +128,16 @@ export async function prepareSwitch(
   folder: string,
   file: RecordFile,
 ): Promise<void> {
+  await writePointer(fs, folder, file);
+  await fs.syncFolder(folder); // The new record file's entry, before anything names it.
+}
+
+/** As `prepareSwitch`, for a file whose folder entry is durable already. */
+export async function writePointer(
+  fs: FileSystem,
+  folder: string,
+  file: RecordFile,
+): Promise<void> {
   const handle = await fs.open(`${folder}/${CURRENT_NEW}`, 'write');
   try {
     await handle.truncate(0);
@@ -136,7 +146,6 @@ export async function prepareSwitch(
   } finally {
     await handle.close();
   }
-  await fs.syncFolder(folder); // The new record file's entry, before anything names it.
 }
 
 /** Makes the prepared pointer CURRENT. If this throws, either file may be the current one after a crash. */
@@ -223,11 +232,12 @@ async function refuseLostPointer(
   }
 }
 
-/** Opens a found file for appending: folder and tail are made sure of first, old generations go. */
+/**
+ * Opens a found file for appending, syncs its tail and removes other generations. The rename that
+ * made the file current must be durable.
+ */
 export async function openFound(env: Env, folder: string, found: FoundFile): Promise<RecordFile> {
   const { fs } = env;
-  // The rename that made this file current may not have reached the disk before the crash.
-  await fs.syncFolder(folder);
   const handle = await fs.open(found.path, 'write');
   const file = new RecordFile(handle, found.identity, found);
   try {

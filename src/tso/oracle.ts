@@ -35,6 +35,7 @@ import {
 } from './layout.ts';
 import { LeapGuard } from './leap_guard.ts';
 import { TsoMetrics } from './metrics.ts';
+import type { OraclePersistence } from './persistence.ts';
 import { loadState, type SavedStateOptions } from './saved_state.ts';
 
 export interface OracleOptions extends SavedStateOptions {
@@ -48,6 +49,8 @@ export interface OracleOptions extends SavedStateOptions {
   /** The durable point, which is saved; by default what was saved. */
   readonly durable?: () => bigint;
 }
+
+type StateWriter = Pick<OraclePersistence, 'save'>;
 
 export type NotCalibratedReason = 'CLOCK_BACKWARD' | 'STATE_NOT_SAVED' | 'NOT_MASTER';
 
@@ -400,8 +403,11 @@ export class Oracle {
     await this.#save({ windowEndMs: end, external: true, cleanCursor: null });
   }
 
-  async #save(change: Partial<OracleRecord>): Promise<void> {
-    this.#saving = this.#saveWithRetries({
+  async #save(
+    change: Partial<OracleRecord>,
+    to: StateWriter = this.#options.persistence,
+  ): Promise<void> {
+    this.#saving = this.#saveWithRetries(to, {
       ...this.#record,
       ...change,
       committedTso: this.#durableTso(),
@@ -418,11 +424,11 @@ export class Oracle {
     return durable > this.#record.committedTso ? durable : this.#record.committedTso;
   }
 
-  async #saveWithRetries(record: OracleRecord): Promise<void> {
+  async #saveWithRetries(to: StateWriter, record: OracleRecord): Promise<void> {
     for (let tries = Math.max(1, this.#knobs.tso_max_update_retry_count); ; tries--) {
       const startedMs = this.#env.clock.monotonicMs();
       try {
-        await this.#options.persistence.save(record);
+        await to.save(record);
         this.#record = record; // Only now: memory never knows more than the disk.
         this.#external = record.external;
         this.#savedAtMs = this.nowMs();
@@ -603,9 +609,9 @@ export class Oracle {
   /**
    * Ends the oracle. After a normal run it saves the exact cursor, so that the next open goes on from it; after `stop` it
    * saves nothing. Idempotent. If saving fails, the next open starts as after a crash;
-   * that error is thrown unless it is a full disk.
+   * that error is thrown unless it is a full disk. `to` replaces the persistence for this save.
    */
-  async close(): Promise<void> {
+  async close(to?: StateWriter): Promise<void> {
     if (this.#stopped) return;
     this.stop(new StoreClosedException('the store is closed'));
     await this.#calibrating;
@@ -615,7 +621,7 @@ export class Oracle {
     const isFar = this.#physicalMs - this.#promisedMs > FAR_MS;
     const cleanCursor = isFar ? composeTso(this.#promisedMs + 1, 0) : this.cursor();
     try {
-      await this.#save({ external: false, cleanCursor });
+      await this.#save({ external: false, cleanCursor }, to);
     } catch (error) {
       if (!(error instanceof DiskFullException)) throw error;
     }

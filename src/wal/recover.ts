@@ -177,7 +177,7 @@ class Recovery {
       if (!(await this.#replaySegment(segment))) break;
     }
     this.#checkReached();
-    if (!this.#isDryRun) {
+    if (!this.#isDryRun && !this.#isAsClosed()) {
       await this.#cut();
       await this.#writeAgain();
     }
@@ -192,6 +192,20 @@ class Recovery {
       endOffset: this.#ends.at(-1) ?? 0,
       nextNumber: Math.max(this.#survey.nextNumber, this.#syncedSegment + 1),
     };
+  }
+
+  /**
+   * Returns whether the log is one file that ends with a close record, and is known to be synced up
+   * to there. Nothing is then left to cut or to sync. What a killed process may have left unsynced
+   * is harmless: the writer syncs the file when it grows it for its first record, and the folder
+   * when it creates the next segment, before which it can release none.
+   */
+  #isAsClosed(): boolean {
+    const { chain, unlinked, transient } = this.#survey;
+    const [only] = this.#segments;
+    if (only === undefined || chain.length + unlinked.length + transient.length > 1) return false;
+    const isSynced = this.#syncedSegment === only.number && this.#syncedOffset === only.sizeBytes;
+    return isSynced && this.#lastKind === KIND_CLOSE && this.#ends[0] === only.sizeBytes;
   }
 
   /** Throws CorruptionException for a missing segment; salvage records the loss instead. */

@@ -13,7 +13,10 @@ import type { SegmentStore } from './segment_store.ts';
 
 /** Bytes that every segment keeps free, so that its end record and a close record always fit. */
 export const RESERVE: number = 2 * (RECORD_HEADER_SIZE + NONCE_SIZE);
-/** A segment starts at this size and doubles up to its usual one, so small stores stay small. */
+/** The space for a writer's first records: in a new log, and after the end of a recovered one. */
+const NEW_LOG_BYTES = 64 * 1024;
+const RESUMED_LOG_BYTES = 4 * 1024;
+/** The space then grows to this size, and doubles until the segment has its usual one. */
 const GROWTH_START = 256 * 1024;
 
 /** The end of the log that recovery found. */
@@ -41,6 +44,11 @@ export class LogSpace {
   readonly #env: Env;
   readonly #store: SegmentStore;
   readonly #options: LogSpaceOptions;
+  /**
+   * The bytes that earlier writers left in the current segment. They do not count for its growth,
+   * or one put after an open would write megabytes of zeros.
+   */
+  #inheritedBytes = 0;
   #next: OpenSegment | null = null;
   #allocating: Promise<void> | null = null;
   #isAheadFailed = false;
@@ -81,13 +89,14 @@ export class LogSpace {
     live.push(segment);
     this.current = segment;
     this.position = position;
+    this.#inheritedBytes = position - SEGMENT_HEADER_SIZE;
     this.#options.entered(segment, position);
   }
 
   /** Starts to make room before it is needed. */
   allocateAhead(): void {
     if (this.#next !== null || this.#allocating !== null || this.#isAheadFailed) return;
-    if (this.position < this.current!.sizeBytes / 2) return;
+    if (this.position < (this.#inheritedBytes + this.current!.sizeBytes) / 2) return;
     this.allocate(0).catch(() => {
       // Retried only when a commit lacks room. That commit then gets the error from `allocate`.
       this.#isAheadFailed = true;
@@ -151,10 +160,12 @@ export class LogSpace {
   }
 
   async #allocateNow(need: number): Promise<void> {
+    const { tail, segmentBytes: usual } = this.#options;
     const { current, position } = this;
-    if (current === null) return this.#openFirst(need);
-    const usual = this.#options.segmentBytes;
-    const doubled = Math.min(usual, Math.max(GROWTH_START, current.sizeBytes * 2));
+    if (current === null)
+      return this.#openFirst(need, tail === null ? NEW_LOG_BYTES : RESUMED_LOG_BYTES);
+    const ownBytes = current.sizeBytes - this.#inheritedBytes;
+    const doubled = Math.min(usual, this.#inheritedBytes + Math.max(GROWTH_START, ownBytes * 2));
     const grown = Math.max(doubled, Math.min(usual, align8(position + need + RESERVE)));
     const isRoomy = position + need + RESERVE <= grown;
     // While there is a next segment, a roll could close this one in the middle of its growth.
@@ -166,7 +177,7 @@ export class LogSpace {
     this.#next = await this.#store.create(size, current.number);
   }
 
-  async #openFirst(need: number, startBytes: number = GROWTH_START): Promise<void> {
+  async #openFirst(need: number, startBytes: number): Promise<void> {
     const { tail, segmentBytes, beforeFirstWrite } = this.#options;
     await beforeFirstWrite?.();
     const least = SEGMENT_HEADER_SIZE + need + RESERVE;

@@ -672,7 +672,7 @@ export class LogWriter {
     await this.#waitForTurn(true);
     const { handle } = space.current!;
     invariant(this.#writtenAt === space.position, 'the log is cut at its end', space.position);
+    // This needs no sync: if a power cut undoes it, recovery truncates the segment again.
     await handle.truncate(space.position);
-    await handle.sync();
   }
 }

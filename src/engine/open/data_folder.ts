@@ -1,6 +1,6 @@
 /** Prepares the folder of a store before its lock is taken. */
 import { IoException, parentOf, ReadOnlyException } from '../../io/index.ts';
-import type { Env } from '../../io/index.ts';
+import type { Env, FileSystem } from '../../io/index.ts';
 import {
   DataLayout,
   findCollision,
@@ -38,14 +38,15 @@ export async function prepareFolder(env: Env, dir: string, mustExist: boolean): 
   await refuseManagedPlace(fs, dir, 'create a store in');
   await refuseBackupPlace(fs, dir);
   await fs.ensureFolder(dir);
-  // A folder that a killed open has made may not be durable either, so the whole path is synced.
-  for (let at = dir; parentOf(at) !== at; at = parentOf(at)) {
-    try {
-      await fs.syncFolder(parentOf(at));
-    } catch (error) {
-      // A folder that this process may not read was not made by it.
-      if (error instanceof ReadOnlyException) return;
-      throw error;
-    }
-  }
+  await syncAncestors(fs, dir);
+}
+
+/** A folder that a killed open has made may not be durable either, so the whole path is synced. */
+async function syncAncestors(fs: FileSystem, dir: string): Promise<void> {
+  const syncs: Promise<void>[] = [];
+  for (let at = dir; parentOf(at) !== at; at = parentOf(at))
+    syncs.push(fs.syncFolder(parentOf(at)));
+  const failed = (await Promise.allSettled(syncs)).find((sync) => sync.status === 'rejected');
+  // A folder that this process may not read was not made by it, nor were those above it.
+  if (failed !== undefined && !(failed.reason instanceof ReadOnlyException)) throw failed.reason;
 }

@@ -16,6 +16,7 @@ import {
   flushedRecordsOf,
   logBoundsOf,
   markClones,
+  put,
   putLogEnd,
   putLogStart,
   readManifest,
@@ -113,7 +114,8 @@ async function openInMemory(env: Env, settings: Settings, logger: Logger): Promi
 
 async function openFolder(locked: Omit<Opened, 'manifest' | 'startMs'>): Promise<RegionServer> {
   const startMs = locked.env.clock.monotonicMs();
-  const manifest = await Manifest.open(locked.env, locked.dir);
+  const firstEdits = [put('oracle', FRESH_ORACLE), ...locked.claim.firstEdits()];
+  const manifest = await Manifest.open(locked.env, locked.dir, { firstEdits });
   try {
     const settings = withKeptSettings(locked.settings, manifest);
     return await recover({ ...locked, settings, manifest, startMs });

@@ -245,7 +245,7 @@ describe('a full disk', () => {
     await env.drive(log.commit());
     env.fs.capacityBytes = 300_000;
     await expect(env.drive(log.writer.makeRoom(400_000))).rejects.toThrow(DiskFullException);
-    expect(env.fs.usedBytes).toBe(256 * 1024);
+    expect(env.fs.usedBytes).toBe(64 * 1024);
     await env.drive(log.commit());
     env.fs.capacityBytes = Infinity;
     await env.drive(log.writer.makeRoom(400_000));
