@@ -69,7 +69,10 @@ export interface OpenOptions {
   readonly logSegmentBytes?: number;
   /** Longest time an ASYNC_WAL or SYNC_WAL commit stays unsynced. Default 200. */
   readonly asyncSyncMs?: number;
-  /** Whether a single writer syncs on the main thread while the disk is fast. Default true. */
+  /**
+   * Whether the main thread makes a single writer's syncs, and the short file operations of open and
+   * close, while the disk is fast. Default true.
+   */
   readonly blockingSync?: boolean;
   /** Lets `getSync` block the thread to read the disk, where it would throw NotInMemoryException. Default false. */
   readonly blockingReads?: boolean;

@@ -1,4 +1,5 @@
 /** One open store: wires the engine's components together and shuts them down in order. */
+import { quickly } from '../io/index.ts';
 import type { Env, FolderLock, StoreException } from '../io/index.ts';
 import { put, putLogEnd } from '../manifest/index.ts';
 import type { DataLayout, Edit, FolderClaim, Manifest } from '../manifest/index.ts';
@@ -304,7 +305,8 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    const work = (): Promise<void> => this.#close();
+    this.#closing ??= this.settings.blockingSync ? quickly(this.env.fs, work) : work();
     return this.#closing;
   }
 

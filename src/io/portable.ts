@@ -78,6 +78,11 @@ export async function moveFile(fs: FileSystem, from: string, to: string): Promis
   }
 }
 
+/** Runs `work` by `FileSystem.quickly` where there is one. */
+export function quickly<T>(fs: FileSystem, work: () => Promise<T>): Promise<T> {
+  return fs.quickly?.(work) ?? work();
+}
+
 /** Returns the names in a folder; none if it is absent or a file. */
 export async function listIfFolder(fs: FileSystem, folder: string): Promise<string[]> {
   return (await fs.stat(folder))?.isDirectory === true ? fs.list(folder) : [];

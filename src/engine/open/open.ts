@@ -5,6 +5,7 @@ import {
   folderlessEnv,
   invariant,
   isUnreadable,
+  quickly,
   realEnv,
 } from '../../io/index.ts';
 import type { Env, FolderLock } from '../../io/index.ts';
@@ -65,6 +66,16 @@ export async function openServer(
   }
   const env = options.env ?? realEnv();
   const settings = settingsOf(options, env.memoryBytes);
+  const work = (): Promise<RegionServer> => lockAndOpen(env, dir, settings, logger);
+  return settings.blockingSync ? quickly(env.fs, work) : work();
+}
+
+async function lockAndOpen(
+  env: Env,
+  dir: string,
+  settings: Settings,
+  logger: Logger,
+): Promise<RegionServer> {
   // Resolved once, so that a later chdir cannot move the store.
   const folder = env.fs.absolute?.(dir) ?? dir;
   await prepareFolder(env, folder, settings.mustExist);

@@ -16,11 +16,11 @@ import { isDiskFull, systemCode, toIoException } from '../real/errors.ts';
 import { systemTimers } from '../real/timers.ts';
 import { renameWithRetries } from '../real/rename.ts';
 import type { KernelLock } from './kernel_lock.ts';
-import { HEARTBEAT_MS, LOCK_NAME, parseRecord, tempPathOf } from './record.ts';
+import { HEARTBEAT_MS, LOCK_NAME, parseRecord, removeLockFile, tempPathOf } from './record.ts';
 import type { LockRecord } from './record.ts';
 
-/** A successor needs longer than this from taking `LOCK` to reading the log. */
-const CHECK_VALID_MS = 1;
+/** A successor waits longer than this after it has replaced `LOCK`. */
+export const CHECK_VALID_MS = 1;
 
 /** Stops the writes of a holder that has lost its lock. */
 export interface Fence {
@@ -108,7 +108,7 @@ export class HeldLock implements FolderLock, Fence {
       this.#isHeld = false;
       systemTimers.clearInterval(this.#heartbeat);
       try {
-        if (!isLost) await promises.rm(this.#file, { force: true });
+        if (!isLost) removeLockFile(this.#file);
       } catch (error) {
         throw toIoException(error, 'remove', this.#file);
       } finally {

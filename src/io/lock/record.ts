@@ -3,7 +3,7 @@
  * heartbeat. Cellar 0.1.0 has no kernel lock and relies on this file alone, so its name, its fields
  * and the chain of successors (take.ts) must stay as they are.
  */
-import { promises } from 'node:fs';
+import { promises, unlinkSync } from 'node:fs';
 import * as path from 'node:path';
 import { systemCode } from '../real/errors.ts';
 import type { ProcessIdentity } from './process_identity.ts';
@@ -92,6 +92,15 @@ export async function readLockFile(file: string): Promise<LockFile | null> {
   } catch (error) {
     if (systemCode(error) === 'ENOENT') return null;
     throw error;
+  }
+}
+
+/** Removes one of the lock's files; an absent one is no error. Throws the system's errors. */
+export function removeLockFile(file: string): void {
+  try {
+    unlinkSync(file);
+  } catch (error) {
+    if (systemCode(error) !== 'ENOENT') throw error;
   }
 }
 

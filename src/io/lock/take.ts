@@ -10,9 +10,11 @@
  * Two takers cannot both win, because only the chain's end replaces `LOCK` and no token is used
  * twice. If an earlier successor of X has renamed its link, `LOCK` no longer leads to X; if it has
  * not, its `LOCK.X` exists and the second link fails.
+ *
+ * The few calls that take a free lock block the thread, as the kernel lock and the fence do.
  */
 import { randomBytes } from 'node:crypto';
-import { constants, promises } from 'node:fs';
+import { constants, linkSync, promises, readdirSync, realpathSync, writeFileSync } from 'node:fs';
 import * as path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import type { FolderLock, LockHolder, LockNote } from '../env.ts';
@@ -22,7 +24,7 @@ import { renameWithRetries } from '../real/rename.ts';
 import { pause } from '../real/timers.ts';
 import { diskKindOf } from './disk_kind.ts';
 import { isHeldFile } from './held_file.ts';
-import { HeldLock } from './held_lock.ts';
+import { CHECK_VALID_MS, HeldLock } from './held_lock.ts';
 import { SHARED_ADDRESS } from './holder_file.ts';
 import { takeKernelLock, type KernelLock } from './kernel_lock.ts';
 import { livenessOf, ownIdentity } from './process_identity.ts';
@@ -32,6 +34,7 @@ import {
   LOCK_NAME,
   readChain,
   readLockFile,
+  removeLockFile,
   tempPathOf,
 } from './record.ts';
 import type { LockFile, LockRecord } from './record.ts';
@@ -64,17 +67,17 @@ export async function lockRealFolder(
   note: LockNote,
   watchMs: number = WATCH_MS,
 ): Promise<HeldLock> {
-  const folder = await promises.realpath(folderPath);
+  const folder = realpathSync.native(folderPath);
   const kernel = await waitForKernelLock(folder);
   if (kernel === null) throw lockedBy(folder, (await readChain(folder))?.record ?? null);
   const record = ownRecord(folder, kernel, note.address);
   const temp = tempPathOf(folder, record.token);
   const taker = { folder, record, temp, watchMs, displacesRemote: note.displacesRemote === true };
   try {
-    const isBlank = !(await writeTemp(taker));
+    const isBlank = !writeTemp(taker);
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       if (!(await tryToTake(taker, isBlank))) continue;
-      await promises.rm(temp, { force: true });
+      removeLockFile(temp);
       await sweep(folder);
       return new HeldLock(folder, record, kernel, isBlank);
     }
@@ -136,13 +139,13 @@ function ownRecord(folder: string, kernel: KernelLock, address: string | null): 
 }
 
 /** Returns false if the disk is full: the file is empty then, and the kernel lock must do. */
-async function writeTemp({ temp, record }: Taker): Promise<boolean> {
+function writeTemp({ temp, record }: Taker): boolean {
   try {
-    await promises.writeFile(temp, JSON.stringify(record), { flag: 'wx' });
+    writeFileSync(temp, JSON.stringify(record), { flag: 'wx' });
     return true;
   } catch (error) {
     if (!isDiskFull(error) || record.means.length === 0 || record.disk === 'network') throw error;
-    await promises.writeFile(temp, '');
+    writeFileSync(temp, '');
     return false;
   }
 }
@@ -160,9 +163,11 @@ async function tryToTake(taker: Taker, isBlank: boolean): Promise<boolean> {
   const now = await readChain(folder);
   if (isBlank ? now?.file === link : now?.token === record.token) {
     await renameWithRetries(link, file);
+    // A stalled holder may still trust its last check. A timer can be a millisecond early.
+    await pause(CHECK_VALID_MS + 1);
     return true;
   }
-  await promises.rm(link, { force: true });
+  removeLockFile(link);
   return false;
 }
 
@@ -198,7 +203,7 @@ async function changesWithin(end: LockFile, watchMs: number): Promise<boolean> {
 /** Publishes the finished file `temp` as `file`. Returns false if `file` exists. */
 async function publish(temp: string, file: string): Promise<boolean> {
   try {
-    await promises.link(temp, file);
+    linkSync(temp, file);
     return true;
   } catch (error) {
     const code = systemCode(error);
@@ -230,7 +235,7 @@ function lockedBy(folder: string, record: LockRecord | null, remedy = ''): Folde
 
 /** Removes the files that dead or outrun takers left beside the lock. Only the holder may. */
 async function sweep(folder: string): Promise<void> {
-  for (const name of await promises.readdir(folder)) {
+  for (const name of readdirSync(folder)) {
     if (name === LOCK_NAME || !isLockFileName(name) || isHeldFile(folder, name)) continue;
     const file = path.join(folder, name);
     if (name.startsWith(`${LOCK_NAME}.tmp.`)) {
@@ -238,6 +243,6 @@ async function sweep(folder: string): Promise<void> {
       const temp = await readLockFile(file);
       if (temp === null || Date.now() - temp.modifiedMs < TEMP_AGE_MAX_MS) continue;
     }
-    await promises.rm(file, { force: true });
+    removeLockFile(file);
   }
 }

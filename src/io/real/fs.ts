@@ -3,7 +3,7 @@
  * lock's fence. fs-extra copies and removes trees; it is loaded on first use, which a plain open
  * and close does not reach.
  */
-import { constants, open, openSync, promises } from 'node:fs';
+import { constants, fsync, openSync, promises } from 'node:fs';
 import path from 'node:path';
 import type {
   FileHandle,
@@ -15,6 +15,7 @@ import type {
   OpenMode,
   SizedFile,
 } from '../env.ts';
+import { FileCalls } from './calls.ts';
 import { systemCode, toIoException } from './errors.ts';
 import { FilePool } from './file_pool.ts';
 import { RealFileHandle } from './handle.ts';
@@ -55,20 +56,20 @@ async function guard<T>(doing: string, path: string, work: () => Promise<T>): Pr
  * Makes a folder and its parents. Not by the recursive `mkdir` of Node: that never ends where the system says ENOENT below
  * a parent that exists, as under /proc.
  */
-async function ensureFolder(folder: string): Promise<void> {
-  if (await isMade(folder)) return;
+async function ensureFolder(calls: FileCalls, folder: string): Promise<void> {
+  if (await isMade(calls, folder)) return;
   const parent = path.dirname(folder);
-  if (parent !== folder) await ensureFolder(parent);
-  await promises.mkdir(folder).catch(async (error: unknown) => {
+  if (parent !== folder) await ensureFolder(calls, parent);
+  await calls.mkdir(folder).catch(async (error: unknown) => {
     // Somebody else may have been quicker.
-    if (!(await isMade(folder))) throw error;
+    if (!(await isMade(calls, folder))) throw error;
   });
 }
 
 /** Whether the folder is there or could be made at once; false if its parent is missing. */
-async function isMade(folder: string): Promise<boolean> {
+async function isMade(calls: FileCalls, folder: string): Promise<boolean> {
   try {
-    await promises.mkdir(folder);
+    await calls.mkdir(folder);
     return true;
   } catch (error) {
     const code = systemCode(error);
@@ -93,10 +94,10 @@ async function remove(target: string): Promise<void> {
   }
 }
 
-function openDescriptor(path: string, mode: OpenMode): Promise<number> {
-  return new Promise((resolve, reject) => {
-    open(path, OPEN_FLAGS[mode], 0o644, (error, fd) => (error ? reject(error) : resolve(fd)));
-  });
+function syncDescriptor(fd: number): Promise<void> {
+  return new Promise((resolve, reject) =>
+    fsync(fd, (error) => (error ? reject(error) : resolve())),
+  );
 }
 
 const withSlashes = (native: string): string => native.replaceAll(path.sep, '/');
@@ -106,6 +107,7 @@ export class RealFs implements FileSystem {
   /** The locks that are held, by the prefix of the paths that they guard. */
   readonly #fences = new Map<string, Fence>();
   readonly #pool: FilePool;
+  readonly #calls = new FileCalls();
 
   constructor(pool: FilePool = new FilePool()) {
     this.#pool = pool;
@@ -127,17 +129,22 @@ export class RealFs implements FileSystem {
     });
   }
 
+  quickly<T>(work: () => Promise<T>): Promise<T> {
+    return this.#calls.quickly(work);
+  }
+
   absolute(given: string): string {
     return withSlashes(path.isAbsolute(given) ? given : path.resolve(given));
   }
 
   open(path: string, mode: OpenMode): Promise<FileHandle> {
     return guard(mode === 'create' ? 'create' : 'open', path, async () => {
-      if (mode === 'read') return this.#pool.open(path, () => openDescriptor(path, mode));
+      if (mode === 'read')
+        return this.#pool.open(path, () => this.#calls.open(path, OPEN_FLAGS[mode]));
       const fence = this.#fenceOf(path);
       fence?.check();
-      const fd = await this.#pool.retrying(() => openDescriptor(path, mode));
-      return new RealFileHandle(path, fd, fence);
+      const fd = await this.#pool.retrying(() => this.#calls.open(path, OPEN_FLAGS[mode]));
+      return new RealFileHandle(path, fd, fence, this.#calls);
     });
   }
 
@@ -150,19 +157,20 @@ export class RealFs implements FileSystem {
   }
 
   readFile(path: string): Promise<Uint8Array> {
-    return guard('read', path, () => this.#pool.retrying(() => promises.readFile(path)));
+    return guard('read', path, () => this.#pool.retrying(() => this.#calls.readFile(path)));
   }
 
   list(path: string): Promise<string[]> {
     return guard('list', path, () =>
-      this.#pool.retrying(async () => (await promises.readdir(path)).sort()),
+      this.#pool.retrying(async () => (await this.#calls.readdir(path)).sort()),
     );
   }
 
   stat(path: string): Promise<FileStat | null> {
     return guard('stat', path, async () => {
       try {
-        const stat = await promises.stat(path);
+        const stat = await this.#calls.stat(path);
+        if (stat === undefined) return null;
         return {
           sizeBytes: stat.size,
           isDirectory: stat.isDirectory(),
@@ -177,7 +185,7 @@ export class RealFs implements FileSystem {
   }
 
   ensureFolder(path: string): Promise<void> {
-    return this.#change('make the folder', path, path, () => ensureFolder(path));
+    return this.#change('make the folder', path, path, () => ensureFolder(this.#calls, path));
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -211,7 +219,7 @@ export class RealFs implements FileSystem {
   }
 
   async realPath(given: string): Promise<string> {
-    const real = await guard('resolve', given, () => promises.realpath(given));
+    const real = await guard('resolve', given, () => this.#calls.realpath(given));
     return withSlashes(real);
   }
 
@@ -226,13 +234,13 @@ export class RealFs implements FileSystem {
     // Windows opens no folders for this; its file system keeps the order of entries in its journal.
     if (process.platform === 'win32') return Promise.resolve();
     return guard('sync the folder', path, async () => {
-      const folder = await this.#pool.retrying(() => promises.open(path, 'r'));
+      const folder = await this.#pool.retrying(() => this.#calls.open(path, OPEN_FLAGS.read));
       try {
-        await folder.sync();
+        await syncDescriptor(folder);
       } catch (error) {
         if (!CANNOT_SYNC_FOLDER.has(systemCode(error))) throw error;
       } finally {
-        await folder.close();
+        await this.#calls.close(folder);
       }
     });
   }

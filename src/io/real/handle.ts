@@ -3,7 +3,6 @@
  * more: callbacks on a numeric descriptor, no `FileHandle` of Node's.
  */
 import {
-  close,
   closeSync,
   fdatasync,
   fdatasyncSync,
@@ -19,6 +18,7 @@ import type { Stats } from 'node:fs';
 import type { FileHandle } from '../env.ts';
 import { IoException } from '../errors.ts';
 import type { Fence } from '../lock/held_lock.ts';
+import { FileCalls } from './calls.ts';
 import { ReadPace } from './read_pace.ts';
 import { toIoException } from './errors.ts';
 
@@ -34,8 +34,15 @@ export class RealFileHandle implements FileHandle {
 
   /** Checked before a change, and again before its success is reported. */
   readonly #fence: Fence | null;
+  readonly #calls: FileCalls;
 
-  constructor(path: string, fd: number, fence: Fence | null = null) {
+  constructor(
+    path: string,
+    fd: number,
+    fence: Fence | null = null,
+    calls: FileCalls = new FileCalls(),
+  ) {
+    this.#calls = calls;
     this.#fence = fence;
     this.path = path;
     this.#fd = fd;
@@ -75,6 +82,7 @@ export class RealFileHandle implements FileHandle {
   }
 
   write(data: Uint8Array, at: number): Promise<void> {
+    if (this.#calls.mayBlock(data.length)) return this.#calls.block(() => this.writeSync(data, at));
     return new Promise((resolve, reject) => {
       if (this.#fd === CLOSED) return reject(this.#closed());
       this.#fence?.check();
@@ -177,11 +185,8 @@ export class RealFileHandle implements FileHandle {
         this.#whenIdle = resolve;
       });
     }
-    await new Promise<void>((resolve, reject) => {
-      close(fd, (error) => {
-        if (error === null || error === undefined) resolve();
-        else reject(toIoException(error, 'close', this.path));
-      });
+    await this.#calls.close(fd).catch((error: unknown) => {
+      throw toIoException(error, 'close', this.path);
     });
   }
 

@@ -31,6 +31,16 @@ const backends: Record<string, () => Backend> = {
       stop: () => rmSync(dir, { recursive: true }),
     };
   },
+  'real, blocking': () => {
+    const backend = backends['real']!();
+    let end: () => void;
+    void backend.fs.quickly!(() => new Promise<void>((resolve) => (end = resolve)));
+    const stop = () => {
+      end();
+      backend.stop();
+    };
+    return { ...backend, stop };
+  },
   simulated: () => {
     const env = simEnv({ seed: 1 });
     return { fs: env.fs, dir: '/d', drive: (p) => env.drive(p), stop: () => undefined };

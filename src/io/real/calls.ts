@@ -1,0 +1,87 @@
+/**
+ * Decides in which thread a short file operation runs. Opening and closing a store is a chain of
+ * about a hundred, and each takes several times as long through Node's thread pool as it does here.
+ * Syncs, removals and large transfers wait for the disk, so they always go to the pool.
+ */
+import { close, closeSync, open, openSync, promises } from 'node:fs';
+import { mkdirSync, readFileSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import type { Stats } from 'node:fs';
+import { performance } from 'node:perf_hooks';
+
+/** Once the calls of one `quickly` have blocked for this long, the rest go to the pool. */
+const BUDGET_MS = 10;
+const TRANSFER_BYTES_MAX = 256 * 1024;
+
+/** The system's file operations. They reject with the system's errors. */
+export class FileCalls {
+  readonly #nowMs: () => number;
+  #scopes = 0;
+  #leftMs = 0;
+
+  constructor(nowMs: () => number = () => performance.now()) {
+    this.#nowMs = nowMs;
+  }
+
+  /** Implements `FileSystem.quickly`. Overlapping calls share one budget. */
+  async quickly<T>(work: () => Promise<T>): Promise<T> {
+    if (this.#scopes++ === 0) this.#leftMs = BUDGET_MS;
+    try {
+      return await work();
+    } finally {
+      if (--this.#scopes === 0) this.#leftMs = 0;
+    }
+  }
+
+  /** Returns whether an operation that transfers so many bytes may run in this thread. */
+  mayBlock(bytes: number = 0): boolean {
+    return this.#leftMs > 0 && bytes <= TRANSFER_BYTES_MAX;
+  }
+
+  /** Runs `call` at once, and charges its time to the budget. */
+  async block<T>(call: () => T): Promise<T> {
+    const startMs = this.#nowMs();
+    try {
+      return call();
+    } finally {
+      this.#leftMs -= this.#nowMs() - startMs;
+    }
+  }
+
+  open(path: string, flags: number): Promise<number> {
+    if (this.mayBlock()) return this.block(() => openSync(path, flags, 0o644));
+    return new Promise((resolve, reject) => {
+      open(path, flags, 0o644, (error, fd) => (error ? reject(error) : resolve(fd)));
+    });
+  }
+
+  close(fd: number): Promise<void> {
+    if (this.mayBlock()) return this.block(() => closeSync(fd));
+    return new Promise((resolve, reject) => {
+      close(fd, (error) => (error ? reject(error) : resolve()));
+    });
+  }
+
+  /** For an absent path it may return undefined instead of rejecting, which is much cheaper. */
+  stat(path: string): Promise<Stats | undefined> {
+    if (!this.mayBlock()) return promises.stat(path);
+    return this.block(() => statSync(path, { throwIfNoEntry: false }));
+  }
+
+  async readFile(path: string): Promise<Uint8Array> {
+    const stat = this.mayBlock() ? await this.stat(path) : undefined;
+    const isSmall = stat?.isFile() === true && this.mayBlock(stat.size);
+    return isSmall ? this.block(() => readFileSync(path)) : promises.readFile(path);
+  }
+
+  readdir(path: string): Promise<string[]> {
+    return this.mayBlock() ? this.block(() => readdirSync(path)) : promises.readdir(path);
+  }
+
+  realpath(path: string): Promise<string> {
+    return this.mayBlock() ? this.block(() => realpathSync.native(path)) : promises.realpath(path);
+  }
+
+  mkdir(path: string): Promise<void> {
+    return this.mayBlock() ? this.block(() => mkdirSync(path)) : promises.mkdir(path);
+  }
+}
