@@ -164,7 +164,9 @@ export class SegmentStore {
     if (archive) {
       invariant(archiveDir !== null, 'the log has no archive folder', dir);
       await fs.ensureFolder(archiveDir);
+      // Its parent may be new too.
       await fs.syncFolder(parentOf(archiveDir));
+      await fs.syncFolder(parentOf(parentOf(archiveDir)));
       const archived = `${archiveDir}/${nameOf(info.path)}`;
       await fs.remove(archived); // A crash during an earlier attempt may have left this link.
       await linkOrCopy(fs, info.path, archived);

@@ -323,6 +323,15 @@ describe('segments', () => {
     expect(log.writer.segments.at(-1)!.generation).toBe(1);
   });
 
+  test('the first archived segment survives a power cut, with its new folders', async () => {
+    const env = machine();
+    const log = await env.drive(openLog(env, { ...SMALL, archiveDir: '/archive/wal' }));
+    while (log.writer.segments.length < 2) await env.drive(log.commit(LONG));
+    await env.drive(log.writer.releaseBelow(0, log.tso, { archive: true }));
+    const after = env.crash({ keepUnsynced: 0 });
+    expect(await after.drive(after.fs.list('/archive/wal'))).toEqual(['0000000001.wal']);
+  });
+
   test('a hold keeps them until it is released, and replayed ones count as well', async () => {
     const env = machine();
     await withLog(
