@@ -329,6 +329,8 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       await this.splitter.stop();
       await this.schema.settled();
       await this.rows.settled();
+      const hasWritten = (this.log?.endPlace ?? null) !== null;
+      if (hasWritten && this.#mayWrite()) await this.background.history.removeExpiredTables();
       isFlushed = this.#mayWrite() && (await this.background.flushForClose());
     });
     await attempt(() => this.background.stop());

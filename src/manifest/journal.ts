@@ -111,6 +111,11 @@ export class Journal {
     return !this.#torn && this.#file.version === FORMAT_VERSION;
   }
 
+  /** Whether this process has appended to the record file. */
+  get hasAppended(): boolean {
+    return this.#isAhead;
+  }
+
   /** A sync or a switch failed: what the next open will find is unknown, so nothing more may be written. */
   get uncertain(): boolean {
     return this.#uncertain;

@@ -72,6 +72,8 @@ interface Checkpoint {
 
 /** Some 800 renewals of the oracle's window: reading them costs an open about 10 ms. */
 const CHECKPOINT_AFTER_BYTES: number = 1 << 16;
+/** A close makes the checkpoint at this share of the limit: a store of short runs is opened often. */
+const CLOSE_SHARE: number = 1 / 4;
 /** At so many times the limit an open makes the checkpoint before it goes on. */
 const OVERDUE_FACTOR = 2;
 /** Commits that wait are gathered up to this many edits a record. */
@@ -282,14 +284,19 @@ export class Manifest {
   /** Waits for commits under way and gives the files back. Idempotent. */
   async close(): Promise<void> {
     if (this.#closed) return;
+    const journal = this.#journal;
+    if (journal?.hasAppended === true && this.#writer === null && this.#failure === null) {
+      const limit = Math.max(CLOSE_SHARE * this.#checkpointAfterBytes, journal.checkpointBytes);
+      if (journal.editBytes > limit) this.#startCheckpoint(journal);
+    }
     this.#closed = true;
     await this.#checkpointWriter;
     while (this.#writer !== null) await this.#writer;
     const unused = this.#checkpoint?.file ?? null;
     this.#checkpoint = null;
-    if (this.#journal === null) return;
-    if (unused !== null) await this.#journal.discard(unused);
-    await this.#journal.close();
+    if (journal === null) return;
+    if (unused !== null) await journal.discard(unused);
+    await journal.close();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -98,11 +98,24 @@ export class History {
   /** A pass in the background, unless one is running; a failure is logged, the next pass tries again. */
   request(): void {
     if (this.#isStopped || this.#pass !== null) return;
-    void this.run().catch((error: unknown) => {
-      this.failures++;
-      this.#deps.logger.error({ err: error }, 'history cleanup failed');
-    });
+    void this.run().catch(this.#failed);
   }
+
+  /**
+   * Removes the dropped tables whose retention has passed. A close calls it, because a store that is
+   * never open for a minute would keep them forever. A failure is logged, not thrown.
+   */
+  async removeExpiredTables(): Promise<void> {
+    const { past } = this.#deps;
+    if (past.dropped.length === 0) return;
+    const work = (): Promise<void> => this.#dropTables(this.#forgettable(past.floors.disposable()));
+    await this.#inTurn(work).catch(this.#failed);
+  }
+
+  readonly #failed = (error: unknown): void => {
+    this.failures++;
+    this.#deps.logger.error({ err: error }, 'history cleanup failed');
+  };
 
   /** One pass, after the one that runs. */
   run(): Promise<void> {
@@ -133,9 +146,7 @@ export class History {
     // The same for the whole pass: what one step leaves is what the next one counts on.
     const disposable = past.floors.disposable();
     const forgotten = this.#forgettable(disposable);
-    for (const dropped of past.dropped) {
-      if (dropped.droppedTso <= forgotten) await this.#dropTable(dropped);
-    }
+    await this.#dropTables(forgotten);
     const tables = [...catalog.tables(), ...past.dropped.map(({ table }) => table)];
     for (const table of tables) {
       await this.#deleteOld(table);
@@ -198,6 +209,12 @@ export class History {
         return chosen.length === 0 ? STALE : { edits: buildEdits(chosen) };
       },
     });
+  }
+
+  async #dropTables(forgotten: bigint): Promise<void> {
+    for (const dropped of this.#deps.past.dropped) {
+      if (dropped.droppedTso <= forgotten) await this.#dropTable(dropped);
+    }
   }
 
   /** Removes a dropped table whose retention has passed. */

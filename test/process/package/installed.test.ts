@@ -94,6 +94,11 @@ describe.concurrent('the installed package', { timeout: TIMEOUT_MS }, () => {
     expect(all).not.toContain('did not exit');
   });
 
+  test('loads each part of the library at its first use', async () => {
+    const { out } = await node(['parts.cjs']);
+    expect(out).toMatch(/^store:\nfilter:filters\nserver:client,.*server/);
+  });
+
   test('works in Vitest', async () => {
     expect((await node([tool('vitest'), 'run'])).out).toContain('7 passed (7)');
   });
