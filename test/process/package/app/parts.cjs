@@ -24,7 +24,7 @@ async function main() {
     .toArray();
   report('filter');
   await db.close();
-  await (await startServer({ port: 0 })).close();
+  await (await startServer()).close();
   report('server');
 }
 
