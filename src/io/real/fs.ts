@@ -107,7 +107,8 @@ export class RealFs implements FileSystem {
   /** The locks that are held, by the prefix of the paths that they guard. */
   readonly #fences = new Map<string, Fence>();
   readonly #pool: FilePool;
-  readonly #calls = new FileCalls();
+  /** Not `#calls`: programs wrap this object by `Object.create` or a proxy, which then is `this`. */
+  private readonly calls: FileCalls = new FileCalls();
 
   constructor(pool: FilePool = new FilePool()) {
     this.#pool = pool;
@@ -130,7 +131,7 @@ export class RealFs implements FileSystem {
   }
 
   quickly<T>(work: () => Promise<T>): Promise<T> {
-    return this.#calls.quickly(work);
+    return this.calls.quickly(work);
   }
 
   absolute(given: string): string {
@@ -140,11 +141,11 @@ export class RealFs implements FileSystem {
   open(path: string, mode: OpenMode): Promise<FileHandle> {
     return guard(mode === 'create' ? 'create' : 'open', path, async () => {
       if (mode === 'read')
-        return this.#pool.open(path, () => this.#calls.open(path, OPEN_FLAGS[mode]));
+        return this.#pool.open(path, () => this.calls.open(path, OPEN_FLAGS[mode]));
       const fence = this.#fenceOf(path);
       fence?.check();
-      const fd = await this.#pool.retrying(() => this.#calls.open(path, OPEN_FLAGS[mode]));
-      return new RealFileHandle(path, fd, fence, this.#calls);
+      const fd = await this.#pool.retrying(() => this.calls.open(path, OPEN_FLAGS[mode]));
+      return new RealFileHandle(path, fd, fence, this.calls);
     });
   }
 
@@ -157,19 +158,19 @@ export class RealFs implements FileSystem {
   }
 
   readFile(path: string): Promise<Uint8Array> {
-    return guard('read', path, () => this.#pool.retrying(() => this.#calls.readFile(path)));
+    return guard('read', path, () => this.#pool.retrying(() => this.calls.readFile(path)));
   }
 
   list(path: string): Promise<string[]> {
     return guard('list', path, () =>
-      this.#pool.retrying(async () => (await this.#calls.readdir(path)).sort()),
+      this.#pool.retrying(async () => (await this.calls.readdir(path)).sort()),
     );
   }
 
   stat(path: string): Promise<FileStat | null> {
     return guard('stat', path, async () => {
       try {
-        const stat = await this.#calls.stat(path);
+        const stat = await this.calls.stat(path);
         if (stat === undefined) return null;
         return {
           sizeBytes: stat.size,
@@ -185,7 +186,7 @@ export class RealFs implements FileSystem {
   }
 
   ensureFolder(path: string): Promise<void> {
-    return this.#change('make the folder', path, path, () => ensureFolder(this.#calls, path));
+    return this.#change('make the folder', path, path, () => ensureFolder(this.calls, path));
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -219,7 +220,7 @@ export class RealFs implements FileSystem {
   }
 
   async realPath(given: string): Promise<string> {
-    const real = await guard('resolve', given, () => this.#calls.realpath(given));
+    const real = await guard('resolve', given, () => this.calls.realpath(given));
     return withSlashes(real);
   }
 
@@ -234,13 +235,13 @@ export class RealFs implements FileSystem {
     // Windows opens no folders for this; its file system keeps the order of entries in its journal.
     if (process.platform === 'win32') return Promise.resolve();
     return guard('sync the folder', path, async () => {
-      const folder = await this.#pool.retrying(() => this.#calls.open(path, OPEN_FLAGS.read));
+      const folder = await this.#pool.retrying(() => this.calls.open(path, OPEN_FLAGS.read));
       try {
         await syncDescriptor(folder);
       } catch (error) {
         if (!CANNOT_SYNC_FOLDER.has(systemCode(error))) throw error;
       } finally {
-        await this.#calls.close(folder);
+        await this.calls.close(folder);
       }
     });
   }
