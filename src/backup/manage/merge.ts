@@ -174,12 +174,17 @@ async function writeParts(
   );
   const written: BackupPart[] = [];
   for (const [index, group] of groupParts(placed).entries()) {
+    const { dir, part: source } = group[0]!;
     const isJoined = group.length > 1;
     // A joined segment gets a new CRC, which would hide damage in its sources.
-    if (isJoined) for (const { dir, part } of group) await verify(dir, part, true);
+    if (isJoined) for (const one of group) await verify(one.dir, one.part, true);
     const part = isJoined
       ? await joinParts(work, group, partial, `${index}/log`)
-      : await movePart(work, group[0]!.dir, partial, group[0]!.part, index);
+      : await movePart(work, dir, partial, source, index).catch(async (error: unknown) => {
+          // A file that is missing or unreadable is damage too, and is reported as such.
+          await verify(dir, source, true);
+          throw error;
+        });
     await verify(partial, part, isQuick && !isJoined);
     written.push(part);
   }

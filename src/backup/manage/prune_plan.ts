@@ -132,10 +132,10 @@ function judge(facts: PruneFacts, chain: Chain, newer: readonly Chain[], count: 
   if (unreadable(facts).some(({ id }) => id > chain.at(-1)!.id)) return { reason: 'damage' };
 
   const candidates = [...successors, ...intact];
-  const { tables } = findNewerStates(chain, candidates);
+  const { tables } = findNewerStates(facts, chain, candidates);
   if (tables.length > 0) return { reason: 'last-backup', tables };
   const asSafe = candidates.filter(([first]) => chain[0]!.linked || !first!.linked);
-  const { holders, tables: onlyLinked } = findNewerStates(chain, asSafe);
+  const { holders, tables: onlyLinked } = findNewerStates(facts, chain, asSafe);
   if (onlyLinked.length > 0) return { reason: 'last-independent' };
   const read = chain.find(({ id }) => facts.readers.has(id));
   if (read !== undefined) return { reason: 'being-read', reader: facts.readers.get(read.id)! };
@@ -154,19 +154,28 @@ function outranking(newer: readonly Chain[], chain: Chain): Chain[] {
 
 /** Returns the candidates that hold as new a state of the chain's tables, and the tables left over. */
 function findNewerStates(
+  facts: PruneFacts,
   chain: Chain,
   candidates: readonly Chain[],
 ): { readonly holders: Chain[]; readonly tables: string[] } {
-  const wanted = newestStates(chain);
   const holders: Chain[] = [];
-  for (const candidate of candidates) {
-    if (wanted.size === 0) break;
-    const states = newestStates(candidate);
-    const held = [...wanted].filter(([table, tso]) => (states.get(table) ?? 0n) >= tso);
-    for (const [table] of held) wanted.delete(table);
-    if (held.length > 0) holders.push(candidate);
+  const tables: string[] = [];
+  // A copy of the data folder may have continued a chain. Its tables are not the original's.
+  for (const place of placesOf(chain)) {
+    const isHere = (other: StorePlace): boolean => isSameFolder(facts, place, other);
+    const counts = (backup: Backup): boolean =>
+      placesOf([backup]).every(isHere) || chain.some(({ id }) => isBackupOf(backup, id));
+    const wanted = newestStates(chain.filter((backup) => placesOf([backup]).some(isHere)));
+    for (const candidate of candidates) {
+      if (wanted.size === 0) break;
+      const states = newestStates(candidate.filter(counts));
+      const held = [...wanted].filter(([table, tso]) => (states.get(table) ?? 0n) >= tso);
+      for (const [table] of held) wanted.delete(table);
+      if (held.length > 0) holders.push(candidate);
+    }
+    tables.push(...wanted.keys());
   }
-  return { holders, tables: [...wanted.keys()].sort() };
+  return { holders, tables: [...new Set(tables)].sort() };
 }
 
 /** Returns, by name, the last TSO as of which the chain has each table. */

@@ -13,6 +13,7 @@ import {
   verifyBackups,
 } from '../../../src/backup/index.ts';
 import type { BackupOptions } from '../../../src/backup/index.ts';
+import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { ReadOnlyException, type SimEnv } from '../../../src/io/index.ts';
 import { copyTree } from '../../support/copy_tree.ts';
@@ -228,4 +229,30 @@ test("a chain that the store extends during a prune is not called another copy's
     const plan = await pruneBackups(env, '/b', { chains: 1 }, { owner });
     expect(plan.spared).toEqual([]);
     expect(prunedIds(plan)).toEqual([old]);
+  }));
+
+test("a copy's table does not replace the last backup of the original's table of that name", () =>
+  onStore(1, async (store, env) => {
+    await store.admin.createTable({ name: 'gone', families: ['f'] });
+    await take(store, {});
+    await store.admin.disableTable('gone');
+    await store.admin.dropTable('gone');
+    await take(store, {});
+    await store.close();
+    await copyTree(env, store.server.layout.dir, '/copy');
+    await using copy = await open('/copy', { env });
+    await copy.admin.createTable({ name: 'gone', families: ['f'] });
+    await take(copy, INCREMENTAL);
+    expect(await prune(env)).toMatchObject({
+      pruned: [],
+      spared: [{ reason: 'last-backup', tables: ['gone'] }],
+    });
+  }));
+
+test('a merge calls a source with a missing file damaged', () =>
+  onStore(1, async (store, env) => {
+    const ids = await take(store, {}, INCREMENTAL);
+    await env.fs.remove(env.fs.paths().find(within(ids[0])));
+    await expect(mergeBackups(env, '/b', ids)).rejects.toThrow('is damaged');
+    expect(await idsIn(env)).toEqual(ids);
   }));
