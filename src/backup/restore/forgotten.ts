@@ -55,6 +55,13 @@ async function namesAsOf(
   tso: bigint,
 ): Promise<Set<string>> {
   const names = new Set(before);
+  // A crash may lose the control record of a drop that the manifest has.
+  let unlogged = part.catalog.tables
+    .map(({ record }) => record)
+    .filter(
+      ({ droppedTso }) => droppedTso !== null && droppedTso > part.fromTso && droppedTso <= tso,
+    );
+  const endedLater = new Set<string>();
   const log = logOfPart(dir, part);
   if (log === null) return names;
   const createdLater = new Set<string>();
@@ -67,16 +74,19 @@ async function namesAsOf(
   while (await reader.nextBatch()) {
     while (reader.next()) {
       const control = controlOf(reader.record);
-      if (control === null || !('table' in control)) continue;
-      const { kind, table } = control;
+      if (control === null) continue;
       const at = reader.record.tso;
+      unlogged = unlogged.filter(({ droppedTso }) => droppedTso !== at);
+      if (!('table' in control)) continue;
+      const { kind, table } = control;
       if (at <= tso) {
         if (kind === 'dropTable' && at > part.fromTso) names.delete(table);
       } else if (kind === 'createTable') createdLater.add(table);
       else if (kind === 'dropTable' || kind === 'truncateTable') {
-        if (!createdLater.has(table) && !isPlacedBetween(table, at)) names.add(table);
+        if (!createdLater.has(table) && !isPlacedBetween(table, at)) endedLater.add(table);
       }
     }
   }
-  return names;
+  for (const { name } of unlogged) names.delete(name);
+  return new Set([...names, ...endedLater]);
 }

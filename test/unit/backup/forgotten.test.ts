@@ -1,5 +1,5 @@
 /** Restores into the time before a table went without its history. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { mergeBackups, restoreBackup } from '../../../src/backup/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
@@ -66,4 +66,23 @@ test('tables that came later, or that the chain never had, are not missed', () =
     for (const dest of ['/all', '/some']) await db.backups.create(dest, { incremental: true });
     expect((await restoreBackup(env, '/all', '/r1', { asOf })).tables).toEqual(['other', 't']);
     expect((await restoreBackup(env, '/some', '/r2', { asOf })).tables).toEqual(['t']);
+  }));
+
+test('a table is not missed after a drop whose control record was lost', () =>
+  onStore(1, async (db, env) => {
+    await create(db, 'u');
+    await db.backups.create('/b');
+    await db.admin.disableTable('u');
+    // The WAL is then as after a kill between the manifest's sync and its own.
+    const { log } = db.server;
+    const append = log.appendControl.bind(log);
+    const spy = vi
+      .spyOn(log, 'appendControl')
+      .mockImplementation((_, ...rest) => append(3, ...rest));
+    await db.admin.dropTable('u');
+    spy.mockRestore();
+    const asOf = await db.table('t').put('r', { 'f:q': '' });
+    await db.table('t').put('s', { 'f:q': '' });
+    await db.backups.create('/b', { incremental: true });
+    expect((await restoreBackup(env, '/b', '/r', { asOf })).tables).toEqual(['t']);
   }));
