@@ -306,7 +306,9 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
 
   close(): Promise<void> {
     const work = (): Promise<void> => this.#close();
-    this.#closing ??= this.settings.blockingSync ? quickly(this.env.fs, work) : work();
+    this.#closing ??= this.settings.blockingSync
+      ? quickly(this.env.fs, this.layout.dir, work)
+      : work();
     return this.#closing;
   }
 

@@ -64,10 +64,10 @@ export interface FileSystem {
   /** As `open` for reading, blocking the thread. Absent: files cannot be opened that way. */
   openToReadSync?(path: string): SizedFile;
   /**
-   * Runs `work`, a chain of small operations. Meanwhile those that need not wait for the disk may
+   * Runs `work`, a chain of small operations. Meanwhile those in `folder` that need not wait for the disk may
    * block the thread, for a few milliseconds in all. Absent: that would gain nothing.
    */
-  quickly?<T>(work: () => Promise<T>): Promise<T>;
+  quickly?<T>(folder: string, work: () => Promise<T>): Promise<T>;
   /** Reads a whole file; throws `FileNotFoundException` if it is absent. */
   readFile(path: string): Promise<Uint8Array>;
   /** Names (not paths) of the entries of a folder, sorted; an absent folder throws `FileNotFoundException`. */

@@ -79,8 +79,8 @@ export async function moveFile(fs: FileSystem, from: string, to: string): Promis
 }
 
 /** Runs `work` by `FileSystem.quickly` where there is one. */
-export function quickly<T>(fs: FileSystem, work: () => Promise<T>): Promise<T> {
-  return fs.quickly?.(work) ?? work();
+export function quickly<T>(fs: FileSystem, folder: string, work: () => Promise<T>): Promise<T> {
+  return fs.quickly?.(folder, work) ?? work();
 }
 
 /** Returns the names in a folder; none if it is absent or a file. */

@@ -67,7 +67,7 @@ export async function openServer(
   const env = options.env ?? realEnv();
   const settings = settingsOf(options, env.memoryBytes);
   const work = (): Promise<RegionServer> => lockAndOpen(env, dir, settings, logger);
-  return settings.blockingSync ? quickly(env.fs, work) : work();
+  return settings.blockingSync ? quickly(env.fs, env.fs.absolute?.(dir) ?? dir, work) : work();
 }
 
 async function lockAndOpen(

@@ -15,7 +15,8 @@ const TRANSFER_BYTES_MAX = 256 * 1024;
 /** The system's file operations. They reject with the system's errors. */
 export class FileCalls {
   readonly #nowMs: () => number;
-  #scopes = 0;
+  /** The folder of each running `quickly`. */
+  readonly #folders: string[] = [];
   #leftMs = 0;
 
   constructor(nowMs: () => number = () => performance.now()) {
@@ -23,18 +24,20 @@ export class FileCalls {
   }
 
   /** Implements `FileSystem.quickly`. Overlapping calls share one budget. */
-  async quickly<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#scopes++ === 0) this.#leftMs = BUDGET_MS;
+  async quickly<T>(folder: string, work: () => Promise<T>): Promise<T> {
+    if (this.#folders.push(folder) === 1) this.#leftMs = BUDGET_MS;
     try {
       return await work();
     } finally {
-      if (--this.#scopes === 0) this.#leftMs = 0;
+      this.#folders.splice(this.#folders.indexOf(folder), 1);
     }
   }
 
   /** Returns whether an operation that transfers so many bytes may run in this thread. */
-  mayBlock(bytes: number = 0): boolean {
-    return this.#leftMs > 0 && bytes <= TRANSFER_BYTES_MAX;
+  mayBlock(path: string, bytes: number = 0): boolean {
+    if (this.#leftMs <= 0 || bytes > TRANSFER_BYTES_MAX) return false;
+    // Another disk, such as that of the backups, may hang, and must not take the thread with it.
+    return this.#folders.some((folder) => path === folder || path.startsWith(`${folder}/`));
   }
 
   /** Runs `call` at once, and charges its time to the budget. */
@@ -48,14 +51,14 @@ export class FileCalls {
   }
 
   open(path: string, flags: number): Promise<number> {
-    if (this.mayBlock()) return this.block(() => openSync(path, flags, 0o644));
+    if (this.mayBlock(path)) return this.block(() => openSync(path, flags, 0o644));
     return new Promise((resolve, reject) => {
       open(path, flags, 0o644, (error, fd) => (error ? reject(error) : resolve(fd)));
     });
   }
 
-  close(fd: number): Promise<void> {
-    if (this.mayBlock()) return this.block(() => closeSync(fd));
+  close(path: string, fd: number): Promise<void> {
+    if (this.mayBlock(path)) return this.block(() => closeSync(fd));
     return new Promise((resolve, reject) => {
       close(fd, (error) => (error ? reject(error) : resolve()));
     });
@@ -63,25 +66,27 @@ export class FileCalls {
 
   /** For an absent path it may return undefined instead of rejecting, which is much cheaper. */
   stat(path: string): Promise<Stats | undefined> {
-    if (!this.mayBlock()) return promises.stat(path);
+    if (!this.mayBlock(path)) return promises.stat(path);
     return this.block(() => statSync(path, { throwIfNoEntry: false }));
   }
 
   async readFile(path: string): Promise<Uint8Array> {
-    const stat = this.mayBlock() ? await this.stat(path) : undefined;
-    const isSmall = stat?.isFile() === true && this.mayBlock(stat.size);
+    const stat = this.mayBlock(path) ? await this.stat(path) : undefined;
+    const isSmall = stat?.isFile() === true && this.mayBlock(path, stat.size);
     return isSmall ? this.block(() => readFileSync(path)) : promises.readFile(path);
   }
 
   readdir(path: string): Promise<string[]> {
-    return this.mayBlock() ? this.block(() => readdirSync(path)) : promises.readdir(path);
+    return this.mayBlock(path) ? this.block(() => readdirSync(path)) : promises.readdir(path);
   }
 
   realpath(path: string): Promise<string> {
-    return this.mayBlock() ? this.block(() => realpathSync.native(path)) : promises.realpath(path);
+    return this.mayBlock(path)
+      ? this.block(() => realpathSync.native(path))
+      : promises.realpath(path);
   }
 
   mkdir(path: string): Promise<void> {
-    return this.mayBlock() ? this.block(() => mkdirSync(path)) : promises.mkdir(path);
+    return this.mayBlock(path) ? this.block(() => mkdirSync(path)) : promises.mkdir(path);
   }
 }

@@ -130,8 +130,8 @@ export class RealFs implements FileSystem {
     });
   }
 
-  quickly<T>(work: () => Promise<T>): Promise<T> {
-    return this.calls.quickly(work);
+  quickly<T>(folder: string, work: () => Promise<T>): Promise<T> {
+    return this.calls.quickly(folder, work);
   }
 
   absolute(given: string): string {
@@ -241,7 +241,7 @@ export class RealFs implements FileSystem {
       } catch (error) {
         if (!CANNOT_SYNC_FOLDER.has(systemCode(error))) throw error;
       } finally {
-        await this.calls.close(folder);
+        await this.calls.close(path, folder);
       }
     });
   }

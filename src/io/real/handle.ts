@@ -82,7 +82,8 @@ export class RealFileHandle implements FileHandle {
   }
 
   write(data: Uint8Array, at: number): Promise<void> {
-    if (this.#calls.mayBlock(data.length)) return this.#calls.block(() => this.writeSync(data, at));
+    if (this.#calls.mayBlock(this.path, data.length))
+      return this.#calls.block(() => this.writeSync(data, at));
     return new Promise((resolve, reject) => {
       if (this.#fd === CLOSED) return reject(this.#closed());
       this.#fence?.check();
@@ -185,7 +186,7 @@ export class RealFileHandle implements FileHandle {
         this.#whenIdle = resolve;
       });
     }
-    await this.#calls.close(fd).catch((error: unknown) => {
+    await this.#calls.close(this.path, fd).catch((error: unknown) => {
       throw toIoException(error, 'close', this.path);
     });
   }

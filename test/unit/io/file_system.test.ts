@@ -34,7 +34,7 @@ const backends: Record<string, () => Backend> = {
   'real, blocking': () => {
     const backend = backends['real']!();
     let end: () => void;
-    void backend.fs.quickly!(() => new Promise<void>((resolve) => (end = resolve)));
+    void backend.fs.quickly!(backend.dir, () => new Promise<void>((resolve) => (end = resolve)));
     const stop = () => {
       end();
       backend.stop();
