@@ -50,6 +50,7 @@ import {
 } from './column_value_filters.ts';
 import type { ColumnTest } from './column_value_filters.ts';
 import type { Comparison } from './comparators.ts';
+import { noteDeadRowUse } from './dead_rows.ts';
 import { FILTER_SHAPES, FILTER_TYPES, FLAG_DEFAULTS } from './fields.ts';
 import { BaseFilter } from './filter.ts';
 import { MustPassAllFilter, MustPassOneFilter } from './filter_list.ts';
@@ -144,6 +145,7 @@ function buildFilter(
   const meter = new Meter();
   const filter = new Builder(context, meter, isTrial, ranges).build(spec, 0);
   if (filter instanceof BaseFilter) filter.takeWork = () => meter.take();
+  noteDeadRowUse(filter, spec);
   return filter;
 }
 

@@ -8,6 +8,7 @@ export {
   parseDecimal,
 } from './build_comparator.ts';
 export type { Comparator, Comparison } from './comparators.ts';
+export { ignoresDeadRows } from './dead_rows.ts';
 export { describeFilter } from './describe.ts';
 export { FILTER_SHAPES, FILTER_TYPES } from './fields.ts';
 export type { FieldValues, FilterField } from './fields.ts';

@@ -3,6 +3,8 @@ export type { OldCells } from './mutation_buffer.ts';
 export { RowLocks } from './row_locks.ts';
 export { Store } from './store.ts';
 export type { HistoryFile, SourceWishes } from './store.ts';
+export { cutDeadRanges } from './dead/cut.ts';
+export type { Skippable } from './dead/skipper.ts';
 export { StoreTally } from './explain_sources.ts';
 export { FileWindow } from './file_window.ts';
 export { RetiredFileException, StoreFile } from './store_file.ts';

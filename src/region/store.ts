@@ -7,6 +7,7 @@ import { NO_BYTES, isLess } from '../cell/index.ts';
 import type { CellSource } from '../cell/index.ts';
 import type { KeyHash } from '../hfile/index.ts';
 import type { FamilySettings } from '../model/index.ts';
+import { DeadCells } from './dead/dead_cells.ts';
 import { DroppedAfter } from './drop_tag.ts';
 import { Memstore } from './memstore/index.ts';
 import type { SourceTally, StoreTally } from './explain_sources.ts';
@@ -57,6 +58,8 @@ export class Store {
   /** Commits up to this TSO (in halves) are in the files, so log replay skips them. */
   readonly flushedHigh: number;
   readonly flushedLow: number;
+  /** A cache, which the store's next version does not inherit. */
+  readonly dead: DeadCells = new DeadCells(this);
 
   private constructor(familyId: number, fields: StoreFields) {
     this.familyId = familyId;
@@ -97,6 +100,11 @@ export class Store {
     const isAbove = ({ info }: StoreFile): boolean =>
       isLess(high, low, info.maxWriteHigh ?? 0, info.maxWriteLow ?? 0);
     return this.files.some(isAbove) || this.history.some(({ file }) => isAbove(file));
+  }
+
+  /** Returns whether a reader at this TSO must read history files. */
+  needsHistory(high: number, low: number): boolean {
+    return this.history.some((file) => isDroppedAfter(file, high, low));
   }
 
   /**

@@ -5,6 +5,7 @@
  */
 import { StoreException, invariant } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
+import { cutDeadRanges } from '../../region/index.ts';
 import type { MutationBuffer, OldCells, Region } from '../../region/index.ts';
 import { BEFORE_GROUP, KIND_COMMIT, KIND_CONTROL } from '../../wal/index.ts';
 import { FSYNC_WAL, SKIP_WAL } from '../../mutation/index.ts';
@@ -261,6 +262,7 @@ export class CommitQueue {
         this.#indexer.appended(memstore);
     }
     if (familyIndex >= 0) this.memory.grew(memstore.heapBytes - heapBefore);
+    cutDeadRanges(region, mutation);
     if (keepsVersions) this.recentPuts.note(region, mutation);
     if (logged && mutation.old !== null) this.#writeOld(tableId, families, mutation.old);
     if (!logged) this.#log.skippedTable(tableId);

@@ -10,7 +10,7 @@ import { READY, WAIT, compareBytes, compareRanges, isLess, rowStart } from '../.
 import type { CellSource, CellView, SourceState } from '../../cell/index.ts';
 import { nextTurn } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import type { Memstore, Region, RegionVersion, StoreFile } from '../../region/index.ts';
+import type { Memstore, Region, RegionVersion, Store, StoreFile } from '../../region/index.ts';
 import { rowSetOf } from '../state/row_set.ts';
 import type { RowRange, ScannedRange, TableRows } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
@@ -19,6 +19,8 @@ import { RegionWalk } from './region_walk.ts';
 
 /** Cells that are examined in one turn of the event loop: a few milliseconds. */
 const CELLS_PER_TURN = 20_000;
+/** Asking whether a row lies in a dead range costs as much as testing several rows. */
+const ROWS_PER_SKIP = 8;
 
 interface Dependencies {
   readonly env: Pick<Env, 'timers'>;
@@ -135,21 +137,24 @@ export class ConflictTest {
   }
 
   #isInMemory({ stores }: RegionVersion, item: Item): boolean {
-    for (const { memstore, frozen } of stores) {
-      if (this.#isInMemstore(memstore, item)) return true;
-      for (const older of frozen) if (this.#isInMemstore(older, item)) return true;
+    for (const store of stores) {
+      if (this.#isInMemstore(store, store.memstore, item)) return true;
+      for (const older of store.frozen) if (this.#isInMemstore(store, older, item)) return true;
     }
     return false;
   }
 
-  #isInMemstore(memstore: Memstore, item: Item): boolean {
+  #isInMemstore({ dead }: Store, memstore: Memstore, item: Item): boolean {
     const { cellCount, maxWriteHigh, maxWriteLow } = memstore.stats;
     if (cellCount === 0 || !this.#isNewer(maxWriteHigh, maxWriteLow)) return false;
     if (isRow(item)) return memstore.hasWriteAbove(item, this.#high, this.#low);
     const cursor = memstore.cursor();
-    for (let state = seekTo(cursor, item); state === READY; state = cursor.passRow()) {
+    for (let state = seekTo(cursor, item), rows = 1; state === READY; rows++) {
       if (isBeyond(cursor.cell, item)) break;
       if (cursor.rowHasWriteAbove(this.#high, this.#low)) return true;
+      const asks = rows % ROWS_PER_SKIP === 0;
+      const later = asks ? dead.skipUnwritten(cursor.cell, this.#high, this.#low) : null;
+      state = later === null ? cursor.passRow() : cursor.reseek(later);
     }
     return false;
   }

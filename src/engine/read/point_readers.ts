@@ -33,6 +33,9 @@ export function pointStoreOf(store: ReadableFamily, wishes: SourceWishes): Point
     settings: store.settings,
     sources: store.sources({ high, low, points, cacheBlocks, window, tally, hash }),
     window,
+    dead: store.dead,
+    ownWrites: store.ownWrites,
+    cacheBlocks,
     tally: tally === null ? null : tally.cells,
   };
 }

@@ -159,7 +159,9 @@ export class Reads {
     this.readers.forget(old);
     this.scans.retire(old, next);
     for (const store of old.stores) {
-      if (next?.stores.includes(store) !== true) this.#newestReaders.forget(store);
+      if (next?.stores.includes(store) === true) continue;
+      this.#newestReaders.forget(store);
+      store.dead.isRetired = true;
     }
   }
 
@@ -524,10 +526,12 @@ function readableStores(
   const { high, low } = moment;
   const { cacheBlocks } = spec;
   return region.stores.map((store) => {
-    const { settings } = store;
+    const { settings, dead, ownWrites } = store;
     const told = tally?.store(settings.name) ?? null;
     return {
       settings,
+      dead,
+      ownWrites,
       tally: told?.cells ?? null,
       sources: (window) =>
         store.sources({ high, low, points: false, cacheBlocks, window, tally: told }),

@@ -15,7 +15,7 @@ import {
 } from '../../model/index.ts';
 import type { FamilySettings, TableDescription, TableSettings } from '../../model/index.ts';
 import { Region, Store } from '../../region/index.ts';
-import type { RegionVersion, SourceWishes } from '../../region/index.ts';
+import type { RegionVersion, Skippable, SourceWishes } from '../../region/index.ts';
 import { familiesOf, loadTable } from './load_versions.ts';
 import type { Catalog } from './catalog.ts';
 import type { HistoryFloor } from './history_floor.ts';
@@ -25,7 +25,7 @@ import type { FamilyState } from './table_version.ts';
 import { tsoText } from './tso_text.ts';
 
 /** A family of a region as a reader sees it. */
-export interface ReadableFamily {
+export interface ReadableFamily extends Skippable {
   readonly settings: FamilySettings;
   sources(wishes: SourceWishes): CellSource[];
 }

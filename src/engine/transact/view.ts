@@ -190,6 +190,8 @@ export class TransactView implements TransactionBackend {
     const { encodedName, startKey, endKey, current } = region;
     const stores: ReadableRegion['stores'] = region.stores.map((store, i) => ({
       settings: store.settings,
+      dead: store.dead,
+      ownWrites: own[i],
       sources: (options) => [...(own[i] ? [own[i].cursor()] : []), ...store.sources(options)],
     }));
     return { encodedName, startKey, endKey, current, stores, readRequests: 0 };

@@ -48,7 +48,7 @@ export class DeleteTracker {
   }
 
   add(type: number, high: number, low: number): void {
-    if (this.#isUnderFamily(high, low)) return;
+    if (this.isUnderFamily(high, low)) return;
     this.isEmpty = false;
     switch (type) {
       case TYPE_DELETE_FAMILY:
@@ -70,7 +70,7 @@ export class DeleteTracker {
 
   /** What the markers so far say about a put of the current column. */
   hides(high: number, low: number): DeleteResult {
-    if (this.#isUnderFamily(high, low)) return COLUMN_DELETED;
+    if (this.isUnderFamily(high, low)) return COLUMN_DELETED;
     const versions = this.#familyVersions;
     for (let i = 0; i < versions.length; i += 2) {
       if (versions[i] === high && versions[i + 1] === low) return VERSION_DELETED;
@@ -82,7 +82,8 @@ export class DeleteTracker {
     return NOT_DELETED;
   }
 
-  #isUnderFamily(high: number, low: number): boolean {
+  /** Returns whether a family marker hides every cell of the row at or below this timestamp. */
+  isUnderFamily(high: number, low: number): boolean {
     if (!this.#hasFamily) return false;
     return high < this.#familyHigh || (high === this.#familyHigh && low <= this.#familyLow);
   }

@@ -3,7 +3,7 @@
  * other rows are never fetched. HBase: the joined heap of RegionScannerImpl.
  */
 import { END, READY, WAIT, compareRanges } from '../../cell/index.ts';
-import type { CellSource, SourceState } from '../../cell/index.ts';
+import type { SourceState } from '../../cell/index.ts';
 import type { CellBatch } from './cell_batch.ts';
 import { SeekTarget, sameRowAs } from './keys.ts';
 import type { KeptBytes } from './keys.ts';
@@ -20,7 +20,7 @@ export class LazyStores {
   readonly #target: SeekTarget = new SeekTarget();
   #storeAt = 0;
   /** What the last ROW_WAIT waits for. */
-  waiting: CellSource | null = null;
+  waiting: StoreScanner | null = null;
 
   /** In byte order of the families. `row` is the region scanner's: the row to read. */
   constructor(stores: readonly StoreScanner[], row: KeptBytes) {
@@ -40,14 +40,14 @@ export class LazyStores {
       if (!store.isInRow) {
         const state = this.#seek(store);
         if (state === WAIT) {
-          this.waiting = store.source;
+          this.waiting = store;
           return ROW_WAIT;
         }
         if (state === END || !this.#isAtRow(store)) continue;
         store.startRow();
       }
       const state = store.readRow(batch);
-      if (state === ROW_WAIT) this.waiting = store.source;
+      if (state === ROW_WAIT) this.waiting = store;
       if (state === ROW_DONE) this.#states[this.#storeAt] = store.leave();
       else if (state === ROW_END_OF_SCAN) {
         store.end();
@@ -60,7 +60,7 @@ export class LazyStores {
   }
 
   close(): void {
-    for (const { source } of this.#stores) source.close();
+    for (const store of this.#stores) store.close();
   }
 
   /** To the row, or to the first behind it. */

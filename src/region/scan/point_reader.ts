@@ -113,7 +113,12 @@ export class PointReader {
     }
     while (this.#stage === IN_ROW) {
       const read = store.scanner.readRow(batch);
-      if (read === ROW_WAIT) return WAIT;
+      if (read === ROW_WAIT) {
+        // A synchronous get must not fail for a block that only a survey needs.
+        if (mayPause || store.scanner.survey === null) return WAIT;
+        store.scanner.survey.stopSurveys();
+        continue;
+      }
       if (read !== ROW_PAUSE) break;
       batch.examined = 0;
       if (mayPause) return PAUSED;

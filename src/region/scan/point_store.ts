@@ -8,6 +8,7 @@ import type { CellSource, CellView, SeekKey, SourceState } from '../../cell/inde
 import { CHECKED } from '../../io/index.ts';
 import { TTL_FOREVER } from '../../model/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
+import type { Skippable } from '../dead/skipper.ts';
 import type { FileWindow } from '../file_window.ts';
 import { MemstoreCursor } from '../memstore/index.ts';
 import type { CellBatch } from './cell_batch.ts';
@@ -24,7 +25,7 @@ import { ROW_WAIT, StoreScanner } from './store_scanner.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 
 /** What a point reader reads of a family. */
-export interface PointStoreDependencies {
+export interface PointStoreDependencies extends Skippable {
   readonly settings: FamilySettings;
   /** Newest first. */
   readonly sources: readonly CellSource[];
@@ -71,7 +72,7 @@ export class PointStore {
     const files = pooled?.files ?? null;
     this.runs = files === null ? null : new RowRuns(memory, { ...pooled!, files }, start);
     this.#all = mergeOf(sources, false, tally);
-    this.scanner = new StoreScanner(this.#all, row, 'point');
+    this.scanner = new StoreScanner(this.#all, row, 'point', deps);
   }
 
   /** Hashes the reader's row, for all its stores: they share one hash. Call it first in each read. */
@@ -158,6 +159,7 @@ export class PointStore {
 
   /** Ends the read of a row that `find` began. */
   finish(): void {
+    this.scanner.survey?.stopSurveys();
     this.runs?.takeBack();
     // A cursor would keep its blocks alive beside the cache's budget.
     if (this.#usesCursors) for (const source of this.#fileSources) source.rest?.();
@@ -166,7 +168,7 @@ export class PointStore {
 
   /** Fetches what the last WAIT wanted. */
   load(): Promise<void> {
-    return (this.#usesCursors ? this.#all : this.runs!).load();
+    return (this.scanner.survey ?? (this.#usesCursors ? this.#all : this.runs!)).load();
   }
 
   /** As `CellSource#loadSync`. */
@@ -182,6 +184,6 @@ export class PointStore {
 
   close(): void {
     this.#usesCursors = false;
-    this.#all.close();
+    this.scanner.close();
   }
 }

@@ -4,10 +4,13 @@
  */
 import { END, READY, WAIT, compareRanges } from '../../cell/index.ts';
 import type { CellSource, CellView, SourceState } from '../../cell/index.ts';
+import { ignoresDeadRows } from '../../filter/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { invariant } from '../../io/index.ts';
 import { IncompatibleFilterException, STORE_LIMIT_NONE } from '../../model/index.ts';
 import type { FamilySettings, ScanSpec, TimeRangeSpec } from '../../model/index.ts';
+import { SURVEYING } from '../dead/skipper.ts';
+import type { Skippable, Work } from '../dead/skipper.ts';
 import type { BatchLimits, CellBatch } from './cell_batch.ts';
 import type { CellTally } from './explain_cells.ts';
 import { KeptBytes, SeekTarget, sameRowAs } from './keys.ts';
@@ -17,7 +20,7 @@ import { ROW_DONE, ROW_END_OF_SCAN, ROW_PAUSE, ROW_WAIT, StoreScanner } from './
 import type { RowState } from './store_scanner.ts';
 
 /** One family's part of a scan. */
-export interface ScanStore {
+export interface ScanStore extends Skippable {
   readonly settings: FamilySettings;
   /** All cells of the family; a reversed scan needs a source made by `mergeOf(…, true)`. The scanner closes it. */
   readonly source: CellSource;
@@ -60,6 +63,7 @@ export class RegionScanner {
   readonly #spec: ScanSpec;
   readonly #filter: CellFilter | null;
   readonly #filtersRows: boolean;
+  readonly #skipsDeadRows: boolean;
   readonly #cellsMax: number;
   readonly #row: KeptBytes = new KeptBytes();
   readonly #start: SeekTarget = new SeekTarget();
@@ -71,7 +75,7 @@ export class RegionScanner {
   #isReset = false;
   /** The last row was returned, not dropped. */
   #followsResult = false;
-  #waiting: CellSource | null = null;
+  #waiting: StoreScanner | null = null;
 
   /** Throws IncompatibleFilterException when a filter of whole rows is to work on parts of rows (`batch`). */
   constructor(options: RegionScanOptions) {
@@ -79,13 +83,14 @@ export class RegionScanner {
     this.#spec = spec;
     this.#filter = filter;
     this.#filtersRows = filter !== null && filter.hasFilterRow();
+    this.#skipsDeadRows = filter === null || ignoresDeadRows(filter);
     if (filter !== null) checkBatch(filter, spec);
     this.#cellsMax = spec.batch === STORE_LIMIT_NONE ? Infinity : spec.batch;
     this.#rowsLeft = spec.limit;
     const order = spec.reversed ? 'reversed' : 'forward';
     const isLazy = (store: ScanStore): boolean => !spec.reversed && isOnDemand(spec, filter, store);
     const open = (store: ScanStore): StoreScanner => {
-      const scanner = new StoreScanner(store.source, this.#row, order);
+      const scanner = new StoreScanner(store.source, this.#row, order, store);
       const { storeLimit, storeOffset, versions, raw } = spec;
       const { settings, qualifiers, timeRange, tally = null } = store;
       scanner.begin(
@@ -126,7 +131,9 @@ export class RegionScanner {
         if (state === ROW_PAUSE) return READY;
         this.#finishLazy(batch);
       } else {
-        if (this.#seekStores() === WAIT) return WAIT;
+        const sought = this.#seekStores(batch);
+        if (sought === WAIT) return WAIT;
+        if (sought === SURVEYING) continue;
         const taken = this.#plain === null ? END : this.#takePlainRows(this.#plain, batch);
         if (taken === WAIT) return WAIT;
         if (taken === READY) continue;
@@ -143,7 +150,7 @@ export class RegionScanner {
    */
   hasMore(): boolean {
     if (this.#stage !== SEEK_ROW) return this.#stage !== ENDED;
-    if (this.#seekStores() === WAIT) return true;
+    if (this.#seekStores({ examined: 0 }) !== READY) return true;
     const first = this.#firstStore();
     if (first === null || this.#isPastEnd(first.source.cell)) return false;
     return !this.isFilterDone();
@@ -185,29 +192,27 @@ export class RegionScanner {
     await this.#waiting?.load();
   }
 
-  /** As `CellSource#loadSync`. */
-  loadSync(): boolean {
-    return this.#waiting?.loadSync?.() === true;
-  }
-
   /** Frees the sources. Idempotent. */
   close(): void {
     this.#stage = ENDED;
-    for (const store of this.#stores) store.source.close();
+    for (const store of this.#stores) store.close();
     this.#lazy.close();
   }
 
   /** Brings every store to the first cell of its next row. */
-  #seekStores(): SourceState {
+  #seekStores(work: Work): SourceState | typeof SURVEYING {
     const stores = this.#stores;
     for (; this.#storeAt < stores.length; this.#storeAt++) {
       const store = stores[this.#storeAt]!;
       const state = this.#stage === SEEK_FIRST ? this.#seekFirst(store) : store.advance();
       if (state === WAIT) {
-        this.#waiting = store.source;
+        this.#waiting = store;
         return WAIT;
       }
       store.state = state;
+      const skipped = this.#skipsDeadRows ? store.skipDeadRows(this.#spec, work) : state;
+      if (skipped === WAIT) this.#waiting = store;
+      if (skipped === WAIT || skipped === SURVEYING) return skipped;
     }
     this.#storeAt = 0;
     return READY;
@@ -267,7 +272,7 @@ export class RegionScanner {
       if (this.#stage === ENDED || batch.isFull) break;
       if (!isAlone) continue;
       state = store.leaveAlone();
-      if (state === WAIT) this.#waiting = source;
+      if (state === WAIT) this.#waiting = store;
       if (state !== READY) break;
     }
     if (count === 0) return END;
@@ -320,7 +325,7 @@ export class RegionScanner {
         store.end();
         continue;
       }
-      if (state === ROW_WAIT) this.#waiting = store.source;
+      if (state === ROW_WAIT) this.#waiting = store;
       return state;
     }
     this.#storeAt = 0;

@@ -1,13 +1,14 @@
 /** Which stores a read touches, and what of each. */
 import type { CellSource } from '../../cell/index.ts';
 import type { FamilyReadSpec, FamilySettings, ReadSpec, ScanSpec } from '../../model/index.ts';
+import type { Skippable } from '../dead/skipper.ts';
 import { FileWindow } from '../file_window.ts';
 import type { CellTally } from './explain_cells.ts';
 import { mergeOf } from './merge_source.ts';
 import type { ScanStore } from './region_scanner.ts';
 
 /** A store as readers see it. */
-export interface ReadableStore {
+export interface ReadableStore extends Skippable {
   readonly settings: FamilySettings;
   /** Fresh cursors over memstores and files that the window admits, newest first; the caller closes them. */
   sources(window: FileWindow): CellSource[];
@@ -36,6 +37,7 @@ export function openStores(
   spec: ScanSpec,
   moment: ReadMoment,
 ): ScanStore[] {
+  const { cacheBlocks } = spec;
   const opened: ScanStore[] = [];
   for (const store of stores) {
     const selected = selectFamily(spec, store.settings.name);
@@ -44,9 +46,9 @@ export function openStores(
     const window = new FileWindow();
     window.setTimes(store.settings, timeRange, spec.raw, moment.nowMs);
     window.setRows(spec.from, spec.to, moment.high, moment.low);
-    const { settings, tally = null } = store;
+    const { settings, tally = null, dead, ownWrites } = store;
     const source = mergeOf(store.sources(window), spec.reversed, tally);
-    opened.push({ settings, source, qualifiers, timeRange, tally });
+    opened.push({ settings, source, qualifiers, timeRange, tally, dead, ownWrites, cacheBlocks });
   }
   return opened;
 }

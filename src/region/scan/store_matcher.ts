@@ -54,7 +54,10 @@ export const MATCH_HINT = 6;
 export const MATCH_DONE = 7;
 /** As MATCH_SKIP, and so will the column's puts be down to the end of the time range. */
 export const MATCH_TOO_NEW = 8;
+/** To the column after the empty one, whose remaining puts are dead and markers redundant. */
+export const MATCH_PAST_MARKERS = 9;
 export type Match =
+  | typeof MATCH_PAST_MARKERS
   | typeof MATCH_TOO_NEW
   | typeof MATCH_INCLUDE
   | typeof MATCH_INCLUDE_NEXT_COLUMN
@@ -104,6 +107,10 @@ export class StoreMatcher {
   readonly #deletes: DeleteTracker = new DeleteTracker();
   /** Some delete marker was seen in the row so far. */
   metMarker = false;
+  /** Some put of the row so far was neither deleted nor expired. */
+  metLivePut = false;
+  /** The markers and dead puts since the row's last live put. */
+  deadCells = 0;
   #newVersions: NewVersionTracker | null = null;
 
   /** Index of the wanted column, with `#qualifiers`. */
@@ -175,7 +182,8 @@ export class StoreMatcher {
   startRow(): void {
     this.#wanted = 0;
     this.#column.length = -1;
-    this.metMarker = false;
+    this.metMarker = this.metLivePut = false;
+    this.deadCells = 0;
     this.#deletes.reset();
     this.#newVersions?.reset();
     this.#resetColumn();
@@ -205,7 +213,10 @@ export class StoreMatcher {
     const high = u32(block, timestampAt);
     const low = u32(block, timestampAt + 4);
     const type = block[timestampAt + 8]!;
+    this.deadCells++;
     if (this.#minVersions <= 0 && this.#newVersions === null && this.#isExpired(high, low)) {
+      const isAmongMarkers = type !== TYPE_PUT && cell.qualifierLength === 0;
+      if (isAmongMarkers && this.#tally === null) return MATCH_PAST_MARKERS;
       this.#tally?.hide(HIDDEN_TTL);
       return this.#leaveColumn(cell);
     }
@@ -231,6 +242,10 @@ export class StoreMatcher {
           return deleted === COLUMN_DELETED ? this.#leaveColumn(cell) : MATCH_SKIP;
         }
       }
+    }
+    if (this.#minVersions > 0 || !this.#isExpired(high, low)) {
+      this.metLivePut = true;
+      this.deadCells = 0;
     }
     if (!this.#range.isAllTime) {
       const order = compareToRange(this.#range, high, low);
@@ -304,6 +319,12 @@ export class StoreMatcher {
 
   #remember(cell: CellView, type: number, high: number, low: number): Match {
     if (this.#tally !== null) this.#tally.markers++;
+    else if (!this.#deletes.isEmpty) {
+      // A row or column that was deleted again and again costs two markers, not all of them.
+      if (cell.qualifierLength === 0) {
+        if (this.#deletes.isUnderFamily(high, low)) return MATCH_PAST_MARKERS;
+      } else if (this.#deletes.hides(high, low) === COLUMN_DELETED) return this.#leaveColumn(cell);
+    }
     const order = this.#range.isAllTime ? 0 : compareToRange(this.#range, high, low);
     const acts = this.#seesPastMarkers ? order === 0 : order >= 0;
     const isOfFamily = type === TYPE_DELETE_FAMILY || type === TYPE_DELETE_FAMILY_VERSION;

@@ -11,6 +11,8 @@ import { END, LATEST_HIGH, READY, WAIT, compareRanges } from '../../cell/index.t
 import type { CellSource, CellView, SeekKey, SourceState } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { CHECKED } from '../../io/index.ts';
+import { DEAD_STREAK_MIN, SURVEYING, Skipper, ignoresDeadCells } from '../dead/skipper.ts';
+import type { ScannedRows, Skippable, Work } from '../dead/skipper.ts';
 import type { CellBatch } from './cell_batch.ts';
 import { HIDDEN_FILTER, HIDDEN_READ_POINT, HIDDEN_STORE_LIMIT } from './explain_cells.ts';
 import type { CellTally } from './explain_cells.ts';
@@ -27,6 +29,7 @@ import {
   MATCH_INCLUDE_NEXT_ROW,
   MATCH_NEXT_COLUMN,
   MATCH_NEXT_ROW,
+  MATCH_PAST_MARKERS,
   MATCH_SKIP,
   MATCH_TOO_NEW,
   StoreMatcher,
@@ -114,8 +117,19 @@ export class StoreScanner {
   #runAttempts = 0;
   /** With CHECKED, it reads the rows of the fast paths again; see fast_read_check.ts. */
   #checker: StoreScanner | null = null;
+  readonly #family: Skippable;
+  #spec: StoreScanSpec | null = null;
+  #nowMs = 0;
+  /** Made when the read first meets dead cells; null if it may not skip them. */
+  #skipper: Skipper | null | undefined;
+  /** Successive rows with nothing alive, and how many there were at the last `skipDeadRows`. */
+  #deadRows = 0;
+  #skippedAt = 0;
+  /** Where `skipDeadRows` is moving the source to. */
+  #skipTo: SeekKey | null = null;
 
-  constructor(source: CellSource, row: KeptBytes, order: RowOrder) {
+  constructor(source: CellSource, row: KeptBytes, order: RowOrder, family: Skippable = {}) {
+    this.#family = family;
     this.source = source;
     this.#merge = source instanceof MergeSource ? source : null;
     this.#row = row;
@@ -125,6 +139,9 @@ export class StoreScanner {
   /** Sets what to read. May be called again. Cells with a write number above (readHigh, readLow) are not seen. */
   begin(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
     this.#matcher.begin(spec, nowMs);
+    this.#spec = spec;
+    this.#nowMs = nowMs;
+    this.#skipper = undefined;
     this.#filter = spec.filter;
     this.#costly = spec.filter?.takeWork === undefined ? null : spec.filter;
     this.#tally = spec.tally ?? null;
@@ -171,6 +188,7 @@ export class StoreScanner {
     batch.append(cell);
     const matched = this.#checker === null ? null : this.#checker.#matchRow(batch);
     if (matched !== null) checkFastRead(batch, 0, matched);
+    this.#deadRows = this.#skippedAt = 0;
     this.#inRow = true;
     this.#move = OFF_ROW;
     return true;
@@ -214,6 +232,7 @@ export class StoreScanner {
       return false;
     }
     this.#runAttempts = 0;
+    if (batch.openCells > openCells) this.#deadRows = this.#skippedAt = 0;
     batch.examined += batch.openCells - openCells;
     return true;
   }
@@ -232,6 +251,7 @@ export class StoreScanner {
   /** Begins to read the row whose first cell the source stands on. */
   startRow(): void {
     this.#matcher.startRow();
+    this.#deadRows++;
     this.#inRow = true;
     // An explanation counts the moves of the sources.
     const hasRuns = this.#order !== 'point' && this.#tally === null && !this.#isMidRow;
@@ -248,6 +268,8 @@ export class StoreScanner {
 
   /** Gives the row up without reading on. */
   skipRow(): void {
+    this.#matcher.startRow();
+    this.#deadRows++;
     this.#inRow = true;
     this.#inRuns = false;
     if (this.#tally !== null) {
@@ -286,6 +308,66 @@ export class StoreScanner {
     return state;
   }
 
+  /**
+   * After `advance`: moves on past rows that are known to be dead, if the last row was. Returns the
+   * new `state`, or else WAIT or SURVEYING, after which the same call goes on.
+   */
+  skipDeadRows(rows: ScannedRows, work: Work): SourceState | typeof SURVEYING {
+    if (this.#matcher.metLivePut) this.#deadRows = this.#skippedAt = 0;
+    if (this.#deadRows === this.#skippedAt || this.state === END || this.#isMidRow)
+      return this.state;
+    const { source } = this;
+    const skip =
+      this.#skipTo ?? this.#getSkipper()?.skipRows(source.cell, this.#deadRows, rows, work) ?? null;
+    if (skip === WAIT || skip === SURVEYING) return skip;
+    if (skip !== null) {
+      const state = rows.reversed
+        ? source.seekBeforeRow(skip.row, skip.rowAt, skip.rowLength)
+        : source.reseek(skip);
+      this.#skipTo = state === WAIT ? skip : null;
+      if (state === WAIT) return WAIT;
+      this.state = state;
+    }
+    this.#skippedAt = this.#deadRows;
+    return this.state;
+  }
+
+  /** Sets a move past dead columns if there are some. Returns END if the cell is to be judged. */
+  #skipDeadColumns(cell: CellView, work: Work): SourceState {
+    const skip = this.#getSkipper()?.skipColumns(cell, this.#matcher.deadCells, work) ?? null;
+    if (skip === null) return END;
+    if (skip === WAIT) return WAIT;
+    if (skip === SURVEYING) return READY;
+    if (this.#isHere(skip)) this.#seekHint(skip, cell);
+    else this.#leaveRow();
+    return READY;
+  }
+
+  #getSkipper(): Skipper | null {
+    if (this.#skipper !== undefined) return this.#skipper;
+    const { dead, ownWrites, cacheBlocks } = this.#family;
+    const spec = this.#spec!;
+    if (dead === undefined || !ignoresDeadCells(spec)) return (this.#skipper = null);
+    const [high, low, nowMs] = [this.#readHigh, this.#readLow, this.#nowMs];
+    return (this.#skipper = new Skipper({ dead, ownWrites, cacheBlocks, spec, high, low, nowMs }));
+  }
+
+  /** What the last WAIT was for, if not the source: a survey of dead cells. */
+  get survey(): Skipper | null {
+    return this.#skipper?.isSurveying === true ? this.#skipper : null;
+  }
+
+  /** Fetches what the last WAIT wanted. */
+  load(): Promise<void> {
+    return (this.survey ?? this.source).load();
+  }
+
+  /** Closes the source. Idempotent. */
+  close(): void {
+    this.survey?.stopSurveys();
+    this.source.close();
+  }
+
   /** The row's read so far met some delete marker. */
   get metMarker(): boolean {
     return this.#matcher.metMarker;
@@ -318,6 +400,11 @@ export class StoreScanner {
         continue;
       }
       if (batch.cutsEarly && batch.cut()) return ROW_PAUSE;
+      if (this.#matcher.deadCells >= DEAD_STREAK_MIN) {
+        const state = this.#skipDeadColumns(cell, batch);
+        if (state === WAIT) return ROW_WAIT;
+        if (state === READY) continue;
+      }
       if (tally !== null) tally.stand(cell);
       const match = this.#matcher.match(cell);
       if (this.#costly !== null) batch.examined += this.#costly.takeWork!();
@@ -401,6 +488,9 @@ export class StoreScanner {
       case MATCH_NEXT_ROW:
         this.#leaveRow();
         return;
+      case MATCH_PAST_MARKERS:
+        this.#moveToColumn(cell, null);
+        return;
       case MATCH_HINT:
         this.#followHint(cell);
         return;
@@ -432,7 +522,11 @@ export class StoreScanner {
       this.#move = NEXT;
       return;
     }
-    const wanted = this.#matcher.nextColumn;
+    this.#moveToColumn(cell, this.#matcher.nextColumn);
+  }
+
+  /** Sets a move to the wanted column or, for null, to the one after the cell's. */
+  #moveToColumn(cell: CellView, wanted: Uint8Array | null): void {
     if (wanted === null && this.#inRuns) {
       this.#move = OFF_COLUMN;
       return;

@@ -1,0 +1,62 @@
+/**
+ * The dead ranges of one `Store`. A store is immutable but for the commits to its memstore, so a
+ * flush, compaction, load, split or schema change begins without ranges.
+ */
+import { joinHalves } from '../../cell/index.ts';
+import type { CellSource, CellView, SeekKey } from '../../cell/index.ts';
+import type { FileWindow } from '../file_window.ts';
+import type { Memstore } from '../memstore/index.ts';
+import { DeadRanges } from './dead_ranges.ts';
+import { floorRow, seekKeyOf, startOfRow } from './position.ts';
+
+/** Read points in the history that have ranges at a time. */
+const PAST_MAX = 4;
+
+/** The part of a `Store` that surveys use. */
+export interface SurveyedStore {
+  readonly memstores: readonly Memstore[];
+  needsHistory(high: number, low: number): boolean;
+  sources(options: {
+    readonly high: number;
+    readonly low: number;
+    readonly points: boolean;
+    readonly cacheBlocks: boolean;
+    readonly window: FileWindow;
+  }): CellSource[];
+}
+
+export class DeadCells {
+  readonly store: SurveyedStore;
+  /** For the readers that need no history file. Every commit to the store cuts them. */
+  readonly present: DeadRanges = new DeadRanges();
+  /** Set when the store is replaced. Its files may then be gone, so no survey begins. */
+  isRetired = false;
+  /** Each read point in the history sees other cells, and no later commit. */
+  #past: { readonly high: number; readonly low: number; readonly ranges: DeadRanges }[] = [];
+
+  constructor(store: SurveyedStore) {
+    this.store = store;
+  }
+
+  /** Returns the ranges that a reader at this TSO, in halves, uses and adds to. */
+  rangesAt(high: number, low: number): DeadRanges {
+    if (!this.store.needsHistory(high, low)) return this.present;
+    const known = this.#past.find((past) => past.high === high && past.low === low);
+    if (known !== undefined) return known.ranges;
+    const ranges = new DeadRanges();
+    this.#past = [{ high, low, ranges }, ...this.#past].slice(0, PAST_MAX);
+    return ranges;
+  }
+
+  /**
+   * Returns a later row such that the memstores have no write above this TSO from the cell's row up
+   * to it, or null if none is known.
+   */
+  skipUnwritten(cell: CellView, high: number, low: number): SeekKey | null {
+    if (this.present.isEmpty) return null;
+    const at = startOfRow(cell.block, cell.rowAt, cell.rowLength);
+    const reader = { tso: joinHalves(high, low), nowMs: Infinity };
+    const row = floorRow(this.present.reach(at, false, reader));
+    return row === at ? null : seekKeyOf(row);
+  }
+}
