@@ -133,6 +133,27 @@ export interface RunSink {
   add(run: RowRun): boolean;
 }
 
+/** The least and the greatest timestamp of a source, in halves. */
+export interface TimestampBounds {
+  readonly minTimestampHigh: number;
+  readonly minTimestampLow: number;
+  readonly maxTimestampHigh: number;
+  readonly maxTimestampLow: number;
+}
+
+/** A read that only counts rows. */
+export interface RowCount {
+  /** The rows that may still be counted. A source subtracts those that it counts. */
+  rowsLeft: number;
+  /** The read point, in halves. */
+  readonly readHigh: number;
+  readonly readLow: number;
+  /** The columns that are read; null for all. */
+  readonly qualifiers: readonly Uint8Array[] | null;
+  /** Returns whether every timestamp within the bounds is in the time range, and has not expired. */
+  showsTimes(bounds: TimestampBounds): boolean;
+}
+
 export interface CellSource {
   /** The current cell; the same object for the life of the source, or of the current source of a merge: read it after each move. */
   readonly cell: CellView;
@@ -159,6 +180,12 @@ export interface CellSource {
   openRow?(sink: RunSink): boolean;
   /** Moves to the next row, without WAIT. Only after `openRow` has returned true. */
   passRow?(): SourceState;
+  /**
+   * Counts and passes rows before `end`, the start of a row, for as long as it is certain that the
+   * read shows a put of each. It may stop early, or count none, and never returns WAIT. Only on the
+   * first cell of a row, and only if no other source of the store has these rows.
+   */
+  countRows?(count: RowCount, end: SeekKey | null): SourceState;
   /** True only if it is known to have no marker that reaches below its own timestamp: versions may be passed unseen. */
   hidesNothingOlder?(): boolean;
   /**

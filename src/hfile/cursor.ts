@@ -160,6 +160,32 @@ export class HFileCursor implements CellSource {
     return this.#upcoming === null ? END : this.#enterFirst(this.#upcoming);
   }
 
+  /**
+   * From the first cell of a row, passes at most `rowsMax` rows before `end` that are plain
+   * (`RowBlock#isPlain`), and returns their number. It decodes none of their cells. It stays on the
+   * last row of a block unless the next one is in memory and begins with another row.
+   */
+  passPlainRows(rowsMax: number, end: SeekKey | null): number {
+    let block = this.#block!;
+    let { entry } = this.#at;
+    let rows = 0;
+    for (;;) {
+      const last = block.entryCount - 1;
+      const endsHere = end !== null && block.compareRow(last, end) >= 0;
+      for (; entry < last && rows < rowsMax && block.isPlain(entry); entry++, rows++) {
+        if (endsHere && block.compareRow(entry, end) >= 0) break;
+      }
+      if (endsHere || rows === rowsMax || !block.isPlain(entry)) break;
+      const after = (this.#upcoming = this.#nextBlock());
+      if (after === null || after.continues(block)) break;
+      this.#enter((block = after));
+      entry = 0;
+      rows++;
+    }
+    if (rows > 0) this.#start(block, entry);
+    return rows;
+  }
+
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
     if (this.#reader.root.entries.count === 0) return END;
     const key = rowStart(row, rowAt, rowLength);

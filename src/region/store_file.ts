@@ -2,11 +2,12 @@
  * A store file as readers use it: opened when the first of them needs it (opening a store reads the manifest, not the
  * data), ruled out without opening by key range, time range or Bloom filter, kept on the disk while a reader holds it.
  */
-import { CellFields, END, READY, WAIT, compareRanges } from '../cell/index.ts';
+import { CellFields, END, READY, WAIT, compareRanges, equalBytes, isLess } from '../cell/index.ts';
 import type {
   CellSource,
   CellView,
   NewestTimestamp,
+  RowCount,
   RunSink,
   SeekKey,
   SourceState,
@@ -280,6 +281,8 @@ class LazySource implements CellSource {
   /** Told what is used of the file, for explanations. */
   readonly tally: SourceTally | null;
   #isClosed = false;
+  /** A cursor serves one count. */
+  #showsAllPuts: boolean | null = null;
 
   constructor(file: StoreFile, options: CursorOptions, tally: SourceTally | null) {
     this.file = file;
@@ -329,6 +332,12 @@ class LazySource implements CellSource {
     return this.cursor!.passRow();
   }
 
+  countRows(count: RowCount, end: SeekKey | null): SourceState {
+    this.#showsAllPuts ??= showsAllPuts(count, this.file);
+    if (this.#showsAllPuts) count.rowsLeft -= this.cursor!.passPlainRows(count.rowsLeft, end);
+    return READY;
+  }
+
   hidesNothingOlder(): boolean {
     const { minTimestampHigh, minTimestampLow } = this.file.info;
     return minTimestampHigh > 0 || minTimestampLow > 0;
@@ -371,6 +380,16 @@ class LazySource implements CellSource {
     this.cursor?.close();
     this.file.released();
   }
+}
+
+/** Returns whether the count's read point, times and columns admit every put of an open file. */
+function showsAllPuts(count: RowCount, { info, reader }: StoreFile): boolean {
+  const { maxWriteHigh = Infinity, maxWriteLow = 0 } = info;
+  if (isLess(count.readHigh, count.readLow, maxWriteHigh, maxWriteLow)) return false;
+  if (!count.showsTimes(info)) return false;
+  const wanted = count.qualifiers;
+  const own = reader?.properties.qualifiers;
+  return wanted === null || own?.every((one) => wanted.some((q) => equalBytes(q, one))) === true;
 }
 
 /** Answers seeks to rows; asks key range and Bloom filter before the index. */

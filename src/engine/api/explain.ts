@@ -25,7 +25,7 @@ import { CellBatch, StoreTally } from '../../region/index.ts';
 import type { ReadMoment } from '../../region/index.ts';
 import type { ReadableRegion, ReadableTable } from '../state/past_tables.ts';
 import { prepareFilter, prepareScan } from '../read/read_filter.ts';
-import { COUNT_STEP } from '../read/reads.ts';
+import { COUNT_STEP } from '../read/count.ts';
 import type { ScanTally } from '../read/reads.ts';
 import type { RegionServer } from '../region_server.ts';
 import { openPointReader, pointStoreOf } from '../read/point_readers.ts';

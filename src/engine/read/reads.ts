@@ -22,14 +22,21 @@ import type { Timers } from '../../io/index.ts';
 import { NotInMemoryException, SnapshotInFuture, SnapshotNotVisible } from '../../model/index.ts';
 import type { AsOf, ReadSpec, Result, ScanSpec, TimeRangeSpec } from '../../model/index.ts';
 import { ttlOfTags } from '../../mutation/index.ts';
-import { CellBatch, NewestReader, PAUSED, RegionScanner, openStores } from '../../region/index.ts';
+import {
+  CellBatch,
+  NewestReader,
+  PAUSED,
+  RegionScanner,
+  RowCounter,
+  openStores,
+} from '../../region/index.ts';
 import type {
-  BatchLimits,
   PointState,
   ReadMoment,
   ReadableStore,
   Region,
   RegionVersion,
+  ScanStore,
   Store,
   StoreTally,
 } from '../../region/index.ts';
@@ -39,22 +46,17 @@ import type { PastTables, ReadableRegion, ReadableTable } from '../state/past_ta
 import type { PastHold, Pins } from '../state/pins.ts';
 import { newFilter, prepareFilter } from './read_filter.ts';
 import type { ReadPoint } from '../state/read_point.ts';
+import { countResults, countRows } from './count.ts';
+import type { RegionCount } from './count.ts';
 import { OpenScans } from './open_scans.ts';
 import { ResumableScan } from './resumable_scan.ts';
 import { KeptReaders } from './reader_pool.ts';
 import { RowReaders } from './row_readers.ts';
 import type { RowReader } from './row_readers.ts';
-import { RegionWalk, cutToRegion } from './region_walk.ts';
+import { cutToRegion } from './region_walk.ts';
 import { drive } from './steps.ts';
 import type { Steps } from './steps.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
-
-/** What one step of a read that hands out nothing may take. */
-export const COUNT_STEP: BatchLimits = {
-  resultsMax: 1000,
-  bytesMax: 1024 * 1024,
-  examinedMax: 20_000,
-};
 
 /** The time that judges TTL: the oracle's milliseconds, after it has followed the clock. */
 export class ReadClock {
@@ -396,18 +398,28 @@ export class Reads {
   ): RegionScanner | null {
     const cut = cutToRegion(spec, region);
     if (cut === null) return null;
-    region.readRequests++;
-    const seen = this.#past.seenAt(table, region, joinHalves(moment.high, moment.low));
-    checkFamilies(seen.table, cut);
-    const filter = this.filterOf(cut);
-    const stores = openStores(readableStores(seen.region, spec, moment, tally), cut, moment);
+    const stores = this.#openStores(table, region, cut, moment, tally);
     const { high: readHigh, low: readLow, nowMs } = moment;
     try {
+      const filter = this.filterOf(cut);
       return new RegionScanner({ stores, spec: cut, readHigh, readLow, nowMs, filter });
     } catch (error) {
       for (const { source } of stores) source.close();
       throw error;
     }
+  }
+
+  #openStores(
+    table: ReadableTable,
+    region: ReadableRegion,
+    spec: ScanSpec,
+    moment: ReadMoment,
+    tally: ScanTally | null,
+  ): ScanStore[] {
+    region.readRequests++;
+    const seen = this.#past.seenAt(table, region, joinHalves(moment.high, moment.low));
+    checkFamilies(seen.table, spec);
+    return openStores(readableStores(seen.region, spec, moment, tally), spec, moment);
   }
 
   /** As `openRegion`, for a scanner that its caller may leave idle. `hold` pins `moment`. */
@@ -456,57 +468,30 @@ export class Reads {
     const moment = await this.moment(spec, asOf);
     const table = this.table(tableName, spec);
     const hold = this.hold(moment);
+    const open = (region: ReadableRegion, rows: ScanSpec): RegionCount | null => {
+      this.goOn(table, hold);
+      return this.#openCount(table, region, rows, moment);
+    };
     try {
-      return await this.#countRegions(table, spec, { moment, hold, check });
+      return await countRows(table, spec, { open, sleep: this.#sleep, check });
     } finally {
       hold.release();
     }
   }
 
-  async #countRegions(
+  #openCount(
     table: ReadableTable,
+    region: ReadableRegion,
     spec: ScanSpec,
-    count: { readonly moment: ReadMoment; readonly hold: PastHold; readonly check: () => void },
-  ): Promise<number> {
-    const { moment, hold, check } = count;
-    const steps = { sleep: this.#sleep, check };
-    const batch = new CellBatch();
-    let rows = 0;
-    const walk = new RegionWalk(table, spec);
-    for (let step = walk.next(); step !== null; step = walk.next()) {
-      const { region, from, to } = step;
-      this.goOn(table, hold);
-      const left = { ...spec, from, to, limit: spec.limit - rows };
-      const scanner = this.openRegion(table, region, left, moment);
-      if (scanner === null) continue;
-      try {
-        const found = await countRegion(scanner, batch, steps);
-        rows += found;
-        // A filter that was done before it let anything through ends the whole scan, as in EmbeddedScanner.
-        if (found === 0 && scanner.isFilterDone()) break;
-      } finally {
-        scanner.close();
-      }
+    moment: ReadMoment,
+  ): RegionCount | null {
+    if (spec.filter !== null) {
+      const scanner = this.openRegion(table, region, spec, moment);
+      return scanner && countResults(scanner);
     }
-    return rows;
-  }
-}
-
-async function countRegion(
-  scanner: RegionScanner,
-  batch: CellBatch,
-  { sleep, check }: { readonly sleep: (ms: number) => Promise<void>; readonly check: () => void },
-): Promise<number> {
-  let rows = 0;
-  for (let step = 1; ; step++) {
-    check();
-    const state = scanner.next(batch, COUNT_STEP);
-    for (let i = 0; i < batch.size; i++) if (!batch.result(i).partial) rows++;
-    batch.clear();
-    if (state === WAIT) await scanner.load();
-    else if (state === 0) return rows;
-    // A long count lets others have their turn.
-    else if (step % 8 === 0) await sleep(0);
+    // Without a filter, the direction makes no difference to the number.
+    const cut = cutToRegion({ ...spec, reversed: false }, region);
+    return cut && new RowCounter(this.#openStores(table, region, cut, moment, null), cut, moment);
   }
 }
 

@@ -12,7 +12,7 @@ import type { CallerMutation, RegionBounds } from '../../mutation/index.ts';
 import { CellBatch } from '../../region/index.ts';
 import type { Memstore, Region, RegionScanner } from '../../region/index.ts';
 import { prepareScan } from '../read/read_filter.ts';
-import { COUNT_STEP } from '../read/reads.ts';
+import { COUNT_STEP } from '../read/count.ts';
 import { RegionWalk, cutToRegion } from '../read/region_walk.ts';
 import type { ReadableRegion } from '../state/past_tables.ts';
 import { RowSet } from '../state/row_set.ts';

@@ -3,6 +3,7 @@ export { CellBatch, PackedCell } from './cell_batch.ts';
 export type { BatchLimits, CellLayout } from './cell_batch.ts';
 export { RegionScanner, checkBatch } from './region_scanner.ts';
 export type { RegionScanOptions, ScanStore } from './region_scanner.ts';
+export { RowCounter } from './row_counter.ts';
 export { openStores, selectFamily } from './selection.ts';
 export type { ReadMoment, ReadableStore } from './selection.ts';
 export { CellTally } from './explain_cells.ts';

@@ -18,6 +18,10 @@ export function compareInRow(a: CellView, b: CellView): number {
   return compareQualifiers(a, b) || compareVersions(a, b);
 }
 
+export function compareRows(a: CellView, b: CellView): number {
+  return compareRanges(a.block, a.rowAt, a.rowLength, b.block, b.rowAt, b.rowLength);
+}
+
 export function compareQualifiers(a: CellView, b: CellView): number {
   const { block, qualifierAt, qualifierLength } = a;
   const common = Math.min(qualifierLength, b.qualifierLength);
@@ -138,6 +142,13 @@ export class SeekTarget implements SeekKey {
     this.qualifierAt = 0;
     this.qualifierLength = 0;
     this.#newest();
+  }
+
+  /** Returns the start of the cell's row, as this key, or `end` if that is not after it. */
+  toLesserRow(cell: CellView, end: SeekKey | null): SeekKey {
+    if (end !== null && compareCellToKey(cell, end) >= 0) return end;
+    this.toRow(cell.block, cell.rowAt, cell.rowLength);
+    return this;
   }
 
   /** The newest cell of a column of the row set before. */

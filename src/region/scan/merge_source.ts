@@ -26,13 +26,21 @@ import type {
   CellSource,
   CellView,
   NewestTimestamp,
+  RowCount,
   RunSink,
   SeekKey,
   SourceState,
 } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import type { CellTally } from './explain_cells.ts';
-import { KeptBytes, SeekTarget, compareCellToKey, compareInRow, sameRowAs } from './keys.ts';
+import {
+  KeptBytes,
+  SeekTarget,
+  compareCellToKey,
+  compareInRow,
+  compareRows,
+  sameRowAs,
+} from './keys.ts';
 import { NO_PREFIX, RowPrefixes } from './row_prefixes.ts';
 
 /** A front that moves mostly stays among so many; of more sources (the runs of a large transaction) the rest is searched. */
@@ -94,6 +102,8 @@ export class MergeSource implements CellSource {
   #waiting: CellSource | null = null;
   /** The first so many of `#order` stand in the row of the last `openRow`. */
   #rowSlots = 0;
+  /** Made by the first `countRows`. */
+  #secondRow: SeekTarget | null = null;
   /** Reversed: the row being read, and whether slots stand relative to it. */
   readonly #row: KeptBytes = new KeptBytes();
   #inRow = false;
@@ -233,6 +243,20 @@ export class MergeSource implements CellSource {
     }
     // A postponed seek is to a column of the row that was read, so none is left here.
     this.#hasPutOff = false;
+    return this.#answer();
+  }
+
+  countRows(count: RowCount, end: SeekKey | null): SourceState {
+    const front = this.#order[0]!;
+    const second = this.#live > 1 ? this.#order[1]! : null;
+    if (second !== null && (second.isLazy || this.#sameRow(front, second))) return READY;
+    const own =
+      second === null ? end : (this.#secondRow ??= new SeekTarget()).toLesserRow(second.cell, end);
+    if (front.source.countRows?.(count, own) === END) this.#drop(0);
+    else {
+      front.cell = front.source.cell;
+      if (second !== null) this.#settle(front, 0);
+    }
     return this.#answer();
   }
 
@@ -492,8 +516,4 @@ class BoundCell extends CellFields {
     key.toRow(block, 0, rowLength);
     key.toColumnAt(block, rowLength, qualifierLength);
   }
-}
-
-function compareRows(a: CellView, b: CellView): number {
-  return compareRanges(a.block, a.rowAt, a.rowLength, b.block, b.rowAt, b.rowLength);
 }

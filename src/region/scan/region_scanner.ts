@@ -13,7 +13,7 @@ import { SURVEYING } from '../dead/skipper.ts';
 import type { Skippable, Work } from '../dead/skipper.ts';
 import type { BatchLimits, CellBatch } from './cell_batch.ts';
 import type { CellTally } from './explain_cells.ts';
-import { KeptBytes, SeekTarget, sameRowAs } from './keys.ts';
+import { KeptBytes, SeekTarget, compareRows, sameRowAs } from './keys.ts';
 import { LazyStores } from './lazy_stores.ts';
 import { isOnDemand, keepsRow } from './row_filter.ts';
 import { ROW_DONE, ROW_END_OF_SCAN, ROW_PAUSE, ROW_WAIT, StoreScanner } from './store_scanner.ts';
@@ -374,10 +374,6 @@ export class RegionScanner {
     this.#rowsLeft--;
     if (this.#rowsLeft === 0) this.#stage = ENDED;
   }
-}
-
-function compareRows(a: CellView, b: CellView): number {
-  return compareRanges(a.block, a.rowAt, a.rowLength, b.block, b.rowAt, b.rowLength);
 }
 
 /** Refuses filters that decide on whole rows where parts of rows are asked for. Throws IncompatibleFilterException. */

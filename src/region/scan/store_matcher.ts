@@ -86,6 +86,8 @@ export interface StoreScanSpec extends MatchSpec {
   /** Cells at most of one row after `storeOffset` skipped ones. */
   readonly storeLimit: number;
   readonly storeOffset: number;
+  /** The reader asks `StoreScanner#hasShownCell` instead. It needs a `storeLimit`. */
+  readonly copiesNothing?: boolean;
 }
 
 const UNLIMITED = 0x7fffffff;

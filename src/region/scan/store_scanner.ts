@@ -8,7 +8,7 @@
  * cell that named it may be gone by then. HBase: StoreScanner.
  */
 import { END, LATEST_HIGH, READY, WAIT, compareRanges } from '../../cell/index.ts';
-import type { CellSource, CellView, SeekKey, SourceState } from '../../cell/index.ts';
+import type { CellSource, CellView, RowCount, SeekKey, SourceState } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { CHECKED } from '../../io/index.ts';
 import { DEAD_STREAK_MIN, SURVEYING, Skipper, ignoresDeadCells } from '../dead/skipper.ts';
@@ -92,6 +92,7 @@ export class StoreScanner {
   #tally: CellTally | null = null;
   #storeLimitEnd = 0;
   #storeOffset = 0;
+  #copies = true;
   #readHigh = 0;
   #readLow = 0;
   /** The row being read: bytes shared with the region's scanner. */
@@ -146,6 +147,7 @@ export class StoreScanner {
     this.#costly = spec.filter?.takeWork === undefined ? null : spec.filter;
     this.#tally = spec.tally ?? null;
     this.#storeOffset = spec.storeOffset;
+    this.#copies = spec.copiesNothing !== true;
     // HBase checks the limit after it has added a cell, so 0 acts as 1.
     this.#storeLimitEnd = Math.max(1, spec.storeLimit) + spec.storeOffset;
     this.#readHigh = readHigh;
@@ -213,6 +215,18 @@ export class StoreScanner {
     if (!this.#copyRuns(batch) || batch.openCells === 0) return false;
     this.state = this.source.passRow!();
     return true;
+  }
+
+  /** Between rows: as `CellSource#countRows`. */
+  countRows(count: RowCount, end: SeekKey | null): void {
+    const { rowsLeft } = count;
+    this.state = this.source.countRows?.(count, end) ?? READY;
+    if (count.rowsLeft < rowsLeft) this.#deadRows = this.#skippedAt = 0;
+  }
+
+  /** Whether `readRow` has found a cell of the row to return. */
+  get hasShownCell(): boolean {
+    return this.#countInRow > this.#storeOffset;
   }
 
   /** Appends the row without moving the source. Returns false, with the batch as it was, if it needs the matcher. */
@@ -416,7 +430,7 @@ export class StoreScanner {
         const isWanted =
           this.#countInRow > this.#storeOffset && this.#countInRow <= this.#storeLimitEnd;
         if (tally !== null) this.#countKept(tally, isWanted);
-        if (isWanted && this.#keep(cell, batch)) return ROW_PAUSE;
+        if (isWanted && this.#copies && this.#keep(cell, batch)) return ROW_PAUSE;
       } else if (match === MATCH_DONE) return ROW_END_OF_SCAN;
       else this.#setMove(match, cell);
     }
