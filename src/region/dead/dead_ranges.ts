@@ -3,8 +3,7 @@
  * (survey.ts), a write cuts its column out, and reads seek past what remains (skipper.ts).
  * Forgetting a range is always correct.
  */
-import { KeptBytes } from '../scan/keys.ts';
-import { afterColumn, afterRow, columnIn, startOfRow } from './position.ts';
+import { afterColumn, afterRow } from './position.ts';
 import type { Position } from './position.ts';
 
 /** The memory of one set of ranges: about 3,000 of them with short keys. */
@@ -49,8 +48,6 @@ export class DeadRanges {
   #bytes = 0;
   #uses = 0;
   readonly #watched: WatchedSpan[] = [];
-  /** The last written row, if it lies outside all ranges and spans; else its length is 0. */
-  readonly #rowOutside: KeptBytes = new KeptBytes();
 
   get isEmpty(): boolean {
     return this.#entries.length === 0;
@@ -84,7 +81,6 @@ export class DeadRanges {
 
   /** Adds a range that `reader` has proved. It replaces what it overlaps. */
   add(range: DeadRange, reader: Viewpoint): void {
-    this.#rowOutside.length = 0;
     this.#remove(range);
     const index = this.#indexAhead(range.from, false);
     this.#replace(index, index, [{ ...range, lastUse: ++this.#uses }]);
@@ -94,27 +90,18 @@ export class DeadRanges {
 
   /** Lets writes shorten the span until the returned function is called, once. */
   watch(span: WatchedSpan): () => void {
-    this.#rowOutside.length = 0;
     this.#watched.push(span);
     return () => void this.#watched.splice(this.#watched.indexOf(span), 1);
   }
 
-  /** Takes a column out of all ranges. Call it in the step that writes a cell of the column. */
-  cut(
-    buf: Uint8Array,
-    rowAt: number,
-    rowLength: number,
-    qualifierAt: number,
-    qualifierLength: number,
-  ): void {
-    if (this.#rowOutside.equals(buf, rowAt, rowLength)) return;
-    const row = startOfRow(buf, rowAt, rowLength);
+  /** Returns false if no `cut` in the row that starts here would change anything. */
+  mayCoverRow(row: Position): boolean {
     const next = this.#entries[this.#indexAhead(row, false)];
-    if (this.#watched.length === 0 && (next === undefined || next.from >= afterRow(row))) {
-      this.#rowOutside.set(buf, rowAt, rowLength);
-      return;
-    }
-    const from = columnIn(row, buf, qualifierAt, qualifierLength);
+    return this.#watched.length > 0 || (next !== undefined && next.from < afterRow(row));
+  }
+
+  /** Takes a column out of all ranges. Call it in the step that writes a cell of the column. */
+  cut(from: Position): void {
     const to = afterColumn(from);
     for (const span of this.#watched) {
       if (from < span.from || from >= span.to) continue;

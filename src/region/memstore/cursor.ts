@@ -6,8 +6,16 @@
  * readers filter by write number. Cells before the cursor never come up again.
  */
 import { END, READY, TYPE_MINIMUM, compareRanges } from '../../cell/index.ts';
-import type { CellSource, RowRoom, RunSink, SeekKey, SourceState } from '../../cell/index.ts';
+import type {
+  CellSource,
+  RowCount,
+  RowRoom,
+  RunSink,
+  SeekKey,
+  SourceState,
+} from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
+import { compareCellToKey, isAmong } from '../scan/keys.ts';
 import type { Backlog } from './backlog.ts';
 import { IndexCursor } from './index_cursor.ts';
 import type { Probe } from './probe.ts';
@@ -182,6 +190,29 @@ export class MemstoreCursor implements CellSource {
 
   passRow(): SourceState {
     return this.#nextRow();
+  }
+
+  countRows(count: RowCount, end: SeekKey | null): SourceState {
+    if (!count.showsTimes(this.#parts.stats)) return READY;
+    const words = this.#words;
+    const { readHigh, readLow } = count;
+    const needsKey = end !== null || count.qualifiers !== null;
+    let row = this.#row;
+    for (; row !== NO_REF && count.rowsLeft > 0; row = this.#order.next()) {
+      if ((flagsOf(words, row) & ROW_MIXED) !== 0) break;
+      if (hasWriteAbove(words, row, readHigh, readLow)) break;
+      if (needsKey && !this.#isWanted(row, count, end)) break;
+      count.rowsLeft--;
+    }
+    return row === this.#row ? this.#stand(this.#ref) : this.#enter(row);
+  }
+
+  /** Returns whether the cell that names a row lies before `end`, in a column that is read. */
+  #isWanted(row: number, { qualifiers }: RowCount, end: SeekKey | null): boolean {
+    const { cell } = this;
+    cell.load(row);
+    if (end !== null && compareCellToKey(cell, end) >= 0) return false;
+    return qualifiers === null || isAmong(qualifiers, cell);
   }
 
   hidesNothingOlder(): boolean {

@@ -92,6 +92,19 @@ export function sameBytes(
   return true;
 }
 
+/** Returns whether the cell has one of these qualifiers. */
+export function isAmong(
+  qualifiers: readonly Uint8Array[],
+  { block, qualifierAt, qualifierLength }: CellView,
+): boolean {
+  for (let i = 0; i < qualifiers.length; i++) {
+    const wanted = qualifiers[i]!;
+    if (wanted.length !== qualifierLength) continue;
+    if (sameBytes(block, qualifierAt, wanted, 0, qualifierLength)) return true;
+  }
+  return false;
+}
+
 const KEPT_MIN = 64;
 
 /** Bytes kept beyond the move of a cursor, in a buffer that is reused. */

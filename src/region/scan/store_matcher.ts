@@ -36,7 +36,7 @@ import {
   HIDDEN_VERSIONS,
 } from './explain_cells.ts';
 import type { CellTally } from './explain_cells.ts';
-import { KeptBytes, sameBytes } from './keys.ts';
+import { KeptBytes, isAmong } from './keys.ts';
 import { NewVersionTracker } from './new_version_tracker.ts';
 import { compareToRange, isCellTtlExpired, oldestUnexpired } from './time_checks.ts';
 
@@ -422,16 +422,4 @@ export class StoreMatcher {
     this.#tally?.hide(HIDDEN_VERSIONS);
     return merged === MATCH_INCLUDE_NEXT_ROW ? MATCH_NEXT_ROW : MATCH_NEXT_COLUMN;
   }
-}
-
-function isAmong(
-  qualifiers: readonly Uint8Array[],
-  { block, qualifierAt, qualifierLength }: CellView,
-): boolean {
-  for (let i = 0; i < qualifiers.length; i++) {
-    const wanted = qualifiers[i]!;
-    if (wanted.length !== qualifierLength) continue;
-    if (sameBytes(block, qualifierAt, wanted, 0, qualifierLength)) return true;
-  }
-  return false;
 }
