@@ -6,6 +6,7 @@ import { open, type EmbeddedConnection, type OpenOptions } from '../../../src/en
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
 import { physicalMs } from './checker.ts';
 import { SimFailure } from './history.ts';
+import { runQueues } from './queues.ts';
 
 interface Scene {
   readonly env: SimEnv;
@@ -88,4 +89,5 @@ export async function runAimedSteps(
     const reopen = () => open(dir, { ...options, env, autoCompact: false });
     await env.drive(step({ env, random, reopen }));
   }
+  await runQueues(random.int(2 ** 30));
 }
