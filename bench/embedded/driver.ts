@@ -64,9 +64,7 @@ export class Driver {
       case 'memory':
         return { value: process.resourceUsage().maxRSS / 1024, seconds: 0 };
       case 'settle':
-        await sleep(turn.ms ?? 0);
-        await settle(() => (process.cpuUsage().user + process.cpuUsage().system) / 1e6);
-        return { value: 0, seconds: 0 };
+        return settleProcess(turn.ms ?? 0);
       default:
         throw new Error(`an embedded store cannot take a turn of kind ${turn.kind}`);
     }
@@ -177,7 +175,15 @@ export class Driver {
   }
 }
 
-async function rate(work: () => Promise<number>): Promise<Sample> {
+/** Waits for `ms`, and then until this process is idle. */
+export async function settleProcess(ms: number): Promise<Sample> {
+  await sleep(ms);
+  await settle(() => (process.cpuUsage().user + process.cpuUsage().system) / 1e6);
+  return { value: 0, seconds: 0 };
+}
+
+/** Returns the rate of the operations whose number `work` returns. */
+export async function rate(work: () => Promise<number>): Promise<Sample> {
   const start = performance.now();
   const count = await work();
   const seconds = (performance.now() - start) / 1000;
@@ -185,7 +191,7 @@ async function rate(work: () => Promise<number>): Promise<Sample> {
 }
 
 /** Runs the callers to their end before it throws, so that none runs on into the next turn. */
-async function together(callers: number, loop: () => Promise<void>): Promise<void> {
+export async function together(callers: number, loop: () => Promise<void>): Promise<void> {
   for (const outcome of await Promise.allSettled(Array.from({ length: callers }, loop))) {
     if (outcome.status === 'rejected') throw outcome.reason;
   }

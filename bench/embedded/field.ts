@@ -65,6 +65,7 @@ class StoreProcess implements Contestant {
 
   async take(turn: Turn): Promise<Sample> {
     const { dir } = this.#options;
+    if (turn.kind === 'session' && turn.session === 'first-put') await this.#restart();
     let bytes = 0;
     if (turn.kind === 'disk') bytes = diskBytesOf(dir);
     else if (turn.kind === 'written') bytes = writtenBytesOf(this.#child.pid!);

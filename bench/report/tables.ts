@@ -36,6 +36,12 @@ const COLUMNS: Readonly<Record<Exclude<Part, 'cliffs'>, readonly Column[]>> = {
     peer('SQLite', 'sqlite'),
     ratio('ratio', 'cellar'),
   ],
+  applications: [
+    figure('Cellar', 'cellar'),
+    peer('lmdb', 'lmdb'),
+    peer('SQLite', 'sqlite'),
+    ratio('ratio', 'cellar'),
+  ],
   outgrown: [
     figure('Cellar', 'cellar:64'),
     figure('with Snappy', 'cellar:snappy'),

@@ -1,6 +1,7 @@
 /** The command line of `npm run bench`. */
 import { tmpdir } from 'node:os';
 import { parseArgs } from 'node:util';
+import { APPLICATION_STORES } from '../applications/stores.ts';
 import { STORES_OF_PART } from '../embedded/stores/index.ts';
 import type { Scale } from './plan.ts';
 import { PARTS, planPart } from './workloads.ts';
@@ -10,7 +11,9 @@ import type { Part } from './workloads.ts';
 const SERVERS: readonly string[] = ['hbase', 'cellar', 'cellar:fsync'];
 
 const storesOf = (part: Part): readonly string[] =>
-  part === 'server' ? SERVERS : Object.keys(STORES_OF_PART[part]);
+  part === 'server'
+    ? SERVERS
+    : Object.keys(part === 'applications' ? APPLICATION_STORES : STORES_OF_PART[part]);
 
 export const USAGE = `npm run bench -- [options]
 

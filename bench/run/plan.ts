@@ -8,6 +8,8 @@ export interface Layout {
   readonly regions: number;
   /** Values are words, which compress, instead of random bytes. */
   readonly isText?: true;
+  /** The stores are those of `bench/applications`. */
+  readonly isApplication?: true;
 }
 
 /** Operations that callers repeat. The shares add up to 1. */
@@ -23,8 +25,23 @@ export interface Mix {
   readonly scanRows?: number;
 }
 
+/** What an application writes to all rows; `cache` reads them instead. */
+export type Filling = 'people' | 'cache' | 'values' | 'jobs' | 'accounts';
+export type Operation = 'get-person' | 'scan-people' | 'get' | 'job' | 'transfer' | 'count';
+/** A short use of a store, timed from its open on. Each `first-put` has a new process. */
+export type Session = 'unit-test' | 'visit' | 'first-put';
+
+export interface Timing {
+  readonly warmMs: number;
+  readonly turnMs: number;
+  readonly turns: number;
+}
+
 /** One store's uninterrupted piece of work. `from` and `to` are row numbers, `to` exclusive. */
 export type Turn =
+  | { readonly kind: 'fill'; readonly filling: Filling }
+  | { readonly kind: 'repeat'; readonly operation: Operation; readonly ms: number }
+  | { readonly kind: 'session'; readonly session: Session }
   | { readonly kind: 'load' | 'read-once'; readonly from: number; readonly to: number }
   | { readonly kind: 'mix'; readonly mix: Mix; readonly ms: number }
   /** Overwrites random rows beside timed gets. `get-wait` then gives their 99th percentile. */

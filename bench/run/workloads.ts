@@ -1,19 +1,23 @@
 /** Every workload of `npm run bench`, in the order in which it runs. */
-import type { Dataset, Layout, Mix, Scale, Turn, Unit, Workload } from './plan.ts';
+import { planApplications } from '../applications/workloads.ts';
+import type { Dataset, Layout, Mix, Scale, Timing, Turn, Unit, Workload } from './plan.ts';
 
-export const PARTS = ['embedded', 'outgrown', 'cliffs', 'backups', 'server', 'memory'] as const;
+export const PARTS = [
+  'embedded',
+  'applications',
+  'outgrown',
+  'cliffs',
+  'backups',
+  'server',
+  'memory',
+] as const;
 export type Part = (typeof PARTS)[number];
 
 /** Operations under way at a time. */
 export const CALLERS = 32;
 
-interface Timing {
-  readonly warmMs: number;
-  readonly turnMs: number;
-  readonly turns: number;
-}
-
 const EMBEDDED: Timing = { warmMs: 1000, turnMs: 400, turns: 4 };
+const APPLICATIONS: Timing = { warmMs: 800, turnMs: 300, turns: 4 };
 const SERVER: Timing = { warmMs: 1500, turnMs: 600, turns: 3 };
 const CLIFFS: Timing = { warmMs: 1200, turnMs: 250, turns: 4 };
 const OUTGROWN: Timing = { warmMs: 2000, turnMs: 1000, turns: 4 };
@@ -41,6 +45,7 @@ const COUNTER: Mix = { callers: 64, keys: 'one', increment: 1 };
 export function planPart(part: Part, scale: Scale): Dataset[] {
   const base = {
     embedded: EMBEDDED,
+    applications: APPLICATIONS,
     outgrown: OUTGROWN,
     cliffs: CLIFFS,
     backups: BACKUPS,
@@ -54,6 +59,7 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
     valueLength,
     regions: 1,
   });
+  if (part === 'applications') return planApplications(timing, scale);
   if (part === 'memory') return [large({ ...layout(50_000_000), regions: 100 }, timing)];
   if (part === 'cliffs') return [cliffs(layout(30_000, 10, 40), timing)];
   if (part === 'backups') return [backedUp({ ...layout(0), rows: 0 }, timing)];

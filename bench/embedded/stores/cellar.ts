@@ -27,12 +27,15 @@ export interface Usage {
 
 const TABLE = 'bench';
 
+/** Returns the library of a build, typed as the part that the caller uses. */
+export const importCellar = <T>(dist: string): Promise<T> =>
+  import(pathToFileURL(path.join(dist, 'bundle/library.js')).href) as Promise<T>;
+
 /** Returns an opener that passes these settings to `open`. */
 export const cellar =
   (settings: object, usage: Usage = {}): OpenStore =>
   async (options) => {
-    const url = pathToFileURL(path.join(options.dist, 'bundle/library.js')).href;
-    const library = (await import(url)) as Library;
+    const library = await importCellar<Library>(options.dist);
     const connection = await library.open(path.join(options.dir, 'cellar'), settings);
     if (options.create) {
       const { regions } = options.layout;

@@ -13,6 +13,10 @@ import { sqlite } from './sqlite.ts';
 const TUNED = 64 * MEBIBYTE;
 /** The same for a store that has outgrown it. */
 const SMALL = 32 * MEBIBYTE;
+export const TUNED_PRAGMAS: readonly string[] = [
+  'journal_mode = WAL',
+  `cache_size = -${(2 * TUNED) / 1024}`,
+];
 
 const limited = (bytes: number): object => ({ blockCacheBytes: bytes, memstoreBytes: bytes });
 const tunedLevel = (bytes: number): OpenStore =>
@@ -29,7 +33,7 @@ const backedUp =
 export const PEER_PACKAGES: readonly string[] = ['lmdb', 'classic-level', 'better-sqlite3'];
 
 export const STORES_OF_PART: Readonly<
-  Record<Exclude<Part, 'server'>, Readonly<Record<string, OpenStore>>>
+  Record<Exclude<Part, 'server' | 'applications'>, Readonly<Record<string, OpenStore>>>
 > = {
   embedded: {
     cellar: cellar({}),
@@ -38,7 +42,7 @@ export const STORES_OF_PART: Readonly<
     'classic-level': level({}),
     'classic-level:tuned': tunedLevel(TUNED),
     sqlite: sqlite([]),
-    'sqlite:tuned': sqlite(['journal_mode = WAL', `cache_size = -${(2 * TUNED) / 1024}`]),
+    'sqlite:tuned': sqlite(TUNED_PRAGMAS),
   },
   outgrown: {
     'cellar:64': cellar(limited(SMALL)),

@@ -3,27 +3,34 @@ import path from 'node:path';
 import { loadPeer } from '../../common/peers.ts';
 import type { OpenStore } from '../store.ts';
 
-interface Statement {
-  raw(): Statement;
+interface Statement<Row> {
+  raw(): this;
+  pluck(): this;
   run(...parameters: unknown[]): unknown;
-  get(...parameters: unknown[]): Uint8Array[] | undefined;
-  all(...parameters: unknown[]): Uint8Array[][];
+  get(...parameters: unknown[]): Row | undefined;
+  all(...parameters: unknown[]): Row[];
 }
 interface Database {
   pragma(text: string): unknown;
   exec(text: string): unknown;
-  prepare(text: string): Statement;
+  prepare<Row = Uint8Array[]>(text: string): Statement<Row>;
   transaction(task: () => void): () => void;
   close(): void;
+}
+
+/** Returns the database, with these pragmas and synced commits. */
+export function openSqlite(file: string, pragmas: readonly string[]): Database {
+  const Sqlite = loadPeer<new (file: string) => Database>('better-sqlite3');
+  const db = new Sqlite(file);
+  for (const pragma of [...pragmas, 'synchronous = FULL']) db.pragma(pragma);
+  return db;
 }
 
 /** Returns an opener that sets these pragmas. */
 export const sqlite =
   (pragmas: readonly string[]): OpenStore =>
   ({ dir, layout, create }) => {
-    const Sqlite = loadPeer<new (file: string) => Database>('better-sqlite3');
-    const db = new Sqlite(path.join(dir, 'sqlite.db'));
-    for (const pragma of [...pragmas, 'synchronous = FULL']) db.pragma(pragma);
+    const db = openSqlite(path.join(dir, 'sqlite.db'), pragmas);
     const columns = Array.from({ length: layout.columns }, (_, i) => `c${i}`);
     const names = columns.join(', ');
     if (create) {
