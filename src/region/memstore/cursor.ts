@@ -5,7 +5,7 @@
  * A seek finds every cell that was written before it. Cells written later may or may not come up:
  * readers filter by write number. Cells before the cursor never come up again.
  */
-import { END, READY, TYPE_MINIMUM, compareRanges } from '../../cell/index.ts';
+import { END, READY, TYPE_MINIMUM, compareRanges, isLess } from '../../cell/index.ts';
 import type {
   CellSource,
   RowCount,
@@ -193,16 +193,26 @@ export class MemstoreCursor implements CellSource {
   }
 
   countRows(count: RowCount, end: SeekKey | null): SourceState {
-    if (!count.showsTimes(this.#parts.stats)) return READY;
+    const { stats } = this.#parts;
+    if (!count.showsTimes(stats)) return READY;
     const words = this.#words;
     const { readHigh, readLow } = count;
     const needsKey = end !== null || count.qualifiers !== null;
+    const isWanted = (ref: number): boolean => !needsKey || this.#isWanted(ref, count, end);
+    // If every row is shown, a leaf of the index is counted without a look at its rows.
+    let countsLeaves =
+      stats.deleteCount + stats.tagCount === 0 &&
+      count.qualifiers === null &&
+      !isLess(readHigh, readLow, stats.maxWriteHigh, stats.maxWriteLow);
     let row = this.#row;
     for (; row !== NO_REF && count.rowsLeft > 0; row = this.#order.next()) {
       if ((flagsOf(words, row) & ROW_MIXED) !== 0) break;
       if (hasWriteAbove(words, row, readHigh, readLow)) break;
-      if (needsKey && !this.#isWanted(row, count, end)) break;
+      if (!isWanted(row)) break;
       count.rowsLeft--;
+      const skipped: number = countsLeaves ? this.#order.skipInLeaf(count.rowsLeft, isWanted) : -1;
+      countsLeaves = skipped >= 0;
+      if (countsLeaves) count.rowsLeft -= skipped;
     }
     return row === this.#row ? this.#stand(this.#ref) : this.#enter(row);
   }

@@ -71,6 +71,18 @@ export class IndexCursor {
     return (this.#ref = leaf.refs[at]!);
   }
 
+  /**
+   * Moves ahead within the leaf, by at most `most` entries, if `accepts` the entry that it would
+   * reach. Returns the number of steps, or -1 if that entry was refused.
+   */
+  skipInLeaf(most: number, accepts: (ref: number) => boolean): number {
+    this.refresh();
+    const steps = Math.min(most, this.#leaf.count - 1 - this.#at);
+    if (!accepts(this.#leaf.refs[this.#at + steps]!)) return -1;
+    this.#stand(this.#leaf, this.#at + steps);
+    return steps;
+  }
+
   /** Returns what `next` would, without moving. */
   peek(): number {
     this.refresh();

@@ -228,6 +228,8 @@ test('a count decodes few cells of plain rows, and builds no row', async () => {
   const counting = (rows, options?) => async () => expect(await table.count(options)).toBe(rows);
   await each(3000, (row) => table.put(row, { ...JOB, 'f:w': 'more' }));
   expect(await callsIn(counting(3000))).toBeLessThan(10);
+  await counting(1234, { limit: 1234 })();
+  await counting(1500, { start: id(600), stop: id(2100) })();
   await db.admin.flush('t');
   await table.delete(id(1000));
   await table.put(id(2000), { ...JOB, 'g:v': 'other' });
