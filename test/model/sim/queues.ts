@@ -81,11 +81,88 @@ class Queues {
     this.#random = seeded(seed);
   }
 
-  async run() {
-    const random = this.#random;
-    const families = ['f', 'g'].map((name) => ({ name, BLOCKSIZE: 1024, ...this.#pick(FAMILIES) }));
+  /** Most seeds run a short sequence that the random rounds hardly ever draw. */
+  run() {
+    if (this.#random.chance(0.25)) return this.#runRounds();
+    return this.#pick([
+      () => this.#writeDuringSurvey(),
+      () => this.#readBeforeExpiry(),
+      () => this.#readAroundLoad(),
+      () => this.#countLongRow(),
+    ])();
+  }
+
+  async #create(attributes: object[] = []) {
+    const families = ['f', 'g'].map((name, i) => ({ name, BLOCKSIZE: 1024, ...attributes[i] }));
     this.#families = families.map((family) => rulesOf(family, null));
     await this.#db.admin.createTable({ name: 't', families });
+  }
+
+  /** Leaves a file of jobs, and their markers in memory. */
+  async #finishAllJobs() {
+    const rows = Array.from({ length: JOBS }, (_, job) => keyOf(job));
+    await Promise.all(rows.map((row) => this.#table.put(row, { 'f:q': this.#value() }, { ts: 5 })));
+    await this.#db.admin.flush('t');
+    await Promise.all(rows.map((row) => this.#table.delete(row, { ts: 6 })));
+  }
+
+  /** Each read of the disk brings a put, nearer to the survey than the one before. */
+  async #writeDuringSurvey() {
+    await this.#create();
+    await this.#finishAllJobs();
+    await this.#db.admin.flush('t');
+    const { fs } = this.#env;
+    const reversed = this.#random.chance(0.5);
+    const puts: Promise<unknown>[] = [];
+    fs.quickReadChance = 0;
+    fs.failWhen = ({ kind }) => {
+      const fromFarEnd = (3 * puts.length) % JOBS;
+      const row = keyOf(reversed ? fromFarEnd : JOBS - fromFarEnd);
+      const put = () => this.#table.put(row, { 'f:q': this.#value() });
+      if (kind === 'read') puts.push(Promise.resolve().then(put));
+      return null;
+    };
+    await this.#table.scan({ reversed, cacheBlocks: false }).toArray();
+    fs.failWhen = null;
+    await Promise.all(puts);
+    await this.#scan(await this.#capture(), { reversed });
+  }
+
+  /** A job among finished ones expires, and a flush then moves it to the history. */
+  async #readBeforeExpiry() {
+    await this.#create();
+    await this.#finishAllJobs();
+    await this.#table.put(WIDE_ROW, { 'f:q': this.#value() }, { ttl: 100_000 });
+    const before = await this.#capture();
+    this.#env.clock.step(150_000);
+    for (const state of [await this.#capture(), before]) await this.#scan(state, {});
+    await this.#db.admin.flush('t');
+    for (const state of [await this.#capture(), before]) await this.#scan(state, {});
+  }
+
+  /** A range is known before a load, and is surveyed again by a reader that cannot see the load. */
+  async #readAroundLoad() {
+    await this.#create([{ KEEP_DELETED_CELLS: 'TRUE' }]);
+    await this.#finishAllJobs();
+    await this.#table.delete('0');
+    const before = await this.#capture();
+    await this.#scan(before, {});
+    await this.#scan(before, { timeRange: { min: 0, max: 6 } });
+    await this.#load(WIDE_ROW, 'q');
+    for (const state of [before, await this.#capture()]) await this.#scan(state, {});
+  }
+
+  async #countLongRow() {
+    await this.#create();
+    const columns = this.#someJobs().map((key) => [`f:${key}`, this.#value().padEnd(500)]);
+    await this.#table.put(WIDE_ROW, Object.fromEntries(columns));
+    await this.#db.admin.flush('t');
+    await this.#scan(await this.#capture(), {});
+  }
+
+  async #runRounds() {
+    const random = this.#random;
+    await this.#create([this.#pick(FAMILIES), this.#pick(FAMILIES)]);
     for (let round = 0; round < ROUNDS; round++) {
       if (round === 0 || random.chance(0.25)) await this.#fill();
       else if (random.chance(0.5)) await this.#drain();
@@ -162,6 +239,13 @@ class Queues {
     }
   }
 
+  async #load(row: string, qualifier: string) {
+    const value = this.#value();
+    const cell = { row, family: 'f', qualifier, ts: null, type: PUT, value, ttlMs: 0 };
+    await writeLoad(this.#env, `/load${this.#serial}`, [cell]);
+    await this.#db.admin.bulkLoad('t', `/load${this.#serial}`);
+  }
+
   async #maintain() {
     const { admin } = this.#db;
     const [row, qualifier] = this.#anyPlace();
@@ -169,11 +253,7 @@ class Queues {
     const flush = () => admin.flush('t');
     const expire = () => this.#env.clock.step(150_000);
     const compact = () => admin.compact('t', { major: true });
-    const load = async () => {
-      const cell = { row, family: 'f', qualifier, ts: null, type: PUT, value, ttlMs: 0 };
-      await writeLoad(this.#env, `/load${this.#serial}`, [cell]);
-      await admin.bulkLoad('t', `/load${this.#serial}`);
-    };
+    const load = () => this.#load(row, qualifier);
     const commitInTwoPhases = async () => {
       const txn = this.#db.transaction({ label: value.trim() });
       await txn.begin();
@@ -211,6 +291,15 @@ class Queues {
     return this.#states.at(-1)!;
   }
 
+  /** Checks a scan and its count. The filter passes everything. */
+  async #scan(state: State, options: object, filter: object = {}) {
+    const scan = { ...options, asOf: state.asOf };
+    const expected = expectedRows(state, scan);
+    this.#compare(scan, rowsOf(await this.#table.scan({ ...scan, ...filter }).toArray()), expected);
+    const count = await this.#table.count(scan);
+    if (count !== expected.length) this.#fail(scan, `counts ${count}, not ${expected.length}`);
+  }
+
   async #read(state: State) {
     const random = this.#random;
     const maybe = (chance: number, options: object) => (random.chance(chance) ? options : {});
@@ -225,11 +314,7 @@ class Queues {
       ...maybe(0.2, { timeRange: { min: 0, max } }),
     };
     const scan = { ...get, reversed, ...maybe(0.3, { start, stop }), ...maybe(0.3, { limit: 2 }) };
-    const filter = maybe(0.2, { filter: "PrefixFilter('1')" });
-    const expected = expectedRows(state, scan);
-    this.#compare(scan, rowsOf(await this.#table.scan({ ...scan, ...filter }).toArray()), expected);
-    const count = await this.#table.count(scan);
-    if (count !== expected.length) this.#fail(scan, `counts ${count}, not ${expected.length}`);
+    await this.#scan(state, scan, maybe(0.2, { filter: "PrefixFilter('1')" }));
     const wide = await this.#table.get(WIDE_ROW, get);
     const row = { ...get, start: WIDE_ROW, stop: `${WIDE_ROW}\0` };
     this.#compare(row, rowsOf(wide ? [wide] : []), expectedRows(state, row));
