@@ -2,12 +2,13 @@
  * Watches the commit queue of an open store: which commits it applied, in which order, with which cells. The checker needs
  * it for operations whose outcome nobody heard of; everything it tells is compared with the answers and with the log.
  */
+import { LATER_HEADER_SIZE, laterCellEnd, laterCellsAt } from '../../../src/cell/index.ts';
 import type { RegionServer } from '../../../src/engine/region_server.ts';
 import type { MutationBuffer } from '../../../src/region/index.ts';
 import type { LogRecord } from '../../../src/wal/index.ts';
 import { KIND_COMMIT, KIND_CONTROL, LogReader } from '../../../src/wal/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
-import { fromKeyValue, type ModelCell } from './cells.ts';
+import { fromKeyValue, textOf, type ModelCell } from './cells.ts';
 
 export interface Commit {
   readonly kind: 'commit';
@@ -91,7 +92,17 @@ export function observe(
 function cellsOf(mutation: MutationBuffer, tso: bigint): ModelCell[] {
   const cells: ModelCell[] = [];
   for (let i = 0; i < mutation.count; i++) {
-    cells.push(fromKeyValue(mutation.buf, mutation.at[i]!, mutation.length[i]!, tso));
+    const { buf } = mutation;
+    const at = mutation.at[i]!;
+    const end = at + mutation.length[i]!;
+    let laterAt = mutation.cells[i] === 1 ? end : laterCellsAt(buf, at);
+    const first = fromKeyValue(buf, at, laterAt - at, tso);
+    cells.push(first);
+    for (; laterAt < end; laterAt = laterCellEnd(buf, laterAt)) {
+      const text = textOf(buf.subarray(laterAt + LATER_HEADER_SIZE, laterCellEnd(buf, laterAt)));
+      const valueAt = buf[laterAt]!;
+      cells.push({ ...first, qualifier: text.slice(0, valueAt), value: text.slice(valueAt) });
+    }
   }
   return cells;
 }
