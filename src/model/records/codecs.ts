@@ -1,10 +1,11 @@
 /** Codecs, which convert the values of a typed table to the bytes of cells and back. */
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
-import msgpack from 'msgpack-lite';
+import { isBytes } from '../../io/index.ts';
 import { booleanBytes, decodeValue, numberBytes, type ValueType } from '../column_types/values.ts';
 import { IllegalArgumentException } from '../errors.ts';
 import { shown, toValueBytes } from '../values.ts';
+import { decodeMsgpack, encodeJson, encodeMsgpack } from './documents.ts';
 
 /** Converts values of one type to the bytes of a cell, and back. Both throw for what does not fit. */
 export interface Codec<T> {
@@ -37,55 +38,6 @@ function fixedSize<T extends bigint | number | boolean>(
       return (type === 'int' ? Number(value) : value) as T;
     },
   };
-}
-
-/** Throws for a value that JSON and MessagePack would both store as `{}` or null, or leave out. */
-function refuseLost(value: unknown, type: string): void {
-  if (types.isMap(value) || types.isSet(value)) {
-    const kind = types.isMap(value) ? 'Map' : 'Set';
-    throw new IllegalArgumentException(`${type} cannot hold a ${kind}: convert it to an array`);
-  }
-  if (types.isPromise(value)) {
-    throw new IllegalArgumentException(`${type} cannot hold a Promise: await it`);
-  }
-  if (typeof value === 'function' || typeof value === 'symbol') {
-    throw new IllegalArgumentException(`${type} cannot hold a ${typeof value}: leave it out`);
-  }
-}
-
-function encodeJson(whole: unknown): Uint8Array {
-  // The replacer sees a value after its toJSON, so a class may choose its own form.
-  function check(this: Record<string, unknown>, key: string, value: unknown): unknown {
-    refuseLost(value, 'json');
-    const number = value === null && types.isDate(this[key]) ? this[key].getTime() : value;
-    if (typeof number === 'number' && !Number.isFinite(number)) {
-      throw new IllegalArgumentException(`json cannot hold ${String(this[key])}: use msgpack`);
-    }
-    if (ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value)) {
-      throw new IllegalArgumentException('json cannot hold binary data: use bytes or msgpack');
-    }
-    return value;
-  }
-  return Buffer.from(JSON.stringify(whole, check));
-}
-
-function encodeMsgpack(whole: unknown): Uint8Array {
-  const values = new Set([whole]);
-  for (const value of values) {
-    refuseLost(value, 'msgpack');
-    if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) continue;
-    for (const member of Object.values(value)) values.add(member);
-  }
-  return msgpack.encode(whole);
-}
-
-/** `msgpack.decode` ignores what follows the first value, so it reads 'hello' as 104. */
-function decodeMsgpack(bytes: Uint8Array): unknown {
-  const decoder = msgpack.Decoder();
-  decoder.write(view(bytes));
-  const value: unknown = decoder.fetch();
-  if (decoder.offset === bytes.length) return value;
-  throw new RangeError('the value is not one MessagePack value');
 }
 
 function decodeText(bytes: Uint8Array): string {
@@ -127,7 +79,11 @@ export const codecs: Codecs = {
     encode: (value) => (typeof value === 'string' ? toValueBytes(value) : refuse(value, 'text')),
     decode: decodeText,
   },
-  bytes: { columnType: 'binary', encode: (value) => toValueBytes(value), decode: (bytes) => bytes },
+  bytes: {
+    columnType: 'binary',
+    encode: (value) => (isBytes(value) ? value : refuse(value, 'bytes')),
+    decode: (bytes) => bytes,
+  },
   int: fixedSize<number>('int', (value) => typeof value === 'number' && (value | 0) === value),
   long: fixedSize<bigint>(
     'long',
@@ -144,6 +100,6 @@ export const codecs: Codecs = {
   msgpack: <T>(): Codec<T> => ({
     columnType: 'binary',
     encode: encodeMsgpack,
-    decode: (bytes) => decodeMsgpack(bytes) as T,
+    decode: (bytes) => decodeMsgpack(view(bytes)) as T,
   }),
 };
