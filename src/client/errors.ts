@@ -117,3 +117,9 @@ export const messageOf = (error: unknown): string =>
 export function notOnHBase(what: string, remedy: string): UnsupportedOperationException {
   return new UnsupportedOperationException(`${what} is not available on Apache HBase: ${remedy}`);
 }
+
+/** Returns the error for a `replace` on a server or holder of release 0.2.0 or earlier. */
+export const lacksReplace = (): UnsupportedOperationException =>
+  new UnsupportedOperationException(
+    'replace needs a later release than 0.2.0 in the server, or in the process that holds the folder: upgrade it',
+  );

@@ -14,7 +14,8 @@ import type { Catalog } from './state/catalog.ts';
 import { CommitQueue } from './commit/commit_queue.ts';
 import { Turns } from './commit/turns.ts';
 import type { BackupHost, MigrationHost, TransactionHost } from './hosts.ts';
-import type { Logger } from './logger.ts';
+import { LostPutWarning } from '../mutation/index.ts';
+import { SILENT, type Logger } from './logger.ts';
 import { Installer } from './install/installer.ts';
 import { LateSyncs } from './install/late_sync.ts';
 import { LogArchive } from './install/log_archive.ts';
@@ -71,6 +72,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly layout: DataLayout;
   readonly settings: Settings;
   readonly logger: Logger;
+  readonly lostPuts: LostPutWarning;
   readonly manifest: Manifest;
   readonly readPoint: ReadPoint;
   readonly oracle: Oracle;
@@ -116,6 +118,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.layout = deps.layout;
     this.settings = deps.settings;
     this.logger = deps.logger;
+    this.lostPuts = new LostPutWarning(deps.logger === SILENT ? null : deps.logger);
     this.manifest = deps.manifest;
     this.readPoint = deps.readPoint;
     this.oracle = deps.oracle;

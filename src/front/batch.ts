@@ -9,7 +9,7 @@ import type {
 import { checkOperation, ownRow } from '../mutation/index.ts';
 import { toRead } from './reads.ts';
 import type { ReadRequest } from './reads.ts';
-import { toCheckedWrite, toRowWrite, toWrite } from './writes.ts';
+import { toCheckedWrite, toReplace, toRowWrite, toWrite } from './writes.ts';
 import type { WriteRequest } from './writes.ts';
 
 /** A get within a batch. */
@@ -26,6 +26,8 @@ export function toRequest(operation: Operation): BatchRequest {
   if ('get' in operation) {
     return { kind: 'get', row: ownRow(operation.get), ...toRead(operation.options) };
   }
+  if ('replace' in operation)
+    return toReplace(operation.replace, operation.values, operation.options);
   if ('mutateRow' in operation) return toRowWrite(operation.mutateRow, operation.mutations);
   if (!('checkAndMutate' in operation)) return toWrite(operation);
   return toCheckedWrite(operation.checkAndMutate, operation.condition, operation.action);

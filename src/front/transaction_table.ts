@@ -22,8 +22,14 @@ import type {
   Values,
 } from '../model/index.ts';
 import { comparisonHolds } from '../mutation/condition.ts';
-import { needsNewestVersion, ownRow, toByteCondition, toByteMutation } from '../mutation/index.ts';
-import type { CallerMutation } from '../mutation/index.ts';
+import {
+  needsNewestVersion,
+  ownRow,
+  toByteCondition,
+  toByteMutation,
+  toReplacement,
+} from '../mutation/index.ts';
+import type { CallerMutation, Replacement } from '../mutation/index.ts';
 import type { OperationList } from './operation_list.ts';
 
 /** Runs the checked operations of one attempt on one table. A read sees the writes before it. */
@@ -37,6 +43,8 @@ export interface TransactionBackend {
   checkWrite(mutation: CallerMutation): void;
   /** Adds a put or a delete. */
   write(mutation: CallerMutation): void;
+  /** Adds a replace. If it throws or rejects, the attempt fails. */
+  replace(replacement: Replacement): void | Promise<void>;
   /** Adds an increment or an append, and returns the new values in the order of its cells. */
   change(mutation: CallerMutation): Uint8Array[] | Promise<Uint8Array[]>;
 }
@@ -90,6 +98,12 @@ export function transactionTable(list: OperationList, backend: TransactionBacken
         return () => andThen(backend.get(row, spec), holds);
       }),
     put: (row, values, options) => write({ put: row, values, options }),
+    replace(row, values, options) {
+      list.checkRunning();
+      const replacement = toReplacement(row, values, options);
+      backend.checkWrite(replacement);
+      list.require(list.add(!backend.keepsOrder, () => () => backend.replace(replacement)));
+    },
     delete: (row, spec) => write({ delete: row, spec }),
     increment: (row: Bytes, amounts: Amounts, options?: IncrementOptions) =>
       change({ increment: row, amounts, options }, amounts, toSum) as Promise<never>,

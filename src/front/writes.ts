@@ -1,18 +1,19 @@
 /** The requests of writes. Every function throws as `toByteMutation` does. */
 import { IllegalArgumentException } from '../model/index.ts';
-import type { Bytes, Condition, Mutation } from '../model/index.ts';
+import type { Bytes, Condition, Mutation, ReplaceOptions, Values } from '../model/index.ts';
 import {
   checkMutations,
   isBlind,
   toByteCondition,
   toByteMutation,
+  toReplacement,
   toRowMutations,
 } from '../mutation/index.ts';
 import type { CallerCondition, CallerMutation } from '../mutation/index.ts';
 
 /** Mutations that are committed together, if the condition holds. */
 export class WriteRequest {
-  /** `single` is a put, delete, increment or append. The others are named after their methods. */
+  /** `single` is a put, replace, delete, increment or append. The others are names of methods. */
   readonly kind: 'single' | 'mutateRow' | 'mutateRows' | 'checkAndMutate';
   /** At least one. */
   readonly mutations: readonly CallerMutation[];
@@ -37,6 +38,10 @@ export class WriteRequest {
 /** Returns the request of a put, delete, increment or append. */
 export const toWrite = (mutation: Mutation): WriteRequest =>
   new WriteRequest('single', [toByteMutation(mutation)]);
+
+/** Returns the request of `replace`. */
+export const toReplace = (row: Bytes, values: Values, options?: ReplaceOptions): WriteRequest =>
+  new WriteRequest('single', [toReplacement(row, values, options)]);
 
 /** Returns the request of `mutateRow`. Throws WrongRowIOException for a mutation of another row. */
 export const toRowWrite = (row: Bytes, mutations: readonly Mutation[]): WriteRequest =>

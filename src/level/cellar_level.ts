@@ -28,7 +28,7 @@ import type {
 import { IllegalArgumentException, IoException, open } from '../index.ts';
 import type { ReadOptions, Result, StoreConnection, StoreOptions, Table } from '../index.ts';
 import { copyAtTheCall, copyData } from './copying.ts';
-import { isEmpty, keyOf, toRow, toScan, valueOf } from './entries.ts';
+import { isEmpty, toRow, toScan, valueOf } from './entries.ts';
 import type { Range } from './entries.ts';
 import { throwLevelError } from './errors.ts';
 import { CellarIterator } from './iterator.ts';
@@ -43,7 +43,7 @@ import type {
 import { CellarSnapshot, pinFor } from './snapshot.ts';
 import type { SnapshotOption } from './snapshot.ts';
 import { TABLE_NAME, createTable, updateTable } from './table.ts';
-import { Writer } from './writer.ts';
+import { Writer, durabilityOf } from './writer.ts';
 import type { SyncOption, Write } from './writer.ts';
 
 interface Opened {
@@ -59,8 +59,6 @@ type MixedEncoding<K> = Transcoder.MixedEncoding<K, Buffer, K>;
 
 /** LevelDB's write buffer, and so the most that its `approximateSize` leaves out. */
 const UNCOUNTED_BYTES_MAX = 4 * 1024 * 1024;
-/** Rows that `clear` deletes in one commit. */
-const CLEAR_ROWS = 1000;
 
 const MANIFEST = {
   encodings: { buffer: true },
@@ -318,25 +316,16 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
   }
 
   async #clear(options: Range & SnapshotOption & SyncOption & { limit: number }): Promise<void> {
-    const { connection, table, writer } = this.#requireOpen();
+    const { connection, table } = this.#requireOpen();
     const range = toScan(options);
     if (isEmpty(range) || options.limit === 0) return;
     const limit = options.limit > 0 ? { limit: options.limit } : {};
     const pin = pinFor(connection, options);
-    let scanner;
     try {
-      scanner = table.scan({ ...range, ...limit, asOf: pin.tso });
-      for (;;) {
-        const results = await scanner.nextBatch(CLEAR_ROWS);
-        if (results.length === 0) return;
-        await writer.batch(
-          results.map((result) => ({ type: 'del', key: keyOf(result) })),
-          options,
-        );
-      }
+      const durability = durabilityOf(options);
+      await table.deleteRange({ ...range, ...limit, all: true, asOf: pin.tso, durability });
     } finally {
       pin.release();
-      await scanner?.close();
     }
   }
 

@@ -94,4 +94,5 @@ export class Writer {
   }
 }
 
-const durabilityOf = ({ sync }: SyncOption): Durability => (sync ? 'FSYNC_WAL' : 'USE_DEFAULT');
+export const durabilityOf = ({ sync }: SyncOption): Durability =>
+  sync ? 'FSYNC_WAL' : 'USE_DEFAULT';

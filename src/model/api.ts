@@ -13,6 +13,7 @@ import type {
   CheckAndMutate,
   ColumnCondition,
   Condition,
+  DeleteRangeOptions,
   DeleteSpec,
   Durability,
   IncrementOptions,
@@ -21,6 +22,7 @@ import type {
   Operation,
   PutOptions,
   ReadOptions,
+  ReplaceOptions,
   ScanOptions,
   Value,
   Values,
@@ -56,10 +58,16 @@ export type WithOptionalTso<T> = Omit<T, 'tso'> & { readonly tso: bigint | null 
 export interface PortableTable {
   readonly name: string;
   put(row: Bytes, values: Values, options?: Omit<MutationOptions, 'nonce'>): Promise<bigint | null>;
+  replace(
+    row: Bytes,
+    values: Values,
+    options?: Omit<ReplaceOptions, 'nonce'>,
+  ): Promise<bigint | null>;
   get(row: Bytes, options?: PortableReadOptions): Promise<Result | null>;
   getMany(rows: readonly Bytes[], options?: PortableReadOptions): Promise<(Result | null)[]>;
   exists(row: Bytes, options?: PortableReadOptions): Promise<boolean>;
   delete(row: Bytes, spec?: Omit<DeleteSpec, 'nonce'>): Promise<bigint | null>;
+  deleteRange(range: Omit<DeleteRangeOptions, 'asOf'>): Promise<number>;
   scan(options?: PortableScanOptions): Scanner;
   count(options?: PortableScanOptions): Promise<number>;
   batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]>;
@@ -94,6 +102,7 @@ export interface PortableTable {
  */
 export interface PortableTransaction {
   put(row: Bytes, values: Values, options?: MutationOptions): void;
+  replace(row: Bytes, values: Values, options?: ReplaceOptions): void;
   delete(row: Bytes, spec?: DeleteSpec): void;
   increment(
     row: Bytes,
@@ -170,6 +179,13 @@ export interface Table extends PortableTable {
    * NoSuchColumnFamilyException, or RegionTooBusyException if memory stays full.
    */
   put(row: Bytes, values: Values, options?: PutOptions): Promise<bigint>;
+  /**
+   * Makes `values` the only cells of the row, or of `options.columns`, atomically, and returns the
+   * commit's TSO. A later write wins, also within the same millisecond. Throws as `put` does, and
+   * DoNotRetryIOException, with nothing written, if a cell to replace or a marker that would hide
+   * the values is more than a second ahead of the clock.
+   */
+  replace(row: Bytes, values: Values, options?: ReplaceOptions): Promise<bigint>;
   /** Returns the row's visible cells, or null if it has none. */
   get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
   /**
@@ -180,6 +196,12 @@ export interface Table extends PortableTable {
   getMany(rows: readonly Bytes[], options?: ReadOptions): Promise<(Result | null)[]>;
   exists(row: Bytes, options?: ReadOptions): Promise<boolean>;
   delete(row: Bytes, spec?: DeleteSpec): Promise<bigint>;
+  /**
+   * Deletes the rows of a prefix or range, in bounded memory, and returns their number. It is not
+   * atomic: it scans their keys and deletes each as `delete` does, so repeat it after a failure.
+   * Throws IllegalArgumentException for an empty prefix or a missing bound, unless `all` is true.
+   */
+  deleteRange(range: DeleteRangeOptions): Promise<number>;
   /** Returns a scanner, which reads as of its first fetch. Leaving a `for await` loop closes it. */
   scan(options?: ScanOptions): Scanner;
   /** Returns the number of rows that this scan would return. */
@@ -258,7 +280,7 @@ export interface TransactResult<T> {
 /**
  * The reads and writes of a transaction, valid while its `work` runs. Reads take no `asOf` or
  * `isolation`. All writes share a timestamp, so a delete hides the transaction's puts of the same
- * columns, in either order.
+ * columns, in either order: use `replace` to overwrite a row.
  */
 export interface GroupTransaction {
   get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
@@ -268,6 +290,11 @@ export interface GroupTransaction {
   /** Returns whether the condition holds. A serializable commit is validated against this read. */
   check(row: Bytes, condition: Condition): Promise<boolean>;
   put(row: Bytes, values: Values, options?: PutOptions): void;
+  /**
+   * As `Table#replace`, also over the transaction's earlier writes. It counts as a read of the row.
+   * If the row cannot be replaced, the transaction fails.
+   */
+  replace(row: Bytes, values: Values, options?: ReplaceOptions): void;
   delete(row: Bytes, spec?: DeleteSpec): void;
   /** Adds to 8-byte counters and returns the sums: by column, or in the order of the list. */
   increment(

@@ -74,6 +74,12 @@ export interface PutOptions extends MutationOptions {
   readonly onHidden?: (hidden: HiddenPut) => void;
 }
 
+/** Options of `replace`. Its cells always get the time of the commit. */
+export interface ReplaceOptions extends Omit<MutationOptions, 'ts'> {
+  /** The columns and whole families to replace, as a read names them. Default: the whole row. */
+  readonly columns?: readonly Column[];
+}
+
 export interface Nonce {
   readonly group: bigint;
   readonly nonce: bigint;
@@ -159,6 +165,16 @@ export interface ScanOptions extends ReadOptions {
   readonly raw?: boolean;
 }
 
+/** The rows of `deleteRange`, which are those that a scan with these options returns. */
+export interface DeleteRangeOptions extends Pick<
+  ScanOptions,
+  'prefix' | 'start' | 'startInclusive' | 'stop' | 'stopInclusive' | 'reversed' | 'limit' | 'asOf'
+> {
+  /** Allows an empty prefix, and a missing `start` or `stop`, which then is an end of the table. */
+  readonly all?: boolean;
+  readonly durability?: Durability;
+}
+
 /** One mutation of one row, for `batch`, `mutateRow`, `mutateRows` and as the action of `checkAndMutate`. */
 export type Mutation =
   | { readonly put: Bytes; readonly values: Values; readonly options?: PutOptions | undefined }
@@ -174,10 +190,15 @@ export type Mutation =
       readonly options?: IncrementOptions | undefined;
     };
 
-/** An operation of a batch: a mutation, a get, an atomic row mutation, or a conditional one. */
+/** An operation of a batch: a mutation, a replace, a get, an atomic row mutation, or a conditional one. */
 export type Operation =
   | Mutation
   | CheckAndMutate
+  | {
+      readonly replace: Bytes;
+      readonly values: Values;
+      readonly options?: ReplaceOptions | undefined;
+    }
   | { readonly get: Bytes; readonly options?: ReadOptions }
   | { readonly mutateRow: Bytes; readonly mutations: readonly Mutation[] };
 

@@ -14,6 +14,7 @@ const OPERATION_MEMBERS: ReadonlyMap<string, ReadonlySet<string>> = new Map([
   ['delete', new Set(['delete', 'spec'])],
   ['increment', new Set(['increment', 'amounts', 'options'])],
   ['append', new Set(['append', 'values', 'options'])],
+  ['replace', new Set(['replace', 'values', 'options'])],
   ['get', new Set(['get', 'options'])],
   ['mutateRow', new Set(['mutateRow', 'mutations'])],
   ['checkAndMutate', new Set(['checkAndMutate', 'condition', 'action'])],
@@ -39,6 +40,11 @@ export function checkMutations(mutations: readonly Mutation[]): void {
   for (const mutation of mutations) {
     requireObject(mutation, 'A mutation');
     checkOperation(mutation);
+    if ('replace' in mutation) {
+      throw new IllegalArgumentException(
+        'To combine replace with other writes or a condition, use transact',
+      );
+    }
     if ('get' in mutation || 'mutateRow' in mutation || 'checkAndMutate' in mutation) {
       throw new IllegalArgumentException('A mutation needs one of put, delete, increment, append');
     }

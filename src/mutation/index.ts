@@ -1,9 +1,12 @@
 /** Mutations and conditions in their byte form, and their conversion from caller values. */
 export * from './arguments.ts';
+export * from './cell_keys.ts';
 export * from './copied_cells.ts';
 export * from './durability.ts';
 export * from './from_values.ts';
+export * from './lost_put_warning.ts';
 export * from './mutation.ts';
+export * from './replacement.ts';
 export * from './table_shape.ts';
 export * from './tags.ts';
 export * from './value_cells.ts';

@@ -6,6 +6,7 @@ import type {
   FilterInput,
   FilterMaker,
   PutOptions,
+  ReadSpec,
   TimeRangeSpec,
 } from '../model/index.ts';
 
@@ -50,6 +51,17 @@ export interface CallerMutation extends ByteMutation {
   readonly onHidden: PutOptions['onHidden'];
 }
 
+/** The put of a replace, which may have no cells. */
+export interface Replacement extends CallerMutation {
+  /** A read of the columns that it covers. */
+  readonly scope: ReadSpec;
+  /** The put must not be older, because of markers of its own transaction; 0 for none. */
+  readonly leastTs: bigint;
+}
+
+export const isReplacement = (mutation: ByteMutation): mutation is Replacement =>
+  'scope' in mutation;
+
 /** A condition that was converted from a caller's values. It keeps copies of them for a client. */
 export interface CallerCondition extends ByteCondition {
   readonly givenValue: Uint8Array;
@@ -81,7 +93,7 @@ export const isDelta = ({ type }: Pick<ByteMutation, 'type'>): boolean => type <
 
 /** Returns whether the mutation can be written without reading its row. */
 export const isBlind = (mutation: ByteMutation): boolean =>
-  !isDelta(mutation) && !needsNewestVersion(mutation);
+  !isDelta(mutation) && !needsNewestVersion(mutation) && !isReplacement(mutation);
 
 /**
  * Returns the size of the KeyValue at `at` as the cell size limit counts it: without its tags, so

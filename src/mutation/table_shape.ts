@@ -12,7 +12,7 @@ import {
   NoSuchColumnFamilyException,
   WrongRegionException,
 } from '../model/index.ts';
-import { limitedSizeAt } from './mutation.ts';
+import { isReplacement, limitedSizeAt } from './mutation.ts';
 import type { ByteMutation } from './mutation.ts';
 
 /** The part of a table's descriptor that decides which cells it takes. */
@@ -44,9 +44,16 @@ export function checkRow(
   );
 }
 
-/** Throws as `checkCellAt` does, for any cell of the mutation. */
-export function checkCells(table: TableShape, { cells, from, to }: ByteMutation): void {
+/** Throws as `checkCellAt` does, for any cell of the mutation or family that it replaces. */
+export function checkCells(table: TableShape, mutation: ByteMutation): void {
+  const { cells, from, to } = mutation;
   for (let at = from; at < to; at += 4 + u32(cells, at)) checkCellAt(table, cells, at + 4);
+  if (!isReplacement(mutation)) return;
+  for (const { family } of mutation.scope.families ?? []) {
+    const name = Buffer.from(family);
+    if (table.families.some(({ settings }) => name.equals(settings.nameBytes))) continue;
+    throw noSuchFamily(table, family);
+  }
 }
 
 /**
@@ -101,8 +108,12 @@ export function knownFamilyAt({ families }: TableShape, cells: Uint8Array, at: n
 export function familyIndexAt(table: TableShape, cells: Uint8Array, at: number): number {
   const index = knownFamilyAt(table, cells, at);
   if (index >= 0) return index;
+  throw noSuchFamily(table, familyNameOf(cells, at));
+}
+
+function noSuchFamily(table: TableShape, family: string): NoSuchColumnFamilyException {
   const known = table.families.map(({ settings }) => toStringBinary(settings.nameBytes)).join(', ');
-  throw new NoSuchColumnFamilyException(
-    `Column family ${familyNameOf(cells, at)} does not exist in table ${table.name}; it has ${known}`,
+  return new NoSuchColumnFamilyException(
+    `Column family ${family} does not exist in table ${table.name}; it has ${known}`,
   );
 }

@@ -38,7 +38,7 @@ async function styleOf(
 }
 
 /** Yields the results of a scan in batches, until its end or Ctrl-C. */
-export async function* scanBatches(
+async function* scanBatches(
   session: ShellSession,
   table: string,
   options: ScanOptions,

@@ -1,11 +1,10 @@
 /** The shell's commands that write data: put, delete, deleteall, incr and append. */
 import { isUtf8 } from 'node:buffer';
 import { InterruptedIOException } from '../../work/index.ts';
-import { isError } from '../../io/index.ts';
+import { deleteScanned } from '../../front/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import type { Column, DeleteSpec, MutationOptions } from '../../model/index.ts';
 import { parseScan, parseShellColumn, parseShellColumns } from './read_arguments.ts';
-import { scanBatches } from './read_commands.ts';
 import { isHash, rubyString, type ShellHash } from './ruby/index.ts';
 import {
   bytesArgument,
@@ -110,22 +109,10 @@ async function deleteRows(
   if ((rows.get('ROWPREFIXFILTER') ?? null) === null) {
     throw new IllegalArgumentException('a hash in place of the row needs ROWPREFIXFILTER');
   }
-  const options = { ...parseScan(rows, 'deleteall').options, filter: 'FirstKeyOnlyFilter()' };
-  let count = 0;
-  try {
-    for await (const results of scanBatches(session, table, options)) {
-      const deletes = results.map(({ row }) => ({ delete: row, spec }));
-      const outcomes = await session.store.table(table).batch(deletes);
-      count += outcomes.filter(({ ok }) => ok).length;
-      for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
-    }
+  const { options } = parseScan(rows, 'deleteall');
+  const count = await deleteScanned(session.store.table(table), options, spec, 'deleteall', () => {
     if (session.isStopped) throw new InterruptedIOException('deleteall was interrupted');
-  } catch (error) {
-    if (count > 0 && isError(error)) {
-      error.message += `. deleteall has deleted from ${count} row(s); repeat it for the rest`;
-    }
-    throw error;
-  }
+  });
   if (session.printer.json) session.printer.either({ rows: count }, '');
 }
 

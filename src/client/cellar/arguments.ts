@@ -21,6 +21,8 @@ import {
   MUTATE_INCREMENT,
   durabilityWord,
   familyNameOf,
+  isReplacement,
+  isVoid,
   limitedSizeAt,
   qualifierOf,
   ttlOfTags,
@@ -143,7 +145,11 @@ export class WriteArguments {
     if (!mutation.returnResults) options['returnResults'] = false;
     if (onHidden !== undefined)
       options['onHidden'] = { listener: this.listeners.push(onHidden) - 1 };
-    const cells = cellsByName(mutation, options) ?? cellList(mutation);
+    const cells = isVoid(mutation) ? [] : (cellsByName(mutation, options) ?? cellList(mutation));
+    if (isReplacement(mutation)) {
+      const scope = readOptions({ spec: mutation.scope, asOf: undefined });
+      return ['replace', row, cells, { ...options, ...scope }];
+    }
     // The server has fast paths for calls without options.
     return [METHODS[type], row, cells, Object.keys(options).length === 0 ? undefined : options];
   }
@@ -156,6 +162,8 @@ export function operationOf([method, row, first, second]: MethodCall): Members {
       return second === undefined
         ? { put: row, values: first }
         : { put: row, values: first, options: second };
+    case 'replace':
+      return { replace: row, values: first, options: second };
     case 'delete':
       return { delete: row, spec: first };
     case 'increment':

@@ -3,10 +3,13 @@ import { mapKeyOf } from '../../cell/index.ts';
 import {
   checkAndMutateAll,
   checkExplainTarget,
+  deleteRange,
+  failed,
   sendBatch,
   toCheckedWrite,
   toRead,
   toRegionTransact,
+  toReplace,
   toRequest,
   toRowWrite,
   toRows,
@@ -20,6 +23,7 @@ import type { Bytes, Operation, OperationOutcome, ReadOptions, Table } from '../
 import { batchWith } from '../../model/conveniences.ts';
 import { ownRow } from '../../mutation/index.ts';
 import type { HiddenReport } from '../../wire/extension/index.ts';
+import { lacksReplace } from '../errors.ts';
 import { WriteArguments, conditionOf, operationOf, readOptions, scanOptions } from './arguments.ts';
 import type { MethodCall } from './arguments.ts';
 import type { Invoker } from './invoker.ts';
@@ -85,12 +89,23 @@ export function serverTable(
       }
       const write = new RemoteWrite(invoker, name);
       const accept = (one: Operation): unknown => write.operation(toRequest(one));
-      return sendBatch(operations, accept, (accepted) => write.send(['batch', accepted]));
+      return sendBatch(operations, accept, async (accepted) => {
+        const outcomes = await write.send<OperationOutcome[]>(['batch', accepted]);
+        return outcomes.map((one) => (one.ok ? one : failed(explained(one.error))));
+      });
     });
+  const reads = serverReads(invoker, name);
   return {
-    ...serverReads(invoker, name),
+    ...reads,
     put: (row, values, options) =>
       write('put', [row, values, options], () => toWrite({ put: row, values, options })),
+    replace: (row, values, options) =>
+      write<bigint>('replace', [row, values, options], () => toReplace(row, values, options)).catch(
+        (error: unknown) => {
+          throw explained(error);
+        },
+      ),
+    deleteRange: (range) => deleteRange({ scan: reads.scan, batch }, range),
     delete: (row, spec) => write('delete', [row, spec], () => toWrite({ delete: row, spec })),
     increment: (row, amounts, options) =>
       write('increment', [row, amounts, options], () =>
@@ -107,6 +122,12 @@ export function serverTable(
       transactor.run(invoker, toRegionTransact(name, region, work, options), work),
   };
 }
+
+/** The released servers announce no features. They refuse a replace, alone or in a batch, like this. */
+const UNKNOWN_REPLACE = /^(the method 'replace' is unknown|An operation needs one of)/;
+
+const explained = (error: unknown): unknown =>
+  UNKNOWN_REPLACE.test(toError(error).message) ? lacksReplace() : error;
 
 /** Returns what `call` returns, and rejects if it throws or the connection is closed. */
 function whileOpen<T>(invoker: Invoker, call: () => Promise<T>): Promise<T> {

@@ -12,7 +12,7 @@ import {
   toValueBytes,
 } from '../../model/index.ts';
 import type { Nonce, TransactTable } from '../../model/index.ts';
-import { checkCells, checkRow } from '../../mutation/index.ts';
+import { checkCells, checkRow, isReplacement } from '../../mutation/index.ts';
 import type { CallerMutation, TableShape } from '../../mutation/index.ts';
 import type {
   QueuedWrite,
@@ -20,7 +20,7 @@ import type {
   TransactStep,
   WorkStep,
 } from '../../wire/extension/index.ts';
-import { TimeoutException } from '../errors.ts';
+import { TimeoutException, lacksReplace } from '../errors.ts';
 import { Operation, codeOf } from '../rpc/session.ts';
 import { WriteArguments, nonceOf, readOptions, scanOptions } from './arguments.ts';
 import type { HiddenListener, MethodCall } from './arguments.ts';
@@ -79,17 +79,21 @@ export class RemoteAttempt {
   #backend(name: string): TransactionBackend {
     const table = this.#request.region === null ? name : null;
     const shape = this.#shapeOf(name, table);
-    const { region } = this.#step;
+    const { region, shapesVersion } = this.#step;
+    const write = (mutation: CallerMutation): void =>
+      void this.#writes.push([table, ...this.#note(mutation)] as QueuedWrite);
     return {
       name,
       keepsOrder: shape !== null,
       get: (row, spec) => this.#call(table, ['get', row, readOptions({ spec, asOf: undefined })]),
       scan: (spec) => this.#call(table, ['scan', scanOptions({ spec, asOf: undefined })]),
       checkWrite: (mutation) => {
+        if (shapesVersion === undefined && isReplacement(mutation)) throw lacksReplace();
         if (region) checkRow(mutation.row, { name }, region, 'transact');
         if (shape !== null) checkCells(shape, mutation);
       },
-      write: (mutation) => void this.#writes.push([table, ...this.#note(mutation)] as QueuedWrite),
+      write,
+      replace: write,
       change: async (mutation) => {
         const values = this.#call<Record<string, Uint8Array | bigint>>(table, this.#note(mutation));
         // The server may have applied a change whose response did not come.

@@ -2,7 +2,7 @@
 import { compareBytes } from '../../cell/index.ts';
 import type { BatchRequest } from '../../front/index.ts';
 import { PlainIOException, READ_DEFAULT } from '../../model/index.ts';
-import type { FilterSpec, ReadSpec } from '../../model/index.ts';
+import type { FilterSpec, OperationOutcome, ReadSpec } from '../../model/index.ts';
 import { isBlind, isDelta, nonceBytes } from '../../mutation/index.ts';
 import type { ByteMutation, CallerCondition, CallerMutation } from '../../mutation/index.ts';
 import { encodeCondition, encodeGetOptions } from '../../wire/client/index.ts';
@@ -96,4 +96,10 @@ export function toAction(request: BatchRequest): Action {
   const mutations = request.mutations.toSorted((a, b) => compareBytes(a.row, b.row));
   const condition = request.condition === null ? null : convertCondition(request.condition);
   return { row: mutations[0]!.row, get: null, mutations, condition, isAtomic: true };
+}
+
+/** Returns the outcome of an action that succeeded, and throws the error of one that failed. */
+export function unwrap(outcome: OperationOutcome): OperationOutcome & { readonly ok: true } {
+  if (!outcome.ok) throw outcome.error;
+  return outcome;
 }

@@ -9,6 +9,7 @@ import {
   TYPE_PUT,
   equalBytes,
   highOf,
+  joinHalves,
   keyValueSize,
   lowOf,
   putU32,
@@ -17,8 +18,9 @@ import {
 import type { KeyValueParts } from '../../cell/index.ts';
 import { IllegalArgumentException, toRow, toTimestamp } from '../../model/index.ts';
 import type { Cell, CellType } from '../../model/index.ts';
-import { mutationOfBlock, ttlTags } from '../../mutation/index.ts';
+import { mutationOfBlock, toByteMutation, ttlTags } from '../../mutation/index.ts';
 import type { ByteMutation } from '../../mutation/index.ts';
+import { ResponseCells } from '../../wire/client/index.ts';
 import { ProtoWriter } from '../../wire/index.ts';
 
 /** A cell of a result (with `tags`) or of the change feed (with `ttl`). */
@@ -87,4 +89,18 @@ export function groupCells(cells: Iterable<RawCell>): ByteMutation[] {
     else runs.push([cell]);
   }
   return runs.map((run) => mutationOfCells(run));
+}
+
+/** Returns the cells of a mutation. */
+export function cellsOf({ cells, from, to }: ByteMutation): Cell[] {
+  const block = new ResponseCells(cells.subarray(from, to));
+  return block.take(block.count, false)?.cells ?? [];
+}
+
+/** Returns the mutation with `ts` in place of the server's time. */
+export function stamped(write: ByteMutation, ts: bigint): ByteMutation {
+  const cells = cellsOf(write).map((cell) => (cell.ts === LATEST ? { ...cell, ts } : cell));
+  if (cells.length > 0) return { ...mutationOfCells(cells, write.durability), ttlMs: write.ttlMs };
+  if (joinHalves(write.timestampHigh, write.timestampLow) !== LATEST) return write;
+  return toByteMutation({ delete: write.row, spec: { ts } });
 }

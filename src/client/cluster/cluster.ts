@@ -1,4 +1,5 @@
 /** Calls to the server of a region and to the master, with relocation and retries. */
+import { LostPutWarning } from '../../mutation/index.ts';
 import type { RpcRequest } from '../../wire/client/index.ts';
 import type { Address } from '../options.ts';
 import type { Decode } from '../rpc/channel.ts';
@@ -24,6 +25,7 @@ export class Cluster {
   readonly session: Session;
   readonly locator: Locator;
   readonly work: RunningWork;
+  readonly lostPuts: LostPutWarning = new LostPutWarning(null);
   readonly #registry: Registry;
   #master: Address | null = null;
 

@@ -33,6 +33,8 @@ interface OpenScanner {
 }
 
 export class RegionScan implements PageSource {
+  /** The scan belongs to an operation that has begun, which `close` lets finish. */
+  isPart = false;
   readonly #cluster: Cluster;
   readonly #table: string;
   readonly #limits: Limits;
@@ -65,7 +67,7 @@ export class RegionScan implements PageSource {
   async fetch(): Promise<Result[] | null> {
     if (this.#hasBegun && this.#position.isDone) return null;
     const what = `scan of table '${this.#table}'`;
-    return this.#cluster.session.run(what, this.#limits, (op) => this.#fetch(op));
+    return this.#cluster.session.run(what, this.#limits, (op) => this.#fetch(op), this.isPart);
   }
 
   async #fetch(op: Operation): Promise<Result[] | null> {

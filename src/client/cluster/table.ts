@@ -1,10 +1,13 @@
 /** A table over HBase's native protocol. */
 import {
+  FIRST_KEY,
   checkAndMutateAll,
+  deleteRange,
   sendBatch,
   toCheckedWrite,
   toRead,
   toRegionTransact,
+  toReplace,
   toRequest,
   toRowWrite,
   toRows,
@@ -24,6 +27,7 @@ import type {
   CheckAndMutateOutcome,
   CheckAndMutateResult,
   Condition,
+  DeleteRangeOptions,
   DeleteSpec,
   FilterSpec,
   IncrementOptions,
@@ -36,7 +40,7 @@ import type {
   PortableScanOptions,
   PortableTable,
   PortableTransaction,
-  ReadSpec,
+  ReplaceOptions,
   Result,
   ScanSpec,
   Scanner,
@@ -46,7 +50,7 @@ import type {
   Values,
   WithOptionalTso,
 } from '../../model/index.ts';
-import { ownRow } from '../../mutation/index.ts';
+import { isBlind, ownRow } from '../../mutation/index.ts';
 import {
   encodeScanOptions,
   readRowResponse,
@@ -59,22 +63,27 @@ import { notOnHBase } from '../errors.ts';
 import type { Limits } from '../options.ts';
 import { toScanFilter } from '../portable_filter.ts';
 import { remoteScanner } from '../scanner.ts';
-import { checkRead, getAction, getOptions, toAction, withRetries, writeAction } from './actions.ts';
+import {
+  checkRead,
+  getAction,
+  getOptions,
+  toAction,
+  unwrap,
+  withRetries,
+  writeAction,
+} from './actions.ts';
 import type { Action } from './actions.ts';
 import { groupCells } from './cells.ts';
 import type { RawCell } from './cells.ts';
 import type { Cluster, RegionCall } from './cluster.ts';
 import { MultiRun } from './multi.ts';
 import { RegionScan } from './region_scan.ts';
+import { isReplace, runWithReplaces } from './replace.ts';
+import type { RowAccess } from './replace.ts';
 import { transact } from './transact.ts';
 
 const GET: Uint8Array = Buffer.from('Get');
 const MUTATE: Uint8Array = Buffer.from('Mutate');
-const FIRST_KEY: FilterSpec = {
-  type: 'FilterList',
-  operator: 'MUST_PASS_ALL',
-  filters: [{ type: 'FirstKeyOnlyFilter' }, { type: 'KeyOnlyFilter' }],
-};
 
 type Changed = WithOptionalTso<MutationResult>;
 
@@ -145,6 +154,7 @@ export class HBaseTable implements PortableTable {
   #toAction(request: BatchRequest): Action {
     const action = toAction(request);
     this.#cluster.work.check(this.#table, action.mutations);
+    this.#cluster.lostPuts.check(this.#table, action.mutations);
     return action;
   }
 
@@ -178,6 +188,16 @@ export class HBaseTable implements PortableTable {
     return null;
   }
 
+  async replace(row: Bytes, values: Values, options?: ReplaceOptions): Promise<null> {
+    const action = this.#toAction(toReplace(row, values, options));
+    unwrap((await this.#run('replace', [action]))[0]!);
+    return null;
+  }
+
+  deleteRange(range: DeleteRangeOptions): Promise<number> {
+    return deleteRange(this, range);
+  }
+
   async increment(row: Bytes, amounts: Amounts, options: IncrementOptions = {}): Promise<Changed> {
     const { result } = await this.#mutate('increment', { increment: row, amounts, options });
     return { tso: null, result };
@@ -191,13 +211,32 @@ export class HBaseTable implements PortableTable {
   #multi(
     what: string,
     actions: readonly Action[],
-    isIdempotent?: boolean,
+    { isIdempotent = false, isPart = false } = {},
   ): Promise<OperationOutcome[]> {
     const { session, locator } = this.#cluster;
     const sent = actions.map((action) => withRetries(action, session));
-    return session.run(`${what} on table '${this.name}'`, this.#limits, (op) =>
-      new MultiRun(op, locator, this.#table, sent, isIdempotent).run(),
+    return session.run(
+      `${what} on table '${this.name}'`,
+      this.#limits,
+      (op) => new MultiRun(op, locator, this.#table, sent, isIdempotent).run(),
+      isPart,
     );
+  }
+
+  /** As `#multi`, for actions of which some may be replaces. */
+  #run(what: string, actions: readonly Action[]): Promise<OperationOutcome[]> {
+    if (!actions.some(isReplace)) return this.#multi(what, actions);
+    const work = (): Promise<OperationOutcome[]> => runWithReplaces(this.#access(what), actions);
+    return this.#cluster.session.run(what, this.#limits, work);
+  }
+
+  #access(what: string): RowAccess {
+    return {
+      env: this.#cluster.session.env,
+      get: async (row, spec) => (await this.#get(row, getOptions(spec), true)).result,
+      scan: (spec) => this.#scan(spec, { type: 'KeyOnlyFilter' }, true).toArray(),
+      multi: (actions) => this.#multi(what, actions, { isPart: true }),
+    };
   }
 
   batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]> {
@@ -207,7 +246,13 @@ export class HBaseTable implements PortableTable {
 
   #batch(operations: readonly Operation[]): Promise<OperationOutcome[]> {
     const accept = (operation: Operation): Action => this.#toAction(toRequest(operation));
-    return sendBatch(operations, accept, (actions) => this.#multi('batch', actions));
+    return sendBatch(operations, accept, (actions) => {
+      const plain = actions.flatMap(({ isAtomic, mutations }) => (isAtomic ? [] : mutations));
+      // Any other action may divide the batch into calls with different timestamps.
+      if (plain.length === actions.length && plain.every(isBlind))
+        this.#cluster.lostPuts.check(this.name, plain);
+      return this.#run('batch', actions);
+    });
   }
 
   async #atomic(request: WriteRequest): Promise<OperationOutcome & { readonly ok: true }> {
@@ -244,7 +289,9 @@ export class HBaseTable implements PortableTable {
    * first failure; the other cells may have been written.
    */
   async writeCells(cells: Iterable<RawCell>): Promise<void> {
-    (await this.#multi('writeCells', groupCells(cells).map(writeAction), true)).forEach(unwrap);
+    (
+      await this.#multi('writeCells', groupCells(cells).map(writeAction), { isIdempotent: true })
+    ).forEach(unwrap);
   }
 
   async transact<T>(
@@ -253,9 +300,11 @@ export class HBaseTable implements PortableTable {
     options: TransactOptions = {},
   ): Promise<TransactResult<T>> {
     const request = toRegionTransact(this.#table, target, work, options);
-    const get = async (row: Uint8Array, spec: ReadSpec): Promise<Result | null> =>
-      (await this.#get(row, getOptions(spec), true)).result;
-    const context = { cluster: this.#cluster, limits: this.#limits, get };
+    const context = {
+      cluster: this.#cluster,
+      limits: this.#limits,
+      access: this.#access('transact'),
+    };
     return this.#cluster.session.run('transact', this.#limits, () =>
       transact(context, request, work),
     );
@@ -266,13 +315,12 @@ export class HBaseTable implements PortableTable {
   }
 
   /** `otherwise` is the filter of a scan that has none. */
-  #scan(spec: ScanSpec, otherwise: FilterSpec | null): Scanner {
+  #scan(spec: ScanSpec, otherwise: FilterSpec | null, isPart = false): Scanner {
     checkRead(spec);
     const options = encodeScanOptions(spec, toScanFilter(spec) ?? otherwise);
-    return remoteScanner(
-      new RegionScan(this.#cluster, this.#table, this.#limits, spec, options),
-      spec,
-    );
+    const source = new RegionScan(this.#cluster, this.#table, this.#limits, spec, options);
+    source.isPart = isPart;
+    return remoteScanner(source, spec);
   }
 
   async count(options?: PortableScanOptions): Promise<number> {
@@ -288,9 +336,4 @@ export class HBaseTable implements PortableTable {
   explain(): Promise<never> {
     return Promise.reject(notOnHBase('explain', "use HBase's scan metrics and slow log"));
   }
-}
-
-function unwrap(outcome: OperationOutcome): OperationOutcome & { readonly ok: true } {
-  if (!outcome.ok) throw outcome.error;
-  return outcome;
 }

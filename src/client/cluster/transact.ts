@@ -20,19 +20,19 @@ import type { Cluster } from './cluster.ts';
 import { OutsideWrites } from './own_writes.ts';
 import { copyMessage } from './registry.ts';
 import { TransactAttempt } from './transact_attempt.ts';
-import type { GetRow } from './transact_attempt.ts';
+import type { RowAccess } from './replace.ts';
 
 const BACKOFF_MS_MAX = 200;
 
 export interface TransactContext {
   readonly cluster: Cluster;
   readonly limits: Limits;
-  readonly get: GetRow;
+  readonly access: RowAccess;
 }
 
 /** Throws as `Table#transact` does, and OutcomeUnknownException, UnsupportedOperationException. */
 export async function transact<T>(
-  { cluster, limits, get }: TransactContext,
+  { cluster, limits, access }: TransactContext,
   request: TransactRequest & { readonly region: TransactRegion },
   work: (tx: PortableTransaction) => Promise<T>,
 ): Promise<TransactResult<T>> {
@@ -45,7 +45,7 @@ export async function transact<T>(
   const outside = new OutsideWrites(table);
   for (let attempts = 1; attempts <= attemptsMax; attempts++) {
     const region = await run((op) => findRegion(op, cluster, request.region));
-    const tx = new TransactAttempt(get, region, session.env.clock);
+    const tx = new TransactAttempt(access, region);
     const commit = (writes: readonly ByteMutation[]): Promise<boolean> =>
       run((op) => mutateRows(op, cluster, table, tx, writes));
     const list = new OperationList();
@@ -57,6 +57,7 @@ export async function transact<T>(
     cluster.work.check(table, writes);
     if ((writes.length === 0 && tx.readCount <= 1) || (await commit(writes))) {
       if ('error' in outcome) throw outcome.error;
+      cluster.lostPuts.check(table, writes);
       return { tso: null, value: outcome.value, attempts };
     }
     outside.lose(tx.rowsRead);

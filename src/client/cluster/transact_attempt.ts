@@ -6,64 +6,70 @@
 import { newestOf } from '../../front/index.ts';
 import type { TransactionBackend } from '../../front/index.ts';
 import { LATEST, NO_BYTES, equalBytes, joinHalves, toStringBinary } from '../../cell/index.ts';
-import type { Clock } from '../../io/index.ts';
 import { ALL_TIME, DoNotRetryIOException, READ_DEFAULT } from '../../model/index.ts';
 import type {
-  Bytes,
   Cell,
-  CompareOperator,
   FamilyReadSpec,
   FilterSpec,
   PortableRegion,
   ReadSpec,
   Result,
 } from '../../model/index.ts';
-import { MUTATE_INCREMENT, checkRow, toByteMutation } from '../../mutation/index.ts';
-import type { ByteMutation, CallerMutation } from '../../mutation/index.ts';
 import {
-  ResponseCells,
-  encodeCondition,
-  joinResults,
-  resultOfCell,
-} from '../../wire/client/index.ts';
+  MUTATE_INCREMENT,
+  afterOwnWrites,
+  checkRow,
+  isReplacement,
+  isVoid,
+  selects,
+  withoutScope,
+} from '../../mutation/index.ts';
+import type {
+  ByteMutation,
+  CallerMutation,
+  CellColumn,
+  Replacement,
+} from '../../mutation/index.ts';
+import { encodeCondition, joinResults, resultOfCell } from '../../wire/client/index.ts';
 import type { ConditionTest } from '../../wire/client/index.ts';
 import { latin1 } from '../../wire/index.ts';
 import { notOnHBase } from '../errors.ts';
 import { compareCells } from '../scanner.ts';
 import { checkWrite } from './actions.ts';
-import { keyValueOf, mutationOfCells } from './cells.ts';
+import { cellsOf, keyValueOf, mutationOfCells, stamped } from './cells.ts';
+import { allOf, anyOf, compare, isAbsent } from './conditions.ts';
+import { surveyReplace } from './replace.ts';
+import type { RowAccess } from './replace.ts';
 
 type Families = readonly FamilyReadSpec[] | null;
-type ColumnName = Pick<Cell, 'family' | 'qualifier'>;
 
 interface Read {
   readonly families: Families;
   readonly cells: readonly Cell[];
+  /** The work has not seen the cells, so its writes do not depend on an empty row. */
+  readonly isOfReplace?: true;
 }
 
 interface RowState {
   readonly row: Uint8Array;
   readonly reads: Read[];
-  readonly writes: ByteMutation[];
+  writes: ByteMutation[];
 }
-
-/** Reads a row of the transaction's table. */
-export type GetRow = (row: Uint8Array, spec: ReadSpec) => Promise<Result | null>;
 
 export class TransactAttempt implements TransactionBackend {
   readonly name: string;
   readonly keepsOrder: boolean = false;
-  readonly #get: GetRow;
+  readonly #access: RowAccess;
   readonly #region: PortableRegion;
-  readonly #clock: Clock;
+  /** A replace also depends on timestamps, because its delete has one. */
+  readonly #replaceConditions: Uint8Array[] = [];
   readonly #rows = new Map<string, RowState>();
   readCount = 0;
 
-  constructor(get: GetRow, region: PortableRegion, clock: Clock) {
+  constructor(access: RowAccess, region: PortableRegion) {
     this.name = region.table;
-    this.#get = get;
+    this.#access = access;
     this.#region = region;
-    this.#clock = clock;
   }
 
   /** The rows that were read or written. */
@@ -92,7 +98,7 @@ export class TransactAttempt implements TransactionBackend {
         'its commit can check newest versions only',
       );
     }
-    const stored = await this.#get(row, spec);
+    const stored = await this.#access.get(row, spec);
     // Parsed from a copy: the result's bytes belong to the caller.
     const cells = stored === null ? [] : joinResults([stored], false).cells;
     state.reads.push({ families, cells });
@@ -108,7 +114,7 @@ export class TransactAttempt implements TransactionBackend {
 
   /** Returns the newest version of each column under the row's buffered writes. */
   #overlay(state: RowState, stored: readonly Cell[]): Cell[] {
-    const nowTs = this.#leastTimestamp(state) ?? BigInt(this.#clock.nowMs());
+    const nowTs = this.#leastTimestamp(state) ?? BigInt(this.#access.env.clock.nowMs());
     const stamp = (ts: bigint): bigint => (ts === LATEST ? nowTs : ts);
     const own = state.writes.flatMap(cellsOf).map((cell) => ({ ...cell, ts: stamp(cell.ts) }));
     if (own.some(({ type }) => type === 'Delete' || type === 'DeleteFamilyVersion')) {
@@ -141,7 +147,7 @@ export class TransactAttempt implements TransactionBackend {
   #leastTimestamp({ reads }: RowState): bigint | null {
     let newest = 0n;
     for (const { cells } of reads) for (const { ts } of cells) if (ts > newest) newest = ts;
-    return newest > BigInt(this.#clock.nowMs()) ? newest : null;
+    return newest > BigInt(this.#access.env.clock.nowMs()) ? newest : null;
   }
 
   scan(): Promise<never> {
@@ -156,6 +162,19 @@ export class TransactAttempt implements TransactionBackend {
 
   write(mutation: CallerMutation): void {
     this.#state(mutation.row).writes.push(mutation);
+  }
+
+  async replace(given: Replacement): Promise<void> {
+    const state = this.#state(given.row);
+    const replacement = afterOwnWrites(given, state.writes);
+    const { scope } = replacement;
+    const { stored, deletion, condition } = await surveyReplace(this.#access, replacement);
+    if (condition !== null) this.#replaceConditions.push(condition);
+    state.reads.push({ families: scope.families, cells: stored, isOfReplace: true });
+    this.readCount++;
+    const earlier = state.writes.map((write) => withoutScope(write, scope));
+    const writes = [...earlier, ...(deletion === null ? [] : [deletion]), replacement];
+    state.writes = writes.filter((write) => !isVoid(write));
   }
 
   /** Puts the new cells of an increment or append. They keep the old cells' TTL. */
@@ -183,7 +202,7 @@ export class TransactAttempt implements TransactionBackend {
     return [...this.#rows.values()].flatMap((state) => {
       const leastTs = this.#leastTimestamp(state);
       return state.writes.map((write) => ({
-        ...(leastTs === null ? write : stamped(write, leastTs)),
+        ...(leastTs === null || isReplacement(write) ? write : stamped(write, leastTs)),
         durability: durability || write.durability,
       }));
     });
@@ -191,11 +210,12 @@ export class TransactAttempt implements TransactionBackend {
 
   /** Returns Condition messages that hold while everything that was read is unchanged. */
   conditions(isWriting: boolean): Uint8Array[] {
-    return [...this.#rows.values()].flatMap((state) =>
+    const ofReads = [...this.#rows.values()].flatMap((state) =>
       state.reads
-        .flatMap((read) => testsOf(read, state, isWriting))
+        .flatMap((read) => testsOf(read, state, isWriting && read.isOfReplace !== true))
         .map((test) => encodeCondition(state.row, test, ALL_TIME)),
     );
+    return [...ofReads, ...this.#replaceConditions];
   }
 }
 
@@ -219,14 +239,6 @@ function testsOf({ families, cells }: Read, state: RowState, isWriting: boolean)
   );
 }
 
-const isAbsent = ({ family, qualifier }: ColumnName): ConditionTest => ({
-  type: 'comparison',
-  family,
-  qualifier,
-  operator: 'EQUAL',
-  value: NO_BYTES,
-});
-
 function isUnchanged({ family, qualifier, value }: Cell): ConditionTest {
   if (value.length > 0) return { type: 'comparison', family, qualifier, operator: 'EQUAL', value };
   // A comparison with an empty value would also hold for an absent column.
@@ -236,39 +248,15 @@ function isUnchanged({ family, qualifier, value }: Cell): ConditionTest {
 
 /** SkipFilter drops the whole row if one cell is in a family that was read and is not in `cells`. */
 function hasNoOtherColumns(whole: Families, cells: readonly Cell[]): FilterSpec {
-  const compare = (
-    type: 'FamilyFilter' | 'QualifierFilter',
-    operator: CompareOperator,
-    value: Bytes,
-  ): FilterSpec => ({
-    type,
-    operator,
-    comparator: { type: 'BinaryComparator', value },
-  });
-  const all = (filters: FilterSpec[]): FilterSpec => ({
-    type: 'FilterList',
-    operator: 'MUST_PASS_ALL',
-    filters,
-  });
   const filters = cells.map(({ family, qualifier }) =>
-    all([compare('FamilyFilter', 'EQUAL', family), compare('QualifierFilter', 'EQUAL', qualifier)]),
+    allOf([
+      compare('FamilyFilter', 'EQUAL', family),
+      compare('QualifierFilter', 'EQUAL', qualifier),
+    ]),
   );
   if (whole !== null)
-    filters.push(all(whole.map(({ family }) => compare('FamilyFilter', 'NOT_EQUAL', family))));
-  return { type: 'SkipFilter', filter: { type: 'FilterList', operator: 'MUST_PASS_ONE', filters } };
-}
-
-function cellsOf({ cells, from, to }: ByteMutation): Cell[] {
-  const block = new ResponseCells(cells.subarray(from, to));
-  return block.take(block.count, false)?.cells ?? [];
-}
-
-/** Returns the mutation with `ts` in place of the server's time. */
-function stamped(write: ByteMutation, ts: bigint): ByteMutation {
-  const cells = cellsOf(write).map((cell) => (cell.ts === LATEST ? { ...cell, ts } : cell));
-  if (cells.length > 0) return { ...mutationOfCells(cells), ttlMs: write.ttlMs };
-  if (joinHalves(write.timestampHigh, write.timestampLow) !== LATEST) return write;
-  return toByteMutation({ delete: write.row, spec: { ts } });
+    filters.push(allOf(whole.map(({ family }) => compare('FamilyFilter', 'NOT_EQUAL', family))));
+  return { type: 'SkipFilter', filter: anyOf(filters) };
 }
 
 function add(old: Uint8Array | null, amount: Uint8Array): Uint8Array {
@@ -280,14 +268,6 @@ function add(old: Uint8Array | null, amount: Uint8Array): Uint8Array {
   return sum;
 }
 
-function selects(families: Families, cell: Cell): boolean {
-  if (families === null) return true;
-  const read = families.find(({ family }) => family === cell.family);
-  return (
-    read !== undefined && (read.qualifiers?.some((one) => equalBytes(one, cell.qualifier)) ?? true)
-  );
-}
-
-const isSameColumn = (a: ColumnName, b: ColumnName): boolean =>
+const isSameColumn = (a: CellColumn, b: CellColumn): boolean =>
   a.family === b.family && equalBytes(a.qualifier, b.qualifier);
 const int64 = (bytes: Uint8Array): bigint => Buffer.from(bytes).readBigInt64BE();

@@ -9,7 +9,7 @@ import type { GetRequest, WriteRequest } from '../../front/index.ts';
 import { mapKeyOf } from '../../cell/index.ts';
 import { IllegalArgumentException, toRow } from '../../model/index.ts';
 import type { Mutation, Operation, OperationOutcome, Result } from '../../model/index.ts';
-import { FSYNC_WAL, rowOf } from '../../mutation/index.ts';
+import { FSYNC_WAL, rowOf, toByteMutation } from '../../mutation/index.ts';
 import type { CommitOptions } from '../commit/commit_queue.ts';
 import type { PutsAny } from '../write/batch_time.ts';
 import type { WriteDependencies } from '../write/dependencies.ts';
@@ -24,6 +24,7 @@ export interface OperationAnswer {
 /** The table that batches run on. */
 export interface BatchTarget {
   readonly server: WriteDependencies;
+  readonly name: string;
   /**
    * Checks an operation and, if it is a blind write without a nonce that need not wait, commits it
    * and returns the commit's options. Otherwise returns null. Throws what is wrong with it.
@@ -80,9 +81,27 @@ class Batch {
       do this.#beginOne(operations[next]!, next++);
       while (next < end);
       this.#target.share(null);
+      this.#checkLostPuts(operations, from, end);
     }
     this.#awaitCommitted();
     this.#waited();
+  }
+
+  /** Converts only the writes of rows that these adjacent puts and deletes first delete, then put. */
+  #checkLostPuts(operations: readonly Operation[], from: number, end: number): void {
+    const { server, name } = this.#target;
+    while (from < end && !('delete' in operations[from]!)) from++;
+    while (from < end && !('put' in operations[end - 1]!)) end--;
+    const lastDeletes = new Map<string, Mutation>();
+    for (let i = from; i < end && !server.lostPuts.isGiven; i++) {
+      // A write that had to wait has a timestamp of its own.
+      if (this.#outcomes[i]?.ok !== true) continue;
+      const write = operations[i] as Mutation;
+      const key = mapKeyOf(toRow(rowOf(write)));
+      const deleted = lastDeletes.get(key);
+      if ('delete' in write) lastDeletes.set(key, write);
+      else if (deleted) server.lostPuts.check(name, [deleted, write].map(toByteMutation));
+    }
   }
 
   #beginOne(operation: Operation, index: number): void {

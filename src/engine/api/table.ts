@@ -5,9 +5,11 @@
 import {
   PagedScanner,
   checkAndMutateAll,
+  deleteRange,
   toCheckedWrite,
   toRead,
   toRegionTransact,
+  toReplace,
   toRowWrite,
   toRows,
   toRowsWrite,
@@ -27,6 +29,7 @@ import type {
   CheckAndMutateOutcome,
   CheckAndMutateResult,
   Condition,
+  DeleteRangeOptions,
   DeleteSpec,
   ExplainTarget,
   GroupTransaction,
@@ -38,6 +41,7 @@ import type {
   PutOptions,
   ReadExplanation,
   ReadOptions,
+  ReplaceOptions,
   Result,
   ScanOptions,
   Scanner,
@@ -114,6 +118,15 @@ export class EmbeddedTable implements Table {
     }
   }
 
+  async replace(row: Bytes, values: Values, options?: ReplaceOptions): Promise<bigint> {
+    this.#server.checkOpen();
+    return tsoOf(await this.#write(toReplace(row, values, options)));
+  }
+
+  deleteRange(range: DeleteRangeOptions): Promise<number> {
+    return deleteRange(this, range);
+  }
+
   /**
    * Commits a plain put or delete synchronously and returns its options, or null if it would have to
    * wait. `isThrottledAfter`: see `AdmitOptions`.
@@ -162,6 +175,7 @@ export class EmbeddedTable implements Table {
     if (kind === 'single' && isBlind(first) && first.nonce === null && !isWatched) {
       return this.#byteRows.write(name, first);
     }
+    this.#server.lostPuts.check(name, mutations);
     const answer =
       kind === 'mutateRows'
         ? this.#byteRows.mutateRows(name, mutations, [])
@@ -268,6 +282,7 @@ export class EmbeddedTable implements Table {
     const server = this.#server;
     return {
       server,
+      name: this.name,
       writeNow: (operation) => {
         checkOperation(operation);
         if (!('put' in operation || 'delete' in operation) || !isPlain(operation)) return null;

@@ -201,7 +201,9 @@ export class Attempt {
       batchMs: 0,
     });
     this.#releaseParts();
-    return { state: 'done', tso: readPoint.appliedTso };
+    const tso = readPoint.appliedTso;
+    for (const { name, writes } of this.#views) this.#server.lostPuts.check(name, writes.mutations);
+    return { state: 'done', tso };
   }
 
   #releaseParts(): void {

@@ -18,8 +18,8 @@ import {
 } from '../../cell/index.ts';
 import { PACKED_CELL_HEADER } from '../../model/index.ts';
 import type { Cell, Result } from '../../model/index.ts';
-import { MUTATE_DELETE, ttlOfTags } from '../../mutation/index.ts';
-import type { CallerMutation } from '../../mutation/index.ts';
+import { MUTATE_DELETE, columnKey, isVoid, ttlOfTags, withoutScope } from '../../mutation/index.ts';
+import type { CallerMutation, ReplacePlan, Replacement } from '../../mutation/index.ts';
 import { Memstore } from '../../region/index.ts';
 import type { MutationBuffer, ReadMoment } from '../../region/index.ts';
 import { chooseDurability } from '../commit/commit_options.ts';
@@ -27,7 +27,7 @@ import type { RegionServer } from '../region_server.ts';
 import { RowSet } from '../state/row_set.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 import { Delta, OldCell } from '../write/delta.ts';
-import { NO_FLOOR, columnAt, encodeCells } from '../write/encode_cells.ts';
+import { NO_FLOOR, columnAt, encodeCells, namedColumn } from '../write/encode_cells.ts';
 import { WRITE_OVERHEAD_BYTES } from './memory.ts';
 import type { TransactMemory } from './memory.ts';
 
@@ -40,9 +40,10 @@ export interface Snapshot {
 }
 
 interface Write {
-  readonly mutation: CallerMutation;
-  /** Adds the same cells each time it is called. */
-  readonly encode: (buffer: MutationBuffer) => void;
+  /** A later replace takes its own columns out of it. */
+  mutation: CallerMutation;
+  /** Adds the cells of `mutation`, the same each time. */
+  readonly encode: (buffer: MutationBuffer, mutation: CallerMutation) => void;
 }
 
 export class OwnWrites {
@@ -57,8 +58,11 @@ export class OwnWrites {
   /** By index of the family; null for one without writes. They hold the first `#indexed` writes. */
   #memstores: (Memstore | null)[] | null;
   #indexed = 0;
-  /** The writes in the memstores, by row. */
-  #byRow: Map<string, CallerMutation[]> | null = null;
+  /** The rows of which the memstores may have cells that a replace has taken back. */
+  #outdated: Set<string> | null = null;
+  /** The first `#grouped` writes, by row. */
+  #byRow: Map<string, Write[]> | null = null;
+  #grouped = 0;
   /** The minimum timestamp of later writes to a row: they must not fall behind what was read. */
   #floors: Map<string, bigint> | null = null;
 
@@ -78,15 +82,48 @@ export class OwnWrites {
     return BigInt(this.#snapshot.moment.nowMs + 1);
   }
 
-  /** Returns false if there is no write of the row with this `mapKeyOf`. */
-  mayHave(key: string): boolean {
-    return this.#isLoaded || this.rows.rows.has(key);
+  get mutations(): CallerMutation[] {
+    return this.#writes.map(({ mutation }) => mutation);
+  }
+
+  /** Returns the writes of a row, in order. */
+  mutationsOf(row: Uint8Array): CallerMutation[] {
+    return this.#writesOf(mapKeyOf(row)).map(({ mutation }) => mutation);
+  }
+
+  /** As `toMemstores`, for a read of only the row with this `mapKeyOf`. */
+  memstoresOf(key: string): readonly (Memstore | null)[] | null {
+    if (!this.#isLoaded && !this.rows.rows.has(key)) return null;
+    if (this.#outdated?.has(key) !== true) return this.#indexAll();
+    const own: (Memstore | null)[] = [];
+    for (const write of this.#writesOf(key)) this.#index(write, own);
+    return own;
   }
 
   /** Returns the cells of all writes by index of the family, or null if there are none. */
   toMemstores(): readonly (Memstore | null)[] | null {
-    while (this.#indexed < this.#writes.length) this.#index(this.#writes[this.#indexed++]!);
+    if (this.#outdated !== null) {
+      this.#memstores = this.#outdated = null;
+      this.#indexed = 0;
+    }
+    return this.#indexAll();
+  }
+
+  #indexAll(): readonly (Memstore | null)[] | null {
+    while (this.#indexed < this.#writes.length) {
+      this.#index(this.#writes[this.#indexed++]!, (this.#memstores ??= []));
+    }
     return this.#memstores;
+  }
+
+  #writesOf(key: string): Write[] {
+    const byRow = (this.#byRow ??= new Map<string, Write[]>());
+    while (this.#grouped < this.#writes.length) {
+      const write = this.#writes[this.#grouped++]!;
+      const own = mapKeyOf(write.mutation.row);
+      if (byRow.get(own)?.push(write) === undefined) byRow.set(own, [write]);
+    }
+    return byRow.get(key) ?? [];
   }
 
   /** Records that the transaction has read these cells. */
@@ -101,14 +138,30 @@ export class OwnWrites {
   }
 
   /** Adds a put, or a delete that reads nothing, which fits the table. Throws if memory is short. */
-  addBlind(mutation: CallerMutation): void {
-    const ts = this.#floorOf(mutation.row);
+  addBlind(mutation: CallerMutation, ts: bigint = this.#floorOf(mutation.row)): void {
     const floor = ts === 0n ? NO_FLOOR : { floorHigh: highOf(ts), floorLow: lowOf(ts) };
-    const encode = (buffer: MutationBuffer): void =>
-      void encodeCells(buffer, this.#table, mutation, floor);
+    const encode: Write['encode'] = (buffer, current) =>
+      void encodeCells(buffer, this.#table, current, floor);
     // The delete of a row has no cells yet, and gets a marker in each family.
     const bytes = mutation.to - mutation.from || mutation.row.length * this.#table.families.length;
     this.#add({ mutation, encode }, bytes);
+  }
+
+  /** Takes back the earlier writes in the scope of a replace, and adds its delete and its put. */
+  addReplacement(replacement: Replacement, { deletion, leastTs }: ReplacePlan): void {
+    const { row, scope } = replacement;
+    const key = mapKeyOf(row);
+    const earlier = this.#writesOf(key);
+    for (const write of earlier) write.mutation = withoutScope(write.mutation, scope);
+    this.#byRow!.set(
+      key,
+      earlier.filter(({ mutation }) => !isVoid(mutation)),
+    );
+    if (earlier.length > 0 && this.#indexed > 0) (this.#outdated ??= new Set()).add(key);
+    if (deletion !== null) this.addBlind(deletion);
+    // The row's minimum may come from a cell outside the scope that is ahead of the clock.
+    this.addBlind(replacement, leastTs);
+    this.#raiseFloor(row, leastTs);
   }
 
   /**
@@ -117,30 +170,30 @@ export class OwnWrites {
    */
   addDelta(mutation: CallerMutation, old: Result | null): Uint8Array[] {
     const table = this.#table;
-    const { row, cells, from, to } = mutation;
-    const oldCells = new Map(
-      old?.cells.map((cell) => [columnKey(cell.family, cell.qualifier), cell]),
-    );
-    const steps: { at: number; column: ResolvedColumn; before: OldCell | null }[] = [];
-    for (let at = from; at < to; at += 4 + u32(cells, at)) {
-      const column = columnAt(table, cells, at + 4);
-      const { name } = table.families[column.familyIndex]!.settings;
-      const cell = oldCells.get(columnKey(name, column.qualifier));
-      steps.push({ at: at + 4, column, before: cell ? this.#oldCellOf(cell, column) : null });
+    const { row } = mutation;
+    const oldCells = new Map<string, OldCell>();
+    for (const cell of old?.cells ?? []) {
+      const column = namedColumn(table, table.familyIndex(cell.family), cell.qualifier);
+      oldCells.set(columnKey(cell.family, cell.qualifier), this.#oldCellOf(cell, column));
     }
     const delta = new Delta();
-    const encode = (buffer: MutationBuffer): void => {
-      for (const { at, column, before } of steps) {
-        delta.setKeyValue(mutation, at).apply(buffer, table, row, column, before);
+    const encode: Write['encode'] = (buffer, current) => {
+      const { cells, from, to } = current;
+      for (let at = from; at < to; at += 4 + u32(cells, at)) {
+        const column = columnAt(table, cells, at + 4);
+        const { name } = table.families[column.familyIndex]!.settings;
+        const before = oldCells.get(columnKey(name, column.qualifier)) ?? null;
+        delta.setKeyValue(current, at + 4).apply(buffer, table, row, column, before);
       }
     };
+    const write = { mutation, encode };
     const values: Uint8Array[] = [];
-    this.#withCells(encode, (buffer) => {
+    this.#withCells(write, (buffer) => {
       for (let i = 0; i < buffer.count; i++) values.push(valueOf(buffer, i));
-      this.#add({ mutation, encode }, buffer.size);
+      this.#add(write, buffer.size);
     });
-    for (const { before } of steps) {
-      if (before !== null) this.#raiseFloor(row, joinHalves(before.floorHigh, before.floorLow));
+    for (const { floorHigh, floorLow } of oldCells.values()) {
+      this.#raiseFloor(row, joinHalves(floorHigh, floorLow));
     }
     return values;
   }
@@ -155,7 +208,7 @@ export class OwnWrites {
     for (const { mutation, encode } of this.#writes) {
       const buffer = bufferOf(mutation.row);
       const from = buffer.count;
-      encode(buffer);
+      encode(buffer, mutation);
       const asked = mutation.durability || requested;
       const own = chooseDurability(this.#table, buffer, from, asked, byDefault);
       strongest = Math.max(strongest, own);
@@ -174,10 +227,9 @@ export class OwnWrites {
   }
 
   /** Makes the cells of a write readable. */
-  #index({ mutation, encode }: Write): void {
+  #index(write: Write, memstores: (Memstore | null)[]): void {
     const { high, low } = this.#snapshot.moment;
-    const memstores = (this.#memstores ??= []);
-    this.#withCells(encode, (buffer) => {
+    this.#withCells(write, (buffer) => {
       buffer.stamp(highOf(this.#provisionalTs), lowOf(this.#provisionalTs));
       buffer.settle(false);
       for (let i = 0; i < buffer.count; i++) {
@@ -193,17 +245,13 @@ export class OwnWrites {
         );
       }
     });
-    const key = mapKeyOf(mutation.row);
-    const earlier = (this.#byRow ??= new Map<string, CallerMutation[]>()).get(key);
-    if (earlier === undefined) this.#byRow.set(key, [mutation]);
-    else earlier.push(mutation);
   }
 
-  #withCells(encode: Write['encode'], use: (buffer: MutationBuffer) => void): void {
+  #withCells({ mutation, encode }: Write, use: (buffer: MutationBuffer) => void): void {
     const { rows } = this.#snapshot.server;
     const buffer = rows.take();
     try {
-      encode(buffer);
+      encode(buffer, mutation);
       use(buffer);
     } finally {
       rows.release(buffer);
@@ -230,9 +278,9 @@ export class OwnWrites {
   #isProvisional({ row, family, qualifier, ts }: Cell): boolean {
     if (ts !== this.#provisionalTs) return false;
     const familyIndex = this.#table.familyIndex(family);
-    const mutations = this.#byRow?.get(mapKeyOf(row)) ?? [];
-    for (let i = mutations.length - 1; i >= 0; i--) {
-      const { type, cells, from, to } = mutations[i]!;
+    const writes = this.#writesOf(mapKeyOf(row));
+    for (let i = writes.length - 1; i >= 0; i--) {
+      const { type, cells, from, to } = writes[i]!.mutation;
       for (let at = from; type !== MUTATE_DELETE && at < to; at += 4 + u32(cells, at)) {
         const column = columnAt(this.#table, cells, at + 4);
         if (column.familyIndex !== familyIndex || !equalBytes(column.qualifier, qualifier))
@@ -258,9 +306,6 @@ function valueOf({ buf, at }: MutationBuffer, index: number): Uint8Array {
   const valueAt = timestampAt(buf, at[index]!) + 9;
   return Buffer.from(buf.subarray(valueAt, valueAt + u32(buf, at[index]! + 4)));
 }
-
-const columnKey = (family: string, qualifier: Uint8Array): string =>
-  `${family}:${mapKeyOf(qualifier)}`;
 
 /** Returns whether a cell has a timestamp above `ms`, without decoding the cells. */
 function hasCellAfter({ packed }: Result, ms: number): boolean {

@@ -7,17 +7,19 @@ import { newestOf } from '../../front/index.ts';
 import type { TransactionBackend } from '../../front/index.ts';
 import { andThen } from '../../io/index.ts';
 import type { Column, ReadSpec, Result, ScanSpec } from '../../model/index.ts';
-import { checkCells, checkRow } from '../../mutation/index.ts';
-import type { CallerMutation, RegionBounds } from '../../mutation/index.ts';
+import { afterOwnWrites, checkCells, checkRow } from '../../mutation/index.ts';
+import type { CallerMutation, RegionBounds, Replacement } from '../../mutation/index.ts';
 import { CellBatch } from '../../region/index.ts';
 import type { Memstore, Region, RegionScanner } from '../../region/index.ts';
 import { prepareScan } from '../read/read_filter.ts';
 import { COUNT_STEP } from '../read/reads.ts';
 import { RegionWalk, cutToRegion } from '../read/region_walk.ts';
+import { drive } from '../read/steps.ts';
 import type { ReadableRegion } from '../state/past_tables.ts';
 import { RowSet } from '../state/row_set.ts';
 import type { TableState } from '../state/table_state.ts';
 import { columnAt } from '../write/encode_cells.ts';
+import { prepareReplace } from '../write/replace.ts';
 import { READ_OVERHEAD_BYTES } from './memory.ts';
 import { OwnWrites } from './own_writes.ts';
 import type { Snapshot } from './own_writes.ts';
@@ -69,19 +71,23 @@ export class TransactView implements TransactionBackend {
   }
 
   get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null> {
+    return andThen(this.#read(row, spec, true), (result) => {
+      if (result !== null) this.writes.noteRead(result);
+      return result;
+    });
+  }
+
+  #read(row: Uint8Array, spec: ReadSpec, seesOwn: boolean): Result | null | Promise<Result | null> {
     const wait = this.#whenInstalled();
-    if (wait !== null) return wait.then(() => this.get(row, spec));
+    if (wait !== null) return wait.then(() => this.#read(row, spec, seesOwn));
     const { table, writes } = this;
     const { server, moment, memory } = this.#snapshot;
     this.#checkBounds(row);
     const key = mapKeyOf(row);
     if (!this.read.rows.has(key)) memory.take(2 * row.length + READ_OVERHEAD_BYTES);
     this.read.rows.set(key, row);
-    const region = this.#readable(table.regionOf(row), writes.mayHave(key));
-    return andThen(server.reads.getIn(table, region, row, spec, moment), (result) => {
-      if (result !== null) writes.noteRead(result);
-      return result;
-    });
+    const region = this.#readable(table.regionOf(row), seesOwn ? writes.memstoresOf(key) : null);
+    return server.reads.getIn(table, region, row, spec, moment);
   }
 
   async scan(given: ScanSpec): Promise<Result[]> {
@@ -103,7 +109,7 @@ export class TransactView implements TransactionBackend {
       const rest = { ...spec, from: step.from, to: step.to, limit };
       const scanner = server.reads.openRegion(
         table,
-        this.#readable(step.region, true),
+        this.#readable(step.region, this.writes.toMemstores()),
         rest,
         moment,
       );
@@ -158,6 +164,15 @@ export class TransactView implements TransactionBackend {
     this.writes.addBlind(mutation);
   }
 
+  async replace(given: Replacement): Promise<void> {
+    const { table, writes } = this;
+    const { server, moment } = this.#snapshot;
+    const replacement = afterOwnWrites(given, writes.mutationsOf(given.row));
+    const stored = await this.#read(given.row, replacement.scope, false);
+    const plan = await drive(prepareReplace(server, table, replacement, stored, moment));
+    writes.addReplacement(replacement, plan);
+  }
+
   change(mutation: CallerMutation): Uint8Array[] | Promise<Uint8Array[]> {
     const { table } = this;
     const { row, cells, from, to, timeRange } = mutation;
@@ -183,9 +198,8 @@ export class TransactView implements TransactionBackend {
   }
 
   /** Returns the region itself, which has pooled readers, unless own writes must lie over it. */
-  #readable(region: Region, needsOwnWrites: boolean): ReadableRegion {
+  #readable(region: Region, own: readonly (Memstore | null)[] | null): ReadableRegion {
     this.#isStale ||= !this.isCurrent;
-    const own = needsOwnWrites ? this.writes.toMemstores() : null;
     if (own === null) return region;
     const { encodedName, startKey, endKey, current } = region;
     const stores: ReadableRegion['stores'] = region.stores.map((store, i) => ({

@@ -6,7 +6,7 @@
  */
 import { WAIT, u32 } from '../../cell/index.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
-import { MUTATE_PUT, isDelta, needsNewestVersion } from '../../mutation/index.ts';
+import { MUTATE_PUT, isBlind, isDelta } from '../../mutation/index.ts';
 import type { ByteCondition, ByteMutation } from '../../mutation/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
 import type { Reads } from '../read/reads.ts';
@@ -59,7 +59,7 @@ export class FastChange {
   ): boolean | null {
     if (mutation.from === mutation.to || !fitsTable(table, mutation)) return null;
     if (isDelta(mutation)) return this.#addDeltas(table, region, mutation, buffer);
-    if (needsNewestVersion(mutation)) return null;
+    if (!isBlind(mutation)) return null;
     const floor = mutation.type === MUTATE_PUT ? this.#floor : NO_FLOOR;
     return encodeCells(buffer, table, mutation, floor);
   }

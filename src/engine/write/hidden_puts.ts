@@ -2,6 +2,7 @@
 import { equalBytes, highOf, lowOf, u32 } from '../../cell/index.ts';
 import { READ_DEFAULT } from '../../model/index.ts';
 import type { Cell, HiddenPut } from '../../model/index.ts';
+import { columnKey } from '../../mutation/index.ts';
 import type { CallerMutation } from '../../mutation/index.ts';
 import { oneRowOf, readOneRow } from '../read/read_filter.ts';
 import type { WriteDependencies } from './dependencies.ts';
@@ -30,9 +31,6 @@ export async function reportHidden(
     for (const hidden of hiddenPuts(raw, isOwn)) onHidden(hidden);
   }
 }
-
-const columnKey = (family: string, qualifier: Uint8Array): string =>
-  `${family}:${Buffer.from(qualifier).toString('latin1')}`;
 
 /** Returns all cells of a row as of a commit, markers and hidden cells too. */
 async function readRaw(

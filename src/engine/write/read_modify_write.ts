@@ -7,29 +7,32 @@ import { highOf, joinHalves, lowOf, putU64, timestampAt, u32 } from '../../cell/
 import { ALL_TIME, DoNotRetryIOException, READ_DEFAULT } from '../../model/index.ts';
 import {
   MUTATE_PUT,
+  checkCells,
   checkRow,
   isDelta,
   isNewestVersion,
+  isReplacement,
   needsNewestVersion,
 } from '../../mutation/index.ts';
-import type { ByteCondition, ByteMutation } from '../../mutation/index.ts';
+import type { ByteCondition, ByteMutation, Replacement } from '../../mutation/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
 import { chooseDurability } from '../commit/commit_options.ts';
-import type { Reads } from '../read/reads.ts';
 import type { Steps } from '../read/steps.ts';
 import type { ResolvedColumn, TableState } from '../state/table_state.ts';
 import { comparisonHolds } from '../../mutation/condition.ts';
 import { Delta, OldCell } from './delta.ts';
+import type { WriteDependencies } from './dependencies.ts';
 import { NO_FLOOR, addCell, columnAt, encodeCells, namedColumn } from './encode_cells.ts';
 import { newCellsOf } from './new_cells.ts';
 import type { NewCell } from './new_cells.ts';
+import { prepareReplace } from './replace.ts';
 
 /** The region that is read and the buffer that is filled. */
 export interface WriteContext {
   readonly table: TableState;
   readonly region: Region;
   readonly buffer: MutationBuffer;
-  readonly reads: Reads;
+  readonly server: WriteDependencies;
   /** Of a family that sets none. */
   readonly defaultDurability: number;
 }
@@ -72,6 +75,7 @@ export function* prepareMutations(
       yield* addDeltas(context, mutation);
       if (mutation.returnResults) for (const cell of newCellsOf(buffer, from)) returned.push(cell);
     } else if (needsNewestVersion(mutation)) yield* addVersionDeletes(context, mutation);
+    else if (isReplacement(mutation)) yield* addReplacement(context, mutation);
     else {
       const floor = mutation.type === MUTATE_PUT ? putFloor : NO_FLOOR;
       distinct = encodeCells(buffer, table, mutation, floor);
@@ -85,35 +89,47 @@ export function* prepareMutations(
 /** Returns the timestamp of the cell seen (0 for none), or null if the condition does not hold. */
 function* checkCondition(context: WriteContext, condition: ByteCondition): Steps<bigint | null> {
   const { row, comparison, timeRange, filter } = condition;
-  const { table, region, reads } = context;
+  const { table, region, server } = context;
   if (comparison === null) {
     // HBase reads families on demand for gets and scans only (HRegion#get, RSRpcServices).
     const spec = { ...READ_DEFAULT, timeRange, filter, loadColumnFamiliesOnDemand: false };
-    const result = yield* reads.appliedRow(table, region, row, spec);
+    const result = yield* server.reads.appliedRow(table, region, row, spec);
     return result === null ? null : result.cells[0]!.ts;
   }
   const column = namedColumn(table, table.familyIndex(comparison.family), comparison.qualifier);
-  const cell = yield* reads.newestCell(region, row, column, timeRange);
+  const cell = yield* server.reads.newestCell(region, row, column, timeRange);
   if (!comparisonHolds(comparison, cell === null ? null : cell.value)) return null;
   return cell === null ? 0n : joinHalves(cell.tsHigh, cell.tsLow);
 }
 
 /** Reads each column's newest cell and adds what the increment or append makes of it. */
 function* addDeltas(context: WriteContext, mutation: ByteMutation): Steps<void> {
-  const { table, region, buffer, reads } = context;
+  const { table, region, buffer, server } = context;
   const { row, cells, from, to } = mutation;
   if (from === to) throw new DoNotRetryIOException('No columns to increment or append');
   const delta = new Delta();
   const old = new OldCell();
   for (let at = from; at < to; at += 4 + u32(cells, at)) {
     const column = columnAt(table, cells, at + 4);
-    const cell = yield* reads.newestCell(region, row, column, mutation.timeRange);
+    const cell = yield* server.reads.newestCell(region, row, column, mutation.timeRange);
     if (cell !== null) {
       old.setValue(cell.value, cell.ttlMs);
-      old.setTimestamp(reads.clock, table, column, cell.tsHigh, cell.tsLow);
+      old.setTimestamp(server.reads.clock, table, column, cell.tsHigh, cell.tsLow);
     }
     delta.setKeyValue(mutation, at + 4).apply(buffer, table, row, column, cell && old);
   }
+}
+
+/** Reads the scope of a replace, and adds its delete and its put. */
+function* addReplacement(context: WriteContext, replacement: Replacement): Steps<void> {
+  const { table, region, buffer, server } = context;
+  checkCells(table, replacement);
+  const stored = yield* server.reads.appliedRow(table, region, replacement.row, replacement.scope);
+  const { appliedHigh: high, appliedLow: low } = server.readPoint;
+  const moment = { high, low, nowMs: server.reads.clock.followedMs() };
+  const { deletion } = yield* prepareReplace(server, table, replacement, stored, moment);
+  if (deletion !== null) encodeCells(buffer, table, deletion, NO_FLOOR);
+  encodeCells(buffer, table, replacement, NO_FLOOR);
 }
 
 /**
@@ -140,17 +156,17 @@ function* addVersionDeletes(context: WriteContext, mutation: ByteMutation): Step
 
 /** Returns the timestamp of the `count`th newest version of a column, or null if there is none. */
 function* versionTimestamp(
-  { table, region, reads }: WriteContext,
+  { table, region, server }: WriteContext,
   row: Uint8Array,
   column: ResolvedColumn,
   count: number,
 ): Steps<bigint | null> {
   if (count === 1) {
-    const cell = yield* reads.newestCell(region, row, column, ALL_TIME);
+    const cell = yield* server.reads.newestCell(region, row, column, ALL_TIME);
     return cell === null ? null : joinHalves(cell.tsHigh, cell.tsLow);
   }
   const family = table.families[column.familyIndex]!.settings.name;
-  const result = yield* reads.appliedRow(table, region, row, {
+  const result = yield* server.reads.appliedRow(table, region, row, {
     ...READ_DEFAULT,
     families: [{ family, qualifiers: [column.qualifier], timeRange: ALL_TIME }],
     versions: count,

@@ -100,7 +100,7 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
     buffer: MutationBuffer,
   ): Steps<Prepared<CheckAndMutateResult>> {
     const { server, defaultDurability } = this.#context;
-    const context = { table, region, buffer, reads: server.reads, defaultDurability };
+    const context = { table, region, buffer, server, defaultDurability };
     const prepared = yield* prepareMutations(context, this.mutations, this.conditions);
     if (prepared === null || buffer.count === 0) {
       return { writes: false, answer: { processed: prepared !== null, tso: null, result: null } };

@@ -1,11 +1,19 @@
 /** The columns and key of a typed table: converts its arguments and results for the table beneath. */
 import { toUtf8 } from '../../cell/index.ts';
+import { isPlainObject } from '../../io/index.ts';
 import { copyArgument, withDefault } from '../argument_copy.ts';
 import { columnName, familyOfName } from '../column_types/attribute.ts';
 import { toValueType } from '../column_types/save.ts';
 import type { ValueType } from '../column_types/values.ts';
 import { IllegalArgumentException } from '../errors.ts';
-import type { Bytes, DeleteSpec, Operation, ReadOptions, ScanOptions } from '../requests.ts';
+import type {
+  Bytes,
+  DeleteSpec,
+  Operation,
+  ReadOptions,
+  ScanOptions,
+  Values,
+} from '../requests.ts';
 import type { Result } from '../result.ts';
 import { requireArray, requireObject } from '../values.ts';
 import { codecs, type Codec } from './codecs.ts';
@@ -86,6 +94,15 @@ export class RecordSchema {
     return this.withColumns(this.withBounds(options));
   }
 
+  /** Returns the values of a replace, which unlike those of a put may be none. */
+  replacing(record: object): Values {
+    requireObject(record, 'Values of replace');
+    if (Object.values(record).some((value) => value !== undefined))
+      return this.codec.encode(record);
+    if (isPlainObject(record)) return {};
+    throw new IllegalArgumentException('Values of replace have no columns: to delete all, pass {}');
+  }
+
   /** Returns the amounts that are not undefined. An increment would ruin a double or a date. */
   amounts(given: object): Record<string, bigint | number> {
     requireObject(given, 'Amounts of increment');
@@ -117,6 +134,15 @@ export class RecordSchema {
       const values = this.codec.encode(one.values);
       return { ...one, put: this.row(one.put), values, options: one.options };
     }
+    if ('replace' in one) {
+      const values = this.replacing(one.values);
+      return {
+        ...one,
+        replace: this.row(one.replace),
+        values,
+        options: this.withColumns(one.options),
+      };
+    }
     if ('delete' in one) {
       return { ...one, delete: this.row(one.delete), spec: this.deleteSpec(one.spec) };
     }
@@ -128,7 +154,7 @@ export class RecordSchema {
       return { ...one, get: this.row(one.get), options: this.withColumns(one.options) };
     }
     throw new IllegalArgumentException(
-      'An operation of a typed table needs one of put, delete, increment, get',
+      'An operation of a typed table needs one of put, replace, delete, increment, get',
     );
   };
 

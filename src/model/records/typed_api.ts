@@ -16,10 +16,12 @@ import type {
 import type { TypesAdmin } from '../column_types/save.ts';
 import type {
   Bytes,
+  DeleteRangeOptions,
   DeleteSpec,
   IncrementOptions,
   PutOptions,
   ReadOptions,
+  ReplaceOptions,
   ScanOptions,
 } from '../requests.ts';
 import type { Codec } from './codecs.ts';
@@ -55,6 +57,7 @@ export type TypedScanOptions<K = Bytes> = WithKeyBounds<Omit<ScanOptions, 'batch
 
 type CounterOf<C> = { [N in keyof C]: C[N] extends Codec<bigint> ? N : never }[keyof C];
 type CounterOptions = Omit<IncrementOptions, 'returnResults'>;
+type TypedReplaceOptions = Omit<ReplaceOptions, 'columns'>;
 type TypedDeleteSpec<C> = Omit<DeleteSpec, 'columns'> & {
   readonly columns?: readonly (keyof C & string)[];
 };
@@ -62,6 +65,7 @@ type TypedDeleteSpec<C> = Omit<DeleteSpec, 'columns'> & {
 /** An operation of a typed table's batch. */
 export type TypedOperation<C extends ColumnCodecs, K = Bytes> =
   | { readonly put: K; readonly values: RowOf<C>; readonly options?: PutOptions }
+  | { readonly replace: K; readonly values: RowOf<C>; readonly options?: TypedReplaceOptions }
   | { readonly delete: K; readonly spec?: TypedDeleteSpec<C> }
   | { readonly get: K; readonly options?: ReadOptions }
   | {
@@ -94,6 +98,8 @@ export interface TypedReader<C extends ColumnCodecs, K = Bytes, T = SnapshotTabl
 interface TypedWriter<C extends ColumnCodecs, K, Done> {
   /** Writes the values that are not undefined, and leaves the other columns as they are. */
   put(row: K, values: RowOf<C>, options?: PutOptions): Done;
+  /** As `Table#replace`, for the declared columns. Undeclared ones stay as they are. */
+  replace(row: K, values: RowOf<C>, options?: TypedReplaceOptions): Done;
   /** Deletes what `spec` names, or else the whole row, with its undeclared columns. */
   delete(row: K, spec?: TypedDeleteSpec<C>): Done;
   /** Adds to columns of `codecs.long` and returns their sums. An absent column counts as 0. */
@@ -115,6 +121,8 @@ type TransactionOf<T> = T extends Pick<Table, 'put'> ? GroupTransaction : Portab
 
 export interface TypedTable<C extends ColumnCodecs, K = Bytes, T extends PortableTable = Table>
   extends TypedReader<C, K, T>, TypedWriter<C, K, ReturnType<T['put']>> {
+  /** As `Table#deleteRange`: it deletes whole rows, whichever columns they have. */
+  deleteRange(range: WithKeyBounds<DeleteRangeOptions, K>): Promise<number>;
   /** As `Table#batch`. An operation that cannot be encoded or decoded fails alone. */
   batch(
     operations: readonly TypedOperation<C, K>[],

@@ -28,7 +28,9 @@ export class DecodingScan<Row> implements TypedScan<Row>, AsyncIterator<Row>, As
     return (this.#last = this.#results.next()).then(this.#decodeStep);
   }
 
-  readonly #decodeStep = (step: IteratorResult<Result>): IteratorResult<Row> | Promise<never> => {
+  readonly #decodeStep = (
+    step: IteratorResult<Result>,
+  ): IteratorResult<Row> | Promise<IteratorResult<Row>> => {
     try {
       return step.done === true ? step : { done: false, value: this.#decode(step.value) };
     } catch (error) {
@@ -43,7 +45,7 @@ export class DecodingScan<Row> implements TypedScan<Row>, AsyncIterator<Row>, As
     return { done: true, value };
   }
 
-  async throw(error: unknown): Promise<never> {
+  async throw(error: unknown): Promise<IteratorResult<Row>> {
     await this.return();
     throw error;
   }

@@ -72,6 +72,9 @@ function tableView(table: Table, schema: RecordSchema): TypedTable<ColumnCodecs,
         return Promise.reject(toError(error));
       }
     },
+    replace: async (row, values, options) =>
+      writable().replace(schema.row(row), schema.replacing(values), schema.withColumns(options)),
+    deleteRange: async (range) => writable().deleteRange(schema.withBounds(range)!),
     delete: async (row, spec) => writable().delete(schema.row(row), schema.deleteSpec(spec)),
     async increment(row, amounts, options) {
       const sums = await writable().increment(schema.row(row), schema.amounts(amounts), options);
@@ -119,6 +122,8 @@ function transactionView(
       // Released programs may chain on the result.
       return Promise.resolve();
     },
+    replace: (row, values, options) =>
+      tx.replace(schema.row(row), schema.replacing(values), schema.withColumns(options)),
     delete: (row, spec) => tx.delete(schema.row(row), schema.deleteSpec(spec)),
     increment: (row, amounts, options) =>
       tx.increment(schema.row(row), schema.amounts(amounts), options),

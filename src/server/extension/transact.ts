@@ -6,7 +6,7 @@ import type { HiddenReport, QueuedWrite, TransactStep } from '../../wire/extensi
 import { listenForHidden } from './hidden_puts.ts';
 import { callMethod, methodNames } from './methods.ts';
 
-const METHODS = methodNames('get exists scan check put delete increment append');
+const METHODS = methodNames('get exists scan check put replace delete increment append');
 
 type Tx = GroupTransaction | WideTransaction;
 
@@ -99,8 +99,8 @@ export class DrivenTransaction {
     if (work === null) throw new IllegalArgumentException('the transaction is over');
     try {
       for (const [table, method, ...args] of writes) {
-        if (method !== 'put' && method !== 'delete')
-          throw new IllegalArgumentException('a queued write is a put or a delete');
+        if (method !== 'put' && method !== 'replace' && method !== 'delete')
+          throw new IllegalArgumentException('a queued write is a put, a replace or a delete');
         this.#callOn(work.tx, table, method, args);
       }
     } catch (error) {

@@ -31,7 +31,11 @@ export type ExtensionTarget =
   | readonly ['table', name: string];
 
 /** A write of an interactive transaction; the table is null in `table.transact`. */
-export type QueuedWrite = readonly [table: string | null, method: 'put' | 'delete', ...unknown[]];
+export type QueuedWrite = readonly [
+  table: string | null,
+  method: 'put' | 'replace' | 'delete',
+  ...unknown[],
+];
 
 /**
  * The state of an interactive transaction: its work is to run (again), or it has ended. One that is

@@ -6,19 +6,21 @@ import { defineConfig } from 'vitest/config';
 import { ROUNDS } from './shared_cluster.ts';
 
 const API = [
-  'test/process/client/{parity,retries}.test.ts',
+  'test/process/client/{parity,records,retries}.test.ts',
   'test/process/migration/follower.test.ts',
   'test/unit/{client/docs,migration/pull}.test.ts',
 ];
 const FAULTS = ['test/interop/hbase-cluster/faults.cluster.ts'];
 const PAGES = 'test/interop/hbase-cluster/pages.cluster.ts';
+const KEYS = 'test/interop/hbase-cluster/ordered_bytes.cluster.ts';
 
-const SHORT = { rpc: [...API, PAGES], faults: FAULTS };
+const SHORT = { rpc: [...API, PAGES, KEYS], faults: FAULTS };
 const LONG = {
   rpc: [
     ...API,
     'test/process/{client/conformance,cli/targets,cli/column_types,migration/push,migration/ownership}.test.ts',
     'test/unit/client/copying.test.ts',
+    KEYS,
   ],
   zk: [...API, PAGES],
   faults: FAULTS,

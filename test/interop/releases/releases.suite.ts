@@ -135,3 +135,22 @@ test('a write is refused by a holder that would weaken its durability', async ()
   await table.put('c', ONE);
   expect((await table.scan().toArray()).map(({ rowText }) => rowText)).toEqual(['b', 'c']);
 });
+
+test.each(RELEASES)('a server of %s refuses replace, and serves deleteRange', async (host) => {
+  const connection = closing(await builds[host].open());
+  const server = closing(await builds[host].startServer({ connection, port: 0 }));
+  const db = closing(await builds.current.connect(`hbase+rpc://${server.addresses.rpc}`));
+  await db.admin.createTable({ name: 't', families: ['f'] });
+  const table = db.table('t');
+  const error = { code: 'UnsupportedOperationException' };
+  await expect(table.replace('a', ONE)).rejects.toMatchObject(error);
+  await expect(table.transact('a', async (tx) => tx.replace('a', ONE))).rejects.toMatchObject(
+    error,
+  );
+  const outcomes = await table.batch([
+    { replace: 'a', values: ONE },
+    { put: 'b', values: ONE },
+  ]);
+  expect(outcomes).toMatchObject([{ error }, { ok: true }]);
+  expect([await table.deleteRange({ all: true }), await table.count()]).toEqual([1, 0]);
+});

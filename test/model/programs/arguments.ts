@@ -1,5 +1,5 @@
 /** Turns operations into the arguments that an application would pass, wrong ones included. */
-import { valueOf } from './program.ts';
+import { scopeOf, valueOf } from './program.ts';
 import type { Flaw, Range, RowOperation, Style } from './program.ts';
 
 const WRONG_ROWS = ['', 7, null, new Float32Array(1), 'x'.repeat(32_768)];
@@ -113,6 +113,12 @@ export class Arguments {
         const condition = this.options({ column: operation.column, value: null });
         const action = this.element({ ...operation, kind: 'put' });
         return { checkAndMutate: row, condition, action };
+      }
+      case 'replace': {
+        const family = or(scopeOf(operation), 'family', ['no']);
+        const scope = operation.inFamily ? { columns: this.lend([family]) } : {};
+        const values = cells(operation.column, this.bytes(operation.value));
+        return { replace: row, values, options: options(scope) };
       }
       case 'increment': {
         const amounts = cells(operation.column, operation.amount);

@@ -26,7 +26,7 @@ export const generate = (seed: number, without: string[] = []): Program => ({
 
 class Generator extends Choices {
   readonly #has = {
-    ...this.some(2, { flaws: true, styles: true, haste: true, transactions: true }),
+    ...this.some(2, { flaws: true, styles: true, haste: true, transactions: true, replaces: true }),
     ...this.some(4, { maintenance: true, sizes: true, lists: true, outside: true }),
     ...this.some(12, { bulk: true, closes: true, handOvers: true, hidden: true, labels: true }),
     ...this.some(40, { crashes: true, large: true, bursts: true }),
@@ -104,6 +104,9 @@ class Generator extends Choices {
     switch (kind) {
       case 'hiddenPut':
         return this.#has.hidden ? { kind, row: TOMB } : this.#operation(['put']);
+      case 'replace':
+        if (!this.#has.replaces) return this.#operation(['put'], row);
+        return { kind, row, column, value, ...this.some(2, { inFamily: true }), ...flaw('value') };
       case 'putIfAbsent':
         return { kind, row, column, value };
       case 'get':
@@ -130,6 +133,7 @@ class Generator extends Choices {
       ? this.#compound()
       : this.#operation([
           'put',
+          'replace',
           'hiddenPut',
           'putIfAbsent',
           'increment',
@@ -149,7 +153,7 @@ class Generator extends Choices {
       return { kind: 'mutateRow', row, operations };
     }
     const kinds: RowOperation['kind'][] = ['put', 'put', 'delete'];
-    if (this.oneIn(2)) kinds.push('get', 'increment', 'append', 'putIfAbsent');
+    if (this.oneIn(2)) kinds.push('get', 'replace', 'increment', 'append', 'putIfAbsent');
     const operations = avoidAfterDelete(
       ['put'],
       this.list(5, () => this.#operation(kinds)),
@@ -203,7 +207,7 @@ class Generator extends Choices {
     if (this.oneIn(10)) return { kind: 'scan', ...this.#range() };
     const handling = this.#has.haste ? this.pick('caught', 'handled', 'ignored') : 'caught';
     return {
-      ...this.#operation(['put', 'hiddenPut', 'increment', 'append', 'delete', 'get']),
+      ...this.#operation(['put', 'replace', 'hiddenPut', 'increment', 'append', 'delete', 'get']),
       ...this.#style(),
       ...(!this.oneIn(4) && { handling }),
     };

@@ -1,5 +1,5 @@
 /** What the manual says that operations do, on a table of one version. Bytes are Latin-1 text. */
-import { valueOf } from './program.ts';
+import { scopeOf, valueOf } from './program.ts';
 import type { Range, RowOperation } from './program.ts';
 
 export type Cells = Readonly<Record<string, string>>;
@@ -38,6 +38,10 @@ export function apply(cells: Cells, operation: RowOperation): [Outcome, Cells] {
       return [{ value: null }, where(cells, (column) => !isIn(column, operation.only))];
     case 'put':
       return [{ value: null }, { ...cells, [operation.column]: valueOf(operation) }];
+    case 'replace': {
+      const kept = where(cells, (column) => !isIn(column, scopeOf(operation)));
+      return [{ value: null }, { ...kept, [operation.column]: operation.value }];
+    }
     case 'putIfAbsent':
       return [{ value: old === undefined }, { [operation.column]: operation.value, ...cells }];
     case 'append': {
@@ -90,7 +94,7 @@ export class Model {
 export class Draft {
   readonly #model: Model;
   readonly #written = new Map<string, Cells>();
-  readonly #deletes: RowOperation[] = [];
+  #deletes: (RowOperation & { only?: string })[] = [];
 
   constructor(model: Model) {
     this.#model = model;
@@ -103,6 +107,14 @@ export class Draft {
     const [outcome, cells] = apply(this.cellsOf(operation.row), operation);
     if ('error' in outcome || operation.kind === 'get') return outcome;
     if (operation.kind === 'delete') this.#deletes.push(operation);
+    if (operation.kind === 'replace') {
+      // It takes over the deletes within its scope, and all of them if one is of the whole row.
+      const own = this.#deletes.filter(({ row }) => row === operation.row);
+      const scope = own.every(({ only }) => only) ? scopeOf(operation) : '';
+      this.#deletes = this.#deletes.filter(
+        (one) => !own.includes(one) || !isIn(one.only ?? '', scope),
+      );
+    }
     const markers = this.#deletes.filter(({ row }) => row === operation.row);
     this.#written.set(
       operation.row,

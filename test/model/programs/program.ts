@@ -28,6 +28,8 @@ export interface Style {
 /** An operation on one row. `size` pads the value. */
 export type RowOperation = { row: string; flaw?: Flaw } & (
   | { kind: 'put' | 'append'; column: string; value: string; size?: number }
+  /** With `inFamily`, it replaces only the family of its column. */
+  | { kind: 'replace'; column: string; value: string; inFamily?: true }
   | { kind: 'increment'; column: string; amount: number }
   | { kind: 'delete' | 'get'; only?: string }
   | { kind: 'hiddenPut' }
@@ -126,6 +128,9 @@ export interface Program {
 
 export const bulkRow = (index: number) => `r${String(index).padStart(5, '0')}`;
 export const bulkRows = (count = 0) => Array.from({ length: count }, (_, i) => bulkRow(i));
+/** Returns the family that a replace covers, or '' for the whole row. */
+export const scopeOf = ({ column, inFamily }: { column: string; inFamily?: true }) =>
+  inFamily ? column[0]! : '';
 export const valueOf = ({ value, size = 0 }: { value: string; size?: number }) =>
   value.padEnd(size, '.');
 

@@ -46,6 +46,8 @@ const CALLS = [
   ['family qualifier value ts ttl', (t, o) => t.put('r', [{ ...CELL, ...o }])],
   ['group nonce', (t, o) => t.put('r', [CELL], { nonce: { group: 1n, nonce: 1n, ...o } })],
   ['columns versions families familyVersions ts durability nonce', (t, o) => t.delete('d', o)],
+  ['columns ts ttl durability nonce', (t, o) => t.replace('p', [CELL], o)],
+  ['prefix start stop all limit durability', (t, o) => t.deleteRange({ prefix: 'd', ...o })],
   [WRITE, (t, o) => t.increment('n', { 'f:n': 1 }, o)],
   ['amount', (t, o) => t.increment('n', [{ family: 'f', qualifier: 'm', ...o }])],
   [

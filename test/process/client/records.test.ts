@@ -1,0 +1,335 @@
+/** Typed tables, `replace` and `deleteRange` behave alike on every backend. */
+import fc from 'fast-check';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import {
+  codecs,
+  connect,
+  orderedKey,
+  realEnv,
+  startServer,
+  typedTable,
+} from '../../../src/index.ts';
+import { BACKENDS, HBASE_URL, dropAll, uniqueName } from '../../support/backends.ts';
+import { outcomeOf } from '../../support/ways.ts';
+
+const ILLEGAL = 'IllegalArgumentException';
+const COLUMNS = { 'f:name': codecs.text, 'f:n': codecs.long, 'g:at': codecs.date };
+const KEY = orderedKey('text', 'date desc', 'int');
+const [A, B] = [
+  { 'f:a': 'a', 'g:a': 'a' },
+  { 'f:b': 'b', 'g:a': 'b' },
+];
+
+describe.each(BACKENDS)('$name', ({ open, isNative }) => {
+  const name = uniqueName();
+  let db, close, table, events;
+  let rows = 0;
+  const newRow = () => `row${rows++}`;
+  const read = async (row, from = table) => (await from.get(row))?.toObject() ?? {};
+  const REPLACES = {
+    alone: (...args) => table.replace(...args),
+    batch: (replace, values, options) =>
+      table.batch([{ replace, values, options }], { throwOnError: true }),
+    transaction: (row, ...args) => table.transact(row, async (tx) => tx.replace(row, ...args)),
+  };
+  beforeAll(async () => {
+    ({ db, close } = await open());
+    await db.admin.createTable({
+      name,
+      families: ['f', { name: 'g', VERSIONS: 3 }],
+      SPLITS: ['d5'],
+    });
+    table = db.table(name);
+    events = typedTable(table, COLUMNS, { key: KEY });
+  });
+  afterAll(() => dropAll(db, name).then(close));
+
+  test('a delete and a put in one commit leave no row, and warn once', async () => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    for (const row of [newRow(), newRow()]) {
+      await table.transact(row, async (tx) => (tx.delete(row), tx.put(row, A)));
+      expect(await read(row)).toEqual({});
+    }
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('replace('), 'CellarWarning']]);
+  });
+
+  describe.each(Object.entries(REPLACES))('replace: %s', (_, replace) => {
+    test('leaves exactly its values, and a later write wins', async () => {
+      const row = newRow();
+      for (let i = 0; i < 5; i++) {
+        await table.put(row, A);
+        await replace(row, B);
+        const result = await table.get(row, { versions: 3 });
+        expect([result.size, result.toObject()]).toEqual([2, B]);
+        await table.delete(row);
+        await replace(row, A);
+        await replace(row, B);
+        await table.put(row, A);
+        expect(await read(row)).toEqual({ ...B, ...A });
+      }
+      await replace(row, {}, { columns: ['g', 'f:b'] });
+      expect(await read(row)).toEqual({ 'f:a': 'a' });
+      await replace(row, {});
+      await replace(row, {});
+      expect(await table.get(row)).toBeNull();
+    });
+
+    test('waits for timestamps just ahead, and refuses those far ahead', async () => {
+      const [row, marked] = [newRow(), newRow()];
+      await table.delete(row, { ts: Date.now() + 30 });
+      await replace(row, A);
+      expect(await read(row)).toEqual(A);
+      await table.put(row, A, { ts: Date.now() + 30 });
+      await replace(row, B);
+      const ts = Date.now() + 3_600_000;
+      await table.put(row, { 'f:z': 'z' }, { ts });
+      await expect(replace(row, A)).rejects.toThrow(/f:z .* ahead of the clock/);
+      expect(await read(row)).toEqual({ ...B, 'f:z': 'z' });
+      await replace(row, A, { columns: ['g', 'f:a', 'f:b'] });
+      expect(await read(row)).toEqual({ ...A, 'f:z': 'z' });
+      await table.delete(row, { versions: ['f:z'], ts });
+      await replace(row, { 'f:z': 'now' });
+      expect(await read(row)).toEqual({ 'f:z': 'now' });
+      await table.delete(marked, { columns: ['g:a'], ts });
+      await expect(replace(marked, A)).rejects.toThrow(/marker .* ahead of the clock/);
+      expect(await read(marked)).toEqual({});
+    });
+
+    test('refuses wrong arguments, and keeps the row', async () => {
+      const row = newRow();
+      await table.put(row, A);
+      const dated = [{ family: 'f', qualifier: 'a', value: '', ts: 1 }];
+      for (const args of [
+        [],
+        [null],
+        [new Map()],
+        [Promise.resolve(B)],
+        [dated],
+        [B, { ts: 1 }],
+        [B, { columns: ['f'] }],
+        [{}, { columns: [] }],
+        [B, { colums: ['f'] }],
+      ]) {
+        expect(await outcomeOf(replace(row, ...args))).toBe(ILLEGAL);
+      }
+      expect(await outcomeOf(replace(row, { 'no:a': '' }))).toBe('NoSuchColumnFamilyException');
+      expect(await read(row)).toEqual(A);
+    });
+
+    test('of concurrent ones, one stays whole', async () => {
+      const row = newRow();
+      for (const options of [{}, {}, { columns: ['f', 'g:a'] }]) {
+        await Promise.all(
+          [...'01234'].map((n) => replace(row, { 'g:a': n, [`f:${n}`]: n }, options)),
+        );
+        const found = await read(row);
+        expect(found).toEqual({ 'g:a': found['g:a'], [`f:${found['g:a']}`]: found['g:a'] });
+      }
+    });
+  });
+
+  test('concurrent replaces of a new row do not mix, even without a common column', async () => {
+    const row = newRow();
+    await Promise.all([...'01234'].map((n) => table.replace(row, { [`f:${n}`]: n })));
+    expect((await table.get(row)).size).toBe(1);
+  });
+
+  test('a replace supersedes the writes before it, in a batch and in a transaction', async () => {
+    const all = ['f:a', 'f:b', 'g:a', 'g:b'];
+    const some = fc.subarray(all, { minLength: 1 });
+    const before = fc.array(fc.tuple(fc.constantFrom('put', 'append', 'replace'), some), {
+      maxLength: 3,
+    });
+    const deleted = fc.constantFrom(null, {}, { families: ['f'] }, { columns: ['f:a', 'g:b'] });
+    const fill = (columns, value) => Object.fromEntries(columns.map((column) => [column, value]));
+    const property = fc.asyncProperty(
+      before,
+      deleted,
+      some,
+      fc.boolean(),
+      async (writes, spec, columns, isBatch) => {
+        const row = newRow();
+        let want = fill(all, '0');
+        await table.put(row, want);
+        const operations = writes.map(([kind, names], i) => {
+          if (kind === 'replace') want = {};
+          for (const one of names) want[one] = `${kind === 'append' ? (want[one] ?? '') : ''}${i}`;
+          return { [kind]: row, values: fill(names, `${i}`) };
+        });
+        // In a batch, an append may get a timestamp ahead of the clock, which a delete misses.
+        if (spec && !(isBatch && writes.some(([kind]) => kind === 'append'))) {
+          operations.push({ delete: row, spec });
+          for (const one of spec.columns ?? all.slice(0, spec.families ? 2 : 4)) delete want[one];
+        }
+        const [values, later] = [fill(columns.slice(2), 'new'), fill([columns[0]], 'later')];
+        operations.push(
+          { replace: row, values, options: { columns } },
+          { put: row, values: later },
+        );
+        for (const one of columns) delete want[one];
+        Object.assign(want, values, later);
+        const work = async (tx) => {
+          for (const one of operations) void tx[Object.keys(one)[0]](...Object.values(one));
+          expect(await read(row, tx)).toEqual(want);
+          if (!isNative) expect((await tx.scan({ prefix: row }))[0].toObject()).toEqual(want);
+        };
+        await (isBatch
+          ? table.batch(operations, { throwOnError: true })
+          : table.transact(row, work));
+        expect(await read(row)).toEqual(want);
+      },
+    );
+    await fc.assert(property, { numRuns: 40 });
+  });
+
+  test('deleteRange deletes its rows across pages and regions, and needs bounds', async () => {
+    const keys = ['c', 'e', ...Array.from({ length: 1200 }, (_, i) => `d${i}`)];
+    await table.batch(keys.map((put) => ({ put, values: A })));
+    for (const range of [
+      undefined,
+      'd',
+      {},
+      { prefix: '' },
+      { prefix: undefined },
+      { prefix: Buffer.of() },
+      { start: 'd' },
+      { stop: 'e' },
+      { start: 'd', stop: '' },
+      { all: 'no' },
+      { prefx: 'd', all: true },
+    ]) {
+      expect(await outcomeOf(table.deleteRange(range))).toBe(ILLEGAL);
+    }
+    expect(await table.deleteRange({ start: 'e', stop: 'c' })).toBe(0);
+    expect(await table.deleteRange({ start: 'c', stop: 'c' })).toBe(0);
+    expect(await table.deleteRange({ start: 'd2', stop: 'd3' })).toBe(111);
+    expect(await table.deleteRange({ prefix: 'd', reversed: true, limit: 1 })).toBe(1);
+    expect(await table.exists('d999')).toBe(false);
+    expect(await table.deleteRange({ prefix: 'd' })).toBe(1088);
+    expect(await table.deleteRange({ prefix: 'd' })).toBe(0);
+    expect(await table.count({ start: 'c', stop: 'f' })).toBe(2);
+    const left = await table.count();
+    expect([await table.deleteRange({ all: true }), await table.count()]).toEqual([left, 0]);
+  });
+
+  test('a typed table writes, counts and deletes records', async () => {
+    const typed = typedTable(table, COLUMNS);
+    const record = { 'f:name': 'Ada', 'g:at': new Date(-5) };
+    await table.batch(['p1', 'p2'].map((put) => ({ put, values: A })));
+    await typed.put('p1', record);
+    expect(await typed.getMany(['p1', 'p2'])).toEqual([record, null]);
+    expect([await typed.count({ prefix: 'p' }), await typed.exists('p2')]).toEqual([1, false]);
+    expect(await typed.increment('p1', { 'f:n': 2 })).toEqual({ 'f:n': 2n });
+    expect(await outcomeOf(typed.increment('p1', { 'g:at': 1 }))).toBe(ILLEGAL);
+    expect(await outcomeOf(typed.delete('p1', { columns: [] }))).toBe(ILLEGAL);
+    expect(await outcomeOf(typed.replace('p1', typed.get('p1')))).toBe(ILLEGAL);
+    await typed.replace('p1', { 'f:name': 'Bo', 'f:n': undefined });
+    expect(await read('p1')).toEqual({ ...A, 'f:name': 'Bo' });
+    await table.put('p3', { 'f:n': 'no long' });
+    const outcomes = await typed.batch([
+      { put: 'p1', values: { 'f:n': 'x' } },
+      { replace: 'p1', values: {} },
+      { increment: 'p1', amounts: { 'f:n': 3n } },
+      { get: 'p1' },
+      { get: 'p3' },
+      { delete: 'p2' },
+    ]);
+    expect(outcomes.map((one) => (one.ok ? one.values : one.error.name))).toEqual([
+      ILLEGAL,
+      null,
+      { 'f:n': 3n },
+      { 'f:n': 3n },
+      'RangeError',
+      null,
+    ]);
+    await expect(typed.scan({ prefix: 'p' }).toArray()).rejects.toThrow(RangeError);
+    await typed.delete('p1', { columns: ['f:n'] });
+    expect([await read('p1'), await read('p2')]).toEqual([A, {}]);
+  });
+
+  test('the first parts of a key bound scans and ranges', async () => {
+    const keys = ['a', 'ab'].flatMap((tenant) =>
+      [2, 1, 0].flatMap((ms) => [-1, 1].map((id) => [tenant, new Date(ms), id])),
+    );
+    await events.batch(keys.map((put) => ({ put, values: { 'f:n': 1n } })));
+    const found = async (options) =>
+      (await events.scan({ prefix: ['a'], ...options }).toArray()).map(({ row }) => row);
+    expect(await found({})).toEqual(keys.slice(0, 6));
+    for (const [bound, from, to] of [
+      [keys[2].slice(0, 2), 2, 4],
+      [keys[3], 3, 4],
+    ]) {
+      for (const has of [true, false]) {
+        const [above, below] = [keys.slice(has ? from : to, 6), keys.slice(0, has ? to : from)];
+        const start = { start: bound, startInclusive: has };
+        const stop = { stop: bound, stopInclusive: has };
+        expect([await found(start), await found(stop)]).toEqual([above, below]);
+        expect(await found({ ...start, reversed: true })).toEqual(below.toReversed());
+        expect(await found({ ...stop, reversed: true })).toEqual(above.toReversed());
+      }
+    }
+    for (const prefix of [[], [undefined], undefined, 'a']) {
+      expect(await outcomeOf(events.deleteRange({ prefix }))).toBe(ILLEGAL);
+    }
+    expect(await events.deleteRange({ prefix: ['a'] })).toBe(6);
+    expect(await events.count({ prefix: ['ab'] })).toBe(6);
+  });
+
+  test('a typed transaction sees its writes, and a wrong value aborts it', async () => {
+    const [one, two] = [1, 2].map((id) => ['tx', new Date(0), id]);
+    await events.put(one, { 'f:name': 'old', 'f:n': 9n });
+    const { value } = await events.transact(['tx'], async (tx) => {
+      tx.delete(one);
+      tx.replace(one, { 'f:n': 1n });
+      tx.put(two, await tx.increment(one, { 'f:n': 1 }));
+      return tx.getMany([one, two]);
+    });
+    const careless = async (tx) => void (tx.delete(one), tx.put(two, { 'f:n': 1 }));
+    expect(await outcomeOf(events.transact(['tx'], careless))).toBe(ILLEGAL);
+    expect([...value, ...(await events.getMany([one, two]))]).toEqual(Array(4).fill({ 'f:n': 2n }));
+  });
+
+  test.skipIf(isNative)('typed tables work within pins and wide transactions', async () => {
+    const row = ['pin', new Date(0), 1];
+    const range = { prefix: ['pin'] };
+    await events.put(row, { 'f:n': 1n });
+    await using pin = await db.snapshot();
+    await db.transact(async (tx) => {
+      const own = typedTable(tx.table(name), COLUMNS, { key: KEY });
+      events.within(tx).replace(row, { 'f:name': 'new' });
+      const want = [{ row, key: KEY.encode(row), values: { 'f:name': 'new' } }];
+      const seen = [...(await own.scan(range)), ...(await own.scan(range).toArray())];
+      for await (const one of own.scan(range)) seen.push(one);
+      expect(seen.map((one) => ({ ...one, key: Buffer.from(one.key) }))).toEqual([
+        ...want,
+        ...want,
+        ...want,
+      ]);
+      expect(await own.count(range)).toBe(1);
+    });
+    const past = events.within(pin);
+    expect([await past.get(row), await past.count(range)]).toEqual([{ 'f:n': 1n }, 1]);
+    const scan = past.scan(range);
+    expect(await Promise.all([scan.next(), scan.return()])).toMatchObject([
+      { value: { row, values: { 'f:n': 1n } } },
+      { done: true },
+    ]);
+    await expect(past.delete(row)).rejects.toThrow('through a pin');
+    expect(() => events.within(db.table('other'))).toThrow(`has table ${name}`);
+  });
+});
+
+test("over HBase's protocol, a replace keeps its values if the client's clock is ahead", async () => {
+  await using server = await startServer();
+  const real = realEnv({ workersMax: 0 });
+  const clock = { nowMs: () => Date.now() + 20_000, monotonicMs: () => real.clock.monotonicMs() };
+  const options = { native: true, env: { ...real, clock } };
+  await using db = await connect(HBASE_URL ?? `hbase+rpc://${server.addresses.rpc}`, options);
+  const name = uniqueName();
+  await db.admin.createTable({ name, families: ['f', 'g'] });
+  const table = db.table(name);
+  await table.put('r', A, { ts: clock.nowMs() });
+  await table.replace('r', B);
+  expect((await table.get('r'))?.toObject()).toEqual(B);
+  await dropAll(db, name);
+});
