@@ -15,11 +15,11 @@ import type {
   ScanSpec,
 } from '../../model/index.ts';
 import { columnKey, isReplacement, markerScan, planReplace } from '../../mutation/index.ts';
-import type { ReplacePlan, Replacement } from '../../mutation/index.ts';
+import type { ByteMutation, ReplacePlan, Replacement } from '../../mutation/index.ts';
 import { encodeCondition } from '../../wire/client/index.ts';
 import { OutcomeUnknownException } from '../errors.ts';
 import type { ClientEnv } from '../options.ts';
-import { unwrap, writeAction } from './actions.ts';
+import { unwrap } from './actions.ts';
 import type { Action } from './actions.ts';
 import { cellsOf, stamped } from './cells.ts';
 import { allOf, anyOf, compare, isAbsent } from './conditions.ts';
@@ -94,7 +94,7 @@ async function replaceRow(access: RowAccess, replacement: Replacement): Promise<
 
 /** Returns false if another write came between the read and the commit. */
 async function tryReplace(access: RowAccess, replacement: Replacement): Promise<boolean> {
-  const { row, scope } = replacement;
+  const { row } = replacement;
   const plan = await surveyReplace(access, replacement);
   const cells = cellsOf(replacement);
   const [first] = cells;
@@ -105,13 +105,29 @@ async function tryReplace(access: RowAccess, replacement: Replacement): Promise<
   const commit = { row, get: null, mutations, condition, isAtomic: true };
   if (unwrap((await access.multi([commit]))[0]!).processed !== true) return false;
   if (first === undefined || !(wasEmpty || plan.isRecent)) return true;
+  const after = await readBack(access, replacement, plan, [replacement]);
+  return !wasEmpty || !hasEarlierColumn(after, cells);
+}
+
+/**
+ * Returns the scope after the commit of `writes`, which are all of one row. If it is empty, the
+ * server's clock may be behind this one, so that a marker has hidden them, and they are written
+ * again after that marker. If instead another client has deleted the row since, its marker hides
+ * them once more. Throws OutcomeUnknownException.
+ */
+export async function readBack(
+  access: RowAccess,
+  { row, scope }: Replacement,
+  { isRecent, leastTs }: SurveyedReplace,
+  writes: readonly ByteMutation[],
+): Promise<readonly Cell[]> {
   try {
-    const after = (await access.get(row, scope))?.cells ?? [];
-    if (after.length > 0 || !plan.isRecent) return !wasEmpty || !hasEarlierColumn(after, cells);
-    // The server's clock is behind this one, and a marker has hidden the put. If instead another
-    // client has deleted the row since, its marker hides this put as well.
-    unwrap((await access.multi([writeAction(stamped(replacement, plan.leastTs))]))[0]!);
-    return true;
+    const after = await access.get(row, scope);
+    if (after !== null || !isRecent) return after?.cells ?? [];
+    const mutations = writes.map((write) => stamped(write, leastTs));
+    const again = { row, get: null, mutations, condition: null, isAtomic: true };
+    unwrap((await access.multi([again]))[0]!);
+    return [];
   } catch (cause) {
     const text = `the replace of row '${toStringBinary(row)}' was written, but could not be checked`;
     throw new OutcomeUnknownException(text, { cause });

@@ -57,6 +57,7 @@ export async function transact<T>(
     cluster.work.check(table, writes);
     if ((writes.length === 0 && tx.readCount <= 1) || (await commit(writes))) {
       if ('error' in outcome) throw outcome.error;
+      await tx.checkReplaces();
       cluster.lostPuts.check(table, writes);
       return { tso: null, value: outcome.value, attempts };
     }

@@ -38,8 +38,8 @@ import { compareCells } from '../scanner.ts';
 import { checkWrite } from './actions.ts';
 import { cellsOf, keyValueOf, mutationOfCells, stamped } from './cells.ts';
 import { allOf, anyOf, compare, isAbsent } from './conditions.ts';
-import { surveyReplace } from './replace.ts';
-import type { RowAccess } from './replace.ts';
+import { readBack, surveyReplace } from './replace.ts';
+import type { RowAccess, SurveyedReplace } from './replace.ts';
 
 type Families = readonly FamilyReadSpec[] | null;
 
@@ -61,8 +61,7 @@ export class TransactAttempt implements TransactionBackend {
   readonly keepsOrder: boolean = false;
   readonly #access: RowAccess;
   readonly #region: PortableRegion;
-  /** A replace also depends on timestamps, because its delete has one. */
-  readonly #replaceConditions: Uint8Array[] = [];
+  readonly #replaces: { replacement: Replacement; plan: SurveyedReplace }[] = [];
   readonly #rows = new Map<string, RowState>();
   readCount = 0;
 
@@ -168,8 +167,9 @@ export class TransactAttempt implements TransactionBackend {
     const state = this.#state(given.row);
     const replacement = afterOwnWrites(given, state.writes);
     const { scope } = replacement;
-    const { stored, deletion, condition } = await surveyReplace(this.#access, replacement);
-    if (condition !== null) this.#replaceConditions.push(condition);
+    const plan = await surveyReplace(this.#access, replacement);
+    const { stored, deletion } = plan;
+    this.#replaces.push({ replacement, plan });
     state.reads.push({ families: scope.families, cells: stored, isOfReplace: true });
     this.readCount++;
     const earlier = state.writes.map((write) => withoutScope(write, scope));
@@ -215,7 +215,16 @@ export class TransactAttempt implements TransactionBackend {
         .flatMap((read) => testsOf(read, state, isWriting && read.isOfReplace !== true))
         .map((test) => encodeCondition(state.row, test, ALL_TIME)),
     );
-    return [...ofReads, ...this.#replaceConditions];
+    // A replace also depends on timestamps, because its delete has one.
+    return [...ofReads, ...this.#replaces.flatMap(({ plan }) => plan.condition ?? [])];
+  }
+
+  /** Called after the commit. Throws as `readBack` does. */
+  async checkReplaces(): Promise<void> {
+    for (const { replacement, plan } of this.#replaces) {
+      if (!plan.isRecent || isVoid(replacement)) continue;
+      await readBack(this.#access, replacement, plan, this.#state(replacement.row).writes);
+    }
   }
 }
 

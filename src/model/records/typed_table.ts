@@ -6,6 +6,7 @@ import { batchWith, failed, sendBatch } from '../conveniences.ts';
 import { IllegalArgumentException } from '../errors.ts';
 import { canonicalTableName } from '../names.ts';
 import type { Bytes } from '../requests.ts';
+import type { Result } from '../result.ts';
 import type { TransactTable, WideTransaction } from '../transactions.ts';
 import { checkOptionNames, requireObject } from '../values.ts';
 import type { OrderedKey } from './ordered_key.ts';
@@ -91,7 +92,8 @@ function tableView(table: Table, schema: RecordSchema): TypedTable<ColumnCodecs,
       const target = isRegion ? (given as TransactTarget) : schema.bound(given, false);
       // The table refuses work that is no function.
       if (typeof work !== 'function') return writable().transact(target, work, options);
-      return writable().transact(target, (tx) => work(transactionView(tx, schema)), options);
+      const end = Array.isArray(given) && given.length > 0 ? schema.bound(given, true) : null;
+      return writable().transact(target, (tx) => work(transactionView(tx, schema, end)), options);
     },
     within: (scope: object) => viewOf(tableIn(scope, table.name), schema) as never,
     saveTypes: async (admin) => saveColumnTypes(admin, table.name, schema.columnTypes()),
@@ -100,13 +102,20 @@ function tableView(table: Table, schema: RecordSchema): TypedTable<ColumnCodecs,
 
 /**
  * A wrong argument throws at the call, and results derive from the transaction's own promises. So
- * an error fails the transaction even if its work does not await the call.
+ * an error fails the transaction even if its work does not await the call. `prefixEnd` is the end
+ * of the rows that its scans must reach.
  */
 function transactionView(
   tx: GroupTransaction,
   schema: RecordSchema,
+  prefixEnd: Bytes | null = null,
 ): TypedTransaction<ColumnCodecs, unknown> {
   const { codec, toValues, toRow } = schema;
+  const scan = (options: object | undefined): Promise<Result[]> => {
+    // A scan silently ends with the region. This read fails the transaction if that is too early.
+    if (prefixEnd !== null) void tx.exists(prefixEnd);
+    return tx.scan(schema.scanOptions(options));
+  };
   return {
     raw: tx,
     get: (row, options) => tx.get(schema.row(row), schema.withColumns(options)).then(toValues),
@@ -115,8 +124,8 @@ function transactionView(
       return Promise.all(schema.rows(rows).map((row) => tx.get(row, read).then(toValues)));
     },
     exists: (row, options) => tx.exists(schema.row(row), schema.withColumns(options)),
-    scan: (options) => asScan(tx.scan(schema.scanOptions(options)).then((all) => all.map(toRow))),
-    count: (options) => tx.scan(schema.scanOptions(options)).then((all) => all.length),
+    scan: (options) => asScan(scan(options).then((all) => all.map(toRow))),
+    count: (options) => scan(options).then((all) => all.length),
     put(row, values, options): unknown {
       tx.put(schema.row(row), codec.encode(values), options);
       // Released programs may chain on the result.

@@ -6,7 +6,7 @@ import { orderedKey } from '../../../src/index.ts';
 import { PARTS, valuesOf } from '../../support/key_parts.ts';
 
 const JAVA = `home=$PWD/../hbase-suite; . "$home/common.sh"; build </dev/null >&2
-  exec java -cp "$LIB/*" OrderedParts.java`;
+  exec java $OPENS -cp "$LIB/*" OrderedParts.java`;
 const hex = (value) => Buffer.from(value).toString('hex');
 
 function spell(value) {

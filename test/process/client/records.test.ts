@@ -331,5 +331,7 @@ test("over HBase's protocol, a replace keeps its values if the client's clock is
   await table.put('r', A, { ts: clock.nowMs() });
   await table.replace('r', B);
   expect((await table.get('r'))?.toObject()).toEqual(B);
+  await table.transact('r', async (tx) => tx.replace('r', A));
+  expect((await table.get('r'))?.toObject()).toEqual(A);
   await dropAll(db, name);
 });

@@ -161,7 +161,8 @@ test("the manual's split policy keeps the rows of a key's first part in one regi
       METADATA: { 'DelimitedKeyPrefixRegionSplitPolicy.delimiter': '\0' },
     },
   );
-  const typed = typedTable(table, { 'f:a': codecs.text }, { key: orderedKey('text', 'int') });
+  const key = orderedKey('text', 'int');
+  const typed = typedTable(table, { 'f:a': codecs.text }, { key });
   const tenants = ['a', 'ab', 'b'];
   const values = { 'f:a': 'x'.repeat(3000) };
   await typed.batch(Array.from({ length: 90 }, (_, i) => ({ put: [tenants[i % 3], i], values })));
@@ -171,4 +172,9 @@ test("the manual's split policy keeps the rows of a key's first part in one regi
   for (const one of tenants) {
     expect((await typed.transact([one], (tx) => tx.count({ prefix: [one] }))).value).toBe(30);
   }
+  await db.admin.createTable({ name: 'u', families: ['f'], SPLITS: [key.encode(['b', 40])] });
+  const torn = typedTable(db.table('u'), { 'f:a': codecs.text }, { key });
+  await expect(torn.transact(['b'], (tx) => tx.count({ prefix: ['b'] }))).rejects.toMatchObject({
+    code: 'WrongRegionException',
+  });
 });
