@@ -168,8 +168,8 @@ function hasSameState(given: object, back: object): boolean {
     return bytesOf(given).equals(bytesOf(back as ArrayBuffer));
   }
   if (types.isNativeError(given))
-    return given.cause === undefined && String(given) === String(back as Error);
-  if (types.isRegExp(given)) return String(given) === String(back as RegExp);
+    return given.cause === undefined && given.message === (back as Error).message;
+  if (types.isRegExp(given)) return String(given) === (back as RegExp).toString();
   const isWrapper = types.isDate(given) || types.isBoxedPrimitive(given);
   return isWrapper ? Object.is(given.valueOf(), back.valueOf()) : isData(given);
 }

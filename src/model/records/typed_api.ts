@@ -55,7 +55,9 @@ export type WithKeyBounds<Options, K> = Omit<Options, Bound> & {
 };
 export type TypedScanOptions<K = Bytes> = WithKeyBounds<Omit<ScanOptions, 'batch' | 'raw'>, K>;
 
-type CounterOf<C> = { [N in keyof C]: C[N] extends Codec<bigint> ? N : never }[keyof C];
+type AmountsOf<C, N extends keyof C> = {
+  readonly [M in N]: C[M] extends Codec<bigint> ? bigint | number : never;
+};
 type CounterOptions = Omit<IncrementOptions, 'returnResults'>;
 type TypedReplaceOptions = Omit<ReplaceOptions, 'columns'>;
 type TypedDeleteSpec<C> = Omit<DeleteSpec, 'columns'> & {
@@ -70,7 +72,7 @@ export type TypedOperation<C extends ColumnCodecs, K = Bytes> =
   | { readonly get: K; readonly options?: ReadOptions }
   | {
       readonly increment: K;
-      readonly amounts: { readonly [N in CounterOf<C>]?: bigint | number };
+      readonly amounts: Partial<AmountsOf<C, keyof C>>;
       readonly options?: CounterOptions;
     };
 
@@ -103,9 +105,9 @@ interface TypedWriter<C extends ColumnCodecs, K, Done> {
   /** Deletes what `spec` names, or else the whole row, with its undeclared columns. */
   delete(row: K, spec?: TypedDeleteSpec<C>): Done;
   /** Adds to columns of `codecs.long` and returns their sums. An absent column counts as 0. */
-  increment<N extends CounterOf<C>>(
+  increment<N extends keyof C>(
     row: K,
-    amounts: Readonly<Record<N, bigint | number>>,
+    amounts: AmountsOf<C, N>,
     options?: CounterOptions,
   ): Promise<Record<N, bigint>>;
 }

@@ -135,7 +135,7 @@ function transactionView(
       tx.replace(schema.row(row), schema.replacing(values), schema.withColumns(options)),
     delete: (row, spec) => tx.delete(schema.row(row), schema.deleteSpec(spec)),
     increment: (row, amounts, options) =>
-      tx.increment(schema.row(row), schema.amounts(amounts), options),
+      tx.increment(schema.row(row), schema.amounts(amounts), options) as Promise<never>,
   };
 }
 

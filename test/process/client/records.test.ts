@@ -9,6 +9,7 @@ import {
   startServer,
   typedTable,
 } from '../../../src/index.ts';
+import type { TransactTable } from '../../../src/index.ts';
 import { BACKENDS, HBASE_URL, dropAll, uniqueName } from '../../support/backends.ts';
 import { outcomeOf } from '../../support/ways.ts';
 
@@ -295,7 +296,7 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     await events.put(row, { 'f:n': 1n });
     await using pin = await db.snapshot();
     await db.transact(async (tx) => {
-      const own = typedTable(tx.table(name), COLUMNS, { key: KEY });
+      const own = typedTable(tx.table(name) as TransactTable, COLUMNS, { key: KEY });
       events.within(tx).replace(row, { 'f:name': 'new' });
       const want = [{ row, key: KEY.encode(row), values: { 'f:name': 'new' } }];
       const seen = [...(await own.scan(range)), ...(await own.scan(range).toArray())];
