@@ -5,7 +5,7 @@ import { markerScan, planReplace } from '../../mutation/index.ts';
 import type { ReplacePlan, Replacement } from '../../mutation/index.ts';
 import type { ReadMoment } from '../../region/index.ts';
 import { CellBatch } from '../../region/index.ts';
-import { COUNT_STEP } from '../read/reads.ts';
+import { COUNT_STEP } from '../read/count.ts';
 import type { Steps } from '../read/steps.ts';
 import type { TableState } from '../state/table_state.ts';
 import type { WriteDependencies } from './dependencies.ts';

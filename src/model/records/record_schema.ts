@@ -18,7 +18,7 @@ import type { Result } from '../result.ts';
 import { requireArray, requireObject } from '../values.ts';
 import { codecs, type Codec } from './codecs.ts';
 import type { OrderedKey } from './ordered_key.ts';
-import { rowCodec, type RowCodec } from './row_codec.ts';
+import { RowCodec } from './row_codec.ts';
 import type { ColumnCodecs, RowOf, TypedOperation, TypedRow } from './typed_api.ts';
 
 /** Above the header of every part, so that a prefix with it lies after all keys of that prefix. */
@@ -38,7 +38,7 @@ export class RecordSchema {
     if (key !== undefined && typeof key?.prefix !== 'function') {
       throw new IllegalArgumentException('The key of a typed table must come from orderedKey');
     }
-    this.codec = rowCodec(this.#codecOf);
+    this.codec = new RowCodec(this.#codecOf);
     this.#key = key;
     this.#allColumns = { columns: this.codec.names };
   }

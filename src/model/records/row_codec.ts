@@ -158,7 +158,3 @@ function decodeWithCodec(
     });
   }
 }
-
-/** Returns the prepared columns. Throws as the constructor does. */
-export const rowCodec = (codecOf: ReadonlyMap<string, Codec<unknown>>): RowCodec =>
-  new RowCodec(codecOf);

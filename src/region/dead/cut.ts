@@ -1,14 +1,5 @@
 /** The write path's part in keeping dead ranges true. */
-import {
-  KEY_AT,
-  LATER_HEADER_SIZE,
-  ROW_AT,
-  laterCellEnd,
-  laterCellsAt,
-  qualifierAtOf,
-  timestampAt,
-  u16,
-} from '../../cell/index.ts';
+import { KEY_AT, ROW_AT, u16 } from '../../cell/index.ts';
 import type { MutationBuffer } from '../mutation_buffer.ts';
 import type { Region } from '../region.ts';
 import type { DeadRanges } from './dead_ranges.ts';
@@ -20,19 +11,18 @@ export function cutDeadRanges({ stores }: Region, mutation: MutationBuffer): voi
     const ranges = stores[family]!.dead.present;
     if (!ranges.needsWrites) continue;
     for (let i = 0; i < mutation.count; i++) {
-      if (mutation.family[i] === family)
-        cutEdit(ranges, mutation.buf, mutation.at[i]!, mutation.cells[i]!);
+      if (mutation.family[i] === family) cutEdit(ranges, mutation, i);
     }
   }
 }
 
-function cutEdit(ranges: DeadRanges, buf: Uint8Array, at: number, cells: number): void {
+function cutEdit(ranges: DeadRanges, mutation: MutationBuffer, index: number): void {
+  const { buf } = mutation;
+  const at = mutation.at[index]!;
   const row = startOfRow(buf, at + ROW_AT, u16(buf, at + KEY_AT));
   if (!ranges.mayCoverRow(row)) return;
-  const qualifierAt = qualifierAtOf(buf, at);
-  ranges.cut(columnIn(row, buf, qualifierAt, timestampAt(buf, at) - qualifierAt));
-  for (let i = 1, laterAt = laterCellsAt(buf, at); i < cells; i++) {
-    ranges.cut(columnIn(row, buf, laterAt + LATER_HEADER_SIZE, buf[laterAt]!));
-    laterAt = laterCellEnd(buf, laterAt);
-  }
+  mutation.someQualifier(index, (qualifierAt, length) => {
+    ranges.cut(columnIn(row, buf, qualifierAt, length));
+    return false;
+  });
 }

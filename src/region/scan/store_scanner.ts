@@ -11,8 +11,9 @@ import { END, LATEST_HIGH, READY, WAIT, compareRanges } from '../../cell/index.t
 import type { CellSource, CellView, RowCount, SeekKey, SourceState } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { CHECKED } from '../../io/index.ts';
-import { DEAD_STREAK_MIN, SURVEYING, Skipper, ignoresDeadCells } from '../dead/skipper.ts';
-import type { ScannedRows, Skippable, Work } from '../dead/skipper.ts';
+import { DeadWalk } from '../dead/dead_walk.ts';
+import { DEAD_STREAK_MIN, SURVEYING } from '../dead/skipper.ts';
+import type { ScannedRows, Skippable, Skipper, Work } from '../dead/skipper.ts';
 import type { CellBatch } from './cell_batch.ts';
 import { HIDDEN_FILTER, HIDDEN_READ_POINT, HIDDEN_STORE_LIMIT } from './explain_cells.ts';
 import type { CellTally } from './explain_cells.ts';
@@ -118,19 +119,10 @@ export class StoreScanner {
   #runAttempts = 0;
   /** With CHECKED, it reads the rows of the fast paths again; see fast_read_check.ts. */
   #checker: StoreScanner | null = null;
-  readonly #family: Skippable;
-  #spec: StoreScanSpec | null = null;
-  #nowMs = 0;
-  /** Made when the read first meets dead cells; null if it may not skip them. */
-  #skipper: Skipper | null | undefined;
-  /** Successive rows with nothing alive, and how many there were at the last `skipDeadRows`. */
-  #deadRows = 0;
-  #skippedAt = 0;
-  /** Where `skipDeadRows` is moving the source to. */
-  #skipTo: SeekKey | null = null;
+  readonly #dead: DeadWalk;
 
   constructor(source: CellSource, row: KeptBytes, order: RowOrder, family: Skippable = {}) {
-    this.#family = family;
+    this.#dead = new DeadWalk(family);
     this.source = source;
     this.#merge = source instanceof MergeSource ? source : null;
     this.#row = row;
@@ -140,9 +132,7 @@ export class StoreScanner {
   /** Sets what to read. May be called again. Cells with a write number above (readHigh, readLow) are not seen. */
   begin(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
     this.#matcher.begin(spec, nowMs);
-    this.#spec = spec;
-    this.#nowMs = nowMs;
-    this.#skipper = undefined;
+    this.#dead.begin(spec, readHigh, readLow, nowMs);
     this.#filter = spec.filter;
     this.#costly = spec.filter?.takeWork === undefined ? null : spec.filter;
     this.#tally = spec.tally ?? null;
@@ -190,7 +180,7 @@ export class StoreScanner {
     batch.append(cell);
     const matched = this.#checker === null ? null : this.#checker.#matchRow(batch);
     if (matched !== null) checkFastRead(batch, 0, matched);
-    this.#deadRows = this.#skippedAt = 0;
+    this.#dead.foundAlive();
     this.#inRow = true;
     this.#move = OFF_ROW;
     return true;
@@ -221,7 +211,7 @@ export class StoreScanner {
   countRows(count: RowCount, end: SeekKey | null): void {
     const { rowsLeft } = count;
     this.state = this.source.countRows?.(count, end) ?? READY;
-    if (count.rowsLeft < rowsLeft) this.#deadRows = this.#skippedAt = 0;
+    if (count.rowsLeft < rowsLeft) this.#dead.foundAlive();
   }
 
   /** Whether `readRow` has found a cell of the row to return. */
@@ -246,7 +236,7 @@ export class StoreScanner {
       return false;
     }
     this.#runAttempts = 0;
-    if (batch.openCells > openCells) this.#deadRows = this.#skippedAt = 0;
+    if (batch.openCells > openCells) this.#dead.foundAlive();
     batch.examined += batch.openCells - openCells;
     return true;
   }
@@ -265,7 +255,7 @@ export class StoreScanner {
   /** Begins to read the row whose first cell the source stands on. */
   startRow(): void {
     this.#matcher.startRow();
-    this.#deadRows++;
+    this.#dead.rows++;
     this.#inRow = true;
     // An explanation counts the moves of the sources.
     const hasRuns = this.#order !== 'point' && this.#tally === null && !this.#isMidRow;
@@ -283,7 +273,7 @@ export class StoreScanner {
   /** Gives the row up without reading on. */
   skipRow(): void {
     this.#matcher.startRow();
-    this.#deadRows++;
+    this.#dead.rows++;
     this.#inRow = true;
     this.#inRuns = false;
     if (this.#tally !== null) {
@@ -327,28 +317,16 @@ export class StoreScanner {
    * new `state`, or else WAIT or SURVEYING, after which the same call goes on.
    */
   skipDeadRows(rows: ScannedRows, work: Work): SourceState | typeof SURVEYING {
-    if (this.#matcher.metLivePut) this.#deadRows = this.#skippedAt = 0;
-    if (this.#deadRows === this.#skippedAt || this.state === END || this.#isMidRow)
-      return this.state;
-    const { source } = this;
-    const skip =
-      this.#skipTo ?? this.#getSkipper()?.skipRows(source.cell, this.#deadRows, rows, work) ?? null;
-    if (skip === WAIT || skip === SURVEYING) return skip;
-    if (skip !== null) {
-      const state = rows.reversed
-        ? source.seekBeforeRow(skip.row, skip.rowAt, skip.rowLength)
-        : source.reseek(skip);
-      this.#skipTo = state === WAIT ? skip : null;
-      if (state === WAIT) return WAIT;
-      this.state = state;
-    }
-    this.#skippedAt = this.#deadRows;
-    return this.state;
+    if (this.#matcher.metLivePut) this.#dead.foundAlive();
+    if (this.state === END || this.#isMidRow) return this.state;
+    const state = this.#dead.skipRows(this.source, rows, work);
+    if (state === END) this.state = END;
+    return state;
   }
 
   /** Sets a move past dead columns if there are some. Returns END if the cell is to be judged. */
   #skipDeadColumns(cell: CellView, work: Work): SourceState {
-    const skip = this.#getSkipper()?.skipColumns(cell, this.#matcher.deadCells, work) ?? null;
+    const skip = this.#dead.skipper?.skipColumns(cell, this.#matcher.deadCells, work) ?? null;
     if (skip === null) return END;
     if (skip === WAIT) return WAIT;
     if (skip === SURVEYING) return READY;
@@ -357,18 +335,9 @@ export class StoreScanner {
     return READY;
   }
 
-  #getSkipper(): Skipper | null {
-    if (this.#skipper !== undefined) return this.#skipper;
-    const { dead, ownWrites, cacheBlocks } = this.#family;
-    const spec = this.#spec!;
-    if (dead === undefined || !ignoresDeadCells(spec)) return (this.#skipper = null);
-    const [high, low, nowMs] = [this.#readHigh, this.#readLow, this.#nowMs];
-    return (this.#skipper = new Skipper({ dead, ownWrites, cacheBlocks, spec, high, low, nowMs }));
-  }
-
   /** What the last WAIT was for, if not the source: a survey of dead cells. */
   get survey(): Skipper | null {
-    return this.#skipper?.isSurveying === true ? this.#skipper : null;
+    return this.#dead.survey;
   }
 
   /** Fetches what the last WAIT wanted. */

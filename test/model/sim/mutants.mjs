@@ -297,8 +297,8 @@ export const MUTANTS = [
   {
     name: 'dead ranges: only the first column of a put cuts them',
     file: 'src/region/dead/cut.ts',
-    from: 'i < cells;',
-    to: 'i < 1;',
+    from: 'return false;',
+    to: 'return true;',
   },
   {
     name: 'dead ranges: a running survey misses writes',
