@@ -76,15 +76,15 @@ export interface BackupHost extends Host {
 /** The engine as the change feed and its remote readers see it. */
 export interface FeedHost extends Host {
   /** Null for a store in memory. */
-  readonly log: Readonly<Pick<LogWriter, 'syncedPlace'>> | null;
+  readonly log: Readonly<Pick<LogWriter, 'syncedPlace' | 'skippedCount'>> | null;
   readonly pins: Pick<Pins, 'hold' | 'list' | 'checkFree' | 'plan' | 'release'>;
   readonly past: Readonly<Pick<PastTables, 'dropped' | 'asOf'>> & {
     readonly floors: Pick<HistoryFloor, 'of' | 'highest' | 'disposableForSpace'>;
   };
-  readonly reads: Pick<Reads, 'reached' | 'getIn'>;
+  readonly reads: Pick<Reads, 'reached' | 'getIn' | 'count'>;
   readonly files: Pick<StoreFiles, 'hold'>;
   readonly installer: Pick<Installer, 'commitControl' | 'whenRecorded'>;
-  readonly archive: Pick<LogArchive, 'hold' | 'settled'>;
+  readonly archive: Pick<LogArchive, 'hold' | 'settled' | 'feed'>;
   /** Throws StoreClosedException once the store is closing. */
   checkOpen(): void;
   /** Runs an operation that `close` waits for. */
@@ -95,5 +95,5 @@ export interface FeedHost extends Host {
 
 /** The engine as a push or a pull sees it. A push reads the change feed. */
 export interface MigrationHost extends FeedHost {
-  readonly archive: Pick<LogArchive, 'hold' | 'settled' | 'needs'>;
+  readonly archive: Pick<LogArchive, 'hold' | 'settled' | 'feed' | 'needs'>;
 }

@@ -7,6 +7,7 @@ export { ByteRows } from './write/rows.ts';
 export type { AnswerRoom } from './write/rows.ts';
 export type { PutGroup } from './write/put_group.ts';
 export { oneRowOf } from './read/read_filter.ts';
+export { leasedPinName } from './state/pins.ts';
 export type { PastHold } from './state/pins.ts';
 export type { ReadMoment } from '../region/index.ts';
 export { describeNewFile } from './state/store_files.ts';
@@ -35,6 +36,7 @@ export {
   locationKey,
   packBackupDetail,
 } from './install/log_archive.ts';
+export type { FeedHold } from './install/feed_retention.ts';
 export type { ArchiveHold, BackupDetail, LogNeed } from './install/log_archive.ts';
 export type { TableToPlace } from './admin/schema_changes.ts';
 export { takeTableIds } from './state/table_ids.ts';

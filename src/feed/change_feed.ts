@@ -3,7 +3,7 @@
  * is given whole; what skipped the log shows as a gap.
  */
 import { joinHalves } from '../cell/index.ts';
-import type { FeedHost } from '../engine/index.ts';
+import type { FeedHold, FeedHost } from '../engine/index.ts';
 import {
   IllegalArgumentException,
   SnapshotTooOld,
@@ -30,7 +30,8 @@ const REST_MS = 20;
 
 /**
  * The changes, one commit after the other. Leaving the loop closes it. Throws SnapshotTooOld when the log does not reach
- * back to `from`; unless it follows, SnapshotInFuture for `to` and TableNotFoundException;
+ * back to `from`, or when the reader falls behind by more than `binlog_max_bytes`;
+ * unless it follows, SnapshotInFuture for `to` and TableNotFoundException;
  * IllegalArgumentException, CorruptionException, IoException. `passed` is called with the TSO of
  * each record of the WAL once all its changes have been returned.
  */
@@ -47,16 +48,15 @@ export async function* changesOf(
     throw new IllegalArgumentException('a TSO must not be negative');
   }
   const feed = new Feed(server, options);
-  const hold = server.archive.hold(options.from ?? 0n, 'change feed');
   try {
     await feed.start();
-    yield* feed.run((tso) => {
-      hold.advance(tso);
-      passed(tso);
-    });
+    yield* feed.run(passed);
+  } catch (error) {
+    // A segment that the size limit took looks like damage to the WAL's reader.
+    feed.checkHeld();
+    throw error;
   } finally {
     await feed.close();
-    hold.release();
   }
 }
 
@@ -66,6 +66,7 @@ class Feed {
   readonly #tables: ReadonlySet<string> | null;
   readonly #names: FeedNames;
   readonly #reader: LogReader;
+  readonly #hold: FeedHold;
   /** What comes next. */
   #next: bigint;
   /** Given up to here, exclusive. */
@@ -74,6 +75,8 @@ class Feed {
   #isFollowing = true;
   #hasRecord = false;
   #saidAtMs = 0;
+  /** The number of SKIP_WAL commits that records on the disk are known to name. */
+  #namedSkips = 0;
 
   constructor(server: FeedHost, options: ChangesOptions) {
     this.#server = server;
@@ -81,7 +84,7 @@ class Feed {
     this.#tables =
       options.tables === undefined ? null : new Set(options.tables.map(canonicalTableName));
     this.#names = new FeedNames(server.manifest);
-    this.#next = options.from ?? 0n;
+    this.#next = options.from ?? server.archive.feed.lostBelow;
     this.#to = options.to ?? 2n ** 63n;
     const { archivedWal, wal } = server.layout;
     this.#reader = new LogReader(server.env, [archivedWal, wal], {
@@ -89,17 +92,34 @@ class Feed {
       fromLow: Number(BigInt.asUintN(32, this.#next)),
       writer: server.log,
     });
+    this.#hold = server.archive.feed.hold(this.#next);
   }
 
   async close(): Promise<void> {
+    this.#hold.release();
     await this.#reader.close();
+  }
+
+  /** Throws SnapshotTooOld if the size limit has overtaken the reader. */
+  checkHeld(): void {
+    if (!this.#hold.isLost()) return;
+    const { lostBelow } = this.#server.archive.feed;
+    throw new SnapshotTooOld(
+      `the log reaches back to ${lostBelow}, not to ${this.#next} (binlog_max_bytes limits it)`,
+    );
+  }
+
+  /** Syncs the WAL, with a record that names the SKIP_WAL commits so far. */
+  async #sync(): Promise<void> {
+    this.#namedSkips = this.#server.log!.skippedCount;
+    await this.#server.sync();
   }
 
   /** Everything so far is brought to the disk, and the log must reach back. */
   async start(): Promise<void> {
     await this.#server.archive.settled();
     await this.#checkReach();
-    if (this.#options.follow === true) await this.#server.sync();
+    if (this.#options.follow === true) await this.#sync();
     else {
       this.#checkTables();
       await this.#closeWindow();
@@ -111,7 +131,10 @@ class Feed {
   async #closeWindow(): Promise<void> {
     const { to } = this.#options;
     if (to !== undefined && to > 0n) await this.#server.reads.reached(to - 1n);
-    await this.#server.sync();
+    // No record would name a SKIP_WAL commit that is made during the sync.
+    const end = this.#server.readPoint.appliedTso + 1n;
+    await this.#sync();
+    if (end < this.#to) this.#to = end;
     this.#to = this.#ended();
     this.#isFollowing = false;
   }
@@ -132,10 +155,13 @@ class Feed {
     });
     if (!(await oldest.nextBatch()) || !oldest.next()) return;
     const { segment, tso } = oldest.record;
+    this.#hold.advance(tso - 1n);
     // The first segment of all: nothing was ever given up.
     if (segment === 1) return;
-    if (this.#options.from === undefined) this.#next = tso;
-    else if (this.#options.from < tso) {
+    if (this.#options.from === undefined) {
+      if (this.#next < tso) this.#next = tso;
+      this.#hold.advance(tso);
+    } else if (this.#options.from < tso) {
       throw new SnapshotTooOld(
         `the log reaches back to ${tso}, not to ${this.#options.from} (enable_feature_binlog keeps it)`,
       );
@@ -154,10 +180,11 @@ class Feed {
   async *run(advanced: (tso: bigint) => void): AsyncGenerator<Change, void, void> {
     while (!this.#isStopped && this.#next < this.#to) {
       const durable = this.#durable();
-      if (!(await this.#fetch())) {
+      const hasRecord = await this.#fetch();
+      this.checkHeld();
+      if (!hasRecord) {
         if (!this.#isFollowing) break;
-        yield* this.#heartbeat(durable);
-        await this.#rest();
+        yield* this.#idle(durable);
         continue;
       }
       const { record } = this.#reader;
@@ -167,8 +194,7 @@ class Feed {
       }
       if (record.tso > durable) {
         if (!this.#isFollowing) break;
-        yield* this.#heartbeat(durable);
-        await this.#rest();
+        yield* this.#idle(durable);
         continue;
       }
       this.#hasRecord = false;
@@ -176,13 +202,15 @@ class Feed {
       if (record.tso < this.#next) continue;
       const { tso } = record;
       for await (const change of this.#changesOf(record)) {
+        this.checkHeld();
         this.#saidAtMs = this.#server.env.clock.monotonicMs();
         yield change;
       }
       this.#next = tso + 1n;
+      this.#hold.advance(tso);
       advanced(tso);
       // The commits of other tables must not silence a follower's heartbeat.
-      if (this.#isFollowing) yield* this.#heartbeat(tso);
+      if (this.#isFollowing && this.#isHeartbeatDue()) yield this.#heartbeat(tso);
     }
     if (!this.#isStopped) yield { kind: 'watermark', tso: this.#ended() };
   }
@@ -225,13 +253,24 @@ class Feed {
     if (oracle.cursor() >= this.#to) await this.#closeWindow();
   }
 
-  *#heartbeat(durable: bigint): Generator<Change> {
-    const every = this.#options.heartbeatMs ?? 0;
-    if (every === 0) return;
-    const nowMs = this.#server.env.clock.monotonicMs();
-    if (nowMs - this.#saidAtMs < every) return;
-    this.#saidAtMs = nowMs;
-    yield { kind: 'watermark', tso: durable + 1n };
+  async *#idle(durable: bigint): AsyncGenerator<Change> {
+    this.#server.checkOpen();
+    if (this.#isHeartbeatDue()) {
+      // A watermark must not pass a SKIP_WAL commit before its gap has been returned.
+      if (this.#server.log!.skippedCount === this.#namedSkips) yield this.#heartbeat(durable);
+      else await this.#sync();
+    }
+    await this.#rest();
+  }
+
+  #isHeartbeatDue(): boolean {
+    const everyMs = this.#options.heartbeatMs ?? 0;
+    return everyMs > 0 && this.#server.env.clock.monotonicMs() - this.#saidAtMs >= everyMs;
+  }
+
+  #heartbeat(lastTso: bigint): Change {
+    this.#saidAtMs = this.#server.env.clock.monotonicMs();
+    return { kind: 'watermark', tso: lastTso + 1n };
   }
 
   async *#changesOf(record: LogRecord): AsyncGenerator<Change> {

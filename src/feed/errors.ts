@@ -20,3 +20,9 @@ export class ReaderException extends StoreException {
     this.retryable = code === 'TOO_MANY_PINS';
   }
 }
+
+/** Returns the FEED_HAS_TTL of a table's snapshot or changes. */
+export function ttlRefusal(table: string, family: string): ReaderException {
+  const cause = `cells of family ${family} have or had a time to live, and the feed reports no expiry`;
+  return new ReaderException('FEED_HAS_TTL', `cannot follow table ${table}: ${cause}`);
+}

@@ -11,7 +11,7 @@ export type {
 } from '../model/change.ts';
 export { FEED_FORMATS, FEED_MODES, FeedFormatter } from './formats.ts';
 export type { FeedEncoding, FeedFormat, FeedMode, FormatOptions } from './formats.ts';
-export { ReaderException } from './errors.ts';
+export { ReaderException, ttlRefusal } from './errors.ts';
 export type { ReaderErrorCode } from './errors.ts';
 export { LeasedPins } from './leased_pins.ts';
 export { followRows } from './row_feed.ts';

@@ -1,14 +1,14 @@
 /**
  * Pins of remote readers. Each is a named pin, so it outlasts a restart, and is known by its TSO.
  * That TSO is a position (positions.ts): the feed continues exactly where the pinned state ends.
+ * While the feed is enabled, a pin also keeps the changes after it (`FeedRetention`).
  */
+import { leasedPinName } from '../engine/index.ts';
 import type { FeedHost } from '../engine/index.ts';
 import type { PinDescription } from '../model/index.ts';
 import { ReaderException } from './errors.ts';
 import { FOREIGN_POSITION, findPosition } from './positions.ts';
 
-/** On disk: the start of the names. Other pins cannot be renewed or released through this class. */
-const PREFIX = 'lease-';
 const PINS_MAX = 1000;
 
 export interface LeaseOptions {
@@ -25,7 +25,7 @@ export class LeasedPins {
 
   /** Returns the pins whose lease has not ended. */
   list(): PinDescription[] {
-    return this.#server.pins.list().filter(({ name, tso }) => name === `${PREFIX}${tso}`);
+    return this.#server.pins.list().filter(({ name, tso }) => name === leasedPinName(tso));
   }
 
   /** Pins a state that holds every acknowledged commit. Throws TOO_MANY_PINS. */
@@ -67,7 +67,7 @@ export class LeasedPins {
   /** Idempotent. */
   release(tso: bigint): Promise<void> {
     return this.#server.track(async () => {
-      if (this.#has(tso)) await this.#server.pins.release(`${PREFIX}${tso}`);
+      if (this.#has(tso)) await this.#server.pins.release(leasedPinName(tso));
     });
   }
 
@@ -96,7 +96,7 @@ export class LeasedPins {
   }
 
   async #write(tso: bigint, options: LeaseOptions): Promise<PinDescription> {
-    const name = `${PREFIX}${tso}`;
+    const name = leasedPinName(tso);
     const { pins, manifest } = this.#server;
     if (!this.#has(tso)) pins.checkFree(name);
     const { edit, pin } = pins.plan(name, tso, options);

@@ -2,6 +2,7 @@
 import type { FeedHost, TableState } from '../engine/index.ts';
 import { READ_DEFAULT, SnapshotTooOld } from '../model/index.ts';
 import type { ChangeCell } from '../model/change.ts';
+import { findTtl } from '../mutation/index.ts';
 
 export class PastRows {
   readonly #server: FeedHost;
@@ -36,7 +37,7 @@ export class PastRows {
     if (PastRows.open(this.#server, id, this.#tso) === null) {
       throw new SnapshotTooOld(`the history of table ${name} at ${this.#tso} was just deleted`);
     }
-    return (result?.cells ?? []).map(({ family, qualifier, ts, value }) => ({
+    return (result?.cells ?? []).map(({ family, qualifier, ts, value, tags }) => ({
       table: name,
       row,
       family,
@@ -44,7 +45,7 @@ export class PastRows {
       type: 'Put',
       ts,
       value,
-      ttl: null,
+      ttl: findTtl(tags, 0, tags.length),
     }));
   }
 }

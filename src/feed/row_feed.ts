@@ -4,31 +4,22 @@
  */
 import type { FeedHost } from '../engine/index.ts';
 import { StoreException } from '../io/index.ts';
-import {
-  SnapshotTooOld,
-  TTL_FOREVER,
-  TableNotFoundException,
-  canonicalTableName,
-} from '../model/index.ts';
+import { SnapshotTooOld, TableNotFoundException, canonicalTableName } from '../model/index.ts';
 import { physicalMsOf } from '../tso/index.ts';
 import type { ChangeCell, CommitChange, GapChange } from '../model/change.ts';
 import { changesOf } from './change_feed.ts';
 import { ReaderException } from './errors.ts';
 import { PastRows } from './past_rows.ts';
 import { FOREIGN_POSITION, findPosition } from './positions.ts';
-import {
-  columnOf,
-  groupByRow,
-  isPut,
-  isVersionMarker,
-  newestCells,
-  survivorsOf,
-} from './row_events.ts';
+import { columnOf, groupByRow, isPut, newestCells } from './row_events.ts';
 import type { RowParts } from './row_events.ts';
+import { TtlGuard } from './ttl_guard.ts';
 
 const HEARTBEAT_MS = 1000;
 /** An idle store gets a new position when this share of the feed's retention has passed. */
 const MARK_AFTER_SHARE = 1 / 16;
+/** A position that is older than this share of the retention still needs its reader's pin. */
+const PIN_AFTER_SHARE = 1 / 2;
 
 export interface RowFeedOptions {
   readonly table: string;
@@ -57,6 +48,10 @@ export interface RowChanges {
   readonly rows: readonly RowChange[];
   /** The `afterRow` to resume with: null once the commit is complete. */
   readonly lastRow: Uint8Array | null;
+  /** All later changes have at least this TSO. Unlike `tso`, it advances in an idle store. */
+  readonly watermark: bigint;
+  /** The position is so old that it could not be resumed from for long without a pin. */
+  readonly needsPin: boolean;
 }
 
 /**
@@ -70,15 +65,16 @@ export async function* followRows(
 ): AsyncGenerator<RowChanges, void, void> {
   server.checkOpen();
   const table = canonicalTableName(options.table);
-  const hold = server.archive.hold(options.afterTso - 1n, 'change feed');
+  const feed = new RowFeed(server, { ...options, table });
+  const hold = server.archive.feed.hold(options.afterTso - 1n);
   try {
-    const feed = new RowFeed(server, { ...options, table });
     await feed.check();
-    yield { tso: options.afterTso, rows: [], lastRow: options.afterRow };
     for await (const changes of feed.run()) {
       hold.advance(changes.tso - 1n);
       yield changes;
     }
+  } catch (error) {
+    throw error instanceof SnapshotTooOld ? feed.lost('expired') : error;
   } finally {
     hold.release();
   }
@@ -90,11 +86,15 @@ class RowFeed {
   /** The reader has yet to get the rest of the commit `afterTso`. */
   #isInCommit: boolean;
   #tableId = 0;
+  /** The last record of the WAL whose changes have been returned. */
+  #position: bigint;
+  #ttlGuard: TtlGuard | null = null;
 
   constructor(server: FeedHost, options: RowFeedOptions) {
     this.#server = server;
     this.#options = options;
     this.#isInCommit = options.afterRow !== null;
+    this.#position = options.afterTso;
   }
 
   #refusal(code: ReaderException['code'], cause: string): ReaderException {
@@ -103,13 +103,13 @@ class RowFeed {
 
   async check(): Promise<void> {
     const { oracle, log, manifest } = this.#server;
-    const { table, afterTso } = this.#options;
+    const { table, afterTso, families, ignoresTtl } = this.#options;
     if (log === null || !oracle.knobs.enable_feature_binlog) {
       const remedy = 'serve a data folder with the setting enable_feature_binlog=true';
       throw this.#refusal('FEED_DISABLED', `the store does not keep its change feed; ${remedy}`);
     }
     const state = await findPosition(this.#server, afterTso);
-    if (state !== 'present') throw this.#lost(state);
+    if (state !== 'present') throw this.lost(state);
     const record = [...manifest.all('table')].find(
       ({ name, createdTso, droppedTso }) =>
         name === table && createdTso <= afterTso && (droppedTso === null || droppedTso > afterTso),
@@ -118,58 +118,62 @@ class RowFeed {
       throw new TableNotFoundException(`Table '${table}' was not found as of TSO ${afterTso}`);
     }
     this.#tableId = record.id;
-    this.#checkSchema();
+    if (!ignoresTtl) this.#ttlGuard = new TtlGuard(this.#server, record.id, families);
+    await this.#checkSchema(afterTso);
   }
 
-  #lost(state: 'expired' | 'foreign'): ReaderException {
+  lost(state: 'expired' | 'foreign'): ReaderException {
     const expired = 'the feed no longer has it; binlog_ttl_seconds and binlog_max_bytes limit it';
     const cause = state === 'foreign' ? FOREIGN_POSITION : expired;
-    return this.#refusal(
-      'POSITION_LOST',
-      `the reader is at ${this.#options.afterTso}, but ${cause}`,
-    );
+    return this.#refusal('POSITION_LOST', `the reader is at ${this.#position}, but ${cause}`);
   }
 
   /** A table that is gone is not checked: the gap of its drop is still to come. */
-  #checkSchema(): void {
+  async #checkSchema(position: bigint): Promise<void> {
     const table = this.#server.catalog.byId(this.#tableId);
     if (table === undefined) return;
     if (!table.settings.changeBefore) {
       const remedy = `alter '${table.name}', CHANGE_BEFORE => 'true'`;
       throw this.#refusal('NO_OLD_ROWS', `it does not log old rows; in the shell, run ${remedy}`);
     }
-    const { families, ignoresTtl } = this.#options;
-    for (const { settings } of ignoresTtl ? [] : table.families) {
-      const isUsed = families?.includes(settings.name) ?? true;
-      if (isUsed && settings.ttlSeconds !== TTL_FOREVER) throw this.#hasTtl(settings.name);
-    }
-  }
-
-  #hasTtl(family: string): ReaderException {
-    const cause = `cells of family ${family} have a time to live, and the feed reports no expiry`;
-    return this.#refusal('FEED_HAS_TTL', cause);
+    await this.#ttlGuard?.checkFamilies(position);
   }
 
   async *run(): AsyncGenerator<RowChanges> {
-    const { table, afterTso, signal } = this.#options;
+    const { table, afterTso, afterRow, signal } = this.#options;
+    let last = this.#itemAt(afterTso, [], afterRow);
+    yield last;
     // From the position itself: a record that only names unlogged commits repeats its TSO.
     const range = { from: afterTso, follow: true, heartbeatMs: HEARTBEAT_MS };
-    let position = afterTso;
     const passed = (tso: bigint): void => {
-      if (this.#isInCommit) throw this.#lost('expired');
-      position = tso;
+      if (this.#isInCommit) throw this.lost('expired');
+      this.#position = tso;
     };
     const changes = changesOf(this.#server, { ...range, tables: [table], signal }, passed);
     for await (const change of changes) {
+      await this.#checkSchema(last.tso);
       if (change.kind === 'gap') {
         if (change.last > afterTso || this.#isInCommit) throw this.#gap(change);
       } else if (change.kind === 'commit') {
-        if (change.tso > afterTso || this.#isInCommit) yield await this.#rowsOf(change);
+        if (change.tso <= afterTso && !this.#isInCommit) continue;
+        last = await this.#rowsOf(change);
+        yield last;
       } else if (!this.#isInCommit) {
-        yield { tso: position, rows: [], lastRow: null };
-        await this.#whenIdle(position);
+        const watermark = await this.#whenIdle(change.tso);
+        last = { ...this.#itemAt(this.#position, [], null), watermark };
+        yield last;
       }
     }
+  }
+
+  #itemAt(tso: bigint, rows: readonly RowChange[], lastRow: Uint8Array | null): RowChanges {
+    return { tso, rows, lastRow, watermark: tso, needsPin: this.#isOlder(tso, PIN_AFTER_SHARE) };
+  }
+
+  /** Returns whether more than this share of the feed's retention has passed since the TSO. */
+  #isOlder(tso: bigint, share: number): boolean {
+    const { oracle } = this.#server;
+    return oracle.nowMs() - physicalMsOf(tso) > oracle.knobs.binlog_ttl_seconds * 1000 * share;
   }
 
   #gap({ first, last }: GapChange): ReaderException {
@@ -178,20 +182,23 @@ class RowFeed {
     return this.#refusal('FEED_GAP', `it changed outside the feed ${when}, by ${causes}`);
   }
 
-  async #whenIdle(position: bigint): Promise<void> {
-    const { installer, oracle, logger } = this.#server;
-    this.#checkSchema();
-    const ageMs = oracle.nowMs() - physicalMsOf(position);
+  /** Returns the present if nothing was committed from `watermark` on, otherwise `watermark`. */
+  async #whenIdle(watermark: bigint): Promise<bigint> {
+    const { installer, oracle, readPoint, logger } = this.#server;
     try {
+      const { first: now } = await oracle.allocate(1);
+      const isIdle = readPoint.appliedTso < watermark;
       // Otherwise the reader's position would expire although it has missed nothing.
-      const isOld = ageMs > oracle.knobs.binlog_ttl_seconds * 1000 * MARK_AFTER_SHARE;
-      if (isOld)
+      if (isIdle && this.#isOlder(this.#position, MARK_AFTER_SHARE)) {
         await this.#server.track(() => installer.commitControl({ kind: 'mark' }, () => []));
-      // SKIP_WAL commits become a gap only with the next record.
+      }
+      // The feed returns only durable commits.
       await this.#server.sync();
+      return isIdle ? now : watermark;
     } catch (error) {
       if (!(error instanceof StoreException)) throw error;
-      logger.debug({ err: error }, 'failed to write a position for an idle feed');
+      logger.debug({ err: error }, 'failed to advance an idle feed');
+      return watermark;
     }
   }
 
@@ -213,40 +220,27 @@ class RowFeed {
     }
     if (isLast) this.#isInCommit = false;
     const { row } = commit.cells.at(-1)!;
-    return { tso, rows, lastRow: isLast ? null : isNew(row) ? row : skipped };
+    return this.#itemAt(tso, rows, isLast ? null : isNew(row) ? row : skipped);
   }
 
-  /** Returns null if none of the selected columns has changed. */
+  /**
+   * Returns null if none of the selected columns has changed. The new row is read as of the commit,
+   * because the WAL does not tell which earlier markers hide a put, or which version a delete uncovers.
+   */
   async #changeOf(parts: RowParts, tso: bigint): Promise<RowChange | null> {
-    const { selects, ignoresTtl } = this.#options;
-    const old = parts.before.filter(selects);
-    const puts = parts.cells.filter((cell) => isPut(cell) && selects(cell));
-    const expiring = ignoresTtl ? undefined : puts.find(({ ttl }) => ttl !== null);
-    if (expiring !== undefined) throw this.#hasTtl(expiring.family);
-    const left = survivorsOf(old, parts.cells);
-    const visible = new Set(left.map(columnOf));
-    // An earlier marker may hide a put, unless its column is visible; the WAL does not tell.
-    const isUncertain =
-      puts.some((cell) => !visible.has(columnOf(cell))) || parts.cells.some(isVersionMarker);
-    const read = isUncertain ? await this.#readAt(parts.row, tso) : null;
-    const before = [...newestCells(old).values()];
-    const after = read?.filter(selects) ?? [...newestCells([...left, ...puts]).values()];
+    const { selects } = this.#options;
+    if (parts.cells.every((cell) => isPut(cell) && !selects(cell))) return null;
+    const past = PastRows.open(this.#server, this.#tableId, tso);
+    if (past === null) throw this.lost('expired');
+    const after = (await past.read(parts.row, 1)).filter(selects);
+    this.#ttlGuard?.checkCells(after, tso);
+    this.#ttlGuard?.checkCells(parts.cells.filter(isPut).filter(selects), tso);
+    const before = [...newestCells(parts.before.filter(selects)).values()];
     const isSame =
       before.length === after.length && before.every((cell, i) => same(cell, after[i]!));
     return isSame ? null : { before, after };
   }
-
-  /** Returns null if the history is gone. */
-  async #readAt(row: Uint8Array, tso: bigint): Promise<ChangeCell[] | null> {
-    try {
-      return (await PastRows.open(this.#server, this.#tableId, tso)?.read(row, 1)) ?? null;
-    } catch (error) {
-      if (error instanceof SnapshotTooOld) return null;
-      throw error;
-    }
-  }
 }
 
 const same = (a: ChangeCell, b: ChangeCell): boolean =>
-  a === b ||
-  (a.ts === b.ts && columnOf(a) === columnOf(b) && Buffer.compare(a.value, b.value) === 0);
+  a.ts === b.ts && columnOf(a) === columnOf(b) && Buffer.compare(a.value, b.value) === 0;

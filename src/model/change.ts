@@ -60,7 +60,7 @@ export interface GapChange {
   readonly tables: readonly string[] | null;
 }
 
-/** All earlier commits have been returned. */
+/** All commits before `tso` have been returned, so a consumer resumes from `tso` itself. */
 export interface WatermarkChange {
   readonly kind: 'watermark';
   readonly tso: bigint;

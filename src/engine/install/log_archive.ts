@@ -14,12 +14,13 @@ import type { Env } from '../../io/index.ts';
 import { put, remove, settingsUnder } from '../../manifest/index.ts';
 import type { BackupRecord, DataLayout, FileRecord, Manifest } from '../../manifest/index.ts';
 import { tableSettings } from '../../model/index.ts';
-import { tsoFrom } from '../../tso/index.ts';
 import type { Oracle } from '../../tso/index.ts';
 import { listSegments, pruneArchive } from '../../wal/index.ts';
 import type { LogWriter } from '../../wal/index.ts';
 import { highOf, joinHalves, lowOf } from '../../cell/index.ts';
 import type { StoreFiles } from '../state/store_files.ts';
+import { FeedRetention, firstWithin } from './feed_retention.ts';
+import type { SizedSegment } from './feed_retention.ts';
 
 /** Name of the setting that keeps the log whoever needs it. */
 export const ARCHIVE_SETTING = 'log.archive.from';
@@ -49,6 +50,7 @@ export interface ArchiveHold {
 }
 
 export class LogArchive {
+  readonly feed: FeedRetention;
   readonly #env: Env;
   readonly #layout: DataLayout;
   readonly #manifest: Manifest;
@@ -60,8 +62,6 @@ export class LogArchive {
   readonly #holds = new Set<{ tso: bigint; owner: string }>();
   /** Releases and passes take turns: each goes by who needed the log, and by what was archived, when it began. */
   readonly #mutex = new Mutex();
-  /** Below this TSO the archive did not fit into `binlog_max_bytes` at the last pass. */
-  #feedFloor = 0n;
 
   constructor(deps: {
     readonly env: Env;
@@ -77,6 +77,7 @@ export class LogArchive {
     this.#files = deps.files;
     this.#log = deps.log;
     this.#oracle = deps.oracle;
+    this.feed = new FeedRetention(deps);
   }
 
   /** Keeps the log above `tso`, live and archived, while this process reads it. */
@@ -92,7 +93,9 @@ export class LogArchive {
   /** Everybody who needs it. */
   needs(): LogNeed[] {
     const nowMs = this.#oracle.nowMs();
-    const needs = this.#feedNeeds();
+    const needs: LogNeed[] = [...this.#holds].map(({ tso, owner }) => ({ tso, owner }));
+    const fed = this.feed.neededAbove();
+    if (fed !== null) needs.push({ tso: fed, owner: FEED_OWNER });
     for (const { log, tso, owner, expiresMs } of this.#manifest.all('hold')) {
       if (log && (expiresMs === null || nowMs <= expiresMs)) needs.push({ tso, owner });
     }
@@ -102,33 +105,15 @@ export class LogArchive {
     return needs;
   }
 
-  /** Returns the needs of this process's readers and of the feed's retention. */
-  #feedNeeds(): LogNeed[] {
-    const needs: LogNeed[] = [...this.#holds].map(({ tso, owner }) => ({ tso, owner }));
-    const { enable_feature_binlog: isFed, binlog_ttl_seconds: seconds } = this.#oracle.knobs;
-    if (isFed) {
-      const byAge = tsoFrom(Math.max(0, this.#oracle.nowMs() - seconds * 1000));
-      needs.push({ tso: byAge > this.#feedFloor ? byAge : this.#feedFloor, owner: FEED_OWNER });
-    }
-    return needs;
-  }
-
   /**
-   * Returns the oldest TSO as of which the feed may read a table, or null. A commit of files logs
-   * no old rows, so the feed reads those of a table with CHANGE_BEFORE from its history.
+   * Returns the oldest TSO as of which the feed may read a table, or null. Of a table with
+   * CHANGE_BEFORE it reads the rows after each commit, and those before a commit of files.
    */
   historyNeededFrom(tableId: number): bigint | null {
     const schemas = this.#manifest.get('table', tableId)?.schemas ?? [];
     if (!schemas.some(({ schema }) => tableSettings(schema).changeBefore)) return null;
-    const needs = this.#feedNeeds();
-    let oldest: bigint | null = null;
-    for (const { tableId: id, flags, stamp } of this.#manifest.all('file')) {
-      if (id !== tableId || stamp === null || !flags.includes(ARCHIVED_FLAG)) continue;
-      const before = stamp.writeNumber - 1n;
-      if (oldest !== null && oldest <= before) continue;
-      if (needs.some(({ tso }) => tso <= stamp.writeNumber)) oldest = before;
-    }
-    return oldest;
+    const needed = this.feed.neededAbove();
+    return needed === null || needed === 0n ? needed : needed - 1n;
   }
 
   /** Records above this TSO are needed; null: nobody needs more than recovery does. */
@@ -204,9 +189,9 @@ export class LogArchive {
 
   async #prune(): Promise<number> {
     await this.#endChainsOverLimit();
-    const { enable_feature_binlog: isFed, binlog_max_bytes: bytesMax } = this.#oracle.knobs;
-    this.#feedFloor = isFed && bytesMax > 0 ? await this.#firstWithin(bytesMax) : 0n;
+    this.feed.measure(this.#oracle.knobs.binlog_max_bytes > 0 ? await this.#listArchived() : []);
     const needed = this.neededAbove();
+    this.feed.giveUp(needed);
     const first = this.#log?.segments[0] ?? null;
     const above = needed === null ? null : { high: highOf(needed), low: lowOf(needed) };
     const removed = await pruneArchive(this.#env, this.#layout.archivedWal, above, first);
@@ -254,7 +239,7 @@ export class LogArchive {
     if (loadedBytes > bytesMax) return false;
     const live = this.#log?.segments[0];
     if (live === undefined || joinHalves(live.firstHigh, live.firstLow) <= tso) return true;
-    return (await this.#firstWithin(bytesMax - loadedBytes)) <= tso;
+    return firstWithin(await this.#listArchived(), live, bytesMax - loadedBytes) <= tso;
   }
 
   /** Counts a file once, however many records name it. */
@@ -264,17 +249,8 @@ export class LogArchive {
     return [...sizes.values()].reduce((sum, sizeBytes) => sum + sizeBytes, 0);
   }
 
-  /** The first TSO of the newest segments that fit into so many bytes; 0 if all do. */
-  async #firstWithin(bytesMax: number): Promise<bigint> {
-    const archived = await listSegments(this.#env, this.#layout.archivedWal);
-    let bytes = 0;
-    for (let i = archived.length - 1; i >= 0; i--) {
-      bytes += archived[i]!.sizeBytes;
-      if (bytes <= bytesMax) continue;
-      const kept = archived[i + 1] ?? this.#log?.segments[0] ?? archived[i]!;
-      return joinHalves(kept.firstHigh, kept.firstLow);
-    }
-    return 0n;
+  #listArchived(): Promise<SizedSegment[]> {
+    return listSegments(this.#env, this.#layout.archivedWal);
   }
 }
 

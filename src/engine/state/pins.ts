@@ -233,6 +233,17 @@ export class Pins {
   }
 }
 
+/** Returns the name of a remote reader's pin, which is stored in the manifest. */
+export const leasedPinName = (tso: bigint): string => `lease-${tso}`;
+
+/** Returns the pins of remote readers whose lease has not ended, oldest first. */
+export function listLeasedPins(manifest: Manifest, nowMs: number): PinDescription[] {
+  return [...manifest.all('snapshot')]
+    .filter((record) => isLivePin(record, nowMs) && record.name === leasedPinName(record.tso))
+    .map(describePin)
+    .sort((a, b) => Number(a.tso - b.tso));
+}
+
 const isLivePin = (record: SnapshotRecord, nowMs: number): boolean =>
   record.kind === 'pin' && (record.expiresMs === null || nowMs <= record.expiresMs);
 

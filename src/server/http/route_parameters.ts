@@ -53,8 +53,10 @@ export const ROUTE_PARAMETERS: Readonly<Record<string, RouteParameters>> = {
   '/api/pins/renew': anywhere('pin', 'lease', 'owner', 'server_id'),
   '/api/tables': { query: ['namespace', 'pattern', 'server_id'] },
   '/api/tables/:table': { query: ['server_id'] },
-  '/api/tables/:table/cells': { body: ['start', 'stop', 'limit', 'pin', ...BLOCK] },
-  '/api/tables/:table/changes': { body: ['after_tso', 'after', 'ignore_ttl', ...BLOCK] },
+  '/api/tables/:table/cells': { body: ['start', 'stop', 'limit', 'pin', 'refuse_ttl', ...BLOCK] },
+  '/api/tables/:table/changes': {
+    body: ['after_tso', 'after', 'ignore_ttl', 'progress', ...BLOCK],
+  },
   '/api/tables/:table/create': { body: ['families', 'splits', 'encoding'] },
   '/api/tables/:table/delete': { body: ['row', 'columns', 'ts', 'encoding'] },
   '/api/tables/:table/explain': { query: ['row', ...PAGE, ...READ] },

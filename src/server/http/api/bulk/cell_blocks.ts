@@ -17,7 +17,9 @@ import {
   u32,
   writeKeyValue,
 } from '../../../../cell/index.ts';
+import { ttlRefusal } from '../../../../feed/index.ts';
 import type { ChangeCell } from '../../../../feed/index.ts';
+import { findTtl } from '../../../../mutation/index.ts';
 import { byteTextOf, selectionOf } from '../byte_text.ts';
 import { badRequest } from '../request.ts';
 import type { Parameters } from '../request.ts';
@@ -64,6 +66,25 @@ export function encodeRow(cells: readonly ChangeCell[]): Buffer {
     at += size;
   }
   return block;
+}
+
+/** Removes the tags of a block's cells, in place. Throws FEED_HAS_TTL if one of them is a TTL. */
+export function refuseTtl(block: Buffer, table: string): Buffer {
+  let to = 0;
+  for (let at = LENGTH_SIZE; at < block.length;) {
+    const end = at + u32(block, at - LENGTH_SIZE);
+    const size = KEY_AT + u32(block, at) + u32(block, at + 4);
+    const tagsAt = at + size + 2;
+    if (findTtl(block, tagsAt, end - tagsAt) !== null) {
+      const familyAt = at + ROW_AT + u16(block, at + KEY_AT) + 1;
+      throw ttlRefusal(table, block.toString('utf8', familyAt, familyAt + block[familyAt - 1]!));
+    }
+    to = block.writeUInt32BE(size, to);
+    if (to < at) block.copyWithin(to, at, at + size);
+    to += size;
+    at = end + LENGTH_SIZE;
+  }
+  return block.subarray(0, to);
 }
 
 /** Applies a projection to a block of whole rows, in place, and returns what is left. */

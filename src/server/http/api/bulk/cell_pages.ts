@@ -12,10 +12,18 @@ import type { ScanSpec } from '../../../../model/index.ts';
 import { CellBatch } from '../../../../region/index.ts';
 import type { RegionScanner } from '../../../../region/index.ts';
 import { bytesOf } from '../byte_text.ts';
-import { project, projectionOf } from './cell_blocks.ts';
+import { project, projectionOf, refuseTtl } from './cell_blocks.ts';
 import type { ApiDependencies } from '../dependencies.ts';
 import { selectedColumns } from '../read_options.ts';
-import { badRequest, bigintOf, checkServer, jsonBody, numberOf, refuse } from '../request.ts';
+import {
+  badRequest,
+  bigintOf,
+  checkServer,
+  flagOf,
+  jsonBody,
+  numberOf,
+  refuse,
+} from '../request.ts';
 import type { Parameters } from '../request.ts';
 import { tableNameOf } from '../tables.ts';
 
@@ -42,7 +50,7 @@ export function addCellPageRoute(app: FastifyInstance, deps: ApiDependencies): v
     if (spec.asOf !== null) leasedPins.check(spec.asOf);
     const name = canonicalTableName(tableNameOf(request));
     const { block, tso, nextStart } = await service.track(() =>
-      readPage(service, name, spec, () => request.socket.destroyed),
+      readPage(service, name, spec, flagOf(body, 'refuse_ttl'), () => request.socket.destroyed),
     );
     const next = nextStart && { 'x-next-start': Buffer.from(nextStart).toString('base64') };
     return { bytes: project(block, projection), headers: { 'x-tso': String(tso), ...next } };
@@ -66,6 +74,7 @@ async function readPage(
   service: RegionService,
   name: string,
   spec: ScanSpec,
+  refusesTtl: boolean,
   isAbandoned: () => boolean,
 ): Promise<Page> {
   const { reads } = service;
@@ -73,7 +82,7 @@ async function readPage(
   const tso = joinHalves(moment.high, moment.low);
   const table = reads.table(name, spec);
   const region = table.regionOf(spec.from);
-  const batch = new CellBatch(CHUNK_BYTES, 'block');
+  const batch = new CellBatch(CHUNK_BYTES, refusesTtl ? 'taggedBlock' : 'block');
   batch.rowBytesMax = table.settings.maxRowSizeBytes;
   const scanner = reads.openRegion(table, region, spec, moment);
   if (scanner === null) return { block: Buffer.alloc(0), tso, nextStart: null };
@@ -83,7 +92,12 @@ async function readPage(
       ? region.endKey
       : Buffer.concat([batch.rowAt(batch.size - 1), Uint8Array.of(0)]);
     const hasMore = next.length > 0 && (spec.to.length === 0 || compareBytes(next, spec.to) < 0);
-    return { block: Buffer.concat(batch.pieces()), tso, nextStart: hasMore ? next : null };
+    const block = Buffer.concat(batch.pieces());
+    return {
+      block: refusesTtl ? refuseTtl(block, name) : block,
+      tso,
+      nextStart: hasMore ? next : null,
+    };
   } finally {
     scanner.close();
   }

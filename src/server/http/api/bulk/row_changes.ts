@@ -6,6 +6,8 @@
  *     kind 1   u64 TSO, u32 length and the last row if the commit goes on (else length 0), then for
  *              each changed row: u32 length, its old cells, u32 length, its new cells (cell_blocks.ts)
  *     kind 2   an error in the API's JSON; the stream ends
+ *     kind 3   replaces kind 1 if `progress` is asked for: u64 TSO that all later changes reach,
+ *              u8 1 while the position is so old that the reader should keep its pin, then as kind 1
  *
  * A frame's TSO and row are the `after_tso` and `after` that resume the stream after it. The first
  * frame, and one each second without changes, has no rows.
@@ -27,6 +29,7 @@ import { tableNameOf } from '../tables.ts';
 // On the wire.
 const KIND_ROWS = 1;
 const KIND_ERROR = 2;
+const KIND_PROGRESS = 3;
 
 const BODY_BYTES_MAX: number = 1024 * 1024;
 
@@ -49,6 +52,7 @@ export function addRowChangesRoute(app: FastifyInstance, deps: ApiDependencies):
     const body = await jsonBody(request, BODY_BYTES_MAX);
     checkServer(body, connection.transactions.serverId);
     const projection = projectionOf(body);
+    const hasProgress = flagOf(body, 'progress');
     const feed = connection.followRows(optionsOf(body, tableNameOf(request), stop.signal));
     // A refusal shows at the first step, while a status can still be sent.
     const first = await feed.next();
@@ -56,7 +60,9 @@ export function addRowChangesRoute(app: FastifyInstance, deps: ApiDependencies):
     const release = (): void => void feed.return().catch((error) => request.log.warn(error));
     if (stop.signal.aborted) release();
     else stop.signal.addEventListener('abort', release);
-    const frames = framesOf(first.value!, feed, projection);
+    const frames = framesOf(first.value!, feed, (changes) =>
+      rowsFrame(changes, projection, hasProgress),
+    );
     return { bytes: Readable.from(frames, { objectMode: false }), headers: {} };
   });
 }
@@ -87,20 +93,26 @@ function optionsOf(body: Parameters, table: string, signal: AbortSignal): RowFee
 async function* framesOf(
   first: RowChanges,
   rest: AsyncGenerator<RowChanges, void, void>,
-  projection: Projection | null,
+  encode: (changes: RowChanges) => Buffer,
 ): AsyncGenerator<Buffer> {
   try {
-    yield rowsFrame(first, projection);
-    for await (const changes of rest) yield rowsFrame(changes, projection);
+    yield encode(first);
+    for await (const changes of rest) yield encode(changes);
   } catch (error) {
     const json = Buffer.from(JSON.stringify(shownError(error).body));
     yield Buffer.concat(withLength([Uint8Array.of(KIND_ERROR), json]));
   }
 }
 
-function rowsFrame({ tso, lastRow, rows }: RowChanges, projection: Projection | null): Buffer {
-  const head = Buffer.allocUnsafe(9);
-  head.writeBigUInt64BE(tso, head.writeUInt8(KIND_ROWS));
+function rowsFrame(
+  { tso, lastRow, rows, watermark, needsPin }: RowChanges,
+  projection: Projection | null,
+  hasProgress: boolean,
+): Buffer {
+  const head = Buffer.allocUnsafe(hasProgress ? 18 : 9);
+  let at = head.writeUInt8(hasProgress ? KIND_PROGRESS : KIND_ROWS);
+  if (hasProgress) at = head.writeUInt8(Number(needsPin), head.writeBigUInt64BE(watermark, at));
+  head.writeBigUInt64BE(tso, at);
   const blocks = rows.flatMap(({ before, after }) =>
     [before, after].flatMap((cells) => withLength([project(encodeRow(cells), projection)])),
   );

@@ -1,0 +1,151 @@
+/**
+ * Decides how far back the WAL is kept for the change feed: for `binlog_ttl_seconds`, and beyond
+ * that for open readers and leased pins. `binlog_max_bytes` overrides all three.
+ */
+import { joinHalves } from '../../cell/index.ts';
+import type { Manifest } from '../../manifest/index.ts';
+import { tsoFrom } from '../../tso/index.ts';
+import type { Oracle } from '../../tso/index.ts';
+import { listLeasedPins } from '../state/pins.ts';
+
+/** Health warns of a reader that needs more than this share of `binlog_max_bytes`. */
+const WARNING_SHARE = 0.5;
+
+export interface SizedSegment {
+  readonly sizeBytes: number;
+  readonly firstHigh: number;
+  readonly firstLow: number;
+}
+
+export interface FeedHold {
+  /** Moves the reader's position up. */
+  advance(tso: bigint): void;
+  /** Returns whether the size limit has taken records that the reader has yet to read. */
+  isLost(): boolean;
+  /** Idempotent. */
+  release(): void;
+}
+
+interface RetentionDependencies {
+  readonly manifest: Manifest;
+  readonly oracle: Oracle;
+  readonly log: { readonly segments: readonly SizedSegment[] } | null;
+}
+
+export class FeedRetention {
+  readonly #deps: RetentionDependencies;
+  readonly #readers = new Set<{ tso: bigint }>();
+  /** The archive at the last pass; empty without a size limit. */
+  #archived: readonly SizedSegment[] = [];
+  /** Below this TSO the archive did not fit into the limit at the last pass. */
+  #fitsFrom = 0n;
+  #lostBelow = 0n;
+
+  constructor(deps: RetentionDependencies) {
+    this.#deps = deps;
+  }
+
+  /** The size limit has taken the feed below this TSO since the store was opened. */
+  get lostBelow(): bigint {
+    return this.#lostBelow;
+  }
+
+  /** Keeps the WAL from `tso` on for an open reader, as far as the size limit allows. */
+  hold(tso: bigint): FeedHold {
+    const reader = { tso };
+    this.#readers.add(reader);
+    return {
+      advance: (to) => void (reader.tso = greater(reader.tso, to)),
+      isLost: () => reader.tso < this.#lostBelow,
+      release: () => void this.#readers.delete(reader),
+    };
+  }
+
+  /** Returns the TSO above which the feed needs the WAL, or null if it needs none. */
+  neededAbove(): bigint | null {
+    const kept = this.#pins().map(({ tso }) => tso);
+    if (this.#deps.oracle.knobs.enable_feature_binlog) kept.push(this.#oldestByAge());
+    // A reader that keeps up may be in the newest segment, even if that alone exceeds the limit.
+    const readerFloor = lesser(this.#fitsFrom, firstTsoOf(this.#archived.at(-1)));
+    const needs = [
+      ...kept.map((tso) => greater(tso, this.#fitsFrom)),
+      ...this.#positions().map((tso) => greater(tso, readerFloor)),
+    ];
+    return needs.length === 0 ? null : greater(needs.reduce(lesser), this.#lostBelow);
+  }
+
+  /** Applies the size limit to the archive's segments, before a pass. */
+  measure(archived: readonly SizedSegment[]): void {
+    const { oracle, log } = this.#deps;
+    this.#archived = archived;
+    this.#fitsFrom = firstWithin(archived, log?.segments[0], oracle.knobs.binlog_max_bytes);
+  }
+
+  /** Records that a pass is about to delete the WAL below `needed`; null: the whole archive. */
+  giveUp(needed: bigint | null): void {
+    this.#lostBelow = greater(this.#lostBelow, lesser(this.#fitsFrom, needed ?? this.#fitsFrom));
+  }
+
+  /** Returns a warning for the slowest reader, and for each pin, that is far behind. */
+  warnings(): string[] {
+    const { oracle, log } = this.#deps;
+    const bytesMax = oracle.knobs.binlog_max_bytes;
+    const positions = this.#positions();
+    const slowest = positions.length === 0 ? [] : [positions.reduce(lesser)];
+    const readers = slowest.map((tso) => ({ tso, name: 'a reader of the change feed' }));
+    if (bytesMax === 0) {
+      const oldest = lesser(this.#oldestByAge(), firstTsoOf(log?.segments[0]));
+      const risk = 'keeps the WAL beyond binlog_ttl_seconds: end it, or set binlog_max_bytes';
+      return readers.flatMap(({ tso, name }) =>
+        tso < oldest ? `${name} at TSO ${tso} ${risk}` : [],
+      );
+    }
+    // Full segments of the live WAL count too, because one flush may archive them all.
+    const segments = [...this.#archived, ...(log?.segments ?? [])];
+    const safeFrom = firstWithin(segments.slice(0, -1), segments.at(-1), bytesMax * WARNING_SHARE);
+    const risk = `is behind by over half of binlog_max_bytes (${bytesMax}), and loses its changes at that limit`;
+    return [...readers, ...this.#pins()].flatMap(({ tso, name }) =>
+      tso < safeFrom ? `${name} at TSO ${tso} ${risk}` : [],
+    );
+  }
+
+  #positions(): bigint[] {
+    return [...this.#readers].map(({ tso }) => tso).filter((tso) => tso >= this.#lostBelow);
+  }
+
+  #pins(): { tso: bigint; name: string }[] {
+    const { manifest, oracle } = this.#deps;
+    if (!oracle.knobs.enable_feature_binlog) return [];
+    return listLeasedPins(manifest, oracle.nowMs())
+      .filter(({ tso }) => tso >= this.#lostBelow)
+      .map(({ tso, owner }) => ({ tso, name: `the pin of ${owner}` }));
+  }
+
+  #oldestByAge(): bigint {
+    const { oracle } = this.#deps;
+    return tsoFrom(Math.max(0, oracle.nowMs() - oracle.knobs.binlog_ttl_seconds * 1000));
+  }
+}
+
+/**
+ * Returns the first TSO of the newest segments that fit into so many bytes, or 0 if all do. `next`
+ * is the segment that follows them.
+ */
+export function firstWithin(
+  segments: readonly SizedSegment[],
+  next: SizedSegment | undefined,
+  bytesMax: number,
+): bigint {
+  let bytes = 0;
+  for (let i = segments.length - 1; i >= 0; i--) {
+    bytes += segments[i]!.sizeBytes;
+    if (bytes > bytesMax) return firstTsoOf(segments[i + 1] ?? next ?? segments[i]);
+  }
+  return 0n;
+}
+
+const firstTsoOf = (segment: SizedSegment | undefined): bigint =>
+  segment === undefined ? 0n : joinHalves(segment.firstHigh, segment.firstLow);
+
+const lesser = (a: bigint, b: bigint): bigint => (a < b ? a : b);
+const greater = (a: bigint, b: bigint): bigint => (a > b ? a : b);
