@@ -8,6 +8,7 @@ import { StoreException } from '../io/index.ts';
 import type { Timer } from '../io/index.ts';
 import type { AbortReason } from '../model/index.ts';
 import type { Decider } from './decider.ts';
+import type { Runs } from './jobs/runs.ts';
 import type { TransactionKnobs } from './knobs.ts';
 import type { Ledger, LedgerRecord } from './ledger.ts';
 import type { TransactionMetrics } from './metrics.ts';
@@ -27,6 +28,7 @@ export interface ExpiryDependencies {
   readonly metrics: TransactionMetrics;
   readonly decider: Decider;
   readonly stager: Stager;
+  readonly runs: Runs;
   readonly knobs: () => TransactionKnobs;
   /** Runs `work` after the earlier operations on the transaction. */
   readonly exclusively: <T>(txn: Txn, work: () => Promise<T>) => Promise<T>;
@@ -132,10 +134,11 @@ export class Expiry {
     return isAhead;
   }
 
-  /** Forgets terminal records that are too old, or too many; the oldest first. */
+  /** Forgets unused runs, and terminal records that are too old, or too many; the oldest first. */
   async sweep(): Promise<void> {
-    const { ledger, registry, metrics, stager } = this.#deps;
+    const { ledger, registry, metrics, stager, runs } = this.#deps;
     await stager.sweep();
+    await runs.expire();
     for (let after = 0n; ;) {
       const due = await this.#dueRecords(after);
       const last = due.at(-1);

@@ -50,6 +50,11 @@ export class Fences {
     return epoch;
   }
 
+  /** Drops the cached epochs of producers whose records were deleted. */
+  forget(producers: readonly string[]): void {
+    for (const producer of producers) this.#known.delete(producer);
+  }
+
   /** Throws FENCED if the producer has a newer epoch. Without an epoch nothing is checked. */
   async check(producer: string | null, epoch: number | null): Promise<void> {
     if (producer === null || epoch === null) return;

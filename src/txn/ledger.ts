@@ -9,7 +9,7 @@
  *     l · namespace · 0 · label    r:i      id of the label's newest transaction (8)
  *     h · txn id (8)               r:h      empty; index of the heuristically completed XA branches
  *     f · producer                 r:e      its epoch (8)
- *     r · run                      r:s      a run of a stream job, JSON (runs/run.ts)
+ *     r · run                      r:s      a run of a stream job, JSON (jobs/run.ts)
  *     o · table · 0 · name         r:j      the job that owns a label prefix or a stream
  *     s                            r:f      greatest id whose record was forgotten (8)
  *     p · slot (4)                 p:h      of a prepared transaction its record, JSON; empty when it is decided
@@ -195,6 +195,42 @@ export class Ledger {
     return json === null ? null : (JSON.parse(json) as T);
   }
 
+  /** Returns all records that `runPut` stored. */
+  async runs<T>(): Promise<T[]> {
+    const runs: T[] = [];
+    if (this.state === null) return runs;
+    for await (const result of this.#scan({ prefix: 'r', columns: ['r:s'] }))
+      runs.push(result.json('r:s') as T);
+    return runs;
+  }
+
+  /** Returns the producers with this prefix that have an epoch. */
+  async producers(prefix: string): Promise<string[]> {
+    const names: string[] = [];
+    for await (const { rowText } of this.#scan({ prefix: fenceRow(prefix), columns: ['r:e'] }))
+      names.push(rowText.slice(1));
+    return names;
+  }
+
+  /** Deletes owners and epochs, and then the run, so that an interrupted call is made again. */
+  async forgetRun(
+    id: string,
+    names: readonly string[],
+    producers: readonly string[],
+  ): Promise<void> {
+    await this.#deleteAll([
+      ...names.map((name) => toBytes(`o${name}`)),
+      ...producers.map(fenceRow),
+    ]);
+    await this.#table.delete(`r${id}`);
+  }
+
+  /** One sync serves all rows. */
+  async #deleteAll(rows: readonly Uint8Array[]): Promise<void> {
+    const outcomes = await this.#table.batch(rows.map((row) => ({ delete: row })));
+    for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
+  }
+
   /** Returns the job that `ownerPut` stored, or null. */
   owner(name: string): Promise<string | null> {
     return this.#text(`o${name}`, 'r:j');
@@ -264,9 +300,7 @@ export class Ledger {
       if (value !== null && u64(value, 0) === BigInt(id)) rows.push(labelRow(namespace, label));
       if (BigInt(id) > last) last = BigInt(id);
     }
-    // One sync serves them all.
-    const outcomes = await this.#table.batch(rows.map((row) => ({ delete: row })));
-    for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
+    await this.#deleteAll(rows);
     this.#forgotten += records.length;
     const before = await this.forgottenTo();
     if (last > before) await this.#table.put(STATE_ROW, { 'r:f': last });

@@ -57,8 +57,8 @@ import {
   durationOf,
 } from './requests.ts';
 import type { CheckedBegin } from './requests.ts';
-import { runOf } from './runs/run.ts';
-import { Runs } from './runs/runs.ts';
+import { runOf } from './jobs/run.ts';
+import { Runs } from './jobs/runs.ts';
 import { readSnapshot } from './snapshot_reads.ts';
 import type { SnapshotRead } from './snapshot_reads.ts';
 import { SharedMemory } from './staging/staging.ts';
@@ -117,7 +117,12 @@ export class TransactionManager implements Transactions {
       fence: (producer, epochMin) =>
         this.#queue.run(`@${producer}`, () => this.#fence(producer, epochMin)),
     });
-    this.expiry = new Expiry({ ...deps, decider: this.decider, exclusively: this.#exclusively });
+    this.expiry = new Expiry({
+      ...deps,
+      decider: this.decider,
+      runs: this.#runs,
+      exclusively: this.#exclusively,
+    });
   }
 
   /** Recovers the prepared transactions, and starts to enforce time-outs. */
@@ -552,7 +557,7 @@ export class TransactionManager implements Transactions {
     return this.#counted(async () => this.#verb(`@${producer}`, () => this.#fence(producer)));
   }
 
-  /** Runs an operation of runs/runs.ts, which decides the starts of stream jobs. */
+  /** Runs an operation of jobs/runs.ts, which decides the starts of stream jobs. */
   withRuns<T>(work: (runs: Runs) => Promise<T>): Promise<T> {
     return this.#counted(async () => this.#tracked(() => work(this.#runs)));
   }

@@ -1,6 +1,9 @@
 /** The start of a stream job: when it is refused, and what a takeover rolls back. */
 import { expect, test } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
+import { hiddenName } from '../../../src/engine/index.ts';
+import type { SimEnv } from '../../../src/io/index.ts';
+import { LEDGER_TABLE } from '../../../src/txn/index.ts';
 import type { Origin } from '../../../src/txn/index.ts';
 import { codeOf, contentOf, onStore, openOn } from '../../support/transactions.ts';
 
@@ -221,4 +224,59 @@ test('a state of the first connector is judged by labels and times', () =>
     expect(await codeOf(prepared(db, 'x', 't', { producer: 'p-1', epoch: 1 }))).toBe('FENCED');
     await db.transactions.commit({ label: own });
     expect(await codeOf(join(db, { job: 'c', prefix: 'q', from: from(2) }))).toBe('REPLAY');
+  }));
+
+/** Returns the rows of runs, owners and epochs that a sweep leaves after so many days. */
+async function sweptAfter(db: StoreConnection, env: SimEnv, days: number) {
+  env.clock.step(days * 86_400_000);
+  await env.timers.sleep(100);
+  await db.transactions.expiry.sweep();
+  const rows = await db.table(hiddenName(LEDGER_TABLE)).scan().toArray();
+  return rows.map(({ rowText }) => rowText).filter((row) => /^[rof]/.test(row));
+}
+
+test('the records of a run expire unless it is used, and its job can join again', () =>
+  onStore(20, async (db, env) => {
+    const job = await join(db, { job: 'a' });
+    await job.takeOver();
+    const all = await sweptAfter(db, env, 36);
+    expect(all).toHaveLength(5);
+    const label = await job.prepare(1);
+    expect(await sweptAfter(db, env, 38)).toEqual(all);
+    await db.transactions.rollback({ label });
+    await sweptAfter(db, env, 36);
+    await job.commit(2);
+    expect(await sweptAfter(db, env, 36)).toEqual(all);
+    expect(await sweptAfter(db, env, 2)).toEqual([]);
+    expect(await codeOf(job.prepare(3))).toBe('FENCED');
+    const restarted = await join(db, { job: 'a', from: job.state(2) });
+    await restarted.takeOver();
+    await restarted.commit(3);
+    expect(await sweptAfter(db, env, 0)).toEqual(all);
+  }));
+
+test('a job that was superseded stays so after its run has expired', () =>
+  onStore(21, async (db, env) => {
+    const first = await join(db, { job: 'a' });
+    await first.takeOver();
+    const second = await join(db, { job: 'b', from: first.state(1) });
+    await second.takeOver();
+    await sweptAfter(db, env, 20);
+    const third = await join(db, { job: 'c', from: second.state(2) });
+    await third.takeOver();
+    const rows = await sweptAfter(db, env, 20);
+    expect(rows.filter((row) => row.startsWith('r'))).toEqual(['rb:s', 'rc:s']);
+    expect(await codeOf(join(db, { job: 'a', from: first.state(1) }))).toBe('SUPERSEDED');
+    expect(await codeOf(second.prepare(3))).toBe('SUPERSEDED');
+    await third.commit(3);
+  }));
+
+test('a run of release 0.2 ages from the first sweep', () =>
+  onStore(22, async (db, env) => {
+    await committed(db, 'any');
+    const stored =
+      '{"id":"a:s","table":"t","prefix":"p","stream":"a:s","since":"1","allowReplay":false,"origin":null,"isActive":true}';
+    await db.table(hiddenName(LEDGER_TABLE)).put('ra:s', { 'r:s': stored });
+    expect(await sweptAfter(db, env, 40)).toEqual(['ra:s']);
+    expect(await sweptAfter(db, env, 40)).toEqual([]);
   }));

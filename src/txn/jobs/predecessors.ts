@@ -4,6 +4,7 @@ import type { Ledger, LedgerRecord } from '../ledger.ts';
 import type { Registry } from '../registry.ts';
 import { recordOfTxn, statusOfRecord } from '../txn.ts';
 import type { Txn } from '../txn.ts';
+import { findLegacyReplay, isLegacyState, isOfSink } from './connector_0_1.ts';
 import { jobOf, parseWriter } from './run.ts';
 import type { Origin, RunRecord, Writer, Written } from './run.ts';
 
@@ -43,40 +44,36 @@ export class Predecessors {
   async refuseReplay(): Promise<void> {
     const { origin } = this.#successor;
     if (origin === null) return;
-    let latest: LedgerRecord | null = null;
+    if (isLegacyState(origin)) {
+      const repeated = await findLegacyReplay(this.#since(origin));
+      if (repeated !== null) throw replay(repeated, origin.checkpoint);
+      return;
+    }
+    for await (const { record, isHeld } of this.#since(origin)) {
+      if (!isHeld) throw replay(record, origin.checkpoint);
+    }
+  }
+
+  /** Yields, by id, their later transactions that the origin holds or that are committed. */
+  async *#since(origin: Origin): AsyncGenerator<{ record: LedgerRecord; isHeld: boolean }> {
     for await (const record of this.#ledger.records(origin.after)) {
       const writer = record.state === 'ABORTED' ? null : await this.#match(record);
       if (writer === null) continue;
       const isHeld =
         jobOf(writer.run) === jobOf(origin.run) && writer.checkpoint <= origin.checkpoint;
-      if (isHeld) {
-        // Writers without a run are told apart by time: a commit that precedes the begin of a
-        // transaction in the checkpoint is of an earlier job with the same prefix.
-        if (latest !== null && BigInt(latest.tso!) < BigInt(record.id)) latest = null;
-      } else if (record.state === 'COMMITTED') {
-        if (origin.run !== null || origin.checkpoint === 0) throw replay(record, origin.checkpoint);
-        if (latest === null || BigInt(record.tso!) > BigInt(latest.tso!)) latest = record;
-      }
+      if (isHeld || record.state === 'COMMITTED') yield { record, isHeld };
     }
-    if (latest !== null) throw replay(latest, origin.checkpoint);
   }
 
   /** Returns the writer of a transaction, or null if it is no predecessor. */
   async #match(written: Written): Promise<Writer | null> {
-    const { job, table, prefix, stream, origin } = this.#successor;
+    const { job, table, prefix, stream } = this.#successor;
     const writer = parseWriter(written);
     // The sinks of one job may share a prefix.
     if (writer === null || jobOf(writer.run) === job) return null;
     const run = writer.run === null ? null : await this.#runRecord(writer.run);
-    if (run !== null) {
-      return run.table === table && (run.prefix === prefix || run.stream === stream)
-        ? writer
-        : null;
-    }
-    const isOfOrigin = writer.prefix === origin?.prefix;
-    // An empty transaction names no table, nor does the record of an older release.
-    const tables = written.tables ?? [isOfOrigin ? origin.table : table];
-    return (isOfOrigin || writer.prefix === prefix) && tables.includes(table) ? writer : null;
+    if (run === null) return isOfSink(written, writer, this.#successor) ? writer : null;
+    return run.table === table && (run.prefix === prefix || run.stream === stream) ? writer : null;
   }
 
   async #runRecord(id: string): Promise<RunRecord | null> {

@@ -45,6 +45,8 @@ export interface RunRecord {
   readonly origin: (Omit<Origin, 'after'> & { readonly after: string }) | null;
   /** It has taken over its prefix and its stream. */
   readonly isActive: boolean;
+  /** The time of its last join or begin, to within a day. Absent in the records of release 0.2. */
+  readonly usedMs?: number;
 }
 
 /** The members of a transaction that say which sink wrote it. */
@@ -57,7 +59,13 @@ export interface Writer {
   readonly checkpoint: number;
 }
 
-export const producerOf = (run: string, subtask: number): string => `run:${run}:${subtask}`;
+/** Returns the producer whose epoch counts the attempts of all runs with this prefix. */
+export const epochCounterOf = (prefix: string): string => `run:${prefix}:epochs`;
+
+export const producerPrefixOf = (run: string): string => `run:${run}:`;
+
+export const producerOf = (run: string, subtask: number): string =>
+  `${producerPrefixOf(run)}${subtask}`;
 
 export const runOf = (producer: string | null | undefined): string | null =>
   PRODUCER.exec(producer ?? '')?.[1] ?? null;

@@ -1,0 +1,115 @@
+/** Hands a sink over to a run: rolls back what earlier jobs and attempts left, and shuts them out. */
+import { keyOf } from '../registry.ts';
+import { badRequest } from '../requests.ts';
+import { recordOfTxn } from '../txn.ts';
+import type { Txn } from '../txn.ts';
+import type { JoinAnswer, Subtask } from './admission.ts';
+import { needsFence } from './connector_0_1.ts';
+import { Predecessors } from './predecessors.ts';
+import { jobOf, parseWriter, producerOf } from './run.ts';
+import type { RunRecord } from './run.ts';
+import { runKey, tableKey } from './run_table.ts';
+import type { RunTable, RunsDependencies } from './run_table.ts';
+
+export interface TakeoverRequest extends Subtask, Omit<JoinAnswer, 'producer'> {
+  /** All restored transactions are committed. Otherwise those up to `checkpoint` are spared. */
+  readonly settled: boolean;
+}
+
+export interface TakeoverAnswer {
+  /** The labels that were rolled back. */
+  readonly aborted: readonly string[];
+  /** A TSO after the last transaction of the predecessors. */
+  readonly since: bigint;
+}
+
+export class Takeover {
+  readonly #dependencies: RunsDependencies;
+  readonly #runs: RunTable;
+
+  constructor(dependencies: RunsDependencies, runs: RunTable) {
+    this.#dependencies = dependencies;
+    this.#runs = runs;
+  }
+
+  /**
+   * Rolls back what earlier jobs and the subtask's earlier attempts left. Throws REPLAY, SUPERSEDED
+   * or FENCED, having changed nothing.
+   */
+  takeOver(request: TakeoverRequest): Promise<TakeoverAnswer> {
+    const { queue, fences } = this.#dependencies;
+    return queue.run(runKey(request.run), async () => {
+      const run = await this.#runs.get(request.run);
+      if (run === null) throw badRequest(`run ${request.run} is unknown: join it first`);
+      await fences.check(producerOf(run.id, request.subtask), request.epoch);
+      await this.#runs.refuseSuperseded(run);
+      const former = run.isActive
+        ? []
+        : await queue.run(tableKey(run.table), () => this.#activate(run, request));
+      const own = await this.#sweepOwn(request);
+      return { aborted: [...former, ...own], since: await this.#runs.now() };
+    });
+  }
+
+  async #activate(run: RunRecord, request: TakeoverRequest): Promise<string[]> {
+    const { ledger, registry, fence } = this.#dependencies;
+    const job = jobOf(run.id)!;
+    const origin = run.origin === null ? null : { ...run.origin, after: BigInt(run.origin.after) };
+    const predecessors = new Predecessors(ledger, registry, { ...run, job, origin });
+    const undecided = await predecessors.undecided();
+    // A sink that lost its state in a restore has committed nothing of that checkpoint.
+    const scope = { ...request, settled: request.settled && origin !== null };
+    const doomed = undecided.filter(({ writer }) => !isSpared(writer.checkpoint, scope));
+    // The record comes last: after a crash before it, the check is made again.
+    const aborted = await this.#abort(
+      doomed.map(({ txn }) => txn),
+      async () => (run.allowReplay ? undefined : predecessors.refuseReplay()),
+    );
+    const unowned = undecided.filter(({ writer }) => needsFence(writer));
+    for (const producer of producersOf(unowned.map(({ txn }) => txn))) await fence(producer);
+    await this.#runs.activate(run);
+    return aborted;
+  }
+
+  /**
+   * Subtask i of p sweeps after the former subtasks j with j mod p = i. That covers any rescaling,
+   * and spares the subtasks that keep running through a regional failover.
+   */
+  async #sweepOwn(request: TakeoverRequest): Promise<string[]> {
+    const { registry, fence } = this.#dependencies;
+    const doomed = [...registry.all()].filter((txn) => {
+      const writer = parseWriter(recordOfTxn(txn));
+      return (
+        writer?.run === request.run &&
+        writer.subtask % request.parallelism === request.subtask &&
+        txn.facts.id < request.since &&
+        !isSpared(writer.checkpoint, request)
+      );
+    });
+    const aborted = await this.#abort(doomed);
+    for (const producer of producersOf(doomed)) {
+      if (producer !== producerOf(request.run, request.subtask)) await fence(producer);
+    }
+    return aborted;
+  }
+
+  /** Aborts the transactions unless `check` throws. None of them can commit in between. */
+  #abort(txns: readonly Txn[], check?: () => Promise<void>): Promise<string[]> {
+    const { queue, decider } = this.#dependencies;
+    const keys = txns.map(({ facts }) => keyOf(facts.namespace, facts.label));
+    return queue.runAll(keys, async () => {
+      await check?.();
+      const undecided = txns.filter((txn) => !txn.isDecided);
+      for (const txn of undecided) await decider.abort(txn, 'FENCED');
+      return undecided.map(({ facts }) => facts.label);
+    });
+  }
+}
+
+function isSpared(checkpoint: number, request: TakeoverRequest): boolean {
+  return !request.settled && checkpoint <= request.checkpoint;
+}
+
+function producersOf(txns: readonly Txn[]): Set<string> {
+  return new Set(txns.flatMap(({ facts }) => facts.producer ?? []));
+}
