@@ -61,8 +61,8 @@ export class FeedRetention {
     };
   }
 
-  /** Returns the TSO above which the feed needs the WAL, or null if it needs none. */
-  neededAbove(): bigint | null {
+  /** Returns the TSOs above which the retention, each pin and each reader need the WAL. */
+  needs(): bigint[] {
     const kept = this.#pins().map(({ tso }) => tso);
     if (this.#deps.oracle.knobs.enable_feature_binlog) kept.push(this.#oldestByAge());
     // A reader that keeps up may be in the newest segment, even if that alone exceeds the limit.
@@ -71,7 +71,7 @@ export class FeedRetention {
       ...kept.map((tso) => greater(tso, this.#fitsFrom)),
       ...this.#positions().map((tso) => greater(tso, readerFloor)),
     ];
-    return needs.length === 0 ? null : greater(needs.reduce(lesser), this.#lostBelow);
+    return needs.map((tso) => greater(tso, this.#lostBelow));
   }
 
   /** Applies the size limit to the archive's segments, before a pass. */

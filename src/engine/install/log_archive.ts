@@ -94,8 +94,7 @@ export class LogArchive {
   needs(): LogNeed[] {
     const nowMs = this.#oracle.nowMs();
     const needs: LogNeed[] = [...this.#holds].map(({ tso, owner }) => ({ tso, owner }));
-    const fed = this.feed.neededAbove();
-    if (fed !== null) needs.push({ tso: fed, owner: FEED_OWNER });
+    needs.push(...this.#feedNeeds());
     for (const { log, tso, owner, expiresMs } of this.#manifest.all('hold')) {
       if (log && (expiresMs === null || nowMs <= expiresMs)) needs.push({ tso, owner });
     }
@@ -105,6 +104,10 @@ export class LogArchive {
     return needs;
   }
 
+  #feedNeeds(): LogNeed[] {
+    return this.feed.needs().map((tso) => ({ tso, owner: FEED_OWNER }));
+  }
+
   /**
    * Returns the oldest TSO as of which the feed may read a table, or null. Of a table with
    * CHANGE_BEFORE it reads the rows after each commit, and those before a commit of files.
@@ -112,7 +115,7 @@ export class LogArchive {
   historyNeededFrom(tableId: number): bigint | null {
     const schemas = this.#manifest.get('table', tableId)?.schemas ?? [];
     if (!schemas.some(({ schema }) => tableSettings(schema).changeBefore)) return null;
-    const needed = this.feed.neededAbove();
+    const needed = leastOf(this.#feedNeeds());
     return needed === null || needed === 0n ? needed : needed - 1n;
   }
 

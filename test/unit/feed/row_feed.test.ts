@@ -5,6 +5,7 @@ import type { StoreConnection } from '../../../src/embedded/index.ts';
 import type { ChangeCell, RowFeedOptions } from '../../../src/feed/index.ts';
 import { simEnv } from '../../../src/io/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
+import { judgeHealth } from '../../../src/server/metrics/health.ts';
 import { copyTree } from '../../support/copy_tree.ts';
 import { SMALL, onStore, openOn } from '../../support/transactions.ts';
 
@@ -217,7 +218,7 @@ async function moveOn(store: StoreConnection, env: SimEnv, ms: number): Promise<
   await store.server.background.history.run();
 }
 
-test('a pin keeps its rows while it is renewed, and comes back only while they are there', () =>
+test('a pin keeps its rows and changes while it is renewed, and comes back only while they are there', () =>
   onStore(
     7,
     async (store, env) => {
@@ -234,6 +235,10 @@ test('a pin keeps its rows while it is renewed, and comes back only while they a
       }
       const row = await store.table('c').get('r', { asOf: tso });
       expect(String(Buffer.from(row!.cells[0]!.value))).toBe('0');
+      expect(await drain(store, tso)).toEqual(['0>1']);
+      const feed = follow(store, tso);
+      expect((await feed.next()).value).toMatchObject({ needsPin: true });
+      await feed.return();
       await moveOn(store, env, 70_000);
       expect(pins.list()).toEqual([]);
       await expect(pins.renew(tso, LEASE)).rejects.toMatchObject({ code: 'PIN_NOT_FOUND' });
@@ -257,4 +262,131 @@ test('the position of a reader of an idle store stays younger than the retention
       expect(await drain(store, position)).toEqual([]);
     },
     FED,
+  ));
+
+test('the watermark advances in an idle store', () =>
+  onStore(
+    9,
+    async (store, env) => {
+      const tso = await start(store);
+      const feed = follow(store, tso);
+      await feed.next();
+      const idle = (await feed.next()).value!;
+      expect(idle).toMatchObject({ tso, needsPin: false });
+      expect(Number(idle.watermark >> 18n)).toBeGreaterThan(env.clock.nowMs() - 100);
+      await feed.return();
+    },
+    FED,
+  ));
+
+test('a put under a version marker is left out; without the history the feed fails', () =>
+  onStore(
+    10,
+    async (store, env) => {
+      const tso = await start(store);
+      const table = store.table('c');
+      await table.put('v', { 'f:q': 'visible' }, { ts: 1 });
+      await table.delete('v', { versions: ['f:q'], ts: 2 });
+      await table.put('v', { 'f:q': 'hidden' }, { ts: 2 });
+      await store.admin.flush();
+      await env.timers.sleep(10);
+      await store.server.background.history.run();
+      expect(await drain(store, tso)).toEqual(['>visible']);
+      await store.leasedPins.release(tso);
+      store.setKnob('binlog_ttl_seconds', 1);
+      await env.timers.sleep(2000);
+      await store.server.background.history.run();
+      await expect(drain(store, tso)).rejects.toMatchObject({ code: 'POSITION_LOST' });
+    },
+    { ...FED, historyRetentionMs: 0 },
+  ));
+
+test('a cell with a TTL is refused when a delete uncovers it', () =>
+  onStore(
+    11,
+    async (store, env) => {
+      await start(store);
+      const [table, ts] = [store.table('c'), env.clock.nowMs()];
+      await table.put('v', { 'f:q': 'expires' }, { ts, ttl: 100_000 });
+      await table.put('v', { 'f:q': 'stays' }, { ts: ts + 1 });
+      const { tso } = await store.leasedPins.create(LEASE);
+      await table.delete('v', { versions: ['f:q'] });
+      await expect(drain(store, tso)).rejects.toMatchObject({ code: 'FEED_HAS_TTL' });
+      expect(await drain(store, tso, { ignoresTtl: true })).toEqual(['stays>expires']);
+    },
+    FED,
+  ));
+
+test.each([
+  ['no cell has', 100, {}, ['>1']],
+  ['a cell of the snapshot has', 1, {}, 'FEED_HAS_TTL'],
+  ['a later cell has', 100, { ts: 5 }, 'FEED_HAS_TTL'],
+])("a family's TTL is taken back when %s expired", (_, seconds, time, outcome) =>
+  onStore(
+    12,
+    async (store, env) => {
+      const tso = await start(store);
+      const alter = (TTL: number | null) =>
+        store.admin.alterTable({ name: 'c', families: [{ name: 'f', TTL }] });
+      const busy = follow(store, tso);
+      await busy.next();
+      await alter(seconds);
+      await env.timers.sleep(2000);
+      await store.table('c').put('n', { 'f:q': '1' }, time);
+      await expect(busy.next()).rejects.toMatchObject({ code: 'FEED_HAS_TTL' });
+      await alter(null);
+      expect(await drain(store, tso).catch(({ code }) => code)).toEqual(outcome);
+    },
+    FED,
+  ),
+);
+
+const problemsOf = async (store: StoreConnection) =>
+  judgeHealth(store, await store.status()).problems;
+
+test('the size limit overtakes stalled readers and pins, after a warning', () =>
+  onStore(
+    13,
+    async (store, env) => {
+      const tso = await start(store);
+      const rows = follow(store, tso);
+      const cells = store.changes({ from: tso, follow: true, heartbeatMs: 50 });
+      for (const feed of [rows, rows, cells]) await feed.next();
+      await moveOn(store, env, 0);
+      expect(await problemsOf(store)).toEqual([]);
+      await moveOn(store, env, 0);
+      expect(await problemsOf(store)).toEqual([
+        expect.stringMatching(/^a reader .* binlog_max_bytes/),
+        expect.stringMatching(/^the pin of test .* binlog_max_bytes/),
+      ]);
+      expect(await drain(store, tso)).toEqual([]);
+      for (let i = 0; i < 3; i++) await moveOn(store, env, 0);
+      const archived = env.fs.paths().filter((path) => path.includes('/archive/wal/'));
+      expect(archived.reduce((sum, path) => sum + env.fs.peek(path).length, 0)).toBeLessThan(
+        600_000,
+      );
+      expect(await problemsOf(store)).toEqual([]);
+      await expect(rows.next()).rejects.toMatchObject({ code: 'POSITION_LOST' });
+      await expect(cells.next()).rejects.toThrow('binlog_max_bytes');
+      const fresh = store.changes();
+      expect((await fresh.next()).value).toMatchObject({ kind: 'commit' });
+      await fresh.return();
+    },
+    { oracle: { ...FED.oracle, binlog_max_bytes: 600_000 } },
+  ));
+
+test('without a size limit, health reports a reader that has stalled beyond the retention', () =>
+  onStore(
+    14,
+    async (store, env) => {
+      const feed = follow(store, await start(store));
+      await feed.next();
+      await moveOn(store, env, 0);
+      expect(await problemsOf(store)).toEqual([]);
+      await env.timers.sleep(6000);
+      expect(await problemsOf(store)).toEqual([expect.stringContaining('binlog_ttl_seconds')]);
+      await feed.return();
+      expect(await problemsOf(store)).toEqual([]);
+    },
+    { oracle: { ...FED.oracle, binlog_ttl_seconds: 5 } },
   ));

@@ -125,3 +125,15 @@ test('a stream that its client leaves no longer holds the WAL', async () => {
   await response.body!.cancel();
   await expect.poll(holds).toBe(idle);
 });
+
+test('refuse_ttl fails at a selected cell with a TTL, whatever the projection', async () => {
+  const { url, table, send } = await filled();
+  await table.put('b', { 'g:q': 'expires' }, { ttl: 1e9 });
+  const clean = { stop: 'm', column: ['f'] };
+  expect(await pagesOf(url, { ...clean, refuse_ttl: true })).toEqual(await pagesOf(url, clean));
+  const refused = await send('POST', '/api/tables/c/cells', { refuse_ttl: true, values: [] });
+  expect(refused).toMatchObject({
+    error: 'FEED_HAS_TTL',
+    message: expect.stringContaining('family g'),
+  });
+});
