@@ -13,18 +13,24 @@ import org.apache.flink.core.io.SimpleVersionedSerializer;
  */
 @Internal
 public final class JsonSerializer<T> implements SimpleVersionedSerializer<T> {
-  private static final int VERSION = 2;
+  private static final int SINK_VERSION = 2;
   private static final Gson GSON = new Gson();
 
   private final Class<T> type;
+  private final int currentVersion;
 
   public JsonSerializer(Class<T> type) {
+    this(type, SINK_VERSION);
+  }
+
+  public JsonSerializer(Class<T> type, int currentVersion) {
+    this.currentVersion = currentVersion;
     this.type = type;
   }
 
   @Override
   public int getVersion() {
-    return VERSION;
+    return currentVersion;
   }
 
   @Override
@@ -34,7 +40,7 @@ public final class JsonSerializer<T> implements SimpleVersionedSerializer<T> {
 
   @Override
   public T deserialize(int version, byte[] bytes) throws IOException {
-    if (version < 1 || version > VERSION) {
+    if (version < 1 || version > currentVersion) {
       throw new IOException(
           "Cannot restore version "
               + version

@@ -1,109 +1,99 @@
 package io.cellardb.flink.source;
 
 import java.io.IOException;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.concurrent.Callable;
+import java.util.function.Consumer;
+import org.apache.flink.api.connector.source.SourceEvent;
 import org.apache.flink.api.connector.source.SplitEnumerator;
 import org.apache.flink.api.connector.source.SplitEnumeratorContext;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Pins a TSO, hands out one split for each region and key range, and then the changes.
- *
- * <p>A row's change must not overtake that row of the snapshot. That holds if one reader emits
- * both, or if a checkpoint has completed in between. An enumerator cannot ask whether the job takes
- * checkpoints, so before changes only the first reader gets splits until one has completed.
+ * Pins a TSO, plans one split for each region and key range and one for the changes, and keeps the
+ * pin while the job or a restart needs it. Calls to the server run on Flink's worker thread and
+ * change no field; their handlers do.
  */
 final class CellarEnumerator implements SplitEnumerator<CellarSplit, EnumeratorState> {
   private static final Logger LOG = LoggerFactory.getLogger(CellarEnumerator.class);
-  private static final int FOLLOWER = 0;
   private static final int RENEWALS_PER_LEASE = 4;
-  private static final long NO_CHECKPOINT = Long.MAX_VALUE;
+  private static final int NO_READER = -1;
 
   private final SplitEnumeratorContext<CellarSplit> context;
   private final SourceSettings settings;
   private final TableClient client;
-  private final Deque<CellarSplit> ranges = new ArrayDeque<>();
+  private final SplitAssigner assigner;
+  private final Milestone snapshotEnd;
+  private final Milestone pinEnd;
 
-  /** Readers that have asked for a split and have had no answer. */
-  private final Set<Integer> waiting = new TreeSet<>();
+  /** Null if the job starts without state. */
+  private final EnumeratorState restored;
 
-  /** Readers that were told that no split follows. */
-  private final Set<Integer> dismissed = new HashSet<>();
-
-  private String restoredQuery;
+  /** Null until the snapshot is planned. */
   private Position pin;
 
-  /** Null while a reader has it, and in a bounded source. */
-  private CellarSplit changes;
-
-  /** The pin that this enumerator renews, or null. The worker thread uses it too. */
-  private volatile Position heldPin;
-
-  /** A state exists from which the job might read the snapshot again. */
-  private boolean mayBeRestored;
-
-  private boolean takesCheckpoints;
-
-  /** A reader other than the follower may have emitted rows. */
-  private boolean isSpread;
-
-  /**
-   * The first checkpoint that began after the snapshot's end, and whether such a one is complete.
-   */
-  private long endCheckpoint = NO_CHECKPOINT;
-
-  private boolean isEndCheckpointed;
+  private volatile PinLease lease;
+  private int readerPastPin = NO_READER;
 
   CellarEnumerator(
       SplitEnumeratorContext<CellarSplit> context, SourceSettings settings, EnumeratorState state)
       throws IOException {
     this.context = context;
     this.settings = settings;
+    restored = state;
     client = new TableClient(settings.selection());
-    if (state == null) {
-      return;
-    }
-    restoredQuery = state.query;
-    pin = state.pin;
-    heldPin = state.isSnapshotRead ? null : pin;
-    state.unassigned.forEach(this::add);
-    mayBeRestored = pin != null;
-    isSpread = pin != null && context.currentParallelism() > 1;
-    isEndCheckpointed = state.isSnapshotRead;
-  }
-
-  private void add(CellarSplit split) {
-    if (split.isChanges()) {
-      changes = split;
-    } else {
-      ranges.add(split);
-    }
+    snapshotEnd = new Milestone(state != null && state.isSnapshotRead);
+    pinEnd = new Milestone(state != null && !state.needsPin());
+    assigner = new SplitAssigner(context, settings, snapshotEnd);
   }
 
   @Override
   public void start() {
-    if (restoredQuery != null) {
-      settings.checkRestored(restoredQuery);
-    }
-    if (pin == null) {
-      context.callAsync(this::plan, this::planned);
+    checkRestored();
+    context.metricGroup().setUnassignedSplitsGauge(assigner::unassignedCount);
+    if (restored == null || restored.pin == null) {
+      startStep(() -> client.retrying(client::regions), this::takePin);
+    } else {
+      pin = restored.pin;
+      PinLease named = new PinLease(context, client, pin, settings.pinLease());
+      named.markNamed();
+      lease = named;
+      assigner.plan(restored.unassigned, restored.follower());
+      renewIfNeeded();
     }
     long periodMs = settings.pinLease().toMillis() / RENEWALS_PER_LEASE;
-    context.callAsync(this::renew, this::renewed, pin == null ? periodMs : 0, periodMs);
+    context.callAsync(() -> null, (result, error) -> renewIfNeeded(), periodMs, periodMs);
   }
 
-  /** Runs on the worker thread. */
-  private List<CellarSplit> plan() throws IOException {
-    List<KeyRange> regions = client.retrying(client::regions);
-    Position at = client.retrying(() -> client.pin(settings.pinLease()));
-    heldPin = at;
+  private void checkRestored() {
+    if (restored != null) {
+      settings.checkRestored(restored.query);
+    }
+  }
+
+  private <T> void startStep(Callable<T> call, Consumer<T> next) {
+    context.callAsync(
+        call,
+        (result, error) -> {
+          if (error != null) {
+            throw Failures.atStart(settings.recovery(), error);
+          }
+          next.accept(result);
+        });
+  }
+
+  private void takePin(List<KeyRange> regions) {
+    startStep(
+        () -> client.retrying(() -> client.pin(settings.pinLease())),
+        at -> {
+          lease = new PinLease(context, client, at, settings.pinLease());
+          startStep(() -> plan(regions, at), splits -> planned(splits, at));
+        });
+  }
+
+  private List<CellarSplit> plan(List<KeyRange> regions, Position at) throws IOException {
     String query = settings.query();
     List<CellarSplit> splits = new ArrayList<>();
     for (KeyRange range : KeyRange.intersection(regions, settings.ranges())) {
@@ -118,142 +108,107 @@ final class CellarEnumerator implements SplitEnumerator<CellarSplit, EnumeratorS
     return splits;
   }
 
-  private void planned(List<CellarSplit> splits, Throwable error) {
-    if (error != null) {
-      throw Failures.atStart(error);
-    }
-    pin = heldPin;
-    LOG.info("Reading table {} as of TSO {}", settings.selection().table(), pin.tso());
-    splits.forEach(this::add);
-    assign();
-  }
-
-  /** Runs on the worker thread. */
-  private Void renew() throws IOException {
-    Position held = heldPin;
-    if (held != null) {
-      client.renew(held, settings.pinLease());
-    }
-    return null;
-  }
-
-  private void renewed(Void result, Throwable error) {
-    if (error != null) {
-      // A reader that still needs the pin fails with the remedy.
-      LOG.warn("Failed to renew the pin of table {}", settings.selection().table(), error);
-    }
+  private void planned(List<CellarSplit> splits, Position at) {
+    LOG.info("Reading table {} as of TSO {}", settings.selection().table(), at.tso());
+    pin = at;
+    assigner.plan(splits, 0);
+    advance();
   }
 
   @Override
   public void addReader(int reader) {
-    waiting.remove(reader);
-    dismissed.remove(reader);
+    assigner.reset(reader, List.of());
   }
 
   @Override
   public void handleSplitRequest(int reader, String hostname) {
-    waiting.add(reader);
-    assign();
+    assigner.requested(reader);
+    advance();
+  }
+
+  @Override
+  public void handleSourceEvent(int reader, SourceEvent event) {
+    if (event == Signal.PAST_PIN) {
+      readerPastPin = reader;
+    } else {
+      assigner.started(reader, event == Signal.STARTED_IN_SNAPSHOT);
+    }
+    advance();
   }
 
   @Override
   public void addSplitsBack(List<CellarSplit> splits, int reader) {
-    addReader(reader);
-    splits.forEach(this::add);
-    if (!isEndCheckpointed) {
-      endCheckpoint = NO_CHECKPOINT;
-      heldPin = pin == null || isSnapshotRead() ? heldPin : pin;
-    }
-    assign();
-  }
-
-  private void assign() {
-    if (pin == null) {
-      return;
-    }
-    boolean isBounded = settings.mode() == ScanMode.BOUNDED;
-    waiting.retainAll(context.registeredReaders().keySet());
-    for (int reader : List.copyOf(waiting)) {
-      if (ranges.isEmpty() && isBounded) {
-        waiting.remove(reader);
-        dismissed.add(reader);
-        context.signalNoMoreSplits(reader);
-      } else if (!ranges.isEmpty() && (isBounded || takesCheckpoints || reader == FOLLOWER)) {
-        waiting.remove(reader);
-        isSpread |= reader != FOLLOWER;
-        context.assignSplit(ranges.remove(), reader);
-      }
-    }
-    if (changes != null && isSnapshotRead() && waiting.contains(FOLLOWER)) {
-      assignChanges();
-    }
-  }
-
-  private void assignChanges() {
-    if (isSpread && !isEndCheckpointed) {
-      LOG.info("The changes of table {} follow the next checkpoint", settings.selection().table());
-      return;
-    }
-    waiting.remove(FOLLOWER);
-    context.assignSplit(changes, FOLLOWER);
-    changes = null;
-    if (!mayBeRestored) {
-      releaseLater();
-    }
-  }
-
-  private boolean isSnapshotRead() {
-    if (pin == null || !ranges.isEmpty()) {
-      return false;
-    }
-    boolean isFollowing = settings.mode() == ScanMode.CDC && changes == null;
-    return isEndCheckpointed
-        || isFollowing
-        || waiting.size() + dismissed.size() == context.currentParallelism();
+    assigner.reset(reader, splits);
+    readerPastPin = readerPastPin == reader ? NO_READER : readerPastPin;
+    snapshotEnd.rewind();
+    pinEnd.rewind();
+    renewIfNeeded();
+    advance();
   }
 
   @Override
   public EnumeratorState snapshotState(long checkpointId) {
-    mayBeRestored |= pin != null;
-    boolean isRead = isSnapshotRead();
-    endCheckpoint = isRead ? Math.min(endCheckpoint, checkpointId) : endCheckpoint;
-    List<CellarSplit> unassigned = new ArrayList<>(ranges);
-    if (changes != null) {
-      unassigned.add(changes);
+    // A checkpoint that races with the refusal must not relabel the state.
+    checkRestored();
+    boolean isSnapshotRead = assigner.isSnapshotRead();
+    if (isSnapshotRead) {
+      snapshotEnd.reachedBefore(checkpointId);
     }
-    return new EnumeratorState(settings.query(), pin, unassigned, isRead);
+    boolean needsPin = !isPastPin();
+    if (!needsPin) {
+      pinEnd.reachedBefore(checkpointId);
+    } else if (pin != null) {
+      lease.markNamed();
+    }
+    return new EnumeratorState(
+        settings.query(),
+        pin,
+        assigner.unassigned(),
+        isSnapshotRead,
+        needsPin,
+        assigner.follower());
   }
 
   @Override
   public void notifyCheckpointComplete(long checkpointId) {
-    takesCheckpoints = true;
-    if (checkpointId >= endCheckpoint) {
-      isEndCheckpointed = true;
-      releaseLater();
-    }
-    assign();
+    snapshotEnd.completed(checkpointId);
+    pinEnd.completed(checkpointId);
+    assigner.checkpointCompleted();
+    advance();
   }
 
-  private void releaseLater() {
-    if (heldPin != null) {
-      context.callAsync(this::release, (result, error) -> {});
+  private void advance() {
+    assigner.assign();
+    if (lease != null && isPastPin() && !mayGoBack()) {
+      lease.release();
     }
   }
 
-  private Void release() {
-    Position held = heldPin;
-    if (held != null) {
-      client.release(held);
-      heldPin = null;
+  private void renewIfNeeded() {
+    // Without checkpoints, a source of changes would keep all history and WAL for ever.
+    boolean isEndless = settings.mode() == ScanMode.CDC && !settings.recovery().takesCheckpoints();
+    if (lease != null && (!isPastPin() || (mayGoBack() && !isEndless))) {
+      lease.renew();
     }
-    return null;
   }
 
-  /** Keeps the pin of an unfinished snapshot for a restore, until its lease ends. */
+  /** Returns whether the readers need the pin no more, unless they go back. */
+  private boolean isPastPin() {
+    return pinEnd.isCheckpointed()
+        || (assigner.isSnapshotRead()
+            && (settings.mode() == ScanMode.BOUNDED || readerPastPin != NO_READER));
+  }
+
+  /** Returns whether a restart, or a restore of the last checkpoint, would need the pin. */
+  private boolean mayGoBack() {
+    JobRecovery recovery = settings.recovery();
+    return !pinEnd.isCheckpointed() && (recovery.mayRestart() || recovery.takesCheckpoints());
+  }
+
   @Override
   public void close() {
-    if (!mayBeRestored || isSnapshotRead()) {
-      release();
+    if (lease != null) {
+      lease.close();
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.cellardb.flink.source;
 
+import io.cellardb.flink.source.Fetcher.Progress;
 import io.cellardb.flink.source.Fetcher.Step;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -10,11 +11,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import org.apache.flink.api.common.eventtime.Watermark;
 import org.apache.flink.api.connector.source.ReaderOutput;
+import org.apache.flink.api.connector.source.SourceEvent;
 import org.apache.flink.api.connector.source.SourceReader;
 import org.apache.flink.api.connector.source.SourceReaderContext;
 import org.apache.flink.core.io.InputStatus;
 import org.apache.flink.metrics.Counter;
+import org.apache.flink.runtime.metrics.MetricNames;
 import org.apache.flink.util.concurrent.ExecutorThreadFactory;
 
 /**
@@ -28,6 +32,7 @@ final class CellarReader<T> implements SourceReader<T, CellarSplit> {
   private final CellarDeserializer<T> deserializer;
   private final TableClient client;
   private final Counter recordsIn;
+  private final Counter bytesIn;
   private final ExecutorService thread =
       Executors.newSingleThreadExecutor(new ExecutorThreadFactory("cellar-source"));
 
@@ -40,7 +45,13 @@ final class CellarReader<T> implements SourceReader<T, CellarSplit> {
   private CompletableFuture<Void> assigned = new CompletableFuture<>();
   private boolean hasAllSplits;
   private boolean isIdle;
+  private boolean isDismissed;
+  private boolean isPastPin;
   private long emitted;
+  private long watermarkMs = Long.MIN_VALUE;
+
+  /** Flink's metrics use -1 for a value that is not defined yet. */
+  private volatile long fetchLagMs = -1;
 
   CellarReader(
       SourceReaderContext context, SourceSettings settings, CellarDeserializer<T> deserializer)
@@ -48,12 +59,24 @@ final class CellarReader<T> implements SourceReader<T, CellarSplit> {
     this.context = context;
     this.settings = settings;
     this.deserializer = deserializer;
-    client = new TableClient(settings.selection());
+    client =
+        new TableClient(
+            settings.selection(), settings.mode() == ScanMode.CDC && !settings.ignoresTtl());
     recordsIn = context.metricGroup().getIOMetricGroup().getNumRecordsInCounter();
+    bytesIn = context.metricGroup().getIOMetricGroup().getNumBytesInCounter();
   }
 
   @Override
   public void start() {
+    if (settings.mode() == ScanMode.CDC) {
+      context.metricGroup().gauge(MetricNames.CURRENT_FETCH_EVENT_TIME_LAG, () -> fetchLagMs);
+      boolean hasRange = splits.stream().anyMatch(split -> !split.isChanges());
+      context.sendSourceEventToCoordinator(hasRange ? Signal.STARTED_IN_SNAPSHOT : Signal.STARTED);
+    }
+    requestIfDone();
+  }
+
+  private void requestIfDone() {
     if (splits.isEmpty()) {
       context.sendSplitRequest();
     }
@@ -71,6 +94,7 @@ final class CellarReader<T> implements SourceReader<T, CellarSplit> {
     }
     Step step = steps.remove();
     for (CellarRow row : step.rows()) {
+      bytesIn.inc(row.sizeBytes());
       T record = deserializer.deserialize(row);
       if (record != null) {
         output.collect(record, row.commitTime());
@@ -83,15 +107,30 @@ final class CellarReader<T> implements SourceReader<T, CellarSplit> {
       splits.addFirst(step.rest());
     } else {
       fetcher = null;
-      start();
+      requestIfDone();
+    }
+    if (step.progress() != null) {
+      report(step.progress(), output);
     }
     return InputStatus.MORE_AVAILABLE;
   }
 
-  /** One reader follows the changes; the others must not hold the watermark back. */
+  private void report(Progress progress, ReaderOutput<T> output) {
+    fetchLagMs = progress.lagMs();
+    if (settings.emitsWatermarks() && progress.watermarkMs() > watermarkMs) {
+      watermarkMs = progress.watermarkMs();
+      output.emitWatermark(new Watermark(watermarkMs));
+    }
+    if (!isPastPin && !progress.needsPin()) {
+      isPastPin = true;
+      context.sendSourceEventToCoordinator(Signal.PAST_PIN);
+    }
+  }
+
+  /** Flink does not wait for an idle reader, so a reader is idle only if no rows are to come. */
   private void markIdleness(ReaderOutput<T> output) {
-    if (settings.mode() == ScanMode.CDC && isIdle != splits.isEmpty()) {
-      isIdle = splits.isEmpty();
+    if (isIdle != isDismissed) {
+      isIdle = isDismissed;
       if (isIdle) {
         output.markIdle();
       } else {
@@ -117,7 +156,7 @@ final class CellarReader<T> implements SourceReader<T, CellarSplit> {
     try {
       fetched = fetch.join();
     } catch (CompletionException e) {
-      throw Failures.whileReading(split, e.getCause());
+      throw Failures.whileReading(settings.recovery(), split, e.getCause());
     }
     steps.addAll(fetched);
     fetch = fetched.get(fetched.size() - 1).rest() == null ? null : startFetch(fetcher);
@@ -155,6 +194,13 @@ final class CellarReader<T> implements SourceReader<T, CellarSplit> {
   public void addSplits(List<CellarSplit> more) {
     more.forEach(split -> settings.checkRestored(split.query()));
     splits.addAll(more);
+    isDismissed = false;
+    assigned.complete(null);
+  }
+
+  @Override
+  public void handleSourceEvents(SourceEvent event) {
+    isDismissed |= event == Signal.IDLE;
     assigned.complete(null);
   }
 

@@ -66,7 +66,15 @@ public final class CellarRow {
 
   /** Returns the time of {@link #tso}, in epoch milliseconds. */
   public long commitTime() {
+    return timeOf(tso);
+  }
+
+  static long timeOf(long tso) {
     return tso >>> LOGICAL_BITS;
+  }
+
+  int sizeBytes() {
+    return to - from;
   }
 
   public byte[] key() {

@@ -20,6 +20,7 @@ import org.apache.flink.core.io.SimpleVersionedSerializer;
 public final class CellarSource<T>
     implements Source<T, CellarSplit, EnumeratorState>, ResultTypeQueryable<T> {
   private static final long serialVersionUID = 1L;
+  private static final int STATE_VERSION = 3;
 
   private final SourceSettings settings;
   private final CellarDeserializer<T> deserializer;
@@ -61,12 +62,12 @@ public final class CellarSource<T>
 
   @Override
   public SimpleVersionedSerializer<CellarSplit> getSplitSerializer() {
-    return new JsonSerializer<>(CellarSplit.class);
+    return new JsonSerializer<>(CellarSplit.class, STATE_VERSION);
   }
 
   @Override
   public SimpleVersionedSerializer<EnumeratorState> getEnumeratorCheckpointSerializer() {
-    return new JsonSerializer<>(EnumeratorState.class);
+    return new JsonSerializer<>(EnumeratorState.class, STATE_VERSION);
   }
 
   @Override

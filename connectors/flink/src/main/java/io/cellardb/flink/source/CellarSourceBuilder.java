@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import org.apache.flink.api.common.typeinfo.TypeInformation;
+import org.apache.flink.configuration.ReadableConfig;
 
 /** Builds a {@link CellarSource}. The URL, the table and the deserializer are required. */
 public final class CellarSourceBuilder<T> {
@@ -25,6 +26,8 @@ public final class CellarSourceBuilder<T> {
   private long limit = Long.MAX_VALUE;
   private Duration pinLease = DEFAULT_PIN_LEASE;
   private boolean ignoresTtl;
+  private boolean emitsWatermarks;
+  private ReadableConfig jobConfiguration;
 
   CellarSourceBuilder() {}
 
@@ -100,6 +103,25 @@ public final class CellarSourceBuilder<T> {
     return this;
   }
 
+  /**
+   * Emits watermarks from the feed's progress, which advance while the table is quiet. Use them
+   * with {@code WatermarkStrategy.noWatermarks()}.
+   */
+  public CellarSourceBuilder<T> setSourceWatermarks(boolean value) {
+    emitsWatermarks = value;
+    return this;
+  }
+
+  /**
+   * Gives the source the job's checkpoint and restart settings: pass {@code
+   * env.getConfiguration()}. Without them, one reader reads the snapshot before changes, and no
+   * error suppresses restarts.
+   */
+  public CellarSourceBuilder<T> setJobConfiguration(ReadableConfig value) {
+    jobConfiguration = Objects.requireNonNull(value);
+    return this;
+  }
+
   /** Returns the source. Throws IllegalArgumentException for missing or conflicting settings. */
   public CellarSource<T> build() {
     checkArgument(connection != null, "The Cellar source has no server: call setUrl");
@@ -111,7 +133,15 @@ public final class CellarSourceBuilder<T> {
         "A source of changes needs its whole snapshot: do not call setLimit");
     Selection selection = new Selection(connection, table, columns, projection);
     SourceSettings settings =
-        new SourceSettings(selection, mode, ranges, limit, pinLease, ignoresTtl);
+        new SourceSettings(
+            selection,
+            mode,
+            ranges,
+            limit,
+            pinLease,
+            ignoresTtl,
+            emitsWatermarks,
+            new JobRecovery(jobConfiguration));
     return new CellarSource<>(settings, deserializer, type);
   }
 }

@@ -18,6 +18,7 @@ import org.apache.flink.types.RowKind;
 final class ChangeFetcher implements Fetcher {
   // On the wire.
   private static final byte KIND_ROWS = 1;
+  private static final byte KIND_PROGRESS = 3;
 
   private static final int FETCH_BYTES = 1 << 20;
 
@@ -70,9 +71,13 @@ final class ChangeFetcher implements Fetcher {
   }
 
   private Step stepOf(ByteBuffer frame) throws CellarException {
-    if (frame.get() != KIND_ROWS) {
+    byte frameKind = frame.get();
+    if (frameKind != KIND_ROWS && frameKind != KIND_PROGRESS) {
       throw stream.errorOf(UTF_8.decode(frame).toString());
     }
+    // A server of release 0.2 sends no progress.
+    long watermark = frameKind == KIND_PROGRESS ? frame.getLong() : 0;
+    boolean needsPin = frameKind == KIND_PROGRESS && frame.get() != 0;
     long tso = frame.getLong();
     byte[] lastRow = new byte[frame.getInt()];
     frame.get(lastRow);
@@ -96,7 +101,10 @@ final class ChangeFetcher implements Fetcher {
       rows.removeIf(row -> !KeyRange.contains(settings.ranges(), row.key()));
     }
     split = split.after(tso, KeyRange.hex(lastRow));
-    return new Step(rows, split);
+    long reachedMs = CellarRow.timeOf(Math.max(watermark, tso));
+    long lagMs = Math.max(0, System.currentTimeMillis() - reachedMs);
+    // More commits may follow within that millisecond.
+    return new Step(rows, split, new Progress(reachedMs - 1, lagMs, needsPin));
   }
 
   @Override

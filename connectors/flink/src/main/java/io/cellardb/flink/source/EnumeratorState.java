@@ -17,11 +17,32 @@ public final class EnumeratorState {
   /** No reader's state in this checkpoint has a split of the snapshot. */
   final boolean isSnapshotRead;
 
+  /** A restore reads the snapshot, or changes that only the pin keeps. Null in version 2. */
+  private final Boolean needsPin;
+
+  /** The reader whose rows an unaligned checkpoint may hold in flight. Null in version 2. */
+  private final Integer follower;
+
   EnumeratorState(
-      String query, Position pin, List<CellarSplit> unassigned, boolean isSnapshotRead) {
+      String query,
+      Position pin,
+      List<CellarSplit> unassigned,
+      boolean isSnapshotRead,
+      boolean needsPin,
+      int follower) {
     this.query = query;
     this.pin = pin;
     this.unassigned = unassigned;
     this.isSnapshotRead = isSnapshotRead;
+    this.needsPin = needsPin;
+    this.follower = follower;
+  }
+
+  boolean needsPin() {
+    return needsPin == null ? !isSnapshotRead : needsPin;
+  }
+
+  int follower() {
+    return follower == null ? 0 : follower;
   }
 }

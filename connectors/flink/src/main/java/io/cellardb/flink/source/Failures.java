@@ -2,10 +2,9 @@ package io.cellardb.flink.source;
 
 import io.cellardb.client.CellarException;
 import java.io.IOException;
-import org.apache.flink.runtime.execution.SuppressRestartsException;
 import org.apache.flink.util.FlinkRuntimeException;
 
-/** Adds the remedy to a server's error, and ends the job if no restart from its state can help. */
+/** Adds the remedy to a server's error. */
 final class Failures {
   static final String START_ANEW =
       "Start the job without its state, so that it reads the table again, and empty what it has"
@@ -15,38 +14,36 @@ final class Failures {
 
   private Failures() {}
 
-  /** Before the first row there is no state to lose, so every refusal is final. */
-  static RuntimeException atStart(Throwable error) {
+  static RuntimeException atStart(JobRecovery recovery, Throwable error) {
     if (error instanceof CellarException e && !e.isRetryable()) {
-      return e.code().equals("FEED_HAS_TTL")
-          ? fatal(e, IGNORE_TTL)
-          : new SuppressRestartsException(e);
+      return recovery.failure(e.code().equals("FEED_HAS_TTL") ? withRemedy(e, IGNORE_TTL) : e);
     }
     return new FlinkRuntimeException("Cannot start to read from Cellar", error);
   }
 
-  static RuntimeException whileReading(CellarSplit split, Throwable error) {
-    String code = error instanceof CellarException e ? e.code() : "";
+  static RuntimeException whileReading(JobRecovery recovery, CellarSplit split, Throwable error) {
+    String remedy = error instanceof CellarException e ? remedyOf(e.code()) : null;
+    return remedy == null
+        ? new FlinkRuntimeException("Cannot read " + split, error)
+        : recovery.failure(withRemedy(error, remedy));
+  }
+
+  private static String remedyOf(String code) {
     return switch (code) {
-      case "FEED_GAP", "POSITION_LOST", "NO_OLD_ROWS", "TABLE_NOT_FOUND" ->
-          fatal(error, START_ANEW);
+      case "FEED_GAP", "POSITION_LOST", "TABLE_NOT_FOUND" -> START_ANEW;
+      case "NO_OLD_ROWS" -> "If the table was written without old rows: " + START_ANEW;
       case "PIN_NOT_FOUND", "SNAPSHOT_TOO_OLD" ->
-          fatal(error, START_ANEW + " A longer 'scan.pin-lease' allows a longer pause.");
+          START_ANEW + " A longer 'scan.pin-lease' allows a longer pause.";
       case "WRONG_SERVER" ->
-          fatal(
-              error,
-              "The state is of another store: correct the URL if that one runs. " + START_ANEW);
-      case "FEED_HAS_TTL" -> fatal(error, IGNORE_TTL);
-      default -> new FlinkRuntimeException("Cannot read " + split, error);
+          "The state is of another store: serve that one at this URL. If it is lost: " + START_ANEW;
+      case "FEED_HAS_TTL" ->
+          IGNORE_TTL + " If cells have expired, or have their own: " + START_ANEW;
+      default -> null;
     };
   }
 
   /** Flink's clients show the root cause, so the remedy is in it. */
-  static RuntimeException fatal(String message) {
-    return new SuppressRestartsException(new IOException(message));
-  }
-
-  private static RuntimeException fatal(Throwable error, String remedy) {
-    return fatal(error.getMessage() + ". " + remedy);
+  private static IOException withRemedy(Throwable error, String remedy) {
+    return new IOException(error.getMessage() + ". " + remedy);
   }
 }

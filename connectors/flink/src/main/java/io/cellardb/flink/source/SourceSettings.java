@@ -13,21 +13,30 @@ record SourceSettings(
     List<KeyRange> ranges,
     long limit,
     Duration pinLease,
-    boolean ignoresTtl)
+    boolean ignoresTtl,
+    boolean emitsWatermarks,
+    JobRecovery recovery)
     implements Serializable {
 
   /** Returns the settings that a restored state depends on. Stored in checkpoints. */
   String query() {
+    List<String> columns = selection.columns().stream().distinct().sorted().toList();
+    return queryOfVersion2()
+        + (columns.isEmpty() ? " (all columns)" : " (columns " + columns + ")");
+  }
+
+  /** A state of version 2 does not know its columns, and adopts those of the job. */
+  private String queryOfVersion2() {
     String table = selection.table().replaceFirst("^default:", "");
     String keys = ranges.stream().map(r -> r.start() + "-" + r.stop()).collect(joining(","));
     return "table %s in mode %s".formatted(table, mode)
         + (keys.equals("-") ? "" : " with key ranges #" + Integer.toHexString(keys.hashCode()));
   }
 
-  /** Ends the job if its state was saved with other settings. */
+  /** Throws if the state was saved with other settings. */
   void checkRestored(String savedQuery) {
-    if (!savedQuery.equals(query())) {
-      throw Failures.fatal(
+    if (!savedQuery.equals(query()) && !savedQuery.equals(queryOfVersion2())) {
+      throw recovery.refusedRestore(
           "Cannot restore a Cellar source of %s as one of %s. %s"
               .formatted(savedQuery, query(), Failures.START_ANEW));
     }

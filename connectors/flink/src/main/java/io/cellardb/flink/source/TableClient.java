@@ -13,6 +13,8 @@ import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import org.apache.flink.annotation.Internal;
 import org.slf4j.Logger;
@@ -29,11 +31,18 @@ public final class TableClient {
 
   private final Selection selection;
   private final Server server;
+  private final boolean refusesTtl;
 
   /** The rows of a page, and the part of its range that follows them, or null. */
   record Page(List<CellarRow> rows, KeyRange rest) {}
 
   public TableClient(Selection selection) throws IOException {
+    this(selection, false);
+  }
+
+  /** With {@code refusesTtl}, a page fails at a cell that has a time to live. */
+  TableClient(Selection selection, boolean refusesTtl) throws IOException {
+    this.refusesTtl = refusesTtl;
     this.selection = selection;
     server = Server.all(selection.connection()).get(0);
   }
@@ -69,9 +78,21 @@ public final class TableClient {
     return regions;
   }
 
-  /** Returns the current row, or no row. */
-  public List<CellarRow> get(byte[] key) throws IOException {
-    return page(null, KeyRange.closed(key, key), 1).rows();
+  /**
+   * Returns the current rows with these keys. Each request reads the first row from a key on, which
+   * also rules out all keys before that row.
+   */
+  public List<CellarRow> get(List<byte[]> keys) throws IOException {
+    NavigableSet<String> wanted = new TreeSet<>(keys.stream().map(KeyRange::hex).toList());
+    List<CellarRow> rows = new ArrayList<>();
+    for (String next = wanted.ceiling(""); next != null; ) {
+      Page page = page(null, new KeyRange(next, wanted.last() + "00"), 1);
+      page.rows().stream()
+          .filter(row -> wanted.contains(KeyRange.hex(row.key())))
+          .forEach(rows::add);
+      next = page.rest() == null ? null : wanted.ceiling(page.rest().start());
+    }
+    return rows;
   }
 
   /** Reads the ranges as of one TSO, with retries. */
@@ -142,6 +163,9 @@ public final class TableClient {
     body.put("start", base64Of(range.start()));
     body.put("stop", base64Of(range.stop()));
     body.put("limit", Math.min(limit, Integer.MAX_VALUE));
+    if (refusesTtl) {
+      body.put("refuse_ttl", true);
+    }
     if (pin != null) {
       body.put("pin", String.valueOf(pin.tso()));
       body.put("server_id", pin.serverId());
@@ -165,6 +189,7 @@ public final class TableClient {
     body.put("after_tso", String.valueOf(split.position().tso()));
     body.put("after", base64Of(split.lastRow()));
     body.put("ignore_ttl", ignoresTtl);
+    body.put("progress", true);
     return server.read(selection.table(), "/changes", body);
   }
 

@@ -2,6 +2,7 @@ package io.cellardb.flink.table;
 
 import io.cellardb.client.Backoff;
 import io.cellardb.client.CellarException;
+import io.cellardb.flink.source.JobRecovery;
 import io.cellardb.flink.source.Selection;
 import io.cellardb.flink.source.TableClient;
 import java.io.IOException;
@@ -14,7 +15,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import org.apache.flink.runtime.execution.SuppressRestartsException;
 import org.apache.flink.table.data.RowData;
 import org.apache.flink.table.functions.AsyncLookupFunction;
 import org.apache.flink.table.functions.FunctionContext;
@@ -28,6 +28,7 @@ public final class CellarLookup extends LookupFunction {
   private final Selection selection;
   private final RowDataDeserializer deserializer;
   private final Keys keys;
+  private final JobRecovery recovery;
 
   /** Null: as often as fits the URL's {@code retry_timeout}. */
   private final Integer retriesMax;
@@ -37,7 +38,7 @@ public final class CellarLookup extends LookupFunction {
   /**
    * The position of the row key among the join's keys, and the others, which Flink leaves to us.
    */
-  record Keys(int rowKeyAt, FieldEncoder encoder, List<Condition> others) implements Serializable {}
+  record Keys(int rowKeyAt, KeyForms forms, List<Condition> others) implements Serializable {}
 
   record Condition(RowData.FieldGetter wanted, RowData.FieldGetter found) implements Serializable {
     boolean holds(RowData keyRow, RowData row) {
@@ -47,7 +48,12 @@ public final class CellarLookup extends LookupFunction {
   }
 
   CellarLookup(
-      Selection selection, RowDataDeserializer deserializer, Keys keys, Integer retriesMax) {
+      Selection selection,
+      RowDataDeserializer deserializer,
+      Keys keys,
+      Integer retriesMax,
+      JobRecovery recovery) {
+    this.recovery = recovery;
     this.selection = selection;
     this.deserializer = deserializer;
     this.keys = keys;
@@ -61,7 +67,7 @@ public final class CellarLookup extends LookupFunction {
       retrying(client::regions);
     } catch (CellarException e) {
       if (e.code().equals("FAMILY_NOT_FOUND") || e.code().equals("TABLE_NOT_FOUND")) {
-        throw new SuppressRestartsException(e);
+        throw recovery.failure(e);
       }
       throw e;
     }
@@ -70,11 +76,14 @@ public final class CellarLookup extends LookupFunction {
   @Override
   public Collection<RowData> lookup(RowData keyRow) throws IOException {
     int at = keys.rowKeyAt();
-    byte[] key = keyRow.isNullAt(at) ? new byte[0] : keys.encoder().encode(keyRow, at);
-    if (key.length == 0 || key.length > Short.MAX_VALUE) {
+    if (keyRow.isNullAt(at)) {
       return List.of();
     }
-    return retrying(() -> client.get(key)).stream()
+    List<byte[]> forms =
+        keys.forms().list(keyRow, at).stream()
+            .filter(key -> key.length > 0 && key.length <= Short.MAX_VALUE)
+            .toList();
+    return retrying(() -> client.get(forms)).stream()
         .map(deserializer::deserialize)
         .filter(row -> keys.others().stream().allMatch(other -> other.holds(keyRow, row)))
         .toList();

@@ -27,6 +27,8 @@ final class CellarOptions {
       key("sink.ignore-null-value").booleanType().defaultValue(false);
   static final ConfigOption<Boolean> REQUIRE_PRIMARY_KEY =
       key("sink.require-primary-key").booleanType().defaultValue(true);
+  static final ConfigOption<Boolean> ASCENDING_TIMESTAMPS =
+      key("sink.ascending-timestamps").booleanType().defaultValue(false);
   static final ConfigOption<DeliveryGuarantee> DELIVERY_GUARANTEE =
       key("sink.delivery-guarantee").enumType(DeliveryGuarantee.class).noDefaultValue();
   static final ConfigOption<String> LABEL_PREFIX = text("sink.label-prefix");
@@ -52,6 +54,7 @@ final class CellarOptions {
           NULL_STRING_LITERAL,
           IGNORE_NULL_VALUE,
           REQUIRE_PRIMARY_KEY,
+          ASCENDING_TIMESTAMPS,
           DELIVERY_GUARANTEE,
           LABEL_PREFIX,
           ALLOW_REPLAY,

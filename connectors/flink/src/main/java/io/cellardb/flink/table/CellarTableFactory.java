@@ -36,7 +36,9 @@ public final class CellarTableFactory
     FactoryUtil.TableFactoryHelper helper = FactoryUtil.createTableFactoryHelper(this, context);
     helper.validate();
     return new CellarTableSource(
-        helper.getOptions(), context.getPhysicalRowDataType(), context.getPrimaryKeyIndexes());
+        helper.getOptions(),
+        context.getCatalogTable().getResolvedSchema(),
+        context.getConfiguration());
   }
 
   @Override

@@ -26,6 +26,7 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
   private final ResolvedSchema schema;
   private final ConnectionSettings connection;
   private List<String> metadataKeys = List.of();
+  private boolean receivesDeletes;
 
   CellarTableSink(ReadableConfig options, TableLayout layout, ResolvedSchema schema) {
     this.schema = schema;
@@ -49,6 +50,7 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
                   keyName(),
                   CellarOptions.REQUIRE_PRIMARY_KEY.key()));
     }
+    receivesDeletes = requested.contains(RowKind.DELETE);
     // A put replaces the row, so the old one is not needed.
     ChangelogMode.Builder mode = ChangelogMode.newBuilder();
     requested.getContainedKinds().stream()
@@ -60,6 +62,7 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
   @Override
   public SinkRuntimeProvider getSinkRuntimeProvider(Context context) {
     TargetColumns targets = TargetColumns.of(schema, context);
+    checkTimestamps(targets);
     RowDataSerializer serializer =
         new RowDataSerializer(
             layout,
@@ -90,6 +93,19 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
     return SinkV2Provider.of(builder.build(), options.get(FactoryUtil.SINK_PARALLELISM));
   }
 
+  /** A row's timestamp falls when its newest cell is deleted, and a mirror would miss that. */
+  private void checkTimestamps(TargetColumns targets) {
+    if (receivesDeletes
+        && metadataKeys.contains(RowDataSerializer.TIMESTAMP)
+        && targets.hasMetadata(RowDataSerializer.TIMESTAMP)
+        && !options.get(CellarOptions.ASCENDING_TIMESTAMPS)) {
+      throw new ValidationException(
+          "Cannot write the metadata 'timestamp' to table %s from a query that deletes rows: a change with an older timestamp than the one before it would have no effect. Write the time to an ordinary column, or set '%s' = 'true' if each row's timestamps only grow."
+              .formatted(
+                  options.get(CellarOptions.TABLE_NAME), CellarOptions.ASCENDING_TIMESTAMPS.key()));
+    }
+  }
+
   private String keyName() {
     return DataType.getFieldNames(schema.toPhysicalRowDataType()).get(layout.keyPosition());
   }
@@ -111,6 +127,7 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
   public DynamicTableSink copy() {
     CellarTableSink copy = new CellarTableSink(options, layout, schema);
     copy.metadataKeys = metadataKeys;
+    copy.receivesDeletes = receivesDeletes;
     return copy;
   }
 

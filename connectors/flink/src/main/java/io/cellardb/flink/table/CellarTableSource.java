@@ -1,6 +1,7 @@
 package io.cellardb.flink.table;
 
 import io.cellardb.flink.source.CellarSource;
+import io.cellardb.flink.source.JobRecovery;
 import io.cellardb.flink.source.KeyRange;
 import io.cellardb.flink.source.ScanMode;
 import io.cellardb.flink.source.Selection;
@@ -11,6 +12,7 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.apache.flink.configuration.ReadableConfig;
 import org.apache.flink.table.api.ValidationException;
+import org.apache.flink.table.catalog.ResolvedSchema;
 import org.apache.flink.table.connector.ChangelogMode;
 import org.apache.flink.table.connector.source.DynamicTableSource;
 import org.apache.flink.table.connector.source.InputFormatProvider;
@@ -21,6 +23,7 @@ import org.apache.flink.table.connector.source.abilities.SupportsFilterPushDown;
 import org.apache.flink.table.connector.source.abilities.SupportsLimitPushDown;
 import org.apache.flink.table.connector.source.abilities.SupportsProjectionPushDown;
 import org.apache.flink.table.connector.source.abilities.SupportsReadingMetadata;
+import org.apache.flink.table.connector.source.abilities.SupportsSourceWatermark;
 import org.apache.flink.table.connector.source.lookup.AsyncLookupFunctionProvider;
 import org.apache.flink.table.connector.source.lookup.FullCachingLookupProvider;
 import org.apache.flink.table.connector.source.lookup.LookupFunctionProvider;
@@ -47,11 +50,13 @@ final class CellarTableSource
         SupportsFilterPushDown,
         SupportsLimitPushDown,
         SupportsReadingMetadata,
+        SupportsSourceWatermark,
         Cloneable {
   private final ReadableConfig options;
   private final RowType physical;
   private final TableLayout layout;
-  private final boolean hasPrimaryKey;
+  private final ResolvedSchema schema;
+  private final ReadableConfig jobConfiguration;
 
   /** The declared columns, whatever the projection: they decide which rows exist. */
   private final Selection declared;
@@ -61,12 +66,16 @@ final class CellarTableSource
   private DataType producedType;
   private List<KeyRange> ranges = KeyFilters.ALL;
   private long limit = Long.MAX_VALUE;
+  private boolean emitsWatermarks;
 
-  CellarTableSource(ReadableConfig options, DataType physicalType, int[] primaryKey) {
+  CellarTableSource(
+      ReadableConfig options, ResolvedSchema schema, ReadableConfig jobConfiguration) {
     this.options = options;
+    this.schema = schema;
+    this.jobConfiguration = jobConfiguration;
+    DataType physicalType = schema.toPhysicalRowDataType();
     physical = (RowType) physicalType.getLogicalType();
-    layout = TableLayout.of(physicalType, primaryKey);
-    hasPrimaryKey = primaryKey.length > 0;
+    layout = TableLayout.of(physicalType, schema.getPrimaryKeyIndexes());
     producedType = physicalType;
     paths =
         IntStream.range(0, physical.getFieldCount())
@@ -94,23 +103,26 @@ final class CellarTableSource
     boolean readsTso =
         metadata.contains(RowDataDeserializer.TSO)
             || metadata.contains(RowDataDeserializer.COMMIT_TIME);
-    if (isCdc() && readsTso && !hasPrimaryKey) {
+    if (isCdc() && readsTso && schema.getPrimaryKey().isEmpty()) {
       throw new ValidationException(
           "Cannot read the TSO of the changes of %s without a primary key: a retraction has the TSO of its own commit, so Flink would not find the row that it retracts. Declare PRIMARY KEY (%s) NOT ENFORCED."
               .formatted(declared.table(), physical.getFieldNames().get(layout.keyPosition())));
     }
-    OnBadCell onBadCell = isCdc() ? OnBadCell.FAIL_TASK : OnBadCell.END_JOB;
     CellarSource<RowData> source =
         CellarSource.<RowData>builder()
             .setConnection(declared.connection())
             .setTable(declared.table(), declared.columns().toArray(String[]::new))
             .setProjection(selection().values())
-            .setDeserializer(context.createTypeInformation(producedType), deserializer(onBadCell))
+            .setDeserializer(
+                context.createTypeInformation(producedType),
+                deserializer(new JobRecovery(jobConfiguration)))
             .setScanMode(options.get(SourceOptions.SCAN_MODE))
             .setKeyRanges(ranges)
             .setLimit(limit)
             .setPinLease(options.get(SourceOptions.PIN_LEASE))
             .setIgnoreTtl(options.get(SourceOptions.IGNORE_TTL))
+            .setSourceWatermarks(emitsWatermarks)
+            .setJobConfiguration(jobConfiguration)
             .build();
     return SourceProvider.of(source, options.get(FactoryUtil.SOURCE_PARALLELISM));
   }
@@ -123,9 +135,8 @@ final class CellarTableSource
         : new Selection(declared.connection(), declared.table(), declared.columns(), values);
   }
 
-  private RowDataDeserializer deserializer(OnBadCell unlessIgnored) {
-    OnBadCell onBadCell =
-        options.get(SourceOptions.IGNORE_PARSE_ERRORS) ? OnBadCell.READ_NULL : unlessIgnored;
+  private RowDataDeserializer deserializer(JobRecovery recovery) {
+    OnBadCell onBadCell = new OnBadCell(options.get(SourceOptions.IGNORE_PARSE_ERRORS), recovery);
     String nullLiteral = options.get(CellarOptions.NULL_STRING_LITERAL);
     return new RowDataDeserializer(physical, paths, metadata, nullLiteral, onBadCell);
   }
@@ -139,7 +150,11 @@ final class CellarTableSource
     Integer retriesMax = options.getOptional(LookupOptions.MAX_RETRIES).orElse(null);
     CellarLookup lookup =
         new CellarLookup(
-            selection(), deserializer(OnBadCell.FAIL_TASK), keysOf(context.getKeys()), retriesMax);
+            selection(),
+            deserializer(null),
+            keysOf(context.getKeys()),
+            retriesMax,
+            new JobRecovery(jobConfiguration));
     CellarLookup.Async async =
         options.get(SourceOptions.LOOKUP_ASYNC) ? new CellarLookup.Async(lookup) : null;
     if (cache == LookupCacheType.NONE) {
@@ -155,10 +170,7 @@ final class CellarTableSource
   private LookupRuntimeProvider fullCache() {
     FullCacheInput input =
         new FullCacheInput(
-            selection(),
-            deserializer(OnBadCell.FAIL_TASK),
-            ranges,
-            options.get(SourceOptions.PIN_LEASE));
+            selection(), deserializer(null), ranges, options.get(SourceOptions.PIN_LEASE));
     return FullCachingLookupProvider.of(
         InputFormatProvider.of(input),
         options.get(LookupOptions.FULL_CACHE_RELOAD_STRATEGY) == ReloadStrategy.TIMED
@@ -187,7 +199,10 @@ final class CellarTableSource
       String key = physical.getFieldNames().get(layout.keyPosition());
       throw lookupRefusal("join on its row key " + key + ", or set 'lookup.cache' = 'FULL'");
     }
-    return new CellarLookup.Keys(rowKeyAt, layout.keyEncoder(), others);
+    return new CellarLookup.Keys(
+        rowKeyAt,
+        KeyForms.of(physical.getTypeAt(layout.keyPosition()), layout.keyEncoder()),
+        others);
   }
 
   private ValidationException lookupRefusal(String remedy) {
@@ -233,6 +248,19 @@ final class CellarTableSource
       }
     }
     return Result.of(accepted, filters);
+  }
+
+  @Override
+  public void applySourceWatermark() {
+    String name = schema.getWatermarkSpecs().get(0).getRowtimeAttribute();
+    if (isCdc()
+        && !TargetColumns.isMetadata(
+            schema.getColumn(name).orElseThrow(), RowDataDeserializer.COMMIT_TIME)) {
+      throw new ValidationException(
+          "Cannot use SOURCE_WATERMARK() for column %s of %s: the feed knows only the progress of commits. Declare the column as METADATA FROM 'commit-time'."
+              .formatted(name, declared.table()));
+    }
+    emitsWatermarks = true;
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.cellardb.flink.table;
 import io.cellardb.client.Values;
 import io.cellardb.flink.source.CellarDeserializer;
 import io.cellardb.flink.source.CellarRow;
+import io.cellardb.flink.source.JobRecovery;
 import java.io.Serializable;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -10,7 +11,6 @@ import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.apache.flink.runtime.execution.SuppressRestartsException;
 import org.apache.flink.table.api.DataTypes;
 import org.apache.flink.table.data.GenericRowData;
 import org.apache.flink.table.data.RowData;
@@ -21,7 +21,8 @@ import org.apache.flink.table.types.logical.RowType;
 import org.apache.flink.table.types.logical.RowType.RowField;
 
 /**
- * Reads the projected fields of a row. An absent cell is null, as are those that the sink writes.
+ * Reads the projected fields of a row. An absent cell is null, as are those that the sink writes
+ * for a null. A NOT NULL column has no such encoding, and must have a cell.
  */
 final class RowDataDeserializer implements CellarDeserializer<RowData> {
   private static final long serialVersionUID = 1L;
@@ -30,13 +31,24 @@ final class RowDataDeserializer implements CellarDeserializer<RowData> {
 
   private final Field[] fields;
 
-  /** What becomes of a cell that is no value of its declared type. */
-  enum OnBadCell {
-    /** A restart would read the same snapshot. */
-    END_JOB,
-    /** The job keeps its checkpoints, from which it can go on with other options. */
-    FAIL_TASK,
-    READ_NULL
+  /**
+   * Decides about a cell that is no value of its declared type.
+   *
+   * @param readsNull such a cell is null, if its column may be
+   * @param recovery null if a restart may read other bytes, as that of a lookup does
+   */
+  record OnBadCell(boolean readsNull, JobRecovery recovery) implements Serializable {
+    RuntimeException failure(RowField field, CellarRow row, String reason) {
+      RuntimeException error =
+          new IllegalArgumentException(
+              "Cannot read %s of row 0x%s as %s: %s"
+                  .formatted(
+                      field.getName(),
+                      HexFormat.of().formatHex(row.key()),
+                      field.getType(),
+                      reason));
+      return recovery == null ? error : recovery.failure(error);
+    }
   }
 
   private interface Field extends Serializable {
@@ -57,7 +69,7 @@ final class RowDataDeserializer implements CellarDeserializer<RowData> {
       RowField top = physical.getFields().get(path[0]);
       if (!(top.getType() instanceof RowType family)) {
         FieldDecoder decoder = FieldDecoder.of(top.getType());
-        OnBadCell onBadKey = onBadCell == OnBadCell.READ_NULL ? OnBadCell.FAIL_TASK : onBadCell;
+        OnBadCell onBadKey = new OnBadCell(false, onBadCell.recovery());
         all.add(row -> decode(decoder, row.key(), top, row, onBadKey));
         continue;
       }
@@ -109,9 +121,14 @@ final class RowDataDeserializer implements CellarDeserializer<RowData> {
         column.getType().is(LogicalTypeFamily.CHARACTER_STRING) ? nullLiteral : new byte[0];
     FieldDecoder decoder = FieldDecoder.of(column.getType());
     RowField named = new RowField(familyName + "." + column.getName(), column.getType());
+    boolean isNullable = column.getType().isNullable();
     return row -> {
       byte[] value = row.value(family, qualifier);
-      return value == null || Arrays.equals(value, none)
+      if (value == null && !isNullable) {
+        throw onBadCell.failure(
+            named, row, "the row has no such cell. Declare the column without NOT NULL.");
+      }
+      return value == null || (isNullable && Arrays.equals(value, none))
           ? null
           : decode(decoder, value, named, row, onBadCell);
     };
@@ -122,18 +139,15 @@ final class RowDataDeserializer implements CellarDeserializer<RowData> {
     try {
       return decoder.decode(bytes);
     } catch (IllegalArgumentException e) {
-      if (onBadCell == OnBadCell.READ_NULL) {
+      if (onBadCell.readsNull() && field.getType().isNullable()) {
         return null;
       }
-      RuntimeException error =
-          new IllegalArgumentException(
-              "Cannot read %s of row 0x%s as %s: %s. Declare the type that it was written as, or BYTES; 'scan.ignore-parse-errors' reads such cells as null."
-                  .formatted(
-                      field.getName(),
-                      HexFormat.of().formatHex(row.key()),
-                      field.getType(),
-                      e.getMessage()));
-      throw onBadCell == OnBadCell.END_JOB ? new SuppressRestartsException(error) : error;
+      throw onBadCell.failure(
+          field,
+          row,
+          e.getMessage()
+              + ". Declare the type that it was written as, or BYTES;"
+              + " 'scan.ignore-parse-errors' reads such cells of nullable columns as null.");
     }
   }
 

@@ -41,10 +41,11 @@ record TargetColumns(List<Column> columns) {
   }
 
   boolean hasMetadata(String key) {
-    return columns.stream()
-        .anyMatch(
-            column ->
-                column instanceof Column.MetadataColumn metadata
-                    && metadata.getMetadataKey().orElse(metadata.getName()).equals(key));
+    return columns.stream().anyMatch(column -> isMetadata(column, key));
+  }
+
+  static boolean isMetadata(Column column, String key) {
+    return column instanceof Column.MetadataColumn metadata
+        && metadata.getMetadataKey().orElse(metadata.getName()).equals(key);
   }
 }

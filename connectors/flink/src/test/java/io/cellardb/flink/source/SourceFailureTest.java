@@ -20,6 +20,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
+import org.apache.flink.api.common.JobStatus;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.functions.MapFunction;
 import org.apache.flink.api.common.typeinfo.Types;
@@ -59,6 +60,7 @@ class SourceFailureTest {
   private final List<JobClient> jobs = new ArrayList<>();
 
   private StreamExecutionEnvironment env;
+  private int restarts = Integer.MAX_VALUE;
 
   @TempDir private Path savepoints;
 
@@ -97,7 +99,8 @@ class SourceFailureTest {
       assertThat(replay(all)).isEqualTo(expected("old"));
       job.getJobExecutionResult().get();
     }
-    until(() -> store.pinCount() == 0);
+    // Checkpoints name the pin, so it stays for its lease.
+    assertThat(store.pinCount()).isOne();
   }
 
   @Test
@@ -107,7 +110,9 @@ class SourceFailureTest {
     store.run("await db.admin.split('%s', '5')", table);
     forgetHistory();
     IS_SLOW.set(false);
-    JobClient job = start(ScanMode.CDC, 3, savepoint);
+    stream(ScanMode.CDC, 3, savepoint, b -> b.setPinLease(Duration.ofSeconds(4)))
+        .sinkTo(new DiscardingSink<>());
+    JobClient job = submit();
     until(() -> SEEN.size() >= 2 * ROWS && store.pinCount() == 0);
 
     // The savepoint falls within one large commit.
@@ -130,6 +135,7 @@ class SourceFailureTest {
 
   @Test
   void aSnapshotThatIsGoneFailsWithTheRemedy() throws Exception {
+    restarts = 0;
     UnaryOperator<CellarSourceBuilder<String>> brief = b -> b.setPinLease(Duration.ofSeconds(4));
     stream(ScanMode.BOUNDED, 2, null, brief).sinkTo(new DiscardingSink<>());
     JobClient job = submit();
@@ -143,6 +149,7 @@ class SourceFailureTest {
 
   @Test
   void aGapAndAnotherStoreFailWithTheRemedy() throws Exception {
+    restarts = 0;
     Path original = store.folder();
     Path copy = ScriptedStore.newFolder().resolve("copy");
     Path restored = copy.resolveSibling("restored");
@@ -188,6 +195,36 @@ class SourceFailureTest {
     store.run("for (const k of ['998', '9990']) await db.table('%s').delete(k)", table);
     until(() -> SEEN.size() > 11 && store.pinCount() == 0);
     assertThat(replay(SEEN)).hasSize(10).doesNotContainKey("9990");
+  }
+
+  @Test
+  void aJobOutlastsAServerOnTheWrongFolder() throws Exception {
+    IS_SLOW.set(false);
+    List<KeyRange> ranges = List.of(KeyRange.prefix(Values.of("9999")));
+    stream(ScanMode.CDC, 2, null, b -> b.setKeyRanges(ranges)).sinkTo(new DiscardingSink<>());
+    JobClient first = submit();
+    until(() -> SEEN.size() == 1);
+    String savepoint = stopWithSavepoint(first);
+    store.run("await db.table('%s').delete('9999')", table);
+    Path original = store.folder();
+    store.close();
+    store.start(savepoints.resolve("empty"));
+    stream(ScanMode.CDC, 2, savepoint, b -> b.setKeyRanges(ranges)).sinkTo(new DiscardingSink<>());
+    env.configure(
+        Configuration.fromMap(
+            Map.of(
+                "restart-strategy.type",
+                "fixed-delay",
+                "restart-strategy.fixed-delay.attempts",
+                "1000",
+                "restart-strategy.fixed-delay.delay",
+                "1 s")));
+    JobClient job = submit();
+    until(() -> List.of(JobStatus.RESTARTING, JobStatus.FAILED).contains(job.getJobStatus().get()));
+    store.close();
+    store.start(original);
+    until(() -> SEEN.size() > 1 || job.getJobStatus().get().isTerminalState());
+    assertThat(SEEN).containsExactly("+I 9999 old", "-D 9999 old");
   }
 
   /** Overwrites each n-th row in one transaction. */
@@ -240,7 +277,7 @@ class SourceFailureTest {
       int parallelism,
       String savepoint,
       UnaryOperator<CellarSourceBuilder<String>> more) {
-    Configuration config = Jobs.checkpointing(Integer.MAX_VALUE);
+    Configuration config = Jobs.checkpointing(restarts);
     if (savepoint != null) {
       config.setString("execution.state-recovery.path", savepoint);
     }
@@ -255,6 +292,7 @@ class SourceFailureTest {
             .setUrl(store.url())
             .setTable(table, "d")
             .setScanMode(mode)
+            .setJobConfiguration(env.getConfiguration())
             .setDeserializer(Types.STRING, SourceFailureTest::describe);
     return env.fromSource(more.apply(builder).build(), WatermarkStrategy.noWatermarks(), "cellar")
         .uid("cellar")
@@ -316,7 +354,6 @@ class SourceFailureTest {
     return new org.apache.flink.core.fs.Path(path.toUri());
   }
 
-  /** The jobs may restart for ever, so this also shows that the error ends them. */
   private static void assertFails(JobClient job, String... parts) {
     assertThatThrownBy(() -> job.getJobExecutionResult().get())
         .rootCause()

@@ -231,6 +231,84 @@ class SourceSqlTest {
   }
 
   @Test
+  void aLookupFindsADecimalKeyOfAnyScale() throws Exception {
+    // 1.5, 1.500, 2.50, 0, 1E+1 and -0.1, as the scale and the unscaled value.
+    STORE.run(
+        """
+        for (const key of ['000000010f', '0000000305dc', '0000000200fa', '0000000000', 'ffffffff01', '00000001ff'])
+          await db.table('%s').put(Buffer.from(key, 'hex'), { 'd:a': key });
+        """,
+        table);
+    declare("t", "k DECIMAL(10, 2), d ROW<a STRING>", "");
+    sql.executeSql(
+        "CREATE VIEW s AS SELECT CAST(k AS DECIMAL(10, 2)) AS k, PROCTIME() AS now"
+            + " FROM (VALUES (1.5), (2.5), (0), (10), (-0.1), (0.15)) AS v(k)");
+    assertThat(query("SELECT s.k, t.d FROM s JOIN t FOR SYSTEM_TIME AS OF s.now ON t.k = s.k"))
+        .hasSize(6)
+        .containsExactlyInAnyOrderElementsOf(query("SELECT * FROM t"));
+  }
+
+  @Test
+  void aNotNullColumnIsNeverNull() throws Exception {
+    fill();
+    STORE.run("await db.table('%s').put('1', { 'd:b': 'null' })", table);
+    declare("t", "k STRING, d ROW<a STRING, b STRING NOT NULL> NOT NULL", "");
+    assertThat(query("SELECT UPPER(d.b) FROM t WHERE k = '1'")).containsExactly("+I[NULL]");
+    assertRefused("t", "Cannot read d.b of row 0x33");
+  }
+
+  @Test
+  void aCellWithATtlIsRefusedInTheSnapshot() throws Exception {
+    STORE.run("await db.table('%s').put('1', { 'd:a': 'a' }, { ttl: 1e9 })", table);
+    declare("t", COLUMNS, CDC);
+    assertRefused("t", "FEED_HAS_TTL");
+    String ignoring = "SELECT k FROM " + hinted("scan.cdc.ignore-ttl", "true");
+    try (CloseableIterator<Row> rows = sql.executeSql(ignoring).collect()) {
+      assertThat(rows.next()).hasToString("+I[1]");
+    }
+  }
+
+  @Test
+  void aMirrorOfChangesCannotKeepTimestamps() {
+    String columns =
+        COLUMNS + ", ts TIMESTAMP_LTZ(3) METADATA FROM 'timestamp', PRIMARY KEY (k) NOT ENFORCED";
+    declare("t", columns, CDC);
+    declare("mirror", columns, "");
+    declare("ascending", columns, ", 'sink.ascending-timestamps' = 'true'");
+    assertThatThrownBy(() -> sql.explainSql("INSERT INTO mirror SELECT * FROM t"))
+        .hasStackTraceContaining("Cannot write the metadata 'timestamp'");
+    for (String insert :
+        List.of(
+            "ascending SELECT * FROM t",
+            "mirror (k, d) SELECT k, d FROM t",
+            "t SELECT * FROM mirror")) {
+      assertThat(sql.explainSql("INSERT INTO " + insert)).contains("Sink");
+    }
+  }
+
+  @Test
+  void aQuietTableHoldsNoEventTimeJoinBack() throws Exception {
+    String timed =
+        "k STRING, %s, at_time TIMESTAMP_LTZ(3) METADATA FROM '%s' VIRTUAL,"
+            + " WATERMARK FOR at_time AS SOURCE_WATERMARK(), PRIMARY KEY (k) NOT ENFORCED";
+    declare("wrong", timed.formatted("d ROW<a STRING>", "timestamp"), CDC);
+    assertRefused("wrong", "METADATA FROM 'commit-time'");
+    declare("rates", timed.formatted("d ROW<rate STRING>", "commit-time"), CDC);
+    declare("orders", timed.formatted("e ROW<currency STRING>", "commit-time"), CDC);
+    String put = "await db.table('%s').put('%s', { '%s': '%s' })";
+    STORE.run(put, table, "eur", "d:rate", "1.1");
+    STORE.run(put, table, "first", "e:currency", "none");
+    String join =
+        "SELECT o.k, r.d.rate FROM (SELECT k, e.currency AS currency, at_time FROM orders) AS o"
+            + " LEFT JOIN rates FOR SYSTEM_TIME AS OF o.at_time AS r ON r.k = o.currency";
+    try (CloseableIterator<Row> rows = sql.executeSql(join).collect()) {
+      assertThat(rows.next()).hasToString("+I[first, null]");
+      STORE.run(put, table, "second", "e:currency", "eur");
+      assertThat(rows.next()).hasToString("+I[second, 1.1]");
+    }
+  }
+
+  @Test
   void readsOverTls(@TempDir Path folder) throws Exception {
     Path keys = folder.resolve("keys.p12");
     String flags =
