@@ -6,7 +6,7 @@ export type { RegionService } from './region_service.ts';
 export { ByteRows } from './write/rows.ts';
 export type { AnswerRoom } from './write/rows.ts';
 export type { PutGroup } from './write/put_group.ts';
-export { oneRowOf } from './read/read_filter.ts';
+export { oneRowOf, readOneRow } from './read/read_filter.ts';
 export { leasedPinName } from './state/pins.ts';
 export type { PastHold } from './state/pins.ts';
 export type { ReadMoment } from '../region/index.ts';

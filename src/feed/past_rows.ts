@@ -1,8 +1,14 @@
 /** Reads rows as of a commit from a table's history, for what the WAL does not say of them. */
+import { highOf, lowOf } from '../cell/index.ts';
+import { readOneRow } from '../engine/index.ts';
 import type { FeedHost, TableState } from '../engine/index.ts';
-import { READ_DEFAULT, SnapshotTooOld } from '../model/index.ts';
+import { READ_DEFAULT, SnapshotTooOld, normalizeScan } from '../model/index.ts';
+import type { Result } from '../model/index.ts';
 import type { ChangeCell } from '../model/change.ts';
 import { findTtl } from '../mutation/index.ts';
+import { physicalMsOf } from '../tso/index.ts';
+
+const ALL_VERSIONS = 0x7fffffff;
 
 export class PastRows {
   readonly #server: FeedHost;
@@ -30,19 +36,34 @@ export class PastRows {
   /** Returns the visible cells of a row. Throws SnapshotTooOld if history went since `open`. */
   async read(row: Uint8Array, versions: number): Promise<ChangeCell[]> {
     const { reads, past } = this.#server;
-    const { id, name } = this.#table;
     const table = past.asOf(this.#table, this.#tso);
     const spec = { ...READ_DEFAULT, asOf: this.#tso, versions };
-    const result = await reads.getIn(table, table.regionOf(row), row, spec);
+    return this.#cellsOf(row, await reads.getIn(table, table.regionOf(row), row, spec));
+  }
+
+  /** Returns a row's markers and puts from a timestamp on, hidden or not. Throws as `read` does. */
+  async readRaw(row: Uint8Array, min: bigint): Promise<ChangeCell[]> {
+    const { reads, past, env } = this.#server;
+    const asOf = this.#tso;
+    const table = past.asOf(this.#table, asOf);
+    const range = { start: row, stop: row, stopInclusive: true, timeRange: { min } };
+    const spec = normalizeScan({ ...range, raw: true, versions: ALL_VERSIONS, asOf });
+    const moment = { high: highOf(asOf), low: lowOf(asOf), nowMs: physicalMsOf(asOf) };
+    const scanner = reads.openRegion(table, table.regionOf(row), spec, moment);
+    return this.#cellsOf(row, scanner && (await readOneRow(scanner, (ms) => env.timers.sleep(ms))));
+  }
+
+  #cellsOf(row: Uint8Array, result: Result | null): ChangeCell[] {
+    const { id, name } = this.#table;
     if (PastRows.open(this.#server, id, this.#tso) === null) {
       throw new SnapshotTooOld(`the history of table ${name} at ${this.#tso} was just deleted`);
     }
-    return (result?.cells ?? []).map(({ family, qualifier, ts, value, tags }) => ({
+    return (result?.cells ?? []).map(({ family, qualifier, type, ts, value, tags }) => ({
       table: name,
       row,
       family,
       qualifier,
-      type: 'Put',
+      type,
       ts,
       value,
       ttl: findTtl(tags, 0, tags.length),

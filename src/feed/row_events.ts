@@ -76,7 +76,10 @@ export const isVersionMarker = ({ type }: ChangeCell): boolean =>
  * Returns the old cells that a commit's markers leave. The markers do not count against its own
  * puts: in a transaction they are older than the puts that survive.
  */
-function survivorsOf(old: readonly ChangeCell[], cells: readonly ChangeCell[]): ChangeCell[] {
+export function survivorsOf(
+  old: readonly ChangeCell[],
+  cells: readonly ChangeCell[],
+): ChangeCell[] {
   const markers = cells.filter((cell) => !isPut(cell));
   return old.filter((cell) => !markers.some((marker) => hides(marker, cell)));
 }

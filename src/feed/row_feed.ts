@@ -9,6 +9,7 @@ import { physicalMsOf } from '../tso/index.ts';
 import type { ChangeCell, CommitChange, GapChange } from '../model/change.ts';
 import { changesOf } from './change_feed.ts';
 import { ReaderException } from './errors.ts';
+import { NewRows } from './new_rows.ts';
 import { PastRows } from './past_rows.ts';
 import { FOREIGN_POSITION, findPosition } from './positions.ts';
 import { columnOf, groupByRow, isPut, newestCells } from './row_events.ts';
@@ -83,6 +84,7 @@ export async function* followRows(
 class RowFeed {
   readonly #server: FeedHost;
   readonly #options: RowFeedOptions;
+  readonly #newRows = new NewRows();
   /** The reader has yet to get the rest of the commit `afterTso`. */
   #isInCommit: boolean;
   #tableId = 0;
@@ -223,16 +225,13 @@ class RowFeed {
     return this.#itemAt(tso, rows, isLast ? null : isNew(row) ? row : skipped);
   }
 
-  /**
-   * Returns null if none of the selected columns has changed. The new row is read as of the commit,
-   * because the WAL does not tell which earlier markers hide a put, or which version a delete uncovers.
-   */
+  /** Returns null if none of the selected columns has changed. */
   async #changeOf(parts: RowParts, tso: bigint): Promise<RowChange | null> {
     const { selects } = this.#options;
     if (parts.cells.every((cell) => isPut(cell) && !selects(cell))) return null;
     const past = PastRows.open(this.#server, this.#tableId, tso);
     if (past === null) throw this.lost('expired');
-    const after = (await past.read(parts.row, 1)).filter(selects);
+    const after = (await this.#newRows.after(parts, past)).filter(selects);
     this.#ttlGuard?.checkCells(after, tso);
     this.#ttlGuard?.checkCells(parts.cells.filter(isPut).filter(selects), tso);
     const before = [...newestCells(parts.before.filter(selects)).values()];

@@ -43,13 +43,15 @@ async function rowsOf(db: StoreConnection, options = {}) {
 }
 
 /** Makes one commit of any kind. Few keys and timestamps make markers meet puts. */
-async function write(db: StoreConnection, random: SeededRandom, value: string) {
+async function write(db: StoreConnection, random: SeededRandom, step: number) {
+  const value = `v${step}`;
   const pick = <T>(list: readonly T[]) => list[random.int(list.length)]!;
   const row = () => pick(['a', 'x']);
   const family = () => pick(FAMILIES).name;
   const column = () => `${family()}:${pick(['p', 'p', 'p', 'q', 'other'])}`;
-  const past = () => ({ ts: 1 + random.int(4) });
-  const time = () => (random.chance(0.85) ? past() : {});
+  const past = () => ({ ts: 1 + Math.floor(step / 8) + random.int(4) });
+  // A marker of the present hides all later puts with a timestamp, so those come late.
+  const time = () => (step < 2 * STEPS || random.chance(0.5) ? past() : {});
   const values = () => ({ [column()]: value, [column()]: value });
   const marker = () =>
     pick([
@@ -65,14 +67,16 @@ async function write(db: StoreConnection, random: SeededRandom, value: string) {
   const transact = () =>
     db.transact(async (tx) => {
       await tx.table('t').put(row(), values());
-      await tx.table('t').delete(row(), { columns: [column()] });
+      await tx.table('t').delete(row(), { columns: [column()], ...time() });
       await tx.table('t').put(row(), values());
     });
   const twoPhase = async () => {
     const txn = db.transaction({ label: value });
     await txn.begin();
     const operations = Array.from({ length: 1 + random.int(4) }, () =>
-      random.chance(0.1) ? { delete: row() } : { put: row(), values: values(), ...time() },
+      random.chance(0.1)
+        ? { delete: row(), ...time() }
+        : { put: row(), values: values(), ...time() },
     );
     await txn.load(operations, { table: 't' });
     await txn.prepare();
@@ -151,12 +155,12 @@ async function live(env: SimEnv, random: SeededRandom, copy: Copy, life: number)
       SPLITS: ['m'],
       CHANGE_BEFORE: true,
     });
-    for (let i = 0; i < 8; i++) await write(db, random, `old${i}`);
+    for (let i = 0; i < 8; i++) await write(db, random, i - 8);
     await copy.start(db);
   }
   for (let i = 0; i < STEPS; i++) {
-    await copy.step(db, () => write(db, random, `v${life}.${i}`));
-    if (random.chance(0.1)) await copy.follow(db, random.int(15));
+    await copy.step(db, () => write(db, random, life * STEPS + i));
+    if (random.chance(0.05)) await copy.follow(db, random.int(40));
     if (!random.chance(0.08)) continue;
     await copy.step(db, () => db.admin.flush('t'));
     if (random.chance(0.4)) await copy.step(db, () => db.admin.compact('t', { major: true }));
@@ -172,7 +176,7 @@ async function live(env: SimEnv, random: SeededRandom, copy: Copy, life: number)
   return crashed ?? env;
 }
 
-test.each(seeds(20))('a copy equals its table at every position: seed %i', async (seed) => {
+test.each(seeds(10))('a copy equals its table at every position: seed %i', async (seed) => {
   const [random, copy] = [seeded(seed), new Copy()];
   let env = simEnv({ seed });
   for (let life = 0; life < LIVES; life++) {

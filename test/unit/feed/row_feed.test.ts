@@ -1,5 +1,5 @@
 /** Leased pins, and the rows' changes after them, under an operator's actions. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import type { ChangeCell, RowFeedOptions } from '../../../src/feed/index.ts';
@@ -389,4 +389,25 @@ test('without a size limit, health reports a reader that has stalled beyond the 
       expect(await problemsOf(store)).toEqual([]);
     },
     { oracle: { ...FED.oracle, binlog_ttl_seconds: 5 } },
+  ));
+
+test('a row that changes often is read a few times, and its markers still hide puts', () =>
+  onStore(
+    15,
+    async (store) => {
+      await start(store);
+      const table = store.table('c');
+      await table.delete('hot', { versions: ['f:q'], ts: 7 });
+      const { tso } = await store.leasedPins.create(LEASE);
+      for (let ts = 1; ts <= 40; ts++) {
+        if (ts === 30) await table.delete('hot', { familyVersions: ['f'], ts });
+        await table.put('hot', { 'f:q': `${ts}` }, { ts });
+      }
+      const reads = vi.spyOn(store.server.reads, 'getIn');
+      const rows = await drain(store, tso);
+      expect(rows).toHaveLength(38);
+      expect(rows).toEqual(expect.arrayContaining(['6>8', '29>31']));
+      expect(reads.mock.calls.length).toBeLessThan(10);
+    },
+    FED,
   ));
