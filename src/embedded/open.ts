@@ -105,11 +105,6 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
     return changesOf(this.server, options);
   }
 
-  /** @internal Returns a warning for each reader of the feed that is far behind. */
-  feedWarnings(): string[] {
-    return this.server.archive.feed.warnings();
-  }
-
   /** @internal Follows the rows of one table, for the HTTP API. */
   followRows(options: RowFeedOptions): AsyncGenerator<RowChanges, void, void> {
     return followRows(this.server, options);

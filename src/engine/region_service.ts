@@ -87,6 +87,7 @@ export interface RegionService
   readonly catalog: Part<'catalog', 'find' | 'get' | 'enabled' | 'userTables'>;
   readonly manifest: Part<'manifest', 'get' | 'store'>;
   readonly oracle: Part<'oracle', 'allocate' | 'snapshot' | 'metrics' | 'refusal'>;
+  readonly feed: Pick<RegionServer['archive']['feed'], 'warnings'>;
 }
 
 /** Returns the service of an open engine. It is a view: there is nothing to close. */
@@ -102,6 +103,7 @@ export function createRegionService(server: RegionServer): RegionService {
     catalog,
     manifest,
     oracle,
+    feed: server.archive.feed,
     checkOpen: () => server.checkOpen(),
     track: (operation) => server.track(operation),
     status: () => server.status(),

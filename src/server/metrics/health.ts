@@ -30,7 +30,7 @@ export function judgeHealth(connection: Connection, status: StoreStatus): Health
     ...(store === null ? [] : listStalls(store).map(({ message }) => message)),
     ...damagedFiles.slice(0, DAMAGED_FILES_SHOWN_MAX).map((text) => `damaged store file: ${text}`),
     hidden > 0 ? `${hidden} more store files are damaged` : null,
-    ...(store?.feedWarnings() ?? []),
+    ...(store?.service.feed.warnings() ?? []),
     ...(status.backup?.warnings ?? []),
   ].filter((problem) => typeof problem === 'string');
   if (stopped !== null) return { status: 'read-only', problems };
