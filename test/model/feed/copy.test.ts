@@ -66,9 +66,9 @@ async function write(db: StoreConnection, random: SeededRandom, step: number) {
   const append = () => table.append(row(), { [column()]: '+' });
   const transact = () =>
     db.transact(async (tx) => {
-      await tx.table('t').put(row(), values());
-      await tx.table('t').delete(row(), { columns: [column()], ...time() });
-      await tx.table('t').put(row(), values());
+      tx.table('t').put(row(), values());
+      tx.table('t').delete(row(), { columns: [column()], ...time() });
+      tx.table('t').put(row(), values());
     });
   const twoPhase = async () => {
     const txn = db.transaction({ label: value });

@@ -293,7 +293,7 @@ test('a put under a version marker is left out; without the history the feed fai
       await store.server.background.history.run();
       expect(await drain(store, tso)).toEqual(['>visible']);
       await store.leasedPins.release(tso);
-      store.setKnob('binlog_ttl_seconds', 1);
+      await store.setKnob('binlog_ttl_seconds', 1);
       await env.timers.sleep(2000);
       await store.server.background.history.run();
       await expect(drain(store, tso)).rejects.toMatchObject({ code: 'POSITION_LOST' });
@@ -341,8 +341,7 @@ test.each([
   ),
 );
 
-const problemsOf = async (store: StoreConnection) =>
-  judgeHealth(store, await store.status()).problems;
+const problemsOf = (store: StoreConnection) => judgeHealth(store, store.status()).problems;
 
 test('the size limit overtakes stalled readers and pins, after a warning', () =>
   onStore(
@@ -353,9 +352,9 @@ test('the size limit overtakes stalled readers and pins, after a warning', () =>
       const cells = store.changes({ from: tso, follow: true, heartbeatMs: 50 });
       for (const feed of [rows, rows, cells]) await feed.next();
       await moveOn(store, env, 0);
-      expect(await problemsOf(store)).toEqual([]);
+      expect(problemsOf(store)).toEqual([]);
       await moveOn(store, env, 0);
-      expect(await problemsOf(store)).toEqual([
+      expect(problemsOf(store)).toEqual([
         expect.stringMatching(/^a reader .* binlog_max_bytes/),
         expect.stringMatching(/^the pin of test .* binlog_max_bytes/),
       ]);
@@ -365,7 +364,7 @@ test('the size limit overtakes stalled readers and pins, after a warning', () =>
       expect(archived.reduce((sum, path) => sum + env.fs.peek(path).length, 0)).toBeLessThan(
         600_000,
       );
-      expect(await problemsOf(store)).toEqual([]);
+      expect(problemsOf(store)).toEqual([]);
       await expect(rows.next()).rejects.toMatchObject({ code: 'POSITION_LOST' });
       await expect(cells.next()).rejects.toThrow('binlog_max_bytes');
       const fresh = store.changes();
@@ -382,11 +381,11 @@ test('without a size limit, health reports a reader that has stalled beyond the 
       const feed = follow(store, await start(store));
       await feed.next();
       await moveOn(store, env, 0);
-      expect(await problemsOf(store)).toEqual([]);
+      expect(problemsOf(store)).toEqual([]);
       await env.timers.sleep(6000);
-      expect(await problemsOf(store)).toEqual([expect.stringContaining('binlog_ttl_seconds')]);
+      expect(problemsOf(store)).toEqual([expect.stringContaining('binlog_ttl_seconds')]);
       await feed.return();
-      expect(await problemsOf(store)).toEqual([]);
+      expect(problemsOf(store)).toEqual([]);
     },
     { oracle: { ...FED.oracle, binlog_ttl_seconds: 5 } },
   ));
