@@ -214,13 +214,14 @@ function rowOf(set: BackupSet, ids: readonly string[]): Backup[] {
     }
     const orphan = set.backups.find(
       ({ id, fromTso, parentId }) =>
-        isBackupOf(before, parentId ?? '') &&
-        fromTso === before.toTso &&
-        !row.some((member) => isBackupOf(member, id)),
+        isBackupOf(before, parentId ?? '') && fromTso === before.toTso && id !== backup.id,
     );
     if (orphan !== undefined) {
+      const remedy = isBackupOf(backup, orphan.id)
+        ? `first repeat the interrupted merge of ${backup.replaces.join(' ')}`
+        : 'delete that one first';
       throw new BackupException(
-        `cannot merge ${before.id} with ${backup.id}: backup ${orphan.id} follows it too, and would lose its parent; delete that one first`,
+        `cannot merge ${before.id} with ${backup.id}: backup ${orphan.id} follows it too, and would lose its parent; ${remedy}`,
       );
     }
   }

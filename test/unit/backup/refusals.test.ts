@@ -125,6 +125,20 @@ test('a merge that was interrupted is finished by the same command', () =>
     expect((await listBackups(env, '/b')).backups.map((backup) => backup.id)).toEqual([id]);
   }));
 
+test('a merge does not orphan a source that an interrupted one has left', () =>
+  onStore(1, async (store, env) => {
+    const full = await store.backups.create('/b');
+    const ids = [(await store.backups.create('/b', INCREMENTAL)).id];
+    ids.push((await store.backups.create('/b', INCREMENTAL)).id);
+    await copyTree(env, '/b', '/before');
+    const { id } = await mergeBackups(env, '/b', ids);
+    await env.fs.rename(`/before/${ids[0]}`, `/b/${ids[0]}`);
+    await expect(mergeBackups(env, '/b', [full.id, id])).rejects.toThrow(ids.join(' '));
+    await mergeBackups(env, '/b', ids);
+    await mergeBackups(env, '/b', [full.id, id]);
+    expect((await listBackups(env, '/b')).backups).toHaveLength(1);
+  }));
+
 test('a merge that would orphan a backup is refused', () =>
   onStore(1, async (store, env) => {
     const full = await store.backups.create('/b');
