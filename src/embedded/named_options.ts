@@ -48,7 +48,7 @@ const ROWS: Readonly<Record<NamedOption, Row>> = {
   historyFilesMax: ['int', '', 'history files of a family above which small ones are merged'],
   busyTimeoutMs: ['int', 'ms', 'how long a write waits for memory'],
   asyncSyncMs: ['int', 'ms', 'longest time for which a logged commit stays unsynced'],
-  blockingSync: ['bool', '', 'let a single writer block the thread for its sync'],
+  blockingSync: ['bool', '', 'let open, close and a single writer block the thread'],
   blockingReads: ['bool', '', 'let getSync block the thread to read the disk'],
   salvage: ['bool', '', 'skip damaged parts of the log instead of refusing to open'],
   tsoFloor: ['text', '', "repair the oracle's state; new TSOs start above this one"],

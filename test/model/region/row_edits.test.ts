@@ -124,7 +124,7 @@ test.each(seeds(3))(
       first ??= tso;
     }
     const logged = [];
-    for await (const { cells } of db.changes({ after: first - 1n, follow: false })) {
+    for await (const { cells } of db.changes({ from: first, follow: false })) {
       if (cells)
         logged.push(
           cells

@@ -43,6 +43,7 @@ test.each(Object.entries(COLUMNS))(
       fc.double(),
       fc.bigInt(-(2n ** 64n), 2n ** 64n),
       fc.boolean(),
+      fc.uint8Array(),
       fc.constantFrom(-0, null),
     );
     const stored = fc
