@@ -36,10 +36,18 @@ export async function deleteRange(table: Rows, given: DeleteRangeOptions = {}): 
     throw new IllegalArgumentException(`all must be true or false, not ${shown(all)}`);
   }
   toDurability(durability);
-  const bounds = range.prefix === undefined ? [range.start, range.stop] : [range.prefix];
+  // Beside a prefix, a bound that is named but unset is a cutoff that the program has lost.
+  const named = (['prefix', 'start', 'stop'] as const).filter((name) => name in given);
+  const bounds =
+    range.prefix === undefined ? [range.start, range.stop] : named.map((name) => range[name]);
   if (!all && bounds.some((bound) => (bound ?? '').length === 0)) {
     throw new IllegalArgumentException(
-      'deleteRange needs a prefix, or a start and a stop, that are not empty. To delete up to an end of the table, or all of it, add all: true',
+      'deleteRange needs a prefix, or a start and a stop, and none of them may be empty or undefined. To delete up to an end of the table, or all of it, add all: true',
+    );
+  }
+  if (!all && range.asOf !== undefined) {
+    throw new IllegalArgumentException(
+      'asOf only selects the rows of deleteRange, whose later values are deleted too. If you want that, add all: true',
     );
   }
   return deleteScanned(table, range, durability === undefined ? {} : { durability }, 'deleteRange');

@@ -170,7 +170,7 @@ export interface DeleteRangeOptions extends Pick<
   ScanOptions,
   'prefix' | 'start' | 'startInclusive' | 'stop' | 'stopInclusive' | 'reversed' | 'limit' | 'asOf'
 > {
-  /** Allows an empty prefix, and a missing `start` or `stop`, which then is an end of the table. */
+  /** Allows `asOf`, an empty prefix, and a missing `start` or `stop`, which is the table's end. */
   readonly all?: boolean;
   readonly durability?: Durability;
 }

@@ -149,6 +149,12 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
       some,
       fc.boolean(),
       async (writes, spec, columns, isBatch) => {
+        // As in HBase, an append to `g` may get a timestamp ahead of the batch's later puts.
+        const isHidden = ([kind, names], i) =>
+          kind === 'put' &&
+          names.some((one) => one.startsWith('g:') && !columns.includes(one)) &&
+          writes.slice(0, i).some(([earlier]) => earlier === 'append');
+        fc.pre(!isBatch || !writes.some(isHidden));
         const row = newRow();
         let want = fill(all, '0');
         await table.put(row, want);
@@ -200,6 +206,9 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
       { prefx: 'd', all: true },
     ]) {
       expect(await outcomeOf(table.deleteRange(range))).toBe(ILLEGAL);
+    }
+    for (const cutoff of [{ stop: undefined }, { stop: '' }, { start: undefined }, { asOf: 1n }]) {
+      expect(await outcomeOf(table.deleteRange({ prefix: 'd', ...cutoff }))).toBe(ILLEGAL);
     }
     expect(await table.deleteRange({ start: 'e', stop: 'c' })).toBe(0);
     expect(await table.deleteRange({ start: 'c', stop: 'c' })).toBe(0);
@@ -272,6 +281,7 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     for (const prefix of [[], [undefined], undefined, 'a']) {
       expect(await outcomeOf(events.deleteRange({ prefix }))).toBe(ILLEGAL);
     }
+    expect(await outcomeOf(events.deleteRange({ prefix: ['a'], stop: undefined }))).toBe(ILLEGAL);
     expect(await events.deleteRange({ prefix: ['a'] })).toBe(6);
     expect(await events.count({ prefix: ['ab'] })).toBe(6);
   });
