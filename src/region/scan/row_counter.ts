@@ -15,8 +15,6 @@ import { ROW_PAUSE, ROW_WAIT, StoreScanner } from './store_scanner.ts';
 import { compareToRange, oldestUnexpired } from './time_checks.ts';
 
 const STEP = { resultsMax: Infinity, bytesMax: Infinity, examinedMax: 20_000 };
-/** A source counts about so many rows in the time that the matcher takes for a cell. */
-const ROWS_PER_CELL = 4;
 
 interface Family {
   readonly scanner: StoreScanner;
@@ -124,12 +122,12 @@ export class RowCounter {
       if (other === scanner || other.state === END) continue;
       end = this.#otherRow.toLesserRow(other.source.cell, end);
     }
-    const wanted = Math.min(this.#spec.limit - this.rows, ROWS_PER_CELL * STEP.examinedMax);
+    const wanted = Math.min(this.#spec.limit - this.rows, STEP.examinedMax);
     count.rowsLeft = wanted;
     scanner.countRows(count, end);
     const counted = wanted - count.rowsLeft;
     this.rows += counted;
-    this.#work.examined += Math.floor(counted / ROWS_PER_CELL);
+    this.#work.examined += counted;
     return counted > 0;
   }
 
