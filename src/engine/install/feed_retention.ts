@@ -93,10 +93,11 @@ export class FeedRetention {
     const positions = this.#positions();
     const slowest = positions.length === 0 ? [] : [positions.reduce(lesser)];
     const readers = slowest.map((tso) => ({ tso, name: 'a reader of the change feed' }));
+    const holders = [...readers, ...this.#pins()];
     if (bytesMax === 0) {
       const oldest = lesser(this.#oldestByAge(), firstTsoOf(log?.segments[0]));
       const risk = 'keeps the WAL beyond binlog_ttl_seconds: end it, or set binlog_max_bytes';
-      return readers.flatMap(({ tso, name }) =>
+      return holders.flatMap(({ tso, name }) =>
         tso < oldest ? `${name} at TSO ${tso} ${risk}` : [],
       );
     }
@@ -104,7 +105,7 @@ export class FeedRetention {
     const segments = [...this.#archived, ...(log?.segments ?? [])];
     const safeFrom = firstWithin(segments.slice(0, -1), segments.at(-1), bytesMax * WARNING_SHARE);
     const risk = `is behind by over half of binlog_max_bytes (${bytesMax}), and loses its changes at that limit`;
-    return [...readers, ...this.#pins()].flatMap(({ tso, name }) =>
+    return holders.flatMap(({ tso, name }) =>
       tso < safeFrom ? `${name} at TSO ${tso} ${risk}` : [],
     );
   }

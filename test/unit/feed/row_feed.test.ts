@@ -374,16 +374,21 @@ test('the size limit overtakes stalled readers and pins, after a warning', () =>
     { oracle: { ...FED.oracle, binlog_max_bytes: 600_000 } },
   ));
 
-test('without a size limit, health reports a reader that has stalled beyond the retention', () =>
+test('without a size limit, health reports a reader and a pin that have stalled beyond the retention', () =>
   onStore(
     14,
     async (store, env) => {
-      const feed = follow(store, await start(store));
+      const tso = await start(store);
+      const feed = follow(store, tso);
       await feed.next();
       await moveOn(store, env, 0);
       expect(problemsOf(store)).toEqual([]);
       await env.timers.sleep(6000);
-      expect(problemsOf(store)).toEqual([expect.stringContaining('binlog_ttl_seconds')]);
+      expect(problemsOf(store)).toEqual([
+        expect.stringMatching(/^a reader .* binlog_ttl_seconds/),
+        expect.stringMatching(/^the pin .* binlog_ttl_seconds/),
+      ]);
+      await store.leasedPins.release(tso);
       await feed.return();
       expect(problemsOf(store)).toEqual([]);
     },
