@@ -75,12 +75,18 @@ final class RowDataDeserializer implements CellarDeserializer<RowData> {
       }
       Field[] columns =
           family.getFields().stream()
+              .map(column -> family.isNullable() ? nullable(column) : column)
               .map(column -> column(top.getName(), column, Values.of(nullLiteral), onBadCell))
               .toArray(Field[]::new);
       all.add(path.length == 1 ? row -> readAll(columns, row) : columns[path[1]]);
     }
     metadata.forEach(key -> all.add(metadata(key)));
     fields = all.toArray(Field[]::new);
+  }
+
+  /** The sink writes a null family as null columns, whatever their own types allow. */
+  private static RowField nullable(RowField column) {
+    return new RowField(column.getName(), column.getType().copy(true));
   }
 
   /** Returns the {@code family:qualifier} of the columns on the paths. */
