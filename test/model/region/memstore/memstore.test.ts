@@ -256,9 +256,11 @@ describe.each(sampled(SPACES))('$name', (space) => {
       const chance = seeded(given.seed);
       const store = new Memstore(given);
       const model = new ModelStore();
+      let editBytes = 0;
       for (let i = 0; i < space.cells; i++) {
         const cells = randomEdit(space, chance);
         put(store, cells, given.how);
+        editBytes += encodeEdit(cells).length;
         for (const cell of cells) model.insert(cell);
         if (i % 300 === 299) store.indexBacklog(chance(400));
         if (i % 1000 === 7) store.check();
@@ -269,6 +271,7 @@ describe.each(sampled(SPACES))('$name', (space) => {
       expect(store.cellCount).toBe(model.cells.length);
       checkMoves(store.cursor(), model, space, chance);
       expectStats(store, model);
+      expect(store.heapBytes).toBeGreaterThan(editBytes);
 
       store.freeze();
       const image: MemstoreImage = structuredClone(store.sharedImage());
@@ -345,7 +348,6 @@ function expectStats(store: Memstore, model: ModelStore): void {
   expect(pair(stats.maxWriteHigh, stats.maxWriteLow)).toBe(greatest(writes));
   expect(pair(stats.minTimestampHigh, stats.minTimestampLow)).toBe(least(timestamps));
   expect(pair(stats.maxTimestampHigh, stats.maxTimestampLow)).toBe(greatest(timestamps));
-  expect(store.heapBytes).toBeGreaterThan(store.cellBytes);
 }
 
 const rowTextOf = ({ cell }: CellSource): string =>
