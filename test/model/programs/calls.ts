@@ -33,7 +33,10 @@ function predict({ model }: Context, operation: RowOperation) {
 async function write(context: Context, args: Arguments, operation: RowOperation) {
   const { expected, acknowledge } = predict(context, operation);
   const wasInterrupted = context.watchConnection();
-  const call = args.call(context.table, operation);
+  const call = args.call(context.table, operation).catch((error) => {
+    // The refusal of a repeated write says nothing about its first attempt, and is only the cause.
+    throw wasInterrupted() && error.code === 'OutcomeUnknownException' ? error.cause : error;
+  });
   expectOneOf(operation.kind, await outcomeOf(call, (one) => convert(operation, one)), [expected]);
   acknowledge();
   if (operation.kind === 'hiddenPut' && !wasInterrupted()) {
