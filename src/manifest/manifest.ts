@@ -21,6 +21,7 @@ import {
   prepareSwitch,
   type RecordFile,
 } from './record_file.ts';
+import { lostAndFound } from './set_aside.ts';
 import {
   type CollectionName,
   type FileRecord,
@@ -129,6 +130,8 @@ export class Manifest {
     // A killed process may not have synced the rename that made the file current. A file is copied
     // only after that sync.
     if (!isCopied) for (const folder of [dir, layout.manifest]) await env.fs.syncFolder(folder);
+    // A repair cannot sync its last step, which moves its report there.
+    else if ((await env.fs.stat(lostAndFound(layout))) !== null) await env.fs.syncFolder(dir);
     const file = await openFound(env, layout.manifest, found);
     const copy = new ManifestCopy(env.fs, dir, isCopied ? found : null);
     const journal = new Journal(env, layout.manifest, packer, file, checkpointEndOf(found), copy);

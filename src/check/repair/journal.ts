@@ -55,8 +55,8 @@ export async function beginReport(fs: FileSystem, plan: RepairPlan): Promise<voi
 }
 
 /**
- * Moves the report to `lost+found`. No error may be thrown after the move: the caller would not get
- * the losses, and the next run would not find them.
+ * Moves the report to `lost+found`. The move is not synced, because no I/O may fail after it: the
+ * caller would not get the losses, and the next run would not find them.
  */
 export async function endReport({ fs, clock }: Env, layout: DataLayout): Promise<void> {
   await fs.ensureFolder(lostAndFound(layout));
@@ -64,8 +64,6 @@ export async function endReport({ fs, clock }: Env, layout: DataLayout): Promise
   let ms = Math.floor(clock.nowMs());
   while ((await fs.stat(pathOf(ms))) !== null) ms++;
   await moveFile(fs, layout.repairReport, pathOf(ms));
-  // If this fails, a power cut at worst brings the report back, and its losses are listed again.
-  await fs.syncFolder(layout.dir).catch(() => undefined);
 }
 
 /** Returns null if no repair was interrupted. A damaged report means that anything may be lost. */
