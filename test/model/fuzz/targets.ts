@@ -1,11 +1,15 @@
 /** Every fuzz target, by name. */
+import * as blocks from './block_targets.ts';
 import * as files from './file_targets.ts';
 import * as languages from './language_targets.ts';
 import * as protocols from './protocol_targets.ts';
 import type { FuzzTarget } from './target.ts';
+import * as values from './value_targets.ts';
 
 export const TARGETS: Readonly<Record<string, FuzzTarget>> = {
   ...files,
+  ...blocks,
+  ...values,
   ...protocols,
   ...languages,
 };
