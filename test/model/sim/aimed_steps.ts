@@ -77,6 +77,68 @@ async function readMergedHistory({ random, reopen }: Scene) {
   await db.close();
 }
 
+/** Runs a call during which no store file can be written. Returns whether it succeeded. */
+async function withoutStoreFiles({ fs }: SimEnv, call: () => Promise<unknown>) {
+  fs.failWhen = ({ kind, path }) => (kind === 'write' && /\/(data|tmp)\//.test(path) ? 'io' : null);
+  const [{ status }] = await Promise.allSettled([call()]);
+  fs.failWhen = null;
+  return status === 'fulfilled';
+}
+
+/** A failed flush leaves a frozen memstore, which the next flush must write along with its own. */
+async function flushAfterFailure({ env, reopen }: Scene) {
+  const db = await reopen();
+  await db.admin.createTable({ name: 'aimed', families: ['f'] });
+  await db.table('aimed').put('a', { 'f:q': 'frozen' });
+  check(!(await withoutStoreFiles(env, () => db.admin.flush('aimed'))), 'a flush wrote no file');
+  await db.table('aimed').put('b', { 'f:q': 'later' });
+  await db.admin.flush('aimed');
+  const count = await db.table('aimed').count();
+  check(count === 2, `after a failed flush and another, ${count} of 2 rows are left`);
+  await db.close();
+}
+
+/** A pin still reads a table after a drop that could not flush it, and after a truncation. */
+async function removePinnedTable({ env, reopen }: Scene) {
+  const db = await reopen();
+  await db.admin.createTable({ name: 'aimed', families: ['f'] });
+  await db.table('aimed').put('r', { 'f:q': 'pinned' });
+  const { tso } = await db.snapshot();
+  const checkPast = async (after: string) => {
+    const found = await db.table('aimed').count({ asOf: tso }).catch(String);
+    check(found === 1, `after ${after}, a pin counts ${found}`);
+  };
+  await withoutStoreFiles(env, () => db.admin.dropTable('aimed', { force: true }));
+  await checkPast('a drop whose flush failed');
+  await db.admin.truncateTable('aimed', { force: true });
+  await checkPast('a truncation');
+  await db.close();
+}
+
+/** With NEW_VERSION_BEHAVIOR, the later of a family's and a column's marker in one commit counts. */
+async function deleteTwiceInOneCommit({ reopen }: Scene) {
+  const db = await reopen();
+  const families = [{ name: 'f', NEW_VERSION_BEHAVIOR: true }];
+  await db.admin.createTable({ name: 'aimed', families });
+  const table = db.table('aimed');
+  await table.put('r', { 'f:q': 'hidden' }, { ts: 5 });
+  await table.transact('r', async (tx) => {
+    tx.delete('r', { ts: 3 });
+    tx.delete('r', { columns: ['f:q'], ts: 7 });
+  });
+  check(!(await table.exists('r')), 'a put outlives the second marker of a commit');
+  await db.close();
+}
+
+const STEPS = [
+  restartAtOnce,
+  addDroppedFamily,
+  readMergedHistory,
+  flushAfterFailure,
+  removePinnedTable,
+  deleteTwiceInOneCommit,
+];
+
 /** Throws SimFailure. `machine` has the closed store in `dir`, and stays as it is. */
 export async function runAimedSteps(
   machine: SimEnv,
@@ -84,7 +146,7 @@ export async function runAimedSteps(
   options: OpenOptions,
   random: SeededRandom,
 ) {
-  for (const step of [restartAtOnce, addDroppedFamily, readMergedHistory]) {
+  for (const step of STEPS) {
     const env = machine.kill();
     const reopen = () => open(dir, { ...options, env, autoCompact: false });
     await env.drive(step({ env, random, reopen }));

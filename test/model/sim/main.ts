@@ -103,6 +103,8 @@ export async function main(
   print: (line: string) => void,
 ): Promise<number> {
   const { seed: first, minutes, steps, seeds, verbose, keepGoing, theme } = argumentsOf(words);
+  // Random work often deletes and puts a row in one commit, for which each store warns.
+  process.removeAllListeners('warning');
   if (words.includes('--fresh')) print(`fresh seeds from ${first}`);
   const isOperator = words.includes('--operator');
   const mode = isOperator ? `--operator ${theme === undefined ? '' : `--theme ${theme} `}` : '';

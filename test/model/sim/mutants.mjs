@@ -1,4 +1,4 @@
-// One-line faults of the engine that the simulator must find; `rare`: may take more seeds, tried with --rare only. `from` must be in the file exactly once (blanks apart).
+// One-line faults of the engine that the simulator must find. `from` must be in the file exactly once (blanks apart).
 export const MUTANTS = [
   {
     name: 'acknowledged before the sync',
@@ -68,14 +68,12 @@ export const MUTANTS = [
   },
   {
     name: 'a drop whose flush fails gives up a pinned moment',
-    rare: true,
     file: 'src/engine/state/history_floor.ts',
     from: 'if (pin === null) return;',
     to: 'if (pin !== undefined) return;',
   },
   {
     name: 'one of two markers of a commit is forgotten',
-    rare: true,
     file: 'src/region/scan/new_version_tracker.ts',
     from: 'epochs[at] = { ...epoch, high, low };',
     to: '',
@@ -113,7 +111,6 @@ export const MUTANTS = [
   },
   {
     name: 'a flush forgets a memstore frozen before',
-    rare: true,
     file: 'src/engine/background/flusher.ts',
     from: 'memstores: memstores.map((memstore) => memstore.sharedImage()),',
     to: 'memstores: memstores.slice(0, 1).map((memstore) => memstore.sharedImage()),',
@@ -216,7 +213,6 @@ export const MUTANTS = [
   },
   {
     name: 'a truncated table has no past',
-    rare: true,
     file: 'src/engine/install/version_swap.ts',
     from: 'past.add(table, next.droppedTso);',
     to: '',

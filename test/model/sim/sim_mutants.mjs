@@ -1,6 +1,6 @@
 // npm run suite -- mutants: makes one-line faults in a scratch copy of the sources, one at a time, and lets the simulator
 // look for each. Prints caught or missed; fails if one is missed, or if a text to replace is not there exactly once.
-//   --seeds N: seeds tried a mutant (default 80);  --steps K: operations a seed (default 500);  --only WORD: by name;  --rare: also those that these seeds do not find
+//   --seeds N: seeds tried a mutant (default 80);  --steps K: operations a seed (default 500);  --only WORD: by name
 //   --from WORD: the first of this name and those behind it;  --quick: the sources as they are need not pass first
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { newFolder, readSource, sources, transpile, writeBuilt } from '../../support/sim_build.mjs';
 import { OPERATOR_MUTANTS } from '../operator/mutants.mjs';
 import { MUTANTS as ENGINE_MUTANTS } from './mutants.mjs';
+import { failedCheck } from './verdict.mjs';
 
 const MUTANTS = [...ENGINE_MUTANTS, ...OPERATOR_MUTANTS];
 
@@ -41,17 +42,28 @@ function run(folder, seeds, steps, theme) {
   return new Promise((resolve) => {
     const main = path.join(folder, 'test/model/sim/main.js');
     const what = theme === undefined ? ['--steps', steps] : ['--operator', '--theme', theme];
-    const child = spawn(process.execPath, [RUNNER, main, '--seeds', seeds, ...what]);
+    const child = spawn(process.execPath, [
+      RUNNER,
+      main,
+      '--keep-going',
+      '--seeds',
+      seeds,
+      ...what,
+    ]);
     let output = '';
-    child.stdout.on('data', (data) => (output += data));
-    child.stderr.on('data', (data) => (output += data));
+    child.stdout.on('data', (data) => {
+      output += data;
+      if (failedCheck(output) !== null) child.kill('SIGKILL');
+    });
+    let errors = '';
+    child.stderr.on('data', (data) => (errors += data));
     const timer = setTimeout(() => {
       output += '\nhangs';
       child.kill('SIGKILL');
     }, TIMEOUT_MS);
     child.on('close', (status) => {
       clearTimeout(timer);
-      resolve(status === 0 ? null : output);
+      resolve(status === 0 ? null : output + errors);
     });
   });
 }
@@ -68,10 +80,7 @@ function summary(output) {
 const only = option('--only', '');
 const from = option('--from', '');
 const first = MUTANTS.findIndex(({ name }) => name.includes(from));
-const withRare = process.argv.includes('--rare');
-const chosen = MUTANTS.slice(first).filter(
-  ({ name, rare }) => name.includes(only) && (withRare || rare !== true),
-);
+const chosen = MUTANTS.slice(first).filter(({ name }) => name.includes(only));
 // All texts are looked up first: a stale one fails at once.
 const waiting = chosen.map((mutant) => ({ mutant, text: mutated(mutant) }));
 const originals = new Map(sources().map((name) => [name, transpile(readSource(name), name)]));
@@ -93,8 +102,10 @@ async function work(label) {
       );
       writeBuilt(folder, mutant.file, originals.get(mutant.file));
       const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-      if (output === null) missed++;
-      const verdict = output === null ? 'MISSED' : `caught, ${summary(output)}`;
+      const check = failedCheck(output ?? '');
+      if (check === null) missed++;
+      const miss = output === null ? 'MISSED' : `MISSED, it only crashed: ${summary(output)}`;
+      const verdict = check === null ? miss : `caught, ${check}`;
       console.log(`${mutant.name} (${seconds} s): ${verdict}`);
     }
   } finally {

@@ -485,8 +485,14 @@ export class Simulation {
       }
     }
     const env = this.#env;
-    return env.drive(openServer(DIR, { ...options, env }), OPEN_LIMIT_MS);
+    return env.drive(openServer(DIR, { ...options, env }), OPEN_LIMIT_MS).catch(this.#refused);
   }
+
+  /** A store must open after any crash. */
+  readonly #refused = (error: unknown): never => {
+    if (!(error instanceof StoreException)) throw error;
+    throw new SimFailure(this.journal.step, `the store does not open: ${error.stack}`);
+  };
 
   /** Null: a fault ended it. */
   async #tryOpen(options: OpenOptions): Promise<RegionServer | null> {
@@ -504,7 +510,7 @@ export class Simulation {
       ) {
         return null;
       }
-      throw error;
+      return this.#refused(error);
     }
   }
 
