@@ -41,6 +41,8 @@ import { TurnWaiters } from './turn_waiters.ts';
 
 /** A larger batch is never written in this thread. */
 const BLOCKING_BYTES_MAX = 256 * 1024;
+/** So many commits in one go count as one writer's, such as a delete and a put in `Promise.all`. */
+const BURST_MAX = 4;
 /** Bytes logged before the native CRC is worth its loading time. */
 const NATIVE_CRC_AFTER_BYTES = 4 * 1024 * 1024;
 
@@ -85,6 +87,8 @@ export class LogWriter {
   #openDurability = 0;
   /** A scheduled turn has not taken the gathering batch yet; a running one has. */
   #state: 'idle' | 'scheduled' | 'running' = 'idle';
+  /** The commits that came with the first of the scheduled turn, before any microtask. */
+  #burst = 1;
   #isSyncWanted = false;
   #turn = 0;
   readonly #waiters: TurnWaiters = new TurnWaiters();
@@ -426,11 +430,18 @@ export class LogWriter {
   #kick(): void {
     if (this.#state !== 'idle' || this.#failure !== null) return;
     this.#state = 'scheduled';
-    if (this.#isQuick(1) && this.#pace.takeMicrotask(this.#gathering.hasFsync))
-      inMicrotask(this.#startScheduled);
+    this.#burst = 1;
+    if (this.#isQuick(1)) inMicrotask(this.#startQuick);
     // Go through the event loop, so that commits that are about to arrive join the batch.
     else this.#env.timers.soon(this.#startScheduled);
   }
+
+  readonly #startQuick = (): void => {
+    const { waiterCount, hasFsync } = this.#gathering;
+    if (waiterCount > 1 && waiterCount <= BURST_MAX) this.#burst = waiterCount;
+    if (this.#pace.takeMicrotask(hasFsync)) this.#startScheduled();
+    else this.#env.timers.soon(this.#startScheduled);
+  };
 
   /** Returns whether a turn for the gathering batch is likely so short that it may block. */
   #isQuick(writersMax: number): boolean {
@@ -447,9 +458,9 @@ export class LogWriter {
     return !this.#gathering.hasFsync && !this.#isSyncWanted && this.#pace.takeCopy();
   }
 
-  /** Returns whether a single commit waits for the disk, and recent syncs were quick. */
+  /** Returns whether a single writer waits for the disk, and recent syncs were quick. */
   #isLone(): boolean {
-    return this.#gathering.waiterCount === 1 && this.#pace.mayBlock && !this.#isDiskBusy();
+    return this.#gathering.waiterCount === this.#burst && this.#pace.mayBlock && !this.#isDiskBusy();
   }
 
   /**
