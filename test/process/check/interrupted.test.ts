@@ -56,3 +56,11 @@ test.each(Object.keys(HARMS))('%s', { timeout: 300_000 }, async (harm) => {
     await expect(incremental).rejects.toThrow('full');
   }
 });
+
+test('the report of a repair stays gone after an open and a loss of power', async () => {
+  const store = await killedStore();
+  await HARMS['a sector of a store file']!(store);
+  await repair(store.env);
+  await session(store.env, () => Promise.resolve());
+  expect(await findings(store.env.crash({ keepUnsynced: 0 }))).toEqual([]);
+});
