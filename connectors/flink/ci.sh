@@ -6,5 +6,6 @@ cd "$(dirname "$0")"
 [ -f ../../dist/index.d.ts ] || npm run --silent --prefix ../.. build
 export MAVEN_OPTS="${MAVEN_OPTS:--XX:TieredStopAtLevel=1 -XX:+UseSerialGC}"
 mvn -B -ntp spotless:check checkstyle:check package
+sh fuzz.sh 10
 # The example builds the jar for Flink 2 and runs a job with it.
 sh example/run.sh

@@ -1,5 +1,6 @@
 package io.cellardb.flink.source;
 
+import io.cellardb.client.CellarException;
 import io.cellardb.client.Values;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -30,7 +31,7 @@ public final class CellarRow {
   /** Columns are mostly asked for in their order, so a search starts after the last hit. */
   private int searchAt;
 
-  CellarRow(ByteBuffer block, int from, int to, RowKind kind, long tso) {
+  private CellarRow(ByteBuffer block, int from, int to, RowKind kind, long tso) {
     this.block = block;
     this.from = from;
     this.to = to;
@@ -39,9 +40,44 @@ public final class CellarRow {
     searchAt = from;
   }
 
-  /** Cuts a cell block into its rows, as inserts. */
-  static List<CellarRow> allOf(byte[] bytes, long tso) {
+  /** Returns the row with the cells in {@code block[from, to)}. Throws if one is malformed. */
+  static CellarRow of(ByteBuffer block, int from, int to, RowKind kind, long tso)
+      throws CellarException {
+    checkCells(block, from, to);
+    return new CellarRow(block, from, to, kind, tso);
+  }
+
+  private static void checkCells(ByteBuffer block, int from, int to) throws CellarException {
+    for (int at = from; at < to; at += Integer.BYTES + block.getInt(at)) {
+      require(to - at > ROW_AT && isWhole(block, at, to), "a malformed cell");
+    }
+  }
+
+  private static boolean isWhole(ByteBuffer block, int at, int to) {
+    long end = at + Integer.BYTES + Integer.toUnsignedLong(block.getInt(at));
+    long keyEnd = at + KEY_AT + Integer.toUnsignedLong(block.getInt(at + KEY_LENGTH_AT));
+    long valueEnd = keyEnd + Integer.toUnsignedLong(block.getInt(at + VALUE_LENGTH_AT));
+    int rowEnd = at + ROW_AT + block.getShort(at + KEY_AT);
+    long columnBytes = keyEnd - TIMESTAMP_AND_TYPE_SIZE - rowEnd;
+    return end <= to
+        && valueEnd <= end
+        && rowEnd > at + ROW_AT
+        && columnBytes > 0
+        && block.get(rowEnd) >= 0
+        && block.get(rowEnd) < columnBytes;
+  }
+
+  /** Throws an error that is not retryable, and says what the server has sent, unless it holds. */
+  static void require(boolean holds, String what) throws CellarException {
+    if (!holds) {
+      throw new CellarException("MALFORMED_RESPONSE", false, "The server has sent " + what, null);
+    }
+  }
+
+  /** Cuts a cell block into its rows, as inserts. Throws if a cell is malformed. */
+  static List<CellarRow> allOf(byte[] bytes, long tso) throws CellarException {
     ByteBuffer block = ByteBuffer.wrap(bytes);
+    checkCells(block, 0, bytes.length);
     List<CellarRow> rows = new ArrayList<>();
     for (int first = 0, at = 0; first < bytes.length; first = at) {
       int keyEnd = ROW_AT + block.getShort(first + KEY_AT);

@@ -8,18 +8,12 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import org.apache.flink.types.RowKind;
 
 /**
  * Follows the changes, and reconnects after the last whole frame. A frame is a step, so a
- * checkpoint falls within a commit only if the commit has thousands of cells. The frames are
- * specified in {@code src/server/http/api/bulk/row_changes.ts}.
+ * checkpoint falls within a commit only if the commit has thousands of cells.
  */
 final class ChangeFetcher implements Fetcher {
-  // On the wire.
-  private static final byte KIND_ROWS = 1;
-  private static final byte KIND_PROGRESS = 3;
-
   private static final int FETCH_BYTES = 1 << 20;
 
   private final TableClient client;
@@ -51,9 +45,11 @@ final class ChangeFetcher implements Fetcher {
       stream = stream == null ? client.follow(split, settings.ignoresTtl()) : stream;
       int bytes = 0;
       do {
-        byte[] frame = stream.read(ByteBuffer.wrap(stream.read(Integer.BYTES)).getInt());
+        int length = ByteBuffer.wrap(stream.read(Integer.BYTES)).getInt();
+        CellarRow.require(length > 0, "a frame without a length");
+        byte[] frame = stream.read(length);
         bytes += frame.length;
-        steps.add(stepOf(ByteBuffer.wrap(frame)));
+        steps.add(stepOf(frame));
       } while (bytes < FETCH_BYTES && stream.hasArrived());
     } catch (CellarException e) {
       disconnect();
@@ -70,41 +66,20 @@ final class ChangeFetcher implements Fetcher {
     return steps;
   }
 
-  private Step stepOf(ByteBuffer frame) throws CellarException {
-    byte frameKind = frame.get();
-    if (frameKind != KIND_ROWS && frameKind != KIND_PROGRESS) {
-      throw stream.errorOf(UTF_8.decode(frame).toString());
+  private Step stepOf(byte[] bytes) throws CellarException {
+    if (bytes[0] == ChangeFrame.KIND_ERROR) {
+      throw stream.errorOf(new String(bytes, 1, bytes.length - 1, UTF_8));
     }
-    // A server of release 0.2 sends no progress.
-    long watermark = frameKind == KIND_PROGRESS ? frame.getLong() : 0;
-    boolean needsPin = frameKind == KIND_PROGRESS && frame.get() != 0;
-    long tso = frame.getLong();
-    byte[] lastRow = new byte[frame.getInt()];
-    frame.get(lastRow);
-    List<CellarRow> rows = new ArrayList<>();
-    while (frame.hasRemaining()) {
-      int oldLength = frame.getInt();
-      int oldAt = frame.position();
-      int newLength = frame.position(oldAt + oldLength).getInt();
-      int newAt = frame.position();
-      frame.position(newAt + newLength);
-      if (oldLength > 0) {
-        RowKind kind = newLength > 0 ? RowKind.UPDATE_BEFORE : RowKind.DELETE;
-        rows.add(new CellarRow(frame, oldAt, oldAt + oldLength, kind, tso));
-      }
-      if (newLength > 0) {
-        RowKind kind = oldLength > 0 ? RowKind.UPDATE_AFTER : RowKind.INSERT;
-        rows.add(new CellarRow(frame, newAt, newAt + newLength, kind, tso));
-      }
-    }
+    ChangeFrame frame = ChangeFrame.parse(bytes);
+    List<CellarRow> rows = frame.rows();
     if (!settings.ranges().contains(KeyRange.ALL)) {
       rows.removeIf(row -> !KeyRange.contains(settings.ranges(), row.key()));
     }
-    split = split.after(tso, KeyRange.hex(lastRow));
-    long reachedMs = CellarRow.timeOf(Math.max(watermark, tso));
+    split = split.after(frame.tso(), KeyRange.hex(frame.lastRow()));
+    long reachedMs = CellarRow.timeOf(Math.max(frame.watermark(), frame.tso()));
     long lagMs = Math.max(0, System.currentTimeMillis() - reachedMs);
     // More commits may follow within that millisecond.
-    return new Step(rows, split, new Progress(reachedMs - 1, lagMs, needsPin));
+    return new Step(rows, split, new Progress(reachedMs - 1, lagMs, frame.needsPin()));
   }
 
   @Override
