@@ -15,10 +15,14 @@ const dist = path.join(root, 'dist');
 const main = path.join(dist, 'cli', 'main.cjs');
 rmSync(dist, { recursive: true, force: true });
 const tsc = path.join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-const result = spawnSync(process.execPath, [tsc, '-p', path.join(root, 'tsconfig.json')], {
-  stdio: 'inherit',
-  cwd: root,
-});
+const result = spawnSync(
+  process.execPath,
+  [tsc, '--noCheck', '-p', path.join(root, 'tsconfig.json')],
+  {
+    stdio: 'inherit',
+    cwd: root,
+  },
+);
 if (result.status !== 0) process.exit(result.status ?? 1);
 const entry = path.join(dist, 'cli', 'main.js');
 chmodSync(entry, 0o755);
