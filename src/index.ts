@@ -59,8 +59,8 @@ export {
   XaException,
   codecs,
   orderedKey,
-  typedTable,
 } from './model/index.ts';
+export { typedTable } from './front/index.ts';
 export type {
   AbortReason,
   Admin,

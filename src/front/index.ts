@@ -10,5 +10,6 @@ export * from './reads.ts';
 export * from './scanner.ts';
 export * from './transact_options.ts';
 export * from './transaction_table.ts';
+export * from './typed_table.ts';
 export * from './writes.ts';
 export { failed, sendBatch } from '../model/conveniences.ts';

@@ -23,7 +23,6 @@ export * from './read_spec.ts';
 export * from './records/codecs.ts';
 export * from './records/ordered_key.ts';
 export * from './records/typed_api.ts';
-export * from './records/typed_table.ts';
 export * from './vacuum.ts';
 export * from './backup_status.ts';
 export * from './while_disabled.ts';

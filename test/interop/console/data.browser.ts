@@ -4,7 +4,8 @@ import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { codecs, readColumnTypes, typedTable } from '../../../src/model/index.ts';
+import { typedTable } from '../../../src/front/index.ts';
+import { codecs, readColumnTypes } from '../../../src/model/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { button, checkPage, field, firstRow, keys, openPage } from './browser.ts';
 

@@ -5,6 +5,7 @@ import {
   codecs,
   connect,
   orderedKey,
+  parseFilter,
   realEnv,
   startServer,
   typedTable,
@@ -231,7 +232,9 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     expect([await typed.count({ prefix: 'p' }), await typed.exists('p2')]).toEqual([1, false]);
     expect(await typed.increment('p1', { 'f:n': 2 })).toEqual({ 'f:n': 2n });
     expect(await outcomeOf(typed.increment('p1', { 'g:at': 1 }))).toBe(ILLEGAL);
-    expect(await outcomeOf(typed.delete('p1', { columns: [] }))).toBe(ILLEGAL);
+    for (const columns of [[], undefined]) {
+      expect(await outcomeOf(typed.delete('p1', { columns }))).toBe(ILLEGAL);
+    }
     expect(await outcomeOf(typed.replace('p1', typed.get('p1')))).toBe(ILLEGAL);
     await typed.replace('p1', { 'f:name': 'Bo', 'f:n': undefined });
     expect(await read('p1')).toEqual({ ...A, 'f:name': 'Bo' });
@@ -255,6 +258,18 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     await expect(typed.scan({ prefix: 'p' }).toArray()).rejects.toThrow(RangeError);
     await typed.delete('p1', { columns: ['f:n'] });
     expect([await read('p1'), await read('p2')]).toEqual([A, {}]);
+  });
+
+  test("a typed table's filter sees the undeclared column that it tests", async () => {
+    const typed = typedTable(table, COLUMNS);
+    for (const state of ['live', 'dead'])
+      await table.put(`s/${state}`, { 'f:name': state, 'g:state': state });
+    const text = "SingleColumnValueFilter('g', 'state', =, 'binary:dead')";
+    for (const filter of [text, parseFilter(`PrefixFilter('s') AND ${text}`)]) {
+      const found = await typed.scan({ prefix: 's/', filter }).toArray();
+      expect(found.map(({ values }) => values)).toEqual([{ 'f:name': 'dead' }]);
+      expect(await typed.get('s/live', { filter })).toBeNull();
+    }
   });
 
   test('the first parts of a key bound scans and ranges', async () => {

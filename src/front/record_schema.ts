@@ -1,11 +1,12 @@
 /** The columns and key of a typed table: converts its arguments and results for the table beneath. */
-import { toUtf8 } from '../../cell/index.ts';
-import { isPlainObject } from '../../io/index.ts';
-import { copyArgument, withDefault } from '../argument_copy.ts';
-import { columnName, familyOfName } from '../column_types/attribute.ts';
-import { toValueType } from '../column_types/save.ts';
-import type { ValueType } from '../column_types/values.ts';
-import { IllegalArgumentException } from '../errors.ts';
+import { toUtf8 } from '../cell/index.ts';
+import { testedColumns } from '../filter/index.ts';
+import { isPlainObject } from '../io/index.ts';
+import { copyArgument, withDefault } from '../model/argument_copy.ts';
+import { columnName, familyOfName } from '../model/column_types/attribute.ts';
+import { toValueType } from '../model/column_types/save.ts';
+import type { ValueType } from '../model/column_types/values.ts';
+import { IllegalArgumentException } from '../model/errors.ts';
 import type {
   Bytes,
   DeleteSpec,
@@ -13,13 +14,13 @@ import type {
   ReadOptions,
   ScanOptions,
   Values,
-} from '../requests.ts';
-import type { Result } from '../result.ts';
-import { requireArray, requireObject } from '../values.ts';
-import { codecs, type Codec } from './codecs.ts';
-import type { OrderedKey } from './ordered_key.ts';
-import { RowCodec } from './row_codec.ts';
-import type { ColumnCodecs, RowOf, TypedOperation, TypedRow } from './typed_api.ts';
+} from '../model/requests.ts';
+import type { Result } from '../model/result.ts';
+import { requireArray, requireObject } from '../model/values.ts';
+import { codecs, type Codec } from '../model/records/codecs.ts';
+import type { OrderedKey } from '../model/records/ordered_key.ts';
+import { RowCodec } from '../model/records/row_codec.ts';
+import type { ColumnCodecs, RowOf, TypedOperation, TypedRow } from '../model/records/typed_api.ts';
 
 /** Above the header of every part, so that a prefix with it lies after all keys of that prefix. */
 const AFTER_PARTS: Uint8Array = Uint8Array.of(0xff);
@@ -71,10 +72,13 @@ export class RecordSchema {
     return isAfter && prefix.length > 0 ? Buffer.concat([prefix, AFTER_PARTS]) : prefix;
   }
 
-  /** Returns the options with the declared columns, unless they name their own. */
+  /** Returns the options with the declared columns and those that their filter tests, unless they name their own. */
   withColumns(options: object | undefined): Pick<ReadOptions, 'columns'> {
     if (options === undefined) return this.#allColumns;
-    return withDefault<ReadOptions, 'columns'>(options, 'columns', this.codec.names);
+    const { names } = this.codec;
+    const filter = (options as ReadOptions | null)?.filter;
+    const columns = filter === undefined ? names : [...names, ...testedColumns(filter)];
+    return withDefault<ReadOptions, 'columns'>(options, 'columns', columns);
   }
 
   /** Returns the options with their bounds as row keys. */
@@ -116,7 +120,8 @@ export class RecordSchema {
 
   deleteSpec(spec: DeleteSpec | undefined): DeleteSpec | undefined {
     const columns = spec?.columns;
-    if (columns === undefined) return spec;
+    // A list that is named but unset would delete the whole row.
+    if (!('columns' in Object(spec))) return spec;
     requireArray(columns, 'columns of delete');
     // The table beneath takes an empty list for the whole row.
     if (columns.length === 0) throw new IllegalArgumentException('No columns to delete');

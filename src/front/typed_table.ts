@@ -1,15 +1,15 @@
 /** Tables whose rows are objects: each property has a column and a codec, and its type is inferred. */
-import { toError } from '../../io/index.ts';
-import type { GroupTransaction, OperationOutcome, Table, TransactTarget } from '../api.ts';
-import { saveColumnTypes } from '../column_types/save.ts';
-import { batchWith, failed, sendBatch } from '../conveniences.ts';
-import { IllegalArgumentException } from '../errors.ts';
-import { canonicalTableName } from '../names.ts';
-import type { Bytes } from '../requests.ts';
-import type { Result } from '../result.ts';
-import type { TransactTable, WideTransaction } from '../transactions.ts';
-import { checkOptionNames, requireObject } from '../values.ts';
-import type { OrderedKey } from './ordered_key.ts';
+import { toError } from '../io/index.ts';
+import type { GroupTransaction, OperationOutcome, Table, TransactTarget } from '../model/api.ts';
+import { saveColumnTypes } from '../model/column_types/save.ts';
+import { batchWith, failed, sendBatch } from '../model/conveniences.ts';
+import { IllegalArgumentException } from '../model/errors.ts';
+import { canonicalTableName } from '../model/names.ts';
+import type { Bytes } from '../model/requests.ts';
+import type { Result } from '../model/result.ts';
+import type { TransactTable, WideTransaction } from '../model/transactions.ts';
+import { checkOptionNames, requireObject } from '../model/values.ts';
+import type { OrderedKey } from '../model/records/ordered_key.ts';
 import { RecordSchema } from './record_schema.ts';
 import type {
   ColumnCodecs,
@@ -18,8 +18,8 @@ import type {
   TypedTable,
   TypedTransaction,
   TypedView,
-} from './typed_api.ts';
-import { DecodingScan, asScan } from './typed_scan.ts';
+} from '../model/records/typed_api.ts';
+import { DecodingScan, asScan } from '../model/records/typed_scan.ts';
 
 const OPTION_NAMES: ReadonlySet<string> = new Set(['key']);
 
