@@ -1,6 +1,6 @@
 /** Lists the backups in a folder and links them: an incremental one begins at its parent's TSO. */
 import type { Env } from '../../io/index.ts';
-import { StoreException } from '../../io/index.ts';
+import { IoException, StoreException } from '../../io/index.ts';
 import { BACKUP_ID } from '../../manifest/index.ts';
 import { physicalMsOf, tsoAsOf } from '../../tso/index.ts';
 import { storeText } from './copies.ts';
@@ -13,6 +13,8 @@ import { BackupException } from '../common/errors.ts';
 export interface BrokenBackup {
   readonly id: string;
   readonly what: string;
+  /** Present if the disk gave an error, so that the backup may be intact. */
+  readonly isUnread?: true;
 }
 
 export interface BackupSet {
@@ -21,6 +23,8 @@ export interface BackupSet {
   readonly backups: readonly Backup[];
   readonly broken: readonly BrokenBackup[];
 }
+
+type BackupIds = Pick<Backup, 'id' | 'replaces'>;
 
 const LISTINGS_MAX = 5;
 
@@ -64,7 +68,12 @@ export async function readBackups(
       backups.push(await readBackup(env, `${dir}/${id}`));
     } catch (error) {
       if (!(error instanceof StoreException)) throw error;
-      if (!(await hasVanished(env, dir, id))) broken.push({ id, what: error.message });
+      if (await hasVanished(env, dir, id)) continue;
+      broken.push({
+        id,
+        what: error.message,
+        ...(error instanceof IoException && { isUnread: true }),
+      });
     }
   }
   backups.sort((a, b) => (a.toTso < b.toTso ? -1 : a.toTso > b.toTso ? 1 : a.id < b.id ? -1 : 1));
@@ -91,7 +100,7 @@ export async function partialsIn(env: Env, dir: string): Promise<string[]> {
 }
 
 /** Returns whether the backup has this id, or a backup with this id was merged into it. */
-export const isBackupOf = (backup: Backup, id: string): boolean =>
+export const isBackupOf = (backup: BackupIds, id: string): boolean =>
   backup.id === id || backup.replaces.includes(id);
 
 /** Returns the backup with this id, or the one that it was merged into. Throws BackupException. */
@@ -133,7 +142,7 @@ export function chainOf(set: BackupSet, backup: Backup): Backup[] {
 }
 
 /** Returns the backups that depend on this one, directly or not. */
-export function dependentsOf(set: BackupSet, backup: Backup): Backup[] {
+export function dependentsOf(set: BackupSet, backup: BackupIds): Backup[] {
   const found: Backup[] = [];
   for (const other of set.backups) {
     const parents = [backup, ...found];

@@ -2,7 +2,14 @@
 import type { Env } from '../../io/index.ts';
 import { CrossDeviceException } from '../../io/index.ts';
 import { Work } from '../../work/index.ts';
-import { dependentsOf, findBackup, isBackupOf, listBackups, partialsIn } from '../chain/chains.ts';
+import {
+  closingId,
+  dependentsOf,
+  findBackup,
+  isBackupOf,
+  listBackups,
+  partialsIn,
+} from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
 import { BACKUP_MANIFEST, PARTIAL_PREFIX } from '../chain/format.ts';
 import { BackupException } from '../common/errors.ts';
@@ -43,11 +50,22 @@ export async function deleteBackups(
 function withDependents(set: BackupSet, ids: readonly string[], cascade: boolean): string[] {
   const broken = set.broken.map(({ id }) => id).filter((id) => ids.includes(id));
   const gone = new Set(ids.filter((id) => !broken.includes(id)).map((id) => findBackup(set, id)));
-  for (const backup of [...gone]) {
-    if (!ids.includes(backup.id)) {
-      const named = ids.filter((id) => isBackupOf(backup, id));
+  for (const backup of gone) {
+    if (ids.includes(backup.id)) continue;
+    const named = ids.filter((id) => isBackupOf(backup, id));
+    throw new BackupException(
+      `cannot delete ${named.join(', ')}: merged into ${backup.id}, which holds other backups too; delete that one if all may go`,
+    );
+  }
+  const unread = set.broken.filter(({ isUnread }) => isUnread);
+  const unreadNamed = unread
+    .filter(({ id }) => ids.includes(id))
+    .map(({ id }) => ({ id, replaces: parentIdsFor(set, id) }));
+  for (const backup of [...gone, ...unreadNamed]) {
+    const later = unread.find(({ id }) => id > backup.id && !ids.includes(id));
+    if (later !== undefined) {
       throw new BackupException(
-        `cannot delete ${named.join(', ')}: merged into ${backup.id}, which holds other backups too; delete that one if all may go`,
+        `cannot tell whether ${later.id} depends on backup ${backup.id}: ${later.what}; try again, or delete both`,
       );
     }
     const dependents = dependentsOf(set, backup).filter((other) => !gone.has(other));
@@ -61,6 +79,12 @@ function withDependents(set: BackupSet, ids: readonly string[], cascade: boolean
   const ordered = [...gone].sort((a, b) => (a.toTso > b.toTso ? -1 : 1));
   return [...ordered.map(({ id }) => id), ...broken];
 }
+
+/** Returns the ids by which others name a backup as their parent, also from before its merges. */
+const parentIdsFor = ({ backups }: BackupSet, id: string): string[] =>
+  backups
+    .flatMap(({ parentId }) => parentId ?? [])
+    .filter((one) => closingId(one) === closingId(id));
 
 /**
  * Removes backups in the given order, which must leave whole chains at every step. The caller holds

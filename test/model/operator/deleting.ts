@@ -175,7 +175,12 @@ export const tidy: Draw = (world) => {
       removed.every((one) => mayGo.includes(one)),
       'a backup is gone that was not named',
     );
-    check(outcome.kind !== 'done' || removed.length === 1, 'the named backup is still there');
+    if (outcome.kind !== 'done') return;
+    // An interrupted merge leaves a state twice, and a deletion names one of the two.
+    const twins = merges ? [] : listed.filter((one) => one.toTso === toTso && one !== chosen);
+    const left = (await list(world, dest)).filter((one) => one.toTso === goes.toTso);
+    const [is, should] = [left, twins].map((some) => some.map(({ id }) => id).join());
+    check(is === should, `the named state is in the backups [${is}], not in [${should}]`);
   };
   const names = merges ? undefined : world.backups.get(dest)!.get(toTso);
   return {

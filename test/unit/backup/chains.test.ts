@@ -41,6 +41,18 @@ test('a damaged newest backup is not passed over in silence', () =>
     expect(await deleteBackups(env, '/b', [id], false)).toEqual([id]);
   }));
 
+test.each([0, 1])('a parent is not deleted alone while link %i cannot be read', (link) =>
+  onStore(1, async (store, env) => {
+    const full = await store.backups.create('/b');
+    await env.timers.sleep(10);
+    await store.table('t').put('r', { 'f:q': '' });
+    const { id } = await store.backups.create('/b', { incremental: true });
+    env.fs.breakSector(`/b/${[full.id, id][link]}/backup.json`, 0);
+    await expect(deleteBackups(env, '/b', [full.id], false)).rejects.toThrow(`${id} depend`);
+    expect(await deleteBackups(env, '/b', [full.id, id], false)).toHaveLength(2);
+  }),
+);
+
 test('a folder that is no backup is neither a fault nor deleted', () =>
   onStore(1, async (store, env) => {
     await store.backups.create('/b');
