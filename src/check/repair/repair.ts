@@ -30,7 +30,7 @@ import { forgetOwnerless } from './ownerless.ts';
 import { RepairPlan } from './plan.ts';
 import { takeBackReturned } from './returned.ts';
 import { finishRollbacks } from './rolled_back.ts';
-import { resetRegions } from './tables.ts';
+import { dropSuperseded, resetRegions } from './tables.ts';
 
 export interface RepairOptions {
   readonly dryRun: boolean;
@@ -108,6 +108,7 @@ async function planRepair(plan: RepairPlan, found: FoundManifest): Promise<Findi
   if (found.isDamaged)
     plan.actions.push('rebuild the manifest from its whole records and its copy');
   planRegionRepairs(plan, found);
+  dropSuperseded(plan);
   if (!found.isUnbroken) forgetOwnerless(plan);
   await takeBackReturned(plan);
   const decisions = new Decisions();

@@ -4,7 +4,7 @@ import { encodedRegionName, flushedKey, put, remove } from '../../manifest/index
 import { type FileReference, type ManifestReader, splitTableName } from '../../manifest/index.ts';
 import type { FileRecord, RegionRecord, TableRecord } from '../../manifest/index.ts';
 import { isHiddenTable, parseFamily } from '../../model/index.ts';
-import { holdsRows, liveRegions } from '../region_check.ts';
+import { holdsRows, liveRegions, liveTables } from '../region_check.ts';
 import type { RepairPlan } from './plan.ts';
 
 /** The lost descriptor may have kept any number of versions; a compaction must not drop them. */
@@ -23,6 +23,23 @@ export function addTable(plan: RepairPlan, id: number, name: string): void {
   plan.apply(put('table', table));
   resetRegions(plan, table);
   plan.actions.push(`recreate table ${name}; its settings are lost`);
+}
+
+/** Drops each table whose name a later one has: the record of its drop or truncation is lost. */
+export function dropSuperseded(plan: RepairPlan): void {
+  const newest = new Map<string, TableRecord>();
+  for (const table of liveTables(plan.state).toSorted((a, b) => b.id - a.id)) {
+    const tso = newest.get(table.name)?.createdTso;
+    newest.set(table.name, table);
+    if (tso === undefined) continue;
+    plan.apply(
+      put('table', { ...table, enabled: false, droppedTso: tso }),
+      put('droppedId', { kind: 'table', id: table.id, tso }),
+    );
+    plan.actions.push(`finish the drop of the earlier table ${table.name}`);
+    // A file without a record may belong to either table.
+    plan.lose({ kind: 'rows', table: table.name, path: plan.layout.manifest });
+  }
 }
 
 /** Returns the id of a family of the table, and adds the family, under `id`, if it is not there. */
