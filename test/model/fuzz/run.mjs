@@ -1,6 +1,6 @@
 // Coverage-guided fuzzing: `npm run suite -- fuzz [--seconds 600] [TARGET…]`, one target after the other.
 // Corpus, log and findings of each go to test/model/fuzz/dist/TARGET. Exits with 1 if any has a finding.
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, openSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
@@ -15,6 +15,21 @@ const { values, positionals } = parseArgs({
 process.chdir(path.join(here, '../../..'));
 const jazzer = path.join(here, 'node_modules/@jazzer.js/core/dist/cli.js');
 if (!existsSync(jazzer)) spawnSync('npm', ['ci'], { cwd: here, stdio: 'inherit' });
+
+/** Returns the command that starts Node. Jazzer's addon needs glibc 2.38, which conda-forge has. */
+function nodeCommand() {
+  const glibc = process.report.getReport().header.glibcVersionRuntime;
+  if (glibc === undefined || Number(glibc.split('.')[1]) >= 38) return [process.execPath];
+  const prefix = path.join(here, 'node_modules/.glibc');
+  const lib = path.join(prefix, 'x86_64-conda-linux-gnu/sysroot/lib64');
+  if (!existsSync(lib)) {
+    const packages = ['-c', 'conda-forge', 'sysroot_linux-64=2.39', 'libstdcxx=14.2.0'];
+    execFileSync('micromamba', ['create', '-qy', '-p', prefix, ...packages], { stdio: 'inherit' });
+  }
+  const loader = path.join(lib, 'ld-linux-x86-64.so.2');
+  return [loader, '--library-path', `${lib}:${prefix}/lib`, process.execPath];
+}
+const [node, ...nodeArgs] = nodeCommand();
 
 const bundle = path.join(here, `dist/targets-${process.pid}.cjs`);
 await build({
@@ -45,8 +60,8 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(TARGETS)) 
     '-rss_limit_mb=3072',
   ];
   const { status } = spawnSync(
-    process.execPath,
-    [jazzer, bundle, corpus, ...jazzerFlags, '--', ...fuzzerFlags],
+    node,
+    [...nodeArgs, jazzer, bundle, corpus, ...jazzerFlags, '--', ...fuzzerFlags],
     { env: { ...process.env, FUZZ_TARGET: name, FUZZ_DIR: dir }, stdio: [0, output, output] },
   );
   const inputs = /number_of_executed_units: (\d+)/.exec(readFileSync(log, 'utf8'))?.[1];
