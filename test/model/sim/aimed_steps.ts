@@ -108,9 +108,14 @@ async function removePinnedTable({ env, reopen }: Scene) {
     const found = await db.table('aimed').count({ asOf: tso }).catch(String);
     check(found === 1, `after ${after}, a pin counts ${found}`);
   };
-  await withoutStoreFiles(env, () => db.admin.dropTable('aimed', { force: true }));
+  await withoutStoreFiles(env, async () => {
+    await db.admin.disableTable('aimed');
+    await db.admin.dropTable('aimed');
+  });
+  await db.admin.enableTable('aimed').catch(String);
   await checkPast('a drop whose flush failed');
-  await db.admin.truncateTable('aimed', { force: true });
+  await db.admin.disableTable('aimed');
+  await db.admin.truncateTable('aimed');
   await checkPast('a truncation');
   await db.close();
 }
