@@ -133,9 +133,15 @@ class Queues {
     await this.#create();
     await this.#finishAllJobs();
     await this.#table.put(WIDE_ROW, { 'f:q': this.#value() }, { ttl: 100_000 });
+    await this.#table.delete('0');
     const before = await this.#capture();
     this.#env.clock.step(150_000);
     for (const state of [await this.#capture(), before]) await this.#scan(state, {});
+    // A raw scan looks for a range only after a row that gave it nothing.
+    const timeRange = { min: 0, max: 7 };
+    const { asOf, rows } = await this.#capture();
+    const inRange = rows.map((cells) => cells.filter(({ ts }) => ts < timeRange.max));
+    this.#compare({ raw: true, timeRange }, await this.#scanRaw(asOf, { timeRange }), inRange);
     await this.#db.admin.flush('t');
     for (const state of [await this.#capture(), before]) await this.#scan(state, {});
   }
@@ -281,8 +287,10 @@ class Queues {
     ])();
   }
 
-  async #scanRaw(asOf: bigint) {
-    return rowsOf(await this.#table.scan({ raw: true, versions: 1000, asOf }).toArray());
+  async #scanRaw(asOf: bigint, options: object = {}) {
+    return rowsOf(
+      await this.#table.scan({ raw: true, versions: 1000, asOf, ...options }).toArray(),
+    );
   }
 
   async #capture(): Promise<State> {
