@@ -1,3 +1,4 @@
+/** Cells as bytes: HBase's KeyValue layout and order, row edits, and the `CellSource` cursor. */
 export * from './bytes.ts';
 export * from './crc32c.ts';
 export * from './key_value.ts';

@@ -1,3 +1,7 @@
+/**
+ * The public `open`, which joins the engine, transactions, the change feed and backups in one
+ * connection, and the settings that it takes.
+ */
 export { Backups } from './backups.ts';
 export { parseBackupOption } from './backup_option.ts';
 export type { BackupScheduleOptions } from './backup_option.ts';

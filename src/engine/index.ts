@@ -1,3 +1,7 @@
+/**
+ * One open store: its catalog, commits, reads, flushes, compactions and recovery, and the embedded
+ * API over them.
+ */
 export { open, EmbeddedConnection } from './api/connection.ts';
 export { settingsOf } from './options.ts';
 export type { OpenOptions, Settings } from './options.ts';

@@ -1,3 +1,4 @@
+/** The change feed, which reads commits from the WAL and reports them as cells or changed rows. */
 export { changesOf } from './change_feed.ts';
 export type {
   Change,

@@ -1,3 +1,4 @@
+/** HBase's filters and comparators, their builders, and the parser of the filter language. */
 export * from './filter.ts';
 export * from './builders.ts';
 export { filterMaker, fuzzyPatterns, makeFilter } from './build.ts';

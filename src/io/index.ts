@@ -1,3 +1,7 @@
+/**
+ * `Env`, through which all other code reaches files, locks, the clock, randomness, timers and
+ * workers. It has a real and a simulated implementation.
+ */
 export * from './collection.ts';
 export * from './env.ts';
 export * from './errors.ts';

@@ -1,3 +1,7 @@
+/**
+ * The manifest, which durably records a store's tables, regions, files and settings, and the layout
+ * of the data folder.
+ */
 export * from './errors.ts';
 export * from './layout.ts';
 export * from './disk_names.ts';

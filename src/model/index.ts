@@ -1,3 +1,7 @@
+/**
+ * The types that all layers share: the public interfaces, requests, results, descriptors and
+ * errors. Typed tables are here too, because they need only those interfaces.
+ */
 export * from './errors.ts';
 export * from './cell_filter.ts';
 export * from './filter_spec.ts';

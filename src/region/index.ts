@@ -1,3 +1,7 @@
+/**
+ * The data of one region: its memstores, store files and row locks, the scanners that read them by
+ * HBase's rules, and the rewrite behind flushes and compactions.
+ */
 export { MutationBuffer, POOLED_SIZE_MAX, hashBytes } from './mutation_buffer.ts';
 export type { OldCells } from './mutation_buffer.ts';
 export { RowLocks } from './row_locks.ts';

@@ -1,3 +1,4 @@
+/** Serves a store over HBase's RPC, ZooKeeper, HTTP, Thrift, REST and a shared folder's socket. */
 export { BindException } from './errors.ts';
 export { GATEWAYS } from './gateway/gateways.ts';
 export type { GatewayName } from './gateway/gateways.ts';

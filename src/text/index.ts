@@ -1,3 +1,4 @@
+/** Reads users' text files: detects the encoding and the CSV dialect, and splits records. */
 export { csvLine, escapeFormulas } from './csv_line.ts';
 export {
   SEPARATORS,

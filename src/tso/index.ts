@@ -1,3 +1,4 @@
+/** The timestamp oracle, which issues increasing TSOs for a store or, with failover, a cluster. */
 export * from './failover.ts';
 export * from './layout.ts';
 export * from './knobs.ts';

@@ -1,3 +1,4 @@
+/** Two-phase transactions and XA: their status table, staged loads, decisions and time-outs. */
 export { TRANSACTION_KNOB_DEFAULTS, checkTransactionKnobs } from './knobs.ts';
 export type { TransactionKnobs } from './knobs.ts';
 export { TransactionManager } from './manager.ts';

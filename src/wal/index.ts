@@ -1,3 +1,4 @@
+/** The write-ahead log: its format, group commit, readers, recovery and archive. */
 export * from './archive.ts';
 export * from './control.ts';
 export * from './errors.ts';

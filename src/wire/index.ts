@@ -1,3 +1,4 @@
+/** Encodes and decodes the messages of HBase's RPC and ZooKeeper, without sockets or storage. */
 export { MalformedMessageException } from './errors.ts';
 export { ProtoReader } from './proto_reader.ts';
 export { ProtoWriter } from './proto_writer.ts';

@@ -1,2 +1,3 @@
+/** The context of a long job, such as a backup: its cancellation, rate limit and progress. */
 export * from './scans.ts';
 export * from './work.ts';
