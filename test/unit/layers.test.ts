@@ -6,40 +6,16 @@ import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 
-const LAYERS = [
-  'io',
-  'cell',
-  'codec',
-  'model',
-  'text',
-  'filter',
-  'mutation',
-  'front',
-  'wire',
-  'client',
-  'budget',
-  'gateway',
-  'wal',
-  'hfile',
-  'manifest',
-  'rootdir',
-  'check',
-  'tso',
-  'region',
-  'engine',
-  'work',
-  'txn',
-  'feed',
-  'backup',
-  'migration',
-  'tasks',
-  'embedded',
-  'server',
-  'shared',
-  'cli',
-  'testing',
-  'level',
-];
+/** The wings from the bottom up, each with its folders from the bottom up. */
+const WINGS: Readonly<Record<string, readonly string[]>> = {
+  base: ['io', 'cell', 'codec', 'model', 'text', 'filter', 'mutation', 'front'],
+  protocol: ['wire', 'client', 'budget', 'gateway'],
+  storage: ['wal', 'hfile', 'manifest', 'rootdir', 'check', 'tso', 'region'],
+  core: ['engine', 'txn', 'feed'],
+  tools: ['work', 'backup', 'migration', 'tasks'],
+  entry: ['embedded', 'server', 'shared', 'cli', 'testing', 'level'],
+};
+const LAYERS = Object.values(WINGS).flat();
 /** The order inside a layer. A file at the top of such a layer has a place of its own. */
 const PARTS: Readonly<Record<string, readonly string[]>> = {
   engine: [
@@ -142,20 +118,44 @@ const partOf = (file: string): string => file.split('/')[1]!;
 const codeOf = (file: string): string => textOf(file).replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '');
 
 describe('layers', () => {
-  test('every folder is a known layer', () => {
-    for (const file of sourceFiles().filter((name) => name.includes('/'))) {
-      expect(LAYERS, file).toContain(layerOf(file));
-    }
+  test('every folder belongs to exactly one wing', () => {
+    const folders = sourceFiles()
+      .filter((name) => name.includes('/'))
+      .map(layerOf);
+    expect([...new Set(folders)].sort()).toEqual(LAYERS.toSorted());
   });
 
-  test('imports point down', () => {
-    for (const { file, target } of relativeImports()) {
-      if (!file.includes('/')) continue; // src/index.ts stands above all layers.
-      expect(
-        LAYERS.indexOf(layerOf(target)),
-        `${file} imports ${target}, which is above it`,
-      ).toBeLessThanOrEqual(LAYERS.indexOf(layerOf(file)));
-    }
+  test('imports point down, between wings and within them', () => {
+    // Files at the top of src stand above all wings.
+    const rankOf = (file: string): number =>
+      file.includes('/') ? LAYERS.indexOf(layerOf(file)) : LAYERS.length;
+    const upward = relativeImports()
+      .filter(({ file, target }) => rankOf(target) > rankOf(file))
+      // level is bundled apart, and uses the public entry as a program does.
+      .filter(({ file, target }) => !(layerOf(file) === 'level' && target === 'index.ts'));
+    expect(upward).toEqual([]);
+  });
+
+  test('the diagram of docs/architecture.md shows the wings', () => {
+    const rows = [...textOf('../docs/architecture.md').matchAll(/^│ (\w+) +│ (.*?) +│/gm)];
+    const drawn = rows.map(([, wing, folders]) => [wing, folders!.split(' ')]);
+    expect(drawn.reverse()).toEqual(Object.entries(WINGS));
+  });
+
+  test('the put and the get of docs/architecture.md name methods that exist', () => {
+    const step = /^\| \d \| `(\w+)#(\w+)` \| `(.*?)` \|/gm;
+    const steps = [...textOf('../docs/architecture.md').matchAll(step)];
+    expect(steps.length).toBeGreaterThan(10);
+    const missing = steps.filter(
+      ([, type, method, file]) =>
+        !new RegExp(`class ${type}\\b[^]*\\n  (?:async )?#?${method}\\(`).test(codeOf(file!)),
+    );
+    expect(missing.map(([row]) => row)).toEqual([]);
+  });
+
+  test("every folder's index begins with a comment", () => {
+    const indexes = sourceFiles().filter((file) => partOf(file) === 'index.ts');
+    expect(indexes.filter((file) => !textOf(file).startsWith('/**'))).toEqual([]);
   });
 
   test.each(Object.entries(PARTS))('imports point down inside %s', (layer, parts) => {
@@ -213,7 +213,11 @@ describe('layers', () => {
   });
 
   test.each([
-    { layers: 'wal hfile manifest tso region engine txn feed', unknown: 'wire client gateway' },
+    {
+      layers: 'wal hfile manifest check tso region engine txn feed',
+      unknown: 'wire client budget gateway',
+    },
+    { layers: 'work', unknown: 'txn feed' },
     { layers: 'migration', unknown: 'backup' },
   ])('$layers: no import of $unknown', ({ layers, unknown }) => {
     const found = relativeImports()
