@@ -71,7 +71,7 @@ const TXN_ROWS: Readonly<Record<keyof TransactionKnobs, Row>> = {
   stream_load_default_timeout_second: ['s', true, 'time-out from begin to prepare'],
   idle_transaction_timeout: ['s', true, 'time-out since the last load; 0: off'],
   prepared_transaction_default_timeout_second: ['s', true, 'time-out from prepare to the decision'],
-  txn_snapshot_prepared_timeout_second: ['s', true, 'that time-out for snapshot transactions'],
+  txn_snapshot_prepared_timeout_second: ['s', true, 'time-out of a prepared snapshot transaction'],
   label_keep_max_second: ['s', true, 'how long the label of a decided transaction stays taken'],
   label_num_threshold: ['', true, 'maximum labels of decided transactions'],
   txn_spill_bytes: ['bytes', true, 'size above which a transaction is written to files'],

@@ -44,7 +44,11 @@ const ROWS: Readonly<Record<NamedOption, Row>> = {
   tableDefaults: ['text', '', 'NAME=VALUE,…: settings of hbase-site.xml for all tables'],
   acceptCoprocessors: ['bool', '', 'let a table name a coprocessor, which does not run'],
   historyRetentionMs: ['int', 'ms', 'how long overwritten and deleted cells stay readable'],
-  historyBytesMax: ['int', 'bytes', 'history of one table; by default a tenth of it, or 256 MiB'],
+  historyBytesMax: [
+    'int',
+    'bytes',
+    'maximum history of a table; by default a tenth of the table, at least 256 MiB',
+  ],
   historyFilesMax: ['int', '', 'history files of a family above which small ones are merged'],
   busyTimeoutMs: ['int', 'ms', 'how long a write waits for memory'],
   asyncSyncMs: ['int', 'ms', 'longest time for which a logged commit stays unsynced'],

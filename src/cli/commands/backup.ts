@@ -180,7 +180,7 @@ function addVerify(group: Command, context: CliContext): void {
   group
     .command('verify <BACKUPS> [ID...]')
     .description('verify the files and chains of backups')
-    .option('--quick', 'lengths and checksums only, cells are not read')
+    .option('--quick', 'check only lengths and checksums, without reading cells')
     .action(async (dest: string, ids: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<GlobalOptions & { quick?: boolean }>();
       const { backups, broken } = await listBackups(context.io.env, dest);

@@ -100,7 +100,7 @@ export function addExportCommands(program: Command, context: CliContext): void {
   )
     .usage('[options] <TABLE...> <OUT>')
     .description('export tables into a folder, all as of one TSO')
-    .option('--all', 'all tables: only OUT is named')
+    .option('--all', 'export all tables; give only OUT')
     .addOption(
       new Option('--format <F>', 'file format').choices(EXPORT_FORMATS).default('sequencefile'),
     )
@@ -129,7 +129,7 @@ export function addExportCommands(program: Command, context: CliContext): void {
     .option('--as-of <TIME>', 'as of a TSO or a time', parseAsOf)
     .option(
       '--compress <C>',
-      'none or gz; except for text also snappy, lz4, zstd; for SequenceFiles also deflate',
+      'none or gz; for hfile and sequencefile also snappy, lz4, zstd; for sequencefile also deflate',
     )
     .addHelpText('after', EXPORT_HELP)
     .action(async (words: string[], _: unknown, command: Command) => {

@@ -17,7 +17,7 @@ export function addRegionCommands(program: Command, context: CliContext): void {
 
 function addSplit(program: Command, context: CliContext): void {
   targetCommand(program, 'split <TABLE|REGION> [ROW]')
-    .description('split the region that holds ROW there, or, without one, regions in their middle')
+    .description('split a region at ROW; without ROW, split each region in its middle')
     .action(async (target: string, row: string | undefined, _: unknown, command: Command) => {
       await withStore(context, command.optsWithGlobals<TargetOptions>(), async (store, printer) => {
         await store.admin.split(target, row === undefined ? undefined : fromStringBinary(row));

@@ -24,7 +24,7 @@ export function addVerifyCommand(program: Command, context: CliContext): void {
     .description(
       'check the files of an export, or of a folder of backups, against counts and checksums',
     )
-    .option('--quick', 'lengths and checksums only, cells are not read')
+    .option('--quick', 'check only lengths and checksums, without reading cells')
     .action(async (dir: string, _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<VerifyFlags>();
       const progress = workProgress(context, 'verifying');

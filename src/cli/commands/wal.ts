@@ -179,7 +179,7 @@ interface ArchiveFlags extends TargetOptions {
 
 function addArchive(group: Command, context: CliContext): void {
   addTargetOptions(group.command('archive'))
-    .description('show what of the WAL is archived, and for what')
+    .description('show which part of the WAL is archived, and why')
     .option('--on', 'keep the log from now on')
     .option('--off', 'keep it no longer than backups and feeds need it')
     .addHelpText('after', ARCHIVE_HELP)

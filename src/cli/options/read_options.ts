@@ -51,9 +51,9 @@ export function addScanOptions(command: Command): Command {
       ),
     )
     .option('--start <ROW>', 'first row')
-    .option('--start-exclusive', 'leave the first row out')
+    .option('--start-exclusive', 'exclude the row of --start')
     .option('--stop <ROW>', 'row to stop before')
-    .option('--stop-inclusive', 'take the last row too')
+    .option('--stop-inclusive', 'include the row of --stop')
     .option('--prefix <BYTES>', 'rows that begin with these bytes')
     .option('--reversed', 'from the last row to the first')
     .option('--limit <N>', 'maximum number of rows', (text: string) => parseCount(text))

@@ -15,10 +15,10 @@ export interface BackupFlags {
 export function addBackupFlags(serve: Command): void {
   serve
     .option('--backup <DIR>', 'keep the store backed up in this folder')
-    .option('--backup-every <TIME>', 'interval of those backups (default: 1m)')
-    .option('--backup-keep <TIME>', 'how far back they reach (default: 7d)')
-    .option('--backup-close-timeout <TIME>', 'wait for the last one at a stop (default: 10s)')
-    .option('--backup-log-bytes-max <BYTES>', 'WAL that is kept while they fail');
+    .option('--backup-every <TIME>', 'interval of incremental backups (default: 1m)')
+    .option('--backup-keep <TIME>', 'how far back the store stays restorable (default: 7d)')
+    .option('--backup-close-timeout <TIME>', 'how long a stop waits for backups (default: 10s)')
+    .option('--backup-log-bytes-max <BYTES>', 'maximum WAL to keep while backups fail');
 }
 
 /** Returns the option, if it is asked for. Throws UsageError for its settings without a folder. */

@@ -52,7 +52,7 @@ export function addGatewayCommand(program: Command, context: CliContext): void {
       parseCount(text, 0),
     )
     .addOption(
-      new Option('--log-level <LEVEL>', 'of the log on standard error')
+      new Option('--log-level <LEVEL>', 'lowest level that is logged to standard error')
         .choices(LOG_LEVELS)
         .default('warn'),
     )

@@ -126,7 +126,7 @@ export function serveCommand(host: ServeHost, done: (status: number) => void): C
     .option('--slow-request-ms <MS>', 'log requests that take this long (default: 100)', parseMs)
     .addOption(new Option('--durability <D>', 'default for commits').choices(DURABILITIES))
     .addOption(
-      new Option('--log-level <LEVEL>', 'of the log on standard error')
+      new Option('--log-level <LEVEL>', 'lowest level that is logged to standard error')
         .choices(LOG_LEVELS)
         .default('warn'),
     )
@@ -154,7 +154,7 @@ function addOptionFlags(serve: Command): void {
     const flag = name.replaceAll('_', '-');
     if (type !== 'bool') serve.option(`--${flag} <${unit.toUpperCase() || 'VALUE'}>`, what);
     else if (byDefault === true)
-      serve.option(`--${flag}`, `${what} (default)`).option(`--no-${flag}`, 'turn that off');
+      serve.option(`--${flag}`, `${what} (default)`).option(`--no-${flag}`, `turn --${flag} off`);
     else serve.option(`--${flag}`, what);
   }
 }

@@ -15,12 +15,12 @@ export function addTestFlags(serve: Command): void {
     .option('--input-commands', 'obey stop, kill and start on standard input: for tests of outages')
     .option(
       '--default-fs <URI=DIR>',
-      "bulk loads move files of the clients' fs.defaultFS out of DIR",
+      "map the clients' fs.defaultFS to DIR, from which bulk loads move their files",
       parseMount,
     )
     .option(
       '--snapshot-dir <DIR>',
-      "also write the snapshots of HBase's clients there, as into hbase.rootdir",
+      "export the snapshots that HBase's clients take to DIR, laid out as hbase.rootdir",
       parseFolder,
     );
 }

@@ -45,7 +45,7 @@ export function addTsoServeCommand(tso: Command, context: CliContext): void {
     .command('serve')
     .description('run one process of an oracle that fails over, with its state on a cluster')
     .argument('<URL>', 'hbase+rpc://… or hbase+zk://…')
-    .option('--table <NAME>', 'holds the lease and the window; created if absent', TSO_TABLE)
+    .option('--table <NAME>', 'table for the state of the oracle; created if absent', TSO_TABLE)
     .option('--host <HOST>', 'address to listen at', HTTP_HOST)
     .option('--port <N>', 'HTTP port; 0 takes any free one', parsePort, TSO_PORT)
     .option('--advertise <HOST:PORT>', 'where the other processes reach this one', parseAdvertised)

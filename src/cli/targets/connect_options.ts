@@ -34,18 +34,31 @@ const option = (flags: string, description: string, variable?: string): Option =
 
 /** Adds the flags of `ConnectFlags`. */
 export function addConnectOptions(command: Command): Command {
-  const timeout = option('--timeout <MS>', 'for one operation with its retries', 'CELLAR_TIMEOUT');
+  const timeout = option(
+    '--timeout <MS>',
+    'time limit of one operation, including retries',
+    'CELLAR_TIMEOUT',
+  );
   return command
-    .addOption(option('--user <NAME:PASSWORD>', 'of the server; on HBase a name', 'CELLAR_USER'))
-    .addOption(option('--token <TOKEN>', 'of the server', 'CELLAR_TOKEN'))
+    .addOption(
+      option('--user <NAME:PASSWORD>', 'user to log in as; on HBase, only NAME', 'CELLAR_USER'),
+    )
+    .addOption(option('--token <TOKEN>', 'token to log in with', 'CELLAR_TOKEN'))
     .addOption(timeout.argParser((text) => parseCount(text, 1)))
     .addOption(option('--tls', 'use TLS; implied by https and by --tls-…'))
     .addOption(option('--tls-ca <FILE>', 'certificates to trust, PEM', 'CELLAR_TLS_CA'))
     .addOption(option('--tls-cert <FILE>', "the client's certificate, PEM", 'CELLAR_TLS_CERT'))
     .addOption(option('--tls-key <FILE>', 'its private key, PEM', 'CELLAR_TLS_KEY'))
     .addOption(option('--kerberos', 'use the ticket from kinit; implied by --kerberos-…'))
-    .addOption(option('--kerberos-service <NAME>', "in the servers' principal; default: hbase"))
-    .addOption(option('--kerberos-host <HOST>', "in the servers' principal; default: their own"));
+    .addOption(
+      option('--kerberos-service <NAME>', "service in the servers' principal; default: hbase"),
+    )
+    .addOption(
+      option(
+        '--kerberos-host <HOST>',
+        "host in the servers' principal; default: each server's own",
+      ),
+    );
 }
 
 /** Returns the token, or else the user and password. */

@@ -49,7 +49,8 @@ const CONSTANTS: Readonly<Record<string, string>> = {
   'Rows of one `getMany`': 'server/extension/long_calls.ts#GET_MANY_BYTES_MAX',
   'RPC scanners that keep a page buffer and cursors between calls':
     'server/rpc/client_service/scanners.ts#WARM_SCANNERS_MAX',
-  'Time that they keep them, at least': 'budget/lease_table.ts#SWEEP_MS',
+  'Least time for which an idle scanner keeps its buffer and cursors':
+    'budget/lease_table.ts#SWEEP_MS',
   'Finished procedures': 'server/master/procedures.ts#KEPT_MAX',
   'Table, region and namespace locks': 'server/master/locks.ts#LOCKS_MAX',
   'Body of a put or delete': 'server/http/api/row_writes.ts#BODY_BYTES_MAX',

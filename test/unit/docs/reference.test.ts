@@ -135,7 +135,7 @@ const HONOURED = {
   IN_MEMORY: 'the cache prefers its blocks',
   COMPRESSION: '`GZ`, `SNAPPY`, `LZ4` or `ZSTD`',
   DATA_BLOCK_ENCODING: '`PREFIX`, `DIFF`, `FAST_DIFF` or `ROW_INDEX_V1`',
-  BLOCKSIZE: 'bytes of a block, at most',
+  BLOCKSIZE: 'bytes after which a block ends',
   FILE_LAYOUT:
     '* `CELLAR`, as when unset, or `HBASE`: [exactly](concepts.md#store-files) that encoding and block size',
   DURABILITY: 'see [Durability](concepts.md#durability); * of a family',

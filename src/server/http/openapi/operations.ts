@@ -55,7 +55,7 @@ function serverOperations(): Operations {
     'POST /api/tso': admin('Allocate TSOs', 'Oracle'),
     'GET /api/changes': user('The change feed', LINES),
     'GET /api/pins': user('List the leased pins', 'Pins'),
-    'POST /api/pins': user('Pin the present for a lease', 'Pin'),
+    'POST /api/pins': user('Keep the current TSO readable for a lease', 'Pin'),
     'POST /api/pins/renew': user("Start a pin's lease again", 'Pin', { required: ['pin'] }),
     'POST /api/pins/release': user('Release a pin', 'Ok', { required: ['pin'] }),
     'POST /api/admin/tasks': admin('Run a backup, restore, export, import, fork or read', LINES, {
@@ -101,7 +101,10 @@ function transactionOperations(): Operations {
     'POST /api/transaction/fence': user("Raise a producer's epoch", 'Fence'),
     'POST /api/transaction/check': user('Ask whether a stream job may start', 'Run'),
     'POST /api/transaction/join': user("Start a subtask of a stream job's sink", 'Run'),
-    'POST /api/transaction/takeover': user('Roll back and fence what came before it', 'Run'),
+    'POST /api/transaction/takeover': user(
+      'Fence the earlier job and roll back its transactions',
+      'Run',
+    ),
     'GET /api/transaction/status': user('The state of a transaction', 'Transaction'),
     'GET /api/transaction/list': user('List transactions by id', 'Transactions'),
     'GET /api/transaction/get': user('Read a row in a snapshot transaction', 'Cells', {
