@@ -43,14 +43,25 @@ function shellOf(code: string, blockIndex: number): string {
   return checked.join('\n');
 }
 
-/** Returns the page's script, and its files and programs by name. */
+/** Returns the page's script and, by file name, its files, programs and expected outputs. */
 function planOf(blocks: readonly Block[]) {
   const files = new Map<string, string>();
+  const outputs = new Map<string, string>();
   const programs: string[] = [];
   let script = '';
   for (const [index, { language, code, file }] of blocks.entries()) {
+    if (language === 'js' && file !== undefined) {
+      // A page may replace a module later, so each version is saved where the reader saves it.
+      script += `printf %s ${quoted(code)} >${file}\n`;
+      continue;
+    }
     if (file !== undefined) files.set(file, code);
-    if (language === 'sh') script += shellOf(code, index);
+    if (language === 'output') outputs.set(`.stdout-${index - 1}`, code);
+    if (language === 'sh') {
+      const commands = shellOf(code, index);
+      const hasOutput = blocks[index + 1]?.language === 'output';
+      script += hasOutput ? `{\n${commands}} >.stdout-${index}\n` : commands;
+    }
     if (language === 'console') script += `${code.match(/(?<=^\$ ).*/gm)!.join('\n')}\n`;
     if (language !== 'js') continue;
     if (code.startsWith('import ')) {
@@ -59,7 +70,13 @@ function planOf(blocks: readonly Block[]) {
     }
     files.set(programs.at(-1)!, (files.get(programs.at(-1)!) ?? '') + code);
   }
-  return { script, files, programs };
+  return { script, files, programs, outputs };
+}
+
+/** Returns the pattern for a whole `output` block, in which `…` stands for any part of a line. */
+function patternOf(output: string): RegExp {
+  const literal = output.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+  return new RegExp(`^${literal.replaceAll('…', '.*')}$`);
 }
 
 async function freePort(): Promise<string> {
@@ -90,7 +107,7 @@ const runnable = PAGES.map((page) => {
 test.skipIf(process.platform === 'win32').each(runnable)(
   '$page',
   { timeout: 240_000 },
-  async ({ script, files, programs }) => {
+  async ({ script, files, programs, outputs }) => {
     const dir = projectFolder();
     const ports = new Map<string, string>();
     for (const [port] of [script, ...files.values()].join().matchAll(PORTS)) {
@@ -118,6 +135,9 @@ test.skipIf(process.platform === 'win32').each(runnable)(
     const [status] = await once(bash, 'close');
     expect(status, output).toBe(0);
 
+    for (const [name, wanted] of outputs) {
+      expect(readFileSync(path.join(dir, name), 'utf8')).toMatch(patternOf(withPorts(wanted)));
+    }
     for (const name of programs) {
       const wanted = [...files.get(name)!.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)];
       if (wanted.length === 0) continue;

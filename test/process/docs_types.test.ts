@@ -6,6 +6,8 @@ import { PAGES, ROOT, blocksOf, textOf } from '../support/pages.ts';
 
 const OPTIONS: ts.CompilerOptions = {
   strict: true,
+  allowJs: true,
+  checkJs: true,
   useUnknownInCatchVariables: false,
   target: ts.ScriptTarget.ESNext,
   module: ts.ModuleKind.NodeNext,
@@ -22,12 +24,13 @@ const NEEDS_ANNOTATION = new Set([2531, 2532, 2533, 18047, 18048, 18049, 7006]);
 function collectPrograms(): Map<string, string> {
   const programs = new Map<string, string>();
   for (const page of PAGES) {
+    const pathOf = (file: string): string => path.join(ROOT, page, file).replaceAll('\\', '/');
     let name = '';
-    for (const [index, { language, code }] of blocksOf(page).entries()) {
+    for (const [index, { language, code, file }] of blocksOf(page).entries()) {
       if (language !== 'js' && language !== 'ts') continue;
-      if (name === '' || code.startsWith('import ')) {
-        name = path.join(ROOT, `${page}.${index}.mts`).replaceAll('\\', '/');
-      }
+      // The page's other modules import the first version of a saved file.
+      if (file !== undefined && !programs.has(pathOf(file))) name = pathOf(file);
+      else if (name === '' || code.startsWith('import ')) name = pathOf(`${index}.mts`);
       programs.set(name, (programs.get(name) ?? '') + code);
     }
   }
@@ -42,6 +45,9 @@ test('every example of the manual passes tsc', { timeout: 240_000 }, () => {
   expect([...pages]).toEqual(withCode.map((page) => path.basename(page)));
   const host = ts.createCompilerHost(OPTIONS);
   host.readFile = (name) => programs.get(name) ?? ts.sys.readFile(name);
+  host.fileExists = (name) => programs.has(name) || ts.sys.fileExists(name);
+  // Each page stands for a folder that holds its programs.
+  host.directoryExists = (name) => name.endsWith('.md') || ts.sys.directoryExists(name);
   const program = ts.createProgram([...programs.keys()], OPTIONS, host);
   const errors = ts
     .getPreEmitDiagnostics(program)
