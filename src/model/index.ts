@@ -1,6 +1,6 @@
 /**
  * The types that all layers share: the public interfaces, requests, results, descriptors and
- * errors. Typed tables are here too, because they need only those interfaces.
+ * errors. The codecs and keys of typed tables are here too.
  */
 export * from './errors.ts';
 export * from './cell_filter.ts';

@@ -19,7 +19,8 @@ const view = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 function refuse(value: unknown, type: string): never {
-  throw new IllegalArgumentException(`${shown(value)} is not of type ${type}`);
+  const remedy = type === 'long' && typeof value === 'number' ? ': give a bigint, such as 5n' : '';
+  throw new IllegalArgumentException(`${shown(value)} is not of type ${type}${remedy}`);
 }
 
 function fixedSize<T extends bigint | number | boolean>(
