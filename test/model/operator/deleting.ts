@@ -61,20 +61,26 @@ function pruning(world: World, dest: string, rule: PruneRule, dir?: string): Com
   return { text: `prune ${dir ?? 'all'} in ${dest} ${JSON.stringify(rule)}`, targets: [dest], run };
 }
 
-/** So that sparing everything does not pass: the second of two equal backups replaces the first. */
+/**
+ * So that sparing everything does not pass: the second of two equal backups replaces the first, and
+ * a chain that has gone on replaces a backup of one table that was taken in between.
+ */
 export const rotate: Draw = (world) => {
   const dir = world.pickStore((store) => isPlain(store) && store.content.size > 0);
   const dest = pickFolder(world, 0)!;
   if (dir === undefined) return null;
   const run = async () => {
     world.interruption = null;
-    for (let i = 0; i < 2; i++) await backingUp(world, { dir, dest }, { incremental: false }).run();
+    const full = { incremental: false };
+    const tables = [...world.stores.get(dir)!.content.keys()].slice(0, 1);
+    const later = world.random.chance(0.7) ? [full] : [{ ...full, tables }, { incremental: true }];
+    for (const options of [full, ...later]) await backingUp(world, { dir, dest }, options).run();
     const models = world.backups.get(dest)!;
     const older = [...models.keys()].at(-2)!;
     await pruning(world, dest, { chains: 1 }, dir).run();
     check(!models.has(older), 'a prune kept a backup that a newer one replaces');
   };
-  return { text: `back up ${dir} twice to ${dest}, and prune`, targets: [dir, dest], run };
+  return { text: `back up ${dir} repeatedly to ${dest}, and prune`, targets: [dir, dest], run };
 };
 
 /** Harms a file of a backup, mostly of the newest. */

@@ -287,7 +287,11 @@ export const repairAfterKilledFlush: Draw = (world) => {
       progress > 0 && kind === 'write' && path.startsWith(`${dir}/manifest/`);
     const { progress } = await world.attempt(async (process) => {
       const db = await process.open(dir);
-      await db.table(table).put('r0', { [`${families[0]}:q`]: value });
+      const put = () => db.table(table).put('r0', { [`${families[0]}:q`]: value });
+      // A whole flush comes first, so that CURRENT does not vouch for the end of the manifest.
+      await put();
+      await db.admin.flush(table);
+      await put();
       process.progress++;
       await db.admin.flush(table);
     }, false);

@@ -10,7 +10,7 @@ export const OPERATOR_MUTANTS = [
   },
   {
     name: 'prune ranks chains by their full backup',
-    theme: 'backups',
+    theme: 'deleting',
     file: 'src/backup/manage/prune_plan.ts',
     from: 'chains.sort((a, b) => rankOf(b) - rankOf(a));',
     to: '',
@@ -124,8 +124,8 @@ export const OPERATOR_MUTANTS = [
     name: "prune deletes a dropped table's last backup",
     theme: 'deleting',
     file: 'src/backup/manage/prune_plan.ts',
-    from: 'if (tables.length > 0)',
-    to: 'if (false)',
+    from: 'tables.push(...wanted.keys());',
+    to: '',
   },
   {
     name: 'prune deletes a backup that is being read',
