@@ -354,16 +354,15 @@ export type {
   TlsOptions,
   TestHooks,
 } from './server/index.ts';
+export { diffMoments, diffStores } from './backup/index.ts';
 export {
-  diffMoments,
-  diffStores,
   listBackups,
   mergeBackups,
   openReadOnly,
   restoreBackup,
   verifyBackups,
   verifyExport,
-} from './backup/index.ts';
+} from './embedded/index.ts';
 export type {
   BackupOptions,
   BackupSummary,

@@ -28,7 +28,7 @@ export { restoreBackup, restoreIntoServer } from './restore/restore.ts';
 export type { RestoreOptions, RestoreReport } from './restore/restore_run.ts';
 export { planRestore } from './restore/dry_run.ts';
 export { openReadOnly, throwForFolder, viewOfFolder } from './views/read_only.ts';
-export type { ReadOnlyOptions } from './views/read_only.ts';
+export type { ReadOnlyConnection, ReadOnlyOptions } from './views/read_only.ts';
 export { exportSnapshot } from './snapshot/export_snapshot.ts';
 export type { ExportedSnapshot } from './snapshot/export_snapshot.ts';
 export { forkStore } from './views/fork.ts';

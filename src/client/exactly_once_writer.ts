@@ -11,7 +11,7 @@
  *     await writer.commit(committables);
  */
 import type { Env } from '../io/index.ts';
-import { Mutex, StoreException } from '../io/index.ts';
+import { Mutex, StoreException, realEnv } from '../io/index.ts';
 import { IllegalArgumentException, TransactionException } from '../model/index.ts';
 import type { LoadOperation, TransactionName, Transactions } from '../model/index.ts';
 import { retrying } from './txn/retry.ts';
@@ -67,7 +67,7 @@ export interface ExactlyOnceOptions {
   readonly commitForMs?: number;
   /** Continues even if a later checkpoint was already committed, which writes its rows again. */
   readonly allowsReplay?: boolean;
-  readonly env: Pick<Env, 'clock' | 'random' | 'timers'>;
+  readonly env?: Pick<Env, 'clock' | 'random' | 'timers'>;
 }
 
 /**
@@ -103,6 +103,7 @@ interface Current {
 
 export class ExactlyOnceWriter {
   readonly #options: ExactlyOnceOptions;
+  readonly #env: NonNullable<ExactlyOnceOptions['env']>;
   readonly #subtask: number;
   readonly #parallelism: number;
   /** Servers that were fenced and cleaned, by address. */
@@ -116,6 +117,7 @@ export class ExactlyOnceWriter {
 
   private constructor(options: ExactlyOnceOptions) {
     this.#options = options;
+    this.#env = options.env ?? realEnv({ workersMax: 0 });
     this.#subtask = options.subtask ?? 0;
     this.#parallelism = options.parallelism ?? 1;
     this.#checkpointId = options.restored?.checkpointId ?? 0;
@@ -175,7 +177,7 @@ export class ExactlyOnceWriter {
   }
 
   #randomId(): string {
-    return Buffer.from(this.#options.env.random.bytes(8)).toString('hex');
+    return Buffer.from(this.#env.random.bytes(8)).toString('hex');
   }
 
   async #takeOver(address: string, transactions: Transactions): Promise<Pinned> {
@@ -297,11 +299,11 @@ export class ExactlyOnceWriter {
 
   async #beginOn(server: Pinned): Promise<Current> {
     const label = `${this.producer}-${this.#checkpointId + 1}-${server.epoch}`;
-    const { namespace, timeoutMs, preparedTimeoutMs, env, servers } = this.#options;
+    const { namespace, timeoutMs, preparedTimeoutMs, servers } = this.#options;
     const requestId = this.#randomId();
     const retryForMs = this.#options.retryForMs ?? RETRY_MS;
     const forMs = servers.length === 1 ? retryForMs : Math.min(retryForMs, NEXT_SERVER_MS);
-    const begun = await retrying(env, forMs, () =>
+    const begun = await retrying(this.#env, forMs, () =>
       server.transactions.begin({
         label,
         requestId,
@@ -316,9 +318,9 @@ export class ExactlyOnceWriter {
   }
 
   #candidates(): string[] {
-    const { servers, writeMode = 'random', env } = this.#options;
+    const { servers, writeMode = 'random' } = this.#options;
     const first = {
-      random: () => env.random.int(servers.length),
+      random: () => this.#env.random.int(servers.length),
       round_robin: () => this.#begun % servers.length,
       hash: () => this.#subtask % servers.length,
     }[writeMode]();
@@ -389,9 +391,9 @@ export class ExactlyOnceWriter {
 
   async #commitOne(committable: Committable): Promise<void> {
     const { label } = committable;
-    const { commitForMs, preparedTimeoutMs, env } = this.#options;
+    const { commitForMs, preparedTimeoutMs } = this.#options;
     try {
-      await retrying(env, commitForMs ?? preparedTimeoutMs ?? COMMIT_MS, () =>
+      await retrying(this.#env, commitForMs ?? preparedTimeoutMs ?? COMMIT_MS, () =>
         this.#commitAnywhere(committable),
       );
     } catch (error) {
@@ -451,7 +453,7 @@ export class ExactlyOnceWriter {
 
   /** Repeats the same verb while no answer comes: silence decides nothing. */
   #retry<T>(verb: () => Promise<T>): Promise<T> {
-    return retrying(this.#options.env, this.#options.retryForMs ?? RETRY_MS, verb);
+    return retrying(this.#env, this.#options.retryForMs ?? RETRY_MS, verb);
   }
 }
 

@@ -5,6 +5,14 @@
 export { Backups } from './backups.ts';
 export { parseBackupOption } from './backup_option.ts';
 export type { BackupScheduleOptions } from './backup_option.ts';
+export {
+  listBackups,
+  mergeBackups,
+  openReadOnly,
+  restoreBackup,
+  verifyBackups,
+  verifyExport,
+} from './backup_folders.ts';
 export type { ServerBackups } from './served.ts';
 export { StoreConnection, inheritBackups, open } from './open.ts';
 export type { StoreOptions } from './open.ts';

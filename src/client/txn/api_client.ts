@@ -4,7 +4,7 @@
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { Env } from '../../io/index.ts';
-import { StoreException } from '../../io/index.ts';
+import { StoreException, realEnv } from '../../io/index.ts';
 import { TransactionException } from '../../model/index.ts';
 import type {
   AbortReason,
@@ -28,7 +28,7 @@ export interface ApiClientOptions {
   readonly tls?: ConnectionOptions;
   /** Longest time of one call. Default 30000. */
   readonly timeoutMs?: number;
-  readonly env: Pick<Env, 'timers'>;
+  readonly env?: Pick<Env, 'timers'>;
   /** @internal Opens every socket. `url` then only names the server in errors. */
   readonly dial?: (signal: AbortSignal) => Promise<Socket>;
 }
@@ -60,9 +60,11 @@ const TIMEOUT_MS = 30_000;
 export class ApiClient {
   readonly url: string;
   readonly #options: ApiClientOptions;
+  readonly #timers: Env['timers'];
 
   constructor(options: ApiClientOptions) {
     this.#options = options;
+    this.#timers = (options.env ?? realEnv({ workersMax: 0 })).timers;
     this.url = options.url.replace(/\/+$/, '');
   }
 
@@ -128,8 +130,8 @@ export class ApiClient {
     type: string,
   ): Promise<ApiJson> {
     const stop = new AbortController();
-    const { env, timeoutMs = TIMEOUT_MS } = this.#options;
-    const timer = env.timers.after(timeoutMs, () => stop.abort(), true);
+    const { timeoutMs = TIMEOUT_MS } = this.#options;
+    const timer = this.#timers.after(timeoutMs, () => stop.abort(), true);
     let status: number;
     let text: string;
     try {

@@ -1,0 +1,211 @@
+/**
+ * The public functions that work on folders of backups and exports, without an open store. The
+ * overload with an `Env` comes last, because `Parameters<typeof f>` describes the last one.
+ */
+import * as backup from '../backup/index.ts';
+import type {
+  Backup,
+  BackupSet,
+  ExportManifest,
+  ReadOnlyConnection,
+  ReadOnlyOptions,
+  RestoreOptions,
+  RestoreReport,
+  VerifyOptions,
+  VerifyReport,
+} from '../backup/index.ts';
+import { isDate, isPlainObject } from '../io/index.ts';
+import type { Env } from '../io/index.ts';
+import { IllegalArgumentException, shown } from '../model/index.ts';
+import { callWithEnv, folderParameter, optionsParameter } from './optional_env.ts';
+import type { OptionRule } from './optional_env.ts';
+
+const isTexts = (value: unknown): value is string[] =>
+  Array.isArray(value) && value.every((item) => typeof item === 'string');
+const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
+const ofType = (type: string): OptionRule => [`a ${type}`, (value) => typeof value === type];
+const atLeast = (least: number): OptionRule => [
+  `a number of at least ${least}`,
+  (value) => typeof value === 'number' && value >= least,
+];
+
+const WORK_RULES = {
+  bytesPerSecondMax: atLeast(0),
+  onProgress: ofType('function'),
+  isStopped: ofType('function'),
+};
+const READ_ONLY_RULES: Record<keyof ReadOnlyOptions, OptionRule> = {
+  ...WORK_RULES,
+  asOf: [
+    'a TSO (bigint) or a valid Date',
+    (value) => typeof value === 'bigint' || (isDate(value) && !Number.isNaN(value.getTime())),
+  ],
+  id: ofType('string'),
+  store: ofType('string'),
+  logger: ['a logger', isObject],
+};
+const BACKUPS_FOLDER = folderParameter('a folder of backups');
+const VERIFY_OPTIONS = optionsParameter<VerifyOptions>({ ...WORK_RULES, quick: ofType('boolean') });
+const RESTORE_OPTIONS = optionsParameter<RestoreOptions>({
+  ...READ_ONLY_RULES,
+  tables: ['an array of table names', isTexts],
+  rename: [
+    'an object of new names by old name',
+    (value) => isObject(value) && isPlainObject(value) && isTexts(Object.values(value)),
+  ],
+  parallel: atLeast(1),
+  overwrite: ofType('boolean'),
+  restamp: ofType('boolean'),
+  transactions: ["'restore' or 'leave'", (value) => value === 'restore' || value === 'leave'],
+  link: ofType('boolean'),
+  gatherBytes: atLeast(1),
+});
+
+function checkIds(given: unknown, operation: string): readonly string[] {
+  if (isTexts(given)) return given;
+  throw new IllegalArgumentException(
+    `${operation} needs an array of backup ids as strings, not ${shown(given)}`,
+  );
+}
+
+/**
+ * Restores tables from the folder `backups` into the data folder `target`, and returns a report.
+ * The target is a new folder or a store that is not open. By default all tables are restored to
+ * their newest state. To restore into an open store, use `db.backups.restore`.
+ *
+ * Throws BackupException if no backup covers the requested time, CorruptionException for a damaged
+ * file, TableExistsException if the target has one of the tables and `overwrite` is not set,
+ * FolderLockedException if the target is open, and InterruptedIOException if `isStopped` cancels
+ * the restore. After an error the target is unchanged.
+ *
+ * @example
+ * ```js
+ * await restoreBackup('backups', 'restored', { asOf: new Date(Date.now() - 60_000) });
+ * const db = await open('restored');
+ * ```
+ */
+export function restoreBackup(
+  backups: string,
+  target: string,
+  options?: RestoreOptions,
+): Promise<RestoreReport>;
+/** Does the same in the given environment, such as that of a `TestMachine`. */
+export function restoreBackup(
+  env: Env,
+  backups: string,
+  target: string,
+  options?: RestoreOptions,
+): Promise<RestoreReport>;
+export function restoreBackup(...given: unknown[]): Promise<RestoreReport> {
+  return callWithEnv('restoreBackup', backup.restoreBackup, given, [
+    BACKUPS_FOLDER,
+    folderParameter('the target folder'),
+    RESTORE_OPTIONS,
+  ]);
+}
+
+/**
+ * Opens a data folder, a folder of backups or a single backup for reading, and returns a connection
+ * whose writes throw DoNotRetryIOException. Close it when you are done.
+ *
+ * Throws FolderLockedException for a data folder that is in use, and FileNotFoundException if there
+ * is no such folder. For backups it throws as {@link restoreBackup} does.
+ */
+export function openReadOnly(dir: string, options?: ReadOnlyOptions): Promise<ReadOnlyConnection>;
+/** Does the same in the given environment, such as that of a `TestMachine`. */
+export function openReadOnly(
+  env: Env,
+  dir: string,
+  options?: ReadOnlyOptions,
+): Promise<ReadOnlyConnection>;
+export function openReadOnly(...given: unknown[]): Promise<ReadOnlyConnection> {
+  return callWithEnv('openReadOnly', backup.openReadOnly, given, [
+    folderParameter('a data folder or of backups'),
+    optionsParameter<ReadOnlyOptions>(READ_ONLY_RULES),
+  ]);
+}
+
+/**
+ * Returns the manifests of the backups in a folder, oldest first. Backups whose manifest cannot be
+ * read are listed as `broken`. Throws FileNotFoundException if there is no such folder.
+ */
+export function listBackups(backups: string): Promise<BackupSet>;
+/** Does the same in the given environment, such as that of a `TestMachine`. */
+export function listBackups(env: Env, backups: string): Promise<BackupSet>;
+export function listBackups(...given: unknown[]): Promise<BackupSet> {
+  return callWithEnv('listBackups', backup.listBackups, given, [BACKUPS_FOLDER]);
+}
+
+/**
+ * Verifies the checksums, cells, WAL records and chain links of the backups with these ids, or of
+ * all backups in the folder. Damage does not throw: it is returned in the report's `faults`.
+ *
+ * Throws FileNotFoundException if there is no such folder, and BackupException if a named backup
+ * does not exist or is deleted during the check.
+ */
+export function verifyBackups(
+  backups: string,
+  ids?: readonly string[] | null,
+  options?: VerifyOptions,
+): Promise<VerifyReport>;
+/** Does the same in the given environment, such as that of a `TestMachine`. */
+export function verifyBackups(
+  env: Env,
+  backups: string,
+  ids: readonly string[] | null,
+  options?: VerifyOptions,
+): Promise<VerifyReport>;
+export function verifyBackups(...given: unknown[]): Promise<VerifyReport> {
+  return callWithEnv('verifyBackups', backup.verifyBackups, given, [
+    BACKUPS_FOLDER,
+    (ids = null, operation) => (ids === null ? null : checkIds(ids, operation)),
+    VERIFY_OPTIONS,
+  ]);
+}
+
+/**
+ * Replaces consecutive backups of a chain by one that covers the same points in time, and returns
+ * its manifest. With `quick`, files that are carried over unchanged are verified by their checksums
+ * only. Throws BackupException if the backups are not consecutive, are being read or are damaged.
+ */
+export function mergeBackups(
+  backups: string,
+  ids: readonly string[],
+  options?: VerifyOptions,
+): Promise<Backup>;
+/** Does the same in the given environment, such as that of a `TestMachine`. */
+export function mergeBackups(
+  env: Env,
+  backups: string,
+  ids: readonly string[],
+  options?: VerifyOptions,
+): Promise<Backup>;
+export function mergeBackups(...given: unknown[]): Promise<Backup> {
+  return callWithEnv('mergeBackups', backup.mergeBackups, given, [
+    BACKUPS_FOLDER,
+    checkIds,
+    VERIFY_OPTIONS,
+  ]);
+}
+
+/**
+ * Verifies the files of an export against its manifest, and returns a report whose `faults` list
+ * the damaged files. Throws FileNotFoundException if there is no such folder, ExportFormatException
+ * if it holds no finished export, and CorruptionException if the manifest is damaged.
+ */
+export function verifyExport(
+  dir: string,
+  options?: VerifyOptions,
+): Promise<VerifyReport & { readonly manifest: ExportManifest }>;
+/** Does the same in the given environment, such as that of a `TestMachine`. */
+export function verifyExport(
+  env: Env,
+  dir: string,
+  options?: VerifyOptions,
+): Promise<VerifyReport & { readonly manifest: ExportManifest }>;
+export function verifyExport(...given: unknown[]): Promise<VerifyReport> {
+  return callWithEnv('verifyExport', backup.verifyExport, given, [
+    folderParameter('an export'),
+    VERIFY_OPTIONS,
+  ]);
+}

@@ -1,0 +1,70 @@
+/** Lets users call a function without its first argument, the `Env`. */
+import { isDate, realEnv } from '../io/index.ts';
+import type { Env } from '../io/index.ts';
+import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
+
+/** Checks one argument of `operation` and returns it, or its default. */
+export type Parameter<T> = (given: unknown, operation: string) => T;
+
+/**
+ * Calls `run` and returns its result. Arguments that begin with an `Env` are passed on as they are,
+ * because programs written for that form may pass options that the checks would refuse. Otherwise
+ * they are checked, and `run` gets a real `Env` whose workers end with the call. Throws
+ * IllegalArgumentException for a bad argument.
+ */
+export async function callWithEnv<A extends unknown[], R>(
+  operation: string,
+  run: (env: Env, ...rest: A) => Promise<R>,
+  given: readonly unknown[],
+  parameters: NoInfer<{ [I in keyof A]-?: Parameter<A[I]> }>,
+): Promise<R> {
+  const [first, ...rest] = given;
+  if (isEnv(first)) return run(first, ...(rest as A));
+  const checked = parameters.map((check, i) => check(given[i], operation));
+  const extra = given.slice(parameters.length).find((value) => value !== undefined);
+  if (extra !== undefined) {
+    throw new IllegalArgumentException(`${operation} got an extra argument: ${shown(extra)}`);
+  }
+  const env = realEnv();
+  try {
+    return await run(env, ...(checked as A));
+  } finally {
+    await env.executor.close();
+  }
+}
+
+function isEnv(value: unknown): value is Env {
+  return typeof value === 'object' && value !== null && 'fs' in value;
+}
+
+/** Returns the check of a path. `what` names the folder in the error. */
+export function folderParameter(what: string): Parameter<string> {
+  return (given, operation) => {
+    if (typeof given === 'string' && given !== '' && !given.includes('\0')) return given;
+    throw new IllegalArgumentException(
+      `${operation} needs the path of ${what}, not ${shown(given)}`,
+    );
+  };
+}
+
+/** The values that an option accepts, and their description for an error. */
+export type OptionRule = readonly [expected: string, accepts: (value: unknown) => boolean];
+
+/** Returns the check of an optional object. The compiler demands a rule for each option of `T`. */
+export function optionsParameter<T>(rules: Readonly<Record<keyof T, OptionRule>>): Parameter<T> {
+  return (given = {}, operation) => {
+    // A Date has no keys, so a restore would take it for no options and ignore the time.
+    if (isDate(given)) {
+      throw new IllegalArgumentException(`Options of ${operation} must be an object, not a Date`);
+    }
+    const options = given as Readonly<Record<string, unknown>>;
+    checkOptionNames(options, new Set(Object.keys(rules)), operation);
+    for (const [name, [expected, accepts]] of Object.entries<OptionRule>(rules)) {
+      if (options[name] === undefined || accepts(options[name])) continue;
+      throw new IllegalArgumentException(
+        `Option '${name}' of ${operation} must be ${expected}, not ${shown(options[name])}`,
+      );
+    }
+    return options as T;
+  };
+}
