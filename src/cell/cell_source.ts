@@ -18,18 +18,21 @@ export const WAIT = 2;
 export type SourceState = typeof END | typeof READY | typeof WAIT;
 
 /**
- * A place to seek to. Row bytes are compared whole; an absent qualifier means the start of the row.
- * `beforeRow` fields left at their defaults give: first cell of the column, newest first.
+ * A position to seek to, such as a filter's hint. The row and the qualifier are each given as a
+ * buffer, an offset and a length.
  */
 export interface SeekKey {
   readonly row: Uint8Array;
   readonly rowAt: number;
   readonly rowLength: number;
-  /** Null: before every cell of the row (family markers included). */
+  /** Null means the start of the row, before its family delete markers. */
   readonly qualifier: Uint8Array | null;
   readonly qualifierAt: number;
   readonly qualifierLength: number;
-  /** The position among the versions of the column: cells with this timestamp and type or after. */
+  /**
+   * The upper 32 bits of the timestamp. With `timestampLow` and `type` it gives the position among
+   * the column's versions.
+   */
   readonly timestampHigh: number;
   readonly timestampLow: number;
   readonly type: number;
@@ -59,12 +62,13 @@ export interface NewestTimestamp {
 }
 
 /**
- * The cell under the cursor, as offsets into `block`: valid after READY and until the next move. `block` belongs to
- * the source; whoever keeps bytes copies them. Implementations set every field in their constructor, always numbers.
+ * The current cell of a scan, as offsets into `block`. The view and its bytes are valid only until
+ * the scan moves, so copy any bytes that you keep. Implementations set every field in their
+ * constructor, and always to a value of the same type.
  */
 export interface CellView {
   block: Uint8Array;
-  /** The words of `block` (words.ts), where its owner keeps them. */
+  /** A DataView of `block`, if its owner keeps one. */
   words?: DataView | null;
   /** Offset of the KeyValue (its key length field) in `block`. */
   at: number;

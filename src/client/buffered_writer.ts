@@ -21,6 +21,7 @@ import type {
 import { copyArgument } from '../model/argument_copy.ts';
 import type { ClientEnv } from './options.ts';
 
+/** The options of a {@link BufferedWriter}. */
 export interface BufferedWriterOptions {
   /** Writes wait while a batch is in flight and this many bytes are buffered. Default 2 MiB. */
   readonly bufferBytes?: number;
@@ -29,6 +30,7 @@ export interface BufferedWriterOptions {
   readonly env?: Pick<ClientEnv, 'timers'>;
 }
 
+/** A buffered mutation that failed, with its error. */
 export interface FailedWrite {
   readonly mutation: Mutation;
   readonly error: Error;
@@ -54,6 +56,10 @@ const OPTION_NAMES: ReadonlySet<string> = new Set(['bufferBytes', 'onError', 'en
 /** The estimated memory of a buffered object, string or array beside its contents. */
 const VALUE_OVERHEAD = 24;
 
+/**
+ * Collects writes and sends them to a table in batches, like HBase's BufferedMutator. Await each
+ * write, and call `flush` or `close` to learn that all were applied.
+ */
 export class BufferedWriter implements AsyncDisposable {
   readonly #table: Pick<PortableTable, 'name' | 'batch'>;
   readonly #bufferBytes: number;
@@ -66,7 +72,10 @@ export class BufferedWriter implements AsyncDisposable {
   #failures: FailedWrite[] = [];
   #isClosed = false;
 
-  /** Works on any table: embedded, served or on a cluster. Throws IllegalArgumentException. */
+  /**
+   * Creates a writer for a table of any connection. Throws IllegalArgumentException for a bad
+   * option.
+   */
   constructor(table: Pick<PortableTable, 'name' | 'batch'>, options: BufferedWriterOptions = {}) {
     checkOptionNames(options, OPTION_NAMES, 'a BufferedWriter');
     const { bufferBytes = 2 * 1024 * 1024, onError, env = realEnv({ workersMax: 0 }) } = options;
@@ -84,10 +93,12 @@ export class BufferedWriter implements AsyncDisposable {
     this.#timers = env.timers;
   }
 
+  /** Buffers a put. It resolves and throws as `write` does. */
   put(row: Bytes, values: Values, options?: MutationOptions): Promise<void> {
     return this.write(options === undefined ? { put: row, values } : { put: row, values, options });
   }
 
+  /** Buffers a delete. It resolves and throws as `write` does. */
   delete(row: Bytes, spec?: DeleteSpec): Promise<void> {
     return this.write(spec === undefined ? { delete: row } : { delete: row, spec });
   }
@@ -123,6 +134,7 @@ export class BufferedWriter implements AsyncDisposable {
     return this.flush();
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -18,18 +18,30 @@ import { Unanswered } from './rpc/channel.ts';
 import { Operation, Session } from './rpc/session.ts';
 import { authorizationOf } from './txn/api_client.ts';
 
-/** `kind` says which it is. Both are a PortableConnection. */
+/**
+ * The connection that {@link connect} returns. Its `kind` is `hbase` or `cellar`, and both kinds
+ * are a {@link PortableConnection}.
+ */
 export type RemoteConnection = ClusterConnection | ServerConnection;
 
 /**
- * Connects to `hbase+rpc://host:port[,…]` or `hbase+zk://host:port[,…]/hbase`. An idle connection
- * does not keep the process alive. Throws IllegalArgumentException, ConnectionException,
- * AuthenticationException, UnsupportedOperationException, TimeoutException or the signal's reason.
+ * Connects through HBase's protocol alone, also to a Cellar server. Otherwise it behaves as the
+ * general form does.
  */
 export function connect(
   url: string,
   options: ConnectOptions & { readonly native: true },
 ): Promise<ClusterConnection>;
+/**
+ * Connects to a Cellar server or to Apache HBase at `hbase+rpc://host:port[,…]` or
+ * `hbase+zk://host:port[,…]/hbase`, and returns the connection. An idle connection does not keep
+ * the process alive.
+ *
+ * Throws IllegalArgumentException for a bad URL or option, ConnectionException or TimeoutException
+ * if no server responds, AuthenticationException if the server refuses the client,
+ * UnsupportedOperationException for an option that the server lacks, or the reason of an aborted
+ * `signal`.
+ */
 export function connect(url: string, options?: ConnectOptions): Promise<RemoteConnection>;
 export async function connect(
   url: string,

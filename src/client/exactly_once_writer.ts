@@ -40,8 +40,12 @@ export interface RestoredState {
   readonly committables: readonly Committable[];
 }
 
+/**
+ * How a writer chooses the server of a transaction: at random, in turn, or by its subtask number.
+ */
 export type WriteMode = 'random' | 'round_robin' | 'hash';
 
+/** The options of {@link ExactlyOnceWriter.open}. */
 export interface ExactlyOnceOptions {
   /** Addresses of the servers, each given to `connect`. */
   readonly servers: readonly string[];
@@ -49,11 +53,12 @@ export interface ExactlyOnceOptions {
   readonly connect: (address: string) => Promise<Transactions>;
   /** The prefix of the job's labels. It must be unique among jobs. */
   readonly prefix: string;
-  /** This writer's number of `parallelism`, from 0. Default 0 of 1. */
+  /** This writer's index among the job's writers, from 0. Default 0. */
   readonly subtask?: number;
+  /** The number of the job's writers. Default 1. */
   readonly parallelism?: number;
   readonly namespace?: string;
-  /** Null or absent: the job starts for the first time. */
+  /** The last complete checkpoint. Leave it out when the job starts for the first time. */
   readonly restored?: RestoredState | null;
   /** How a server is chosen for each transaction. Default `random`. */
   readonly writeMode?: WriteMode;
@@ -67,6 +72,7 @@ export interface ExactlyOnceOptions {
   readonly commitForMs?: number;
   /** Continues even if a later checkpoint was already committed, which writes its rows again. */
   readonly allowsReplay?: boolean;
+  /** The clock, randomness and timers. Default: the real ones. */
   readonly env?: Pick<Env, 'clock' | 'random' | 'timers'>;
 }
 
@@ -101,6 +107,11 @@ interface Current {
   rows: number;
 }
 
+/**
+ * Ties two-phase transactions to a program's checkpoints, so that each row is written once despite
+ * crashes. At each checkpoint, call `prepareCommit`, save its result durably with your position in
+ * the input, and then call `commit`.
+ */
 export class ExactlyOnceWriter {
   readonly #options: ExactlyOnceOptions;
   readonly #env: NonNullable<ExactlyOnceOptions['env']>;
@@ -148,6 +159,7 @@ export class ExactlyOnceWriter {
     return writer;
   }
 
+  /** The name under which this subtask fences its earlier attempts. */
   get producer(): string {
     return `${this.#options.prefix}-${this.#subtask}`;
   }
@@ -447,6 +459,7 @@ export class ExactlyOnceWriter {
     }
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

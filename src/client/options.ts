@@ -20,6 +20,7 @@ export interface OperationLimits {
   readonly signal?: AbortSignal;
 }
 
+/** The principals of a connection that authenticates with Kerberos. */
 export interface KerberosOptions {
   /** The first part of the servers' principal, `service/host@REALM`. Default `hbase`. */
   readonly service?: string;
@@ -29,6 +30,7 @@ export interface KerberosOptions {
   readonly principal?: string;
 }
 
+/** The options of {@link connect}. */
 export interface ConnectOptions {
   /** The time for one operation, retries included. Default 180,000. */
   readonly timeoutMs?: number;
@@ -58,11 +60,13 @@ export interface ConnectOptions {
    * no such default, so `connect` refuses the option there.
    */
   readonly durability?: Durability;
+  /** The clock, randomness and timers. Default: the real ones. */
   readonly env?: ClientEnv;
   /** @internal Opens every socket, whatever address a server is known by. */
   readonly dial?: (signal: AbortSignal) => Promise<Socket>;
 }
 
+/** The parts of an environment that a client uses. */
 export type ClientEnv = Pick<Env, 'clock' | 'random' | 'timers'>;
 
 export interface Address {

@@ -5,7 +5,10 @@ import type { FileSystem } from '../io/index.ts';
 import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
 import { parseAmount } from './named_options.ts';
 
-/** A duration is a number of milliseconds, or a text with a unit: `30s`, `5m`, `12h`, `7d`. */
+/**
+ * The option `backup` of {@link open}, which keeps a store backed up while it is open. A duration
+ * is a number of milliseconds, or a text with a unit: `30s`, `5m`, `12h`, `7d`.
+ */
 export interface BackupScheduleOptions {
   /** The folder of backups, outside the data folder. It is created for the first backup. */
   readonly to: string;

@@ -24,12 +24,14 @@ import type { EmbeddedConnection } from '../engine/index.ts';
 import { machineOf } from '../io/index.ts';
 
 /**
- * Writers continue during all of these operations. One that fails or is stopped leaves its target
- * unchanged.
+ * Backs up, restores, exports, imports and forks an open store. It is the `backups` of a
+ * connection. Writers continue during all of these operations. A backup, restore or fork that fails
+ * or is stopped leaves its target unchanged; an import may have written some of its cells.
  */
 export class Backups {
   readonly #connection: EmbeddedConnection;
 
+  /** @internal */
   constructor(connection: EmbeddedConnection) {
     this.#connection = connection;
   }
@@ -67,8 +69,8 @@ export class Backups {
   }
 
   /**
-   * Restores tables from the backups in `dest` into this store. Throws TableExistsException without
-   * `overwrite`.
+   * Restores tables from the backups in `dest` into this store, and returns a report. Throws
+   * TableExistsException if one of them exists and `overwrite` is not set.
    */
   restore(dest: string, options: RestoreOptions = {}): Promise<RestoreReport> {
     const { server } = this.#connection;
@@ -76,7 +78,10 @@ export class Backups {
     return server.track(() => restoreIntoServer(server, dest, options, manager));
   }
 
-  /** Creates a writable copy of the store in `dir`, by hard links where possible. */
+  /**
+   * Creates a writable copy of the store in `dir`, by hard links where possible, and returns a
+   * report. Throws BackupException for a store in memory.
+   */
   fork(dir: string, options: ForkOptions = {}): Promise<ForkReport> {
     const { server } = this.#connection;
     return server.track(() => forkStore(server, dir, options));

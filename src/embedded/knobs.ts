@@ -8,10 +8,11 @@ import type { TsoKnobs } from '../tso/index.ts';
 import { TRANSACTION_KNOB_DEFAULTS, checkTransactionKnobs } from '../txn/index.ts';
 import type { TransactionKnobs } from '../txn/index.ts';
 
+/** Describes a setting of the timestamp oracle or of transactions. */
 export interface KnobDescription {
   readonly name: string;
   readonly type: 'bool' | 'int';
-  /** Empty: a plain number or truth. */
+  /** The unit of the value. It is empty for a count or a boolean. */
   readonly unit: string;
   readonly default: boolean | number;
   readonly changeable: boolean;
@@ -20,6 +21,7 @@ export interface KnobDescription {
   readonly what: string;
 }
 
+/** A setting with its current value. */
 export interface KnobValue extends KnobDescription {
   readonly value: boolean | number;
 }

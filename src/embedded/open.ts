@@ -30,7 +30,7 @@ import type { KnobSet, KnobValue } from './knobs.ts';
 import { TransactionHandle, TransactionManager, XaVerbs } from '../txn/index.ts';
 import type { TransactionKnobs } from '../txn/index.ts';
 
-/** Options of the store as a whole. */
+/** The options of {@link open}. */
 export interface StoreOptions extends OpenOptions {
   /** Settings of two-phase transactions; see docs/settings.md. */
   readonly transactions?: Partial<TransactionKnobs>;
@@ -38,14 +38,21 @@ export interface StoreOptions extends OpenOptions {
   readonly backup?: BackupScheduleOptions | undefined;
 }
 
+/**
+ * The connection that {@link open} returns. Use `table` to read and write, `admin` to manage
+ * tables, and `close` when you are done.
+ */
 export class StoreConnection extends EmbeddedConnection implements TransactionalConnection {
+  /** The operations of two-phase transactions, which {@link Transactions} describes. */
   readonly transactions: TransactionManager;
+  /** Backs up, restores, exports, imports and forks this store. */
   readonly backups: Backups = new Backups(this);
   /** @internal The pins of the HTTP API. */
   readonly leasedPins: LeasedPins = new LeasedPins(this.server);
   /** @internal Null without the option `backup`. */
   backupSchedule: BackupSchedule | null = null;
 
+  /** @internal */
   constructor(server: RegionServer, transactions: TransactionManager) {
     super(server);
     this.transactions = transactions;
@@ -120,9 +127,9 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   }
 
   /**
-   * Changes a setting. With `keep` the store remembers it, below config file, environment and
-   * flags. Throws IllegalArgumentException if the setting is unknown or fixed while the store is
-   * open.
+   * Changes a setting. With `keep` the store remembers the value after a restart, unless a config
+   * file, the environment or a flag overrides it. Throws IllegalArgumentException if the setting is
+   * unknown or cannot change while the store is open.
    */
   async setKnob(name: string, given: unknown, options: { keep?: boolean } = {}): Promise<void> {
     const { changeable } = findKnob(name);
@@ -150,10 +157,20 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
 }
 
 /**
- * Opens the store in `dir`, creating it if absent, or a new store in memory without `dir`. Close
- * the connection when done. Throws FolderLockedException if the folder is in use,
- * CorruptionException if it is damaged, NewerVersionException for a newer format, and
- * IllegalArgumentException for a bad option.
+ * Opens the store in the folder `dir`, creating it if absent, and returns its connection. Without
+ * `dir` it opens a new store in memory. Close the connection when you are done. To use one folder
+ * from several processes, see {@link openShared}.
+ *
+ * Throws FolderLockedException if the folder is in use, CorruptionException if it is damaged,
+ * NewerVersionException if it has a newer format, and IllegalArgumentException for a bad option.
+ *
+ * @example
+ * ```js
+ * const db = await open('store');
+ * await db.admin.createTable({ name: 'people', families: ['info'] }, { ifNotExists: true });
+ * await db.table('people').put('alice', { 'info:city': 'Oslo' });
+ * await db.close();
+ * ```
  */
 export async function open(dir?: string, options: StoreOptions = {}): Promise<StoreConnection> {
   requireObject(options, 'Options of open');

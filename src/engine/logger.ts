@@ -1,8 +1,12 @@
-/** What the engine tells its owner. A pino logger fits. */
+/** Receives the store's log messages, each with structured fields. A pino logger fits. */
 export interface Logger {
+  /** Logs a detail for diagnosis. */
   debug(fields: object, message: string): void;
+  /** Logs an event of normal operation. */
   info(fields: object, message: string): void;
+  /** Logs a problem that may need attention. */
   warn(fields: object, message: string): void;
+  /** Logs a failure. */
   error(fields: object, message: string): void;
 }
 

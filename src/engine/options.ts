@@ -13,6 +13,9 @@ import type { OffPeakHours } from '../region/index.ts';
 import { checkKnobs } from '../tso/index.ts';
 import type { TsoKnobs } from '../tso/index.ts';
 
+/**
+ * The options of the storage engine. {@link StoreOptions} adds the others that {@link open} takes.
+ */
 export interface OpenOptions {
   /** The durability of commits whose mutation, family and table set none. Default FSYNC_WAL. */
   readonly durability?: Exclude<Durability, 'USE_DEFAULT'>;
@@ -56,7 +59,10 @@ export interface OpenOptions {
    * it; initially one hour.
    */
   readonly historyRetentionMs?: number;
-  /** Bytes of history files a table may have; the oldest go first. Kept in the store; at first 256 MiB or a tenth of the table, the larger. */
+  /**
+   * The maximum size of a table's history files. The oldest are deleted first. The store remembers
+   * the value; initially it is the larger of 256 MiB and a tenth of the table.
+   */
   readonly historyBytesMax?: number;
   /** History files of one store beyond which small ones are merged. At least 2, default 8. */
   readonly historyFilesMax?: number;
@@ -80,16 +86,16 @@ export interface OpenOptions {
   readonly salvage?: boolean;
   /**
    * Repairs an oracle state that is lost or far ahead of the clock. New TSOs start above this one
-   * and all in the store; those allocated for outside use may recur.
+   * and above all in the store. A TSO that was issued but never committed may be issued again.
    */
   readonly tsoFloor?: bigint;
-  /** Fail if the folder holds no store, rather than make one. */
+  /** Makes the open fail if the folder holds no store, instead of creating one. */
   readonly mustExist?: boolean;
   /** Settings of the timestamp oracle; see docs/settings.md. */
   readonly oracle?: Partial<TsoKnobs>;
   /** The address shown to a process that finds the folder locked. */
   readonly address?: string;
-  /** The embedded store logs nothing unless given one, e.g. a pino logger. */
+  /** Receives log messages. Without a logger, the store logs nothing. */
   readonly logger?: Logger;
   /** File system, clock and timers. Default: the real ones. */
   readonly env?: Env;

@@ -42,7 +42,7 @@ import type { StoreFiles } from './state/store_files.ts';
 import { TableSnapshots } from './admin/table_snapshots.ts';
 import { Vacuum } from './admin/vacuum.ts';
 
-/** What recovery found and did, for the banner and the logger. */
+/** The commits and cells that were replayed from the WAL when the store was opened. */
 export interface RecoverySummary {
   readonly commits: number;
   readonly cells: number;
@@ -68,6 +68,7 @@ interface ServerDependencies {
   readonly recovery: RecoverySummary;
 }
 
+/** @internal */
 export class RegionServer implements TransactionHost, BackupHost, MigrationHost {
   readonly env: Env;
   readonly layout: DataLayout;

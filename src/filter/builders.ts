@@ -26,42 +26,51 @@ import type {
   Timestamp,
 } from '../model/index.ts';
 
-/** Compares the bytes of the whole part. */
+/** Returns a comparator that compares the stored bytes with `value` in unsigned byte order. */
 export function binaryComparator(value: Bytes): ComparatorSpec {
   return { type: 'BinaryComparator', value };
 }
 
-/** Compares the first bytes of the part. */
+/** Returns a comparator that compares only as many leading bytes as `value` has. */
 export function binaryPrefixComparator(value: Bytes): ComparatorSpec {
   return { type: 'BinaryPrefixComparator', value };
 }
 
-/** The bytes of parts from `offset` on. */
+/** Returns a comparator that compares `value` with the stored bytes at `offset`. */
 export function binaryComponentComparator(value: Bytes, offset: number): ComparatorSpec {
   return { type: 'BinaryComponentComparator', value, offset };
 }
 
-/** Equal where any bit of (value op part) is set. */
+/**
+ * Returns a comparator that combines `value` bitwise with the stored bytes. They count as equal if
+ * any bit of the result is set.
+ */
 export function bitComparator(value: Bytes, bitOperator: BitOperator): ComparatorSpec {
   return { type: 'BitComparator', value, bitOperator };
 }
 
-/** Signed 64-bit numbers in 8 bytes. */
+/** Returns a comparator of signed 64-bit integers that are stored as 8 big-endian bytes. */
 export function longComparator(value: bigint | number): ComparatorSpec {
   return { type: 'LongComparator', value };
 }
 
-/** Decimal numbers as HBase's `Bytes.toBytes(BigDecimal)` stores them; `value` as text or in that form. */
+/**
+ * Returns a comparator of decimal numbers that are stored as by HBase's
+ * `Bytes.toBytes(BigDecimal)`. `value` is decimal text, or bytes in that form.
+ */
 export function bigDecimalComparator(value: Bytes): ComparatorSpec {
   return { type: 'BigDecimalComparator', value };
 }
 
-/** Equal to what is absent. */
+/** Returns HBase's NullComparator, which counts only an absent value as equal. */
 export function nullComparator(): ComparatorSpec {
   return { type: 'NullComparator' };
 }
 
-/** A Java regular expression found anywhere in the part. */
+/**
+ * Returns a comparator that counts stored text as equal if the Java regular expression matches
+ * anywhere in it.
+ */
 export function regexStringComparator(
   pattern: string,
   options: Omit<RegexSpec, 'type' | 'pattern'> = {},
@@ -69,7 +78,7 @@ export function regexStringComparator(
   return { type: 'RegexStringComparator', pattern, ...options };
 }
 
-/** Text found anywhere in the part, whatever its case. */
+/** Returns a comparator that counts stored text as equal if it contains `value`, ignoring case. */
 export function substringComparator(value: string): ComparatorSpec {
   return { type: 'SubstringComparator', value };
 }
@@ -81,29 +90,33 @@ function comparatorFor(value: Comparable): ComparatorSpec {
   return typeof value === 'string' || isBytes(value) ? binaryComparator(value) : value;
 }
 
-/** Passes rows whose key satisfies the comparison. */
+/** Returns a filter that passes the rows whose key satisfies the comparison. */
 export function rowFilter(operator: CompareOperator, value: Comparable): CompareFilterSpec {
   return { type: 'RowFilter', operator, comparator: comparatorFor(value) };
 }
 
-/** Passes families whose name satisfies the comparison. */
+/** Returns a filter that passes the families whose name satisfies the comparison. */
 export function familyFilter(operator: CompareOperator, value: Comparable): CompareFilterSpec {
   return { type: 'FamilyFilter', operator, comparator: comparatorFor(value) };
 }
 
-/** Passes cells whose qualifier satisfies the comparison. */
+/** Returns a filter that passes the cells whose qualifier satisfies the comparison. */
 export function qualifierFilter(operator: CompareOperator, value: Comparable): CompareFilterSpec {
   return { type: 'QualifierFilter', operator, comparator: comparatorFor(value) };
 }
 
-/** Passes cells whose value satisfies the comparison. */
+/**
+ * Returns a filter that passes the cells whose value satisfies the comparison. The stored value
+ * stands on the left: `valueFilter('GREATER', 'b')` passes values above `b`.
+ */
 export function valueFilter(operator: CompareOperator, value: Comparable): CompareFilterSpec {
   return { type: 'ValueFilter', operator, comparator: comparatorFor(value) };
 }
 
+/** A column as filters name it: its family and its qualifier. */
 export type ColumnName = readonly [family: Bytes, qualifier: Bytes];
 
-/** Passes cells that share a timestamp with the reference column. */
+/** Returns a filter that passes the cells that share a timestamp with the given column. */
 export function dependentColumnFilter(
   [family, qualifier]: ColumnName,
   options: Omit<DependentColumnFilterSpec, 'type' | 'family' | 'qualifier'> = {},
@@ -111,12 +124,18 @@ export function dependentColumnFilter(
   return { type: 'DependentColumnFilter', family, qualifier, ...options };
 }
 
+/** The options of {@link singleColumnValueFilter}. */
 export interface SingleColumnOptions {
+  /** Drops the rows that lack the column. By default they pass. */
   readonly filterIfMissing?: boolean;
+  /** Tests only the column's newest version. Default true. */
   readonly latestVersionOnly?: boolean;
 }
 
-/** Passes whole rows in which the column's value satisfies the comparison. */
+/**
+ * Returns a filter that passes whole rows in which the column's value satisfies the comparison.
+ * Rows without the column pass too, unless `filterIfMissing` is set.
+ */
 export function singleColumnValueFilter(
   [family, qualifier]: ColumnName,
   operator: CompareOperator,
@@ -127,7 +146,7 @@ export function singleColumnValueFilter(
   return { type: 'SingleColumnValueFilter', family, qualifier, operator, comparator, ...options };
 }
 
-/** As `singleColumnValueFilter`, but leaves the tested column out of the result. */
+/** Returns a {@link singleColumnValueFilter} that leaves the tested column out of the result. */
 export function singleColumnValueExcludeFilter(
   column: ColumnName,
   operator: CompareOperator,
@@ -138,7 +157,7 @@ export function singleColumnValueExcludeFilter(
   return { ...spec, type: 'SingleColumnValueExcludeFilter' };
 }
 
-/** Passes only that column's cells, if their value satisfies the comparison. */
+/** Returns a filter that passes only those cells of one column that satisfy the comparison. */
 export function columnValueFilter(
   [family, qualifier]: ColumnName,
   operator: CompareOperator,
@@ -148,66 +167,78 @@ export function columnValueFilter(
   return { type: 'ColumnValueFilter', family, qualifier, operator, comparator };
 }
 
-/** Rows that begin with the prefix. */
+/** Returns a filter that passes the rows whose key begins with `prefix`. */
 export function prefixFilter(prefix: Bytes): FilterSpec {
   return { type: 'PrefixFilter', prefix };
 }
 
-/** At most this many rows of each region. */
+/**
+ * Returns a filter that passes at most `pageSize` rows of each region. To limit a whole scan, use
+ * its option `limit`.
+ */
 export function pageFilter(pageSize: number | bigint): FilterSpec {
   return { type: 'PageFilter', pageSize };
 }
 
-/** Rows up to this one, and no further. */
+/** Returns a filter that passes the rows up to and including `stopRow`. */
 export function inclusiveStopFilter(stopRow: Bytes): FilterSpec {
   return { type: 'InclusiveStopFilter', stopRow };
 }
 
-/** Each row with this chance. */
+/** Returns a filter that passes each row with the probability `chance`, from 0 to 1. */
 export function randomRowFilter(chance: number): FilterSpec {
   return { type: 'RandomRowFilter', chance };
 }
 
-/** Rows that agree with a pattern in its fixed bytes (mask 0). */
+/**
+ * Returns a filter that passes the rows whose key matches one of the patterns in all bytes whose
+ * mask is 0.
+ */
 export function fuzzyRowFilter(keys: readonly FuzzyKey[]): FuzzyRowFilterSpec {
   return { type: 'FuzzyRowFilter', keys };
 }
 
-/** Rows in any of the ranges. */
+/** Returns a filter that passes the rows in any of the ranges. */
 export function multiRowRangeFilter(ranges: readonly RowRangeSpec[]): FilterSpec {
   return { type: 'MultiRowRangeFilter', ranges };
 }
 
-/** Columns that begin with the prefix. */
+/** Returns a filter that passes the columns whose qualifier begins with `prefix`. */
 export function columnPrefixFilter(prefix: Bytes): FilterSpec {
   return { type: 'ColumnPrefixFilter', prefix };
 }
 
-/** Columns that begin with one of the prefixes. */
+/** Returns a filter that passes the columns whose qualifier begins with one of the prefixes. */
 export function multipleColumnPrefixFilter(...prefixes: Bytes[]): FilterSpec {
   return { type: 'MultipleColumnPrefixFilter', prefixes };
 }
 
-/** Columns from `min` to `max`. */
+/** Returns a filter that passes the columns whose qualifier lies between `min` and `max`. */
 export function columnRangeFilter(
   range: Omit<ColumnRangeFilterSpec, 'type'>,
 ): ColumnRangeFilterSpec {
   return { type: 'ColumnRangeFilter', ...range };
 }
 
-/** `limit` columns of each row, from the `offset`th or from the qualifier `columnOffset` on. */
+/**
+ * Returns a filter that passes `limit` columns of each row. It skips `offset` columns first, or
+ * starts at the qualifier `columnOffset`.
+ */
 export function columnPaginationFilter(
   page: Omit<ColumnPaginationFilterSpec, 'type'>,
 ): ColumnPaginationFilterSpec {
   return { type: 'ColumnPaginationFilter', ...page };
 }
 
-/** The first columns of a row; for gets. */
+/**
+ * Returns a filter that passes the first `limit` columns of a row. Use it in gets, because a row
+ * with more columns ends the scan of its region.
+ */
 export function columnCountGetFilter(limit: number): FilterSpec {
   return { type: 'ColumnCountGetFilter', limit };
 }
 
-/** Cells with exactly these timestamps. */
+/** Returns a filter that passes the cells with exactly these timestamps. */
 export function timestampsFilter(
   timestamps: readonly Exclude<Timestamp, Date>[],
   options: { readonly canHint?: boolean } = {},
@@ -215,42 +246,47 @@ export function timestampsFilter(
   return { type: 'TimestampsFilter', timestamps, ...options };
 }
 
-/** The first cell of each row. */
+/** Returns a filter that passes the first cell of each row. */
 export function firstKeyOnlyFilter(): FilterSpec {
   return { type: 'FirstKeyOnlyFilter' };
 }
 
-/** The cells of each row up to the first of these qualifiers. */
+/** Returns a filter that passes each row's cells up to the first with one of these qualifiers. */
 export function firstKeyValueMatchingQualifiersFilter(...qualifiers: Bytes[]): FilterSpec {
   return { type: 'FirstKeyValueMatchingQualifiersFilter', qualifiers };
 }
 
-/** Cells without their values. */
+/**
+ * Returns a filter that empties each cell's value or, with `lenAsVal`, replaces it by its length.
+ */
 export function keyOnlyFilter(options: { readonly lenAsVal?: boolean } = {}): FilterSpec {
   return { type: 'KeyOnlyFilter', ...options };
 }
 
-/** Drops each row of which `filter` drops a cell. */
+/** Returns a filter that drops a whole row if `filter` drops any of its cells. */
 export function skipFilter(filter: FilterSpec): FilterSpec {
   return { type: 'SkipFilter', filter };
 }
 
-/** Ends the scan at the first row or cell that `filter` drops. */
+/** Returns a filter that ends the scan at the first row or cell that `filter` drops. */
 export function whileMatchFilter(filter: FilterSpec): FilterSpec {
   return { type: 'WhileMatchFilter', filter };
 }
 
-/** Passes what all of the filters pass. */
+/** Returns a filter list that passes a cell if all of the filters pass it. */
 export function mustPassAll(...filters: FilterSpec[]): FilterListSpec {
   return { type: 'FilterList', operator: 'MUST_PASS_ALL', filters };
 }
 
-/** Passes what at least one of the filters passes. */
+/** Returns a filter list that passes a cell if at least one of the filters passes it. */
 export function mustPassOne(...filters: FilterSpec[]): FilterListSpec {
   return { type: 'FilterList', operator: 'MUST_PASS_ONE', filters };
 }
 
-/** A filter of your own among others. `make` is called for each region. */
+/**
+ * Wraps a filter of your own, so that it can be combined with others. `make` is called once for
+ * each region. It cannot be sent to a server.
+ */
 export function customFilter(make: FilterMaker): CustomFilterSpec {
   return { type: 'CustomFilter', make };
 }

@@ -6,7 +6,7 @@ import { FILTER_SHAPES, FLAG_DEFAULTS, type FieldValues, type FilterField } from
 /** Members of a list that are shown. */
 const SHOWN_MAX = 5;
 
-/** One line; long lists are cut. The spec is taken to be valid. */
+/** Returns a description of a valid filter in one line, with long lists shortened. */
 export function describeFilter(spec: FilterSpec): string {
   const { type } = spec;
   switch (spec.type) {

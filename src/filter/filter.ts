@@ -30,16 +30,23 @@ export const needsFamily = (filter: CellFilter, family: Uint8Array): boolean =>
   filter.isFamilyEssential?.(family) ?? true;
 
 /* eslint-disable @typescript-eslint/no-unused-vars -- the parameters are for those who override */
-/** A filter that passes everything: the start of every other. HBase: FilterBase. */
+/**
+ * A filter that passes everything, like HBase's FilterBase. To write your own filter, extend it and
+ * override the methods that you need.
+ */
 export abstract class BaseFilter implements CellFilter {
-  /** A MUST_PASS_ALL list asks such filters for a hint although another filter has dropped the cell. HBase: HintingFilter. */
+  /**
+   * Whether a MUST_PASS_ALL list asks this filter for a hint even if another filter has dropped the
+   * cell (HBase: HintingFilter).
+   */
   readonly isHinting: boolean = false;
   /**
-   * What it is shown of one row tells on the rows behind it. HBase shows a filter the cells of rows, too, that it has left out
-   * by their key (RegionScannerImpl#nextRow reads them for nobody); only for such a filter that makes a difference.
+   * Whether the cells of one row affect the filter's decisions on later rows. Such a filter is also
+   * shown the cells of rows that were dropped by their key, as in HBase
+   * (RegionScannerImpl#nextRow).
    */
   readonly isLasting: boolean = false;
-  /** Set on the filter that the scanner holds. */
+  /** Returns the extra work since the last call, in cells. Only the outermost filter is asked. */
   takeWork?(): number;
 
   reset(): void {

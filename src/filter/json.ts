@@ -4,12 +4,17 @@ import { IllegalArgumentException } from '../model/index.ts';
 import type { FilterSpec } from '../model/index.ts';
 import { filterMaker } from './build.ts';
 
-/** Throws IllegalArgumentException for specs with a filter of the user's own, which no text holds. */
+/**
+ * Returns a filter as JSON text. Throws IllegalArgumentException if it contains a custom filter.
+ */
 export function filterToJson(spec: FilterSpec): string {
   return JSON.stringify(plain(spec));
 }
 
-/** The spec that `filterToJson` wrote, or one written by hand; checked. Throws IllegalArgumentException. */
+/**
+ * Returns the filter of a JSON text such as `filterToJson` writes. Throws IllegalArgumentException
+ * if the text is not a valid filter.
+ */
 export function filterFromJson(text: string): FilterSpec {
   let value: unknown;
   try {

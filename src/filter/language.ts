@@ -21,7 +21,10 @@ const COMMA = 0x2c;
 /** Parentheses and wrappers within each other: deeper text is refused. */
 const DEPTH_MAX = 90;
 
-/** Text as UTF-8, or bytes. Throws IllegalArgumentException. */
+/**
+ * Parses HBase's filter language, such as `PrefixFilter('a') AND KeyOnlyFilter()`, and returns the
+ * filter. Throws IllegalArgumentException if the text is not valid.
+ */
 export function parseFilter(text: string | Uint8Array): FilterSpec {
   return new LanguageParser(
     typeof text === 'string' ? Buffer.from(text, 'utf8') : Buffer.from(text),

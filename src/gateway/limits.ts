@@ -2,6 +2,7 @@
 import { connectionsAllowed } from '../io/index.ts';
 import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
 
+/** The limits of one Thrift or REST gateway. */
 export interface GatewayLimits {
   /** Open connections of one gateway. Further ones are closed at once. */
   readonly connectionsMax: number;

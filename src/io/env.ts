@@ -122,10 +122,11 @@ export interface LockHolder {
   readonly sinceMs: number;
 }
 
+/** The source of time of an environment. */
 export interface Clock {
-  /** Unix milliseconds; may step backwards. */
+  /** Returns the time in Unix milliseconds. It may step backwards. */
   nowMs(): number;
-  /** Milliseconds of a clock that never steps, with fractions, from an arbitrary start. */
+  /** Returns fractional milliseconds since an arbitrary start, from a clock that never steps. */
   monotonicMs(): number;
 }
 
@@ -181,17 +182,30 @@ export interface Executor {
   close(): Promise<void>;
 }
 
+/**
+ * The environment of a store: its file system, clock, randomness, timers and worker threads. It
+ * defaults to the real one everywhere. Tests can pass that of a `TestMachine`.
+ */
 export interface Env {
+  /** @internal */
   readonly fs: FileSystem;
   readonly clock: Clock;
+  /** @internal */
   readonly random: Random;
+  /** @internal */
   readonly timers: Timers;
+  /** @internal */
   readonly executor: Executor;
   /** Bytes of memory that the process may use, within its control group. Absent: not known. */
   readonly memoryBytes?: number;
-  /** Native modules may be loaded. Not in a simulation, which cannot wait for an import. */
+  /**
+   * @internal Native modules may be loaded. Not in a simulation, which cannot wait for an import.
+   */
   readonly loadsNativeCode?: boolean;
-  /** Where `fs` is a store's own, in memory: the one that has the folders which its user names. */
+  /**
+   * @internal Where `fs` is a store's own, in memory: the one that has the folders which its user
+   * names.
+   */
   readonly machine?: Env;
 }
 

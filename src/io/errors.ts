@@ -15,15 +15,16 @@ export function shortenMessage(message: string): string {
   return Buffer.from(message.slice(0, kept) + gap + message.slice(-kept)).toString();
 }
 
-/** Expected failures. Match on the class or on `code`, never on the text. */
+/** The base class of all expected errors. Match on the class or on `code`, never on the message. */
 export abstract class StoreException extends Error {
-  /** Stable name for programs; equals the class name. */
+  /** A stable name of the error for programs. For most errors it is the name of the class. */
   abstract readonly code: string;
-  /** The same request may succeed later, unchanged. */
+  /** Whether the same request may succeed later. */
   abstract readonly retryable: boolean;
   constructor(message?: string, options?: ErrorOptions) {
     super(typeof message === 'string' ? shortenMessage(message) : message, options);
   }
+  /** The same text as `code`. */
   override get name(): string {
     return this.code;
   }
@@ -80,11 +81,12 @@ export const isDamage = (error: unknown): error is CorruptionException | IoExcep
   error instanceof FileNotFoundException ||
   isUnreadable(error);
 
+/** The file or folder `path` does not exist. */
 export class FileNotFoundException extends IoException {
   override readonly code: string = 'FileNotFoundException';
 }
 
-/** No space, or the quota is used up. Retryable: space may come back. */
+/** The disk is full or the quota is used up. The request may succeed once space is freed. */
 export class DiskFullException extends IoException {
   override readonly code: string = 'DiskFullException';
   override readonly retryable: boolean = true;
@@ -105,7 +107,7 @@ export class LockLostException extends IoException {
   override readonly code: string = 'LockLostException';
 }
 
-/** Another opener holds the folder. */
+/** The folder is already open, in this process or in another one. */
 export class FolderLockedException extends IoException {
   override readonly code: string = 'FolderLockedException';
   override readonly retryable: boolean = true;

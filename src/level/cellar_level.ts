@@ -53,6 +53,7 @@ interface Opened {
 }
 
 type GetOptions = SnapshotOption & CacheOption;
+/** The encoding of the keys of a range. */
 type KeyOption<K> = Pick<AbstractDelOptions<K>, 'keyEncoding'>;
 /** The declaration of `keyEncoding` omits undefined, which stands for the database's own. */
 type MixedEncoding<K> = Transcoder.MixedEncoding<K, Buffer, K>;
@@ -80,61 +81,90 @@ const STORE_DEFAULTS: StoreOptions = {
 };
 
 /* eslint-disable @typescript-eslint/no-unsafe-declaration-merging -- the methods are inherited */
-/** Adds the options of `classic-level` to the types of the inherited methods. */
+/** Its methods also accept the options of `classic-level`. */
 export interface CellarLevel<K = string, V = string> {
+  /** Opens the database, or waits for the open that the constructor began. */
   open(options?: LevelOpenOptions): Promise<void>;
+  /** Returns the key's value, or undefined if there is none. */
   get(key: K): Promise<V | undefined>;
+  /** Returns the key's value, or undefined if there is none. */
   get<K2 = K, V2 = V>(
     key: K2,
     options: AbstractGetOptions<K2, V2> & CacheOption,
   ): Promise<V2 | undefined>;
+  /** Returns the key's value or undefined, without a promise. */
   getSync(key: K): V | undefined;
+  /** Returns the key's value or undefined, without a promise. */
   getSync<K2 = K, V2 = V>(
     key: K2,
     options: AbstractGetOptions<K2, V2> & CacheOption,
   ): V2 | undefined;
+  /** Returns the value of each key, with undefined for a missing one. */
   getMany(keys: K[]): Promise<(V | undefined)[]>;
+  /** Returns the value of each key, with undefined for a missing one. */
   getMany<K2 = K, V2 = V>(
     keys: K2[],
     options: AbstractGetManyOptions<K2, V2> & CacheOption,
   ): Promise<(V2 | undefined)[]>;
+  /** Returns whether the key exists. */
   has(key: K): Promise<boolean>;
+  /** Returns whether the key exists. */
   has<K2 = K>(key: K2, options: AbstractHasOptions<K2> & CacheOption): Promise<boolean>;
+  /** Returns for each key whether it exists. */
   hasMany(keys: K[]): Promise<boolean[]>;
+  /** Returns for each key whether it exists. */
   hasMany<K2 = K>(
     keys: K2[],
     options: AbstractHasManyOptions<K2> & CacheOption,
   ): Promise<boolean[]>;
+  /** Returns an iterator over the entries in key order. */
   iterator(): AbstractIterator<this, K, V>;
+  /** Returns an iterator over the entries in key order. */
   iterator<K2 = K, V2 = V>(
     options: AbstractIteratorOptions<K2, V2> & ReadAheadOptions,
   ): AbstractIterator<this, K2, V2>;
+  /** Returns an iterator over the keys in order. */
   keys(): AbstractKeyIterator<this, K>;
+  /** Returns an iterator over the keys in order. */
   keys<K2 = K>(
     options: AbstractKeyIteratorOptions<K2> & ReadAheadOptions,
   ): AbstractKeyIterator<this, K2>;
+  /** Returns an iterator over the values in key order. */
   values(): AbstractValueIterator<this, K, V>;
+  /** Returns an iterator over the values in key order. */
   values<K2 = K, V2 = V>(
     options: AbstractValueIteratorOptions<K2, V2> & ReadAheadOptions,
   ): AbstractValueIterator<this, K2, V2>;
+  /** Sets the key's value. */
   put(key: K, value: V): Promise<void>;
+  /** Sets the key's value. */
   put<K2 = K, V2 = V>(
     key: K2,
     value: V2,
     options: AbstractPutOptions<K2, V2> & SyncOption,
   ): Promise<void>;
+  /** Deletes the key, if it exists. */
   del(key: K): Promise<void>;
+  /** Deletes the key, if it exists. */
   del<K2 = K>(key: K2, options: AbstractDelOptions<K2> & SyncOption): Promise<void>;
+  /** Applies puts and deletes atomically. */
   batch(operations: AbstractBatchOperation<this, K, V>[]): Promise<void>;
+  /** Applies puts and deletes atomically, with these encodings and options. */
   batch<K2 = K, V2 = V>(
     operations: AbstractBatchOperation<this, K2, V2>[],
     options: AbstractBatchOptions<K2, V2> & SyncOption,
   ): Promise<void>;
+  /** Returns a chained batch, whose `write` applies its operations atomically. */
   batch(): AbstractChainedBatch<this, K, V> & {
+    /** Applies the batch atomically. With `sync`, it resolves when the batch is on the disk. */
     write(options: AbstractChainedBatchWriteOptions & SyncOption): Promise<void>;
   };
 }
 
+/**
+ * An `abstract-level` database that is stored in a Cellar folder. It can replace `ClassicLevel`,
+ * and its errors have the `LEVEL_…` codes of `abstract-level`.
+ */
 export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K, V> {
   /** The store's folder. */
   readonly location: string;

@@ -2,10 +2,11 @@
 import type { AbstractDatabaseOptions, AbstractOpenOptions } from 'abstract-level';
 import type { StoreOptions } from '../index.ts';
 
+/** The options with which `classic-level` opens a database. Those that tune LevelDB are ignored. */
 export interface LevelOpenOptions extends AbstractOpenOptions {
   /** Compress new files with Snappy. Default: true for a new database, otherwise as before. */
   readonly compression?: boolean | undefined;
-  /** Tunes LevelDB and is ignored, as are the next six. See `store`. */
+  /** Is ignored, like all options that tune LevelDB. Use `store` to tune Cellar. */
   readonly cacheSize?: number | undefined;
   readonly writeBufferSize?: number | undefined;
   readonly blockSize?: number | undefined;
@@ -15,17 +16,20 @@ export interface LevelOpenOptions extends AbstractOpenOptions {
   readonly multithreading?: boolean | undefined;
 }
 
+/** The options of {@link CellarLevel}. Those that tune LevelDB are accepted and ignored. */
 export interface CellarLevelOptions<K, V>
   extends AbstractDatabaseOptions<K, V>, Omit<LevelOpenOptions, 'passive'> {
   /** Options of Cellar's `open`. `durability` defaults to SYNC_WAL, which is what LevelDB does. */
   readonly store?: StoreOptions | undefined;
 }
 
+/** The option of reads that `classic-level` has. */
 export interface CacheOption {
   /** Whether the blocks that are read enter the cache. Default: true. */
   readonly fillCache?: boolean | undefined;
 }
 
+/** The options of iterators that `classic-level` has. */
 export interface ReadAheadOptions extends CacheOption {
   /** An iterator stops reading ahead at this many bytes. Default: 2 MiB. */
   readonly highWaterMarkBytes?: number | undefined;

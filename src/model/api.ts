@@ -33,10 +33,17 @@ import type { VacuumResult } from './vacuum.ts';
 import type { FamilySpec, TableDescription, TableSpec } from './descriptors/schema.ts';
 import type { TableSnapshotOptions } from './descriptors/snapshot_options.ts';
 
-/** A program typed against this runs on `open()` and on `connect()` alike. */
+/**
+ * The methods that every connection has. A program typed against this interface runs on an embedded
+ * store, on a Cellar server and on Apache HBase.
+ */
 export interface PortableConnection extends AsyncDisposable {
-  /** Does no I/O: the first operation on an unknown table throws TableNotFoundException. */
+  /**
+   * Returns a handle of a table, without I/O. Its first operation throws TableNotFoundException if
+   * there is no such table.
+   */
   table(name: string): PortableTable;
+  /** Creates, changes and drops tables and namespaces. */
   readonly admin: PortableAdmin;
   /** Returns the regions of a table, or of all tables, in row order. */
   regions(table?: string): Promise<PortableRegion[]>;
@@ -44,55 +51,74 @@ export interface PortableConnection extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** Apache HBase has no time-travel reads. */
+/** The options of a get without `asOf`, because Apache HBase has no time-travel reads. */
 export type PortableReadOptions = Omit<ReadOptions, 'asOf'>;
+/** The options of a scan without `asOf`, because Apache HBase has no time-travel reads. */
 export type PortableScanOptions = Omit<ScanOptions, 'asOf'>;
 
-/** A result whose `tso` is null where commits have none: on Apache HBase. */
+/** A result whose `tso` is null on Apache HBase, where commits have no TSO. */
 export type WithOptionalTso<T> = Omit<T, 'tso'> & { readonly tso: bigint | null };
 
 /**
- * The operations of `Table`, which documents them, that work everywhere. A write returns its
- * commit's TSO on Cellar and null on Apache HBase, where a `nonce` is not available either.
+ * The operations of {@link Table} that also work on Apache HBase. A write returns its commit's TSO
+ * on Cellar. On Apache HBase it returns null in place of the TSO, and takes no `nonce`.
  */
 export interface PortableTable {
+  /** The table's name. */
   readonly name: string;
+  /** Writes cells of one row atomically. See {@link Table.put}. */
   put(row: Bytes, values: Values, options?: Omit<MutationOptions, 'nonce'>): Promise<bigint | null>;
+  /** Makes `values` the only cells of the row. See {@link Table.replace}. */
   replace(
     row: Bytes,
     values: Values,
     options?: Omit<ReplaceOptions, 'nonce'>,
   ): Promise<bigint | null>;
+  /** Returns the row's visible cells, or null if it has none. */
   get(row: Bytes, options?: PortableReadOptions): Promise<Result | null>;
+  /** Returns a result or null for each row, in the order of `rows`. */
   getMany(rows: readonly Bytes[], options?: PortableReadOptions): Promise<(Result | null)[]>;
+  /** Returns whether `get` with these options would return a result. */
   exists(row: Bytes, options?: PortableReadOptions): Promise<boolean>;
+  /** Deletes the row, or the parts that `spec` names. See {@link Table.delete}. */
   delete(row: Bytes, spec?: Omit<DeleteSpec, 'nonce'>): Promise<bigint | null>;
+  /** Deletes the rows of a range and returns their number. See {@link Table.deleteRange}. */
   deleteRange(range: Omit<DeleteRangeOptions, 'asOf'>): Promise<number>;
+  /** Returns a scanner over the rows in key order. See {@link Table.scan}. */
   scan(options?: PortableScanOptions): Scanner;
+  /** Returns the number of rows that this scan would return. */
   count(options?: PortableScanOptions): Promise<number>;
+  /** Runs operations independently and returns an outcome for each. See {@link Table.batch}. */
   batch(operations: readonly Operation[], options?: BatchOptions): Promise<OperationOutcome[]>;
+  /** Applies mutations of one row atomically. See {@link Table.mutateRow}. */
   mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<WithOptionalTso<MutationResult>>;
+  /** Applies puts and deletes to rows of one region atomically. See {@link Table.mutateRows}. */
   mutateRows(mutations: readonly Mutation[]): Promise<bigint | null>;
+  /** Adds to 8-byte counters and returns the new cells. See {@link Table.increment}. */
   increment(
     row: Bytes,
     amounts: Amounts,
     options?: Omit<IncrementOptions, 'nonce'>,
   ): Promise<WithOptionalTso<MutationResult>>;
+  /** Appends bytes to values and returns the new cells. See {@link Table.append}. */
   append(
     row: Bytes,
     values: Values,
     options?: Omit<IncrementOptions, 'nonce'>,
   ): Promise<WithOptionalTso<MutationResult>>;
+  /** Runs `work` as a transaction in one region. See {@link Table.transact}. */
   transact<T>(
     target: TransactTarget,
     work: (tx: PortableTransaction) => Promise<T>,
     options?: TransactOptions,
   ): Promise<TransactResult<T>>;
+  /** Applies mutations atomically if the condition holds. See {@link Table.checkAndMutate}. */
   checkAndMutate(
     row: Bytes,
     condition: Condition,
     action: Mutation | readonly Mutation[],
   ): Promise<CheckAndMutateResult>;
+  /** Runs conditional mutations independently and returns an outcome for each. */
   checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]>;
 }
 
@@ -101,42 +127,61 @@ export interface PortableTable {
  * versions of columns, families and rows. It cannot validate a range of rows, so there is no `scan`.
  */
 export interface PortableTransaction {
+  /** Adds a put to the transaction. It is written at the commit. */
   put(row: Bytes, values: Values, options?: MutationOptions): void;
+  /** Makes `values` the only cells of the row at the commit. See {@link Table.replace}. */
   replace(row: Bytes, values: Values, options?: ReplaceOptions): void;
+  /** Adds a delete of the row, or of the parts that `spec` names, to the transaction. */
   delete(row: Bytes, spec?: DeleteSpec): void;
+  /** Adds to 8-byte counters and returns the sums by column. */
   increment(
     row: Bytes,
     amounts: Readonly<Record<string, bigint | number>>,
   ): Promise<Readonly<Record<string, bigint>>>;
+  /** Adds to 8-byte counters and returns the sums in the order of the list. */
   increment(row: Bytes, amounts: readonly AmountInput[]): Promise<bigint[]>;
+  /** Appends bytes to values and returns the new values by column. */
   append(
     row: Bytes,
     values: Readonly<Record<string, Value>>,
   ): Promise<Readonly<Record<string, Uint8Array>>>;
+  /** Appends bytes to values and returns the new values in the order of the list. */
   append(row: Bytes, values: readonly CellInput[]): Promise<Uint8Array[]>;
+  /** Returns the row with the transaction's own writes applied, or null if it has no cells. */
   get(row: Bytes, options?: Pick<ReadOptions, 'columns' | 'families'>): Promise<Result | null>;
+  /** Returns whether `get` with these options would return a result. */
   exists(row: Bytes, options?: Pick<ReadOptions, 'columns' | 'families'>): Promise<boolean>;
+  /** Returns whether the condition holds. The commit is validated against this read. */
   check(row: Bytes, condition: Omit<ColumnCondition, 'timeRange'>): Promise<boolean>;
 }
 
-/** The administration that works everywhere; `Admin` documents each method. */
+/** The methods of {@link Admin} that also work on Apache HBase. */
 export interface PortableAdmin extends Omit<
   Admin,
   'snapshot' | 'listSnapshots' | 'cloneSnapshot' | 'bulkLoad' | 'normalize' | 'vacuum'
 > {
-  /** A snapshot of Apache HBase holds one table. */
+  /** Takes a snapshot of one table. Throws SnapshotExistsException if the name is taken. */
   snapshot(name: string, table: string, options?: TableSnapshotOptions): Promise<void>;
+  /** Returns the table snapshots. `pattern` is a regular expression for the whole name. */
   listSnapshots(options?: { pattern?: string }): Promise<PortableSnapshot[]>;
+  /** Creates a table from a snapshot. Throws TableExistsException if the table exists. */
   cloneSnapshot(name: string, table: string): Promise<void>;
 }
 
+/** The name and key range of a region, which every kind of connection reports. */
 export type PortableRegion = Pick<
   RegionDescription,
   'table' | 'encodedName' | 'name' | 'startKey' | 'endKey'
 >;
 
+/** The facts about a table snapshot that every kind of connection reports. */
 export type PortableSnapshot = Pick<SnapshotDescription, 'name' | 'createdMs' | 'tables'>;
 
+/**
+ * A connection to a store in this process: its tables, administration, pins and status.
+ * {@link open} returns a {@link StoreConnection}, which adds transactions, backups and the change
+ * feed.
+ */
 export interface Connection extends PortableConnection {
   /**
    * Returns a handle, without I/O. Its first operation throws TableNotFoundException if there is no
@@ -172,6 +217,22 @@ export interface Connection extends PortableConnection {
   close(): Promise<void>;
 }
 
+/**
+ * Reads and writes the rows of one table. Get a handle with `db.table(name)`; it needs no closing.
+ * Every commit has a TSO, a `bigint` from the timestamp oracle, which a read can pass as `asOf`.
+ *
+ * Operations throw TableNotFoundException if there is no such table, TableNotEnabledException if it
+ * is disabled, NoSuchColumnFamilyException for an unknown family, IllegalArgumentException for a
+ * bad argument, and StoreClosedException after `close`. A read with `asOf` throws SnapshotTooOld if
+ * that history is no longer kept.
+ *
+ * @example
+ * ```js
+ * const people = db.table('people');
+ * await people.put('alice', { 'info:city': 'Oslo' });
+ * for await (const row of people.scan({ prefix: 'a' })) console.log(row.text('info:city'));
+ * ```
+ */
 export interface Table extends PortableTable {
   readonly name: string;
   /**
@@ -189,12 +250,23 @@ export interface Table extends PortableTable {
   /** Returns the row's visible cells, or null if it has none. */
   get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
   /**
-   * As `get`, synchronously. If the row is not in memory it throws NotInMemoryException, or, in a
-   * store opened with `blockingReads`, blocks the thread while it reads the disk.
+   * Returns the same as `get`, without a promise. If the row is not in memory it throws
+   * NotInMemoryException or, in a store opened with `blockingReads`, blocks the thread while it
+   * reads the disk.
    */
   getSync(row: Bytes, options?: ReadOptions): Result | null;
+  /**
+   * Returns a result for each row, in the order of `rows`, with null for a row without visible
+   * cells.
+   */
   getMany(rows: readonly Bytes[], options?: ReadOptions): Promise<(Result | null)[]>;
+  /** Returns whether `get` with these options would return a result. */
   exists(row: Bytes, options?: ReadOptions): Promise<boolean>;
+  /**
+   * Deletes the row, or the families, columns or versions that `spec` names, and returns the
+   * commit's TSO. The row need not exist. As in HBase, the delete marker also hides later puts
+   * whose timestamps it covers.
+   */
   delete(row: Bytes, spec?: DeleteSpec): Promise<bigint>;
   /**
    * Deletes the rows of a prefix or range, in bounded memory, and returns their number. It is not
@@ -202,7 +274,10 @@ export interface Table extends PortableTable {
    * Throws IllegalArgumentException for an empty prefix or a missing bound, unless `all` is true.
    */
   deleteRange(range: DeleteRangeOptions): Promise<number>;
-  /** Returns a scanner, which reads as of its first fetch. Leaving a `for await` loop closes it. */
+  /**
+   * Returns a scanner over the rows in key order. It sees the table as it was at its first fetch.
+   * Leaving a `for await` loop closes it.
+   */
   scan(options?: ScanOptions): Scanner;
   /** Returns the number of rows that this scan would return. */
   count(options?: ScanOptions): Promise<number>;
@@ -260,20 +335,27 @@ export interface Table extends PortableTable {
   checkAndMutateAll(checks: readonly CheckAndMutate[]): Promise<CheckAndMutateOutcome[]>;
 }
 
-/** A prefix or row, or the encoded or full name of a region. */
+/**
+ * Selects the region of `table.transact`: by a key prefix or row in it, or by its encoded or full
+ * name.
+ */
 export type TransactTarget = Bytes | { readonly region: string };
 
+/** The options of {@link Table.transact}. */
 export interface TransactOptions {
+  /** The least durability of the commit. */
   readonly durability?: Durability;
-  /** Default 50. */
+  /** How often `work` may run before TransactionConflictException is thrown. Default 50. */
   readonly attemptsMax?: number;
 }
 
+/** The result of a transaction that has committed. */
 export interface TransactResult<T> {
-  /** Null when nothing was written. */
+  /** The commit's TSO. It is null if nothing was written, and on Apache HBase. */
   readonly tso: bigint | null;
   /** The value that `work` returned. */
   readonly value: T;
+  /** How often `work` ran. */
   readonly attempts: number;
 }
 
@@ -283,36 +365,44 @@ export interface TransactResult<T> {
  * columns, in either order: use `replace` to overwrite a row.
  */
 export interface GroupTransaction {
+  /** Returns the row with the transaction's own writes applied, or null if it has no cells. */
   get(row: Bytes, options?: ReadOptions): Promise<Result | null>;
+  /** Returns whether `get` with these options would return a result. */
   exists(row: Bytes, options?: ReadOptions): Promise<boolean>;
-  /** Returns all matching rows; in `table.transact`, those of its region. */
+  /** Returns all matching rows. In `table.transact` it reads only the transaction's region. */
   scan(options?: ScanOptions): Promise<Result[]>;
   /** Returns whether the condition holds. A serializable commit is validated against this read. */
   check(row: Bytes, condition: Condition): Promise<boolean>;
+  /**
+   * Adds a put to the transaction. It is written at the commit, but a bad argument throws at once.
+   */
   put(row: Bytes, values: Values, options?: PutOptions): void;
   /**
-   * As `Table#replace`, also over the transaction's earlier writes. It counts as a read of the row.
-   * If the row cannot be replaced, the transaction fails.
+   * Replaces the row as {@link Table.replace} does, including the transaction's earlier writes. It
+   * counts as a read of the row. If the row cannot be replaced, the transaction fails.
    */
   replace(row: Bytes, values: Values, options?: ReplaceOptions): void;
+  /** Adds a delete of the row, or of the parts that `spec` names, to the transaction. */
   delete(row: Bytes, spec?: DeleteSpec): void;
-  /** Adds to 8-byte counters and returns the sums: by column, or in the order of the list. */
+  /** Adds to 8-byte counters and returns the sums by column. */
   increment(
     row: Bytes,
     amounts: Readonly<Record<string, bigint | number>>,
     options?: IncrementOptions,
   ): Promise<Readonly<Record<string, bigint>>>;
+  /** Adds to 8-byte counters and returns the sums in the order of the list. */
   increment(
     row: Bytes,
     amounts: readonly AmountInput[],
     options?: IncrementOptions,
   ): Promise<bigint[]>;
-  /** Appends bytes to values and returns the new values: by column, or in the order of the list. */
+  /** Appends bytes to values and returns the new values by column. */
   append(
     row: Bytes,
     values: Readonly<Record<string, Value>>,
     options?: IncrementOptions,
   ): Promise<Readonly<Record<string, Uint8Array>>>;
+  /** Appends bytes to values and returns the new values in the order of the list. */
   append(
     row: Bytes,
     values: readonly CellInput[],
@@ -324,6 +414,7 @@ export interface GroupTransaction {
  * An open scan. `for await` yields one result at a time; `nextBatch` avoids a promise for each row.
  */
 export interface Scanner extends AsyncIterable<Result>, AsyncDisposable {
+  /** Returns an iterator over the remaining results. Leaving the loop closes the scan. */
   [Symbol.asyncIterator](): AsyncIterator<Result>;
   /**
    * Returns up to `count` more results (default 1000), or an empty array at the end. After a
@@ -336,7 +427,9 @@ export interface Scanner extends AsyncIterable<Result>, AsyncDisposable {
   close(): Promise<void>;
 }
 
+/** The result of `increment`, `append` and `mutateRow`. */
 export interface MutationResult {
+  /** The commit's TSO. */
   readonly tso: bigint;
   /**
    * The new cells of increments and appends; null if there are none or `returnResults` is false.
@@ -344,22 +437,33 @@ export interface MutationResult {
   readonly result: Result | null;
 }
 
+/** The result of a conditional mutation. */
 export interface CheckAndMutateResult {
+  /** Whether the condition held, so that the mutations were applied. */
   readonly processed: boolean;
   /** The commit's TSO; null when nothing was written. */
   readonly tso: bigint | null;
+  /** The new cells of increments and appends, or null. */
   readonly result: Result | null;
 }
 
-/** `error` is a StoreException unless the caller's own code, such as a filter, threw it. */
+/**
+ * The outcome of an operation that failed within a batch. `error` is a StoreException unless the
+ * caller's own code, such as a filter, threw it.
+ */
 export interface FailedOperation {
   readonly ok: false;
   readonly error: Error & { readonly code?: string };
 }
 
+/** The outcome of one entry of `checkAndMutateAll`. Test `ok` first. */
 export type CheckAndMutateOutcome =
   ({ readonly ok: true } & CheckAndMutateResult) | FailedOperation;
 
+/**
+ * The outcome of one operation of a batch. Test `ok` first. `tso` is that of a write's commit, and
+ * `result` has the cells of a get, increment or append.
+ */
 export type OperationOutcome =
   | {
       readonly ok: true;
@@ -370,24 +474,56 @@ export type OperationOutcome =
     }
   | FailedOperation;
 
+/**
+ * Manages namespaces, tables, table snapshots and regions. It is the `admin` of a connection.
+ *
+ * A method that needs an existing table throws TableNotFoundException if there is none. A malformed
+ * name throws IllegalArgumentException.
+ */
 export interface Admin {
+  /** Creates a namespace. Throws NamespaceExistException if the name is taken. */
   createNamespace(name: string, attributes?: Readonly<Record<string, string>>): Promise<void>;
   /** Drops an empty namespace. Throws ConstraintException if it has tables. */
   dropNamespace(name: string): Promise<void>;
+  /** Returns the names of all namespaces, including `default` and `hbase`. */
   listNamespaces(): Promise<string[]>;
   /** Returns the attributes of a namespace. Throws NamespaceNotFoundException. */
   describeNamespace(name: string): Promise<Record<string, string>>;
   /** Replaces all attributes of a namespace. Throws NamespaceNotFoundException. */
   alterNamespace(name: string, attributes: Readonly<Record<string, string>>): Promise<void>;
+  /**
+   * Creates a table, which is enabled at once. Throws TableExistsException if the name is taken and
+   * `ifNotExists` is not set, and NamespaceNotFoundException if its namespace does not exist.
+   *
+   * @example
+   * ```js
+   * await db.admin.createTable({ name: 'people', families: [{ name: 'info', VERSIONS: 3 }] });
+   * ```
+   */
   createTable(spec: TableSpec, options?: CreateTableOptions): Promise<void>;
   /** Changes attributes of the table and of the families named; other families stay as they are. */
   alterTable(spec: TableSpec): Promise<void>;
+  /** Adds a column family. Throws InvalidFamilyOperationException if the table already has it. */
   addFamily(table: string, family: FamilySpec | string): Promise<void>;
+  /**
+   * Changes attributes of a family. Throws InvalidFamilyOperationException if the table has no such
+   * family.
+   */
   modifyFamily(table: string, family: FamilySpec): Promise<void>;
-  /** Drops a family and its cells. Throws TableHasPreparedTransactions unless `force` is set. */
+  /**
+   * Drops a family and its cells. Throws InvalidFamilyOperationException if it is unknown or the
+   * table's only family, and TableHasPreparedTransactions if a prepared transaction writes to it
+   * and `force` is not set.
+   */
   dropFamily(table: string, family: string, options?: DropOptions): Promise<void>;
+  /** Enables a disabled table. Throws TableNotDisabledException if it is already enabled. */
   enableTable(table: string): Promise<void>;
+  /**
+   * Flushes and disables a table, which then refuses reads and writes. Throws
+   * TableNotEnabledException if it is already disabled.
+   */
   disableTable(table: string): Promise<void>;
+  /** Returns whether the table is enabled. */
   isEnabled(table: string): Promise<boolean>;
   /**
    * Empties and enables the table. Its old content stays readable with `asOf` for the retention
@@ -396,7 +532,9 @@ export interface Admin {
   truncateTable(table: string, options?: TruncateOptions): Promise<void>;
   /** Drops a disabled table. Throws TableNotDisabledException or TableHasPreparedTransactions. */
   dropTable(table: string, options?: DropOptions): Promise<void>;
+  /** Returns whether there is a table of this name, enabled or not. */
   tableExists(table: string): Promise<boolean>;
+  /** Returns the table's attributes, families, state and region start keys. */
   describeTable(table: string): Promise<TableDescription>;
   /** Writes the memstores of a table, or of all tables, to store files. */
   flush(table?: string): Promise<void>;
@@ -433,8 +571,9 @@ export interface Admin {
    */
   deleteSnapshot(name: string): Promise<void>;
   /**
-   * Creates a table from a snapshot without copying data. A snapshot of several tables needs `{
-   * table: 'clone' }` for each. Throws SnapshotDoesNotExistException or TableExistsException.
+   * Creates a table from a snapshot without copying data. For a snapshot of several tables, pass
+   * the new names by old name, as in `{ people: 'people_copy' }`. Throws
+   * SnapshotDoesNotExistException or TableExistsException.
    */
   cloneSnapshot(name: string, table: string | Readonly<Record<string, string>>): Promise<void>;
   /**
@@ -444,8 +583,9 @@ export interface Admin {
    */
   restoreSnapshot(name: string): Promise<void>;
   /**
-   * Verifies the HFiles `dir`/<family>/<file> and adds them to the table in one commit. They are
-   * copied, or moved with `move`. Names that start with `_` or `.` are skipped.
+   * Verifies the HFiles `dir/<family>/<file>`, adds them to the table in one commit, and returns
+   * its TSO and counts. The files are copied, or moved with `move`. Names that start with `_` or
+   * `.` are skipped. Throws CorruptionException for a damaged file.
    */
   bulkLoad(table: string, dir: string, options?: { move?: boolean }): Promise<BulkLoadResult>;
   /**
@@ -454,51 +594,61 @@ export interface Admin {
    * split is impossible or switched off.
    */
   split(target: string, row?: Bytes): Promise<void>;
-  /** Merges two neighbours, named by their encoded or full names. */
+  /**
+   * Merges two regions, named by their encoded or full names. Throws DoNotRetryIOException if they
+   * are not adjacent.
+   */
   mergeRegions(table: string, one: string, other: string): Promise<void>;
   /** Returns whether splits, merges or the normalizer are allowed. All are by default. */
   isSwitchOn(name: RegionSwitch): Promise<boolean>;
   /** Sets a switch and returns its previous value. It also applies to manual splits and merges. */
   setSwitch(name: RegionSwitch, on: boolean): Promise<boolean>;
   /**
-   * Splits regions of more than twice the average and merges small neighbours, once, in this table, or in all that have
-   * NORMALIZATION_ENABLED.
+   * Splits regions of more than twice the average size, merges small neighbours, and returns the
+   * counts. It makes one pass over this table, or over all tables that have NORMALIZATION_ENABLED.
    */
   normalize(table?: string): Promise<NormalizeResult>;
   /** Returns the table names, sorted. `pattern` is a regular expression for the whole name. */
   listTables(options?: { namespace?: string; pattern?: string }): Promise<string[]>;
 }
 
+/** The options of {@link Table.batch}. */
 export interface BatchOptions {
   /** Throws the first failure after every operation was tried. Those that succeeded stay. */
   readonly throwOnError?: boolean;
 }
 
+/** The options of {@link Admin.createTable}. */
 export interface CreateTableOptions {
   /** Leaves an existing table of this name as it is, whatever its families. */
   readonly ifNotExists?: boolean;
 }
 
+/** The options of {@link Admin.dropTable} and {@link Admin.dropFamily}. */
 export interface DropOptions {
   /** Aborts the prepared transactions that write the table or family, instead of throwing. */
   readonly force?: boolean;
 }
 
+/** The options of {@link Admin.truncateTable}. */
 export interface TruncateOptions extends DropOptions {
   /** False leaves the table with one region. Default true. */
   readonly preserveSplits?: boolean;
 }
 
+/** A kind of region change that {@link Admin.setSwitch} allows or forbids. */
 export type RegionSwitch = 'split' | 'merge' | 'normalizer';
 
+/** The numbers of splits and merges that {@link Admin.normalize} made. */
 export interface NormalizeResult {
   readonly splits: number;
   readonly merges: number;
 }
 
+/** A region's key range, sizes and request counts, as {@link Connection.regions} returns them. */
 export interface RegionDescription {
   readonly table: string;
-  /** 32 hex digits; also its folder. */
+  /** The region's short name of 32 hex digits, which also names its folder. */
   readonly encodedName: string;
   /** `<table>,<start key>,<region id>.<encoded>.` */
   readonly name: Uint8Array;
@@ -515,11 +665,12 @@ export interface RegionDescription {
   readonly historyBytes: number;
   readonly memstoreCells: number;
   readonly memstoreHeapBytes: number;
-  /** Since the region was opened, split or merged. */
+  /** The number of reads since the region was opened, split or merged. */
   readonly readRequests: number;
   readonly writeRequests: number;
 }
 
+/** A table snapshot, as {@link Admin.listSnapshots} returns it. */
 export interface SnapshotDescription {
   readonly name: string;
   /** The snapshot holds the commits up to this TSO. */
@@ -531,6 +682,7 @@ export interface SnapshotDescription {
   readonly sizeBytes: number;
 }
 
+/** The result of {@link Admin.bulkLoad}. */
 export interface BulkLoadResult {
   /** The commit's TSO; null if there was nothing to load. */
   readonly tso: bigint | null;
@@ -541,6 +693,7 @@ export interface BulkLoadResult {
   readonly filesAcrossRegions: number;
 }
 
+/** The options of a pin, which {@link Connection.snapshot} creates. */
 export interface SnapshotOptions {
   /** A named pin survives a restart. Without a name, the pin ends with the connection. */
   readonly name?: string;
@@ -550,9 +703,14 @@ export interface SnapshotOptions {
   readonly leaseMs?: number;
 }
 
-/** A pinned TSO. `await using` releases an unnamed pin; a named one needs `release`. */
+/**
+ * A pin, which keeps all tables readable as of one TSO. `await using` releases an unnamed pin; a
+ * named one needs `release`.
+ */
 export interface PinnedSnapshot extends AsyncDisposable {
+  /** The pin sees the commits up to this TSO. */
   readonly tso: bigint;
+  /** The pin's name, or null if it has none. */
   readonly name: string | null;
   /** Returns a read-only handle as of the pin, without I/O. */
   table(name: string): SnapshotTable;
@@ -576,6 +734,7 @@ export interface PinDescription {
   readonly expiresMs: number | null;
 }
 
+/** A store file, as {@link Connection.files} returns it. */
 export interface FileDescription {
   readonly table: string;
   readonly region: string;
@@ -589,20 +748,22 @@ export interface FileDescription {
   readonly level: number;
   readonly firstRow: Uint8Array | null;
   readonly lastRow: Uint8Array | null;
-  /** Cell timestamps, milliseconds, both inclusive. */
+  /** The oldest cell timestamp in the file, in milliseconds. `maxTimestamp` is the newest. */
   readonly minTimestamp: bigint;
   readonly maxTimestamp: bigint;
-  /** Commits whose cells are in the file, both inclusive. */
+  /** The file's cells are of commits from this TSO to `maxTso`, inclusive. */
   readonly minTso: bigint;
   readonly maxTso: bigint;
   readonly dropTso: bigint | null;
   readonly flags: readonly string[];
 }
 
+/** The sizes, counters and failures of a store, as {@link Connection.status} returns them. */
 export interface StoreStatus {
   /** Folder, or null for a store in memory. */
   readonly data: string | null;
   readonly durability: string;
+  /** Reads see the commits up to this TSO. */
   readonly readPoint: bigint;
   readonly durablePoint: bigint;
   readonly tables: number;
@@ -613,7 +774,7 @@ export interface StoreStatus {
   readonly memstoreLimitBytes: number;
   readonly logBytes: number;
   readonly history: HistoryStatus;
-  /** Absent: the store is open without transactions. */
+  /** The undecided two-phase transactions. A store that is open without them has no such member. */
   readonly transactions?: PendingTransactions;
   /** The reason why the store refuses writes until it is reopened; null while it accepts them. */
   readonly fatal: string | null;
@@ -623,7 +784,7 @@ export interface StoreStatus {
   readonly logFailure?: string;
   /** The errors of live store files that a read or a compaction found damaged or missing. */
   readonly damagedFiles?: readonly string[];
-  /** Absent: the store is open without the option `backup`. */
+  /** The state of scheduled backups, if the store was opened with the option `backup`. */
   readonly backup?: BackupStatus;
   readonly counters: Readonly<Record<string, number>>;
 }
@@ -655,6 +816,7 @@ export interface HistoryStatus {
   readonly tables: readonly TableHistory[];
 }
 
+/** The size and reach of one table's history. */
 export interface TableHistory {
   readonly table: string;
   readonly bytes: number;

@@ -9,21 +9,22 @@
  */
 import type { CellView, SeekKey } from '../cell/index.ts';
 
-/** What `filterCell` decides. HBase: Filter.ReturnCode. */
+/** Keeps the cell. */
 export const FILTER_INCLUDE = 0;
-/** Keep the cell, go to the next column. */
+/** Keeps the cell and skips the older versions of its column. */
 export const FILTER_INCLUDE_AND_NEXT_COL = 1;
-/** Keep the cell, leave this row of this family. */
+/** Keeps the cell and skips the rest of the row in this family. */
 export const FILTER_INCLUDE_AND_SEEK_NEXT_ROW = 2;
-/** Drop this cell. */
+/** Drops the cell. */
 export const FILTER_SKIP = 3;
-/** Drop this cell and the other versions of its column. */
+/** Drops the cell and the older versions of its column. */
 export const FILTER_NEXT_COL = 4;
-/** Drop the rest of the row of this family; the next family asks again. */
+/** Drops the rest of the row in this family. The filter is asked again for the next family. */
 export const FILTER_NEXT_ROW = 5;
-/** Drop this cell and jump to `nextCellHint`. */
+/** Drops the cell and seeks to the position that `nextCellHint` returns. */
 export const FILTER_SEEK_NEXT_USING_HINT = 6;
 
+/** The decision that {@link CellFilter.filterCell} returns (HBase: Filter.ReturnCode). */
 export type FilterCode =
   | typeof FILTER_INCLUDE
   | typeof FILTER_INCLUDE_AND_NEXT_COL
@@ -36,7 +37,7 @@ export type FilterCode =
 /** The kept cells of one row, for `filterRowCells`. */
 export interface RowCells {
   readonly count: number;
-  /** The kept cell at `index` (0 … count-1), as a view that the next call changes. */
+  /** Returns the cell at `index`, from 0, as a view that the next call changes. */
   cellAt(index: number): CellView;
   /** Removes the cell at `index`; later cells move up. */
   remove(index: number): void;
@@ -45,32 +46,42 @@ export interface RowCells {
 }
 
 /**
- * Views and their bytes belong to the scanner and change with its next move: a filter that keeps bytes copies them.
+ * The methods of a filter, as in HBase's Filter. Extend {@link BaseFilter} to write one. The cell
+ * views belong to the scanner and change when it moves, so copy any bytes that you keep.
  */
 export interface CellFilter {
-  /** Called before each row. */
+  /** Resets the filter's state before each row. */
   reset(): void;
-  /** True: nothing more of this region is wanted. */
+  /** Returns true to end the scan of this region. */
   filterAllRemaining(): boolean;
-  /** True: skip the whole row. `firstCell` is the first cell of the row in key order, perhaps a marker. */
+  /**
+   * Returns true to skip the whole row. `firstCell` is its first cell, which may be a delete
+   * marker.
+   */
   filterRowKey(firstCell: CellView): boolean;
+  /** Returns a `FILTER_…` code, which says whether to keep the cell and where to continue. */
   filterCell(cell: CellView): FilterCode;
-  /** The kept cell as it goes into the result: the same view, or one of the filter's own. */
+  /** Returns a kept cell as it goes into the result: the same view, or one of the filter's own. */
   transformCell(cell: CellView): CellView;
   /**
-   * Where to go after FILTER_SEEK_NEXT_USING_HINT; null: to the next cell. A key in another row is the next wanted row
-   * in the scan's direction; an absent qualifier stands for the start of that row.
+   * Returns the position to seek to after FILTER_SEEK_NEXT_USING_HINT, or null for the next cell. A
+   * key in another row names the next wanted row in the scan's direction. A null qualifier means
+   * the start of that row.
    */
   nextCellHint(cell: CellView): SeekKey | null;
-  /** Whether `filterRowCells` or `filterRow` decide on whole rows: then rows are never cut into parts. */
+  /**
+   * Returns whether `filterRowCells` or `filterRow` decide on whole rows. If so, rows are never
+   * split into several results.
+   */
   hasFilterRow(): boolean;
-  /** May remove cells of the finished row. */
+  /** Receives the kept cells of a finished row, and may remove some. */
   filterRowCells(row: RowCells): void;
-  /** True: drop the row. Called only for rows with kept cells. */
+  /** Returns true to drop the finished row. It is called only for rows with kept cells. */
   filterRow(): boolean;
   /**
-   * Whether the filter needs this family to decide on a row; others are read only for rows that it passes, unless the read
-   * says otherwise (`loadColumnFamiliesOnDemand`). Absent: it needs all.
+   * Returns whether the filter needs this family to decide on a row. Other families are read only
+   * for rows that pass, unless `loadColumnFamiliesOnDemand` is false. Without this method, all
+   * families are needed.
    */
   isFamilyEssential?(family: Uint8Array): boolean;
   /**

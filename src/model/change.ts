@@ -1,4 +1,4 @@
-/** The events of the change feed. */
+/** The type of a cell in the change feed: a put, or one of HBase's delete markers. */
 export type ChangeType = 'Put' | 'Delete' | 'DeleteColumn' | 'DeleteFamily' | 'DeleteFamilyVersion';
 
 /** One cell of a commit. The consumer may keep the bytes. */
@@ -17,7 +17,7 @@ export interface ChangeCell {
 
 /** A table's schema at the time of a commit. */
 export interface ChangedTable {
-  /** A row is deleted by a marker for each of them. */
+  /** The table's families. A delete of a whole row has a marker for each of them. */
   readonly families: readonly string[];
   /** The commit has the old cells of this table's rows. */
   readonly hasBefore: boolean;
@@ -66,14 +66,16 @@ export interface WatermarkChange {
   readonly tso: bigint;
 }
 
+/** An event of the change feed. Its `kind` says which one it is. */
 export type Change = CommitChange | GapChange | WatermarkChange;
 
+/** The options of {@link StoreConnection.changes}. */
 export interface ChangesOptions {
   /** From this TSO on, inclusive. Default: the oldest that the log holds. */
   readonly from?: bigint;
   /** The end, exclusive. Default: after the last durable commit. */
   readonly to?: bigint;
-  /** Default: all. */
+  /** The tables whose commits are returned. Default: all. */
   readonly tables?: readonly string[];
   /** Keeps returning new commits until the feed is closed or `signal` is aborted. */
   readonly follow?: boolean;

@@ -7,7 +7,7 @@ export class DoNotRetryIOException extends StoreException {
   readonly retryable: boolean = false;
 }
 
-/** A mutation of another row than the call's. (HBase: org.apache.hadoop.hbase.client, thrown by its client.) */
+/** A mutation names another row than the call that it was passed to. */
 export class WrongRowIOException extends DoNotRetryIOException {
   override readonly code: string = 'WrongRowIOException';
 }
@@ -39,7 +39,7 @@ export class IllegalArgumentException extends StoreException {
   readonly retryable: boolean = false;
 }
 
-/** No table of this name. */
+/** There is no table of this name. */
 export class TableNotFoundException extends StoreException {
   readonly code: string = 'TableNotFoundException';
   readonly retryable: boolean = false;
@@ -75,7 +75,7 @@ export class InvalidFamilyOperationException extends StoreException {
   readonly retryable: boolean = false;
 }
 
-/** No namespace of this name. */
+/** There is no namespace of this name. */
 export class NamespaceNotFoundException extends StoreException {
   readonly code: string = 'NamespaceNotFoundException';
   readonly retryable: boolean = false;
@@ -93,7 +93,7 @@ export class ConstraintException extends StoreException {
   readonly retryable: boolean = false;
 }
 
-/** A row lies outside the region it was sent to; names the row. */
+/** A row lies outside the region of the operation. The message names the row. */
 export class WrongRegionException extends StoreException {
   readonly code: string = 'WrongRegionException';
   readonly retryable: boolean = false;
@@ -111,13 +111,18 @@ export class TransactionConflictException extends StoreException {
   readonly retryable: boolean = true;
 }
 
-/** A prepared snapshot transaction is going to write the row; names its label. */
+/**
+ * A prepared transaction with snapshot isolation has locked the row. The message names its label.
+ */
 export class RowLockedByTransaction extends StoreException {
   readonly code: string = 'RowLockedByTransaction';
   readonly retryable: boolean = true;
 }
 
-/** Prepared transactions hold cells of the table or family; the text lists their labels. Decide them, or use force. */
+/**
+ * Prepared transactions write to the table or family. The message lists their labels. Commit or
+ * roll them back first, or pass `force`.
+ */
 export class TableHasPreparedTransactions extends StoreException {
   readonly code: string = 'TableHasPreparedTransactions';
   readonly retryable: boolean = false;
@@ -129,7 +134,7 @@ export class RegionTooBusyException extends StoreException {
   readonly retryable: boolean = true;
 }
 
-/** `getSync` would have to ask the disk. Use `get`. */
+/** `getSync` would have to read the disk. Use `get`, or open the store with `blockingReads`. */
 export class NotInMemoryException extends StoreException {
   readonly code: string = 'NotInMemoryException';
   readonly retryable: boolean = true;
@@ -141,7 +146,7 @@ export class StoreClosedException extends StoreException {
   readonly retryable: boolean = false;
 }
 
-/** The log could not be written or synced; no writes until the next open. */
+/** The WAL could not be written or synced. The store refuses writes until it is reopened. */
 export class LogFailedException extends StoreException {
   readonly code: string = 'LogFailedException';
   readonly retryable: boolean = false;
@@ -171,13 +176,13 @@ export class TsoStateLost extends StoreException {
   readonly retryable: boolean = false;
 }
 
-/** A snapshot of this name exists. */
+/** A table snapshot or pin of this name already exists. */
 export class SnapshotExistsException extends StoreException {
   readonly code: string = 'SnapshotExistsException';
   readonly retryable: boolean = false;
 }
 
-/** No snapshot of this name. */
+/** There is no table snapshot or pin of this name. */
 export class SnapshotDoesNotExistException extends StoreException {
   readonly code: string = 'SnapshotDoesNotExistException';
   readonly retryable: boolean = false;

@@ -41,8 +41,8 @@ export interface BlocksRead {
 }
 
 /**
- * Cells that were looked at and not returned, by the first reason met. Cells that a seek passes are not looked at and not
- * among them.
+ * Counts the cells that a read examined but did not return, by the first reason that applied. Cells
+ * that a seek skipped are not counted.
  */
 export interface HiddenCells {
   /** By a delete marker. With NEW_VERSION_BEHAVIOR also versions beyond VERSIONS: there markers and versions are one rule. */
@@ -64,7 +64,7 @@ export interface HiddenCells {
   readonly storeLimit: number;
 }
 
-/** `lookedAt` is the sum of all others. */
+/** Counts the cells that a read examined. `lookedAt` is the sum of the other counts. */
 export interface CellCounts {
   readonly lookedAt: number;
   readonly returned: number;
@@ -73,7 +73,7 @@ export interface CellCounts {
   readonly hidden: HiddenCells;
 }
 
-/** Seek hints that the filter gave. Followed: they moved the reader; the others pointed no further than the next cell. */
+/** Counts the seek hints of a filter. A hint is followed only if it points beyond the next cell. */
 export interface HintCounts {
   readonly given: number;
   readonly followed: number;
@@ -87,7 +87,7 @@ export interface SourceExplanation {
   readonly path: string | null;
   readonly cells: number;
   readonly sizeBytes: number;
-  /** Null: it was looked at. */
+  /** The reason why it was skipped, or null if it was read. */
   readonly ruledOut: SourceRuledOut | null;
   /** The read had to open the file. */
   readonly opened: boolean;
@@ -97,7 +97,7 @@ export interface SourceExplanation {
   readonly blocks: BlocksRead;
 }
 
-/** A family of a region. */
+/** The cost of a read in one family of a region. */
 export interface FamilyExplanation {
   readonly family: string;
   /** It was read only for rows that the filter had passed (`loadColumnFamiliesOnDemand`). */
@@ -110,12 +110,13 @@ export interface FamilyExplanation {
   readonly sources: readonly SourceExplanation[];
 }
 
+/** The cost of a read in one region. */
 export interface RegionExplanation {
   readonly encodedName: string;
   readonly startKey: Uint8Array;
   /** Empty: no end. */
   readonly endKey: Uint8Array;
-  /** Null: it was read. */
+  /** The reason why the region was skipped, or null if it was read. */
   readonly ruledOut: RegionRuledOut | null;
   /** The rows examined, including those that the filter dropped or that had no visible cell. */
   readonly rowsLookedAt: number;
@@ -123,6 +124,7 @@ export interface RegionExplanation {
   readonly families: readonly FamilyExplanation[];
 }
 
+/** The cost of a read, summed over all regions. */
 export interface ExplainTotals {
   readonly regionsRead: number;
   readonly regionsRuledOut: number;
@@ -137,13 +139,15 @@ export interface ExplainTotals {
   readonly blocks: BlocksRead;
 }
 
+/** The cost of a read, as {@link Table.explain} returns it. */
 export interface ReadExplanation {
   readonly table: string;
   readonly operation: 'get' | 'scan';
-  /** Commits at or below it were seen; all ones for READ_UNCOMMITTED. */
+  /** The read saw the commits up to this TSO. With READ_UNCOMMITTED, all its bits are set. */
   readonly readPoint: bigint;
-  /** The whole read, and that part of it that waited for the disk, milliseconds. */
+  /** The duration of the whole read. */
   readonly elapsedMs: number;
+  /** The time that the read waited for the disk. */
   readonly waitedMs: number;
   /** All regions of the table, in the order of their rows. */
   readonly regions: readonly RegionExplanation[];

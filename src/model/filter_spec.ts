@@ -21,9 +21,13 @@ export type ComparatorSpec =
   /** Without regard to case. */
   | { readonly type: 'SubstringComparator'; readonly value: string };
 
+/** The bitwise operation of a {@link bitComparator}. */
 export type BitOperator = 'AND' | 'OR' | 'XOR';
 
-/** Finds a match anywhere in the part. Only for EQUAL and NOT_EQUAL. */
+/**
+ * The comparator that {@link regexStringComparator} returns. It works only with EQUAL and
+ * NOT_EQUAL.
+ */
 export interface RegexSpec {
   readonly type: 'RegexStringComparator';
   readonly pattern: string;
@@ -31,17 +35,19 @@ export interface RegexSpec {
   readonly flags?: number;
   /** A Java charset name; default UTF-8. */
   readonly charset?: string;
-  /** Kept for the wire: both run on Cellar's own engine. */
+  /** The engine that Apache HBase would use. Cellar runs both on its own engine. */
   readonly engine?: 'JAVA' | 'JONI';
 }
 
+/** A filter that compares each cell's row, family, qualifier or value. */
 export interface CompareFilterSpec {
   readonly type: 'RowFilter' | 'FamilyFilter' | 'QualifierFilter' | 'ValueFilter';
-  /** "part OP comparator's value"; NO_OP drops everything. */
+  /** The comparison, with the stored bytes on its left. NO_OP drops everything. */
   readonly operator: CompareOperator;
   readonly comparator: ComparatorSpec;
 }
 
+/** The filter that {@link dependentColumnFilter} returns. */
 export interface DependentColumnFilterSpec {
   readonly type: 'DependentColumnFilter';
   readonly family: Bytes;
@@ -52,6 +58,10 @@ export interface DependentColumnFilterSpec {
   readonly comparator?: ComparatorSpec | null;
 }
 
+/**
+ * The filter that {@link singleColumnValueFilter} or {@link singleColumnValueExcludeFilter}
+ * returns.
+ */
 export interface SingleColumnValueFilterSpec {
   readonly type: 'SingleColumnValueFilter' | 'SingleColumnValueExcludeFilter';
   readonly family: Bytes;
@@ -64,6 +74,7 @@ export interface SingleColumnValueFilterSpec {
   readonly latestVersionOnly?: boolean;
 }
 
+/** The filter that {@link columnValueFilter} returns. */
 export interface ColumnValueFilterSpec {
   readonly type: 'ColumnValueFilter';
   readonly family: Bytes;
@@ -72,9 +83,10 @@ export interface ColumnValueFilterSpec {
   readonly comparator: ComparatorSpec;
 }
 
+/** The filter that {@link columnRangeFilter} returns. */
 export interface ColumnRangeFilterSpec {
   readonly type: 'ColumnRangeFilter';
-  /** Absent or null: open. */
+  /** The lowest qualifier. Without one, the range has no lower bound. */
   readonly min?: Bytes | null;
   /** Default true. */
   readonly minInclusive?: boolean;
@@ -83,7 +95,10 @@ export interface ColumnRangeFilterSpec {
   readonly maxInclusive?: boolean;
 }
 
-/** Columns from the `offset`th, or from the qualifier `columnOffset`, at most `limit`. Not both. */
+/**
+ * The filter that {@link columnPaginationFilter} returns. Give `offset` or `columnOffset`, but not
+ * both.
+ */
 export interface ColumnPaginationFilterSpec {
   readonly type: 'ColumnPaginationFilter';
   readonly limit: number;
@@ -91,10 +106,14 @@ export interface ColumnPaginationFilterSpec {
   readonly columnOffset?: Bytes | null;
 }
 
+/** The filter that {@link fuzzyRowFilter} returns. */
 export interface FuzzyRowFilterSpec {
   readonly type: 'FuzzyRowFilter';
   readonly keys: readonly FuzzyKey[];
-  /** How `mask` is coded when it is not in 0 and 1. 2 (default): 0xff fixed, 2 any. 1: 0xff fixed, 0 any. */
+  /**
+   * The encoding of a mask that does not use 0 and 1. A fixed byte is then 0xff. A free byte is 2
+   * in version 2, the default, and 0 in version 1.
+   */
   readonly maskVersion?: 1 | 2;
 }
 
@@ -114,18 +133,20 @@ export interface RowRangeSpec {
   readonly stopInclusive?: boolean;
 }
 
+/** The filter that {@link mustPassAll} or {@link mustPassOne} returns. */
 export interface FilterListSpec {
   readonly type: 'FilterList';
   readonly operator: 'MUST_PASS_ALL' | 'MUST_PASS_ONE';
   readonly filters: readonly FilterSpec[];
 }
 
-/** A filter of the user's own among others; not for the wire. */
+/** The filter that {@link customFilter} returns. It cannot be sent to a server. */
 export interface CustomFilterSpec {
   readonly type: 'CustomFilter';
   readonly make: FilterMaker;
 }
 
+/** One of HBase's filters as plain data. Functions such as {@link prefixFilter} build them. */
 export type FilterSpec =
   | { readonly type: 'KeyOnlyFilter'; readonly lenAsVal?: boolean }
   | { readonly type: 'FirstKeyOnlyFilter' | 'FilterAllFilter' }

@@ -5,7 +5,9 @@
 import { FAMILY_LENGTH_MAX } from '../cell/index.ts';
 import { IllegalArgumentException } from './errors.ts';
 
+/** The namespace of tables whose names have no `namespace:` prefix. */
 export const DEFAULT_NAMESPACE = 'default';
+/** The namespace that HBase reserves for its own tables. */
 export const SYSTEM_NAMESPACE = 'hbase';
 /** Names are folder names on the disk: no usual file system takes a longer one. */
 export const NAME_LENGTH_MAX = 255;

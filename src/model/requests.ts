@@ -10,6 +10,12 @@ import type { Bytes, Column, CompareOperator, Timestamp, Value } from './primiti
 export type { Bytes, Column, CompareOperator, Timestamp, Value } from './primitives.ts';
 export { COMPARE_OPERATORS, isCompareOperator } from './primitives.ts';
 
+/**
+ * Says when a commit is acknowledged. With FSYNC_WAL, the store's default, it is on the disk. With
+ * SYNC_WAL the operating system has it, so only a power cut can lose it. With ASYNC_WAL it is in
+ * the WAL's buffer. With SKIP_WAL it is only in memory until the next flush. USE_DEFAULT takes the
+ * setting of the family, table or store.
+ */
 export type Durability = 'USE_DEFAULT' | 'SKIP_WAL' | 'ASYNC_WAL' | 'SYNC_WAL' | 'FSYNC_WAL';
 
 /** One cell to put, for a binary qualifier or a timestamp or TTL of its own. */
@@ -23,6 +29,7 @@ export interface CellInput {
   readonly ttl?: number;
 }
 
+/** The cells of a write: values by `family:qualifier`, or a list of cells. */
 export type Values = Readonly<Record<string, Value>> | readonly CellInput[];
 
 /** One counter to increment, for a binary qualifier or a timestamp or TTL of its own. */
@@ -37,13 +44,16 @@ export interface AmountInput {
   readonly ttl?: number;
 }
 
+/** The amounts of an increment: by `family:qualifier`, or as a list. */
 export type Amounts = Readonly<Record<string, bigint | number>> | readonly AmountInput[];
 
+/** The options that puts, increments and appends share. */
 export interface MutationOptions {
   /** The timestamp of cells that have none. Default: the time of the commit. */
   readonly ts?: Timestamp;
   /** The time to live of all cells, in milliseconds. */
   readonly ttl?: number;
+  /** Overrides the durability of the family, table and store. */
   readonly durability?: Durability;
   /** Makes the write idempotent: a repeat within 30 minutes returns the first result. */
   readonly nonce?: Nonce;
@@ -80,13 +90,15 @@ export interface ReplaceOptions extends Omit<MutationOptions, 'ts'> {
   readonly columns?: readonly Column[];
 }
 
+/** Identifies a write by two 64-bit numbers, so that a repeat of it is applied only once. */
 export interface Nonce {
   readonly group: bigint;
   readonly nonce: bigint;
 }
 
 /**
- * What to delete from a row; the members combine. Without any but `ts`, the whole row is deleted.
+ * Names the parts of a row to delete. The members combine. If no column or family is named, the
+ * whole row is deleted.
  */
 export interface DeleteSpec {
   /** All versions of these columns with timestamp <= ts (HBase: DeleteColumn). */
@@ -108,11 +120,19 @@ export interface TimeRange {
   readonly max?: Timestamp;
 }
 
+/**
+ * The isolation level of a read, as in HBase. READ_UNCOMMITTED also sees commits that are still in
+ * progress.
+ */
 export type Isolation = 'READ_COMMITTED' | 'READ_UNCOMMITTED';
 
-/** As of: a TSO (bigint), a time (Date: every commit up to and including that millisecond), or 'now'. */
+/**
+ * The point in time of a read: a TSO, a `Date`, which includes every commit of its millisecond, or
+ * `'now'`.
+ */
 export type AsOf = bigint | Date | 'now';
 
+/** Selects the columns and versions that a get or scan returns. */
 export interface ReadOptions {
   /** The columns to return. Default, unless `families` is given: all. */
   readonly columns?: readonly Column[];
@@ -120,8 +140,9 @@ export interface ReadOptions {
   readonly families?: readonly string[];
   /** The maximum number of versions of each column, up to the family's VERSIONS. Default 1. */
   readonly versions?: number;
+  /** Returns only cells whose timestamps lie in this range. */
   readonly timeRange?: TimeRange;
-  /** Exactly this timestamp: the range [ts, ts + 1). */
+  /** Returns only cells with exactly this timestamp. */
   readonly ts?: Timestamp;
   /** Replaces `timeRange` for the families it names. */
   readonly familyTimeRanges?: Readonly<Record<string, TimeRange>>;
@@ -140,20 +161,30 @@ export interface ReadOptions {
    * skipped first.
    */
   readonly storeLimit?: number;
+  /** The number of cells to skip in each row and family. */
   readonly storeOffset?: number;
   readonly isolation?: Isolation;
+  /** Reads the table as it was at this TSO or time, which must lie within the retained history. */
   readonly asOf?: AsOf;
   /** Whether the blocks that are read enter the cache. Default true. */
   readonly cacheBlocks?: boolean;
 }
 
+/**
+ * Selects the rows of a scan, and their columns and versions. By default it reads the whole table.
+ */
 export interface ScanOptions extends ReadOptions {
+  /** The row at which the scan starts. In a reversed scan it is the upper end. */
   readonly start?: Bytes;
+  /** Whether `start` itself is returned. Default true; false resumes after a row. */
   readonly startInclusive?: boolean;
+  /** The row at which the scan stops. */
   readonly stop?: Bytes;
+  /** Whether `stop` itself is returned. Default false. */
   readonly stopInclusive?: boolean;
   /** Rows that begin with these bytes. `start` and `stop` narrow that range. */
   readonly prefix?: Bytes;
+  /** Returns the rows in descending key order. */
   readonly reversed?: boolean;
   /** The maximum number of rows. */
   readonly limit?: number;
@@ -208,7 +239,7 @@ export type Operation =
  * the clock. Without `ttl` the new cell keeps the TTL of the old one.
  */
 export interface IncrementOptions extends MutationOptions {
-  /** False: the new cells are not returned. */
+  /** Whether the new cells are returned. Default true. */
   readonly returnResults?: boolean;
   /** The newest cell within this range counts as the old value. */
   readonly timeRange?: TimeRange;
@@ -217,7 +248,10 @@ export interface IncrementOptions extends MutationOptions {
 /** The condition of `checkAndMutate`. */
 export type Condition = ColumnCondition | FilterCondition;
 
-/** The newest visible cell of `column` is compared as HBase does: "value OP stored". A null value asks for absent or empty. */
+/**
+ * A condition on the newest visible cell of a column. As in HBase, `value` stands on the left of
+ * the operator and the stored value on its right. A null `value` matches an absent or empty cell.
+ */
 export interface ColumnCondition {
   readonly column: Column;
   /** Default EQUAL. */

@@ -33,6 +33,7 @@ export interface Cell {
   readonly tso: bigint;
 }
 
+/** The type of a cell: a put, or one of HBase's delete markers, which only raw scans return. */
 export type CellType = 'Put' | 'Delete' | 'DeleteFamilyVersion' | 'DeleteColumn' | 'DeleteFamily';
 
 const TYPE_NAMES = new Map<number, CellType>([
@@ -89,6 +90,11 @@ const BufferView = (Reflect.get(Buffer, Symbol.species) ?? Uint8Array) as new (
 /** A symbol, so that `Object.keys` and `structuredClone` pass over the property. */
 const CONTENT: unique symbol = Symbol('content');
 
+/**
+ * The cells that a read returned for one row. `value`, `text`, `int64`, `double` and `json` decode
+ * the newest version of a column, and return null if the result lacks it. `cells` has every version
+ * that was read.
+ */
 export class Result {
   readonly #memory: ArrayBufferLike | null;
   readonly #buf: Uint8Array;
@@ -98,12 +104,15 @@ export class Result {
   /** The column that was found last by its text, and the packed cell after its first one. */
   #lastColumn = '';
   #nextAt: number;
-  /** Cells in this result. */
+  /** The number of cells in this result. */
   readonly size: number;
   /** True when more cells of the same row follow in the next result (scan with `batch`). */
   readonly partial: boolean;
 
-  /** `buf[from, to)` holds `size` >= 1 packed cells and now belongs to the result. `memory`: that of `buf`, if it begins with it; `words`: a view of `buf`. */
+  /**
+   * @internal `buf[from, to)` holds `size` >= 1 packed cells and now belongs to the result.
+   * `memory`: that of `buf`, if it begins with it; `words`: a view of `buf`.
+   */
   constructor(
     buf: Uint8Array,
     from: number,
@@ -124,12 +133,13 @@ export class Result {
     (this as { [CONTENT]?: unknown })[CONTENT] = lazyContent(this);
   }
 
+  /** The row key. */
   get row(): Uint8Array {
     const at = this.#from + PACKED_CELL_HEADER;
     return this.#range(at + 10, u16(this.#buf, at + 8));
   }
 
-  /** The row as UTF-8 text. */
+  /** The row key as UTF-8 text. */
   get rowText(): string {
     const at = this.#from + PACKED_CELL_HEADER;
     return this.#text(at + 10, u16(this.#buf, at + 8));
@@ -179,6 +189,7 @@ export class Result {
     return new DataView(value.buffer, value.byteOffset, 8).getFloat64(0);
   }
 
+  /** Returns whether the result has a cell of this column. */
   has(column: Column): boolean {
     return this.#find(column) >= 0;
   }
@@ -198,7 +209,10 @@ export class Result {
     return object;
   }
 
-  /** `{ 'family:qualifier': text }` with HBase's readable form of qualifiers and values; newest version each. */
+  /**
+   * Returns the newest value of each column by `family:qualifier`. Unprintable bytes of qualifiers
+   * and values are written as `\xNN`.
+   */
   toJSON(): Record<string, string> {
     const json: Record<string, string> = {};
     for (const cell of this.cells) {
@@ -208,7 +222,7 @@ export class Result {
     return json;
   }
 
-  /** Bytes of the cells as packed: for consumers that read bytes rather than objects. Read only. */
+  /** The cells in their packed binary form. Do not change these bytes. */
   get packed(): Uint8Array {
     return this.#range(this.#from, this.#to - this.#from);
   }

@@ -16,14 +16,22 @@ import type {
 } from './requests.ts';
 import type { Result } from './result.ts';
 
+/**
+ * The state of a two-phase transaction. It goes from OPEN through PREPARED to COMMITTED or ABORTED.
+ */
 export type TransactionPhase = 'OPEN' | 'PREPARED' | 'COMMITTED' | 'ABORTED';
 
-/** `blind`: nothing is checked, the later commit wins. `snapshot`: the first committer of a row wins. */
+/**
+ * How a two-phase transaction treats concurrent writes. With `blind`, nothing is checked and the
+ * later commit wins. With `snapshot`, the first committer of a row wins. `serializable` is
+ * accepted, but is treated as `blind`; use `db.transact` to have reads validated.
+ */
 export type TransactionIsolation = 'blind' | 'serializable' | 'snapshot';
 
 /** Whether cells without a timestamp get the time of the commit or of their load. */
 export type TransactionTimestamps = 'commit' | 'load';
 
+/** The reason why a two-phase transaction was aborted. */
 export type AbortReason =
   | 'USER'
   | 'TIMEOUT'
@@ -36,16 +44,26 @@ export type AbortReason =
   | 'TABLE_DROPPED'
   | 'TOMBSTONE';
 
+/** The options with which a two-phase transaction begins. */
 export interface TransactionOptions {
-  /** 1 … 300 of `[A-Za-z0-9_.:-]`, unique in its namespace. */
+  /** The transaction's name, unique in its namespace: 1 to 300 characters of `[A-Za-z0-9_.:-]`. */
   readonly label: string;
-  /** Default `default`. */
+  /** The namespace of the label. Default `default`. */
   readonly namespace?: string;
-  /** From begin to prepare; default `stream_load_default_timeout_second`. */
+  /**
+   * The time allowed from begin to prepare. Default: the setting
+   * `stream_load_default_timeout_second`.
+   */
   readonly timeoutMs?: number;
-  /** Since the last load or read; 0: none. Default `idle_transaction_timeout`. */
+  /**
+   * The time allowed after the last load or read, or 0 for no limit. Default: the setting
+   * `idle_transaction_timeout`.
+   */
   readonly idleTimeoutMs?: number;
-  /** From prepare to the decision; default `prepared_transaction_default_timeout_second`. */
+  /**
+   * The time allowed from prepare to commit or rollback. Default: the setting
+   * `prepared_transaction_default_timeout_second`.
+   */
   readonly preparedTimeoutMs?: number;
   /** Default `blind`. */
   readonly isolation?: TransactionIsolation;
@@ -77,7 +95,9 @@ export type LoadOperation =
     }
   | { readonly table?: string; readonly delete: Bytes; readonly spec?: DeleteSpec };
 
+/** The options of {@link Transactions.load}. */
 export interface LoadOptions {
+  /** The table of the operations that name none. */
   readonly table?: string;
   /**
    * Whether a refused load aborts the transaction. By default it has no effect and the transaction
@@ -87,12 +107,14 @@ export interface LoadOptions {
   readonly epoch?: number;
 }
 
+/** The counts of one load. */
 export interface LoadResult {
   readonly seq: number;
   /** The number of operations; in a binary load, of runs of cells with the same row key. */
   readonly rows: number;
   readonly cells: number;
   readonly bytes: number;
+  /** Whether this load repeated an earlier one, and so added nothing. */
   readonly duplicate: boolean;
 }
 
@@ -105,6 +127,7 @@ export interface ExpectedCounts {
   readonly cells?: number;
 }
 
+/** The options of {@link Transactions.prepare}. */
 export interface PrepareOptions {
   readonly preparedTimeoutMs?: number;
   readonly expect?: ExpectedCounts;
@@ -142,16 +165,15 @@ export interface TransactionStatus {
   readonly tables?: readonly string[];
 }
 
-/**
- * `already`: the call was a repeat and changed nothing. `empty`: the transaction had no cells, so
- * there is no commit.
- */
+/** The status of a transaction after `begin`, `prepare` or `commit`. */
 export interface TransactionAnswer extends TransactionStatus {
+  /** Whether the call was a repeat and changed nothing. */
   readonly already: boolean;
+  /** Whether the transaction had no cells, so that there is no commit. */
   readonly empty: boolean;
 }
 
-/** `status` is null if there was no such transaction. */
+/** The result of a rollback. `status` is null if there was no such transaction. */
 export interface RollbackAnswer {
   readonly notFound: boolean;
   readonly already: boolean;
@@ -159,16 +181,19 @@ export interface RollbackAnswer {
   readonly status: TransactionStatus | null;
 }
 
+/** The options of {@link Transactions.commit}. */
 export interface CommitRequestOptions {
   /** Commits an open transaction without a separate `prepare`. */
   readonly onePhase?: boolean;
 }
 
+/** The options of {@link Transactions.rollback}. */
 export interface RollbackOptions {
   /** For an unknown label, records a tombstone that refuses a later `begin`. */
   readonly tombstone?: boolean;
 }
 
+/** Selects the transactions that {@link Transactions.list} returns. */
 export interface TransactionFilter {
   readonly namespace?: string;
   readonly state?: TransactionPhase;
@@ -180,6 +205,7 @@ export interface TransactionFilter {
   readonly after?: bigint;
 }
 
+/** The result of {@link Transactions.fence}. */
 export interface FenceAnswer {
   readonly epoch: number;
   /** The labels of the open transactions that were aborted. */
@@ -187,22 +213,49 @@ export interface FenceAnswer {
 }
 
 /**
- * The operations of two-phase transactions. Each is idempotent, and those on one transaction run in
- * order. All throw TransactionException.
+ * The operations of two-phase transactions, by label or id. They may be repeated safely, and those
+ * on one transaction run in order. A refusal is a TransactionException, whose `code` is named
+ * below.
  */
 export interface Transactions {
+  /** The id of the store that holds the transactions. */
   readonly serverId: string;
+  /**
+   * Begins a transaction and returns its status. Throws LABEL_ALREADY_EXISTS if the label is taken,
+   * FENCED for an outdated epoch, and TOO_MANY_TRANSACTIONS at the namespace's limit.
+   */
   begin(options: TransactionOptions): Promise<TransactionAnswer>;
+  /**
+   * Adds puts and deletes to an open transaction and returns their counts. `seq` numbers the load,
+   * so that a repeat adds nothing. Throws SEQ_CONFLICT if that number was loaded with other
+   * content, TXN_SEALED after `prepare`, and TXN_TOO_LARGE or STAGING_FULL at the limits of size.
+   */
   load(
     name: TransactionName,
     seq: number,
     operations: readonly LoadOperation[],
     options?: LoadOptions,
   ): Promise<LoadResult>;
+  /**
+   * Makes the loaded cells durable, but not visible, and returns the status. A prepared transaction
+   * survives a restart. Throws COUNT_MISMATCH if the counts differ from `expect`, and TXN_ABORTED
+   * if the transaction was aborted.
+   */
   prepare(name: TransactionName, options?: PrepareOptions): Promise<TransactionAnswer>;
+  /**
+   * Makes all cells visible atomically, and returns the status with the commit's TSO. Throws
+   * NOT_PREPARED for an open transaction unless `onePhase` is set, and TXN_ABORTED for an aborted
+   * one.
+   */
   commit(name: TransactionName, options?: CommitRequestOptions): Promise<TransactionAnswer>;
+  /**
+   * Aborts a transaction and discards its cells. For an unknown one it returns `notFound: true`.
+   * Throws TXN_COMMITTED if the transaction has committed.
+   */
   rollback(name: TransactionName, options?: RollbackOptions): Promise<RollbackAnswer>;
+  /** Returns the transaction's status. Throws TXN_NOT_FOUND if the store has no record of it. */
   status(name: TransactionName): Promise<TransactionStatus>;
+  /** Returns the statuses of the transactions that match the filter, by default at most 100. */
   list(filter?: TransactionFilter): Promise<TransactionStatus[]>;
   /**
    * Gives the producer a new, durable epoch and aborts its open transactions. Prepared ones stay.
@@ -210,13 +263,19 @@ export interface Transactions {
   fence(producer: string): Promise<FenceAnswer>;
 }
 
-/** A handle of one two-phase transaction. See `Transactions` for the operations. */
+/**
+ * A handle of one two-phase transaction, which `db.transaction(options)` returns. Its methods throw
+ * as those of {@link Transactions} do.
+ */
 export interface Transaction {
   readonly label: string;
-  /** 0 before `begin`. */
+  /** The transaction's id, which is 0 before `begin`. */
   readonly txnId: bigint;
+  /** Begins the transaction and returns its status. */
   begin(): Promise<TransactionAnswer>;
-  /** Without `seq` the next number is taken. */
+  /**
+   * Adds puts and deletes and returns their counts. Without `seq`, the load takes the next number.
+   */
   load(
     operations: readonly LoadOperation[],
     options?: LoadOptions & { readonly seq?: number },
@@ -228,16 +287,26 @@ export interface Transaction {
   get(table: string, row: Bytes, options?: ReadOptions): Promise<Result | null>;
   /** Returns all matching rows, under the same rules as `get`. */
   scan(table: string, options?: ScanOptions): Promise<Result[]>;
+  /** Makes the loaded cells durable, but not visible, and returns the status. */
   prepare(options?: PrepareOptions): Promise<TransactionAnswer>;
+  /** Makes all cells visible atomically, and returns the status with the commit's TSO. */
   commit(options?: CommitRequestOptions): Promise<TransactionAnswer>;
+  /** Aborts the transaction, discards its cells and returns the outcome. */
   rollback(options?: RollbackOptions): Promise<RollbackAnswer>;
+  /** Returns the transaction's current status. */
   status(): Promise<TransactionStatus>;
 }
 
+/** The options of {@link TransactionalConnection.transact | db.transact}. */
 export interface WorkOptions {
+  /**
+   * With `serializable`, the default, the rows that `work` reads can conflict. With `snapshot`,
+   * only the rows that it writes can.
+   */
   readonly isolation?: 'serializable' | 'snapshot';
+  /** The least durability of the commit. */
   readonly durability?: Durability;
-  /** Default 50. */
+  /** How often `work` may run before TransactionConflictException is thrown. Default 50. */
   readonly attemptsMax?: number;
   /** A label for the commit in the change feed, of at most 300 bytes. */
   readonly label?: string;
@@ -250,20 +319,30 @@ export interface TransactTable extends GroupTransaction {
 
 /** The reads and writes of `connection.transact`, valid while its `work` runs. */
 export interface WideTransaction {
+  /** Returns a handle whose reads and writes belong to this transaction. */
   table(name: string): TransactTable;
 }
 
 /** The transaction methods of a connection to a Cellar store. */
 export interface TransactionalConnection {
+  /** Returns a handle of a table, without I/O. */
   table(name: string): Table;
+  /** The operations of two-phase transactions, by label or id. */
   readonly transactions: Transactions;
+  /** Returns a handle of a two-phase transaction. Call its `begin` first. */
   transaction(options: TransactionOptions): Transaction;
+  /**
+   * Runs `work` over any rows and tables, commits its writes atomically, and returns its value with
+   * the commit's TSO. `work` runs again after a conflict. Throws what `work` throws, or
+   * TransactionConflictException after `attemptsMax` conflicts.
+   */
   transact<T>(
     work: (tx: WideTransaction) => Promise<T>,
     options?: WorkOptions,
   ): Promise<TransactResult<T>>;
 }
 
+/** The `code` of a TransactionException. */
 export type TransactionErrorCode =
   | 'BAD_REQUEST'
   | 'BAD_LINE'
@@ -300,6 +379,7 @@ const RETRYABLE: ReadonlySet<string> = new Set([
   'TXN_LEDGER_CORRUPT',
 ]);
 
+/** The details of a TransactionException. Which are present depends on its code. */
 export interface TransactionErrorFacts {
   readonly status?: TransactionStatus;
   /**
@@ -340,11 +420,13 @@ export class TransactionException extends StoreException {
 /** A global transaction's name in XA's terms. */
 export interface Xid {
   readonly format: number;
-  /** At most 64 bytes each, as hex digits. */
+  /** The global transaction id as hex digits, of at most 64 bytes. */
   readonly gtrid: string;
+  /** The branch qualifier as hex digits, of at most 64 bytes. */
   readonly bqual: string;
 }
 
+/** The `code` of an XaException, named as in the XA specification. */
 export type XaCode =
   | 'XAER_DUPID'
   | 'XAER_INVAL'
@@ -382,9 +464,14 @@ export interface XaBranch {
 
 /** The operations of an XA resource manager. All throw XaException. */
 export interface XaResource {
+  /** Begins a branch and returns its status. Throws XAER_DUPID if the xid is in use. */
   start(xid: Xid, options?: XaStartOptions): Promise<TransactionAnswer>;
   /** Ends the branch's loads; with `resume`, allows them again. */
   end(xid: Xid, options?: { readonly resume?: boolean }): Promise<void>;
+  /**
+   * Adds puts and deletes to the branch and returns their counts, as {@link Transactions.load}
+   * does.
+   */
   load(
     xid: Xid,
     seq: number,
@@ -393,9 +480,12 @@ export interface XaResource {
   ): Promise<LoadResult>;
   /** Prepares the branch. Returns XA_RDONLY, and ends it, if it has no cells. */
   prepare(xid: Xid): Promise<'XA_OK' | 'XA_RDONLY'>;
-  /** Throws XA_HEURRB if the branch was heuristically rolled back. */
+  /**
+   * Commits the branch and returns its status. Throws XA_HEURRB if the branch was heuristically
+   * rolled back.
+   */
   commit(xid: Xid, options?: { readonly onePhase?: boolean }): Promise<TransactionAnswer>;
-  /** Throws XA_HEURCOM if the branch was heuristically committed. */
+  /** Rolls the branch back. Throws XA_HEURCOM if the branch was heuristically committed. */
   rollback(xid: Xid): Promise<void>;
   /** Removes the record of a completed branch. */
   forget(xid: Xid): Promise<void>;

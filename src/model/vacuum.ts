@@ -1,5 +1,6 @@
 /** The result of `Admin#vacuum`. */
 
+/** The kind of a {@link VacuumHolder}. */
 export type VacuumHolderKind =
   | 'pin'
   | 'reader'
@@ -22,6 +23,7 @@ export interface VacuumHolder {
   readonly detail: string;
 }
 
+/** The result of {@link Admin.vacuum}. */
 export interface VacuumResult {
   readonly table: string;
   /** Reads of the table as of an earlier TSO throw SnapshotTooOld. */

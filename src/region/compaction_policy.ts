@@ -42,9 +42,12 @@ export const LOAD_RULES: CompactionRules = {
 /** HBase: hbase.hstore.compaction.ratio.offpeak. */
 export const OFF_PEAK_RATIO = 5;
 
-/** Hours of the day in which larger files are compacted, too: from `start` up to before `end`, over midnight if that is less. */
+/**
+ * The hours in which compactions also take larger files: from `start` until before `end`. The range
+ * passes midnight if `end` is less than `start`.
+ */
 export interface OffPeakHours {
-  /** 0 to 23, as the clock on the wall shows it. */
+  /** An hour of local time, from 0 to 23. */
   readonly start: number;
   readonly end: number;
 }

@@ -14,8 +14,8 @@ import { Membership } from './membership.ts';
 const ONLY_FOR_OPEN = ['address', 'env', 'salvage', 'tsoFloor'] as const;
 
 /**
- * `durability` applies to this caller's writes, whoever holds the folder. The other options of `open`
- * apply to all callers while this one is the holder.
+ * The options of {@link openShared}. `durability` applies to this caller's writes, whoever holds
+ * the folder. The other options of `open` apply to all callers while this one is the holder.
  */
 export interface SharedOptions extends Omit<StoreOptions, (typeof ONLY_FOR_OPEN)[number]> {
   /** How long the open, or an operation, waits for a holder in another process. Default 180,000. */

@@ -7,6 +7,7 @@ import { Fixtures } from '../server/admin/fixtures.ts';
 import type { TestHooks } from '../server/index.ts';
 import type { TestClock } from './test_clock.ts';
 
+/** The options of {@link storeFixture}. */
 export interface StoreFixtureOptions extends Omit<StoreOptions, 'env'> {
   /** Runs once, and makes the tables and rows that every test begins with. */
   readonly setUp?: (db: StoreConnection) => Promise<unknown>;
@@ -14,8 +15,9 @@ export interface StoreFixtureOptions extends Omit<StoreOptions, 'env'> {
   readonly clock?: TestClock;
 }
 
+/** Gives tests the store that {@link storeFixture} manages. */
 export interface StoreFixture {
-  /** Throws IllegalArgumentException before `beforeAll` has run. */
+  /** The store. Reading it before `beforeAll` has run throws IllegalArgumentException. */
   readonly db: StoreConnection;
 }
 

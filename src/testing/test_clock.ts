@@ -3,6 +3,7 @@ import { isDate, realEnv } from '../io/index.ts';
 import type { Clock } from '../io/index.ts';
 import { IllegalArgumentException, shown } from '../model/index.ts';
 
+/** A clock that a test moves with `advance`, so that TTLs and history expire without waiting. */
 export class TestClock implements Clock {
   readonly #real: Clock = realEnv({ workersMax: 0 }).clock;
   readonly #startMs: number;
@@ -19,8 +20,8 @@ export class TestClock implements Clock {
   }
 
   /**
-   * Returns real time plus what was advanced. Timeouts thus still end, and the oracle takes a step
-   * for time that has passed rather than for a leap of the clock.
+   * Returns the real monotonic time plus all advances. Timeouts therefore still end, and the oracle
+   * treats an advance as elapsed time instead of a clock jump.
    */
   monotonicMs(): number {
     return this.#real.monotonicMs() + this.#advancedMs;

@@ -9,6 +9,7 @@ import type { Env, FsFault, FsOp } from '../io/index.ts';
 import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
 import { TestClock } from './test_clock.ts';
 
+/** The options of a {@link TestMachine}. */
 export interface TestMachineOptions {
   /** Where the clock starts. Default: the present. */
   readonly now?: Date | number;
@@ -30,6 +31,9 @@ const CRASH_NAMES: ReadonlySet<string> = new Set(['keepUnsynced']);
 /** The default of 16 MiB would be allocated at each open and copied at each crash. */
 const LOG_SEGMENT_BYTES: number = 1024 * 1024;
 
+/**
+ * A simulated disk and clock, on which a test opens stores, injects disk errors and cuts the power.
+ */
 export class TestMachine {
   readonly clock: TestClock;
   #fs: SimFs;

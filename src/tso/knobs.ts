@@ -1,6 +1,9 @@
 /** The oracle's knobs, named as Apache Doris and StarRocks name them. */
 import { IllegalArgumentException } from '../model/index.ts';
 
+/**
+ * The settings of the timestamp oracle and the change feed. docs/settings.md has their defaults.
+ */
 export interface TsoKnobs {
   /** Keeps archived log for the change feed. Not changeable while open. */
   readonly enable_feature_binlog: boolean;

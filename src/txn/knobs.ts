@@ -1,13 +1,15 @@
 /** The settings of transactions, named as in Apache Doris and StarRocks. */
 import { IllegalArgumentException } from '../model/index.ts';
 
+/** The settings of two-phase transactions. docs/settings.md has their defaults. */
 export interface TransactionKnobs {
   /** The most open and prepared transactions in one namespace. */
   readonly max_running_txn_num_per_db: number;
   /** The most prepared transactions in the server. */
   readonly txn_max_prepared: number;
-  /** Bytes of one transaction, and of all that are not decided. */
+  /** The maximum size of one transaction. */
   readonly txn_max_bytes: number;
+  /** The maximum size of all undecided transactions together. */
   readonly txn_max_staged_bytes: number;
   readonly txn_max_request_bytes: number;
   readonly txn_max_rows_per_request: number;
@@ -17,10 +19,14 @@ export interface TransactionKnobs {
   readonly idle_transaction_timeout: number;
   /** Seconds from prepare to the decision. */
   readonly prepared_transaction_default_timeout_second: number;
-  /** The same for snapshot transactions, which block their rows until the decision. */
+  /**
+   * Seconds from prepare to the decision for snapshot transactions, which lock their rows
+   * meanwhile.
+   */
   readonly txn_snapshot_prepared_timeout_second: number;
-  /** Seconds that terminal records are kept, and how many at most. */
+  /** Seconds for which the record of a decided transaction is kept. */
   readonly label_keep_max_second: number;
+  /** The maximum number of records of decided transactions. */
   readonly label_num_threshold: number;
   /** Bytes of cells above which a transaction is staged as files. */
   readonly txn_spill_bytes: number;

@@ -70,6 +70,7 @@ export interface ManagerOptions {
   readonly knobs?: Partial<TransactionKnobs>;
 }
 
+/** @internal */
 export class TransactionManager implements Transactions {
   readonly server: RegionServer;
   readonly serverId: string;

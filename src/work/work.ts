@@ -10,20 +10,23 @@ export class InterruptedIOException extends StoreException {
 /** The longest rest of work with a limit of bytes a second before it asks whether it is to end. */
 const CHECK_EVERY_MS = 100;
 
-/** How far a long piece of work has come. */
+/** The progress of a long-running job. */
 export interface WorkFigures {
   /** What is being done now, e.g. a table's name. */
   readonly what: string;
-  /** Bytes done, as they lie in the output; and in all, 0 while that is not known. */
+  /** The bytes processed so far, as counted in the output. */
   readonly bytes: number;
+  /** The bytes of the whole job, or 0 while that is not known. */
   readonly bytesTotal: number;
   readonly rows: number;
   readonly cells: number;
 }
 
+/** The rate limit, progress callback and cancellation of a long-running job. */
 export interface WorkOptions {
   /** The maximum bytes read and written in a second. Default 0: no limit. */
   readonly bytesPerSecondMax?: number;
+  /** Is called repeatedly with the job's progress. */
   readonly onProgress?: (figures: WorkFigures) => void;
   /** Polled during the job; true cancels it with InterruptedIOException. */
   readonly isStopped?: () => boolean;

@@ -17,9 +17,10 @@ export interface BrokenBackup {
   readonly isUnread?: true;
 }
 
+/** The contents of a folder of backups. */
 export interface BackupSet {
   readonly dir: string;
-  /** By their TSO, then by their ids. */
+  /** The readable backups, ordered by their TSOs and then by their ids. */
   readonly backups: readonly Backup[];
   readonly broken: readonly BrokenBackup[];
 }

@@ -89,10 +89,11 @@ export interface PreparedName {
   readonly rows: number;
   readonly cells: number;
   readonly bytes: number;
-  /** The digest of its cells, computed with the original ids; see `origins`. */
+  /** The digest of its cells, computed with the original ids of their tables and families. */
   readonly digest: string | null;
-  /** Its cells lie in staged files, not in the ledger. */
+  /** Whether its cells lie in staged files instead of the transaction status table. */
   readonly isStaged: boolean;
+  /** @internal */
   readonly origins?: readonly FamilyOrigin[];
 }
 
@@ -124,6 +125,7 @@ export interface BackupBranch {
   readonly sinceTso: bigint;
 }
 
+/** The manifest of one backup. */
 export interface Backup {
   readonly format: string;
   readonly version: number;
@@ -133,9 +135,11 @@ export interface Backup {
   readonly storeId: string;
   /** The path of the store's data folder. Absent in backups of earlier releases. */
   readonly storeDir?: string;
-  /** Tells that folder from a copy at the same path. Only a prune needs it. */
+  /** @internal Tells that folder from a copy at the same path. Only a prune needs it. */
   readonly storeInode?: string;
+  /** @internal */
   readonly places?: readonly Pick<Backup, 'storeDir' | 'storeInode'>[];
+  /** @internal */
   readonly branch?: BackupBranch;
   readonly createdMs: number;
   readonly fromTso: bigint;
@@ -144,8 +148,10 @@ export interface Backup {
   readonly tables: readonly string[];
   readonly linked: boolean;
   readonly replaces: readonly string[];
+  /** @internal */
   readonly ends?: readonly bigint[];
   readonly prepared?: readonly PreparedName[];
+  /** @internal */
   readonly parts: readonly BackupPart[];
 }
 

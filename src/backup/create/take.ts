@@ -33,12 +33,16 @@ import { copyLog } from './log_copy.ts';
 import { holdHistory, tableNames, withState } from './store_state.ts';
 import type { StoreState } from './store_state.ts';
 
+/** The options of {@link Backups.create}. */
 export interface BackupOptions extends WorkOptions {
-  /** Default: all tables, including those created later. */
+  /** The tables to back up. Default: all tables, including those created later. */
   readonly tables?: readonly string[];
-  /** Only the commits since the newest backup in the folder that has the tables. */
+  /** Copies only the commits since the newest backup in the folder that has the tables. */
   readonly incremental?: boolean;
-  /** Full only: link store files instead of copying them. The log and the manifest never are. */
+  /**
+   * Makes a full backup link the store files instead of copying them. The WAL and the manifest are
+   * never linked.
+   */
   readonly link?: boolean;
   /** For a full backup: no incremental one will follow, so the store keeps no WAL for it. */
   readonly standalone?: boolean;

@@ -19,6 +19,7 @@ import type { FileEntry } from '../common/checked_file.ts';
 import { ExportFormatException } from '../common/errors.ts';
 import { leavesFolder, readSealed, writeSealed } from '../common/sealed_json.ts';
 
+/** The file format of an export. `sequencefile` is that of HBase's Export tool. */
 export type ExportFormat = 'sequencefile' | 'hfile' | 'jsonl' | 'csv';
 export const EXPORT_FORMATS: readonly ExportFormat[] = ['sequencefile', 'hfile', 'jsonl', 'csv'];
 
@@ -27,11 +28,13 @@ export const EXPORT_MANIFEST = '_cellar.json';
 export const EXPORT_MARKER = '_cellar.partial';
 const SEAL = { format: 'cellar-export', version: 3 };
 
+/** One file of an export, with its counts. */
 export interface ExportedFile extends FileEntry {
   readonly rows: number;
   readonly cells: number;
 }
 
+/** One table of an export: its schema, counts and files. */
 export interface ExportedTable {
   readonly name: string;
   /** Its folder, relative to the export's. */
@@ -45,6 +48,7 @@ export interface ExportedTable {
   readonly files: readonly ExportedFile[];
 }
 
+/** Describes a finished export: its format, its point in time and its tables. */
 export interface ExportManifest {
   readonly format: string;
   readonly version: number;

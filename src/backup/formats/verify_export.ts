@@ -9,12 +9,13 @@ import { readCells } from './import_source.ts';
 import { Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
-/** A file that is not as it should be. */
+/** A damaged or missing file. `what` describes the damage. */
 export interface Fault {
   readonly path: string;
   readonly what: string;
 }
 
+/** The result of verifying backups or an export. They are intact if `faults` is empty. */
 export interface VerifyReport {
   readonly files: number;
   readonly bytes: number;
@@ -22,8 +23,9 @@ export interface VerifyReport {
   readonly faults: readonly Fault[];
 }
 
+/** The options of verifying backups or an export, and of merging backups. */
 export interface VerifyOptions extends WorkOptions {
-  /** Lengths and checksums only: cells are not read. */
+  /** Checks only lengths and checksums, and decodes no cells. */
   readonly quick?: boolean;
 }
 

@@ -3,7 +3,7 @@ import { firstTso } from '../chain/chains.ts';
 import { entriesOf, sizeOf } from '../chain/format.ts';
 import type { Backup, PreparedName } from '../chain/format.ts';
 
-/** A backup's summary. */
+/** The id, range and size of a backup, as {@link Backups.create} returns them. */
 export interface BackupSummary {
   readonly id: string;
   readonly kind: 'full' | 'incremental';

@@ -11,16 +11,21 @@ import { findLostStore, originOf } from '../chain/origin.ts';
 import { BackupException } from '../common/errors.ts';
 import { hasHadSchedule } from '../schedule/target.ts';
 
+/** Selects the backups, tables and point in time of a restore. */
 export interface ChoiceOptions {
-  /** A TSO, or a time, which includes all commits of its millisecond. Default: the newest state. */
+  /**
+   * The point in time to restore: a TSO, or a time, which includes all commits of its millisecond.
+   * Default: the newest state.
+   */
   readonly asOf?: bigint | Date;
   /** The backup whose chain is used. Default: the newest that covers `asOf`. */
   readonly id?: string;
   /**
-   * The id of the store whose backups are used, or its start. Default: the target's own backups,
-   * else those of the only store in the folder.
+   * The id of the store whose backups are used, or a prefix of it. Default: the target's own
+   * backups, or else those of the only store in the folder.
    */
   readonly store?: string;
+  /** The tables to restore. Default: all. */
   readonly tables?: readonly string[];
 }
 

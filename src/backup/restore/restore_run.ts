@@ -52,31 +52,35 @@ interface FileCopy {
 /** Set in the family id of a group of old values. */
 const BEFORE_GROUP_BIT = 0x80000000;
 
+/** The options of {@link restoreBackup} and {@link Backups.restore}. */
 export interface RestoreOptions extends WorkOptions, ChoiceOptions {
+  /** New table names by old name. */
   readonly rename?: Readonly<Record<string, string>>;
   /** The number of files copied at a time. Default 2. */
   readonly parallel?: number;
   /** Replaces tables of the same name in the target. */
   readonly overwrite?: boolean;
-  /** Cells get the write number of the restore instead of their own. */
+  /** Gives the cells the TSO of the restore instead of that of their original commits. */
   readonly restamp?: boolean;
   /**
-   * With `restore`, the default, PREPARED transactions come back PREPARED
-   * (restore_transactions.ts). With `leave`, only the cells that transactions had committed are
-   * restored.
+   * With `restore`, the default, prepared transactions come back prepared. With `leave`, only the
+   * cells that transactions had committed are restored.
    */
   readonly transactions?: 'restore' | 'leave';
-  /** Links the backup's files instead of copying them: for views that are read only. */
+  /** Links the backup's files instead of copying them. It is meant for read-only views. */
   readonly link?: boolean;
   /** Bytes of the WAL's cells that are gathered in memory before they are written. */
   readonly gatherBytes?: number;
   readonly logger?: Logger;
 }
 
+/** The result of a restore. */
 export interface RestoreReport {
+  /** The restored tables hold the commits up to this TSO. */
   readonly tso: bigint;
   /** The store that took the backups. */
   readonly storeId: string;
+  /** The ids of the backups that were read. */
   readonly backups: readonly string[];
   readonly tables: readonly string[];
   readonly files: number;
@@ -86,6 +90,7 @@ export interface RestoreReport {
   readonly cells: number;
   /** Transactions that are PREPARED again. */
   readonly prepared: number;
+  /** The TSO at which the tables appeared in the target. */
   readonly placedTso: bigint;
 }
 

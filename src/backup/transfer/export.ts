@@ -49,12 +49,13 @@ import { SEQUENCE_COMPRESSIONS } from '../formats/sequence_file.ts';
 import { scanFor, sideBySide, Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
+/** The options of {@link Backups.export}. Rows and columns are selected as in a scan. */
 export interface ExportOptions extends WorkOptions, MomentOptions {
   /** Default `sequencefile`. */
   readonly format?: ExportFormat;
   /** The maximum number of versions of each column. Default 1, or all with `raw`. */
   readonly versions?: number;
-  /** Delete markers and hidden cells, too. */
+  /** Also exports delete markers and the cells that they hide. */
   readonly raw?: boolean;
   readonly columns?: readonly Column[];
   readonly prefix?: Bytes;
@@ -62,8 +63,8 @@ export interface ExportOptions extends WorkOptions, MomentOptions {
   readonly stop?: Bytes;
   readonly filter?: FilterInput;
   /**
-   * One of SEQUENCE_COMPRESSIONS, `none` or `gz` for text, or an HFile compression. Default: none,
-   * or the family's for HFiles.
+   * The compression, as `cellar export --compress` takes it. Text formats take `none` or `gz`.
+   * Default: none, or the family's for HFiles.
    */
   readonly compress?: string;
   /** The number of regions exported at a time. Default 2. */

@@ -12,12 +12,16 @@ import type { AsOf, Connection } from '../../model/index.ts';
 import { physicalMsOf, tsoAsOf } from '../../tso/index.ts';
 import { ReadOnlyConnection } from '../views/read_only.ts';
 
+/** Selects the point in time and the cell timestamps of an export. */
 export interface MomentOptions {
-  /** Milliseconds: only cells in [startTime, endTime). A start below 0 counts as 0. */
+  /** Exports only cells with this timestamp or a later one. A negative value counts as 0. */
   readonly startTime?: bigint;
-  /** On Cellar never after the export's moment. On Apache HBase the default is the start. */
+  /**
+   * Exports only cells with an earlier timestamp. On Cellar it is never after the export's point in
+   * time. On Apache HBase it defaults to the time at which the export starts.
+   */
   readonly endTime?: bigint;
-  /** Not on Apache HBase. */
+  /** Exports the tables as they were at this TSO or time. Apache HBase does not support it. */
   readonly asOf?: AsOf;
   /** Leaves out the rows that damaged store files make unreadable, and lists them in the notes. */
   readonly skipDamaged?: boolean;

@@ -52,6 +52,7 @@ import { openSource, readCells } from '../formats/import_source.ts';
 import type { ImportSource, SourceFile, SourceTable } from '../formats/import_source.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
+/** The options of {@link Backups.import}. */
 export interface ImportOptions extends WorkOptions {
   /** Imports only these tables of the export. */
   readonly tables?: readonly string[];
@@ -72,6 +73,7 @@ export interface ImportOptions extends WorkOptions {
   readonly skipVerify?: boolean;
 }
 
+/** The counts of one imported table. */
 export interface ImportedTable {
   readonly table: string;
   readonly puts: number;

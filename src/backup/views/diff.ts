@@ -15,6 +15,7 @@ import type { Cell } from '../../model/index.ts';
 import { scanFor } from '../../work/index.ts';
 import type { Work } from '../../work/index.ts';
 
+/** How a cell or table of the second side differs from the first. */
 export type DifferenceKind = 'added' | 'removed' | 'changed';
 
 /** A cell that only one side has, or whose value or tags differ. */
@@ -154,13 +155,15 @@ export async function* diffScans(
   }
 }
 
+/** The options of {@link diffMoments} and {@link diffStores}. */
 export interface DiffOptions {
-  /** Markers and hidden cells, too. */
+  /** Also compares delete markers and the cells that they hide. */
   readonly raw?: boolean;
-  /** Versions a column at most; default all that are kept. */
+  /** The maximum number of versions of each column. Default: all that are kept. */
   readonly versions?: number;
+  /** Limits the comparison to the rows and columns of this scan. */
   readonly scan?: ScanOptions;
-  /** Counts the rows and bytes of both sides, and can cancel the comparison. */
+  /** @internal Counts the rows and bytes of both sides, and can cancel the comparison. */
   readonly work?: Work;
 }
 
@@ -173,7 +176,10 @@ const scanOf = ({ raw = false, versions = VERSIONS_ALL, scan }: DiffOptions): Sc
   ...(raw ? { raw } : {}),
 });
 
-/** Yields the cells of a table that differ between two points in time. */
+/**
+ * Yields the cells of a table that differ between two points in time. Throws as a scan does, and
+ * SnapshotTooOld if the history of either is no longer kept.
+ */
 export function diffMoments(
   store: Connection,
   table: string,

@@ -13,14 +13,16 @@ import { withState } from '../create/store_state.ts';
 import type { StoreState } from '../create/store_state.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
+/** The options of {@link Backups.fork}. */
 export interface ForkOptions extends WorkOptions {
-  /** Absent: all. */
+  /** The tables to copy. Default: all. */
   readonly tables?: readonly string[];
   readonly logger?: Logger;
-  /** As in `RestoreOptions`. */
+  /** With `restore`, the default, prepared transactions are copied too. `leave` omits them. */
   readonly transactions?: 'restore' | 'leave';
 }
 
+/** The result of {@link Backups.fork}. */
 export interface ForkReport {
   /** The commits up to here are in the fork. */
   readonly tso: bigint;

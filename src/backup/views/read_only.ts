@@ -27,6 +27,7 @@ const VIEW_STORE = `${VIEW_ROOT}/store`;
 /** Small, because segments are allocated whole, here in memory, and nothing is committed. */
 const VIEW_SEGMENT_BYTES: number = 64 * 1024;
 
+/** The options of {@link openReadOnly}. */
 export interface ReadOnlyOptions extends WorkOptions {
   /** For a backup, the point in time to show. Reads of a data folder have their own `asOf`. */
   readonly asOf?: bigint | Date;
@@ -37,12 +38,13 @@ export interface ReadOnlyOptions extends WorkOptions {
   readonly logger?: Logger;
 }
 
-/** A store that is only read. */
+/** A read-only connection to a data folder or a backup. Writes throw DoNotRetryIOException. */
 export class ReadOnlyConnection extends EmbeddedConnection {
   /** The TSO that it shows of a backup; null for a data folder. */
   readonly moment: bigint | null;
   readonly #release: (() => Promise<void>) | undefined;
 
+  /** @internal */
   constructor(server: RegionServer, moment: bigint | null, release?: () => Promise<void>) {
     super(server);
     this.moment = moment;

@@ -36,7 +36,9 @@ import { serverReads, serverTable } from './table.ts';
 import type { ServerSnapshotTable, ServerTable } from './table.ts';
 import { RemoteTransactor } from './transact.ts';
 
+/** A pin on a Cellar server or in a shared store. See {@link PinnedSnapshot}. */
 export interface ServerSnapshot extends Omit<PinnedSnapshot, 'table'> {
+  /** Returns a read-only handle as of the pin, without I/O. */
   table(name: string): ServerSnapshotTable;
 }
 
@@ -48,18 +50,27 @@ export interface ServerConnection
     Omit<TransactionalConnection, 'table'> {
   readonly kind: 'cellar';
   readonly admin: Admin;
+  /** The XA interface to two-phase transactions. */
   readonly xa: XaResource;
   /** The same server through HBase's protocol alone, on the same sockets. */
   readonly native: ClusterConnection;
   table(name: string): ServerTable;
   regions(table?: string): Promise<RegionDescription[]>;
-  /** A pin without a name lasts no longer than the socket that took it. */
+  /**
+   * Pins the current TSO and returns the pin, as {@link Connection.snapshot} does. A pin without a
+   * name lasts no longer than the socket that took it.
+   */
   snapshot(options?: SnapshotOptions): Promise<ServerSnapshot>;
+  /** Returns a named pin. Throws SnapshotDoesNotExistException if there is none. */
   openSnapshot(name: string): Promise<ServerSnapshot>;
+  /** Returns the store's current statistics. */
   status(): Promise<StoreStatus>;
   /** @internal Returns the URL of the server's HTTP API; null if that is off. */
   httpUrl(): Promise<string | null>;
-  /** Throws ConnectionException if the socket is lost: continue from the last commit's TSO + 1. */
+  /**
+   * Returns the change feed: durable commits in TSO order. Throws ConnectionException if the socket
+   * is lost: continue from the last commit's TSO + 1.
+   */
   changes(options?: ChangesOptions): AsyncGenerator<Change, void, void>;
   /** Returns a view of the connection whose operations have these limits. It shares the sockets. */
   withOptions(limits: OperationLimits): ServerConnection;

@@ -10,7 +10,10 @@ import { Invoker } from './invoker.ts';
 import { Link } from './link.ts';
 import type { SharedFolder } from './link.ts';
 
-/** The asynchronous API of a store that several callers have open. It is the same for all. */
+/**
+ * The connection that {@link openShared} returns. It has the same methods whether this process or
+ * another one holds the store.
+ */
 export interface SharedConnection extends Omit<
   ServerConnection,
   'kind' | 'native' | 'httpUrl' | 'withOptions'

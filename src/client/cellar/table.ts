@@ -33,8 +33,11 @@ import type { IsAnyCommitted, OpenCondition } from './open_conditions.ts';
 import { scanRemotely } from './scan.ts';
 import type { RemoteTransactor } from './transact.ts';
 
-/** Every method of `Table` but the synchronous one. */
+/**
+ * A table of a Cellar server or a shared store. It has every method of {@link Table} but `getSync`.
+ */
 export type ServerTable = Omit<Table, 'getSync'>;
+/** A read-only table of a {@link ServerSnapshot}, whose reads default to the pin's TSO. */
 export type ServerSnapshotTable = Pick<
   ServerTable,
   'name' | 'get' | 'getMany' | 'exists' | 'scan' | 'count' | 'explain'

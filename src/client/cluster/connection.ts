@@ -18,13 +18,18 @@ import { copyMessage } from './registry.ts';
 import { HBaseTable } from './table.ts';
 import type { RawCell } from './cells.ts';
 
+/** A region of Apache HBase, with the server that holds it. */
 export interface ClusterRegion extends PortableRegion {
   /** `host:port` of its server; null while it is not assigned. */
   readonly server: string | null;
 }
 
+/** A table that is reached through HBase's own protocol. */
 export interface ClusterTable extends PortableTable {
-  /** Writes puts and delete markers with their own timestamps. See `HBaseTable#writeCells`. */
+  /**
+   * Writes puts and delete markers with their own timestamps, such as the cells of a raw scan or of
+   * the change feed. The call as a whole is not atomic.
+   */
   writeCells(cells: Iterable<RawCell>): Promise<void>;
 }
 

@@ -14,12 +14,14 @@ import type {
 } from '../../model/index.ts';
 import { fetchThrough, fetchWithTls } from './tls_fetch.ts';
 
+/** A user with a password, or a token, for a Cellar server. */
 export interface ApiCredentials {
   readonly user?: string;
   readonly password?: string;
   readonly token?: string;
 }
 
+/** The options of an {@link ApiClient}. */
 export interface ApiClientOptions {
   /** `http://host:port` of the server. */
   readonly url: string;
@@ -28,6 +30,7 @@ export interface ApiClientOptions {
   readonly tls?: ConnectionOptions;
   /** Longest time of one call. Default 30000. */
   readonly timeoutMs?: number;
+  /** The timers. Default: the real ones. */
   readonly env?: Pick<Env, 'timers'>;
   /** @internal Opens every socket. `url` then only names the server in errors. */
   readonly dial?: (signal: AbortSignal) => Promise<Socket>;
@@ -53,10 +56,15 @@ export class ApiException extends StoreException {
   }
 }
 
+/** A JSON object of a request or response. */
 export type ApiJson = Readonly<Record<string, unknown>>;
 
 const TIMEOUT_MS = 30_000;
 
+/**
+ * A client of a Cellar server's HTTP API. Its calls throw TransactionException or ApiException if
+ * the server refuses them, and NoAnswerException if no valid response arrives.
+ */
 export class ApiClient {
   readonly url: string;
   readonly #options: ApiClientOptions;
@@ -68,29 +76,34 @@ export class ApiClient {
     this.url = options.url.replace(/\/+$/, '');
   }
 
+  /** Sends a GET request and returns the response's JSON. */
   get(path: string, query: ApiJson = {}): Promise<ApiJson> {
     return this.#call('GET', path, query, undefined, 'application/json');
   }
 
+  /** Sends `body` as JSON in a POST request and returns the response's JSON. */
   post(path: string, body: ApiJson): Promise<ApiJson> {
     return this.#call('POST', path, {}, JSON.stringify(body), 'application/json');
   }
 
+  /** Sends `body` as JSON in a PUT request and returns the response's JSON. */
   put(path: string, body: ApiJson): Promise<ApiJson> {
     return this.#call('PUT', path, {}, JSON.stringify(body), 'application/json');
   }
 
-  /** A body that is no JSON object, such as the lines of a load. */
+  /** Posts lines of JSON, such as those of a load, and returns the response's JSON. */
   send(path: string, query: ApiJson, body: string): Promise<ApiJson> {
     return this.#call('POST', path, query, body, 'application/x-ndjson');
   }
 
-  /** The lines of a streamed answer; `signal` ends it. Throws as the other calls do. */
+  /**
+   * Sends a GET request and yields the lines of the streamed response, until `signal` is aborted.
+   */
   lines(path: string, query: ApiJson, signal: AbortSignal): AsyncGenerator<string> {
     return this.#lines(this.#fetch('GET', path, query, undefined, 'application/json', signal));
   }
 
-  /** As `lines`, of a call with a body. */
+  /** Posts `body` as JSON and yields the lines of the response, as `lines` does. */
   postLines(path: string, body: ApiJson, signal: AbortSignal): AsyncGenerator<string> {
     const text = JSON.stringify(body);
     return this.#lines(this.#fetch('POST', path, {}, text, 'application/json', signal));

@@ -22,6 +22,7 @@ import type {
 import { statusOfJson } from './api_client.ts';
 import type { ApiClient, ApiJson } from './api_client.ts';
 
+/** The two-phase transactions of a Cellar server, reached through its HTTP API. */
 export class RemoteTransactions implements Transactions {
   readonly serverId: string;
   readonly #client: ApiClient;

@@ -19,6 +19,10 @@ import type { RecoverySummary, RegionServer } from '../region_server.ts';
 import { createRegionService } from '../region_service.ts';
 import type { RegionService } from '../region_service.ts';
 
+/**
+ * The base class of connections to a store in this process. {@link open} returns its subclass
+ * {@link StoreConnection}.
+ */
 export class EmbeddedConnection implements Connection {
   readonly admin: Admin;
   /** @internal The engine, for Cellar's own layers. It may change in any release. */
@@ -26,6 +30,7 @@ export class EmbeddedConnection implements Connection {
   /** @internal The part of the engine that the network server uses. */
   readonly service: RegionService;
 
+  /** @internal */
   constructor(server: RegionServer) {
     this.server = server;
     this.service = createRegionService(server);
@@ -36,7 +41,7 @@ export class EmbeddedConnection implements Connection {
     return new EmbeddedTable(this.server, name);
   }
 
-  /** What recovery found at open. */
+  /** The summary of the WAL recovery that ran when the store was opened. */
   get recovery(): RecoverySummary {
     return this.server.recovery;
   }
@@ -79,7 +84,7 @@ export class EmbeddedConnection implements Connection {
     return this.server.sync();
   }
 
-  /** Tells openers that find the folder locked where its holder can be reached. */
+  /** Sets the address that is reported to a process that finds the folder locked. */
   setAddress(address: string | null): Promise<void> {
     return this.server.setAddress(address);
   }
@@ -88,6 +93,7 @@ export class EmbeddedConnection implements Connection {
     return this.server.close();
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

@@ -63,14 +63,17 @@ class RealTimers implements Timers {
   }
 }
 
+/** The options of {@link realEnv}. */
 export interface RealEnvOptions {
   /** Threads for background jobs, started at the first job; 0 runs jobs on the calling thread. By default 2. */
   readonly workersMax?: number;
 }
 
 /**
- * Returns a new environment with a pool of its own; close its executor to stop the workers. In an
- * application's bundle, jobs run on the calling thread.
+ * Returns a new environment with the real file system, clock and timers. Every function defaults to
+ * one, so you need it only to replace a part or to set the number of worker threads.
+ * `env.executor.close()` stops its workers. In an application's bundle, jobs run on the calling
+ * thread.
  */
 export function realEnv(options: RealEnvOptions = {}): Env {
   const workersMax = options.workersMax ?? 2;

@@ -1,7 +1,7 @@
 /** Faults of the simulated file system: which operations there are, and how one fails. */
 import { DiskFullException, IoException, ReadOnlyException } from '../errors.ts';
 
-/** The operations by name; the synchronous forms count with the asynchronous ones. */
+/** A kind of file operation. The synchronous and asynchronous forms are one kind. */
 export type FsOpKind =
   | 'open'
   | 'read'
@@ -19,10 +19,10 @@ export type FsOpKind =
   | 'syncFolder'
   | 'lock';
 
-/** An operation about to run. */
+/** A file operation that is about to run on a simulated disk. */
 export interface FsOp {
   readonly kind: FsOpKind;
-  /** As the caller gave it; of a rename, link or copy the old one. */
+  /** The path as the caller gave it. For a rename, link or copy it is the source. */
   readonly path: string;
   /** How many of this kind there were on this file system, this one included. */
   readonly count: number;

@@ -14,6 +14,7 @@ import {
 } from './attribute.ts';
 import { VALUE_TYPES, isValueType, type ValueType } from './values.ts';
 
+/** The methods of an admin that `saveTypes` calls. */
 export type TypesAdmin = Pick<Admin, 'describeTable' | 'alterTable'>;
 
 /**

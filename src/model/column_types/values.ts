@@ -11,7 +11,9 @@ import {
   unescapedBytes,
 } from '../../cell/string_binary.ts';
 
+/** A numeric column type, stored as HBase's `Bytes` stores the Java type of that name. */
 export type NumberType = 'short' | 'int' | 'long' | 'float' | 'double';
+/** The type of a column's values, by which the console and the command line display them. */
 export type ValueType = NumberType | 'text' | 'json' | 'boolean' | 'hex' | 'binary';
 export type TypedValue = string | bigint | number | boolean;
 

@@ -3,6 +3,7 @@
  * is returned as it was given.
  */
 
+/** The stored description of a column family. Attributes have HBase's names and text values. */
 export interface FamilySchema {
   /** 1 … 127 bytes of printable ASCII without ':'. */
   readonly name: string;
@@ -12,6 +13,7 @@ export interface FamilySchema {
   readonly configuration: Readonly<Record<string, string>>;
 }
 
+/** The stored description of a table and its families. */
 export interface TableSchema {
   /** `namespace:qualifier`, or the qualifier alone in namespace `default`. */
   readonly name: string;
@@ -34,12 +36,14 @@ export interface TableSpec {
   readonly [attribute: string]: unknown;
 }
 
+/** A table's schema and state, as {@link Admin.describeTable} returns them. */
 export interface TableDescription extends TableSchema {
   readonly enabled: boolean;
   /** Start keys of the regions, in order; the first is empty. */
   readonly splits: readonly Uint8Array[];
 }
 
+/** The values of a family's attribute KEEP_DELETED_CELLS, as in HBase. */
 export type KeepDeletedCells = 'FALSE' | 'TRUE' | 'TTL';
 
 /** TTL of a family that never expires (HBase: HConstants.FOREVER), in seconds. */

@@ -2,8 +2,12 @@
 import { checkOptionNames } from '../values.ts';
 import { TABLE_ATTRIBUTES, attributeText, findAttribute } from './attributes.ts';
 
+/** The options of {@link Admin.snapshot}. */
 export interface TableSnapshotOptions {
-  /** Replaces the table's in clones and restores, unless it is 0 or less. Bytes, or `'20 GB'`. */
+  /**
+   * Overrides the table's MAX_FILESIZE in clones and restores, if it is positive. Give bytes, or a
+   * text such as `'20 GB'`.
+   */
   readonly MAX_FILESIZE?: number | bigint | string | undefined;
 }
 

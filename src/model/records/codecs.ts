@@ -11,7 +11,9 @@ import { decodeMsgpack, encodeJson, encodeMsgpack } from './documents.ts';
 export interface Codec<T> {
   /** The type that `saveTypes` records. Without one, the column is left out. */
   readonly columnType?: ValueType;
+  /** Returns the bytes of a value. Throws if the value is not of this type. */
   encode(value: T): Uint8Array;
+  /** Returns the value of a cell's bytes. Throws if they are not of this type. */
   decode(bytes: Uint8Array): T;
 }
 
@@ -68,12 +70,15 @@ export interface Codecs {
   readonly boolean: Codec<boolean>;
   /** Unix milliseconds, in the form of `long`. */
   readonly date: Codec<Date>;
-  /** Stored values are not checked against `T`. */
+  /** Returns a codec that stores values as JSON text. Stored values are not checked against `T`. */
   json<T = unknown>(): Codec<T>;
-  /** Stored values are not checked against `T`. */
+  /**
+   * Returns a codec that stores values as MessagePack. Stored values are not checked against `T`.
+   */
   msgpack<T = unknown>(): Codec<T>;
 }
 
+/** The built-in codecs for the columns of a {@link typedTable}. */
 export const codecs: Codecs = {
   text: {
     columnType: 'text',

@@ -17,6 +17,7 @@ import { IllegalArgumentException } from '../errors.ts';
 import { requireArray, shown, toArgumentBytes } from '../values.ts';
 import { codecs, type Codec } from './codecs.ts';
 
+/** The JavaScript type of each kind of key part. */
 interface PartValues {
   text: string;
   int: number;
@@ -29,6 +30,7 @@ interface PartValues {
 /** The type of one part of a key. `desc` reverses its order. */
 export type KeyPart = keyof PartValues | `${Exclude<keyof PartValues, 'bytes'>} desc`;
 
+/** The JavaScript type of the key part `P`. */
 type ValueOf<P> = PartValues[(P extends `${infer Type} desc` ? Type : P) & keyof PartValues];
 
 /** The first parts of a key, from none to all. */
@@ -41,7 +43,10 @@ export interface OrderedKey<K> {
   readonly parts: readonly KeyPart[];
   /** Returns the row key. Throws IllegalArgumentException for a missing or wrong part. */
   encode(key: K): Uint8Array;
-  /** Returns the bytes with which exactly the keys of these first parts begin. Throws likewise. */
+  /**
+   * Returns the row key prefix that selects exactly the keys with these first parts. Throws
+   * IllegalArgumentException for a wrong part.
+   */
   prefix(first: KeyPrefix<K>): Uint8Array;
   /** Returns the parts of a row key. Throws RangeError for a key of another form. */
   decode(row: Uint8Array): K;
@@ -68,8 +73,9 @@ interface Part {
 }
 
 /**
- * Returns the form of keys with these parts, such as `orderedKey('text', 'date desc', 'long')`.
- * Throws IllegalArgumentException for an unknown type, and for `bytes` anywhere but at the end.
+ * Returns an encoding of composite row keys that sort by their parts, such as
+ * `orderedKey('text', 'date desc', 'long')`. Throws IllegalArgumentException for an unknown type,
+ * and for `bytes` anywhere but at the end.
  */
 export function orderedKey<P extends readonly [KeyPart, ...KeyPart[]]>(
   ...names: P

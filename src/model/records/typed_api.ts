@@ -45,21 +45,31 @@ export interface TypedRow<C extends ColumnCodecs, K = Bytes> {
 
 /** The rows of a scan. Leaving a `for await` loop closes it. */
 export interface TypedScan<Row> extends AsyncIterable<Row> {
+  /** Returns all remaining rows, and closes the scan. */
   toArray(): Promise<Row[]>;
 }
 
+/** The options of a scan that take a key. */
 type Bound = 'prefix' | 'start' | 'stop';
-/** A bound of fewer parts than the key includes or excludes all rows that begin with them. */
+/**
+ * Options whose `prefix`, `start` and `stop` are typed keys. A bound of fewer parts than the key
+ * includes or excludes all rows that begin with them.
+ */
 export type WithKeyBounds<Options, K> = Omit<Options, Bound> & {
   readonly [B in Bound]?: KeyPrefix<K>;
 };
+/** The options of a typed scan, whose bounds are keys or their first parts. */
 export type TypedScanOptions<K = Bytes> = WithKeyBounds<Omit<ScanOptions, 'batch' | 'raw'>, K>;
 
+/** The amounts of a typed increment, by column. */
 type AmountsOf<C, N extends keyof C> = {
   readonly [M in N]: C[M] extends Codec<bigint> ? bigint | number : never;
 };
+/** The options of a typed increment. */
 type CounterOptions = Omit<IncrementOptions, 'returnResults'>;
+/** The options of a typed replace, which always covers the declared columns. */
 type TypedReplaceOptions = Omit<ReplaceOptions, 'columns'>;
+/** The parts of a row that a typed delete removes. */
 type TypedDeleteSpec<C> = Omit<DeleteSpec, 'columns'> & {
   readonly columns?: readonly (keyof C & string)[];
 };
@@ -76,31 +86,43 @@ export type TypedOperation<C extends ColumnCodecs, K = Bytes> =
       readonly options?: CounterOptions;
     };
 
-/** `values` has the row of a get or the sums of an increment, and is otherwise null. */
+/**
+ * The outcome of one operation of a typed batch. `values` has the row of a get or the sums of an
+ * increment, and is otherwise null.
+ */
 export type TypedOutcome<C extends ColumnCodecs> =
   | { readonly ok: true; readonly tso: bigint | null; readonly values: RowOf<C> | null }
   | FailedOperation;
 
-/** The reads of a typed table, which are all that a pin has. An undecodable row is a RangeError. */
+/**
+ * The reads of a typed table. A typed table of a pin has only these. They throw RangeError for a
+ * row that cannot be decoded.
+ */
 export interface TypedReader<C extends ColumnCodecs, K = Bytes, T = SnapshotTable> {
   /** The table without types. */
   readonly raw: T;
-  /** Returns null if the row has none of the columns. */
+  /** Returns the row's decoded values, or null if it has none of the declared columns. */
   get(row: K, options?: ReadOptions): Promise<RowOf<C> | null>;
+  /** Returns the decoded values or null for each row, in the order of `rows`. */
   getMany(rows: readonly K[], options?: ReadOptions): Promise<(RowOf<C> | null)[]>;
-  /** Returns whether the row has one of the columns. */
+  /** Returns whether the row has one of the declared columns. */
   exists(row: K, options?: ReadOptions): Promise<boolean>;
-  /** Yields each row that has one of the columns. */
+  /** Returns a scan that yields each row that has one of the declared columns. */
   scan(options?: TypedScanOptions<K>): TypedScan<TypedRow<C, K>>;
   /** Returns the number of rows that this scan would yield. */
   count(options?: TypedScanOptions<K>): Promise<number>;
 }
 
-/** A value or key that does not fit is an IllegalArgumentException, and nothing is written. */
+/**
+ * The writes of a typed table. They throw IllegalArgumentException, and write nothing, if a value
+ * or key does not fit its type.
+ */
 interface TypedWriter<C extends ColumnCodecs, K, Done> {
   /** Writes the values that are not undefined, and leaves the other columns as they are. */
   put(row: K, values: RowOf<C>, options?: PutOptions): Done;
-  /** As `Table#replace`, for the declared columns. Undeclared ones stay as they are. */
+  /**
+   * Replaces the declared columns as {@link Table.replace} does. Undeclared ones stay as they are.
+   */
   replace(row: K, values: RowOf<C>, options?: TypedReplaceOptions): Done;
   /** Deletes what `spec` names, or else the whole row, with its undeclared columns. */
   delete(row: K, spec?: TypedDeleteSpec<C>): Done;
@@ -119,28 +141,43 @@ export interface TypedTransaction<C extends ColumnCodecs, K = Bytes, T = GroupTr
   scan(options?: TypedScanOptions<K>): Promise<TypedRow<C, K>[]> & TypedScan<TypedRow<C, K>>;
 }
 
+/** The kind of transaction that the table `T` has. */
 type TransactionOf<T> = T extends Pick<Table, 'put'> ? GroupTransaction : PortableTransaction;
 
+/**
+ * A table that encodes and decodes its declared columns, as {@link typedTable} returns it. `put`,
+ * `replace` and `delete` return the commit's TSO, as those of the underlying table do.
+ *
+ * Besides the errors of {@link Table}, a write throws IllegalArgumentException if a value or key
+ * does not fit its type, and a read throws RangeError for a row that cannot be decoded.
+ */
 export interface TypedTable<C extends ColumnCodecs, K = Bytes, T extends PortableTable = Table>
   extends TypedReader<C, K, T>, TypedWriter<C, K, ReturnType<T['put']>> {
-  /** As `Table#deleteRange`: it deletes whole rows, whichever columns they have. */
+  /**
+   * Deletes whole rows, whichever columns they have, and returns their number. See
+   * {@link Table.deleteRange}.
+   */
   deleteRange(range: WithKeyBounds<DeleteRangeOptions, K>): Promise<number>;
-  /** As `Table#batch`. An operation that cannot be encoded or decoded fails alone. */
+  /**
+   * Runs operations as {@link Table.batch} does, and returns an outcome for each. An operation that
+   * cannot be encoded or decoded fails alone.
+   */
   batch(
     operations: readonly TypedOperation<C, K>[],
     options?: BatchOptions,
   ): Promise<TypedOutcome<C>[]>;
-  /** As `Table#transact`, in the region of a key or of its first parts. */
+  /** Runs `work` as {@link Table.transact} does, in the region of a key or of its first parts. */
   transact<R>(
     target: KeyPrefix<K> | { readonly region: string },
     work: (tx: TypedTransaction<C, K, TransactionOf<T>>) => Promise<R>,
     options?: TransactOptions,
   ): Promise<TransactResult<R>>;
-  /**
-   * Returns this table as a transaction, a pin or another connection sees it. Throws
-   * IllegalArgumentException for the `table.transact` of another table.
-   */
+  /** Returns this table as a `db.transact`, a pin or another connection sees it. */
   within<S extends TypedSource>(scope: { table(name: string): S }): TypedView<C, K, S>;
+  /**
+   * Returns this table as another handle of it sees it, such as the `tx` of `table.transact`.
+   * Throws IllegalArgumentException for a handle of another table.
+   */
   within<S extends TypedSource>(table: S): TypedView<C, K, S>;
   /**
    * Records the codecs' types in the table, for the console and the command line. It alters the
@@ -152,7 +189,7 @@ export interface TypedTable<C extends ColumnCodecs, K = Bytes, T extends Portabl
 /** A table of a connection, of a transaction or of a pin. */
 export type TypedSource = Pick<PortableTransaction, 'get' | 'exists'>;
 
-/** The typed form of such a table. */
+/** The typed form of the table `T`: a typed table, transaction or reader. */
 export type TypedView<C extends ColumnCodecs, K, T> = [T] extends [PortableTable]
   ? TypedTable<C, K, T>
   : [T] extends [PortableTransaction]

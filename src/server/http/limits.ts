@@ -5,7 +5,7 @@ export const HTTP_PORT = 16030;
 /** Loopback by default, because a server without users or client certificates trusts everyone. */
 export const HTTP_HOST = '127.0.0.1';
 
-/** What one client, or all together, may take. */
+/** The limits of the HTTP listener. */
 export interface HttpLimits {
   readonly bodyBytesMax: number;
   readonly headerBytesMax: number;

@@ -1,5 +1,6 @@
 /** Who a running server is, and at which address its clients find it. */
 
+/** A network address. */
 export interface HostPort {
   readonly host: string;
   readonly port: number;

@@ -6,7 +6,7 @@ import type { Logger } from '../../engine/index.ts';
 import { isBytes, toError } from '../../io/index.ts';
 import { IllegalArgumentException, checkOptionNames } from '../../model/index.ts';
 
-/** The contents of PEM files, not their paths. */
+/** The certificate and key of a server. Give the contents of PEM files, not their paths. */
 export interface TlsOptions {
   /** The server's certificate, followed by any intermediate certificates. */
   readonly cert: string | Uint8Array;

@@ -9,7 +9,7 @@ import type { HostPort } from '../net/place.ts';
 import type { RpcLimits } from '../rpc/limits.ts';
 import type { TlsOptions } from '../net/tls.ts';
 
-/** Where one protocol listens. */
+/** The address on which one protocol listens. */
 export interface DoorOptions {
   /** Default: the server's `host`. */
   readonly host?: string;
@@ -17,10 +17,12 @@ export interface DoorOptions {
   readonly port?: number;
 }
 
+/** The address and limits of a Thrift or REST gateway. */
 export interface GatewayOptions extends DoorOptions {
   readonly limits?: Partial<GatewayLimits>;
 }
 
+/** The options of {@link startServer}. */
 export interface ServerOptions {
   /** The store to serve; close it after the server. Default: a new store in memory. */
   readonly connection?: Connection;
@@ -91,20 +93,24 @@ export interface ServerAddresses {
   readonly rest?: string;
 }
 
+/** The server that {@link startServer} returns. */
 export interface RunningServer extends AsyncDisposable {
   readonly addresses: ServerAddresses;
   /** The addresses that other machines can reach and use without a password or certificate. */
   readonly exposed: readonly string[];
   /** The store that it serves. */
   readonly connection: Connection;
-  /** Sets the advertised address; null: the one that each client connected to. */
+  /**
+   * Sets the address that clients are sent to. With null, it is the one that each client connected
+   * to.
+   */
   advertise(address: HostPort | null): void;
-  /** Names what the store holds now, so that `reset` can return to it. */
+  /** Saves the store's current content under a name, so that `reset` can return to it. */
   keepFixture(name: string): Promise<void>;
   /**
-   * Returns to what the store held when the fixture was named or, without a name, to nothing: no tables, namespaces and
-   * snapshots. Undecided transactions are rolled back. Takes milliseconds; for use between tests, while nobody else works on
-   * the store. Throws IllegalArgumentException.
+   * Returns the store to the content of a fixture. Without a name, it drops all tables, namespaces
+   * and snapshots. Undecided transactions are rolled back. Call it between tests, while no client
+   * uses the store. Throws IllegalArgumentException for an unknown fixture.
    */
   reset(fixture?: string): Promise<void>;
   /** Lets running requests finish and stops listening. Idempotent; a store that was given stays open. */

@@ -9,13 +9,15 @@ export type TestHooks = Readonly<
   Record<'beforeAll' | 'beforeEach' | 'afterAll', (task: () => Promise<void>) => unknown>
 >;
 
+/** The options of {@link serverFixture}. */
 export interface ServerFixtureOptions extends ServerOptions {
-  /** Runs once, and makes what every test begins with. */
+  /** Runs once, and creates the tables and rows that every test begins with. */
   readonly setUp?: (connection: Connection) => Promise<unknown>;
 }
 
+/** Gives tests the server that {@link serverFixture} manages. */
 export interface ServerFixture {
-  /** Throws IllegalArgumentException before `beforeAll` has run. */
+  /** The server. Reading it before `beforeAll` has run throws IllegalArgumentException. */
   readonly server: RunningServer;
 }
 

@@ -22,12 +22,14 @@ export interface ApiUser {
   readonly admin?: boolean;
 }
 
+/** A bearer token, with the name and rights of the client that presents it. */
 export interface ApiToken {
   readonly token: string;
   readonly name: string;
   readonly admin?: boolean;
 }
 
+/** The users and tokens that a server accepts. */
 export interface ApiAuth {
   readonly users?: readonly ApiUser[];
   readonly tokens?: readonly ApiToken[];

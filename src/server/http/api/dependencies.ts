@@ -10,6 +10,7 @@ import type { BodyDeadlines } from '../deadlines.ts';
 import type { Answer } from './answers.ts';
 import type { ApiAuth, Authenticator, Caller } from './auth.ts';
 
+/** The settings of the HTTP routes under `/api`. */
 export interface ApiOptions {
   readonly auth?: ApiAuth;
   /** /api/tso answers 200 whatever happened, with the code in the body, as Doris does. */
