@@ -1,7 +1,11 @@
 /**
- * The public API: `import { open } from 'cellardb'`. Every name is listed, so that none becomes public
- * by accident; a released name stays for good (test/release).
+ * The library: `import { open } from 'cellardb'`. Most programs begin with {@link open}.
+ *
+ * @module cellardb
  */
+
+// Every name is listed, so that none becomes public by accident. A released name stays for good
+// (test/release).
 export { StoreConnection, open } from './embedded/index.ts';
 export type { BackupScheduleOptions, StoreOptions } from './embedded/index.ts';
 export { openShared } from './shared/index.ts';

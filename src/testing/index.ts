@@ -1,4 +1,8 @@
-/** `cellardb/testing`: tools for testing a program that uses Cellar. See docs/testing.md. */
+/**
+ * `cellardb/testing`: tools for testing a program that uses Cellar. See docs/testing.md.
+ *
+ * @module cellardb/testing
+ */
 export type { FsFault, FsOp, FsOpKind } from '../io/index.ts';
 export { serverFixture } from '../server/index.ts';
 export type { ServerFixture, ServerFixtureOptions, TestHooks } from '../server/index.ts';
