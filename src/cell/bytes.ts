@@ -31,6 +31,18 @@ export function putU64(buf: Uint8Array, at: number, value: bigint): void {
   putU32(buf, at + 4, Number(value & 0xffffffffn));
 }
 
+/** Whether two ranges of `length` bytes are equal. Looks at the end first: there neighbouring keys differ. */
+export function sameBytes(
+  a: Uint8Array,
+  aAt: number,
+  b: Uint8Array,
+  bAt: number,
+  length: number,
+): boolean {
+  for (let i = length - 1; i >= 0; i--) if (a[aAt + i] !== b[bAt + i]) return false;
+  return true;
+}
+
 /** Below this many bytes a plain loop is faster than `Buffer.compare`, whose call alone costs about 100 ns. */
 const NATIVE_COMPARE_MIN = 48;
 

@@ -1,5 +1,5 @@
 /** Filters on families, qualifiers, values and timestamps of cells, and the one that strips values. */
-import { CellFields, putU32, u32 } from '../cell/index.ts';
+import { CellFields, SeekTarget, TYPE_MAXIMUM, putU32, u32 } from '../cell/index.ts';
 import type { CellView, SeekKey } from '../cell/index.ts';
 import {
   FILTER_INCLUDE,
@@ -9,7 +9,7 @@ import {
   FILTER_SKIP,
 } from '../model/index.ts';
 import type { FilterCode } from '../model/index.ts';
-import { Hint, familyAt, familyLength } from './cells.ts';
+import { familyAt, familyLength } from './cells.ts';
 import type { Comparison } from './comparators.ts';
 import { BaseFilter } from './filter.ts';
 
@@ -65,7 +65,7 @@ export class TimestampsFilter extends BaseFilter {
   readonly #highs: Uint32Array;
   readonly #lows: Uint32Array;
   readonly #canHint: boolean;
-  readonly #hint: Hint = new Hint();
+  readonly #hint: SeekTarget = new SeekTarget();
   /** The first timestamp that is not above the cell's. */
   #at = 0;
 
@@ -89,8 +89,10 @@ export class TimestampsFilter extends BaseFilter {
 
   override nextCellHint(cell: CellView): SeekKey | null {
     if (!this.#canHint) return null;
-    if (this.#at === this.#highs.length) return this.#hint.afterColumn(cell);
-    return this.#hint.toTimestamp(cell, this.#highs[this.#at]!, this.#lows[this.#at]!);
+    const { block, qualifierAt, qualifierLength } = cell;
+    const hint = this.#hint.toRowOf(cell).toColumnAt(block, qualifierAt, qualifierLength);
+    if (this.#at === this.#highs.length) return hint.afterColumn();
+    return hint.toVersion(this.#highs[this.#at]!, this.#lows[this.#at]!, TYPE_MAXIMUM);
   }
 
   #find(high: number, low: number): number {

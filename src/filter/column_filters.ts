@@ -1,5 +1,5 @@
 /** Filters on qualifiers and on the number of columns. HBase: the classes of these names. */
-import { compareRanges } from '../cell/index.ts';
+import { SeekTarget, compareRanges } from '../cell/index.ts';
 import type { CellView, SeekKey } from '../cell/index.ts';
 import {
   FILTER_INCLUDE,
@@ -9,7 +9,7 @@ import {
   FILTER_SEEK_NEXT_USING_HINT,
 } from '../model/index.ts';
 import type { FilterCode } from '../model/index.ts';
-import { Hint, compareQualifier } from './cells.ts';
+import { compareQualifier } from './cells.ts';
 import { BaseFilter } from './filter.ts';
 
 /** Orders the beginning of the cell's qualifier, as long as the prefix, against the prefix. */
@@ -22,7 +22,7 @@ function comparePrefix(cell: CellView, prefix: Uint8Array): number {
 export class ColumnPrefixFilter extends BaseFilter {
   override readonly isHinting: boolean = true;
   readonly #prefix: Uint8Array;
-  readonly #hint: Hint = new Hint();
+  readonly #hint: SeekTarget = new SeekTarget();
 
   constructor(prefix: Uint8Array) {
     super();
@@ -36,7 +36,7 @@ export class ColumnPrefixFilter extends BaseFilter {
   }
 
   override nextCellHint(cell: CellView): SeekKey | null {
-    return this.#hint.toColumn(cell, this.#prefix);
+    return this.#hint.toRowOf(cell).toColumn(this.#prefix);
   }
 }
 
@@ -48,7 +48,7 @@ export class MultipleColumnPrefixFilter extends BaseFilter {
   override readonly isHinting: boolean = true;
   /** In byte order, each once. */
   readonly #prefixes: readonly Uint8Array[];
-  readonly #hint: Hint = new Hint();
+  readonly #hint: SeekTarget = new SeekTarget();
   #next = 0;
 
   constructor(prefixes: readonly Uint8Array[]) {
@@ -73,7 +73,7 @@ export class MultipleColumnPrefixFilter extends BaseFilter {
   }
 
   override nextCellHint(cell: CellView): SeekKey | null {
-    return this.#hint.toColumn(cell, this.#prefixes[this.#next]!);
+    return this.#hint.toRowOf(cell).toColumn(this.#prefixes[this.#next]!);
   }
 }
 
@@ -89,7 +89,7 @@ export interface ColumnRange {
 export class ColumnRangeFilter extends BaseFilter {
   override readonly isHinting: boolean = true;
   readonly #range: ColumnRange;
-  readonly #hint: Hint = new Hint();
+  readonly #hint: SeekTarget = new SeekTarget();
 
   constructor(range: ColumnRange) {
     super();
@@ -109,7 +109,7 @@ export class ColumnRangeFilter extends BaseFilter {
   }
 
   override nextCellHint(cell: CellView): SeekKey | null {
-    return this.#range.min === null ? null : this.#hint.toColumn(cell, this.#range.min);
+    return this.#range.min === null ? null : this.#hint.toRowOf(cell).toColumn(this.#range.min);
   }
 }
 
@@ -141,7 +141,7 @@ export class ColumnPaginationFilter extends BaseFilter {
 export class ColumnOffsetPaginationFilter extends BaseFilter {
   readonly #limit: number;
   readonly #columnOffset: Uint8Array;
-  readonly #hint: Hint = new Hint();
+  readonly #hint: SeekTarget = new SeekTarget();
   #count = 0;
 
   constructor(limit: number, columnOffset: Uint8Array) {
@@ -164,7 +164,7 @@ export class ColumnOffsetPaginationFilter extends BaseFilter {
   }
 
   override nextCellHint(cell: CellView): SeekKey | null {
-    return this.#hint.toColumn(cell, this.#columnOffset);
+    return this.#hint.toRowOf(cell).toColumn(this.#columnOffset);
   }
 }
 

@@ -1,5 +1,5 @@
 /** FilterList with both operators: how codes, hints and rows of several filters become one. */
-import { LATEST_HIGH, LATEST_LOW, compareRanges } from '../cell/index.ts';
+import { KeptBytes, LATEST_HIGH, LATEST_LOW, compareRanges } from '../cell/index.ts';
 import type { CellView, SeekKey } from '../cell/index.ts';
 import {
   FILTER_INCLUDE,
@@ -11,7 +11,7 @@ import {
   FILTER_SKIP,
 } from '../model/index.ts';
 import type { CellFilter, FilterCode, RowCells } from '../model/index.ts';
-import { Kept, KeptHint, compareKeys, familyAt, familyLength } from './cells.ts';
+import { KeptHint, compareKeys, familyAt, familyLength } from './cells.ts';
 import { BaseFilter, isIncluded, needsFamily } from './filter.ts';
 
 /** What both operators share. */
@@ -286,8 +286,8 @@ class Wish {
   readonly #filter: CellFilter;
   readonly #reversed: boolean;
   #code: FilterCode = FILTER_INCLUDE;
-  readonly #family: Kept = new Kept();
-  readonly #qualifier: Kept = new Kept();
+  readonly #family: KeptBytes = new KeptBytes();
+  readonly #qualifier: KeptBytes = new KeptBytes();
   readonly #hint: KeptHint = new KeptHint();
   #hasHint = false;
   /** The hint leads to a column, or out of the row where others have left it: another family of the row is another matter. */

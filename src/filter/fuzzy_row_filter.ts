@@ -4,11 +4,10 @@
  * As in HBase a row is compared only as far as both it and the pattern reach, so a row that is shorter than the pattern
  * may match; the seek goes by rows of full length and may pass over such short rows.
  */
-import { afterPrefix, compareRanges } from '../cell/index.ts';
+import { SeekTarget, afterPrefix, compareRanges } from '../cell/index.ts';
 import type { CellView, SeekKey } from '../cell/index.ts';
 import { FILTER_INCLUDE, FILTER_SEEK_NEXT_USING_HINT } from '../model/index.ts';
 import type { FilterCode } from '../model/index.ts';
-import { Hint } from './cells.ts';
 import { BaseFilter } from './filter.ts';
 
 /** A pattern; where `isFixed` is 0 the row's byte may be any. Equal lengths. */
@@ -28,7 +27,7 @@ export class FuzzyRowFilter extends BaseFilter {
   override readonly isHinting: boolean = true;
   readonly #patterns: readonly FuzzyPattern[];
   readonly #reversed: boolean;
-  readonly #hint: Hint = new Hint();
+  readonly #hint: SeekTarget = new SeekTarget();
   /** Empty until the first hint is asked for. */
   #candidates: Candidate[] = [];
   #matchedLast = 0;

@@ -1,5 +1,5 @@
 /** MultiRowRangeFilter: rows in any of several ranges, with a seek from one to the next. */
-import { compareBytes, compareRanges } from '../cell/index.ts';
+import { SeekTarget, compareBytes, compareRanges } from '../cell/index.ts';
 import type { CellView, SeekKey } from '../cell/index.ts';
 import {
   FILTER_INCLUDE,
@@ -9,7 +9,6 @@ import {
 } from '../model/index.ts';
 import type { FilterCode } from '../model/index.ts';
 import { toStringBinary } from '../cell/index.ts';
-import { Hint } from './cells.ts';
 import { BaseFilter } from './filter.ts';
 
 /** An empty start or stop is open. */
@@ -74,7 +73,7 @@ export class MultiRowRangeFilter extends BaseFilter {
   /** Sorted and apart from each other. */
   readonly #ranges: readonly RowRange[];
   readonly #reversed: boolean;
-  readonly #hint: Hint = new Hint();
+  readonly #hint: SeekTarget = new SeekTarget();
   #current = 0;
   #code: FilterCode = FILTER_INCLUDE;
   #isDone = false;

@@ -1,9 +1,9 @@
 /** Filters on row keys and counts of rows. HBase: the classes of these names. */
-import { afterPrefix, compareRanges } from '../cell/index.ts';
+import { SeekTarget, afterPrefix, compareRanges } from '../cell/index.ts';
 import type { CellView, SeekKey } from '../cell/index.ts';
 import { FILTER_INCLUDE, FILTER_NEXT_ROW, FILTER_SEEK_NEXT_USING_HINT } from '../model/index.ts';
 import type { FilterCode } from '../model/index.ts';
-import { Hint, compareRow } from './cells.ts';
+import { compareRow } from './cells.ts';
 import type { Comparison } from './comparators.ts';
 import { BaseFilter } from './filter.ts';
 
@@ -12,7 +12,7 @@ export class PrefixFilter extends BaseFilter {
   override readonly isHinting: boolean = true;
   readonly #prefix: Uint8Array | null;
   readonly #reversed: boolean;
-  readonly #hint: Hint = new Hint();
+  readonly #hint: SeekTarget = new SeekTarget();
   readonly #hintRow: Uint8Array | null;
   #filtersRow = true;
   #isBefore = false;

@@ -4,9 +4,8 @@
  *
  *     row, with 1 added after each 0 · 0 · 0 · qualifier
  */
-import { mapKeyOf } from '../../cell/index.ts';
+import { SeekTarget, mapKeyOf } from '../../cell/index.ts';
 import type { CellView, SeekKey } from '../../cell/index.ts';
-import { SeekTarget } from '../scan/keys.ts';
 
 export type Position = string;
 

@@ -4,12 +4,12 @@
  * A survey has cursors and a matcher of its own. Its result therefore does not depend on the filter,
  * columns, time range or uncommitted writes of the read that runs it.
  */
-import { READY, TYPE_PUT, WAIT, isLess, joinHalves, u32 } from '../../cell/index.ts';
+import { KeptBytes, READY, TYPE_PUT, WAIT, isLess, joinHalves, u32 } from '../../cell/index.ts';
 import type { CellSource, CellView, SourceState } from '../../cell/index.ts';
 import { ALL_TIME, TTL_FOREVER } from '../../model/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
 import type { Memstore } from '../memstore/index.ts';
-import { KeptBytes, compareCellToKey } from '../scan/keys.ts';
+import { compareCellToKey } from '../scan/keys.ts';
 import { MATCH_PAST_MARKERS, MATCH_SKIP, StoreMatcher } from '../scan/store_matcher.ts';
 import { isCellTtlExpired } from '../scan/time_checks.ts';
 import type { DeadRanges, Viewpoint, WatchedSpan } from './dead_ranges.ts';

@@ -2,9 +2,9 @@
  * What became of the cells that a read of one store looked at, counted for `table.explain`. A read that is not explained has
  * no tally, and asks for none but by a null check where cells are dropped.
  */
+import { KeptBytes } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
 import type { CellCounts, HintCounts } from '../../model/index.ts';
-import { KeptBytes } from './keys.ts';
 
 /** Why a cell is not returned: places in `CellTally#hidden`. */
 export const HIDDEN_MARKER = 0;

@@ -2,11 +2,10 @@
  * Families that the filter does not need for its decision: they are read only for rows that it has passed, so the blocks of
  * other rows are never fetched. HBase: the joined heap of RegionScannerImpl.
  */
-import { END, READY, WAIT, compareRanges } from '../../cell/index.ts';
-import type { SourceState } from '../../cell/index.ts';
+import { END, READY, SeekTarget, WAIT, compareRanges } from '../../cell/index.ts';
+import type { KeptBytes, SourceState } from '../../cell/index.ts';
 import type { CellBatch } from './cell_batch.ts';
-import { SeekTarget, sameRowAs } from './keys.ts';
-import type { KeptBytes } from './keys.ts';
+import { sameRowAs } from './keys.ts';
 import { ROW_DONE, ROW_END_OF_SCAN, ROW_PAUSE, ROW_WAIT } from './store_scanner.ts';
 import type { RowState, StoreScanner } from './store_scanner.ts';
 

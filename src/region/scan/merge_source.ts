@@ -13,9 +13,11 @@
 import {
   CellFields,
   END,
+  KeptBytes,
   LATEST_HIGH,
   LATEST_LOW,
   READY,
+  SeekTarget,
   TYPE_MAXIMUM,
   WAIT,
   compareRanges,
@@ -33,14 +35,7 @@ import type {
 } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import type { CellTally } from './explain_cells.ts';
-import {
-  KeptBytes,
-  SeekTarget,
-  compareCellToKey,
-  compareInRow,
-  compareRows,
-  sameRowAs,
-} from './keys.ts';
+import { compareCellToKey, compareInRow, compareRows, lesserRow, sameRowAs } from './keys.ts';
 import { NO_PREFIX, RowPrefixes } from './row_prefixes.ts';
 
 /** A front that moves mostly stays among so many; of more sources (the runs of a large transaction) the rest is searched. */
@@ -251,7 +246,7 @@ export class MergeSource implements CellSource {
     const second = this.#live > 1 ? this.#order[1]! : null;
     if (second !== null && (second.isLazy || this.#sameRow(front, second))) return READY;
     const own =
-      second === null ? end : (this.#secondRow ??= new SeekTarget()).toLesserRow(second.cell, end);
+      second === null ? end : lesserRow((this.#secondRow ??= new SeekTarget()), second.cell, end);
     if (front.source.countRows?.(count, own) === END) this.#drop(0);
     else {
       front.cell = front.source.cell;

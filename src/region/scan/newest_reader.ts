@@ -2,12 +2,11 @@
  * Reads the newest visible cell of a column: the old value that increment, append and checkAndMutate go by. A deleted or
  * expired cell counts as absent.
  */
-import { END, READY, WAIT } from '../../cell/index.ts';
+import { END, KeptBytes, READY, SeekTarget, WAIT } from '../../cell/index.ts';
 import type { CellView, SourceState } from '../../cell/index.ts';
 import { STORE_LIMIT_NONE } from '../../model/index.ts';
 import type { TimeRangeSpec } from '../../model/index.ts';
 import { CellBatch, PackedCell } from './cell_batch.ts';
-import { KeptBytes, SeekTarget } from './keys.ts';
 import { PointStore } from './point_store.ts';
 import type { PointStoreDependencies } from './point_store.ts';
 import { ROW_WAIT } from './store_scanner.ts';

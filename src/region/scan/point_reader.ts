@@ -1,10 +1,9 @@
 /** Reads single rows. One reader serves many reads of a region, so that a read costs little beyond the lookup. */
-import { END, READY, WAIT } from '../../cell/index.ts';
+import { END, KeptBytes, READY, SeekTarget, WAIT } from '../../cell/index.ts';
 import type { CellView, SourceState } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import type { ReadSpec, Result } from '../../model/index.ts';
 import { CellBatch } from './cell_batch.ts';
-import { KeptBytes, SeekTarget } from './keys.ts';
 import { PointStore } from './point_store.ts';
 import type { PointStoreDependencies } from './point_store.ts';
 import { isOnDemand, keepsRow } from './row_filter.ts';

@@ -4,7 +4,7 @@
  * `RowRuns` gives up, chiefly those that span blocks, and those of readers that are not pooled.
  */
 import { END, READY, WAIT } from '../../cell/index.ts';
-import type { CellSource, CellView, SeekKey, SourceState } from '../../cell/index.ts';
+import type { CellSource, CellView, KeptBytes, SeekKey, SourceState } from '../../cell/index.ts';
 import { CHECKED } from '../../io/index.ts';
 import { TTL_FOREVER } from '../../model/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
@@ -15,7 +15,6 @@ import type { CellBatch } from './cell_batch.ts';
 import type { CellTally } from './explain_cells.ts';
 import { checkFastRead, newBatchLike } from './fast_read_check.ts';
 import { sameRowAs } from './keys.ts';
-import type { KeptBytes } from './keys.ts';
 import { MergeSource, mergeOf } from './merge_source.ts';
 import { NEEDS_CURSORS, RowRuns } from './row_runs.ts';
 import type { LendResult, RowRunSources } from './row_runs.ts';

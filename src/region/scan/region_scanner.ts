@@ -2,7 +2,7 @@
  * Reads the rows of a region: one store scanner a family, in byte order of the families, whose cells of one row make one
  * result. HBase: RegionScannerImpl.
  */
-import { END, READY, WAIT, compareRanges } from '../../cell/index.ts';
+import { END, KeptBytes, READY, SeekTarget, WAIT, compareRanges } from '../../cell/index.ts';
 import type { CellSource, CellView, SourceState } from '../../cell/index.ts';
 import { ignoresDeadRows } from '../../filter/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
@@ -13,7 +13,7 @@ import { SURVEYING } from '../dead/skipper.ts';
 import type { Skippable, Work } from '../dead/skipper.ts';
 import type { BatchLimits, CellBatch } from './cell_batch.ts';
 import type { CellTally } from './explain_cells.ts';
-import { KeptBytes, SeekTarget, compareRows, sameRowAs } from './keys.ts';
+import { compareRows, sameRowAs } from './keys.ts';
 import { LazyStores } from './lazy_stores.ts';
 import { isOnDemand, keepsRow } from './row_filter.ts';
 import { ROW_DONE, ROW_END_OF_SCAN, ROW_PAUSE, ROW_WAIT, StoreScanner } from './store_scanner.ts';

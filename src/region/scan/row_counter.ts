@@ -3,12 +3,12 @@
  * source counts the rows that it alone has and that nothing can hide (`CellSource#countRows`). The
  * matcher judges each other row up to its first visible cell.
  */
-import { END, READY, WAIT, isLess, rowStart } from '../../cell/index.ts';
+import { END, KeptBytes, READY, SeekTarget, WAIT, isLess, rowStart } from '../../cell/index.ts';
 import type { RowCount, SeekKey, SourceState } from '../../cell/index.ts';
 import type { ScanSpec } from '../../model/index.ts';
 import { SURVEYING } from '../dead/skipper.ts';
 import { CellBatch } from './cell_batch.ts';
-import { KeptBytes, SeekTarget, compareCellToKey, compareRows, sameRowAs } from './keys.ts';
+import { compareCellToKey, compareRows, lesserRow, sameRowAs } from './keys.ts';
 import type { ScanStore } from './region_scanner.ts';
 import type { ReadMoment } from './selection.ts';
 import { ROW_PAUSE, ROW_WAIT, StoreScanner } from './store_scanner.ts';
@@ -120,7 +120,7 @@ export class RowCounter {
     let end = this.#end;
     for (const { scanner: other } of this.#families) {
       if (other === scanner || other.state === END) continue;
-      end = this.#otherRow.toLesserRow(other.source.cell, end);
+      end = lesserRow(this.#otherRow, other.source.cell, end);
     }
     const wanted = Math.min(this.#spec.limit - this.rows, STEP.examinedMax);
     count.rowsLeft = wanted;

@@ -3,9 +3,8 @@
  * look at their bytes. What the rows share is learned from the first and the last of them, and again when a row does not share
  * it or when numbers are equal too often.
  */
-import { u16, u32 } from '../../cell/index.ts';
+import { KeptBytes, sameBytes, u16, u32 } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
-import { KeptBytes, sameBytes } from './keys.ts';
 
 /** The number of a row that does not share the start: its bytes decide. */
 export const NO_PREFIX = -0.5;

@@ -14,6 +14,7 @@ import {
   TIMESTAMP_FROM_KEY_END,
   WAIT,
   compareBytes,
+  sameBytes,
   u16,
   u32,
 } from '../../cell/index.ts';
@@ -26,7 +27,6 @@ import type { FileWindow } from '../file_window.ts';
 import type { MemstoreCursor } from '../memstore/index.ts';
 import type { StoreFile } from '../store_file.ts';
 import type { CellBatch } from './cell_batch.ts';
-import { sameBytes } from './keys.ts';
 import { RunMerge } from './run_merge.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 

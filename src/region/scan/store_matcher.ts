@@ -6,6 +6,7 @@
  * hidden by a marker · time range · wanted column · VERSIONS and MIN_VERSIONS · filter · versions asked for.
  */
 import {
+  KeptBytes,
   TYPE_DELETE_FAMILY,
   TYPE_DELETE_FAMILY_VERSION,
   TYPE_PUT,
@@ -36,7 +37,7 @@ import {
   HIDDEN_VERSIONS,
 } from './explain_cells.ts';
 import type { CellTally } from './explain_cells.ts';
-import { KeptBytes, isAmong } from './keys.ts';
+import { isAmong } from './keys.ts';
 import { NewVersionTracker } from './new_version_tracker.ts';
 import { compareToRange, isCellTtlExpired, oldestUnexpired } from './time_checks.ts';
 

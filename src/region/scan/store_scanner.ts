@@ -7,7 +7,15 @@
  * A move that meets WAIT is remembered and made again by the next call; its target is kept in bytes of our own, since the
  * cell that named it may be gone by then. HBase: StoreScanner.
  */
-import { END, LATEST_HIGH, READY, WAIT, compareRanges } from '../../cell/index.ts';
+import {
+  END,
+  KeptBytes,
+  LATEST_HIGH,
+  READY,
+  SeekTarget,
+  WAIT,
+  compareRanges,
+} from '../../cell/index.ts';
 import type { CellSource, CellView, RowCount, SeekKey, SourceState } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import { CHECKED } from '../../io/index.ts';
@@ -18,7 +26,7 @@ import type { CellBatch } from './cell_batch.ts';
 import { HIDDEN_FILTER, HIDDEN_READ_POINT, HIDDEN_STORE_LIMIT } from './explain_cells.ts';
 import type { CellTally } from './explain_cells.ts';
 import { checkFastRead, newBatchLike } from './fast_read_check.ts';
-import { KeptBytes, SeekTarget, compareCellToKey, sameRowAs } from './keys.ts';
+import { compareCellToKey, sameRowAs } from './keys.ts';
 import { MergeSource } from './merge_source.ts';
 import { RunMerge, readsNewest } from './run_merge.ts';
 import { RunSource } from './run_source.ts';
@@ -494,7 +502,7 @@ export class StoreScanner {
     const kept = this.#targetQualifier;
     kept.set(cell.block, cell.qualifierAt, cell.qualifierLength);
     this.#target.toRow(this.#row.buf, 0, this.#row.length);
-    this.#target.afterVersion(kept.buf, kept.length, maxHigh, maxLow);
+    this.#target.toColumn(kept.buf, kept.length).afterVersion(maxHigh, maxLow);
     this.#move = TO_TARGET;
     this.#steps = STEPS_MAX;
   }
@@ -520,7 +528,7 @@ export class StoreScanner {
     else {
       const kept = this.#targetQualifier;
       kept.set(cell.block, cell.qualifierAt, cell.qualifierLength);
-      target.afterColumn(kept.buf, kept.length);
+      target.toColumn(kept.buf, kept.length).afterColumn();
     }
     this.#move = TO_TARGET;
     this.#steps = 0;

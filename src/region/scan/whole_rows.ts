@@ -1,8 +1,14 @@
 /** Copies a row that only one source has, and of which the read wants every column, in one pass. */
-import { NO_BYTES, NO_WORDS, RowRoom, qualifierAtOf, timestampAt } from '../../cell/index.ts';
+import {
+  NO_BYTES,
+  NO_WORDS,
+  RowRoom,
+  qualifierAtOf,
+  sameBytes,
+  timestampAt,
+} from '../../cell/index.ts';
 import type { RowRun } from '../../cell/index.ts';
 import type { CellBatch } from './cell_batch.ts';
-import { sameBytes } from './keys.ts';
 
 /** After this many successive failures, one row in RETRY_ROWS is tried. */
 const FAILURES_MAX = 2;
