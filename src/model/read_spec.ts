@@ -9,7 +9,7 @@ import { DoNotRetryIOException, IllegalArgumentException } from './errors.ts';
 import { checkFamilyName } from './names.ts';
 import type { FilterInput } from './filter_spec.ts';
 import type { AsOf, Bytes, Column, ReadOptions, ScanOptions, TimeRange } from './requests.ts';
-import { checkOptionNames, shown, toArgumentBytes, toTimestamp } from './values.ts';
+import { checkOptionNames, requireArray, shown, toArgumentBytes, toTimestamp } from './values.ts';
 
 /** Timestamps in [min, max), each in two unsigned halves. */
 export interface TimeRangeSpec {
@@ -399,7 +399,7 @@ function boundary(row: Bytes, what: string): Uint8Array {
 }
 
 /** The least row after `row`; an empty one is an open end and stays. */
-function justAfter(row: Uint8Array): Uint8Array {
+export function justAfter(row: Uint8Array): Uint8Array {
   if (row.length === 0) return row;
   const after = new Uint8Array(row.length + 1);
   after.set(row);
@@ -458,11 +458,5 @@ function filterOf(filter: FilterInput | undefined): FilterInput | null {
 function requireObject(value: unknown, what: string): void {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw new IllegalArgumentException(`Options of ${what} must be an object, not ${shown(value)}`);
-  }
-}
-
-function requireArray(value: unknown, what: string): void {
-  if (!Array.isArray(value)) {
-    throw new IllegalArgumentException(`${what} must be an array, not ${shown(value)}`);
   }
 }

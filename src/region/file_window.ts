@@ -6,7 +6,7 @@
  * that the read would show; markers of one version have the time of what they hide. What the TTL of the family has
  * expired counts as absent, markers too, unless MIN_VERSIONS keeps some or the read is raw.
  */
-import { NO_BYTES, compareRanges } from '../cell/index.ts';
+import { NO_BYTES, compareBytes } from '../cell/index.ts';
 import { ALL_TIME } from '../model/index.ts';
 import type { FamilySettings, SourceRuledOut, TimeRangeSpec } from '../model/index.ts';
 import { oldestUnexpired } from './scan/time_checks.ts';
@@ -46,8 +46,8 @@ export class FileWindow {
 
   /** Whether the rows that are read lie within those that count of a file. */
   liesWithin({ fromRow, toRow }: StoreFileInfo): boolean {
-    if (compare(this.#from, fromRow) < 0) return false;
-    return toRow.length === 0 || (this.#to.length > 0 && compare(this.#to, toRow) <= 0);
+    if (compareBytes(this.#from, fromRow) < 0) return false;
+    return toRow.length === 0 || (this.#to.length > 0 && compareBytes(this.#to, toRow) <= 0);
   }
 
   /** Not null only if no cell of the file has a time that the read shows. */
@@ -75,11 +75,8 @@ export class FileWindow {
       minWriteHigh > this.#readHigh ||
       (minWriteHigh === this.#readHigh && minWriteLow > this.#readLow);
     if (isLater) return 'write number';
-    if (compare(lastRow, this.#from) < 0) return 'key range';
-    if (this.#to.length > 0 && compare(firstRow, this.#to) >= 0) return 'key range';
+    if (compareBytes(lastRow, this.#from) < 0) return 'key range';
+    if (this.#to.length > 0 && compareBytes(firstRow, this.#to) >= 0) return 'key range';
     return this.refusesTimes(file);
   }
 }
-
-const compare = (a: Uint8Array, b: Uint8Array): number =>
-  compareRanges(a, 0, a.length, b, 0, b.length);

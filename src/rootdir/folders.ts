@@ -6,7 +6,7 @@
  */
 import { compareBytes } from '../cell/index.ts';
 import { UnsupportedFormatException } from '../codec/index.ts';
-import { CorruptionException, type FileSystem } from '../io/index.ts';
+import { CorruptionException, type FileSystem, listIfFolder } from '../io/index.ts';
 import { IllegalArgumentException, type TableSchema } from '../model/index.ts';
 import { decodeRegionInfo, decodeTable, Fields, type RegionInfo } from '../wire/index.ts';
 import { SNAPSHOTS, SNAPSHOT_MANIFEST, encodedNameOf } from './snapshot_layout.ts';
@@ -28,10 +28,10 @@ export interface HBaseTable {
  * null for any other folder. Throws CorruptionException and UnsupportedFormatException.
  */
 export async function readHBaseTable(fs: FileSystem, dir: string): Promise<HBaseTable | null> {
-  const names = await listFolder(fs, dir);
+  const names = await listIfFolder(fs, dir);
   if (names.includes(SNAPSHOT_MANIFEST)) return readSnapshot(fs, await fs.realPath(dir));
   if (!names.includes(SNAPSHOTS)) return readTableFolder(fs, dir, names);
-  const snapshots = (await listFolder(fs, `${dir}/${SNAPSHOTS}`)).filter(isVisible);
+  const snapshots = (await listIfFolder(fs, `${dir}/${SNAPSHOTS}`)).filter(isVisible);
   if (snapshots.length === 1) return readSnapshot(fs, `${dir}/${SNAPSHOTS}/${snapshots[0]}`);
   throw new IllegalArgumentException(
     `${dir} holds ${snapshots.length} snapshots: name one folder in ${dir}/${SNAPSHOTS}`,
@@ -39,11 +39,6 @@ export async function readHBaseTable(fs: FileSystem, dir: string): Promise<HBase
 }
 
 const isVisible = (name: string): boolean => !name.startsWith('.') && !name.startsWith('_');
-
-/** Returns no names for anything but a folder. */
-async function listFolder(fs: FileSystem, path: string): Promise<string[]> {
-  return (await fs.stat(path))?.isDirectory === true ? fs.list(path) : [];
-}
 
 const ancestorOf = (path: string, levels: number): string =>
   path.split(/[/\\]/).slice(0, -levels).join('/');
@@ -94,7 +89,7 @@ async function readTableFolder(
   const regions: ListedRegion[] = [];
   for (const encodedName of names.filter(isVisible)) {
     const folder = `${dir}/${encodedName}`;
-    if (!(await listFolder(fs, folder)).includes(REGION_INFO)) continue;
+    if (!(await listIfFolder(fs, folder)).includes(REGION_INFO)) continue;
     // A delimited message reads as field 1 of a wrapper.
     const info = await readMessage(fs, `${folder}/${REGION_INFO}`, (bytes) =>
       decodeRegionInfo(new Fields(Buffer.concat([Uint8Array.of(0x0a), bytes])).message(1)),
@@ -102,7 +97,7 @@ async function readTableFolder(
     regions.push({ ...info, encodedName, names: await listRegion(fs, folder) });
   }
   if (regions.length === 0) return null;
-  const descriptors = await listFolder(fs, `${dir}/.tabledesc`);
+  const descriptors = await listIfFolder(fs, `${dir}/.tabledesc`);
   const newest = descriptors.findLast((name) => name.startsWith('.tableinfo'));
   const schema =
     newest === undefined
@@ -119,7 +114,7 @@ async function listRegion(fs: FileSystem, dir: string): Promise<ListedRegion['na
   const found: { family: string; name: string }[] = [];
   for (const family of (await fs.list(dir)).filter(isVisible)) {
     const folder = `${dir}/${family}`;
-    const names = await listFolder(fs, folder);
+    const names = await listIfFolder(fs, folder);
     if (family === RECOVERED_EDITS) {
       if (names.filter(isVisible).every((name) => name.endsWith('seqid'))) continue;
       const remedy = 'let HBase open the region first';

@@ -18,6 +18,7 @@
  * Each field's value is read or skipped exactly once. Everything is bounded by `to`; what does not fit throws
  * MalformedMessageException.
  */
+import { wordsOf } from '../cell/index.ts';
 import { MalformedMessageException } from './errors.ts';
 
 export const WIRE_VARINT = 0;
@@ -117,14 +118,14 @@ export class ProtoReader {
     this.#expect(WIRE_FIXED32);
     const at = this.at;
     this.#pass(4);
-    return viewOf(this.buf).getFloat32(at, true);
+    return wordsOf(this.buf).getFloat32(at, true);
   }
 
   double(): number {
     this.#expect(WIRE_FIXED64);
     const at = this.at;
     this.#pass(8);
-    return viewOf(this.buf).getFloat64(at, true);
+    return wordsOf(this.buf).getFloat64(at, true);
   }
 
   /** A view of the bytes: no copy. */
@@ -225,8 +226,4 @@ export class ProtoReader {
   #fail(what: string): never {
     throw new MalformedMessageException(`Malformed message: ${what} (at byte ${this.at})`);
   }
-}
-
-function viewOf(buf: Uint8Array): DataView {
-  return new DataView(buf.buffer, buf.byteOffset, buf.length);
 }

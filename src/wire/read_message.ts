@@ -15,6 +15,7 @@ import {
   DoNotRetryIOException,
   READ_DEFAULT,
   STORE_LIMIT_NONE,
+  justAfter,
   scanSpecOf,
 } from '../model/index.ts';
 import type {
@@ -303,12 +304,12 @@ class ScanFields {
 }
 
 /**
- * Reads the Scan that the reader has begun. `justAfter`: for rows in another order than that of their bytes. Throws
+ * Reads the Scan that the reader has begun. `rowAfter`: for rows in another order than that of their bytes. Throws
  * DoNotRetryIOException and what filters throw.
  */
 export function readScan(
   reader: ProtoReader,
-  justAfter: (row: Uint8Array) => Uint8Array = withZero,
+  rowAfter: (row: Uint8Array) => Uint8Array = justAfter,
 ): ScanMessage {
   const fields = new ScanFields();
   while (reader.next()) readScanField(fields, reader);
@@ -322,8 +323,8 @@ export function readScan(
   if (read.raw && spec.families?.some(({ qualifiers }) => qualifiers !== null) === true) {
     throw new DoNotRetryIOException('Cannot specify any column for a raw scan');
   }
-  const first = includeStartRow === reversed ? justAfter(startRow) : startRow;
-  const last = includeStopRow !== reversed ? justAfter(stopRow) : stopRow;
+  const first = includeStartRow === reversed ? rowAfter(startRow) : startRow;
+  const last = includeStopRow !== reversed ? rowAfter(stopRow) : stopRow;
   const loadColumnFamiliesOnDemand = fields.loadFamiliesOnDemand ?? true;
   return {
     spec: scanSpecOf(
@@ -411,12 +412,4 @@ function readScanField(fields: ScanFields, reader: ProtoReader): void {
     default:
       reader.skip();
   }
-}
-
-/** The least row after `row`; an empty one is an open end and stays. */
-function withZero(row: Uint8Array): Uint8Array {
-  if (row.length === 0) return row;
-  const after = new Uint8Array(row.length + 1);
-  after.set(row);
-  return after;
 }

@@ -9,13 +9,7 @@ import type { CapturedTable, BackupHost, RegionServer } from '../../engine/index
 import type { FileRecord } from '../../manifest/index.ts';
 import { LEDGER_TABLE, Ledger, archivedFor, stagedFlags } from '../../txn/index.ts';
 import type { LedgerRecord } from '../../txn/index.ts';
-import type {
-  BackedRecord,
-  Backup,
-  BackupPart,
-  CatalogTable,
-  PreparedName,
-} from '../chain/format.ts';
+import type { BackedRecord, Backup, CatalogTable, PreparedName } from '../chain/format.ts';
 import { regionsOf } from '../chain/increments.ts';
 
 /** Returns the status table's name for a checkpoint; none if the table does not exist yet. */
@@ -119,6 +113,3 @@ export function stagedRecords(
   const release = files.hold(records.map(({ record }) => record.path));
   return { records, release };
 }
-
-export const stagedOf = ({ files }: BackupPart): BackedRecord[] =>
-  files.flatMap(({ records }) => records.filter(({ role }) => role === 'staged'));

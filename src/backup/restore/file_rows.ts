@@ -1,7 +1,7 @@
 /**
  * Finds the rows of its file that a backed-up record covers, and their regions in the new table.
  */
-import { compareBytes } from '../../cell/index.ts';
+import { compareBytes, lesserEnd } from '../../cell/index.ts';
 import { ARCHIVED_FLAG, PART_FLAG } from '../../engine/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
 import type { BackupPart } from '../chain/format.ts';
@@ -68,7 +68,7 @@ export function spread(
       (endKey.length === 0 || compareBytes(lastRow, endKey) < 0);
     const bounds = {
       fromRow: compareBytes(from, startKey) > 0 ? from : startKey,
-      toRow: earlier(to, endKey),
+      toRow: lesserEnd(to, endKey),
     };
     found.push({
       region,
@@ -108,10 +108,4 @@ function factsOf(record: FileRecord): FileFacts {
     flags: record.flags,
     removedTso: record.removedTso,
   };
-}
-
-function earlier(a: Uint8Array, b: Uint8Array): Uint8Array {
-  if (a.length === 0) return b;
-  if (b.length === 0) return a;
-  return compareBytes(a, b) < 0 ? a : b;
 }

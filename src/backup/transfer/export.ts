@@ -2,7 +2,7 @@
  * Exports tables into a folder, as of one moment for all of them (HBase: Export). Each region is
  * scanned into a part of its own. The manifest is written last: a folder without it is no export.
  */
-import { afterPrefix, compareBytes, toStringBinary } from '../../cell/index.ts';
+import { afterPrefix, compareBytes, lesserEnd, toBytes, toStringBinary } from '../../cell/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
 import { EmbeddedConnection } from '../../engine/index.ts';
 import { compressionNamed } from '../../codec/index.ts';
@@ -378,15 +378,15 @@ async function copyRows(
 /** The scan's rows that lie in the part; null if none do. */
 function cutScan(scan: ScanOptions, { from, to }: KeyRange): ScanOptions | null {
   if (scan.prefix !== undefined) {
-    const prefix = bytesOf(scan.prefix);
+    const prefix = toBytes(scan.prefix);
     if (to.length > 0 && compareBytes(prefix, to) >= 0) return null;
     if (compareBytes(prefix, from) >= 0)
       return to.length === 0 ? scan : withinPrefix(scan, prefix, to);
     const isBeyond = compareBytes(from.subarray(0, prefix.length), prefix) !== 0;
     return isBeyond ? null : withinPrefix(scan, from, to);
   }
-  const start = scan.start === undefined ? from : later(bytesOf(scan.start), from);
-  const stop = scan.stop === undefined ? to : earlier(bytesOf(scan.stop), to);
+  const start = scan.start === undefined ? from : later(toBytes(scan.start), from);
+  const stop = scan.stop === undefined ? to : lesserEnd(toBytes(scan.stop), to);
   if (stop.length > 0 && compareBytes(start, stop) >= 0) return null;
   return { ...scan, start, ...(stop.length === 0 ? {} : { stop }) };
 }
@@ -394,22 +394,12 @@ function cutScan(scan: ScanOptions, { from, to }: KeyRange): ScanOptions | null 
 /** Converts a prefix scan into a key range, because a scan takes a prefix or bounds, not both. */
 function withinPrefix(scan: ScanOptions, start: Uint8Array, to: Uint8Array): ScanOptions {
   const { prefix, ...rest } = scan;
-  const end = afterPrefix(bytesOf(prefix!));
-  const stop = earlier(end, to);
+  const end = afterPrefix(toBytes(prefix!));
+  const stop = lesserEnd(end, to);
   return { ...rest, start, ...(stop.length === 0 ? {} : { stop }) };
 }
 
-const bytesOf = (bytes: Bytes): Uint8Array =>
-  typeof bytes === 'string' ? Buffer.from(bytes, 'utf8') : bytes;
-
 const later = (a: Uint8Array, b: Uint8Array): Uint8Array => (compareBytes(a, b) > 0 ? a : b);
-
-/** The smaller of two ends, an empty one being none. */
-function earlier(a: Uint8Array, b: Uint8Array): Uint8Array {
-  if (a.length === 0) return b;
-  if (b.length === 0) return a;
-  return compareBytes(a, b) < 0 ? a : b;
-}
 
 function tableOf(table: TableDescription, dir: string, parts: readonly Part[]): ExportedTable {
   const sum = (of: (part: Part) => number): number => parts.reduce((n, part) => n + of(part), 0);

@@ -1,3 +1,4 @@
+import { u32 } from '../../cell/index.ts';
 import { READ_SIZE } from './direct_socket.ts';
 
 const EMPTY: Uint8Array = new Uint8Array(0);
@@ -56,8 +57,8 @@ export class FrameInput {
   peekU32(): number {
     const first = this.#chunks[0]!;
     const at = this.#at;
-    if (first.length - at >= 4) return readU32(first, at);
-    return readU32(this.#copy(4), 0);
+    if (first.length - at >= 4) return u32(first, at);
+    return u32(this.#copy(4), 0);
   }
 
   /** The next `length` bytes, which are there: a view where they lie in one piece. */
@@ -127,8 +128,4 @@ export class FrameInput {
     this.#at = 0;
     this.size = 0;
   }
-}
-
-function readU32(buf: Uint8Array, at: number): number {
-  return ((buf[at]! << 24) | (buf[at + 1]! << 16) | (buf[at + 2]! << 8) | buf[at + 3]!) >>> 0;
 }
