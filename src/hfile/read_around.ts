@@ -25,7 +25,7 @@ interface ReadFile {
   readNow(request: BlockRequest, isKept: boolean, range: FileRange): CachedBlock | null;
 }
 
-interface Run {
+interface RangeRead {
   readonly from: number;
   readonly to: number;
   readonly done: Promise<void>;
@@ -34,7 +34,7 @@ interface Run {
 /** One for each open file. */
 export class ReadAround {
   readonly #file: ReadFile;
-  readonly #runs = new Set<Run>();
+  readonly #runs = new Set<RangeRead>();
   #misses = 0;
   #missedBytes = 0;
 
@@ -68,7 +68,7 @@ export class ReadAround {
     if (first === last) return;
     const [from, to] = [offsets[first]!, offsets[last]! + sizes[last]!];
     const done = this.#read(entries, first, last, to - from).finally(() => this.#runs.delete(run));
-    const run: Run = { from, to, done };
+    const run: RangeRead = { from, to, done };
     this.#runs.add(run);
   }
 

@@ -103,8 +103,8 @@ export async function findCollision(fs: FileSystem, dir: string): Promise<string
   return null;
 }
 
-/** Removes the spilled runs of the transaction `id`, or with null of all, and no other file. */
-export async function removeRuns(
+/** Removes the spill files of the transaction `id`, or with null of all, and no other file. */
+export async function removeSpills(
   fs: FileSystem,
   layout: DataLayout,
   id: bigint | null,

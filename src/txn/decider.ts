@@ -376,7 +376,7 @@ export class Decider {
     txn.slot = slot;
     txn.expiresMs += downMs;
     if (record.isStaged) {
-      txn.staged = { runs: [], files: [], bytes: 0, isVerified: false };
+      txn.staged = { spills: [], files: [], bytes: 0, isVerified: false };
       return txn;
     }
     const where = `${record.label} (${record.id})`;

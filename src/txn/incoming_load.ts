@@ -1,6 +1,6 @@
 /**
  * One load request while its pieces arrive. Its cells stay apart from the transaction's, in memory
- * or in runs of their own, until the last piece is in: a load that fails keeps nothing.
+ * or in spills of their own, until the last piece is in: a load that fails keeps nothing.
  */
 import { NO_BYTES, ROW_AT, compareRanges, crc32c, putU32, rowLengthAt } from '../cell/index.ts';
 import type { TransactionHost } from '../engine/index.ts';
@@ -102,14 +102,14 @@ export class IncomingLoad {
     return { seq, rows, cells, bytes, duplicate: false };
   }
 
-  /** Releases the memory and deletes the runs that were not handed over. */
+  /** Releases the memory and deletes the spills that were not handed over. */
   async discard(): Promise<void> {
     const { server, memory, registry } = this.#dependencies;
     const own = this.#own;
     registry.incoming.delete(own);
     memory.give(own.batches.splice(0));
     own.batchBytes = 0;
-    for (const { path } of own.staged?.runs.splice(0) ?? []) await server.env.fs.remove(path);
+    for (const { path } of own.staged?.spills.splice(0) ?? []) await server.env.fs.remove(path);
   }
 
   #encode(piece: LoadPiece): void {
@@ -170,9 +170,9 @@ export class IncomingLoad {
       throw error;
     }
     own.batches = [];
-    // Runs go last: once merged with the transaction's they could not be taken back.
+    // Spills go last: once merged with the transaction's they could not be taken back.
     if (txn.staged === null) txn.staged = own.staged;
-    else txn.staged.runs.push(...(own.staged?.runs ?? []));
+    else txn.staged.spills.push(...(own.staged?.spills ?? []));
     own.staged = null;
   }
 

@@ -13,7 +13,7 @@ import { describeOwner, reconcile } from '../create/own_backups.ts';
 import { mergeBackups } from '../manage/merge.ts';
 import { pruneBackups } from '../manage/prune.ts';
 import { listReaders } from '../manage/readers.ts';
-import type { Run } from './job.ts';
+import type { JobContext } from './job.ts';
 import { findForks, linkChains, needsNewChain, chooseMerged } from './policy.ts';
 import type { Chain, Increment } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
@@ -65,9 +65,9 @@ export class ChainKeeper {
   }
 
   /** Backs up what has changed, in a new chain if the last cannot go on. Throws as a backup does. */
-  backUp(run: Run): Promise<void> {
+  backUp(context: JobContext): Promise<void> {
     return this.#mutex.run(async () => {
-      const { server } = run;
+      const { server } = context;
       const key = await this.#target.identify(server);
       await server.archive.limitChains(key, this.#settings.logBytesMax);
       // Also in an idle store, which must notice that its backups were deleted. The status counts
@@ -75,15 +75,15 @@ export class ChainKeeper {
       await reconcile(server, this.#target.path, { replacesOriginal: true });
       const end = this.#target.growingChain()?.at(-1);
       if (end !== undefined && end.toTso >= server.readPoint.appliedTso) return;
-      if (end !== undefined && (await this.#tryToExtend(run, end.id))) return;
+      if (end !== undefined && (await this.#tryToExtend(context, end.id))) return;
       // The commits during the copy, of which its own flush is one, need not wait for an interval.
-      await this.#tryToExtend(run, (await this.#takeFull(run)).id);
+      await this.#tryToExtend(context, (await this.#takeFull(context)).id);
     });
   }
 
   /** Merges as `chooseMerged` says, and lets backups in between. Throws as a merge does. */
-  async merge(run: Run): Promise<void> {
-    while (await this.#mutex.run(() => this.#mergeOnce(run)));
+  async merge(context: JobContext): Promise<void> {
+    while (await this.#mutex.run(() => this.#mergeOnce(context)));
     for (const id of this.#increments.keys()) {
       if (this.#server.manifest.get('backup', id) === undefined) this.#increments.delete(id);
     }
@@ -93,14 +93,14 @@ export class ChainKeeper {
    * Begins a new chain if that is due. The old one goes on during the full backup, which may take
    * hours, and ends after it, so that no point in time falls between the two.
    */
-  async renew(run: Run): Promise<void> {
-    if (!(await this.#mutex.run(() => this.#needsRenewal(run)))) return;
+  async renew(context: JobContext): Promise<void> {
+    if (!(await this.#mutex.run(() => this.#needsRenewal(context)))) return;
     const { archive, readPoint, log } = this.#server;
     const hold = archive.hold(readPoint.appliedTso, `a new chain in ${this.#target.path}`);
     this.#renewal = { hold, fromBytes: log!.metrics.bytes };
     try {
-      const full = await this.#takeFull(run, () => this.backUp(run));
-      await this.#mutex.run(() => this.#extend(run, full.id));
+      const full = await this.#takeFull(context, () => this.backUp(context));
+      await this.#mutex.run(() => this.#extend(context, full.id));
     } finally {
       this.#renewal = null;
       hold.release();
@@ -118,7 +118,7 @@ export class ChainKeeper {
   }
 
   /** Prunes the store's own chains. Throws as a prune does, and BackupException at damage. */
-  async prune({ server, isStopped }: Run): Promise<void> {
+  async prune({ server, isStopped }: JobContext): Promise<void> {
     const { path } = this.#target;
     const rule = { ageMs: this.#settings.keepMs };
     const { damaged } = await pruneBackups(server.env, path, rule, {
@@ -133,9 +133,9 @@ export class ChainKeeper {
   }
 
   /** Returns false if the chain cannot go on. */
-  async #tryToExtend(run: Run, parentId: string): Promise<boolean> {
+  async #tryToExtend(context: JobContext, parentId: string): Promise<boolean> {
     try {
-      await this.#extend(run, parentId);
+      await this.#extend(context, parentId);
       return true;
     } catch (error) {
       if (!(error instanceof BackupException || error instanceof CorruptionException)) throw error;
@@ -144,7 +144,7 @@ export class ChainKeeper {
     }
   }
 
-  async #extend({ server, isStopped }: Run, parentId: string): Promise<void> {
+  async #extend({ server, isStopped }: JobContext, parentId: string): Promise<void> {
     const { path, remembered } = this.#target;
     const options = { incremental: true, isStopped };
     this.#parentId = parentId;
@@ -155,7 +155,10 @@ export class ChainKeeper {
     }
   }
 
-  async #takeFull({ server, isStopped }: Run, afterCopy?: () => Promise<void>): Promise<Backup> {
+  async #takeFull(
+    { server, isStopped }: JobContext,
+    afterCopy?: () => Promise<void>,
+  ): Promise<Backup> {
     const { path, remembered } = this.#target;
     const { clock } = server.env;
     const startMs = clock.monotonicMs();
@@ -172,11 +175,11 @@ export class ChainKeeper {
     }
   }
 
-  async #needsRenewal(run: Run): Promise<boolean> {
+  async #needsRenewal(context: JobContext): Promise<boolean> {
     const { archive } = this.#server;
     const chain = this.#target.growingChain();
     if (chain === null) return false;
-    const increments = await this.#readIncrements(run, chain);
+    const increments = await this.#readIncrements(context, chain);
     return needsNewChain({
       incrementBytes: increments.reduce((sum, { bytes }) => sum + bytes, 0),
       storeBytes: archive.storeBytes(),
@@ -187,13 +190,13 @@ export class ChainKeeper {
   }
 
   /** Returns false if nothing is to be merged. */
-  async #mergeOnce(run: Run): Promise<boolean> {
-    const { server, isStopped } = run;
+  async #mergeOnce(context: JobContext): Promise<boolean> {
+    const { server, isStopped } = context;
     const { path } = this.#target;
     const growingId = this.#target.growingChain()?.[0]?.id;
     const present = new Set(await backupIdsIn(server.env, path));
     for (const chain of this.#target.intactChains().reverse()) {
-      const increments = await this.#readIncrements(run, chain);
+      const increments = await this.#readIncrements(context, chain);
       // A merge removes its first source last. Repeating it removes what an interruption has left.
       const interrupted = increments.find(({ replaces }) => present.has(replaces[0] ?? ''));
       const forkIds = findForks(chain, this.#target.records());
@@ -217,7 +220,7 @@ export class ChainKeeper {
     return false;
   }
 
-  async #readIncrements({ server }: Run, chain: Chain): Promise<KnownIncrement[]> {
+  async #readIncrements({ server }: JobContext, chain: Chain): Promise<KnownIncrement[]> {
     const ids = chain.slice(1).map(({ id }) => id);
     for (const id of ids.filter((one) => !this.#increments.has(one))) {
       const backup = await readBackup(server.env, `${this.#target.path}/${id}`);

@@ -3,14 +3,17 @@ import { checkRunning } from '../../check/index.ts';
 import { Work } from '../../work/index.ts';
 import { hasVanished, readBackups } from '../chain/chains.ts';
 import { verifyFiles } from '../manage/verify.ts';
-import type { Run } from './job.ts';
+import type { JobContext } from './job.ts';
 import type { Findings, Target } from './target.ts';
 
 /** The check decodes cells on the thread that serves requests. */
 const BYTES_PER_SECOND_MAX: number = 8 << 20;
 
 /** Reads everything once, slowly. Throws IoException and InterruptedIOException. */
-export async function findDamage({ server, isStopped }: Run, target: Target): Promise<Findings> {
+export async function findDamage(
+  { server, isStopped }: JobContext,
+  target: Target,
+): Promise<Findings> {
   const work = new Work(server.env, { isStopped, bytesPerSecondMax: BYTES_PER_SECOND_MAX });
   const context = { work, nativeChecksums: server.files.nativeChecksums };
   const { findings } = await checkRunning(context, server.layout, server.manifest);

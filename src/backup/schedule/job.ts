@@ -5,7 +5,7 @@ import { overriding, toError } from '../../io/index.ts';
 import type { TargetAccess, TargetIo } from './target_io.ts';
 
 /** The context of one run. */
-export interface Run {
+export interface JobContext {
   /** The engine, with I/O that can be abandoned. It stays usable while the store closes. */
   readonly server: RegionServer;
   readonly isStopped: () => boolean;
@@ -40,7 +40,7 @@ export class Job {
   }
 
   /** Starts a run unless one is under way, and resolves when either has ended. */
-  run(work: (run: Run) => Promise<void>): Promise<void> {
+  run(work: (context: JobContext) => Promise<void>): Promise<void> {
     return (this.#running ??= this.#run(work).finally(() => (this.#running = null)));
   }
 
@@ -55,7 +55,7 @@ export class Job {
     this.#access?.abandon(reason ?? 'interrupted');
   }
 
-  async #run(work: (run: Run) => Promise<void>): Promise<void> {
+  async #run(work: (context: JobContext) => Promise<void>): Promise<void> {
     const { env, isStopped } = (this.#access = this.#io.access());
     this.#ending = null;
     const server = overriding(this.#server, {

@@ -11,7 +11,7 @@ import { BackupException } from '../common/errors.ts';
 import { ChainKeeper } from './chain_keeper.ts';
 import { findDamage } from './find_damage.ts';
 import { Job, warnOwner } from './job.ts';
-import type { Run } from './job.ts';
+import type { JobContext } from './job.ts';
 import { isBehind } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
 import { Target, checkTarget } from './target.ts';
@@ -124,7 +124,7 @@ export class BackupSchedule {
     }
     this.#measureLag(this.#target.restorableTso());
     const isEarly = log!.metrics.bytes - this.#lastBackup.logBytes > EARLY_SHARE * limitBytes;
-    if (dueInMs() <= 0 || isEarly) void this.#jobs.backup.run((run) => this.#backUp(run));
+    if (dueInMs() <= 0 || isEarly) void this.#jobs.backup.run((context) => this.#backUp(context));
     const waitMs = Math.min(POLL_MS, dueInMs() > 0 ? Math.ceil(dueInMs()) : everyMs / 4);
     this.#timer.cancel();
     this.#timer = env.timers.after(waitMs, () => this.#poll());
@@ -142,22 +142,22 @@ export class BackupSchedule {
     return Math.max(1, nowMs - (tso === restorableTso ? ms : physicalMsOf(restorableTso)));
   }
 
-  async #backUp(run: Run): Promise<void> {
+  async #backUp(context: JobContext): Promise<void> {
     const { env, log, background } = this.#server;
     this.#lastBackup = { atMs: env.clock.monotonicMs(), logBytes: log!.metrics.bytes };
     try {
-      await this.#keeper.backUp(run);
-      await this.#target.searchForLostStore(run.server);
+      await this.#keeper.backUp(context);
+      await this.#target.searchForLostStore(context.server);
     } catch (error) {
       // A flush applies the WAL's limit too, but bulk loads cause none.
       await background.releaseLog();
       throw error;
     } finally {
       // Also after a failure: a prune may free the space that the backup lacked.
-      if (!run.isStopped()) this.#pruneIfDue();
+      if (!context.isStopped()) this.#pruneIfDue();
       this.#checkIfDue();
     }
-    if (run.isStopped()) return;
+    if (context.isStopped()) return;
     this.#start(this.#jobs.merge, async (next) => {
       // A prune would have to verify the merged backups again, and then under the folder's lock.
       await this.#jobs.prune.settled();
@@ -176,10 +176,10 @@ export class BackupSchedule {
     const isRepeat = expired.every((id) => this.#lastPrune.expired.has(id));
     const restMs = Math.min(REPEAT_MS, this.settings.keepMs / 2);
     if (isRepeat && atMs - this.#lastPrune.atMs < restMs) return;
-    this.#start(prune, async (run) => {
-      await this.#target.identify(run.server);
+    this.#start(prune, async (context) => {
+      await this.#target.identify(context.server);
       this.#lastPrune = { atMs, expired: new Set(expired) };
-      await this.#keeper.prune(run);
+      await this.#keeper.prune(context);
     });
   }
 
@@ -192,12 +192,12 @@ export class BackupSchedule {
     const everyMs = Math.min(CHECK_EVERY_MS, this.settings.keepMs / 2);
     if (ageMs < everyMs && !this.#isCheckWanted) return;
     if (env.clock.monotonicMs() - this.#lastCheckAtMs < Math.min(REPEAT_MS, everyMs)) return;
-    void this.#jobs.check.run(async (run) => {
-      await this.#target.identify(run.server);
+    void this.#jobs.check.run(async (context) => {
+      await this.#target.identify(context.server);
       this.#lastCheckAtMs = env.clock.monotonicMs();
-      const findings = await findDamage(run, this.#target);
+      const findings = await findDamage(context, this.#target);
       // A disk that went away meanwhile would make every backup look damaged.
-      await this.#target.identify(run.server);
+      await this.#target.identify(context.server);
       await this.#target.saveCheck(findings, oracle.nowMs());
       this.#isCheckWanted = false;
       for (const warning of this.#target.describeDamage()) warnOwner(logger, warning);
@@ -205,9 +205,9 @@ export class BackupSchedule {
   }
 
   /** Starts a job. If it meets damage, a check follows, which finds out what can be restored. */
-  #start(job: Job, work: (run: Run) => Promise<void>): void {
-    void job.run((run) =>
-      work(run).catch((error: unknown) => {
+  #start(job: Job, work: (context: JobContext) => Promise<void>): void {
+    void job.run((context) =>
+      work(context).catch((error: unknown) => {
         if (DAMAGE.some((kind) => error instanceof kind)) this.#isCheckWanted = true;
         throw error;
       }),
@@ -231,7 +231,7 @@ export class BackupSchedule {
     const finish = async (): Promise<void> => {
       await backup.settled();
       this.#keeper.retryNow();
-      if (!isOver) await backup.run((run) => this.#backUp(run));
+      if (!isOver) await backup.run((context) => this.#backUp(context));
       await this.#settled();
     };
     await within(env.timers, closeTimeoutMs, finish(), undefined);

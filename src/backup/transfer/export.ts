@@ -233,7 +233,7 @@ function refuseRaw(table: TableDescription, { raw, scan }: Plan): void {
   );
 }
 
-interface Run {
+interface ExportContext {
   readonly store: PortableConnection;
   readonly work: Work;
   readonly out: string;
@@ -243,7 +243,7 @@ interface Run {
 }
 
 async function exportAll(
-  run: Run,
+  run: ExportContext,
   tables: readonly TableDescription[],
   parallel: number,
 ): Promise<ExportManifest> {
@@ -325,7 +325,7 @@ function partsOf(table: TableDescription, id: string, dir: string): Part[] {
   }));
 }
 
-async function exportPart(run: Run, part: Part): Promise<void> {
+async function exportPart(run: ExportContext, part: Part): Promise<void> {
   const { work, out, plan, moment } = run;
   const holes = run.skipped.filter(({ table }) => table === part.table.name);
   const scans = without(part, holes).flatMap((range) => cutScan(plan.scan, range) ?? []);
@@ -354,7 +354,7 @@ async function exportPart(run: Run, part: Part): Promise<void> {
 }
 
 async function copyRows(
-  { store, work, plan }: Run,
+  { store, work, plan }: ExportContext,
   part: Part,
   scan: ScanOptions,
   sink: Awaited<ReturnType<typeof openSink>>,

@@ -53,12 +53,12 @@ async function tso(flags: TsoFlags, context: CliContext): Promise<void> {
 const NO_ORACLE =
   'it has no timestamp oracle; name a Cellar server, or a process of `cellar tso serve`, as --server';
 
-type Run = Readonly<Record<'first' | 'last', bigint | string>>;
+type TsoRange = Readonly<Record<'first' | 'last', bigint | string>>;
 
-async function allocate(target: Target, count: number): Promise<Run> {
+async function allocate(target: Target, count: number): Promise<TsoRange> {
   if (target.kind === 'folder') return engineOf(target).server.oracle.allocate(count);
   const api = await apiOf(target, 'tso', NO_ORACLE);
-  return (await api.post('/api/tso', { count }))['data'] as Run;
+  return (await api.post('/api/tso', { count }))['data'] as TsoRange;
 }
 
 async function stateOf(target: Target, { local }: TsoFlags): Promise<Record<string, unknown>> {

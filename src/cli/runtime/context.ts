@@ -7,7 +7,7 @@ import { Printer, type Output } from './output.ts';
 import type { ServeHost } from './host.ts';
 
 /** A connection to a folder, a server or a cluster. */
-export type Store = Connection | RemoteConnection;
+export type TargetConnection = Connection | RemoteConnection;
 
 export interface StoreAccess extends OpenOptions {
   /** Fail if the folder holds no store, rather than make one. */

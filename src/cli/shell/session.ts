@@ -1,13 +1,13 @@
 /** State that the shell's commands share, and checks of their arguments. */
 import { IllegalArgumentException, closest } from '../../model/index.ts';
-import type { CliIo, Store } from '../runtime/context.ts';
+import type { CliIo, TargetConnection } from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
 import { isHash, isInteger, isList, rubyString, textOf } from './ruby/index.ts';
 import type { ShellHash, ShellValue } from './ruby/index.ts';
 
 export interface ShellSession {
   readonly io: CliIo;
-  readonly store: Store;
+  readonly store: TargetConnection;
   readonly printer: Printer;
   /** Set by Ctrl-C: a running command stops at its next chance. */
   isStopped: boolean;

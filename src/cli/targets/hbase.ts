@@ -2,14 +2,14 @@
 import { notOnHBase } from '../../client/index.ts';
 import type { ClusterConnection, ServerConnection } from '../../client/index.ts';
 import type { Connection, NormalizeResult } from '../../model/index.ts';
-import type { Store } from '../runtime/context.ts';
+import type { TargetConnection } from '../runtime/context.ts';
 
-export const isHBase = (store: Store): store is ClusterConnection =>
+export const isHBase = (store: TargetConnection): store is ClusterConnection =>
   'kind' in store && store.kind === 'hbase';
 
 /** Returns the store. Throws UnsupportedOperationException if it is Apache HBase. */
 export function requireCellar(
-  store: Store,
+  store: TargetConnection,
   what: string,
   remedy: string,
 ): Connection | ServerConnection {
@@ -18,7 +18,10 @@ export function requireCellar(
 }
 
 /** Runs the normalizer once. Throws UnsupportedOperationException on Apache HBase. */
-export function normalize(store: Store, table: string | undefined): Promise<NormalizeResult> {
+export function normalize(
+  store: TargetConnection,
+  table: string | undefined,
+): Promise<NormalizeResult> {
   const remedy = "the master's normalizer runs in the background";
   return requireCellar(store, 'normalize', remedy).admin.normalize(table);
 }

@@ -21,7 +21,13 @@ import { CONNECTION_GROUP, addConnectOptions, connectOptionsOf } from './connect
 import { connectTo, credentialsOf, flagsForServedFolder, readPem } from './connect_options.ts';
 import type { ConnectFlags } from './connect_options.ts';
 import { UsageError } from '../runtime/context.ts';
-import type { CliContext, CliIo, GlobalOptions, Store, StoreAccess } from '../runtime/context.ts';
+import type {
+  CliContext,
+  CliIo,
+  GlobalOptions,
+  TargetConnection,
+  StoreAccess,
+} from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
 import { withNewStore } from './new_store.ts';
 
@@ -86,7 +92,7 @@ export async function withTarget<T>(
 export async function withStore(
   context: CliContext,
   flags: TargetOptions,
-  work: (store: Store, printer: Printer) => Promise<void>,
+  work: (store: TargetConnection, printer: Printer) => Promise<void>,
   access?: StoreAccess,
 ): Promise<void> {
   const printer = context.printer(flags);

@@ -5,7 +5,7 @@
  */
 import { invariant } from '../../io/index.ts';
 import type { Probe } from './probe.ts';
-import type { Run } from './run.ts';
+import type { IndexNode } from './node.ts';
 import { NO_REF, TOUCH_COUNT, touchCells } from './slabs.ts';
 import type { SortedIndex } from './sorted_index.ts';
 
@@ -14,7 +14,7 @@ export class IndexCursor {
   readonly probe: Probe;
   readonly #index: SortedIndex;
   readonly #blocks: readonly Uint8Array[];
-  #leaf: Run;
+  #leaf: IndexNode;
   #at = 0;
   #version = 0;
   #ref: number = NO_REF;
@@ -108,7 +108,7 @@ export class IndexCursor {
   }
 
   /** Stands on entry `at` of a leaf, or on the next leaf's first if `at` is its count. */
-  #stand(leaf: Run, at: number): number {
+  #stand(leaf: IndexNode, at: number): number {
     if (at >= leaf.count) return leaf.next === null ? NO_REF : this.#stand(leaf.next, 0);
     this.#leaf = leaf;
     this.#at = at;
@@ -116,7 +116,7 @@ export class IndexCursor {
     return (this.#ref = leaf.refs[at]!);
   }
 
-  #standBefore(leaf: Run, at: number): number {
+  #standBefore(leaf: IndexNode, at: number): number {
     if (at > 0) return this.#stand(leaf, at - 1);
     return leaf.previous === null ? NO_REF : this.#stand(leaf.previous, leaf.previous.count - 1);
   }

@@ -33,7 +33,7 @@ import {
   hasWriteAbove,
   rowRefAt,
 } from './rows.ts';
-import { RUN_CAPACITY_DEFAULT } from './run.ts';
+import { NODE_CAPACITY_DEFAULT } from './node.ts';
 import { KEY_VALUE_LENGTH_MIN, storedLength } from './slab_cell.ts';
 import {
   NO_REF,
@@ -58,7 +58,7 @@ const INDEXED_SIZE = 16;
 /** Tests take small values, for deep trees and many wide rows. */
 export interface MemstoreOptions {
   /** Entries of a full B+tree node: even, at least 4. Default 512. */
-  readonly runCapacity?: number;
+  readonly nodeCapacity?: number;
   /** Links that a search within a row follows before the row is widened. Default 64. */
   readonly walkMax?: number;
 }
@@ -80,13 +80,13 @@ export class Memstore {
   #image: MemstoreImage | null = null;
 
   constructor(options: MemstoreOptions = {}) {
-    const { runCapacity = RUN_CAPACITY_DEFAULT, walkMax = WALK_MAX_DEFAULT } = options;
+    const { nodeCapacity = NODE_CAPACITY_DEFAULT, walkMax = WALK_MAX_DEFAULT } = options;
     const slabs = new Slabs();
-    const order = new SortedIndex(slabs.blocks, runCapacity);
+    const order = new SortedIndex(slabs.blocks, nodeCapacity);
     this.#parts = {
       slabs,
       table: new RowTable(slabs.blocks),
-      rows: new Rows(slabs, { runCapacity, walkMax }),
+      rows: new Rows(slabs, { nodeCapacity, walkMax }),
       order,
       backlog: new Backlog(order, slabs.blocks),
       stats: emptyStats(),

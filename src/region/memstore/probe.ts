@@ -8,7 +8,7 @@
  *
  * The 0 ends a row before any longer row that starts with it; timestamps, types and write numbers descend. Six symbols of
  * base 257 are an exact double (257^6 < 2^53): the *prefix* that the index keeps beside each ref, taken behind the
- * symbols that all keys of a run share. Equal families are taken for granted: a store holds one.
+ * symbols that all keys of a node share. Equal families are taken for granted: a store holds one.
  */
 import {
   KEY_AT,

@@ -93,7 +93,7 @@ export class Rows {
   ref: number = NO_REF;
   readonly #blocks: readonly Uint8Array[];
   readonly #words: Words;
-  readonly #runCapacity: number;
+  readonly #nodeCapacity: number;
   readonly #walkMax: number;
   /** The head before the one that `findColumn` found, and whether that one is the probe's column. */
   #before: number = NO_REF;
@@ -102,10 +102,10 @@ export class Rows {
   #lastRow: number = NO_REF;
   #lastHead: number = NO_REF;
 
-  constructor({ blocks, words }: Slabs, limits: { runCapacity: number; walkMax: number }) {
+  constructor({ blocks, words }: Slabs, limits: { nodeCapacity: number; walkMax: number }) {
     this.#blocks = blocks;
     this.#words = words;
-    this.#runCapacity = limits.runCapacity;
+    this.#nodeCapacity = limits.nodeCapacity;
     this.#walkMax = limits.walkMax;
   }
 
@@ -236,7 +236,7 @@ export class Rows {
   }
 
   #insertWide(ref: number): number {
-    const wide = (this.wide ??= new SortedIndex(this.#blocks, this.#runCapacity));
+    const wide = (this.wide ??= new SortedIndex(this.#blocks, this.#nodeCapacity));
     wide.probe.setStored(this.#blocks, ref);
     return wide.insert(ref);
   }

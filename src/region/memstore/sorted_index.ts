@@ -1,33 +1,33 @@
 /**
  * An ordered index of a memstore, of its rows or of the cells of its wide rows:
- * a B+tree of sorted runs over refs (run.ts). An insert moves at most one run's entries
- * and splits at most one run a level, so there is no pause that grows with the store. Nothing is ever removed; an equal
+ * a B+tree of sorted nodes over refs (node.ts). An insert moves at most one node's entries
+ * and splits at most one node a level, so there is no pause that grows with the store. Nothing is ever removed; an equal
  * full key (write number included) replaces its entry's ref.
  */
 import { invariant } from '../../io/index.ts';
 import { PREFIX_LENGTH, Probe } from './probe.ts';
-import { RUN_OVERHEAD, Run } from './run.ts';
-import { RunPool } from './run_pool.ts';
+import { NODE_OVERHEAD, IndexNode } from './node.ts';
+import { NodePool } from './node_pool.ts';
 import { NO_REF } from './slabs.ts';
 
 const CAPACITY_MIN = 16;
-/** A run that may skip this many symbols more than it does is given new prefixes when it splits. */
+/** A node that may skip this many symbols more than it does is given new prefixes when it splits. */
 const SKIP_GAIN_MIN = 2;
 
 export class SortedIndex {
   /** The key to search for: set it, then call `find` or `insert`. */
   readonly probe: Probe = new Probe();
   /** Results of `find` and `insert`: the leaf, the place in it, and whether that entry's key equals the probe. */
-  leaf: Run;
+  leaf: IndexNode;
   at = 0;
   exact = false;
-  readonly firstLeaf: Run;
-  readonly #pool: RunPool = new RunPool();
-  #runCount = 1;
-  #root: Run;
+  readonly firstLeaf: IndexNode;
+  readonly #pool: NodePool = new NodePool();
+  #nodeCount = 1;
+  #root: IndexNode;
   #depth = 0;
   readonly #blocks: readonly Uint8Array[];
-  /** Entries of a full run, and of a half. */
+  /** Entries of a full node, and of a half. */
   readonly #capacityMax: number;
   readonly #capacityHalf: number;
   readonly #scratch: Probe = new Probe();
@@ -37,75 +37,75 @@ export class SortedIndex {
    * Where the last insert went that was searched for, and whether the one before it went there, too: the next may be yet
    * another version of that column.
    */
-  #lastLeaf: Run;
+  #lastLeaf: IndexNode;
   #lastAt = 0;
   #isRepeating = false;
-  readonly #pathRuns: Run[] = [];
+  readonly #pathNodes: IndexNode[] = [];
   readonly #pathAt: number[] = [];
-  /** The probe's prefix in the run searched last; NaN if it does not share the run's skip. */
+  /** The probe's prefix in the node searched last; NaN if it does not share the node's skip. */
   #prefix = 0;
 
-  /** `runCapacity`: entries of a full run, even, at least 4. */
-  constructor(blocks: readonly Uint8Array[], runCapacity: number) {
-    invariant(runCapacity >= 4 && runCapacity % 2 === 0, 'capacity of a run', runCapacity);
+  /** `nodeCapacity`: entries of a full node, even, at least 4. */
+  constructor(blocks: readonly Uint8Array[], nodeCapacity: number) {
+    invariant(nodeCapacity >= 4 && nodeCapacity % 2 === 0, 'capacity of a node', nodeCapacity);
     this.#blocks = blocks;
-    this.#capacityMax = runCapacity;
-    this.#capacityHalf = runCapacity / 2;
-    this.#root = new Run(this.#pool.take(Math.min(CAPACITY_MIN, runCapacity)), null);
+    this.#capacityMax = nodeCapacity;
+    this.#capacityHalf = nodeCapacity / 2;
+    this.#root = new IndexNode(this.#pool.take(Math.min(CAPACITY_MIN, nodeCapacity)), null);
     this.firstLeaf = this.#root;
     this.leaf = this.#root;
     this.#lastLeaf = this.#root;
   }
 
-  /** Bytes of all runs. */
+  /** Bytes of all nodes. */
   get bytes(): number {
-    return this.#pool.bytes + this.#runCount * RUN_OVERHEAD;
+    return this.#pool.bytes + this.#nodeCount * NODE_OVERHEAD;
   }
 
-  get root(): Run {
+  get root(): IndexNode {
     return this.#root;
   }
 
   /** Finds the first entry at or after the probe. `at` may be the leaf's count: then it is the next leaf's first, if any. */
   find(): void {
-    let run = this.#root;
+    let node = this.#root;
     let depth = 0;
-    let index = this.#search(run, 0);
-    while (run.children !== null) {
+    let index = this.#search(node, 0);
+    while (node.children !== null) {
       // An equal key stands under that very child, any other in the one before.
       if (!this.exact && index > 0) index--;
-      this.#pathRuns[depth] = run;
+      this.#pathNodes[depth] = node;
       this.#pathAt[depth] = index;
       depth++;
-      run = run.children[index]!;
-      index = this.#search(run, 0);
+      node = node.children[index]!;
+      index = this.#search(node, 0);
     }
     this.#depth = depth;
-    this.leaf = run;
+    this.leaf = node;
     this.at = index;
   }
 
   /** Finds the first entry at or after the probe within one leaf, from entry `from` on. */
-  findInLeaf(leaf: Run, from: number): number {
+  findInLeaf(leaf: IndexNode, from: number): number {
     const index = this.#search(leaf, from);
     return index < from ? from : index;
   }
 
   /** The last leaf. */
-  lastLeaf(): Run {
-    let run = this.#root;
-    while (run.children !== null) run = run.children[run.count - 1]!;
-    return run;
+  lastLeaf(): IndexNode {
+    let node = this.#root;
+    while (node.children !== null) node = node.children[node.count - 1]!;
+    return node;
   }
 
   /** Returns all refs in key order. */
   refs(): Int32Array {
     let count = 0;
-    for (let leaf: Run | null = this.firstLeaf; leaf !== null; leaf = leaf.next)
+    for (let leaf: IndexNode | null = this.firstLeaf; leaf !== null; leaf = leaf.next)
       count += leaf.count;
     const refs = new Int32Array(count);
     count = 0;
-    for (let leaf: Run | null = this.firstLeaf; leaf !== null; leaf = leaf.next) {
+    for (let leaf: IndexNode | null = this.firstLeaf; leaf !== null; leaf = leaf.next) {
       refs.set(leaf.refs.subarray(0, leaf.count), count);
       count += leaf.count;
     }
@@ -165,13 +165,13 @@ export class SortedIndex {
     return true;
   }
 
-  /** Position of the first entry of `run` not before the probe; sets `exact` and `#prefix`. */
-  #search(run: Run, from: number): number {
-    const { prefixes, refs, count, skip } = run;
+  /** Position of the first entry of `node` not before the probe; sets `exact` and `#prefix`. */
+  #search(node: IndexNode, from: number): number {
+    const { prefixes, refs, count, skip } = node;
     const probe = this.probe;
     this.exact = false;
-    if (run.checked && skip > 0) {
-      const shares = this.#compareShared(run);
+    if (node.checked && skip > 0) {
+      const shares = this.#compareShared(node);
       if (shares !== 0) {
         this.#prefix = Number.NaN;
         return shares < 0 ? 0 : count;
@@ -193,12 +193,12 @@ export class SortedIndex {
       this.exact = order === 0;
       return low;
     }
-    return this.#searchEqual(run, low + 1, prefix, known);
+    return this.#searchEqual(node, low + 1, prefix, known);
   }
 
   /** Goes on among entries of one prefix, comparing keys. */
-  #searchEqual(run: Run, from: number, prefix: number, known: number): number {
-    const { prefixes, refs, count } = run;
+  #searchEqual(node: IndexNode, from: number, prefix: number, known: number): number {
+    const { prefixes, refs, count } = node;
     let low = from;
     let high = count;
     while (low < high) {
@@ -218,57 +218,57 @@ export class SortedIndex {
     return low;
   }
 
-  /** 0 if the probe shares the symbols that the run skips; else its order against all entries. */
-  #compareShared(run: Run): number {
-    if (run.count === 0) return -1;
-    if (this.probe.sharesStart(this.#blocks, run.refs[0]!, run.skip)) return 0;
+  /** 0 if the probe shares the symbols that the node skips; else its order against all entries. */
+  #compareShared(node: IndexNode): number {
+    if (node.count === 0) return -1;
+    if (this.probe.sharesStart(this.#blocks, node.refs[0]!, node.skip)) return 0;
     const scratch = this.#scratch;
-    scratch.setStored(this.#blocks, run.refs[0]!);
-    const shared = this.probe.shared(scratch, run.skip);
-    return shared === run.skip ? 0 : this.probe.symbol(shared) - scratch.symbol(shared);
+    scratch.setStored(this.#blocks, node.refs[0]!);
+    const shared = this.probe.shared(scratch, node.skip);
+    return shared === node.skip ? 0 : this.probe.symbol(shared) - scratch.symbol(shared);
   }
 
   /**
-   * Adds an entry to the run at `level` of the path, splitting it if it is full. `prefix` NaN: the key does not share
-   * the run's skip.
+   * Adds an entry to the node at `level` of the path, splitting it if it is full. `prefix` NaN: the key does not share
+   * the node's skip.
    */
   #add(
     level: number,
-    run: Run,
+    node: IndexNode,
     index: number,
     ref: number,
     prefix: number,
-    child: Run | null,
+    child: IndexNode | null,
   ): void {
-    if (run.count === this.#capacityMax) {
-      this.#addBySplit(level, run, index, ref, child);
+    if (node.count === this.#capacityMax) {
+      this.#addBySplit(level, node, index, ref, child);
       return;
     }
     let entryPrefix = prefix;
-    if (Number.isNaN(prefix)) entryPrefix = this.#lowerSkip(run, ref);
-    if (run.count === run.capacity) {
-      run.resize(this.#grownCapacity(run.capacity), this.#pool);
+    if (Number.isNaN(prefix)) entryPrefix = this.#lowerSkip(node, ref);
+    if (node.count === node.capacity) {
+      node.resize(this.#grownCapacity(node.capacity), this.#pool);
     }
-    run.insertAt(index, entryPrefix, ref);
-    if (child !== null) run.children?.splice(index, 0, child);
+    node.insertAt(index, entryPrefix, ref);
+    if (child !== null) node.children?.splice(index, 0, child);
   }
 
-  /** Fine steps near the end keep the unused part of runs small. */
+  /** Fine steps near the end keep the unused part of nodes small. */
   #grownCapacity(capacity: number): number {
     const half = this.#capacityHalf;
     const next = capacity < half ? Math.min(capacity * 4, half) : capacity + Math.ceil(half / 2);
     return Math.min(next, this.#capacityMax);
   }
 
-  /** Makes the run's skip what the new key shares too, and gives that key's prefix. */
-  #lowerSkip(run: Run, ref: number): number {
+  /** Makes the node's skip what the new key shares too, and gives that key's prefix. */
+  #lowerSkip(node: IndexNode, ref: number): number {
     const key = this.#storedProbe(ref);
-    let skip = run.skip;
-    if (run.count > 0) {
-      this.#scratch.setStored(this.#blocks, run.refs[0]!);
-      skip = this.#skipOf(key, key.shared(this.#scratch, run.skip));
+    let skip = node.skip;
+    if (node.count > 0) {
+      this.#scratch.setStored(this.#blocks, node.refs[0]!);
+      skip = this.#skipOf(key, key.shared(this.#scratch, node.skip));
     }
-    if (skip !== run.skip) run.setSkip(skip, this.#blocks, this.#scratch);
+    if (skip !== node.skip) node.setSkip(skip, this.#blocks, this.#scratch);
     return key.prefix(skip);
   }
 
@@ -277,70 +277,76 @@ export class SortedIndex {
     return this.probe;
   }
 
-  /** Splits a full run in two, or continues the last one, and adds the entry to the half it belongs to. */
-  #addBySplit(level: number, run: Run, index: number, ref: number, child: Run | null): void {
-    const continues = index === run.count && run.highRef === NO_REF;
-    const middle = continues ? run.count : run.count >>> 1;
-    const separator = continues ? ref : run.refs[middle]!;
-    const right = this.#splitAt(run, middle, separator);
+  /** Splits a full node in two, or continues the last one, and adds the entry to the half it belongs to. */
+  #addBySplit(
+    level: number,
+    node: IndexNode,
+    index: number,
+    ref: number,
+    child: IndexNode | null,
+  ): void {
+    const continues = index === node.count && node.highRef === NO_REF;
+    const middle = continues ? node.count : node.count >>> 1;
+    const separator = continues ? ref : node.refs[middle]!;
+    const right = this.#splitAt(node, middle, separator);
     if (continues || index > middle) {
       this.#add(level, right, index - middle, ref, this.#prefixIn(right, ref), child);
     } else {
-      this.#add(level, run, index, ref, this.#prefixIn(run, ref), child);
+      this.#add(level, node, index, ref, this.#prefixIn(node, ref), child);
     }
-    this.#addToParent(level, run, right, separator);
+    this.#addToParent(level, node, right, separator);
   }
 
-  /** The prefix of a stored key in a run; NaN if it does not share the run's skip. */
-  #prefixIn(run: Run, ref: number): number {
+  /** The prefix of a stored key in a node; NaN if it does not share the node's skip. */
+  #prefixIn(node: IndexNode, ref: number): number {
     this.#storedProbe(ref);
-    if (run.checked && (run.count === 0 || this.#compareShared(run) !== 0)) return Number.NaN;
-    return this.probe.prefix(run.skip);
+    if (node.checked && (node.count === 0 || this.#compareShared(node) !== 0)) return Number.NaN;
+    return this.probe.prefix(node.skip);
   }
 
-  /** Moves the entries from `middle` on to a new run behind `run`. */
-  #splitAt(run: Run, middle: number, separator: number): Run {
-    const children = run.children === null ? null : run.children.splice(middle);
-    const right = new Run(this.#pool.take(this.#capacityHalf), children);
-    right.prefixes.set(run.prefixes.subarray(middle, run.count));
-    right.refs.set(run.refs.subarray(middle, run.count));
-    right.count = run.count - middle;
-    right.skip = run.skip;
+  /** Moves the entries from `middle` on to a new node behind `node`. */
+  #splitAt(node: IndexNode, middle: number, separator: number): IndexNode {
+    const children = node.children === null ? null : node.children.splice(middle);
+    const right = new IndexNode(this.#pool.take(this.#capacityHalf), children);
+    right.prefixes.set(node.prefixes.subarray(middle, node.count));
+    right.refs.set(node.refs.subarray(middle, node.count));
+    right.count = node.count - middle;
+    right.skip = node.skip;
     right.lowRef = separator;
-    right.highRef = run.highRef;
-    run.count = middle;
-    run.highRef = separator;
-    run.version++;
-    if (middle <= this.#capacityHalf) run.resize(this.#capacityHalf, this.#pool);
-    if (run.children === null) {
-      right.previous = run;
-      right.next = run.next;
-      if (run.next !== null) run.next.previous = right;
-      run.next = right;
+    right.highRef = node.highRef;
+    node.count = middle;
+    node.highRef = separator;
+    node.version++;
+    if (middle <= this.#capacityHalf) node.resize(this.#capacityHalf, this.#pool);
+    if (node.children === null) {
+      right.previous = node;
+      right.next = node.next;
+      if (node.next !== null) node.next.previous = right;
+      node.next = right;
     }
-    this.#refit(run);
+    this.#refit(node);
     this.#refit(right);
-    this.#runCount++;
+    this.#nodeCount++;
     return right;
   }
 
-  /** Chooses the skip of a run whose fences have changed. */
-  #refit(run: Run): void {
+  /** Chooses the skip of a node whose fences have changed. */
+  #refit(node: IndexNode): void {
     const blocks = this.#blocks;
-    const fenced = run.lowRef !== NO_REF && run.highRef !== NO_REF;
-    run.checked = !fenced;
+    const fenced = node.lowRef !== NO_REF && node.highRef !== NO_REF;
+    node.checked = !fenced;
     let skip: number;
     if (fenced) {
-      skip = this.#sharedOf(run.lowRef, run.highRef);
-    } else if (run.count > 0) {
-      skip = this.#sharedOf(run.refs[0]!, run.refs[run.count - 1]!);
+      skip = this.#sharedOf(node.lowRef, node.highRef);
+    } else if (node.count > 0) {
+      skip = this.#sharedOf(node.refs[0]!, node.refs[node.count - 1]!);
     } else {
       // Continued with its first key, which is its lower fence: that may be skipped whole until a second key comes.
-      this.#scratch.setStored(blocks, run.lowRef);
+      this.#scratch.setStored(blocks, node.lowRef);
       skip = this.#scratch.symbolCount();
     }
-    if (skip < run.skip || skip >= run.skip + SKIP_GAIN_MIN)
-      run.setSkip(skip, blocks, this.#scratch);
+    if (skip < node.skip || skip >= node.skip + SKIP_GAIN_MIN)
+      node.setSkip(skip, blocks, this.#scratch);
   }
 
   #sharedOf(first: number, last: number): number {
@@ -356,64 +362,64 @@ export class SortedIndex {
     return Math.min(shared, Math.max(0, rowLength - PREFIX_LENGTH));
   }
 
-  #addToParent(level: number, left: Run, right: Run, separator: number): void {
+  #addToParent(level: number, left: IndexNode, right: IndexNode, separator: number): void {
     if (level === 0) {
       const capacity = Math.min(CAPACITY_MIN, this.#capacityMax);
-      const root = new Run(this.#pool.take(capacity), [left]);
+      const root = new IndexNode(this.#pool.take(capacity), [left]);
       root.refs[0] = left.refs[0]!;
       root.count = 1;
       this.#scratch.setStored(this.#blocks, root.refs[0]);
       root.setSkip(this.#scratch.symbolCount(), this.#blocks, this.#scratch);
-      this.#runCount++;
+      this.#nodeCount++;
       this.#root = root;
       this.#add(0, root, 1, separator, this.#prefixIn(root, separator), right);
       return;
     }
-    const parent = this.#pathRuns[level - 1]!;
+    const parent = this.#pathNodes[level - 1]!;
     const index = this.#pathAt[level - 1]! + 1;
     if (index === 1 && parent.lowRef === NO_REF) this.#lowerFirst(parent, left.refs[0]!);
     this.#add(level - 1, parent, index, separator, this.#prefixIn(parent, separator), right);
   }
 
-  /** Cells may have come in before the first key of an edge run, and the next entry's key may be such: entry 0 follows. */
-  #lowerFirst(run: Run, ref: number): void {
-    run.refs[0] = ref;
-    const skip = Math.min(run.skip, this.#sharedOf(ref, run.refs[run.count - 1]!));
-    if (skip < run.skip) run.setSkip(skip, this.#blocks, this.#scratch);
-    else run.prefixes[0] = this.#storedProbe(ref).prefix(skip);
+  /** Cells may have come in before the first key of an edge node, and the next entry's key may be such: entry 0 follows. */
+  #lowerFirst(node: IndexNode, ref: number): void {
+    node.refs[0] = ref;
+    const skip = Math.min(node.skip, this.#sharedOf(ref, node.refs[node.count - 1]!));
+    if (skip < node.skip) node.setSkip(skip, this.#blocks, this.#scratch);
+    else node.prefixes[0] = this.#storedProbe(ref).prefix(skip);
   }
 
   /** Walks the whole index and asserts its invariants; for tests. */
   check(): void {
-    let leaf: Run | null = this.firstLeaf;
-    const checkRun = (run: Run, isLast: boolean): number => {
-      invariant(run.count <= run.capacity, 'run holds more than its capacity', run.count);
-      let runCount = 1;
-      for (let i = 0; i < run.count; i++) {
-        const key = this.#storedProbe(run.refs[i]!);
-        invariant(key.prefix(run.skip) === run.prefixes[i], 'prefix is not the key’s', i);
+    let leaf: IndexNode | null = this.firstLeaf;
+    const checkNode = (node: IndexNode, isLast: boolean): number => {
+      invariant(node.count <= node.capacity, 'node holds more than its capacity', node.count);
+      let nodeCount = 1;
+      for (let i = 0; i < node.count; i++) {
+        const key = this.#storedProbe(node.refs[i]!);
+        invariant(key.prefix(node.skip) === node.prefixes[i], 'prefix is not the key’s', i);
         if (i > 0) {
-          invariant(key.compare(this.#blocks, run.refs[i - 1]!, 0) > 0, 'keys do not ascend', i);
+          invariant(key.compare(this.#blocks, node.refs[i - 1]!, 0) > 0, 'keys do not ascend', i);
         }
-        if (run.highRef !== NO_REF) {
-          invariant(key.compare(this.#blocks, run.highRef, 0) < 0, 'key beyond the fence', i);
+        if (node.highRef !== NO_REF) {
+          invariant(key.compare(this.#blocks, node.highRef, 0) < 0, 'key beyond the fence', i);
         }
-        if (run.lowRef !== NO_REF) {
-          invariant(key.compare(this.#blocks, run.lowRef, 0) >= 0, 'key before the fence', i);
+        if (node.lowRef !== NO_REF) {
+          invariant(key.compare(this.#blocks, node.lowRef, 0) >= 0, 'key before the fence', i);
         }
       }
-      if (run.children === null) {
-        invariant(leaf === run, 'leaves are not linked in order');
-        invariant(isLast === (run.next === null), 'the last leaf has no next');
-        leaf = run.next;
+      if (node.children === null) {
+        invariant(leaf === node, 'leaves are not linked in order');
+        invariant(isLast === (node.next === null), 'the last leaf has no next');
+        leaf = node.next;
       } else {
-        invariant(run.children.length === run.count, 'children do not match entries', run.count);
-        run.children.forEach((child, i) => {
-          runCount += checkRun(child, isLast && i === run.count - 1);
+        invariant(node.children.length === node.count, 'children do not match entries', node.count);
+        node.children.forEach((child, i) => {
+          nodeCount += checkNode(child, isLast && i === node.count - 1);
         });
       }
-      return runCount;
+      return nodeCount;
     };
-    invariant(checkRun(this.#root, true) === this.#runCount, 'runs are counted wrongly');
+    invariant(checkNode(this.#root, true) === this.#nodeCount, 'nodes are counted wrongly');
   }
 }

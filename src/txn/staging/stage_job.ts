@@ -1,6 +1,6 @@
 /**
  * Writes the files that a large transaction's commit will install, on a worker. Sealing merges the
- * runs (runs.ts), folds each row (fold.ts) and cuts at the region boundaries. Cells that take the
+ * spills (spills.ts), folds each row (fold.ts) and cuts at the region boundaries. Cells that take the
  * commit's timestamp go into other files than those with their own, so that each file stays sorted.
  */
 import {
@@ -27,7 +27,7 @@ import { Folder } from './fold.ts';
 import type { LoadPlace } from './fold.ts';
 import { sortLoaded } from './load_order.ts';
 import type { StoreCells } from './load_order.ts';
-import { forEachCell, readRuns } from './runs.ts';
+import { forEachCell, readSpills } from './spills.ts';
 import type { LoadBatch } from './staging.ts';
 
 /** One family's part of a seal. */
@@ -35,7 +35,7 @@ export interface SealFamily {
   readonly tableId: number;
   readonly familyId: number;
   readonly settings: FamilySettings;
-  readonly runs: readonly string[];
+  readonly spills: readonly string[];
   /** The start keys of the table's regions, in order; the first is empty. */
   readonly startKeys: readonly Uint8Array[];
   /** Where the files of each region go. */
@@ -44,7 +44,7 @@ export interface SealFamily {
 
 export interface SealInput {
   readonly families: readonly SealFamily[];
-  /** The cells in memory; empty if the transaction has runs. */
+  /** The cells in memory; empty if the transaction has spills. */
   readonly batches: readonly LoadBatch[];
   readonly timestamps: TransactionTimestamps;
   /** When each request was loaded, for `load`. */
@@ -102,7 +102,8 @@ async function sealFamily(
 ): Promise<void> {
   seal.enter(family);
   if (loaded !== null) await foldLoaded(seal, loaded);
-  if (family.runs.length > 0) await readRuns(env, family.runs, (source) => foldRuns(seal, source));
+  if (family.spills.length > 0)
+    await readSpills(env, family.spills, (source) => foldSpills(seal, source));
   await seal.closeWriters();
 }
 
@@ -117,7 +118,7 @@ async function foldLoaded(seal: Seal, cells: StoreCells): Promise<void> {
   await seal.endRow();
 }
 
-async function foldRuns(seal: Seal, source: CellSource): Promise<void> {
+async function foldSpills(seal: Seal, source: CellSource): Promise<void> {
   await forEachCell(source, ({ block, at, length, writeHigh: seq, writeLow: index }) =>
     seal.take(block, at, length, seq, index) ? seal.settle() : null,
   );

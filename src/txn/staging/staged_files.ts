@@ -2,11 +2,11 @@
 import { ARCHIVED_FLAG } from '../../engine/index.ts';
 import { invariant } from '../../io/index.ts';
 import type { FileRecord, TransactionRecord } from '../../manifest/index.ts';
-import type { RunFile } from './runs.ts';
+import type { SpillFile } from './spills.ts';
 
 export interface StagedFiles {
-  /** OPEN: sorted runs of what was loaded. */
-  runs: RunFile[];
+  /** OPEN: the sorted spill files of the loaded cells. */
+  spills: SpillFile[];
   /** PREPARED: the manifest's records of the files that the commit will link. */
   files: FileRecord[];
   /** Bytes on the disk. */

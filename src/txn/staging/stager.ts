@@ -1,5 +1,5 @@
 /**
- * Keeps the cells of large transactions in files until they are decided (stage_job.ts). The runs of
+ * Keeps the cells of large transactions in files until they are decided (stage_job.ts). The spills of
  * an OPEN transaction lie in txn/<id>/ and are deleted at open. A prepared one has `.staged` files
  * among its tables' files. The manifest records those, without a region, and the transaction before
  * the status table says PREPARED.
@@ -11,7 +11,7 @@
 import { describeNewFile } from '../../engine/index.ts';
 import type { TransactionHost, TableState } from '../../engine/index.ts';
 import { FileNotFoundException, StoreException, invariant } from '../../io/index.ts';
-import { put, remove, removeRuns } from '../../manifest/index.ts';
+import { put, remove, removeSpills } from '../../manifest/index.ts';
 import type { Edit, FileRecord, TransactionRecord } from '../../manifest/index.ts';
 import { TransactionException } from '../../model/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
@@ -25,14 +25,14 @@ import type { Ledger, LedgerRecord } from '../ledger.ts';
 import { LATEST_FLAG, MARKERS_FLAG, buildCommitEdits } from './commit_edits.ts';
 import { archivedStaged, pathsOfRecord, recordOfStaged } from './staged_files.ts';
 import type { StagedFiles } from './staged_files.ts';
-import { mergeJob, runJob, runsToMerge } from './runs.ts';
+import { mergeJob, spillJob, spillsToMerge } from './spills.ts';
 import { digestJob, sealJob } from './stage_job.ts';
 import type { SealFamily, SealedFile } from './stage_job.ts';
 import type { SharedMemory } from './staging.ts';
 import type { Txn } from '../txn.ts';
 
-/** An open transaction spills a run when it has this many bytes in memory, at the latest. */
-const RUN_BYTES: number = 8 * 1024 * 1024;
+/** An open transaction spills when it has this many bytes in memory, at the latest. */
+const SPILL_BYTES: number = 8 * 1024 * 1024;
 /** All open transactions together may keep the memstore limit divided by this in memory. */
 const MEMORY_SHARE = 4;
 
@@ -48,7 +48,7 @@ export class Stager {
   readonly #ledger: Ledger;
   readonly #memory: SharedMemory;
   readonly #knobs: () => TransactionKnobs;
-  #runs = 0;
+  #spills = 0;
 
   constructor({ server, ledger, memory, knobs }: StagerDependencies) {
     this.#server = server;
@@ -65,14 +65,14 @@ export class Stager {
 
   // ---- open ---------------------------------------------------------------------------------------------------------
 
-  /** Spills the transaction's cells to a run if it, or all together, use too much memory. */
+  /** Spills the transaction's cells to files if it, or all together, use too much memory. */
   async spillIfLarge(txn: Txn, memoryBytes: number): Promise<void> {
     if (txn.facts.isolation === 'snapshot') return;
-    const spill = this.#knobs().txn_spill_bytes;
-    const runBytes = Math.min(RUN_BYTES, Math.max(1, spill) * 32);
+    const threshold = this.#knobs().txn_spill_bytes;
+    const spillBytes = Math.min(SPILL_BYTES, Math.max(1, threshold) * 32);
     const limit = this.#server.settings.memstoreBytes / MEMORY_SHARE;
-    const isFull = txn.batchBytes > spill && memoryBytes > limit;
-    if (txn.batchBytes <= runBytes && !isFull) return;
+    const isFull = txn.batchBytes > threshold && memoryBytes > limit;
+    if (txn.batchBytes <= spillBytes && !isFull) return;
     await this.#spill(txn);
   }
 
@@ -81,32 +81,36 @@ export class Stager {
     const { env, layout } = this.#server;
     const folder = layout.transaction(txn.facts.id);
     await env.fs.ensureFolder(folder);
-    if (txn.staged !== null) await this.#mergeRuns(txn.staged, folder);
+    if (txn.staged !== null) await this.#mergeSpills(txn.staged, folder);
     const { batches } = txn;
-    const runs = await env.executor.run(
-      runJob({ batches, prefix: this.#runPrefix(folder), nowMs: this.#server.oracle.nowMs() }),
+    const spills = await env.executor.run(
+      spillJob({ batches, prefix: this.#spillPrefix(folder), nowMs: this.#server.oracle.nowMs() }),
     );
-    txn.staged ??= { runs: [], files: [], bytes: 0, isVerified: true };
-    txn.staged.runs.push(...runs);
+    txn.staged ??= { spills: [], files: [], bytes: 0, isVerified: true };
+    txn.staged.spills.push(...spills);
     txn.batches = txn.batches.filter((batch) => !batches.includes(batch));
     this.#memory.give(batches);
     txn.batchBytes = txn.batches.reduce((sum, { buf }) => sum + buf.length, 0);
   }
 
-  /** Merges runs if there are too many. Precedes a spill, so that a failure changes no load. */
-  async #mergeRuns(staged: StagedFiles, folder: string): Promise<void> {
+  /** Merges spills if there are too many. Precedes a spill, so that a failure changes no load. */
+  async #mergeSpills(staged: StagedFiles, folder: string): Promise<void> {
     const { env } = this.#server;
-    for (let runs = runsToMerge(staged.runs); runs.length > 0; runs = runsToMerge(staged.runs)) {
+    for (
+      let spills = spillsToMerge(staged.spills);
+      spills.length > 0;
+      spills = spillsToMerge(staged.spills)
+    ) {
       const merged = await env.executor.run(
-        mergeJob({ runs, prefix: this.#runPrefix(folder), nowMs: this.#server.oracle.nowMs() }),
+        mergeJob({ spills, prefix: this.#spillPrefix(folder), nowMs: this.#server.oracle.nowMs() }),
       );
-      staged.runs = [...staged.runs.filter((run) => !runs.includes(run)), merged];
-      for (const { path } of runs) await env.fs.remove(path);
+      staged.spills = [...staged.spills.filter((spill) => !spills.includes(spill)), merged];
+      for (const { path } of spills) await env.fs.remove(path);
     }
   }
 
-  #runPrefix(folder: string): string {
-    return `${folder}/run-${++this.#runs}`;
+  #spillPrefix(folder: string): string {
+    return `${folder}/run-${++this.#spills}`;
   }
 
   // ---- prepare ------------------------------------------------------------------------------------------------------
@@ -114,9 +118,9 @@ export class Stager {
   /** Writes the files that the commit will install, and records them in the manifest. */
   async seal(txn: Txn): Promise<void> {
     const { env, files, layout, manifest } = this.#server;
-    const staged = (txn.staged ??= { runs: [], files: [], bytes: 0, isVerified: true });
-    // The seal job reads either runs or memory, not both.
-    if (staged.runs.length > 0 && txn.batches.length > 0) await this.#spill(txn);
+    const staged = (txn.staged ??= { spills: [], files: [], bytes: 0, isVerified: true });
+    // The seal job reads either spills or memory, not both.
+    if (staged.spills.length > 0 && txn.batches.length > 0) await this.#spill(txn);
     // A failed prepare may have left files.
     await this.#discardFiles(txn.facts.id, staged.files, null);
     staged.files = [];
@@ -151,31 +155,31 @@ export class Stager {
     txn.block = null;
   }
 
-  /** Deletes the runs, which a PREPARED transaction no longer needs. */
+  /** Deletes the spills, which a PREPARED transaction no longer needs. */
   async prepared(txn: Txn): Promise<void> {
-    await this.#removeRuns(txn);
+    await this.#removeSpills(txn);
   }
 
-  /** Returns the runs and target folders of each family. Throws if a table or family is gone. */
+  /** Returns the spills and target folders of each family. Throws if a table or family is gone. */
   async #familiesOf(txn: Txn): Promise<SealFamily[]> {
-    const runs = new Map<string, string[]>();
-    for (const { tableId, familyId, path } of txn.staged?.runs ?? []) {
+    const spills = new Map<string, string[]>();
+    for (const { tableId, familyId, path } of txn.staged?.spills ?? []) {
       const key = `${tableId}/${familyId}`;
-      runs.set(key, [...(runs.get(key) ?? []), path]);
+      spills.set(key, [...(spills.get(key) ?? []), path]);
     }
     for (const { tableId, familyId } of txn.batches.flatMap(({ stores }) => stores)) {
       const key = `${tableId}/${familyId}`;
-      if (!runs.has(key)) runs.set(key, []);
+      if (!spills.has(key)) spills.set(key, []);
     }
     const families: SealFamily[] = [];
-    for (const [key, paths] of runs) {
+    for (const [key, paths] of spills) {
       const [tableId, familyId] = key.split('/').map(Number);
       families.push(await this.#familyOf(tableId!, familyId!, paths));
     }
     return families.sort((a, b) => a.tableId - b.tableId || a.familyId - b.familyId);
   }
 
-  async #familyOf(tableId: number, familyId: number, runs: string[]): Promise<SealFamily> {
+  async #familyOf(tableId: number, familyId: number, spills: string[]): Promise<SealFamily> {
     const table = this.#server.catalog.byId(tableId);
     const family = table?.families.find(({ id }) => id === familyId);
     if (table === undefined || family === undefined) {
@@ -188,7 +192,7 @@ export class Stager {
       folders.push(path.slice(0, path.lastIndexOf('/')));
     }
     const startKeys = regions.map(({ startKey }) => startKey);
-    return { tableId, familyId, settings: family.settings, runs, startKeys, folders };
+    return { tableId, familyId, settings: family.settings, spills, startKeys, folders };
   }
 
   #stagedRecord(file: SealedFile, hasMarkers: boolean): FileRecord {
@@ -212,10 +216,10 @@ export class Stager {
     };
   }
 
-  async #removeRuns(txn: Txn): Promise<void> {
-    if (txn.staged === null || txn.staged.runs.length === 0) return;
-    txn.staged.runs = [];
-    await removeRuns(this.#server.env.fs, this.#server.layout, txn.facts.id);
+  async #removeSpills(txn: Txn): Promise<void> {
+    if (txn.staged === null || txn.staged.spills.length === 0) return;
+    txn.staged.spills = [];
+    await removeSpills(this.#server.env.fs, this.#server.layout, txn.facts.id);
   }
 
   // ---- the decision -------------------------------------------------------------------------------------------------
@@ -304,9 +308,9 @@ export class Stager {
   /** Removes the files of a transaction that the commit `tso` has aborted. */
   async discard(txn: Txn, tso: bigint): Promise<void> {
     if (txn.staged === null) return;
-    const { runs, files } = txn.staged;
-    if (runs.length > 0) {
-      await removeRuns(this.#server.env.fs, this.#server.layout, txn.facts.id);
+    const { spills, files } = txn.staged;
+    if (spills.length > 0) {
+      await removeSpills(this.#server.env.fs, this.#server.layout, txn.facts.id);
     }
     const isArchived = txn.preparedMs !== null && txn.corrupt === null;
     await this.#discardFiles(txn.facts.id, files, isArchived ? tso : null);
@@ -352,7 +356,7 @@ export class Stager {
   }
 
   /**
-   * Deletes runs, completes the committed transactions, and discards the files of the others that
+   * Deletes spills, completes the committed transactions, and discards the files of the others that
    * are not prepared.
    */
   async recover(
@@ -360,7 +364,7 @@ export class Stager {
     fates: ReadonlyMap<bigint, LedgerRecord | null>,
   ): Promise<void> {
     const { manifest, env, layout } = this.#server;
-    await removeRuns(env.fs, layout, null);
+    await removeSpills(env.fs, layout, null);
     const byId = new Map(prepared.map((txn) => [txn.facts.id, txn]));
     for (const record of this.#preparedRecords()) {
       if ((byId.get(record.id)?.staged ?? null) !== null) continue;
@@ -458,7 +462,7 @@ export class Stager {
 
   async close(): Promise<void> {
     const { env, layout } = this.#server;
-    if (this.#runs > 0) await removeRuns(env.fs, layout, null);
+    if (this.#spills > 0) await removeSpills(env.fs, layout, null);
   }
 }
 

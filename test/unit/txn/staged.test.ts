@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { StoreConnection } from '../../../src/embedded/index.ts';
 import { changesOf } from '../../../src/feed/index.ts';
 import type { LoadOperation } from '../../../src/model/index.ts';
-import { RUNS_MAX } from '../../../src/txn/staging/runs.ts';
+import { SPILLS_MAX } from '../../../src/txn/staging/spills.ts';
 import { codeOf, contentOf, onStore, openOn } from '../../support/transactions.ts';
 
 const SMALL_SPILL = { transactions: { txn_spill_bytes: 200 } };
@@ -184,9 +184,9 @@ describe('staged transactions', () => {
           const files = await env.fs.list(`/data/txn/${folders[0]!}`);
           most = Math.max(most, files.length);
         }
-        // 400 runs of each family; of each at most RUNS_MAX are there at once, and the one they are made into.
-        expect(most).toBeGreaterThan(RUNS_MAX);
-        expect(most).toBeLessThanOrEqual(2 * RUNS_MAX + 1);
+        // 400 runs of each family; of each at most SPILLS_MAX are there at once, and the one they are made into.
+        expect(most).toBeGreaterThan(SPILLS_MAX);
+        expect(most).toBeLessThanOrEqual(2 * SPILLS_MAX + 1);
         await txn.prepare();
         await connection.transactions.commit({ label: 'long' });
         const lines = [...wanted].map(([column, value]) => `${column}=${value}`);

@@ -247,11 +247,11 @@ function checkRows(
 
 describe.each(sampled(SPACES))('$name', (space) => {
   test.each([
-    { seed: 1, runCapacity: 512, walkMax: 64, how: 'insert' },
-    { seed: 2, runCapacity: 16, walkMax: 10_000, how: 'append' },
-    { seed: 5, runCapacity: 4, walkMax: 3, how: 'insert' },
+    { seed: 1, nodeCapacity: 512, walkMax: 64, how: 'insert' },
+    { seed: 2, nodeCapacity: 16, walkMax: 10_000, how: 'append' },
+    { seed: 5, nodeCapacity: 4, walkMax: 3, how: 'insert' },
   ] as const)(
-    'answers as the model, live and as an image ($how, runs of $runCapacity)',
+    'answers as the model, live and as an image ($how, nodes of $nodeCapacity)',
     (given) => {
       const chance = seeded(given.seed);
       const store = new Memstore(given);
@@ -282,9 +282,9 @@ describe.each(sampled(SPACES))('$name', (space) => {
   );
 
   test.each([
-    { seed: 3, runCapacity: 512, walkMax: 64 },
-    { seed: 4, runCapacity: 8, walkMax: 5 },
-  ])('cursors go on while cells are inserted ($seed, runs of $runCapacity)', (given) => {
+    { seed: 3, nodeCapacity: 512, walkMax: 64 },
+    { seed: 4, nodeCapacity: 8, walkMax: 5 },
+  ])('cursors go on while cells are inserted ($seed, nodes of $nodeCapacity)', (given) => {
     const chance = seeded(given.seed);
     const store = new Memstore(given);
     const model = new ModelStore();
@@ -441,7 +441,7 @@ describe('whole stores', () => {
     { name: 'two ascending streams', place: (i: number) => (i % 2) * 20_000 + (i >> 1) },
     { name: 'strewn', place: (i: number) => (i * 24_007) % 40_000 },
   ])('40,000 rows, $name', ({ place }) => {
-    const store = new Memstore({ runCapacity: 32 });
+    const store = new Memstore({ nodeCapacity: 32 });
     const rowOf = (i: number): string => `user${String(i).padStart(12, '0')}`;
     for (let i = 0; i < 40_000; i++) put(store, plainCell(rowOf(place(i)), BigInt(i)));
     store.check();

@@ -1,10 +1,10 @@
 /**
- * Writes and merges the runs of a large OPEN transaction, on a worker. A run holds loaded cells of
+ * Writes and merges the spills of a large OPEN transaction, on a worker. A spill holds loaded cells of
  * one family, sorted. A cell's write number is its position in the load order: seq « 32 | index in
  * the request.
  *
- * A run is written every few megabytes. Reading very many at once would take a buffer for each and
- * scatter the reads, so the smallest are merged when a family has RUNS_MAX. At 10 GB, that writes
+ * A spill is written every few megabytes. Reading very many at once would take a buffer for each and
+ * scatter the reads, so the smallest are merged when a family has SPILLS_MAX. At 10 GB, that writes
  * every byte about once more.
  */
 import { READY, WAIT } from '../../cell/index.ts';
@@ -16,18 +16,18 @@ import { sortLoaded } from './load_order.ts';
 import type { StoreCells } from './load_order.ts';
 import type { LoadBatch } from './staging.ts';
 
-/** The most runs of one family that are read together. */
-export const RUNS_MAX: number = 96;
-/** The number of runs that a merge makes into one. */
-const RUNS_MERGED: number = 32;
-/** Blocks are small, because a merge holds some of every run in memory. */
-const RUN_BLOCK_BYTES: number = 16 * 1024;
-/** A merge's read-ahead over all runs, and its bounds for each run. The buffers take three times that. */
+/** The most spills of one family that are read together. */
+export const SPILLS_MAX: number = 96;
+/** The number of spills that a merge makes into one. */
+const SPILLS_MERGED: number = 32;
+/** Blocks are small, because a merge holds some of every spill in memory. */
+const SPILL_BLOCK_BYTES: number = 16 * 1024;
+/** A merge's read-ahead over all spills, and its bounds for each spill. The buffers take three times that. */
 const MERGE_AHEAD_BYTES: number = 6 * 1024 * 1024;
-const RUN_AHEAD_MIN: number = 2 * RUN_BLOCK_BYTES;
-const RUN_AHEAD_MAX: number = 256 * 1024;
+const SPILL_AHEAD_MIN: number = 2 * SPILL_BLOCK_BYTES;
+const SPILL_AHEAD_MAX: number = 256 * 1024;
 
-export interface RunFile {
+export interface SpillFile {
   readonly tableId: number;
   readonly familyId: number;
   /** Absolute. */
@@ -35,74 +35,74 @@ export interface RunFile {
   readonly sizeBytes: number;
 }
 
-export interface RunInput {
+export interface SpillInput {
   readonly batches: readonly LoadBatch[];
-  /** Folder and first part of the names of the runs; each gets `-<table>-<family>`. */
+  /** Folder and first part of the names of the spills; each gets `-<table>-<family>`. */
   readonly prefix: string;
   readonly nowMs: number;
 }
 
 export interface MergeInput {
   /** All of one family. */
-  readonly runs: readonly RunFile[];
-  /** As in `RunInput`. */
+  readonly spills: readonly SpillFile[];
+  /** As in `SpillInput`. */
   readonly prefix: string;
   readonly nowMs: number;
 }
 
-export function runJob(input: RunInput): Job<RunInput, readonly RunFile[]> {
-  return { module: import.meta.url, run: writeRuns, input };
+export function spillJob(input: SpillInput): Job<SpillInput, readonly SpillFile[]> {
+  return { module: import.meta.url, run: writeSpills, input };
 }
 
-export function mergeJob(input: MergeInput): Job<MergeInput, RunFile> {
-  return { module: import.meta.url, run: mergeRuns, input };
+export function mergeJob(input: MergeInput): Job<MergeInput, SpillFile> {
+  return { module: import.meta.url, run: mergeSpills, input };
 }
 
-/** Returns the smallest runs of a family that has RUNS_MAX, or none if no family has. */
-export function runsToMerge(runs: readonly RunFile[]): readonly RunFile[] {
-  const stores = new Map<string, RunFile[]>();
-  for (const run of runs) {
-    const key = `${run.tableId}/${run.familyId}`;
+/** Returns the smallest spills of a family that has SPILLS_MAX, or none if no family has. */
+export function spillsToMerge(spills: readonly SpillFile[]): readonly SpillFile[] {
+  const stores = new Map<string, SpillFile[]>();
+  for (const spill of spills) {
+    const key = `${spill.tableId}/${spill.familyId}`;
     const own = stores.get(key);
-    if (own === undefined) stores.set(key, [run]);
-    else own.push(run);
+    if (own === undefined) stores.set(key, [spill]);
+    else own.push(spill);
   }
   for (const own of stores.values()) {
-    if (own.length < RUNS_MAX) continue;
-    return own.sort((a, b) => a.sizeBytes - b.sizeBytes).slice(0, RUNS_MERGED);
+    if (own.length < SPILLS_MAX) continue;
+    return own.sort((a, b) => a.sizeBytes - b.sizeBytes).slice(0, SPILLS_MERGED);
   }
   return [];
 }
 
-/** Writes one run for each table and family. Runs on a worker. */
-export async function writeRuns(input: RunInput, env: Env): Promise<readonly RunFile[]> {
-  const runs: RunFile[] = [];
+/** Writes one spill for each table and family. Runs on a worker. */
+export async function writeSpills(input: SpillInput, env: Env): Promise<readonly SpillFile[]> {
+  const spills: SpillFile[] = [];
   for (const cells of sortLoaded(input.batches)) {
-    runs.push(await writeRun(input, cells, env, (writer) => writeCells(writer, cells)));
+    spills.push(await writeSpill(input, cells, env, (writer) => writeCells(writer, cells)));
   }
-  return runs;
+  return spills;
 }
 
-/** Merges several runs into one with the same cells. Runs on a worker. */
-export function mergeRuns(input: MergeInput, env: Env): Promise<RunFile> {
-  const paths = input.runs.map(({ path }) => path);
-  return writeRun(input, input.runs[0]!, env, (writer) =>
-    readRuns(env, paths, (source) =>
+/** Merges several spills into one with the same cells. Runs on a worker. */
+export function mergeSpills(input: MergeInput, env: Env): Promise<SpillFile> {
+  const paths = input.spills.map(({ path }) => path);
+  return writeSpill(input, input.spills[0]!, env, (writer) =>
+    readSpills(env, paths, (source) =>
       forEachCell(source, (cell) => (writer.append(cell) ? writer.drain() : null)),
     ),
   );
 }
 
-async function writeRun(
-  { prefix, nowMs }: Pick<RunInput, 'prefix' | 'nowMs'>,
-  { tableId, familyId }: Pick<RunFile, 'tableId' | 'familyId'>,
+async function writeSpill(
+  { prefix, nowMs }: Pick<SpillInput, 'prefix' | 'nowMs'>,
+  { tableId, familyId }: Pick<SpillFile, 'tableId' | 'familyId'>,
   env: Env,
   write: (writer: HFileWriter) => Promise<void>,
-): Promise<RunFile> {
+): Promise<SpillFile> {
   const path = `${prefix}-${tableId}-${familyId}`;
   const writer = await HFileWriter.create(env.fs, path, {
     createdMs: nowMs,
-    blockSizeBytes: RUN_BLOCK_BYTES,
+    blockSizeBytes: SPILL_BLOCK_BYTES,
     bloomType: 'NONE',
     hasTags: true,
     isSynced: false,
@@ -129,8 +129,8 @@ async function writeCells(writer: HFileWriter, cells: StoreCells): Promise<void>
   }
 }
 
-/** Opens from 1 to RUNS_MAX runs of one family, passes their merge to `read`, and closes them. */
-export async function readRuns(
+/** Opens from 1 to SPILLS_MAX spills of one family, passes their merge to `read`, and closes them. */
+export async function readSpills(
   env: Env,
   paths: readonly string[],
   read: (source: CellSource) => Promise<void>,
@@ -138,7 +138,7 @@ export async function readRuns(
   const readers: HFileReader[] = [];
   const sources: CellSource[] = [];
   const share = Math.floor(MERGE_AHEAD_BYTES / paths.length);
-  const readAheadBytes = Math.max(RUN_AHEAD_MIN, Math.min(RUN_AHEAD_MAX, share));
+  const readAheadBytes = Math.max(SPILL_AHEAD_MIN, Math.min(SPILL_AHEAD_MAX, share));
   const cache = new BlockCache(1 << 20);
   try {
     for (const path of paths) {

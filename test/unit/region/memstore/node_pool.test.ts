@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest';
-import { RunPool } from '../../../../src/region/memstore/run_pool.ts';
-import type { RunArrays } from '../../../../src/region/memstore/run_pool.ts';
+import { NodePool } from '../../../../src/region/memstore/node_pool.ts';
+import type { NodeArrays } from '../../../../src/region/memstore/node_pool.ts';
 import { seeded } from '../../../support/memstore_model.ts';
 
-const fill = (arrays: RunArrays, mark: number): void => {
+const fill = (arrays: NodeArrays, mark: number): void => {
   arrays.prefixes.fill(mark);
   arrays.refs.fill(mark);
 };
-const holds = (arrays: RunArrays, mark: number): boolean =>
+const holds = (arrays: NodeArrays, mark: number): boolean =>
   arrays.prefixes.every((value) => value === mark) && arrays.refs.every((value) => value === mark);
 
 test('arrays in use never overlap, and given ones are used again', () => {
   const chance = seeded(11);
-  const pool = new RunPool();
-  const used: { arrays: RunArrays; mark: number }[] = [];
+  const pool = new NodePool();
+  const used: { arrays: NodeArrays; mark: number }[] = [];
   let entries = 0;
   let entriesMost = 0;
   for (let mark = 1; mark <= 3000; mark++) {
@@ -38,6 +38,6 @@ test('arrays in use never overlap, and given ones are used again', () => {
 
 test('the first arrays of any size fit', () => {
   for (const capacity of [128, 1024, 2048, 4096, 4224]) {
-    expect(new RunPool().take(capacity).refs.length).toBe(capacity);
+    expect(new NodePool().take(capacity).refs.length).toBe(capacity);
   }
 });

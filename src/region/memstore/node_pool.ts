@@ -1,5 +1,5 @@
 /**
- * Arrays for runs, carved in units of 128 entries from buffers of 32 units and used again. A buffer for each run would be
+ * Arrays for nodes, carved in units of 128 entries from buffers of 32 units and used again. A buffer for each node would be
  * simpler, but each new one counts as pressure on the garbage collector, whose pauses grow with the number of them.
  */
 
@@ -20,8 +20,8 @@ interface Region {
   listed: boolean;
 }
 
-/** The arrays of one run. */
-export interface RunArrays {
+/** The arrays of one node. */
+export interface NodeArrays {
   readonly prefixes: Float64Array;
   readonly refs: Int32Array;
   readonly capacity: number;
@@ -31,14 +31,14 @@ export interface RunArrays {
 }
 
 /** Owned by one index. */
-export class RunPool {
-  /** Bytes allocated: what runs use, and gaps. */
+export class NodePool {
+  /** Bytes allocated: what nodes use, and gaps. */
   bytes = 0;
   readonly #withGaps: Region[] = [];
   #lookAt = 0;
 
   /** Arrays for `capacity` entries; their contents are arbitrary. Whole units are pooled; an idle store needs none. */
-  take(capacity: number): RunArrays {
+  take(capacity: number): NodeArrays {
     const units = capacity / UNIT_ENTRIES;
     if (!Number.isInteger(units) || units > UNITS) {
       this.bytes += capacity * ENTRY_SIZE;
@@ -50,8 +50,8 @@ export class RunPool {
     return arraysIn(region.buffer, unit * UNIT_SIZE, capacity, region, unit);
   }
 
-  /** Takes arrays back that no run uses any more. */
-  give(arrays: RunArrays): void {
+  /** Takes arrays back that no node uses any more. */
+  give(arrays: NodeArrays): void {
     const { region, capacity, unit } = arrays;
     if (region === null) {
       this.bytes -= capacity * ENTRY_SIZE; // The collector frees it.
@@ -103,7 +103,7 @@ function arraysIn(
   capacity: number,
   region: Region | null,
   unit: number,
-): RunArrays {
+): NodeArrays {
   const prefixes = new Float64Array(buffer, at, capacity);
   const refs = new Int32Array(buffer, at + capacity * PREFIX_SIZE, capacity);
   return { prefixes, refs, capacity, region, unit };
