@@ -99,7 +99,7 @@ export const rowsOf = (megabytes: number): number =>
 /** Runs one step; answers its figures. */
 export async function runStep(config: StepConfig): Promise<StepResult> {
   const backup = await built<typeof BackupModule>('backup');
-  const { open } = await built<typeof EngineModule>('engine');
+  const { openEngine: open } = await built<typeof EngineModule>('engine');
   const { realEnv } = await built<typeof IoModule>('io');
   const env = realEnv();
   const at = (name: string): string => path.join(config.dir, name);

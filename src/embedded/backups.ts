@@ -46,17 +46,17 @@ export class Backups {
     options: ExportOptions = {},
   ): Promise<ExportManifest> {
     const connection = this.#connection;
-    const { server } = connection;
-    const env = machineOf(server.env);
-    return server.track(() => exportTables(connection, env, tables, out, options));
+    const engine = connection.server;
+    const env = machineOf(engine.env);
+    return engine.track(() => exportTables(connection, env, tables, out, options));
   }
 
   /** Imports an export of Cellar or HBase, and returns the counts for each table. */
   import(dir: string, options: ImportOptions = {}): Promise<ImportedTable[]> {
     const connection = this.#connection;
-    const { server } = connection;
-    const env = machineOf(server.env);
-    return server.track(() => importTables(connection, env, dir, options));
+    const engine = connection.server;
+    const env = machineOf(engine.env);
+    return engine.track(() => importTables(connection, env, dir, options));
   }
 
   /**
@@ -64,8 +64,8 @@ export class Backups {
    * BackupException if an incremental one is impossible.
    */
   create(dest: string, options: BackupOptions = {}): Promise<BackupSummary> {
-    const { server } = this.#connection;
-    return server.track(async () => summaryOf(await createBackup(server, dest, options)));
+    const engine = this.#connection.server;
+    return engine.track(async () => summaryOf(await createBackup(engine, dest, options)));
   }
 
   /**
@@ -73,9 +73,9 @@ export class Backups {
    * TableExistsException if one of them exists and `overwrite` is not set.
    */
   restore(dest: string, options: RestoreOptions = {}): Promise<RestoreReport> {
-    const { server } = this.#connection;
+    const engine = this.#connection.server;
     const manager = managerOf(this.#connection);
-    return server.track(() => restoreIntoServer(server, dest, options, manager));
+    return engine.track(() => restoreIntoServer(engine, dest, options, manager));
   }
 
   /**
@@ -83,7 +83,7 @@ export class Backups {
    * report. Throws BackupException for a store in memory.
    */
   fork(dir: string, options: ForkOptions = {}): Promise<ForkReport> {
-    const { server } = this.#connection;
-    return server.track(() => forkStore(server, dir, options));
+    const engine = this.#connection.server;
+    return engine.track(() => forkStore(engine, dir, options));
   }
 }

@@ -3,7 +3,7 @@ import { BackupSchedule, loadSchedule, saveSchedule } from '../backup/index.ts';
 import type { ScheduleSettings } from '../backup/index.ts';
 import { LeasedPins, changesOf, followRows } from '../feed/index.ts';
 import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
-import { EmbeddedConnection, checkUserTable, openServer, transact } from '../engine/index.ts';
+import { EmbeddedConnection, checkUserTable, openRegionServer, transact } from '../engine/index.ts';
 import type { OpenOptions, RegionServer } from '../engine/index.ts';
 import { toTransact } from '../front/index.ts';
 import { FolderLockedException, RealFs } from '../io/index.ts';
@@ -53,8 +53,8 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   backupSchedule: BackupSchedule | null = null;
 
   /** @internal */
-  constructor(server: RegionServer, transactions: TransactionManager) {
-    super(server);
+  constructor(engine: RegionServer, transactions: TransactionManager) {
+    super(engine);
     this.transactions = transactions;
   }
 
@@ -76,10 +76,10 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
     work: (tx: WideTransaction) => Promise<T>,
     options: WorkOptions = {},
   ): Promise<TransactResult<T>> {
-    const { server } = this;
-    const caller = { durability: server.durability, client: null };
-    return server.track(() =>
-      transact(server, toTransact(work, options), caller, (tx) => work(tx)),
+    const engine = this.server;
+    const caller = { durability: engine.durability, client: null };
+    return engine.track(() =>
+      transact(engine, toTransact(work, options), caller, (tx) => work(tx)),
     );
   }
 
@@ -174,21 +174,21 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
  */
 export async function open(dir?: string, options: StoreOptions = {}): Promise<StoreConnection> {
   requireObject(options, 'Options of open');
-  const { transactions, backup, ...engine } = options;
-  const schedule = backup === undefined ? null : parseSchedule(dir, backup, engine);
-  const server = await openServer(dir, engine).catch(adviseSharing);
+  const { transactions, backup, ...engineOptions } = options;
+  const schedule = backup === undefined ? null : parseSchedule(dir, backup, engineOptions);
+  const engine = await openRegionServer(dir, engineOptions).catch(adviseSharing);
   try {
-    const kept = keptKnobs(server);
+    const kept = keptKnobs(engine);
     for (const [name, value] of Object.entries(kept.oracle)) {
-      if (!Object.hasOwn(engine.oracle ?? {}, name)) server.oracle.setKnob(name, value);
+      if (!Object.hasOwn(engineOptions.oracle ?? {}, name)) engine.oracle.setKnob(name, value);
     }
     const knobs = { ...kept.transactions, ...transactions };
-    if (schedule !== null) await BackupSchedule.checkFolder(server, schedule.to);
-    const store = new StoreConnection(server, await TransactionManager.open(server, { knobs }));
-    if (schedule !== null) store.backupSchedule = new BackupSchedule(server, schedule);
+    if (schedule !== null) await BackupSchedule.checkFolder(engine, schedule.to);
+    const store = new StoreConnection(engine, await TransactionManager.open(engine, { knobs }));
+    if (schedule !== null) store.backupSchedule = new BackupSchedule(engine, schedule);
     return store;
   } catch (error) {
-    await server.close();
+    await engine.close();
     throw error;
   }
 }
@@ -198,12 +198,12 @@ export async function open(dir?: string, options: StoreOptions = {}): Promise<St
  * last holder's backups, unless it has its own, because the other callers still count on them.
  */
 export async function inheritBackups(store: StoreConnection, isTakeover: boolean): Promise<void> {
-  const { server } = store;
-  const inherited = isTakeover ? loadSchedule(server.manifest) : null;
-  if (inherited !== null) store.backupSchedule ??= new BackupSchedule(server, inherited);
+  const engine = store.server;
+  const inherited = isTakeover ? loadSchedule(engine.manifest) : null;
+  if (inherited !== null) store.backupSchedule ??= new BackupSchedule(engine, inherited);
   // A store must open on a full disk too.
-  await saveSchedule(server.manifest, store.backupSchedule?.settings ?? null).catch(
-    (err: unknown) => server.logger.warn({ err }, 'failed to record the settings of backups'),
+  await saveSchedule(engine.manifest, store.backupSchedule?.settings ?? null).catch(
+    (err: unknown) => engine.logger.warn({ err }, 'failed to record the settings of backups'),
   );
 }
 
@@ -226,6 +226,6 @@ function adviseSharing(error: unknown): never {
 }
 
 /** What `cellar config set` left in the store. */
-function keptKnobs(server: RegionServer): KnobSet {
-  return knobSet([Object.fromEntries(settingsUnder(server.manifest, KNOB_SETTING))]);
+function keptKnobs(engine: RegionServer): KnobSet {
+  return knobSet([Object.fromEntries(settingsUnder(engine.manifest, KNOB_SETTING))]);
 }

@@ -2,7 +2,7 @@
  * One open store: its catalog, commits, reads, flushes, compactions and recovery, and the embedded
  * API over them.
  */
-export { open, EmbeddedConnection } from './api/connection.ts';
+export { openEngine, EmbeddedConnection } from './api/connection.ts';
 export { settingsOf } from './options.ts';
 export type { OpenOptions, Settings } from './options.ts';
 export { type Logger, SILENT } from './logger.ts';
@@ -18,7 +18,7 @@ export { describeNewFile } from './state/store_files.ts';
 export type { TableState } from './state/table_state.ts';
 export type { LoadOptions } from './admin/bulk_load.ts';
 export type { BackupHost, FeedHost, MigrationHost, TransactionHost } from './hosts.ts';
-export { openServer } from './open/open.ts';
+export { openRegionServer } from './open/open.ts';
 export type { RecoverySummary, RegionServer } from './region_server.ts';
 export { CellEncoder, RowScratch } from './write/encode_values.ts';
 export type { EmbeddedScanner } from './api/scanner.ts';

@@ -91,31 +91,31 @@ export interface RegionService
 }
 
 /** Returns the service of an open engine. It is a view: there is nothing to close. */
-export function createRegionService(server: RegionServer): RegionService {
-  const { env, layout, settings, logger, catalog, manifest, oracle, reads, readPoint } = server;
-  const { schema, splitter, regionChanges, snapshots, bulkLoad, background } = server;
+export function createRegionService(engine: RegionServer): RegionService {
+  const { env, layout, settings, logger, catalog, manifest, oracle, reads, readPoint } = engine;
+  const { schema, splitter, regionChanges, snapshots, bulkLoad, background } = engine;
   return {
     env,
     layout,
     settings,
     logger,
-    isInMemory: server.log === null,
+    isInMemory: engine.log === null,
     catalog,
     manifest,
     oracle,
-    feed: server.archive.feed,
-    checkOpen: () => server.checkOpen(),
-    track: (operation) => server.track(operation),
-    status: () => server.status(),
-    describeRegions: (name) => server.describeRegions(name),
-    describeFiles: (name) => server.describeFiles(name),
-    mutations: new ByteRows(server, { returnsTso: false }),
+    feed: engine.archive.feed,
+    checkOpen: () => engine.checkOpen(),
+    track: (operation) => engine.track(operation),
+    status: () => engine.status(),
+    describeRegions: (name) => engine.describeRegions(name),
+    describeFiles: (name) => engine.describeFiles(name),
+    mutations: new ByteRows(engine, { returnsTso: false }),
     reads,
     readPoint,
-    batchMs: (table, putsAny) => sharedMs(server, table, putsAny),
-    whenCommitsVisible: (answer) => server.rows.whenReadsVisible(answer),
-    isStopped: () => server.queue.admission.stopped !== null,
-    checkReadable: (table, tso) => server.past.floors.check(table.id, tso, table.name),
+    batchMs: (table, putsAny) => sharedMs(engine, table, putsAny),
+    whenCommitsVisible: (answer) => engine.rows.whenReadsVisible(answer),
+    isStopped: () => engine.queue.admission.stopped !== null,
+    checkReadable: (table, tso) => engine.past.floors.check(table.id, tso, table.name),
     schema,
     splitter,
     regionChanges,

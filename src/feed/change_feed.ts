@@ -36,18 +36,18 @@ const REST_MS = 20;
  * each record of the WAL once all its changes have been returned.
  */
 export async function* changesOf(
-  server: FeedHost,
+  engine: FeedHost,
   options: ChangesOptions = {},
   passed: (tso: bigint) => void = () => undefined,
 ): AsyncGenerator<Change, void, void> {
-  server.checkOpen();
-  if (server.log === null) {
+  engine.checkOpen();
+  if (engine.log === null) {
     throw new IllegalArgumentException('a store in memory keeps no log: it has no change feed');
   }
   if ((options.from ?? 0n) < 0n || (options.to ?? 0n) < 0n) {
     throw new IllegalArgumentException('a TSO must not be negative');
   }
-  const feed = new Feed(server, options);
+  const feed = new Feed(engine, options);
   try {
     await feed.start();
     yield* feed.run(passed);
@@ -61,7 +61,7 @@ export async function* changesOf(
 }
 
 class Feed {
-  readonly #server: FeedHost;
+  readonly #engine: FeedHost;
   readonly #options: ChangesOptions;
   readonly #tables: ReadonlySet<string> | null;
   readonly #names: FeedNames;
@@ -78,21 +78,21 @@ class Feed {
   /** The number of SKIP_WAL commits that records on the disk are known to name. */
   #namedSkips = 0;
 
-  constructor(server: FeedHost, options: ChangesOptions) {
-    this.#server = server;
+  constructor(engine: FeedHost, options: ChangesOptions) {
+    this.#engine = engine;
     this.#options = options;
     this.#tables =
       options.tables === undefined ? null : new Set(options.tables.map(canonicalTableName));
-    this.#names = new FeedNames(server.manifest);
-    this.#next = options.from ?? server.archive.feed.lostBelow;
+    this.#names = new FeedNames(engine.manifest);
+    this.#next = options.from ?? engine.archive.feed.lostBelow;
     this.#to = options.to ?? 2n ** 63n;
-    const { archivedWal, wal } = server.layout;
-    this.#reader = new LogReader(server.env, [archivedWal, wal], {
+    const { archivedWal, wal } = engine.layout;
+    this.#reader = new LogReader(engine.env, [archivedWal, wal], {
       fromHigh: Number(BigInt.asUintN(64, this.#next) >> 32n),
       fromLow: Number(BigInt.asUintN(32, this.#next)),
-      writer: server.log,
+      writer: engine.log,
     });
-    this.#hold = server.archive.feed.hold(this.#next);
+    this.#hold = engine.archive.feed.hold(this.#next);
   }
 
   async close(): Promise<void> {
@@ -103,7 +103,7 @@ class Feed {
   /** Throws SnapshotTooOld if the size limit has overtaken the reader. */
   checkHeld(): void {
     if (!this.#hold.isLost()) return;
-    const { lostBelow } = this.#server.archive.feed;
+    const { lostBelow } = this.#engine.archive.feed;
     throw new SnapshotTooOld(
       `the log reaches back to ${lostBelow}, not to ${this.#next} (binlog_max_bytes limits it)`,
     );
@@ -111,28 +111,28 @@ class Feed {
 
   /** Syncs the WAL, with a record that names the SKIP_WAL commits so far. */
   async #sync(): Promise<void> {
-    this.#namedSkips = this.#server.log!.skippedCount;
-    await this.#server.sync();
+    this.#namedSkips = this.#engine.log!.skippedCount;
+    await this.#engine.sync();
   }
 
   /** Everything so far is brought to the disk, and the log must reach back. */
   async start(): Promise<void> {
-    await this.#server.archive.settled();
+    await this.#engine.archive.settled();
     await this.#checkReach();
     if (this.#options.follow === true) await this.#sync();
     else {
       this.#checkTables();
       await this.#closeWindow();
     }
-    this.#saidAtMs = this.#server.env.clock.monotonicMs();
+    this.#saidAtMs = this.#engine.env.clock.monotonicMs();
   }
 
   /** Afterwards all that the window will ever hold is on the disk. Throws SnapshotInFuture, SnapshotNotVisible. */
   async #closeWindow(): Promise<void> {
     const { to } = this.#options;
-    if (to !== undefined && to > 0n) await this.#server.reads.reached(to - 1n);
+    if (to !== undefined && to > 0n) await this.#engine.reads.reached(to - 1n);
     // No record would name a SKIP_WAL commit that is made during the sync.
-    const end = this.#server.readPoint.appliedTso + 1n;
+    const end = this.#engine.readPoint.appliedTso + 1n;
     await this.#sync();
     if (end < this.#to) this.#to = end;
     this.#to = this.#ended();
@@ -141,7 +141,7 @@ class Feed {
 
   /** A misspelt name would look like a table without changes. Who follows may wait for a table to be made. */
   #checkTables(): void {
-    const known = new Set([...this.#server.manifest.all('table')].map(({ name }) => name));
+    const known = new Set([...this.#engine.manifest.all('table')].map(({ name }) => name));
     for (const name of this.#tables ?? []) {
       if (!known.has(name)) throw new TableNotFoundException(`the log has no table ${name}`);
     }
@@ -149,9 +149,9 @@ class Feed {
 
   /** Throws SnapshotTooOld. */
   async #checkReach(): Promise<void> {
-    const { archivedWal, wal } = this.#server.layout;
-    await using oldest = new LogReader(this.#server.env, [archivedWal, wal], {
-      writer: this.#server.log,
+    const { archivedWal, wal } = this.#engine.layout;
+    await using oldest = new LogReader(this.#engine.env, [archivedWal, wal], {
+      writer: this.#engine.log,
     });
     if (!(await oldest.nextBatch()) || !oldest.next()) return;
     const { segment, tso } = oldest.record;
@@ -169,7 +169,7 @@ class Feed {
   }
 
   #durable(): bigint {
-    const { durableHigh, durableLow } = this.#server.readPoint;
+    const { durableHigh, durableLow } = this.#engine.readPoint;
     return joinHalves(durableHigh, durableLow);
   }
 
@@ -203,7 +203,7 @@ class Feed {
       const { tso } = record;
       for await (const change of this.#changesOf(record)) {
         this.checkHeld();
-        this.#saidAtMs = this.#server.env.clock.monotonicMs();
+        this.#saidAtMs = this.#engine.env.clock.monotonicMs();
         yield change;
       }
       this.#next = tso + 1n;
@@ -218,7 +218,7 @@ class Feed {
   /** Commits that skipped the log are named by the next record, which may lie beyond the window. */
   *#gapBefore(record: LogRecord): Generator<Change> {
     if (record.hasSkipped && record.skippedLast >= this.#next && record.skippedFirst < this.#to) {
-      yield* this.#ifWanted(gapOfSkipped(this.#server.manifest, record));
+      yield* this.#ifWanted(gapOfSkipped(this.#engine.manifest, record));
     }
   }
 
@@ -244,20 +244,20 @@ class Feed {
   }
 
   async #rest(): Promise<void> {
-    this.#server.checkOpen();
-    await this.#server.env.timers.sleep(REST_MS);
+    this.#engine.checkOpen();
+    await this.#engine.env.timers.sleep(REST_MS);
     if (this.#options.to === undefined) return;
     // In an idle store no record tells that the window's end has passed.
-    const { oracle } = this.#server;
+    const { oracle } = this.#engine;
     oracle.follow();
     if (oracle.cursor() >= this.#to) await this.#closeWindow();
   }
 
   async *#idle(durable: bigint): AsyncGenerator<Change> {
-    this.#server.checkOpen();
+    this.#engine.checkOpen();
     if (this.#isHeartbeatDue()) {
       // A watermark must not pass a SKIP_WAL commit before its gap has been returned.
-      if (this.#server.log!.skippedCount === this.#namedSkips) yield this.#heartbeat(durable);
+      if (this.#engine.log!.skippedCount === this.#namedSkips) yield this.#heartbeat(durable);
       else await this.#sync();
     }
     await this.#rest();
@@ -265,23 +265,23 @@ class Feed {
 
   #isHeartbeatDue(): boolean {
     const everyMs = this.#options.heartbeatMs ?? 0;
-    return everyMs > 0 && this.#server.env.clock.monotonicMs() - this.#saidAtMs >= everyMs;
+    return everyMs > 0 && this.#engine.env.clock.monotonicMs() - this.#saidAtMs >= everyMs;
   }
 
   #heartbeat(lastTso: bigint): Change {
-    this.#saidAtMs = this.#server.env.clock.monotonicMs();
+    this.#saidAtMs = this.#engine.env.clock.monotonicMs();
     return { kind: 'watermark', tso: lastTso + 1n };
   }
 
   async *#changesOf(record: LogRecord): AsyncGenerator<Change> {
-    yield* this.#ifWanted(gapOfControl(this.#server.manifest, record));
+    yield* this.#ifWanted(gapOfControl(this.#engine.manifest, record));
     if (record.kind !== KIND_COMMIT) return;
     const { tso, label, transaction } = record;
     const { cells, tables, before, hasOwn } = this.#cellsOf(record);
     const commit = { kind: 'commit', tso, label, txnId: transaction } as const;
     if (transaction !== null && !hasOwn) {
       // Its cells are in files: the log has the decision alone.
-      yield* stagedChanges(this.#server, commit, this.#names, this.#tables);
+      yield* stagedChanges(this.#engine, commit, this.#names, this.#tables);
     } else if (cells.length > 0) {
       yield { ...commit, seq: 0, cells, tables, before, isLast: true } satisfies CommitChange;
     }

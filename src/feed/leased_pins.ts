@@ -17,28 +17,28 @@ export interface LeaseOptions {
 }
 
 export class LeasedPins {
-  readonly #server: FeedHost;
+  readonly #engine: FeedHost;
 
-  constructor(server: FeedHost) {
-    this.#server = server;
+  constructor(engine: FeedHost) {
+    this.#engine = engine;
   }
 
   /** Returns the pins whose lease has not ended. */
   list(): PinDescription[] {
-    return this.#server.pins.list().filter(({ name, tso }) => name === leasedPinName(tso));
+    return this.#engine.pins.list().filter(({ name, tso }) => name === leasedPinName(tso));
   }
 
   /** Pins a state that holds every acknowledged commit. Throws TOO_MANY_PINS. */
   create(options: LeaseOptions): Promise<PinDescription> {
-    const server = this.#server;
-    return server.track(async () => {
+    const engine = this.#engine;
+    return engine.track(async () => {
       this.#checkCount();
       // Keeps the history until the manifest does.
-      const hold = server.pins.hold(server.past.floors.disposableForSpace(), options.owner);
+      const hold = engine.pins.hold(engine.past.floors.disposableForSpace(), options.owner);
       try {
-        const tso = await server.installer.commitControl({ kind: 'mark' }, () => []);
-        await server.sync();
-        await server.reads.reached(tso);
+        const tso = await engine.installer.commitControl({ kind: 'mark' }, () => []);
+        await engine.sync();
+        await engine.reads.reached(tso);
         return await this.#write(tso, options);
       } finally {
         hold.release();
@@ -51,10 +51,10 @@ export class LeasedPins {
    * has its history and its position. Throws PIN_NOT_FOUND otherwise, and TOO_MANY_PINS.
    */
   renew(tso: bigint, options: LeaseOptions): Promise<PinDescription> {
-    const server = this.#server;
-    return server.track(async () => {
+    const engine = this.#engine;
+    return engine.track(async () => {
       const isPinned = this.#has(tso);
-      const hold = server.pins.hold(tso, options.owner);
+      const hold = engine.pins.hold(tso, options.owner);
       try {
         if (!isPinned) await this.#checkRevivable(tso);
         return await this.#write(tso, options);
@@ -66,8 +66,8 @@ export class LeasedPins {
 
   /** Idempotent. */
   release(tso: bigint): Promise<void> {
-    return this.#server.track(async () => {
-      if (this.#has(tso)) await this.#server.pins.release(leasedPinName(tso));
+    return this.#engine.track(async () => {
+      if (this.#has(tso)) await this.#engine.pins.release(leasedPinName(tso));
     });
   }
 
@@ -88,16 +88,16 @@ export class LeasedPins {
 
   async #checkRevivable(tso: bigint): Promise<void> {
     this.#checkCount();
-    const state = await findPosition(this.#server, tso);
+    const state = await findPosition(this.#engine, tso);
     if (state === 'foreign') throw notFound(tso, FOREIGN_POSITION);
-    if (state === 'expired' || tso < this.#server.past.floors.highest()) {
+    if (state === 'expired' || tso < this.#engine.past.floors.highest()) {
       throw notFound(tso, 'it has expired or was released, and the store has moved on since');
     }
   }
 
   async #write(tso: bigint, options: LeaseOptions): Promise<PinDescription> {
     const name = leasedPinName(tso);
-    const { pins, manifest } = this.#server;
+    const { pins, manifest } = this.#engine;
     if (!this.#has(tso)) pins.checkFree(name);
     const { edit, pin } = pins.plan(name, tso, options);
     await manifest.commit([edit]);

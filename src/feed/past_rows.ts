@@ -11,12 +11,12 @@ import { physicalMsOf } from '../tso/index.ts';
 const ALL_VERSIONS = 0x7fffffff;
 
 export class PastRows {
-  readonly #server: FeedHost;
+  readonly #engine: FeedHost;
   readonly #table: TableState;
   readonly #tso: bigint;
 
-  private constructor(server: FeedHost, table: TableState, tso: bigint) {
-    this.#server = server;
+  private constructor(engine: FeedHost, table: TableState, tso: bigint) {
+    this.#engine = engine;
     this.#table = table;
     this.#tso = tso;
   }
@@ -25,17 +25,17 @@ export class PastRows {
    * Returns the table, which may be disabled or dropped by now, as of a durable TSO; null if that
    * history was deleted. The retention is no limit: the feed may reach back further.
    */
-  static open(server: FeedHost, tableId: number, tso: bigint): PastRows | null {
-    const { catalog, past } = server;
+  static open(engine: FeedHost, tableId: number, tso: bigint): PastRows | null {
+    const { catalog, past } = engine;
     const table =
       catalog.byId(tableId) ?? past.dropped.find(({ table }) => table.id === tableId)?.table;
     if (table === undefined || tso < past.floors.of(tableId)) return null;
-    return new PastRows(server, table, tso);
+    return new PastRows(engine, table, tso);
   }
 
   /** Returns the visible cells of a row. Throws SnapshotTooOld if history went since `open`. */
   async read(row: Uint8Array, versions: number): Promise<ChangeCell[]> {
-    const { reads, past } = this.#server;
+    const { reads, past } = this.#engine;
     const table = past.asOf(this.#table, this.#tso);
     const spec = { ...READ_DEFAULT, asOf: this.#tso, versions };
     return this.#cellsOf(row, await reads.getIn(table, table.regionOf(row), row, spec));
@@ -43,7 +43,7 @@ export class PastRows {
 
   /** Returns a row's markers and puts from a timestamp on, hidden or not. Throws as `read` does. */
   async readRaw(row: Uint8Array, min: bigint): Promise<ChangeCell[]> {
-    const { reads, past, env } = this.#server;
+    const { reads, past, env } = this.#engine;
     const asOf = this.#tso;
     const table = past.asOf(this.#table, asOf);
     const range = { start: row, stop: row, stopInclusive: true, timeRange: { min } };
@@ -55,7 +55,7 @@ export class PastRows {
 
   #cellsOf(row: Uint8Array, result: Result | null): ChangeCell[] {
     const { id, name } = this.#table;
-    if (PastRows.open(this.#server, id, this.#tso) === null) {
+    if (PastRows.open(this.#engine, id, this.#tso) === null) {
       throw new SnapshotTooOld(`the history of table ${name} at ${this.#tso} was just deleted`);
     }
     return (result?.cells ?? []).map(({ family, qualifier, type, ts, value, tags }) => ({

@@ -11,14 +11,14 @@ import { LogReader } from '../wal/index.ts';
 export type PositionState = 'present' | 'expired' | 'foreign';
 
 /** Looks for the record of a position. Throws CorruptionException and IoException. */
-export async function findPosition(server: FeedHost, tso: bigint): Promise<PositionState> {
-  if (server.log === null) return 'expired';
-  const hold = server.archive.hold(tso - 1n, 'a remote reader');
+export async function findPosition(engine: FeedHost, tso: bigint): Promise<PositionState> {
+  if (engine.log === null) return 'expired';
+  const hold = engine.archive.hold(tso - 1n, 'a remote reader');
   try {
-    await server.archive.settled();
-    await server.sync();
-    if ((await firstRecordFrom(server, tso))?.tso === tso) return 'present';
-    const oldest = await firstRecordFrom(server, 0n);
+    await engine.archive.settled();
+    await engine.sync();
+    if ((await firstRecordFrom(engine, tso))?.tso === tso) return 'present';
+    const oldest = await firstRecordFrom(engine, 0n);
     return oldest === null || (oldest.segment > 1 && oldest.tso > tso) ? 'expired' : 'foreign';
   } finally {
     hold.release();

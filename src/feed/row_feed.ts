@@ -61,13 +61,13 @@ export interface RowChanges {
  * TableNotFoundException, and what `changesOf` throws.
  */
 export async function* followRows(
-  server: FeedHost,
+  engine: FeedHost,
   options: RowFeedOptions,
 ): AsyncGenerator<RowChanges, void, void> {
-  server.checkOpen();
+  engine.checkOpen();
   const table = canonicalTableName(options.table);
-  const feed = new RowFeed(server, { ...options, table });
-  const hold = server.archive.feed.hold(options.afterTso - 1n);
+  const feed = new RowFeed(engine, { ...options, table });
+  const hold = engine.archive.feed.hold(options.afterTso - 1n);
   try {
     await feed.check();
     for await (const changes of feed.run()) {
@@ -82,7 +82,7 @@ export async function* followRows(
 }
 
 class RowFeed {
-  readonly #server: FeedHost;
+  readonly #engine: FeedHost;
   readonly #options: RowFeedOptions;
   readonly #newRows = new NewRows();
   /** The reader has yet to get the rest of the commit `afterTso`. */
@@ -92,8 +92,8 @@ class RowFeed {
   #position: bigint;
   #ttlGuard: TtlGuard | null = null;
 
-  constructor(server: FeedHost, options: RowFeedOptions) {
-    this.#server = server;
+  constructor(engine: FeedHost, options: RowFeedOptions) {
+    this.#engine = engine;
     this.#options = options;
     this.#isInCommit = options.afterRow !== null;
     this.#position = options.afterTso;
@@ -104,13 +104,13 @@ class RowFeed {
   }
 
   async check(): Promise<void> {
-    const { oracle, log, manifest } = this.#server;
+    const { oracle, log, manifest } = this.#engine;
     const { table, afterTso, families, ignoresTtl } = this.#options;
     if (log === null || !oracle.knobs.enable_feature_binlog) {
       const remedy = 'serve a data folder with the setting enable_feature_binlog=true';
       throw this.#refusal('FEED_DISABLED', `the store does not keep its change feed; ${remedy}`);
     }
-    const state = await findPosition(this.#server, afterTso);
+    const state = await findPosition(this.#engine, afterTso);
     if (state !== 'present') throw this.lost(state);
     const record = [...manifest.all('table')].find(
       ({ name, createdTso, droppedTso }) =>
@@ -120,7 +120,7 @@ class RowFeed {
       throw new TableNotFoundException(`Table '${table}' was not found as of TSO ${afterTso}`);
     }
     this.#tableId = record.id;
-    if (!ignoresTtl) this.#ttlGuard = new TtlGuard(this.#server, record.id, families);
+    if (!ignoresTtl) this.#ttlGuard = new TtlGuard(this.#engine, record.id, families);
     await this.#checkSchema(afterTso);
   }
 
@@ -132,7 +132,7 @@ class RowFeed {
 
   /** A table that is gone is not checked: the gap of its drop is still to come. */
   async #checkSchema(position: bigint): Promise<void> {
-    const table = this.#server.catalog.byId(this.#tableId);
+    const table = this.#engine.catalog.byId(this.#tableId);
     if (table === undefined) return;
     if (!table.settings.changeBefore) {
       const remedy = `alter '${table.name}', CHANGE_BEFORE => 'true'`;
@@ -151,7 +151,7 @@ class RowFeed {
       if (this.#isInCommit) throw this.lost('expired');
       this.#position = tso;
     };
-    const changes = changesOf(this.#server, { ...range, tables: [table], signal }, passed);
+    const changes = changesOf(this.#engine, { ...range, tables: [table], signal }, passed);
     for await (const change of changes) {
       await this.#checkSchema(last.tso);
       if (change.kind === 'gap') {
@@ -174,7 +174,7 @@ class RowFeed {
 
   /** Returns whether more than this share of the feed's retention has passed since the TSO. */
   #isOlder(tso: bigint, share: number): boolean {
-    const { oracle } = this.#server;
+    const { oracle } = this.#engine;
     return oracle.nowMs() - physicalMsOf(tso) > oracle.knobs.binlog_ttl_seconds * 1000 * share;
   }
 
@@ -186,16 +186,16 @@ class RowFeed {
 
   /** Returns the present if nothing was committed from `watermark` on, otherwise `watermark`. */
   async #whenIdle(watermark: bigint): Promise<bigint> {
-    const { installer, oracle, readPoint, logger } = this.#server;
+    const { installer, oracle, readPoint, logger } = this.#engine;
     try {
       const { first: now } = await oracle.allocate(1);
       const isIdle = readPoint.appliedTso < watermark;
       // Otherwise the reader's position would expire although it has missed nothing.
       if (isIdle && this.#isOlder(this.#position, MARK_AFTER_SHARE)) {
-        await this.#server.track(() => installer.commitControl({ kind: 'mark' }, () => []));
+        await this.#engine.track(() => installer.commitControl({ kind: 'mark' }, () => []));
       }
       // The feed returns only durable commits.
-      await this.#server.sync();
+      await this.#engine.sync();
       return isIdle ? now : watermark;
     } catch (error) {
       if (!(error instanceof StoreException)) throw error;
@@ -229,7 +229,7 @@ class RowFeed {
   async #changeOf(parts: RowParts, tso: bigint): Promise<RowChange | null> {
     const { selects } = this.#options;
     if (parts.cells.every((cell) => isPut(cell) && !selects(cell))) return null;
-    const past = PastRows.open(this.#server, this.#tableId, tso);
+    const past = PastRows.open(this.#engine, this.#tableId, tso);
     if (past === null) throw this.lost('expired');
     const after = (await this.#newRows.after(parts, past)).filter(selects);
     this.#ttlGuard?.checkCells(after, tso);

@@ -29,33 +29,33 @@ interface CommitHead {
 
 /** Returns the commit's pieces, or a gap if one of its files was compacted and not archived. */
 export async function* stagedChanges(
-  server: FeedHost,
+  engine: FeedHost,
   commit: CommitHead,
   names: FeedNames,
   wanted: ReadonlySet<string> | null,
 ): AsyncGenerator<Change> {
   const { tso } = commit;
-  await server.installer.whenRecorded();
-  const record = await recordedFiles(server, commit.txnId);
-  const files = filesOf(server, tso);
+  await engine.installer.whenRecorded();
+  const record = await recordedFiles(engine, commit.txnId);
+  const files = filesOf(engine, tso);
   const found = new Set(files.map(({ path }) => path));
   if (record === null || record.some((path) => !found.has(path))) {
-    const names = record === null ? null : tablesOfFiles(server.manifest, record);
+    const names = record === null ? null : tablesOfFiles(engine.manifest, record);
     const gap = gapFor({ kind: 'gap', first: tso, last: tso, tables: names }, wanted);
     if (gap !== null) yield gap;
     return;
   }
-  const release = server.files.hold(files.map(({ path }) => path));
-  const hold = server.pins.hold(tso - 1n, 'change feed');
+  const release = engine.files.hold(files.map(({ path }) => path));
+  const hold = engine.pins.hold(tso - 1n, 'change feed');
   const pieces = new Pieces(commit);
   try {
     for (const id of new Set(files.map(({ tableId }) => tableId))) {
       const own = files.filter(({ tableId }) => tableId === id);
       const { name } = names.table(id, own[0]!.familyId);
       if (wanted !== null && !wanted.has(name)) continue;
-      const past = names.logsOldRowsAt(id, tso) ? PastRows.open(server, id, tso - 1n) : null;
+      const past = names.logsOldRowsAt(id, tso) ? PastRows.open(engine, id, tso - 1n) : null;
       pieces.tables.set(name, { families: names.familiesAt(id, tso), hasBefore: past !== null });
-      const cells = byRow(own, (file) => cellsOf(server, file, names));
+      const cells = byRow(own, (file) => cellsOf(engine, file, names));
       // A part of a row would not give the row after the commit.
       for await (const row of wholeRows(cells, past === null ? ROW_PIECES_MAX : Infinity)) {
         if (pieces.isFull) yield pieces.take(false);
@@ -165,9 +165,9 @@ async function* byRow(
 }
 
 /** Each physical file of the commit once, by table, family and first row. */
-function filesOf(server: FeedHost, tso: bigint): FileRecord[] {
+function filesOf(engine: FeedHost, tso: bigint): FileRecord[] {
   const byPath = new Map<string, FileRecord>();
-  for (const record of server.manifest.all('file')) {
+  for (const record of engine.manifest.all('file')) {
     if (record.stamp?.writeNumber !== tso || record.kind === 'staged') continue;
     // A file is read whole, also where a split has left references to its halves.
     const known = byPath.get(record.path);
@@ -191,24 +191,24 @@ const EMPTY: Uint8Array = new Uint8Array(0);
 
 /** The paths that the transaction was made of, from its record; null: the record was forgotten. */
 async function recordedFiles(
-  server: FeedHost,
+  engine: FeedHost,
   txnId: bigint | null,
 ): Promise<readonly string[] | null> {
   if (txnId === null) return null;
-  const setting = server.manifest.get('transaction', txnId);
+  const setting = engine.manifest.get('transaction', txnId);
   return setting === undefined ? null : Buffer.from(setting.detail).toString('utf8').split('\n');
 }
 
 async function* cellsOf(
-  server: FeedHost,
+  engine: FeedHost,
   file: FileRecord,
   names: FeedNames,
 ): AsyncGenerator<ChangeCell, void> {
   const { name: table, families } = names.table(file.tableId, file.familyId);
   const family = families.get(file.familyId) ?? `#${file.familyId}`;
   const stamp = readerStampOf(file);
-  const path = server.layout.resolve(file.path);
-  const reader = await HFileReader.open(server.env.fs, path, new BlockCache(1 << 20), { stamp });
+  const path = engine.layout.resolve(file.path);
+  const reader = await HFileReader.open(engine.env.fs, path, new BlockCache(1 << 20), { stamp });
   try {
     const cursor = reader.cursor({ cacheBlocks: false, sequential: true });
     let state = cursor.seekToFirst();

@@ -14,15 +14,15 @@ interface FormerTtl {
 }
 
 export class TtlGuard {
-  readonly #server: FeedHost;
+  readonly #engine: FeedHost;
   readonly #tableId: number;
   readonly #families: readonly string[] | null;
   #checked: readonly SchemaVersion[] | null = null;
   #former: FormerTtl[] = [];
 
   /** `families` are those that the reader uses; null for all. */
-  constructor(server: FeedHost, tableId: number, families: readonly string[] | null) {
-    this.#server = server;
+  constructor(engine: FeedHost, tableId: number, families: readonly string[] | null) {
+    this.#engine = engine;
     this.#tableId = tableId;
     this.#families = families;
   }
@@ -32,7 +32,7 @@ export class TtlGuard {
    * enough that one of its cells expired. Throws SnapshotTooOld if that cannot be known.
    */
   async checkFamilies(position: bigint): Promise<void> {
-    const record = this.#server.manifest.get('table', this.#tableId);
+    const record = this.#engine.manifest.get('table', this.#tableId);
     if (record === undefined || record.schemas === this.#checked) return;
     const { name: table, schemas } = record;
     this.#former = [];
@@ -66,9 +66,9 @@ export class TtlGuard {
     const timeRange = { max: former.expiredBelow };
     const spec = normalizeScan({ families: [former.family], timeRange, limit: 1, asOf });
     // The hold makes the feed's history readable beyond the retention of time-travel reads.
-    const hold = this.#server.pins.hold(asOf, 'change feed');
+    const hold = this.#engine.pins.hold(asOf, 'change feed');
     try {
-      return (await this.#server.reads.count(table, { spec, asOf })) > 0;
+      return (await this.#engine.reads.count(table, { spec, asOf })) > 0;
     } finally {
       hold.release();
     }

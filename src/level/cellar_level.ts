@@ -199,10 +199,10 @@ export class CellarLevel<K = string, V = string> extends AbstractLevel<Buffer, K
    */
   approximateSize<K2 = K>(start: K2, end: K2, options?: KeyOption<K2>): Promise<number> {
     return this.#onRange('approximateSize', [start, end], options, async (from, to) => {
-      const { admin, server } = this.connection;
-      const { memstoreHeapBytes } = server.catalog.get(TABLE_NAME);
+      const { admin, server: engine } = this.connection;
+      const { memstoreHeapBytes } = engine.catalog.get(TABLE_NAME);
       if (memstoreHeapBytes > UNCOUNTED_BYTES_MAX) await admin.flush(TABLE_NAME);
-      return server.measureRange(TABLE_NAME, from, to);
+      return engine.measureRange(TABLE_NAME, from, to);
     });
   }
 

@@ -9,9 +9,9 @@ export interface Pin {
 }
 
 /** Pins the present. Level requires that synchronously, which `connection.snapshot()` is not. */
-export function pinNow({ server }: StoreConnection): Pin {
-  server.reads.clock.followedMs();
-  return server.pins.holdSnapshot(server.oracle.cursor(), 'a Level snapshot', Infinity);
+export function pinNow({ server: engine }: StoreConnection): Pin {
+  engine.reads.clock.followedMs();
+  return engine.pins.holdSnapshot(engine.oracle.cursor(), 'a Level snapshot', Infinity);
 }
 
 /** The declaration of AbstractSnapshot omits its constructor. */

@@ -23,7 +23,7 @@ const BACKDATED_WRITES_MAX = 32;
 const TSO_COUNTER_BITS = 18n;
 
 export class Writer {
-  readonly #server: StoreConnection['server'];
+  readonly #engine: StoreConnection['server'];
   readonly #table: Table;
   /** Writes that the store has not acknowledged. */
   #pending = 0;
@@ -31,10 +31,10 @@ export class Writer {
   /** Settles when the milliseconds that writes have taken in advance have passed. */
   #repaid: Promise<void> = Promise.resolve();
 
-  constructor({ server }: StoreConnection, table: Table) {
-    this.#server = server;
+  constructor({ server: engine }: StoreConnection, table: Table) {
+    this.#engine = engine;
     this.#table = table;
-    this.#newestMs = server.reads.clock.followedMs();
+    this.#newestMs = engine.reads.clock.followedMs();
   }
 
   put(key: Buffer, value: Buffer, options: SyncOption): Promise<void> {
@@ -67,7 +67,7 @@ export class Writer {
   #backdate(row: Buffer): { ts: number } | null {
     // A write that waits for memory gets its timestamp later.
     if (this.#pending > 0) return null;
-    const min = this.#server.reads.clock.followedMs();
+    const min = this.#engine.reads.clock.followedMs();
     try {
       const newer = this.#table.getSync(row, { timeRange: { min }, isolation: 'READ_UNCOMMITTED' });
       return newer === null ? { ts: min - 1 } : null;
@@ -87,7 +87,7 @@ export class Writer {
     }
     if (ms <= this.#newestMs) return;
     this.#newestMs = ms;
-    const { clock, timers } = this.#server.env;
+    const { clock, timers } = this.#engine.env;
     if (ms <= clock.nowMs()) return;
     // The clock itself is not awaited: it may have been set back, or be a test's and stand still.
     await (this.#repaid = this.#repaid.then(() => timers.sleep(1)));

@@ -18,7 +18,7 @@ const CLEANUP_TIMEOUT_MS = 30_000;
  * and what `connect` and `use` throw.
  */
 export async function withCluster<T>(
-  { server }: LocalStore,
+  { server: engine }: LocalStore,
   { url, options }: { readonly url: string; readonly options: ClusterOptions | undefined },
   work: Work,
   use: (cluster: ClusterConnection) => Promise<T>,
@@ -36,7 +36,7 @@ export async function withCluster<T>(
   let timer = work.env.timers.after(STOP_CHECK_MS, watch);
   try {
     await using db = await connect(url, { ...options, signal });
-    if (db.kind === 'cellar' && db.transactions.serverId === server.manifest.store.serverId) {
+    if (db.kind === 'cellar' && db.transactions.serverId === engine.manifest.store.serverId) {
       throw new MigrationException(`${url} serves this very store: give the URL of the cluster`);
     }
     return await use((db.kind === 'cellar' ? db.native : db).withOptions({ signal }));

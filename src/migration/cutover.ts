@@ -13,10 +13,10 @@ const LABELS_SHOWN = 10;
 
 /** Returns those of the tables that still take writes. */
 export function writableTables(
-  { server }: LocalStore,
+  { server: engine }: LocalStore,
   tables: readonly PushedTable[],
 ): PushedTable[] {
-  return tables.filter((table) => server.catalog.find(nameOf(table))?.settings.readOnly === false);
+  return tables.filter((table) => engine.catalog.find(nameOf(table))?.settings.readOnly === false);
 }
 
 /** Makes the tables READONLY. `save` records them first, so that a crash cannot hide one. */
@@ -35,12 +35,12 @@ export async function freeze(
 
 /** Undoes `freeze` for these tables. The caller saves the state. */
 export async function thaw(
-  { admin, server }: LocalStore,
+  { admin, server: engine }: LocalStore,
   tables: readonly PushedTable[],
 ): Promise<void> {
   for (const table of tables.filter(({ isFrozen }) => isFrozen)) {
     const name = nameOf(table);
-    if (server.catalog.find(name)?.settings.readOnly === true) {
+    if (engine.catalog.find(name)?.settings.readOnly === true) {
       await admin.alterTable({ name, READONLY: null });
     }
     table.isFrozen = false;

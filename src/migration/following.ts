@@ -54,8 +54,8 @@ export function readFollowing(store: HasManifest): Following | null {
   return read(store, NAME) as Following | null;
 }
 
-export function saveFollowing(server: MigrationHost, following: Following): Promise<void> {
-  return save(server, NAME, following);
+export function saveFollowing(engine: MigrationHost, following: Following): Promise<void> {
+  return save(engine, NAME, following);
 }
 
 /** Removes all the records. */
@@ -69,11 +69,11 @@ export function readFollowedCopy(store: HasManifest, table: string): FollowedCop
 }
 
 export function saveFollowedCopy(
-  server: MigrationHost,
+  engine: MigrationHost,
   table: string,
   copy: FollowedCopy,
 ): Promise<void> {
-  return save(server, COPY + table, copy);
+  return save(engine, COPY + table, copy);
 }
 
 export function readStalls({ manifest }: HasManifest): Stall[] {
@@ -82,9 +82,9 @@ export function readStalls({ manifest }: HasManifest): Stall[] {
 
 /** Saves the table's stall; null removes it. */
 export function saveStall(
-  server: MigrationHost,
+  engine: MigrationHost,
   table: string,
   stall: Stall | null,
 ): Promise<void> {
-  return save(server, STALL + table, stall);
+  return save(engine, STALL + table, stall);
 }

@@ -51,7 +51,7 @@ export interface PullStatus {
 }
 
 /** Throws IllegalArgumentException or MigrationException if the store cannot follow in this way. */
-export function checkFollow({ server }: LocalStore, address: string, range: object): void {
+export function checkFollow({ server: engine }: LocalStore, address: string, range: object): void {
   if (!/^[\w.-]+:\d+$/.test(address)) {
     throw new IllegalArgumentException(`--follow takes this server's host:port, not '${address}'`);
   }
@@ -61,7 +61,7 @@ export function checkFollow({ server }: LocalStore, address: string, range: obje
       '--follow takes no key range: HBase replicates whole tables',
     );
   }
-  if (server.log === null) {
+  if (engine.log === null) {
     throw new MigrationException('a store in memory cannot follow a cluster: serve a data folder');
   }
 }
@@ -109,27 +109,27 @@ export async function hasOwnPeer(
  * is missed, and the copy overwrites none. After a failure the peer is removed.
  */
 export async function asPeer(
-  { store: { server }, cluster }: Sides,
+  { store: { server: engine }, cluster }: Sides,
   following: Required<Following>,
   copy: () => Promise<void>,
 ): Promise<void> {
   const { copyingFor, ...complete } = following;
   const { peer, tables } = complete;
   // Recorded first, so that --unfollow finds the peer after a crash.
-  await saveFollowing(server, following);
+  await saveFollowing(engine, following);
   try {
     const state = await cluster.peers.state(peer);
     if (state === null) await cluster.peers.addDisabled(peer, `${copyingFor}:/hbase`, tables);
     await copy();
     if (state !== 'enabled') await cluster.peers.enable(peer);
-    await saveFollowing(server, complete);
+    await saveFollowing(engine, complete);
   } catch (error) {
     // A disabled peer makes the cluster keep its logs for ever.
     try {
       await forCleanup(cluster).peers.remove(peer);
-      await forgetFollowing(server);
+      await forgetFollowing(engine);
     } catch (err) {
-      server.logger.error({ err, peer }, 'failed to remove the peer: run cellar pull --unfollow');
+      engine.logger.error({ err, peer }, 'failed to remove the peer: run cellar pull --unfollow');
     }
     throw error;
   }

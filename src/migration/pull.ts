@@ -100,10 +100,10 @@ async function pullFrom(
   { tables, follow, dryRun }: PullOptions,
 ): Promise<PullReport> {
   const { store, cluster, work, url, clusterId } = run;
-  const { server } = store;
+  const engine = store.server;
   const names = [...new Set(tables?.map(canonicalTableName) ?? (await cluster.admin.listTables()))];
   if (names.length === 0) throw new MigrationException(`there is no table to pull on ${url}`);
-  const peer = `cellar_${server.manifest.store.storeId}`;
+  const peer = `cellar_${engine.manifest.store.storeId}`;
   const following =
     follow === undefined ? null : { url, clusterId, peer, tables: names, copyingFor: follow };
   // Without its peer, the cluster has not queued the edits of the rows that were copied.
@@ -113,7 +113,7 @@ async function pullFrom(
   for (const pull of pulls) plan.push({ table: pull.name, action: await pull.check(mayResume) });
   if (dryRun === true) return { tables: [], peer: null, plan };
   // The new peer would make the positions of a pull without one look resumable.
-  if (!mayResume) await removePositions(server, names);
+  if (!mayResume) await removePositions(engine, names);
   const pulled: PulledTable[] = [];
   const copyAll = async (): Promise<void> => {
     const clusterClock = following === null ? null : await readClusterClock(cluster, work);
@@ -126,7 +126,7 @@ async function pullFrom(
     }
   };
   await (following === null ? copyAll() : asPeer(run, following, copyAll));
-  await removePositions(server, names);
+  await removePositions(engine, names);
   const { localWrites } = run.targets;
   return {
     tables: pulled,

@@ -42,23 +42,23 @@ export function fingerprint({ manifest, catalog }: MigrationHost, request: PullR
 }
 
 /** Returns the position of this very request into this very local table; null if it has none. */
-export function readPosition(server: MigrationHost, request: PullRequest): PullPosition | null {
-  const text = server.manifest.get('setting', PREFIX + request.source.name)?.value;
+export function readPosition(engine: MigrationHost, request: PullRequest): PullPosition | null {
+  const text = engine.manifest.get('setting', PREFIX + request.source.name)?.value;
   if (text === undefined) return null;
   const saved = richOf(JSON.parse(text)) as PullPosition & { of: string; version?: number };
   const isKnown = (saved.version ?? 1) <= VERSION;
-  return isKnown && saved.of === fingerprint(server, request) ? saved : null;
+  return isKnown && saved.of === fingerprint(engine, request) ? saved : null;
 }
 
 /** Saves the position durably, after the cells that it covers. `of` is the copy's fingerprint. */
 export async function savePosition(
-  server: MigrationHost,
+  engine: MigrationHost,
   table: string,
   position: Required<PullPosition> & { readonly of: string },
 ): Promise<void> {
   const value = JSON.stringify(plainOf({ version: VERSION, ...position }));
-  await server.sync();
-  await server.manifest.saveSetting(PREFIX + table, value);
+  await engine.sync();
+  await engine.manifest.saveSetting(PREFIX + table, value);
 }
 
 /** Returns the existing tables of pulls that have not ended. */

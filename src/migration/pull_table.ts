@@ -65,17 +65,17 @@ export class TablePull {
   /** Returns what `copy` would do, and changes nothing. Throws MigrationException for a refusal. */
   async check(mayResume: boolean): Promise<PullAction> {
     const { store, clusterId, replace, isFollowing } = this.#run;
-    const { server } = store;
+    const engine = store.server;
     await this.#readSource();
-    if (readPushState(server)?.tables.map(nameOf).includes(this.name) === true) {
+    if (readPushState(engine)?.tables.map(nameOf).includes(this.name) === true) {
       this.#refuse('it belongs to a push of this store. Run cellar push --cancel first');
     }
-    if (!isFollowing && readFollowing(server)?.tables.includes(this.name) === true) {
+    if (!isFollowing && readFollowing(engine)?.tables.includes(this.name) === true) {
       this.#refuse('it follows a cluster. Run cellar pull --unfollow first');
     }
-    const position = mayResume && !replace ? readPosition(server, this.#request()) : null;
+    const position = mayResume && !replace ? readPosition(engine, this.#request()) : null;
     if (position === null) return this.#plan('none');
-    this.#of = fingerprint(server, this.#request());
+    this.#of = fingerprint(engine, this.#request());
     const { origin, passes } = position;
     const { isSameTable } = await sampleRegions(this.#run.cluster, this.name, origin?.regions);
     if (isSameTable && origin?.clusterId === clusterId) {
@@ -149,18 +149,18 @@ export class TablePull {
   /** Makes the local table ready for a copy from the start, and returns the scans. */
   async #begin(clusterClock: (() => number) | null): Promise<CopyPass[]> {
     const { store, cluster, targets } = this.#run;
-    const { server } = store;
+    const engine = store.server;
     // Both sides may have changed while earlier tables were copied.
     await this.#checkCluster();
     if (this.#of === null) await this.#plan('none');
     else this.#checkOwn();
     await this.#readSource();
     await targets.prepare(this.#source);
-    this.#of = fingerprint(server, this.#request());
+    this.#of = fingerprint(engine, this.#request());
     if (clusterClock !== null) {
-      const tableId = server.catalog.get(this.name).id;
+      const tableId = engine.catalog.get(this.name).id;
       const point = await takeCopyPoint(cluster, this.name, clusterClock);
-      await saveFollowedCopy(server, this.name, { ...point, tableId });
+      await saveFollowedCopy(engine, this.name, { ...point, tableId });
     }
     return (this.#passes = passesOf(this.#source));
   }
@@ -202,14 +202,14 @@ export class TablePull {
 
   /** Writes each row's cells as one commit, without waiting for the disk. */
   async #writeRows(cells: readonly Cell[]): Promise<void> {
-    const { server, service } = this.#run.store;
+    const { server: engine, service } = this.#run.store;
     this.#checkOwn();
-    const { id } = server.catalog.get(this.name);
+    const { id } = engine.catalog.get(this.name);
     await this.#run.targets.keepEndangered(this.name, cells);
     for (let from = 0, to = 1; from < cells.length; to++) {
       const { row } = cells[from]!;
       if (to < cells.length && equalBytes(cells[to]!.row, row)) continue;
-      if (server.catalog.find(this.name)?.id !== id) this.#checkOwn();
+      if (engine.catalog.find(this.name)?.id !== id) this.#checkOwn();
       const ofRow = cells.slice(from, to);
       const mutation = mutationOfBlock(row, encodeCellBlock(ofRow), ASYNC_WAL);
       await service.mutations.mutateRow(this.name, [mutation], null);

@@ -134,10 +134,10 @@ export class PullTargets {
 
   /** Puts back what the run found. Logs a failure, because the caller has an error to report. */
   async undo(): Promise<void> {
-    const { admin, server } = this.#store;
+    const { admin, server: engine } = this.#store;
     const attempt = (fields: object, step: Promise<void>): Promise<void> =>
       step.catch((err: unknown) => {
-        server.logger.error({ ...fields, err }, 'failed to undo a pull');
+        engine.logger.error({ ...fields, err }, 'failed to undo a pull');
       });
     for (const [table, change] of this.#changes) {
       await attempt({ table, snapshot: change.snapshot }, this.#undo(table, change));
@@ -148,16 +148,16 @@ export class PullTargets {
   }
 
   async #undo(name: string, change: Change): Promise<void> {
-    const { server, admin } = this.#store;
+    const { server: engine, admin } = this.#store;
     const { id, found, snapshot, written } = change;
-    if (id === undefined || server.catalog.find(name)?.id !== id) return;
+    if (id === undefined || engine.catalog.find(name)?.id !== id) return;
     // Otherwise the run failed before it had changed the table.
     if (id !== found?.id || written !== null) {
       await removeCells(this.#store, name, {
         isOwn: await this.#proveOwn(name, change),
         onSnapshot: (kept) => this.localWrites.push(kept),
         remove: async () => {
-          await removePositions(server, [name]);
+          await removePositions(engine, [name]);
           await this.#restoreTable(name, change);
         },
       });

@@ -105,8 +105,8 @@ export async function pushStore(
 }
 
 /** Returns the saved position of the push; null if none was begun. */
-export function pushStatus({ server }: LocalStore): PushStatus | null {
-  const state = readPushState(server);
+export function pushStatus({ server: engine }: LocalStore): PushStatus | null {
+  const state = readPushState(engine);
   return state === null ? null : statusOf(state, state.tables);
 }
 
@@ -142,14 +142,14 @@ function statusOf({ url, snapshots }: PushState, tables: readonly PushedTable[])
 }
 
 /** Returns the state to resume, or a new one. Throws MigrationException if it has another URL. */
-function stateFor({ server }: LocalStore, url: string): PushState {
-  if (server.log === null) {
+function stateFor({ server: engine }: LocalStore, url: string): PushState {
+  if (engine.log === null) {
     throw new MigrationException(
       'cannot push a store in memory, which has no change feed: use cellar export and import',
     );
   }
-  const saved = readPushState(server);
-  if (saved === null || saved.tables.length === 0) return newPushState(server, url);
+  const saved = readPushState(engine);
+  if (saved === null || saved.tables.length === 0) return newPushState(engine, url);
   if (saved.url === url) return saved;
   throw new MigrationException(
     `this store has a push to ${saved.url}: give that URL, or end it with cellar push --cancel`,

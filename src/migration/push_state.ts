@@ -70,17 +70,17 @@ export function newPushState({ env }: MigrationHost, url: string): PushState {
 }
 
 /** Returns null if no push was begun. Throws MigrationException for the state of a newer program. */
-export function readPushState(server: MigrationHost): PushState | null {
-  const text = server.manifest.get('setting', NAME)?.value;
+export function readPushState(engine: MigrationHost): PushState | null {
+  const text = engine.manifest.get('setting', NAME)?.value;
   if (text === undefined) return null;
   const state = richOf(JSON.parse(text)) as { readonly version: number };
   if (state.version === VERSION) return state as PushState;
-  if (state.version === 1) return upgrade(server, state as FirstState);
+  if (state.version === 1) return upgrade(engine, state as FirstState);
   throw new MigrationException('a newer version of Cellar began this push: continue with that one');
 }
 
 function upgrade(
-  server: MigrationHost,
+  engine: MigrationHost,
   { url, tables, frozen, cutoverTso }: FirstState,
 ): PushState {
   const upgraded = tables.map((table) => {
@@ -93,7 +93,7 @@ function upgrade(
       cutoverTso,
     };
   });
-  return { ...newPushState(server, url), tables: upgraded };
+  return { ...newPushState(engine, url), tables: upgraded };
 }
 
 /** Returns the edits that save the state. The hold also covers `more`, for copies yet to begin. */
@@ -109,20 +109,20 @@ function buildEdits({ env }: MigrationHost, state: PushState, ...more: bigint[])
 }
 
 /** Saves the state durably. A push without tables is forgotten. */
-export function savePushState(server: MigrationHost, state: PushState): Promise<void> {
-  if (state.tables.length === 0) return removePushState(server);
-  return server.manifest.commit(buildEdits(server, state));
+export function savePushState(engine: MigrationHost, state: PushState): Promise<void> {
+  if (state.tables.length === 0) return removePushState(engine);
+  return engine.manifest.commit(buildEdits(engine, state));
 }
 
 /**
  * Saves the state with a record in the log, and returns that record's TSO. Every earlier commit is
  * then readable and in the feed, if only as a gap: a record names the unlogged commits before it.
  */
-export async function markLog(server: MigrationHost, state: PushState): Promise<bigint> {
-  const tso = await server.installer.commitControl({ kind: 'push' }, (at) =>
-    buildEdits(server, state, at),
+export async function markLog(engine: MigrationHost, state: PushState): Promise<bigint> {
+  const tso = await engine.installer.commitControl({ kind: 'push' }, (at) =>
+    buildEdits(engine, state, at),
   );
-  await server.sync();
+  await engine.sync();
   return tso;
 }
 

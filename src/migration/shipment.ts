@@ -23,13 +23,13 @@ export interface StallReport {
 
 /** One call of ReplicateWALEntry. */
 export class Shipment {
-  readonly #server: MigrationHost;
+  readonly #engine: MigrationHost;
   readonly #copies = new Map<string, FollowedCopy | null>();
   readonly #stalls: Map<string, Stall>;
 
-  constructor({ server }: LocalStore) {
-    this.#server = server;
-    this.#stalls = new Map(readStalls(server).map((stall) => [stall.table, stall]));
+  constructor({ server: engine }: LocalStore) {
+    this.#engine = engine;
+    this.#stalls = new Map(readStalls(engine).map((stall) => [stall.table, stall]));
   }
 
   /**
@@ -38,8 +38,8 @@ export class Shipment {
    */
   async apply(edit: ShippedEdit, write: () => Promise<void>, signal: AbortSignal): Promise<void> {
     const { table } = edit;
-    const server = this.#server;
-    if (!this.#copies.has(table)) this.#copies.set(table, readFollowedCopy(server, table));
+    const engine = this.#engine;
+    if (!this.#copies.has(table)) this.#copies.set(table, readFollowedCopy(engine, table));
     const copy = this.#copies.get(table) ?? null;
     try {
       if (copy === null || !isBeforeCopy(edit, copy)) {
@@ -56,18 +56,18 @@ export class Shipment {
     // Other servers may ship edits of the table while one is stalled.
     if (stall?.region !== edit.region || edit.sequence < stall.sequence) return;
     this.#stalls.delete(table);
-    await saveStall(server, table, null);
-    server.logger.warn({ table }, 'replication is no longer stalled');
+    await saveStall(engine, table, null);
+    engine.logger.warn({ table }, 'replication is no longer stalled');
   }
 
   #isCopyGone(table: string): boolean {
     const copy = this.#copies.get(table) ?? null;
-    return copy !== null && this.#server.catalog.find(table)?.id !== copy.tableId;
+    return copy !== null && this.#engine.catalog.find(table)?.id !== copy.tableId;
   }
 
   /** `/health` shows the result to anyone, so it quotes no message that may hold a row. */
   #explain(name: string, error: unknown): Pick<Stall, 'cause' | 'remedy'> {
-    const table = this.#server.catalog.find(name);
+    const table = this.#engine.catalog.find(name);
     if (this.#isCopyGone(name)) {
       return { cause: 'the local copy was dropped, truncated or restored', remedy: PULL_AGAIN };
     }
@@ -84,20 +84,20 @@ export class Shipment {
   }
 
   async #report(stall: Stall, err: unknown): Promise<void> {
-    const server = this.#server;
-    const { table, lagMs, message } = reportOf(server, stall);
-    server.logger.warn({ table, lagMs, err }, message);
+    const engine = this.#engine;
+    const { table, lagMs, message } = reportOf(engine, stall);
+    engine.logger.warn({ table, lagMs, err }, message);
     const known = this.#stalls.get(table);
     if (known === undefined ? this.#stalls.size >= STALLS_MAX : known.cause === stall.cause) return;
-    await saveStall(server, table, stall).catch((failure: unknown) => {
-      server.logger.error({ table, err: failure }, 'failed to record a stall of replication');
+    await saveStall(engine, table, stall).catch((failure: unknown) => {
+      engine.logger.error({ table, err: failure }, 'failed to record a stall of replication');
     });
   }
 }
 
 /** Returns the tables whose edits this store is refusing. */
-export function listStalls({ server }: LocalStore): StallReport[] {
-  return readStalls(server).map((stall) => reportOf(server, stall));
+export function listStalls({ server: engine }: LocalStore): StallReport[] {
+  return readStalls(engine).map((stall) => reportOf(engine, stall));
 }
 
 function reportOf({ env }: MigrationHost, { table, writeMs, cause, remedy }: Stall): StallReport {

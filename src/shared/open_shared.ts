@@ -56,11 +56,11 @@ export async function openShared(
 }
 
 /** A caller that joins a holder must not learn of its mistake only when it takes over. */
-function checkStoreOptions({ transactions = {}, ...engine }: StoreOptions): void {
-  const name = ONLY_FOR_OPEN.find((one) => engine[one] !== undefined);
+function checkStoreOptions({ transactions = {}, ...engineOptions }: StoreOptions): void {
+  const name = ONLY_FOR_OPEN.find((one) => engineOptions[one] !== undefined);
   if (name !== undefined) {
     throw new IllegalArgumentException(`openShared does not take the option ${name}: use open`);
   }
-  settingsOf(engine);
+  settingsOf(engineOptions);
   checkTransactionKnobs(transactions);
 }

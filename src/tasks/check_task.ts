@@ -62,19 +62,19 @@ export async function engineLines(
 
 /** Checks a running store. Throws IllegalArgumentException for one in memory, or a bad rate. */
 export async function checkServer(
-  server: RegionServer,
+  engine: RegionServer,
   transactions: TransactionManager | null,
   options: WorkOptions,
 ): Promise<CheckLine[]> {
   const { bytesPerSecondMax = BYTES_PER_SECOND_DEFAULT } = options;
-  if (server.log === null) {
+  if (engine.log === null) {
     throw new IllegalArgumentException('cannot check a store in memory: it has no data folder');
   }
   if (typeof bytesPerSecondMax !== 'number' || !(bytesPerSecondMax >= 0)) {
     throw new IllegalArgumentException('bytesPerSecondMax must be a number, 0 for no limit');
   }
-  const work = new Work(server.env, { ...options, bytesPerSecondMax });
-  const context = { work, nativeChecksums: server.files.nativeChecksums };
-  const report = await checkRunning(context, server.layout, server.manifest);
-  return [...checkLines(report), ...(await engineLines(server, transactions))];
+  const work = new Work(engine.env, { ...options, bytesPerSecondMax });
+  const context = { work, nativeChecksums: engine.files.nativeChecksums };
+  const report = await checkRunning(context, engine.layout, engine.manifest);
+  return [...checkLines(report), ...(await engineLines(engine, transactions))];
 }

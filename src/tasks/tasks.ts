@@ -50,38 +50,38 @@ async function run(
   work: TaskWork,
   env: Env,
 ): Promise<TaskResults[keyof TaskResults]> {
-  const { server } = connection;
+  const engine = connection.server;
   if (isPortable(task)) return runPortableTask(connection, task, work, env);
   if (isMigration(task)) return runMigration(connection, task, work);
   switch (task.task) {
     case 'backup':
-      return summaryOf(await createBackup(server, task.dest, { ...task.options, ...work }));
+      return summaryOf(await createBackup(engine, task.dest, { ...task.options, ...work }));
     case 'restore':
       return restoreIntoServer(
-        server,
+        engine,
         task.dest,
         { ...task.options, ...work },
         managerOf(connection),
       );
     case 'fork':
-      return forkStore(server, task.dir, { ...task.options, ...work });
+      return forkStore(engine, task.dir, { ...task.options, ...work });
     case 'snapshot-export':
-      return exportSnapshot(server, env, task.snapshot, task.out, work);
+      return exportSnapshot(engine, env, task.snapshot, task.out, work);
     case 'replay':
       return replay(connection, task, work, env);
     case 'archive':
-      return keepLog(server, task.keep);
+      return keepLog(engine, task.keep);
     case 'diff':
       return diff(connection, task, work, env);
     case 'check':
-      return checkServer(server, managerOf(connection), { ...task.options, ...work });
+      return checkServer(engine, managerOf(connection), { ...task.options, ...work });
     case 'vacuum-plan':
-      return server.vacuum.preview(task.table);
+      return engine.vacuum.preview(task.table);
     case 'backup-owner':
-      return describeOwner(server, task.dest);
+      return describeOwner(engine, task.dest);
     case 'reconcile':
-      await reconcile(server, task.dest);
-      await server.archive.prune();
+      await reconcile(engine, task.dest);
+      await engine.archive.prune();
       return null;
   }
 }

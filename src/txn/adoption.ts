@@ -36,7 +36,7 @@ export interface Adoption {
 }
 
 export interface AdopterDependencies {
-  readonly server: TransactionHost;
+  readonly engine: TransactionHost;
   readonly ledger: Ledger;
   readonly registry: Registry;
   readonly decider: Decider;
@@ -110,8 +110,8 @@ export class Adopter {
   }
 
   async #commit(puts: readonly LedgerPut[]): Promise<void> {
-    const { server, ledger } = this.#deps;
-    await commitTransaction(server, ledger, {
+    const { engine, ledger } = this.#deps;
+    await commitTransaction(engine, ledger, {
       puts,
       groups: [],
       txnId: 0n,
@@ -123,14 +123,14 @@ export class Adopter {
 
   /** Erases an adopted record. If that fails it keeps its slot, and the next open erases it. */
   async #undo(record: LedgerRecord, txn: Txn): Promise<void> {
-    const { server, ledger, registry } = this.#deps;
+    const { engine, ledger, registry } = this.#deps;
     try {
       await ledger.erase(record, txn.slot!);
       registry.giveSlot(txn);
     } catch (error) {
       if (!(error instanceof StoreException)) throw error;
       const { label } = record;
-      server.logger.warn(
+      engine.logger.warn(
         { label, error },
         'failed to remove a transaction of an interrupted restore; the next open retries',
       );

@@ -49,23 +49,23 @@ interface Placement {
 
 /** Commits and returns the TSO once the read point has passed it. Throws what `check` throws. */
 export async function commitTransaction(
-  server: TransactionHost,
+  engine: TransactionHost,
   ledger: Ledger,
   commit: TransactionCommit,
 ): Promise<bigint> {
   invariant(commit.puts.length > 0, 'a transaction commit writes to the ledger');
   const ledgerTable = await ledger.ensure();
-  const tso = await lockedCommit(server, () => planCommit(server, ledger, ledgerTable, commit));
-  return server.readPoint.whenPassed(highOf(tso), lowOf(tso), tso);
+  const tso = await lockedCommit(engine, () => planCommit(engine, ledger, ledgerTable, commit));
+  return engine.readPoint.whenPassed(highOf(tso), lowOf(tso), tso);
 }
 
 function planCommit(
-  server: TransactionHost,
+  engine: TransactionHost,
   ledger: Ledger,
   ledgerTable: TableState,
   commit: TransactionCommit,
 ): WritePlan<bigint> {
-  const { parts, rows, tables } = placeCells(server, commit);
+  const { parts, rows, tables } = placeCells(engine, commit);
   const own = new MutationBuffer();
   const tsoAt = ledger.encode(own, ledgerTable, commit.puts);
   const region = ledgerTable.regionOf(commit.puts[0]!.row);
@@ -77,10 +77,10 @@ function planCommit(
     ownsIntents: true,
     isThrottledAfter: true,
     prepare: () => parts,
-    obstacle: () => (commit.isFresh ? clockWait(server) : null),
+    obstacle: () => (commit.isFresh ? clockWait(engine) : null),
     commit: () => {
       commit.check?.();
-      server.queue.commitParts(parts, {
+      engine.queue.commitParts(parts, {
         durability: FSYNC_WAL,
         nonce: null,
         label: commit.label,
@@ -93,7 +93,7 @@ function planCommit(
           putU32(own.buf, tsoAt + 4, low);
         },
       });
-      const tso = server.readPoint.appliedTso;
+      const tso = engine.readPoint.appliedTso;
       commit.applied?.(tso);
       return tso;
     },
@@ -101,20 +101,20 @@ function planCommit(
 }
 
 /** Returns the wait until the oracle may begin a new millisecond, or null if it may now. */
-function clockWait(server: TransactionHost): Promise<void> | null {
-  const aheadMs = server.oracle.physicalMs + 1 - server.oracle.nowMs();
+function clockWait(engine: TransactionHost): Promise<void> | null {
+  const aheadMs = engine.oracle.physicalMs + 1 - engine.oracle.nowMs();
   // A lead that a repair has accepted may be a year: it is not waited out.
-  if (aheadMs > server.oracle.knobs.tso_clock_backward_startup_threshold_ms + AHEAD_MS_MAX)
+  if (aheadMs > engine.oracle.knobs.tso_clock_backward_startup_threshold_ms + AHEAD_MS_MAX)
     return null;
-  return aheadMs > AHEAD_MS_MAX ? server.env.timers.sleep(aheadMs - AHEAD_MS_MAX) : null;
+  return aheadMs > AHEAD_MS_MAX ? engine.env.timers.sleep(aheadMs - AHEAD_MS_MAX) : null;
 }
 
 /** Distributes the cells over the current regions. Throws if a table or family is gone. */
-function placeCells(server: TransactionHost, commit: TransactionCommit): Placement {
+function placeCells(engine: TransactionHost, commit: TransactionCommit): Placement {
   const plan: Placement = { parts: [], rows: [], tables: [] };
   const buffers = new Map<Region, MutationBuffer>();
   for (const group of commit.groups) {
-    const table = server.catalog.byId(group.tableId);
+    const table = engine.catalog.byId(group.tableId);
     const familyIndex = table?.families.findIndex(({ id }) => id === group.familyId) ?? -1;
     if (table === undefined || familyIndex < 0) {
       throw commit.gone?.(group.tableId) ?? new Error(`table ${group.tableId} is gone`);

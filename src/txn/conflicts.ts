@@ -39,13 +39,13 @@ interface TableRow {
 
 /** Serves one prepare or commit. */
 export class ConflictCheck {
-  readonly #server: TransactionHost;
+  readonly #engine: TransactionHost;
   readonly #registry: Registry;
   readonly #txn: Txn;
   #test: ConflictTest | null = null;
 
-  constructor(deps: { readonly server: TransactionHost; readonly registry: Registry }, txn: Txn) {
-    this.#server = deps.server;
+  constructor(deps: { readonly engine: TransactionHost; readonly registry: Registry }, txn: Txn) {
+    this.#engine = deps.engine;
     this.#registry = deps.registry;
     this.#txn = txn;
   }
@@ -84,7 +84,7 @@ export class ConflictCheck {
       const written: TableRows = new Map();
       for (const { table, row } of this.#rows()) rowSetOf(written, table).add(row);
       const since = this.#txn.facts.startTso ?? 0n;
-      this.#test = new ConflictTest(this.#server, written, highOf(since), lowOf(since));
+      this.#test = new ConflictTest(this.#engine, written, highOf(since), lowOf(since));
     }
     const wait = this.#test.update();
     const [table] = this.#test.found.keys();
@@ -94,7 +94,7 @@ export class ConflictCheck {
 
   *#rows(): Generator<TableRow> {
     for (const group of this.#txn.groups) {
-      const table = this.#server.catalog.byId(group.tableId);
+      const table = this.#engine.catalog.byId(group.tableId);
       if (table === undefined) continue;
       for (const row of rowsOfGroup(group)) yield { table, row };
     }
@@ -102,7 +102,7 @@ export class ConflictCheck {
 
   /** Yields its rows that have a write intent. Staged files count by their key ranges. */
   *#intendedRows(): Generator<TableRow> {
-    const { catalog } = this.#server;
+    const { catalog } = this.#engine;
     const { touched, staged } = this.#txn;
     if (![...touched.keys()].some((id) => (catalog.byId(id)?.intents?.size ?? 0) > 0)) return;
     for (const { tableId, firstRow, lastRow } of staged?.files ?? []) {

@@ -31,7 +31,7 @@ export type DecidedBy = 'xa' | 'other';
 
 export interface DeciderDependencies {
   readonly memory: SharedMemory;
-  readonly server: TransactionHost;
+  readonly engine: TransactionHost;
   readonly ledger: Ledger;
   readonly registry: Registry;
   readonly metrics: TransactionMetrics;
@@ -54,7 +54,7 @@ export class Decider {
   /** Makes the folded transaction PREPARED, durably. Throws TXN_CONFLICT and TXN_ABORTED, having aborted it. */
   async prepare(txn: Txn, timeoutMs: number): Promise<void> {
     noteTouched(txn);
-    const nowMs = this.#deps.server.oracle.nowMs();
+    const nowMs = this.#deps.engine.oracle.nowMs();
     const change = { state: 'PREPARED', preparedMs: nowMs, expiresMs: nowMs + timeoutMs } as const;
     const conflicts = new ConflictCheck(this.#deps, txn);
     try {
@@ -88,10 +88,10 @@ export class Decider {
     conflicts: ConflictCheck,
     applied: () => void,
   ): Promise<void> {
-    const { server, ledger, registry } = this.#deps;
+    const { engine, ledger, registry } = this.#deps;
     const { id } = txn.facts;
     const slot = registry.takeSlot(txn);
-    await commitTransaction(server, ledger, {
+    await commitTransaction(engine, ledger, {
       puts: preparedPuts(record, slot, txn.block),
       groups: [],
       txnId: id,
@@ -112,7 +112,7 @@ export class Decider {
   /** Runs in the commit step. Throws if a table or family is gone, or is being changed. */
   #checkTables(txn: Txn): void {
     for (const [tableId, familyIds] of txn.touched) {
-      const table = this.#deps.server.catalog.byId(tableId);
+      const table = this.#deps.engine.catalog.byId(tableId);
       if (table === undefined) throw new TableGone(txn);
       if (table.gate !== null) throw new LookAgain(table.gate);
       const known = new Set(table.families.map(({ id }) => id));
@@ -121,13 +121,13 @@ export class Decider {
   }
 
   #takeIntents(txn: Txn): void {
-    const { server, knobs } = this.#deps;
+    const { engine, knobs } = this.#deps;
     const intents: IntentRows[] = [];
     for (const group of txn.groups) {
-      const table = server.catalog.byId(group.tableId);
+      const table = engine.catalog.byId(group.tableId);
       if (table === undefined) continue;
       table.intents ??= new RowIntents({
-        timers: server.env.timers,
+        timers: engine.env.timers,
         waitMs: () => knobs().txn_intent_wait_ms,
       });
       const rows = rowsOfGroup(group);
@@ -143,7 +143,7 @@ export class Decider {
 
   #dropIntents(txn: Txn): void {
     for (const { tableId, rows } of txn.intents) {
-      const held = this.#deps.server.catalog.byId(tableId)?.intents;
+      const held = this.#deps.engine.catalog.byId(tableId)?.intents;
       for (const row of rows) held?.remove(row, txn.facts.id);
     }
     txn.intents = [];
@@ -185,7 +185,7 @@ export class Decider {
   }
 
   async #writeCommitted(txn: Txn, isHeuristic: boolean, check: () => void): Promise<void> {
-    const { server, ledger, stager } = this.#deps;
+    const { engine, ledger, stager } = this.#deps;
     const commit = {
       txnId: txn.facts.id,
       label: txn.facts.label,
@@ -198,7 +198,7 @@ export class Decider {
       },
       gone: () => new TableGone(txn),
     };
-    const nowMs = server.oracle.nowMs();
+    const nowMs = engine.oracle.nowMs();
     const record = recordOfTxn(txn, {
       state: 'COMMITTED',
       finishedMs: nowMs,
@@ -208,7 +208,7 @@ export class Decider {
     txn.finishedMs = nowMs;
     const puts = endPuts(txn, record);
     if (txn.staged !== null) await stager.link(txn, { ...commit, puts });
-    else await commitTransaction(server, ledger, { ...commit, groups: txn.groups, puts });
+    else await commitTransaction(engine, ledger, { ...commit, groups: txn.groups, puts });
   }
 
   /** If the error is a conflict or a dropped table, aborts and throws the caller's error. */
@@ -220,12 +220,12 @@ export class Decider {
 
   /** Aborts an undecided transaction. Throws TXN_COMMITTED if a commit came first. */
   async abort(txn: Txn, reason: AbortReason, by: DecidedBy = 'other'): Promise<void> {
-    const { server, ledger, metrics, stager } = this.#deps;
+    const { engine, ledger, metrics, stager } = this.#deps;
     if (txn.state === 'ABORTED') return;
-    const nowMs = server.oracle.nowMs();
+    const nowMs = engine.oracle.nowMs();
     const isHeuristic = isHeuristicDecision(txn, by);
     const change = { state: 'ABORTED', reason, finishedMs: nowMs, expiresMs: null } as const;
-    const tso = await commitTransaction(server, ledger, {
+    const tso = await commitTransaction(engine, ledger, {
       puts: endPuts(txn, recordOfTxn(txn, { ...change, ...heuristicMark(isHeuristic) })),
       groups: [],
       txnId: txn.facts.id,
@@ -244,7 +244,7 @@ export class Decider {
       await stager.discard(txn, tso);
     } catch (error) {
       // The transaction is ABORTED regardless, and the next open removes the files.
-      server.logger.warn(
+      engine.logger.warn(
         { label: txn.facts.label, error },
         'failed to remove the files of an aborted transaction',
       );
@@ -309,16 +309,16 @@ export class Decider {
    * has read all rows that it needs.
    */
   async recover(downSinceMs: number | null): Promise<void> {
-    const { server, ledger, registry, stager } = this.#deps;
+    const { engine, ledger, registry, stager } = this.#deps;
     const found = await ledger.slots();
     const forgottenTo = await ledger.forgottenTo();
     const fates = await stager.fates();
     const { slotCount } = found;
     const slots = await this.#withoutBrokenOff(found.slots);
     // Nothing was committed since the open, so the read point is the last commit before it.
-    const lastMs = physicalMsOf(joinHalves(server.readPoint.high, server.readPoint.low));
+    const lastMs = physicalMsOf(joinHalves(engine.readPoint.high, engine.readPoint.low));
     const fromMs = downSinceMs === null ? lastMs : Math.min(lastMs, downSinceMs);
-    const downMs = lastMs === 0 ? 0 : Math.max(0, server.oracle.nowMs() - fromMs);
+    const downMs = lastMs === 0 ? 0 : Math.max(0, engine.oracle.nowMs() - fromMs);
     const prepared = slots.map((slot) => this.#recovered(slot, downMs));
     await stager.recover(prepared, fates);
     registry.recovered(prepared, slotCount);
@@ -344,11 +344,11 @@ export class Decider {
     noteTouched(txn);
     // Not from the record: a restore may have renamed them, and release 0.1 stored none.
     for (const tableId of txn.touched.keys()) {
-      const table = this.#deps.server.catalog.byId(tableId);
+      const table = this.#deps.engine.catalog.byId(tableId);
       if (table !== undefined) txn.tables.add(table.name);
     }
     if (txn.corrupt !== null) {
-      this.#deps.server.logger.error({ label: txn.facts.label }, txn.corrupt);
+      this.#deps.engine.logger.error({ label: txn.facts.label }, txn.corrupt);
     } else if (txn.facts.isolation === 'snapshot') this.#takeIntents(txn);
   }
 
@@ -357,15 +357,15 @@ export class Decider {
    * tables, so it was interrupted if none of those tables exists.
    */
   async #withoutBrokenOff(slots: readonly LedgerSlot[]): Promise<LedgerSlot[]> {
-    const { server, ledger } = this.#deps;
+    const { engine, ledger } = this.#deps;
     const kept: LedgerSlot[] = [];
     for (const found of slots) {
       const { origins } = found.record;
       const isHere =
         origins === undefined ||
-        origins.some(({ tableId }) => server.catalog.byId(tableId) !== undefined);
+        origins.some(({ tableId }) => engine.catalog.byId(tableId) !== undefined);
       // A store that takes no writes cannot erase it, but cannot commit it either.
-      if (isHere || server.oracle.refusal() !== null) kept.push(found);
+      if (isHere || engine.oracle.refusal() !== null) kept.push(found);
       else await ledger.erase(found.record, found.slot);
     }
     return kept;
@@ -395,7 +395,7 @@ export class Decider {
   async saveDeadlines(): Promise<void> {
     try {
       for (const txn of this.#movedDeadlines) {
-        if (this.#deps.server.oracle.refusal() !== null) return;
+        if (this.#deps.engine.oracle.refusal() !== null) return;
         if (txn.state === 'PREPARED') await this.#saveDeadline(txn);
         this.#movedDeadlines.delete(txn);
       }
@@ -405,8 +405,8 @@ export class Decider {
   }
 
   async #saveDeadline(txn: Txn): Promise<void> {
-    const { server, ledger } = this.#deps;
-    await commitTransaction(server, ledger, {
+    const { engine, ledger } = this.#deps;
+    await commitTransaction(engine, ledger, {
       puts: [{ row: slotRow(txn.slot!), columns: { 'p:h': recordBytes(recordOfTxn(txn)) } }],
       groups: [],
       txnId: txn.facts.id,

@@ -22,7 +22,7 @@ const SWEEP_TICKS = 120;
 const SWEEP_RECORDS = 2000;
 
 export interface ExpiryDependencies {
-  readonly server: TransactionHost;
+  readonly engine: TransactionHost;
   readonly ledger: Ledger;
   readonly registry: Registry;
   readonly metrics: TransactionMetrics;
@@ -51,15 +51,15 @@ export class Expiry {
   }
 
   start(): void {
-    const { server } = this.#deps;
-    this.#startWallMs = server.oracle.nowMs();
-    this.#startMonotonicMs = server.env.clock.monotonicMs();
+    const { engine } = this.#deps;
+    this.#startWallMs = engine.oracle.nowMs();
+    this.#startMonotonicMs = engine.env.clock.monotonicMs();
     this.#schedule();
   }
 
   #schedule(): void {
     if (this.#isStopped) return;
-    this.#timer = this.#deps.server.env.timers.after(TICK_MS, () => {
+    this.#timer = this.#deps.engine.env.timers.after(TICK_MS, () => {
       this.#running ??= this.tick().finally(() => {
         this.#running = null;
         this.#schedule();
@@ -75,9 +75,9 @@ export class Expiry {
 
   /** Aborts the expired transactions. Never rejects: a failure is logged, and retried next time. */
   async tick(): Promise<void> {
-    const { server, registry } = this.#deps;
+    const { engine, registry } = this.#deps;
     if (this.#clockRan()) return;
-    const nowMs = server.oracle.nowMs();
+    const nowMs = engine.oracle.nowMs();
     this.#ticks++;
     try {
       for (const txn of registry.all()) {
@@ -89,19 +89,19 @@ export class Expiry {
       await this.#deps.decider.saveDeadlines();
       if (this.#ticks % SWEEP_TICKS === 0) await this.sweep();
     } catch (error) {
-      if (this.#isStopped || server.fatal !== null) return;
+      if (this.#isStopped || engine.fatal !== null) return;
       const level = error instanceof StoreException && error.retryable ? 'warn' : 'error';
-      server.logger[level]({ err: error }, 'time-outs of transactions could not be applied');
+      engine.logger[level]({ err: error }, 'time-outs of transactions could not be applied');
     }
   }
 
   async #end(txn: Txn, reason: AbortReason): Promise<void> {
-    const { exclusively, decider, server } = this.#deps;
+    const { exclusively, decider, engine } = this.#deps;
     await exclusively(txn, async () => {
       // An earlier operation in the queue may have decided it or loaded more.
-      if (txn.isDecided || dueReason(txn, server.oracle.nowMs()) === null) return;
+      if (txn.isDecided || dueReason(txn, engine.oracle.nowMs()) === null) return;
       await decider.abort(txn, reason);
-      server.logger.warn(
+      engine.logger.warn(
         { label: txn.facts.label, txnId: String(txn.facts.id), reason },
         'a transaction timed out and was aborted',
       );
@@ -112,7 +112,7 @@ export class Expiry {
     if (txn.state !== 'PREPARED' || txn.warnedAtHalf || txn.preparedMs === null) return;
     if (nowMs < (txn.preparedMs + txn.expiresMs) / 2) return;
     txn.warnedAtHalf = true;
-    this.#deps.server.logger.warn(
+    this.#deps.engine.logger.warn(
       { label: txn.facts.label, txnId: String(txn.facts.id), expiresMs: txn.expiresMs },
       'a prepared transaction is undecided after half of its time-out',
     );
@@ -120,12 +120,12 @@ export class Expiry {
 
   /** Returns whether the wall clock has jumped ahead by more than the threshold since `start`. */
   #clockRan(): boolean {
-    const { server } = this.#deps;
-    const wall = server.oracle.nowMs() - this.#startWallMs;
-    const monotonic = server.env.clock.monotonicMs() - this.#startMonotonicMs;
-    const isAhead = wall - monotonic > server.oracle.knobs.tso_clock_backward_startup_threshold_ms;
+    const { engine } = this.#deps;
+    const wall = engine.oracle.nowMs() - this.#startWallMs;
+    const monotonic = engine.env.clock.monotonicMs() - this.#startMonotonicMs;
+    const isAhead = wall - monotonic > engine.oracle.knobs.tso_clock_backward_startup_threshold_ms;
     if (isAhead && !this.#isSuspended) {
-      server.logger.warn(
+      engine.logger.warn(
         { aheadMs: Math.round(wall - monotonic) },
         'the clock was set forward: transactions do not time out until it is right, or the store is opened again',
       );
@@ -156,9 +156,9 @@ export class Expiry {
    * it selects only by age.
    */
   async #dueRecords(after: bigint): Promise<LedgerRecord[]> {
-    const { server, ledger, knobs } = this.#deps;
+    const { engine, ledger, knobs } = this.#deps;
     const { label_keep_max_second: keep, label_num_threshold: most } = knobs();
-    const before = server.oracle.nowMs() - keep * 1000;
+    const before = engine.oracle.nowMs() - keep * 1000;
     const isCount = this.#keptAtFirst === null;
     let surplus = this.#keptAtFirst === null ? 0 : this.#keptAtFirst + this.#keptSince() - most;
     const keptSince = this.#keptSince();

@@ -11,12 +11,12 @@ import { checkProducer } from './requests.ts';
 const KNOWN_MAX = 10_000;
 
 export class Fences {
-  readonly #server: TransactionHost;
+  readonly #engine: TransactionHost;
   readonly #ledger: Ledger;
   readonly #known = new Map<string, number>();
 
-  constructor(server: TransactionHost, ledger: Ledger) {
-    this.#server = server;
+  constructor(engine: TransactionHost, ledger: Ledger) {
+    this.#engine = engine;
     this.#ledger = ledger;
   }
 
@@ -36,7 +36,7 @@ export class Fences {
   async raise(producer: string, epochMin: number = 0): Promise<number> {
     checkProducer(producer);
     const epoch = Math.max(epochMin, (await this.current(producer)) + 1);
-    await commitTransaction(this.#server, this.#ledger, {
+    await commitTransaction(this.#engine, this.#ledger, {
       puts: [{ row: fenceRow(producer), columns: { 'r:e': u64Bytes(BigInt(epoch)) } }],
       groups: [],
       txnId: 0n,

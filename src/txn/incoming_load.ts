@@ -25,7 +25,7 @@ const MEMSTORE_MULTIPLE = 8;
 export const LOADS_MAX = 1_000_000;
 
 export interface LoadDependencies {
-  readonly server: TransactionHost;
+  readonly engine: TransactionHost;
   readonly registry: Registry;
   readonly stager: Stager;
   readonly memory: SharedMemory;
@@ -62,11 +62,11 @@ export class IncomingLoad {
   }
 
   async add(piece: LoadPiece): Promise<void> {
-    const { server, stager, registry } = this.#dependencies;
+    const { engine, stager, registry } = this.#dependencies;
     this.#encode(piece);
     // Reserve the number: a load without one may start before this one ends.
     this.txn.nextSeq = Math.max(this.txn.nextSeq, this.#seq + 1);
-    this.txn.lastUsedMs = server.oracle.nowMs();
+    this.txn.lastUsedMs = engine.oracle.nowMs();
     registry.incoming.add(this.#own);
     await stager.spillIfLarge(this.#own, registry.memoryBytes);
   }
@@ -88,7 +88,7 @@ export class IncomingLoad {
         { status: txn.status() },
       );
     }
-    const loadedMs = this.#dependencies.server.oracle.nowMs();
+    const loadedMs = this.#dependencies.engine.oracle.nowMs();
     await this.#handOver(loadedMs);
     txn.requests.set(seq, { loadedMs, crc, rows, cells, bytes });
     txn.readable = null;
@@ -98,30 +98,30 @@ export class IncomingLoad {
     txn.operations += this.#own.operations;
     txn.cells += cells;
     txn.bytes += bytes;
-    txn.lastUsedMs = this.#dependencies.server.oracle.nowMs();
+    txn.lastUsedMs = this.#dependencies.engine.oracle.nowMs();
     return { seq, rows, cells, bytes, duplicate: false };
   }
 
   /** Releases the memory and deletes the spills that were not handed over. */
   async discard(): Promise<void> {
-    const { server, memory, registry } = this.#dependencies;
+    const { engine, memory, registry } = this.#dependencies;
     const own = this.#own;
     registry.incoming.delete(own);
     memory.give(own.batches.splice(0));
     own.batchBytes = 0;
-    for (const { path } of own.staged?.spills.splice(0) ?? []) await server.env.fs.remove(path);
+    for (const { path } of own.staged?.spills.splice(0) ?? []) await engine.env.fs.remove(path);
   }
 
   #encode(piece: LoadPiece): void {
-    const { server, memory, buffers, knobs } = this.#dependencies;
+    const { engine, memory, buffers, knobs } = this.#dependencies;
     const own = this.#own;
     const { txn_max_request_bytes: bytesMax, txn_max_rows_per_request: rowsMax } = knobs();
     const limits = { bytesMax, rowsMax, bytesBefore: own.bytes, rowsBefore: own.rows };
-    const builder = encodePiece(server, piece, this.#options, limits, buffers);
-    const batch = builder.build(this.#seq, server.oracle.nowMs(), memory, own.cells);
+    const builder = encodePiece(engine, piece, this.#options, limits, buffers);
+    const batch = builder.build(this.#seq, engine.oracle.nowMs(), memory, own.cells);
     this.#checksum.add(batch);
     for (const { tableId } of batch.stores) {
-      const table = server.catalog.byId(tableId);
+      const table = engine.catalog.byId(tableId);
       if (table !== undefined) own.tables.add(table.name);
     }
     own.rows += builder.isBinary ? this.#countRows(batch) : builder.operations;
@@ -204,8 +204,8 @@ export class IncomingLoad {
   }
 
   #checkMemory(spillBytes: number): void {
-    const { registry, server } = this.#dependencies;
-    const max = Math.max(RESIDENT_BYTES_MIN, MEMSTORE_MULTIPLE * server.settings.memstoreBytes);
+    const { registry, engine } = this.#dependencies;
+    const max = Math.max(RESIDENT_BYTES_MIN, MEMSTORE_MULTIPLE * engine.settings.memstoreBytes);
     const held = registry.residentBytes(spillBytes);
     if (held + this.#own.bytes <= max) return;
     throw new TransactionException(

@@ -96,15 +96,15 @@ export interface LedgerPut {
 }
 
 export class Ledger {
-  readonly #server: Pick<TransactionHost, 'catalog' | 'schema'>;
+  readonly #engine: Pick<TransactionHost, 'catalog' | 'schema'>;
   readonly #table: Table;
   readonly #encoder: CellEncoder = new CellEncoder();
   #creating: Promise<void> | null = null;
   #damage: string | null = null;
   #forgotten = 0;
 
-  constructor(server: Pick<TransactionHost, 'catalog' | 'schema'>, table: Table) {
-    this.#server = server;
+  constructor(engine: Pick<TransactionHost, 'catalog' | 'schema'>, table: Table) {
+    this.#engine = engine;
     this.#table = table;
   }
 
@@ -120,7 +120,7 @@ export class Ledger {
 
   /** The table; null until the first write has created it. */
   get state(): TableState | null {
-    return this.#server.catalog.find(hiddenName(LEDGER_TABLE)) ?? null;
+    return this.#engine.catalog.find(hiddenName(LEDGER_TABLE)) ?? null;
   }
 
   /** Returns the table, and creates it at the first call. */
@@ -136,7 +136,7 @@ export class Ledger {
 
   async #create(): Promise<void> {
     try {
-      await this.#server.schema.createTable({
+      await this.#engine.schema.createTable({
         name: LEDGER_TABLE,
         families: [...LEDGER_FAMILIES],
         DURABILITY: 'FSYNC_WAL',

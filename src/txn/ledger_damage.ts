@@ -24,7 +24,7 @@ export function requireWholeLedger({ manifest }: Pick<TransactionHost, 'manifest
 }
 
 export interface LedgerDamageDependencies {
-  readonly server: TransactionHost;
+  readonly engine: TransactionHost;
   readonly stager: Stager;
 }
 
@@ -53,8 +53,8 @@ export class LedgerDamage {
    * open found damage; null if none did.
    */
   async guard(recover: (downSinceMs: number | null) => Promise<void>): Promise<void> {
-    const { server } = this.#deps;
-    const since = server.manifest.get('setting', SINCE_SETTING);
+    const { engine } = this.#deps;
+    const since = engine.manifest.get('setting', SINCE_SETTING);
     try {
       await recover(since === undefined ? null : Number(since.value));
     } catch (error) {
@@ -63,24 +63,24 @@ export class LedgerDamage {
       await this.#refuse(error, since === undefined);
       return;
     }
-    if (since !== undefined && server.oracle.refusal() === null) {
-      await server.manifest.saveSetting(SINCE_SETTING, null);
+    if (since !== undefined && engine.oracle.refusal() === null) {
+      await engine.manifest.saveSetting(SINCE_SETTING, null);
     }
   }
 
   async #refuse(refusal: TransactionException, isNew: boolean): Promise<void> {
-    const { server, stager } = this.#deps;
+    const { engine, stager } = this.#deps;
     this.#refusal = refusal;
     const { path, offset } = refusal.facts;
-    server.logger.error(
+    engine.logger.error(
       { path, offset },
       `${refusal.message}; transactions are refused until it is restored; tables are served and prepared transactions are kept`,
     );
-    if (isNew && server.oracle.refusal() === null) {
-      await server.manifest.saveSetting(SINCE_SETTING, String(server.oracle.nowMs()));
+    if (isNew && engine.oracle.refusal() === null) {
+      await engine.manifest.saveSetting(SINCE_SETTING, String(engine.oracle.nowMs()));
     }
     for (const label of await stager.finishKnown()) {
-      server.logger.error(
+      engine.logger.error(
         { label },
         'it is not known whether this staged transaction was committed: its rows are not visible until the status table is restored',
       );

@@ -88,7 +88,7 @@ export function encodeAtCall(...args: Parameters<typeof encodePiece>): LoadPiece
  * NoSuchColumnFamilyException and whatever the same put or delete would throw on a table.
  */
 export function encodePiece(
-  server: TransactionHost,
+  engine: TransactionHost,
   piece: LoadPiece,
   options: LoadOptions,
   limits: LoadLimits,
@@ -96,13 +96,13 @@ export function encodePiece(
 ): BatchBuilder {
   if ('encoded' in piece) return piece.encoded();
   if ('operations' in piece)
-    return encodeOperations(server, piece.operations, options, limits, buffers);
+    return encodeOperations(engine, piece.operations, options, limits, buffers);
   if (options.table === undefined) throw badRequest('a load of cells names its table');
-  return encodeCells(server, piece, options.table, limits, buffers);
+  return encodeCells(engine, piece, options.table, limits, buffers);
 }
 
 function encodeOperations(
-  server: TransactionHost,
+  engine: TransactionHost,
   given: readonly LoadOperation[] | (() => readonly LoadOperation[]),
   options: LoadOptions,
   limits: LoadLimits,
@@ -130,7 +130,7 @@ function encodeOperations(
     if (name === undefined)
       throw badRequest(`operation ${limits.rowsBefore + line} names no table`);
     if (table === null || name !== tableName) {
-      table = server.catalog.writable(name);
+      table = engine.catalog.writable(name);
       tableName = name;
       builder.enter(table.id, familyIdsOf(table));
     }
@@ -196,13 +196,13 @@ function checkTimestamps({ buf, at, count }: MutationBuffer): void {
 }
 
 function encodeCells(
-  server: TransactionHost,
+  engine: TransactionHost,
   { cells: block, bytesBefore }: CellsPiece,
   tableName: string,
   limits: LoadLimits,
   buffers: LoadBuffers,
 ): BatchBuilder {
-  const table = server.catalog.writable(tableName);
+  const table = engine.catalog.writable(tableName);
   const builder = new BatchBuilder(buffers.take());
   const { mutation } = builder;
   builder.enter(table.id, familyIdsOf(table));

@@ -72,7 +72,7 @@ export interface ManagerOptions {
 
 /** @internal */
 export class TransactionManager implements Transactions {
-  readonly server: RegionServer;
+  readonly engine: RegionServer;
   readonly serverId: string;
   readonly metrics: TransactionMetrics = new TransactionMetrics();
   readonly ledger: Ledger;
@@ -89,17 +89,17 @@ export class TransactionManager implements Transactions {
   readonly #loading: LoadDependencies;
   #knobs: TransactionKnobs;
 
-  private constructor(server: RegionServer, knobs: TransactionKnobs) {
-    this.server = server;
-    this.serverId = server.manifest.store.serverId;
+  private constructor(engine: RegionServer, knobs: TransactionKnobs) {
+    this.engine = engine;
+    this.serverId = engine.manifest.store.serverId;
     this.#knobs = knobs;
-    this.ledger = new Ledger(server, new EmbeddedTable(server, hiddenName(LEDGER_TABLE)));
-    this.registry = new Registry(server, this.ledger);
+    this.ledger = new Ledger(engine, new EmbeddedTable(engine, hiddenName(LEDGER_TABLE)));
+    this.registry = new Registry(engine, this.ledger);
     const memory = this.#memory;
-    this.#stager = new Stager({ server, ledger: this.ledger, memory, knobs: () => this.#knobs });
+    this.#stager = new Stager({ engine, ledger: this.ledger, memory, knobs: () => this.#knobs });
     const deps = {
       memory,
-      server,
+      engine,
       ledger: this.ledger,
       registry: this.registry,
       metrics: this.metrics,
@@ -109,7 +109,7 @@ export class TransactionManager implements Transactions {
     this.#loading = { ...deps, buffers: new LoadBuffers() };
     this.#damage = new LedgerDamage(deps);
     this.decider = new Decider(deps);
-    this.#fences = new Fences(server, this.ledger);
+    this.#fences = new Fences(engine, this.ledger);
     const deciding = { ...deps, decider: this.decider, queue: this.#queue };
     this.#adopter = new Adopter(deciding);
     this.#runs = new Runs({
@@ -128,17 +128,17 @@ export class TransactionManager implements Transactions {
 
   /** Recovers the prepared transactions, and starts to enforce time-outs. */
   static async open(
-    server: RegionServer,
+    engine: RegionServer,
     options: ManagerOptions = {},
   ): Promise<TransactionManager> {
-    const manager = new TransactionManager(server, checkTransactionKnobs(options.knobs ?? {}));
+    const manager = new TransactionManager(engine, checkTransactionKnobs(options.knobs ?? {}));
     await manager.#damage.guard((downSinceMs) => manager.decider.recover(downSinceMs));
-    server.schema.dropGuard = (table, familyIds, force) => {
+    engine.schema.dropGuard = (table, familyIds, force) => {
       if (!force) manager.#damage.check();
       return manager.decider.guardDrop(table, familyIds, force);
     };
-    server.vacuum.listTransactions = () => listUndecided(manager.registry);
-    server.vacuum.eraseTransactions = () => {
+    engine.vacuum.listTransactions = () => listUndecided(manager.registry);
+    engine.vacuum.eraseTransactions = () => {
       manager.#damage.check();
       return eraseDecided(manager.ledger, manager.registry);
     };
@@ -148,7 +148,7 @@ export class TransactionManager implements Transactions {
 
   /** Returns the counts of undecided transactions, and any damage of the status table. */
   pending(): PendingTransactions {
-    const counts = this.registry.pending(this.server.oracle.nowMs());
+    const counts = this.registry.pending(this.engine.oracle.nowMs());
     const { damage } = this.ledger;
     return damage === null ? counts : { ...counts, damage };
   }
@@ -191,7 +191,7 @@ export class TransactionManager implements Transactions {
 
   #tracked<T>(work: () => Promise<T>): Promise<T> {
     this.#damage.check();
-    return this.server.track(work);
+    return this.engine.track(work);
   }
 
   /** Converts errors to those of transactions, and counts them. */
@@ -245,13 +245,13 @@ export class TransactionManager implements Transactions {
         (record.state === 'ABORTED' && record.reason !== 'TOMBSTONE' && record.heuristic !== true);
       if (!isFree) throw labelExists(statusOfRecord(record));
       this.#checkRunning(asked.namespace);
-      const { first: id } = await this.server.oracle.allocate(1);
+      const { first: id } = await this.engine.oracle.allocate(1);
       const startTso = asked.isolation === 'snapshot' ? this.#readPoint() : null;
-      const txn = new Txn({ ...asked, id, startTso, createdMs: this.server.oracle.nowMs() });
+      const txn = new Txn({ ...asked, id, startTso, createdMs: this.engine.oracle.nowMs() });
       if (startTso !== null) {
         const owner = `transaction ${asked.label}`;
         const lease = asked.timeoutMs + asked.preparedTimeoutMs;
-        txn.hold = this.server.pins.hold(startTso, owner, lease);
+        txn.hold = this.engine.pins.hold(startTso, owner, lease);
       }
       this.registry.add(txn);
       this.metrics.begins++;
@@ -260,7 +260,7 @@ export class TransactionManager implements Transactions {
   }
 
   #readPoint(): bigint {
-    const { high, low } = this.server.readPoint;
+    const { high, low } = this.engine.readPoint;
     return joinHalves(high, low);
   }
 
@@ -305,7 +305,7 @@ export class TransactionManager implements Transactions {
   ): Promise<LoadResult> {
     const { txn_max_request_bytes: bytesMax, txn_max_rows_per_request: rowsMax } = this.knobs;
     const limits = { bytesMax, rowsMax, bytesBefore: 0, rowsBefore: 0 };
-    const encoded = encodeAtCall(this.server, piece, options, limits, this.#loading.buffers);
+    const encoded = encodeAtCall(this.engine, piece, options, limits, this.#loading.buffers);
     return this.streamLoad(name, seq, { ...options }).finish(encoded);
   }
 
@@ -354,7 +354,7 @@ export class TransactionManager implements Transactions {
       // A forced drop has aborted it, and has not removed it from the registry yet.
       if (txn.state === 'ABORTED') throw alreadyDecided(txn.status());
       await this.#fences.check(txn.facts.producer, options.epoch ?? txn.facts.epoch);
-      const startedMs = this.server.env.clock.monotonicMs();
+      const startedMs = this.engine.env.clock.monotonicMs();
       this.#checkCounts(txn, options);
       if (txn.requests.size === 0 || txn.cells === 0) {
         await this.decider.abort(txn, 'EMPTY');
@@ -366,7 +366,7 @@ export class TransactionManager implements Transactions {
       await this.#seal(txn);
       await this.decider.prepare(txn, timeoutMs);
       await this.#stager.prepared(txn);
-      this.metrics.prepareLatency.observe(this.server.env.clock.monotonicMs() - startedMs);
+      this.metrics.prepareLatency.observe(this.engine.env.clock.monotonicMs() - startedMs);
       return answerOf(txn.status());
     });
   }
@@ -422,7 +422,7 @@ export class TransactionManager implements Transactions {
         if (isEmpty(txn) || txn.state === 'COMMITTED') return answerOf(txn, true);
         throw alreadyDecided(txn);
       }
-      const startedMs = this.server.env.clock.monotonicMs();
+      const startedMs = this.engine.env.clock.monotonicMs();
       if (txn.state === 'OPEN') {
         if (options.onePhase !== true) {
           throw new TransactionException(
@@ -443,7 +443,7 @@ export class TransactionManager implements Transactions {
         }
       }
       await this.decider.commit(txn, by);
-      this.metrics.commitLatency.observe(this.server.env.clock.monotonicMs() - startedMs);
+      this.metrics.commitLatency.observe(this.engine.env.clock.monotonicMs() - startedMs);
       return answerOf(txn.status());
     });
   }
@@ -476,9 +476,9 @@ export class TransactionManager implements Transactions {
 
   async #tombstone({ label, namespace }: TransactionName): Promise<TransactionStatus> {
     if (label === undefined) throw badRequest('a tombstone needs a label');
-    const { first: id } = await this.server.oracle.allocate(1);
+    const { first: id } = await this.engine.oracle.allocate(1);
     const asked = checkBegin({ label, namespace: namespace ?? 'default' }, this.#knobs);
-    const txn = new Txn({ ...asked, id, startTso: null, createdMs: this.server.oracle.nowMs() });
+    const txn = new Txn({ ...asked, id, startTso: null, createdMs: this.engine.oracle.nowMs() });
     this.registry.add(txn);
     await this.decider.abort(txn, 'TOMBSTONE');
     return txn.status();
@@ -535,14 +535,14 @@ export class TransactionManager implements Transactions {
       const txn = await this.#find(name);
       if (!(txn instanceof Txn)) throw alreadyDecided(txn);
       if (txn.state !== 'OPEN') throw sealed(txn.status(), txn.isEnded);
-      txn.lastUsedMs = this.server.oracle.nowMs();
-      return readSnapshot(this.server, txn, table, read);
+      txn.lastUsedMs = this.engine.oracle.nowMs();
+      return readSnapshot(this.engine, txn, table, read);
     });
   }
 
   async list(filter: TransactionFilter = {}): Promise<TransactionStatus[]> {
     this.#damage.check();
-    return this.server.track(() => this.registry.list(filter));
+    return this.engine.track(() => this.registry.list(filter));
   }
 
   /** Returns the heuristically completed XA branches, possibly with repeats. */
@@ -550,7 +550,7 @@ export class TransactionManager implements Transactions {
     this.#damage.check();
     // A decision is in memory before the ledger can be read for it.
     const deciding = [...this.registry.all()].filter((txn) => txn.isHeuristic);
-    const records = await this.server.track(() => this.ledger.heuristic());
+    const records = await this.engine.track(() => this.ledger.heuristic());
     return [...deciding.map((txn) => txn.status()), ...records.map(statusOfRecord)];
   }
 

@@ -13,7 +13,7 @@ const LIST_LIMIT_MAX = 10_000;
 export const keyOf = (namespace: string, label: string): string => `${namespace}\0${label}`;
 
 export class Registry {
-  readonly #server: TransactionHost;
+  readonly #engine: TransactionHost;
   readonly #ledger: Ledger;
   readonly #byKey = new Map<string, Txn>();
   readonly #byId = new Map<bigint, Txn>();
@@ -26,14 +26,14 @@ export class Registry {
   /** The cells of loads that are still arriving: they count toward the limits, too. */
   readonly incoming: Set<Pick<Txn, 'bytes' | 'batchBytes'>> = new Set();
 
-  constructor(server: TransactionHost, ledger: Ledger) {
-    this.#server = server;
+  constructor(engine: TransactionHost, ledger: Ledger) {
+    this.#engine = engine;
     this.#ledger = ledger;
   }
 
   /** Throws NamespaceNotFoundException. */
   checkNamespace(namespace: string): void {
-    if (this.#server.schema.namespaces().includes(namespace)) return;
+    if (this.#engine.schema.namespaces().includes(namespace)) return;
     throw new NamespaceNotFoundException(`Namespace ${namespace} does not exist`);
   }
 

@@ -24,7 +24,7 @@ interface Start {
  * UNSUPPORTED_IN_TRANSACTION without snapshot isolation, TXN_CONFLICT if the table was altered since the start, SnapshotTooOld.
  */
 export async function readSnapshot<T>(
-  server: RegionServer,
+  engine: RegionServer,
   txn: Txn,
   tableName: string,
   read: SnapshotRead<T>,
@@ -42,10 +42,10 @@ export async function readSnapshot<T>(
   const start = { high: highOf(startTso), low: lowOf(startTso), nowMs };
   const loaded = (txn.readable ??= memstoresOf(txn, {
     ...start,
-    nowMs: server.reads.clock.followedMs(),
+    nowMs: engine.reads.clock.followedMs(),
   }));
   for (;;) {
-    const table = server.catalog.enabled(tableName);
+    const table = engine.catalog.enabled(tableName);
     if (table.describedTso > startTso || table.createdTso > startTso) {
       throw new TransactionException(
         'TXN_CONFLICT',
@@ -53,13 +53,13 @@ export async function readSnapshot<T>(
         { status: txn.status() },
       );
     }
-    server.reads.goOn(table, txn.hold);
+    engine.reads.goOn(table, txn.hold);
     const own = table.families.map(
       ({ id: familyId }) => loaded.get(keyOf(table.id, familyId)) ?? null,
     );
-    const memory = new TransactMemory(server);
+    const memory = new TransactMemory(engine);
     const view = new TransactView(
-      { server, tso: startTso, moment: start, memory },
+      { engine, tso: startTso, moment: start, memory },
       table,
       null,
       own,
@@ -72,7 +72,7 @@ export async function readSnapshot<T>(
     } finally {
       memory.release();
     }
-    await server.env.timers.sleep(0);
+    await engine.env.timers.sleep(0);
   }
 }
 

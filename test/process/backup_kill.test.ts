@@ -10,7 +10,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { listBackups, restoreBackup, verifyBackups } from '../../src/backup/index.ts';
-import { open } from '../../src/engine/index.ts';
+import { openEngine } from '../../src/engine/index.ts';
 import { realEnv } from '../../src/io/index.ts';
 import type { Connection } from '../../src/model/index.ts';
 
@@ -70,7 +70,7 @@ test('backups of a process that is killed', { timeout: 60_000 }, async () => {
     for (const { id } of set.backups.slice(-2)) {
       const dir = path.join(top, `restored-${id}`);
       await restoreBackup(env, backups, dir, { id });
-      const restored = await open(dir, { env });
+      const restored = await openEngine(dir, { env });
       const tables = await restored.admin.listTables();
       for (const table of tables) expect(await sumOf(restored, table), `${id} ${table}`).toBe(SUM);
       expect(TABLES).toEqual(expect.arrayContaining(tables));

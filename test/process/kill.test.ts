@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { open } from '../../src/engine/index.ts';
+import { openEngine } from '../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../src/engine/index.ts';
 
 const KILLS = Number(process.env['CELLAR_KILLS'] ?? 8);
@@ -132,7 +132,7 @@ test(`${KILLS} kills lose nothing that was acknowledged`, { timeout: KILLS * 20_
   const told = new Told();
   for (let run = 0; run < KILLS; run++) {
     told.take(await runAndKill(run, Math.floor(Math.random() * 120)));
-    const store = await open(dir, { logSegmentBytes: 262_144 });
+    const store = await openEngine(dir, { logSegmentBytes: 262_144 });
     await checkRows(store, told);
     await checkCounter(store, told);
     const tso = await store.tso();

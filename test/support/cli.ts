@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import type { CliIo } from '../../src/cli/runtime/context.ts';
 import { runCli } from '../../src/cli/run.ts';
 import { processHost } from '../../src/cli/server/serve.ts';
-import { open } from '../../src/engine/index.ts';
+import { openEngine } from '../../src/engine/index.ts';
 import { memoryEnv, type Env } from '../../src/io/index.ts';
 
 export interface Ran {
@@ -29,10 +29,10 @@ export interface RunOptions {
 /** A machine whose files last from command to command. */
 export class CliHarness {
   readonly env: Env = memoryEnv();
-  readonly #open: typeof open;
+  readonly #open: typeof openEngine;
 
   /** The default opens the engine alone, without transactions and settings. */
-  constructor(opener: typeof open = open) {
+  constructor(opener: typeof openEngine = openEngine) {
     this.#open = opener;
   }
 

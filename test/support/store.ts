@@ -1,12 +1,12 @@
 /** What the engine suites share: a store on a simulated machine, its content as text, and crashes at every step. */
-import { open } from '../../src/engine/index.ts';
+import { openEngine } from '../../src/engine/index.ts';
 import type { EmbeddedConnection, OpenOptions } from '../../src/engine/index.ts';
 import type { SimEnv } from '../../src/io/index.ts';
 import type { AsOf, Result, Scanner } from '../../src/model/index.ts';
 
 /** Opens the store in /data of the machine. */
 export function start(env: SimEnv, options: OpenOptions = {}): Promise<EmbeddedConnection> {
-  return open('/data', { env, blockingSync: false, logSegmentBytes: 65_536, ...options });
+  return openEngine('/data', { env, blockingSync: false, logSegmentBytes: 65_536, ...options });
 }
 
 /** Cells as `row family:qualifier@timestamp=value`, markers with their type. */

@@ -227,9 +227,11 @@ describe('layers', () => {
   });
 
   test('server reaches the engine only through RegionService', () => {
-    // Types that the service hands out, pure functions of them, and `open` for the system tables.
+    // Types that the service hands out, pure functions of them, and `openEngine` for the system tables.
     const allowed = `RegionService TableState PastHold ReadMoment PutGroup AnswerRoom Logger
-      EmbeddedConnection EmbeddedScanner Caller open oneRowOf middleRow splitPolicyOf`.split(/\s+/);
+      EmbeddedConnection EmbeddedScanner Caller openEngine oneRowOf middleRow splitPolicyOf`.split(
+      /\s+/,
+    );
     for (const file of sourceFiles().filter((name) => layerOf(name) === 'server')) {
       const text = textOf(file).replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '');
       for (const [, names, target] of text.matchAll(/\{([^{}]*)\} from '[./]+\/engine\/(.*)'/g)) {

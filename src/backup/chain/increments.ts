@@ -8,11 +8,11 @@ import type { BackedRecord, BackupCatalog, SkippedRange } from './format.ts';
 
 /** Returns the tables that exist, or were dropped after `from`. */
 export function incrementalCatalog(
-  server: BackupHost,
+  engine: BackupHost,
   names: readonly string[] | null,
   from: bigint,
 ): BackupCatalog {
-  const { manifest } = server;
+  const { manifest } = engine;
   const tables = [...manifest.all('table')].filter(
     ({ name, droppedTso }) =>
       (droppedTso === null || droppedTso > from) &&
@@ -20,7 +20,7 @@ export function incrementalCatalog(
   );
   return {
     namespaces: [...manifest.all('namespace')],
-    tables: tables.map((record) => ({ record, regions: regionsOf(server, record.id) })),
+    tables: tables.map((record) => ({ record, regions: regionsOf(engine, record.id) })),
   };
 }
 

@@ -32,8 +32,8 @@ export function splitLedger(tables: readonly CapturedTable[]): {
  * Returns the ledger for the part that follows `parent`. Returns null if there is none, or if the
  * chain lacks its earlier commits: a part has the ledger only if all since its creation have it.
  */
-export function ledgerOf(server: BackupHost, parent: Backup): CatalogTable | null {
-  const { manifest, catalog } = server;
+export function ledgerOf(engine: BackupHost, parent: Backup): CatalogTable | null {
+  const { manifest, catalog } = engine;
   const state = catalog.find(hiddenName(LEDGER_TABLE));
   const record = state === undefined ? undefined : manifest.get('table', state.id);
   if (record === undefined) return null;
@@ -41,14 +41,14 @@ export function ledgerOf(server: BackupHost, parent: Backup): CatalogTable | nul
     ({ ledger, toTso }) => ledger !== undefined || toTso < record.createdTso,
   );
   if (!isWhole) return null;
-  return { record, regions: regionsOf(server, record.id) };
+  return { record, regions: regionsOf(engine, record.id) };
 }
 
 /** Returns the transactions that were prepared and not decided as of a TSO. */
 export type PreparedReader = (tso: bigint) => Promise<LedgerRecord[]>;
 
-export function preparedReaderOf(server: RegionServer): PreparedReader {
-  const ledger = new Ledger(server, new EmbeddedTable(server, hiddenName(LEDGER_TABLE)));
+export function preparedReaderOf(engine: RegionServer): PreparedReader {
+  const ledger = new Ledger(engine, new EmbeddedTable(engine, hiddenName(LEDGER_TABLE)));
   return (tso) => ledger.preparedAsOf(tso);
 }
 
@@ -77,12 +77,12 @@ export interface StagedRecords {
  * on. Unless `tableIds` is null, only transactions that write one of those tables count.
  */
 export function stagedRecords(
-  server: BackupHost,
+  engine: BackupHost,
   prepared: readonly LedgerRecord[],
   span: { readonly from: bigint; readonly to: bigint },
   tableIds: ReadonlySet<number> | null,
 ): StagedRecords {
-  const { manifest, files } = server;
+  const { manifest, files } = engine;
   const ids = new Set(prepared.map(({ id }) => BigInt(id)));
   const byId = new Map<bigint, FileRecord[]>();
   for (const { id, state, fileIds } of manifest.all('transaction')) {

@@ -61,20 +61,20 @@ interface Plan extends Target {
  * CorruptionException or IoException. The folder and the store's chains are then as they were.
  */
 export async function createBackup(
-  server: RegionServer,
+  engine: RegionServer,
   dest: string,
   options: BackupOptions = {},
   scheduled: Scheduled | null = null,
 ): Promise<Backup> {
-  const { env, archive } = server;
-  const plan = await planBackup(server, dest, options, scheduled);
+  const { env, archive } = engine;
+  const plan = await planBackup(engine, dest, options, scheduled);
   const { id, partial, parent, work } = plan;
   const removeFolders = await newFoldersOf(env, dest);
   let published: Backup | null = null;
   archive.underWay.add(id);
   try {
     await ensureDurableFolder(env, dest);
-    await removeAbandoned(server, dest);
+    await removeAbandoned(engine, dest);
     await env.fs.ensureFolder(partial);
     const body = parent === null ? await fullBackup(plan) : await incrementalBackup(plan, parent);
     await scheduled?.afterCopy?.();
@@ -84,17 +84,17 @@ export async function createBackup(
       await record();
       return backup;
     });
-    await server.background.releaseLog();
+    await engine.background.releaseLog();
     return backup;
   } catch (error) {
     if (published !== null) {
       // The backup is whole and has its closing record. The next one repeats these steps.
-      server.logger.warn({ err: error, id }, 'failed to release the WAL after a backup');
+      engine.logger.warn({ err: error, id }, 'failed to release the WAL after a backup');
       return published;
     }
     // A rename that a schedule has abandoned may still happen. Its next survey settles the record.
-    const unrecord = scheduled === null ? [() => forget(server, id)] : [];
-    await undo(server, [() => env.fs.remove(partial), ...unrecord, removeFolders]);
+    const unrecord = scheduled === null ? [() => forget(engine, id)] : [];
+    await undo(engine, [() => env.fs.remove(partial), ...unrecord, removeFolders]);
     throw error;
   } finally {
     archive.underWay.delete(id);
@@ -103,39 +103,39 @@ export async function createBackup(
 
 /** Makes every check that needs no write. */
 async function planBackup(
-  server: RegionServer,
+  engine: RegionServer,
   dest: string,
   options: BackupOptions,
   scheduled: Scheduled | null,
 ): Promise<Plan> {
-  const { env } = server;
+  const { env } = engine;
   requireFolder(env, 'backup');
   const { link = false, standalone = false, incremental = false } = options;
   if (incremental && (link || standalone)) {
     throw new IllegalArgumentException('link and standalone are for full backups');
   }
-  requireWholeLedger(server);
+  requireWholeLedger(engine);
   const work = new Work(env, options);
-  await checkDestination(server, dest);
-  const tables = options.tables === undefined ? null : tableNames(server, options.tables);
-  const survey = await surveyBackups(server, dest);
+  await checkDestination(engine, dest);
+  const tables = options.tables === undefined ? null : tableNames(engine, options.tables);
+  const survey = await surveyBackups(engine, dest);
   if (scheduled !== null) requireKey(dest, survey.key, scheduled.key);
   const parent = incremental
-    ? await chooseParent(server, survey, tables, scheduled?.parentId)
+    ? await chooseParent(engine, survey, tables, scheduled?.parentId)
     : null;
-  if (parent !== null) await requireChain(server, survey, parent);
+  if (parent !== null) await requireChain(engine, survey, parent);
   const id = nextId(env, survey.ids);
   const key = survey.key ?? newKey(env);
   return {
-    server,
-    preparedAsOf: preparedReaderOf(server),
+    engine,
+    preparedAsOf: preparedReaderOf(engine),
     work,
     id,
-    partial: `${dest}/${await partialPrefix(server)}${id}`,
+    partial: `${dest}/${await partialPrefix(engine)}${id}`,
     options,
     closingEdit: (body) =>
       put('backup', {
-        ...recordAt(locationOf(server, dest, key), body, options),
+        ...recordAt(locationOf(engine, dest, key), body, options),
         state: 'running',
       }),
     dest,
@@ -156,34 +156,34 @@ function recordAt(location: string, body: BackupBody, options: BackupOptions): B
  * the folder's lock, and calls `record` to bring the store's manifest up to date.
  */
 async function publish(
-  { server, dest, key, hasKey, id, partial, parent, options }: Plan,
+  { engine, dest, key, hasKey, id, partial, parent, options }: Plan,
   body: BackupBody,
 ): Promise<{ readonly backup: Backup; readonly record: () => Promise<void> }> {
-  const { env, manifest } = server;
+  const { env, manifest } = engine;
   const knownKey = await readKey(env, dest);
   // A disk that was unmounted since the plan must not pass its key on to its mount point.
   if (hasKey) requireKey(dest, knownKey, key);
   try {
     if (knownKey === null) await writeKey(env, dest, key);
     // Backups may have been taken, merged or deleted since the plan.
-    const survey = await surveyBackups(server, dest);
-    if (parent !== null) await requireChain(server, survey, parent);
+    const survey = await surveyBackups(engine, dest);
+    if (parent !== null) await requireChain(engine, survey, parent);
     const branch = parent === null ? branchOf(survey, body) : parent.branch;
-    const place = await locateStore(server);
+    const place = await locateStore(engine);
     const whole = { ...body, ...place, ...(branch === undefined ? {} : { branch }) };
     await writeBackup(env, partial, whole);
     await env.fs.rename(partial, `${dest}/${id}`);
     await env.fs.syncFolder(dest);
     const complete = put(
       'backup',
-      recordAt(locationOf(server, dest, knownKey ?? key), whole, options),
+      recordAt(locationOf(engine, dest, knownKey ?? key), whole, options),
     );
     return { backup: sealedOf(whole), record: () => manifest.commit([...survey.edits, complete]) };
   } catch (error) {
     const unname = async (): Promise<void> => {
       if ((await env.fs.stat(partial)) === null) await env.fs.rename(`${dest}/${id}`, partial);
     };
-    await undo(server, knownKey === null ? [unname, () => removeKey(env, dest)] : [unname]);
+    await undo(engine, knownKey === null ? [unname, () => removeKey(env, dest)] : [unname]);
     throw error;
   }
 }

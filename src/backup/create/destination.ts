@@ -86,18 +86,18 @@ const storePrefix = ({ manifest }: BackupHost): string =>
   `${PARTIAL_PREFIX}${manifest.store.storeId.slice(0, 8)}-`;
 
 /** Returns how the names of the store's unfinished backups begin. A copy elsewhere has others. */
-export async function partialPrefix(server: BackupHost): Promise<string> {
-  const storeDir = await resolvePlace(server.env.fs, server.layout.dir);
-  return `${storePrefix(server)}${crcText(crc32(storeDir))}@`;
+export async function partialPrefix(engine: BackupHost): Promise<string> {
+  const storeDir = await resolvePlace(engine.env.fs, engine.layout.dir);
+  return `${storePrefix(engine)}${crcText(crc32(storeDir))}@`;
 }
 
 /** Removes the unfinished backups that a crash of this store has left. */
-export async function removeAbandoned(server: BackupHost, dest: string): Promise<void> {
-  const prefix = await partialPrefix(server);
-  for (const name of await partialsIn(server.env, dest)) {
-    const isOfOldRelease = name.startsWith(storePrefix(server)) && !name.includes('@');
+export async function removeAbandoned(engine: BackupHost, dest: string): Promise<void> {
+  const prefix = await partialPrefix(engine);
+  for (const name of await partialsIn(engine.env, dest)) {
+    const isOfOldRelease = name.startsWith(storePrefix(engine)) && !name.includes('@');
     if (!name.startsWith(prefix) && !isOfOldRelease) continue;
     const id = name.slice(prefix.length);
-    if (!server.archive.underWay.has(id)) await server.env.fs.remove(`${dest}/${name}`);
+    if (!engine.archive.underWay.has(id)) await engine.env.fs.remove(`${dest}/${name}`);
   }
 }

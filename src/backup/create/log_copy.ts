@@ -30,7 +30,7 @@ export interface LogCopy {
 
 export interface LogCopyOptions {
   readonly work: Work;
-  readonly server: BackupHost;
+  readonly engine: BackupHost;
   readonly from: bigint;
   readonly to: bigint;
   /** The backup's folder, and the segments' folder relative to it. */
@@ -55,8 +55,8 @@ export function recordStart(record: LogRecord): number {
  * has lost records since, and CorruptionException for damage below the durable point.
  */
 export async function copyLog(options: LogCopyOptions): Promise<LogCopy> {
-  const { server, to, top, dir, work } = options;
-  const { env } = server;
+  const { engine, to, top, dir, work } = options;
+  const { env } = engine;
   const [toHigh, toLow] = [highOf(to), lowOf(to)];
   const reader = (await readerAtPlace(options)) ?? (await readerOfAll(options));
   await env.fs.ensureFolder(`${top}/${dir}`);
@@ -88,16 +88,16 @@ export async function copyLog(options: LogCopyOptions): Promise<LogCopy> {
 }
 
 async function readerOf(
-  { server, from, work }: LogCopyOptions,
+  { engine, from, work }: LogCopyOptions,
   startAt: LogPlace | null,
 ): Promise<LogReader> {
-  const { layout, env, manifest } = server;
+  const { layout, env, manifest } = engine;
   return new LogReader(env, [layout.archivedWal, layout.wal], {
     fromHigh: highOf(from),
     fromLow: lowOf(from),
     storeId: Buffer.from(manifest.store.storeId, 'hex'),
     batchBytes: pieceSize(work),
-    writer: server.log,
+    writer: engine.log,
     keepsLast: true,
     crc32c: await loadCrc32c(),
     ...(startAt === null ? {} : { startAt }),
@@ -130,8 +130,8 @@ async function readerOfAll(options: LogCopyOptions): Promise<LogReader> {
  * Throws BackupException unless the segments reach back without a gap to one that begins at or
  * below `from`, or to the WAL's very first.
  */
-async function requireReach({ server, from }: LogCopyOptions): Promise<void> {
-  const { layout, env } = server;
+async function requireReach({ engine, from }: LogCopyOptions): Promise<void> {
+  const { layout, env } = engine;
   // List the live WAL first, so that a segment that moves into the archive is not missed.
   const live = await listSegments(env, layout.wal);
   const archived = await listSegments(env, layout.archivedWal);
@@ -201,8 +201,8 @@ class Copy {
     const control = controlOf(record);
     if (control?.kind !== 'truncateRegion') return;
     const name = control.table;
-    const { server, tableIds } = this.#options;
-    const isIt = (id: number): boolean => server.manifest.get('table', id)?.name === name;
+    const { engine, tableIds } = this.#options;
+    const isIt = (id: number): boolean => engine.manifest.get('table', id)?.name === name;
     if (tableIds !== null && ![...tableIds].some(isIt)) return;
     throw new BackupException(
       `a region of table ${name} was truncated at ${record.tso}, which leaves no markers in the log: take a full backup`,

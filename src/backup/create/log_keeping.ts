@@ -21,17 +21,17 @@ export interface LogKeeping {
  * Keeps the WAL from now on (true), only as long as others need it (false), or as before (null).
  * Then releases the segments that are not needed, and returns the state.
  */
-export async function keepLog(server: BackupHost, keep: boolean | null): Promise<LogKeeping> {
-  const { manifest, env, layout } = server;
+export async function keepLog(engine: BackupHost, keep: boolean | null): Promise<LogKeeping> {
+  const { manifest, env, layout } = engine;
   const isKept = manifest.get('setting', ARCHIVE_SETTING) !== undefined;
   if (keep === true && !isKept) {
-    await manifest.saveSetting(ARCHIVE_SETTING, String(await server.tso()));
+    await manifest.saveSetting(ARCHIVE_SETTING, String(await engine.tso()));
   }
   if (keep === false && isKept) await manifest.saveSetting(ARCHIVE_SETTING, null);
-  await server.background.releaseLog();
+  await engine.background.releaseLog();
   const live = await listSegments(env, layout.wal);
   const archived = await listSegments(env, layout.archivedWal);
-  return { live: sumOf(live), archived: sumOf(archived), needs: server.archive.needs() };
+  return { live: sumOf(live), archived: sumOf(archived), needs: engine.archive.needs() };
 }
 
 const sumOf = (segments: readonly ArchivedSegment[]): SegmentSum => ({

@@ -41,30 +41,30 @@ export interface SurveyOptions {
 
 /** Looks at `dest`, which may be absent, and changes nothing. Reads only new backups and `last`. */
 export async function surveyBackups(
-  server: BackupHost,
+  engine: BackupHost,
   dest: string,
   options: SurveyOptions = {},
 ): Promise<Survey> {
-  const facts = await readFacts(server, dest, options);
-  const backups = classify(facts, await findLogged(server, facts));
+  const facts = await readFacts(engine, dest, options);
+  const backups = classify(facts, await findLogged(engine, facts));
   const own = ownRecords(backups);
   return {
     dest,
     key: facts.key,
     ids: facts.ids,
     own,
-    last: await firstReadable(server, dest, own),
+    last: await firstReadable(engine, dest, own),
     foreign: foreignBackups(backups),
     edits: buildEdits(facts, own),
   };
 }
 
 async function readFacts(
-  server: BackupHost,
+  engine: BackupHost,
   dest: string,
   { replacesOriginal = false }: SurveyOptions,
 ): Promise<FolderFacts> {
-  const { env, manifest, archive } = server;
+  const { env, manifest, archive } = engine;
   // Taken before the listing, so that a backup which ends meanwhile does not seem to be missing.
   const records = [...manifest.all('backup')];
   const underWay = new Set(archive.underWay);
@@ -75,11 +75,11 @@ async function readFacts(
   const isNew = (id: string): boolean =>
     !recorded.has(id) && (id > newestId || closingId(id) !== id);
   const { backups, broken } = await readBackups(env, dest, ids.filter(isNew));
-  const location = locationOf(server, dest, key);
+  const location = locationOf(engine, dest, key);
   const movedFrom = new Set<string>();
   for (const other of new Set(records.map((record) => record.location))) {
     if (other === location || locationKey({ location: other }) !== key) continue;
-    if (replacesOriginal || !(await isSeparateFolder(server, other, dest))) movedFrom.add(other);
+    if (replacesOriginal || !(await isSeparateFolder(engine, other, dest))) movedFrom.add(other);
   }
   return {
     records,
@@ -89,7 +89,7 @@ async function readFacts(
     location,
     movedFrom,
     // Earlier releases recorded a relative path as it was typed.
-    pathPrefixes: [locationOf(server, dest, ''), `${dest}#`],
+    pathPrefixes: [locationOf(engine, dest, ''), `${dest}#`],
     unrecorded: backups.filter(({ storeId }) => storeId === manifest.store.storeId),
     unreadable: broken.map(({ id }) => id),
   };
@@ -113,10 +113,10 @@ async function isSeparateFolder(
 }
 
 /** Earlier releases wrote the manifest record last, and none for a standalone backup. */
-async function findLogged(server: BackupHost, facts: FolderFacts): Promise<Backup[]> {
+async function findLogged(engine: BackupHost, facts: FolderFacts): Promise<Backup[]> {
   const backups = classify(facts, []);
   const [newest] = ownRecords(backups);
-  return newest === undefined ? [] : closedInLog(server, newest.toTso, foreignBackups(backups));
+  return newest === undefined ? [] : closedInLog(engine, newest.toTso, foreignBackups(backups));
 }
 
 /** Returns a record's location. Its path is absolute: a relative one names another folder elsewhere. */
@@ -144,12 +144,12 @@ export interface BackupOwner extends StorePlace {
 }
 
 /** Returns what limits a prune of `dest` to this store. It changes nothing. */
-export async function describeOwner(server: BackupHost, dest: string): Promise<BackupOwner> {
-  const survey = await surveyBackups(server, dest);
+export async function describeOwner(engine: BackupHost, dest: string): Promise<BackupOwner> {
+  const survey = await surveyBackups(engine, dest);
   const own = new Set(survey.own.map(({ id }) => id));
   const otherIds = survey.ids.filter((id) => !own.has(id));
-  const { storeId } = server.manifest.store;
-  return { storeId, ...(await locateStore(server)), ids: [...own], otherIds };
+  const { storeId } = engine.manifest.store;
+  return { storeId, ...(await locateStore(engine)), ids: [...own], otherIds };
 }
 
 /** Returns the first of these backups whose `backup.json` is intact, or null. */
@@ -206,12 +206,12 @@ export async function closedInLog(
  * deleted there, and removes what a crash left unfinished.
  */
 export async function reconcile(
-  server: BackupHost,
+  engine: BackupHost,
   dest: string,
   options: SurveyOptions = {},
 ): Promise<void> {
-  if ((await server.env.fs.stat(dest)) === null) return;
-  const { edits } = await surveyBackups(server, dest, options);
-  await removeAbandoned(server, dest);
-  if (edits.length > 0) await server.manifest.commit(edits);
+  if ((await engine.env.fs.stat(dest)) === null) return;
+  const { edits } = await surveyBackups(engine, dest, options);
+  await removeAbandoned(engine, dest);
+  if (edits.length > 0) await engine.manifest.commit(edits);
 }

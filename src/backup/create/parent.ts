@@ -16,7 +16,7 @@ import type { Survey } from './own_backups.ts';
  * will do. Throws BackupException, which asks for a full backup.
  */
 export async function chooseParent(
-  server: BackupHost,
+  engine: BackupHost,
   survey: Survey,
   wanted: readonly string[] | null,
   onlyId?: string,
@@ -28,7 +28,7 @@ export async function chooseParent(
   const ofAll = wanted === null ? fitting.filter((record) => backupDetail(record).all) : [];
   const candidates = (ofAll.length > 0 ? ofAll : fitting).filter(({ id }) => id === (onlyId ?? id));
   const parent =
-    candidates[0]?.id === last?.id ? last : await firstReadable(server, dest, candidates);
+    candidates[0]?.id === last?.id ? last : await firstReadable(engine, dest, candidates);
   if (parent === null) {
     const why =
       candidates.length > 0 || own.length === 0
@@ -43,10 +43,10 @@ export async function chooseParent(
       `backup ${parent.id} in ${dest} is from before this store and a copy of it parted: take a full backup`,
     );
   }
-  if (wanted === null && !parent.all) await refuseEndedChainOfAll(server, survey, parent);
+  if (wanted === null && !parent.all) await refuseEndedChainOfAll(engine, survey, parent);
   // Earlier releases, which wrote no `storeDir`, also recorded the increments of other copies.
   const isUnproved = parent.storeDir === undefined && parent.parts.at(-1)?.kind === 'log';
-  if (isUnproved && (await closedInLog(server, parent.toTso, [parent])).length === 0) {
+  if (isUnproved && (await closedInLog(engine, parent.toTso, [parent])).length === 0) {
     throw notTakenHere(parent, dest);
   }
   return parent;

@@ -29,9 +29,9 @@ export interface StateWishes {
  * Returns the names of the wanted tables or, for null, of all but the system tables, sorted. Throws
  * TableNotFoundException.
  */
-export function tableNames(server: BackupHost, wanted: readonly string[] | null): string[] {
-  if (wanted !== null) return wanted.map((name) => server.catalog.get(name).name);
-  return [...server.catalog.tables()]
+export function tableNames(engine: BackupHost, wanted: readonly string[] | null): string[] {
+  if (wanted !== null) return wanted.map((name) => engine.catalog.get(name).name);
+  return [...engine.catalog.tables()]
     .map(({ name }) => name)
     .filter((name) => parseTableName(name).namespace !== SYSTEM_NAMESPACE)
     .sort();
@@ -44,21 +44,21 @@ export function holdHistory({ pins, readPoint }: BackupHost, owner: string): { r
 
 /** Takes the checkpoint, and holds its files until `use` settles. Throws TableNotFoundException. */
 export async function withState<T>(
-  server: BackupHost,
+  engine: BackupHost,
   { owner, tables, preparedAsOf, further }: StateWishes,
   use: (state: StoreState) => Promise<T>,
 ): Promise<T> {
   // Keep the files that leave between the checkpoint's TSO and its install, such as the staged
   // files of a transaction that aborts.
-  const log = server.archive.hold(server.readPoint.appliedTso, owner);
-  const history = holdHistory(server, owner);
+  const log = engine.archive.hold(engine.readPoint.appliedTso, owner);
+  const history = holdHistory(engine, owner);
   let capture: Capture | null = null;
   try {
     // No table is created or dropped between the two callbacks.
     capture = await captureTables(
-      server,
-      () => [...tableNames(server, tables), ...ledgerNames(server)],
-      (tso) => further?.(tso, tableNames(server, tables)) ?? [],
+      engine,
+      () => [...tableNames(engine, tables), ...ledgerNames(engine)],
+      (tso) => further?.(tso, tableNames(engine, tables)) ?? [],
     );
     const { ledger } = splitLedger(capture.tables);
     const prepared = ledger === null ? [] : await preparedAsOf(capture.tso);

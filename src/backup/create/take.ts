@@ -52,7 +52,7 @@ export interface BackupOptions extends WorkOptions {
 
 /** A backup that is being taken. */
 export interface Target {
-  readonly server: BackupHost;
+  readonly engine: BackupHost;
   readonly preparedAsOf: PreparedReader;
   readonly work: Work;
   readonly id: string;
@@ -65,14 +65,14 @@ export interface Target {
 
 /** Writes the files of a full backup, and returns its manifest. */
 export async function fullBackup(target: Target): Promise<BackupBody> {
-  const { server, work, id, options } = target;
+  const { engine, work, id, options } = target;
   const all = options.tables === undefined;
-  const createdMs = server.env.clock.nowMs();
+  const createdMs = engine.env.clock.nowMs();
   work.begin('flushing');
   const common = { id, kind: 'full', parentId: null, fromTso: 0n, createdMs } as const;
   const shell = (toTso: bigint, names: readonly string[]): BackupBody => ({
     ...common,
-    storeId: server.manifest.store.storeId,
+    storeId: engine.manifest.store.storeId,
     toTso,
     all,
     tables: names,
@@ -82,7 +82,7 @@ export async function fullBackup(target: Target): Promise<BackupBody> {
   });
   // A new TSO, so that the backup also covers the time since the last commit.
   const { logAt } = await mark(
-    server,
+    engine,
     id,
     () => [],
     () => null,
@@ -92,7 +92,7 @@ export async function fullBackup(target: Target): Promise<BackupBody> {
   ];
   const { preparedAsOf } = target;
   const wishes = { owner: `backup ${id}`, tables: options.tables ?? null, preparedAsOf, further };
-  return withState(server, wishes, async (state) => {
+  return withState(engine, wishes, async (state) => {
     const { tso, tables } = state.capture;
     const names = splitLedger(tables).own.map(({ record }) => record.name);
     return { ...shell(tso, names), ...(await captured(target, state, logAt)) };
@@ -105,12 +105,12 @@ async function captured(
   { capture, prepared, releaseLog }: StoreState,
   logAt: LogPlace | null,
 ): Promise<Pick<Backup, 'parts' | 'prepared'>> {
-  const { server, options } = target;
+  const { engine, options } = target;
   const { tso } = capture;
   const { own, ledger } = splitLedger(capture.tables);
   const tableIds =
     options.tables === undefined ? null : new Set(own.map(({ record }) => record.id));
-  const staged = stagedRecords(server, prepared, { from: tso, to: tso }, tableIds);
+  const staged = stagedRecords(engine, prepared, { from: tso, to: tso }, tableIds);
   // During the copy only the backup's record holds the WAL, so the folder's limit applies.
   releaseLog();
   try {
@@ -118,7 +118,7 @@ async function captured(
       kind: 'base',
       fromTso: 0n,
       toTso: tso,
-      catalog: catalogOf(server, own),
+      catalog: catalogOf(engine, own),
       ...(ledger === null ? {} : { ledger }),
       files: await backUpFiles(target, [...rolesOf(capture), ...staged.records]),
       log: [],
@@ -137,9 +137,9 @@ function rolesOf(capture: Capture): BackedRecord[] {
   );
 }
 
-function catalogOf(server: BackupHost, tables: readonly CapturedTable[]): BackupCatalog {
+function catalogOf(engine: BackupHost, tables: readonly CapturedTable[]): BackupCatalog {
   return {
-    namespaces: [...server.manifest.all('namespace')],
+    namespaces: [...engine.manifest.all('namespace')],
     tables: tables.map(({ record, regions }) => ({ record, regions })),
   };
 }
@@ -149,7 +149,7 @@ async function backUpFiles(
   target: Target,
   records: readonly BackedRecord[],
 ): Promise<BackedFile[]> {
-  const { server, work, partial, options } = target;
+  const { engine, work, partial, options } = target;
   const byPath = new Map<string, BackedRecord[]>();
   for (const backed of records) {
     const known = byPath.get(backed.record.path);
@@ -158,17 +158,17 @@ async function backUpFiles(
   }
   const files = [...byPath].map(([path, of]) => ({ path, of }));
   for (const { path } of files) {
-    work.bytesTotal += (await server.env.fs.stat(server.layout.resolve(path)))?.sizeBytes ?? 0;
+    work.bytesTotal += (await engine.env.fs.stat(engine.layout.resolve(path)))?.sizeBytes ?? 0;
   }
   const folders = new Set(files.map(({ path }) => `${partial}/files/${folderOf(path)}`));
-  for (const folder of folders) await server.env.fs.ensureFolder(folder);
+  for (const folder of folders) await engine.env.fs.ensureFolder(folder);
   const done: BackedFile[] = [];
   await sideBySide(files, options.parallel ?? 2, async ({ path, of }) => {
     work.begin(path);
-    const from = server.layout.resolve(path);
+    const from = engine.layout.resolve(path);
     const to = `${partial}/files/${path}`;
     // Verify first: the backup's own checksum would be computed over the damage and hide it.
-    const context = { work, nativeChecksums: server.files.nativeChecksums };
+    const context = { work, nativeChecksums: engine.files.nativeChecksums };
     await verifyFile(context, { path: from, records: of.map(({ record }) => record) }, 'checksums');
     const facts =
       options.link === true
@@ -176,7 +176,7 @@ async function backUpFiles(
         : await copyChecked(work, from, to, null);
     done.push({ path: `files/${path}`, ...facts, records: of });
   });
-  if (files.length > 0) await syncFolders(server.env, folders, partial);
+  if (files.length > 0) await syncFolders(engine.env, folders, partial);
   done.sort((a, b) => (a.path < b.path ? -1 : 1));
   return done;
 }
@@ -194,13 +194,13 @@ const folderOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
 
 /** Writes the files of an incremental backup, and returns its manifest. */
 export async function incrementalBackup(target: Target, parent: Backup): Promise<BackupBody> {
-  const { server, id } = target;
-  const hold = server.archive.hold(parent.toTso, `backup ${id}`);
-  const history = holdHistory(server, `backup ${id}`);
+  const { engine, id } = target;
+  const hold = engine.archive.hold(parent.toTso, `backup ${id}`);
+  const history = holdHistory(engine, `backup ${id}`);
   try {
-    await server.archive.settled();
+    await engine.archive.settled();
     // The WAL may still reach back to the parent after a later backup was deleted. Files do not.
-    if (server.archive.releasedTso > parent.toTso) {
+    if (engine.archive.releasedTso > parent.toTso) {
       throw new BackupException(
         `cannot back up incrementally: files that were loaded after backup ${parent.id} went into a later backup, which is gone: take a full backup`,
       );
@@ -211,23 +211,23 @@ export async function incrementalBackup(target: Target, parent: Backup): Promise
       kind: 'incremental',
       parentId: parent.id,
       storeId: parent.storeId,
-      createdMs: server.env.clock.nowMs(),
+      createdMs: engine.env.clock.nowMs(),
       fromTso: parent.toTso,
       toTso,
       all: parent.all,
-      tables: names ?? tableNames(server, null),
+      tables: names ?? tableNames(engine, null),
       linked: false,
       replaces: [],
       parts: [],
     });
     const { to, logAt, seen } = await mark(
-      server,
+      engine,
       id,
       (tso) => [target.closingEdit(shell(tso))],
-      (tso) => ({ catalog: incrementalCatalog(server, names, parent.toTso), body: shell(tso) }),
+      (tso) => ({ catalog: incrementalCatalog(engine, names, parent.toTso), body: shell(tso) }),
     );
     const { catalog, body } = seen;
-    await server.installer.whenRecorded();
+    await engine.installer.whenRecorded();
     const { part, prepared } = await incrementalPart(target, { parent, catalog, to, logAt });
     return { ...body, ...(prepared === null ? {} : { prepared }), parts: [part] };
   } finally {
@@ -247,21 +247,21 @@ async function incrementalPart(
   target: Target,
   { parent, catalog, to, logAt }: Increment,
 ): Promise<{ readonly part: BackupPart; readonly prepared: PreparedName[] | null }> {
-  const { server, work } = target;
+  const { engine, work } = target;
   const from = parent.toTso;
   const names = parent.all ? null : parent.tables;
   const tableIds = new Set(catalog.tables.map(({ record }) => record.id));
-  const ledger = ledgerOf(server, parent);
-  const isNone = ledgerNames(server).length === 0;
+  const ledger = ledgerOf(engine, parent);
+  const isNone = ledgerNames(engine).length === 0;
   const prepared = ledger === null ? [] : await target.preparedAsOf(to);
   const wanted = names === null ? null : tableIds;
-  const staged = stagedRecords(server, prepared, { from, to }, wanted);
+  const staged = stagedRecords(engine, prepared, { from, to }, wanted);
   try {
     work.begin('log');
     const logged = ledger === null ? tableIds : new Set([...tableIds, ledger.record.id]);
     const copied = await copyLog({
       work,
-      server,
+      engine,
       from,
       to,
       top: target.partial,
@@ -272,7 +272,7 @@ async function incrementalPart(
     // The chain has the staged files of the transactions that were prepared at its end.
     const known = new Set<bigint | undefined>(parent.prepared?.map(({ txnId }) => txnId));
     const fresh = staged.records.filter(({ txnId }) => !known.has(txnId));
-    const loaded = loadedFiles(server, tableIds, from, to);
+    const loaded = loadedFiles(engine, tableIds, from, to);
     const files = await backUpFiles(target, [...loaded, ...(ledger === null ? [] : fresh)]);
     const covering = await coveringFiles(target, copied.skipped, tableIds, to);
     const part: BackupPart = {
@@ -297,19 +297,19 @@ async function incrementalPart(
  * tables as of that record.
  */
 async function mark<T>(
-  server: BackupHost,
+  engine: BackupHost,
   id: string,
   editsAt: (tso: bigint) => readonly Edit[],
   look: (tso: bigint) => T,
 ): Promise<{ readonly to: bigint; readonly logAt: LogPlace | null; readonly seen: T }> {
   let to = 0n;
   // Taken before the record, so that every later commit lies after this position.
-  const logAt = server.log?.endPlace ?? null;
-  const seen = await server.schema.inOrder(async () => {
-    to = await server.installer.commitControl({ kind: 'backup', id }, editsAt);
+  const logAt = engine.log?.endPlace ?? null;
+  const seen = await engine.schema.inOrder(async () => {
+    to = await engine.installer.commitControl({ kind: 'backup', id }, editsAt);
     return look(to);
   });
-  await server.sync();
+  await engine.sync();
   return { to, logAt, seen };
 }
 
@@ -321,20 +321,20 @@ async function coveringFiles(
   to: bigint,
 ): Promise<BackedFile[]> {
   if (skipped.length === 0) return [];
-  const { server } = target;
+  const { engine } = target;
   for (const id of tableIds) {
-    const table = server.catalog.byId(id);
-    if (table !== undefined) await server.background.flushTable(table);
+    const table = engine.catalog.byId(id);
+    if (table !== undefined) await engine.background.flushTable(table);
   }
   // A compaction moves a delete marker into history. Once that is gone, no file has the marker.
-  const { floors } = server.past;
+  const { floors } = engine.past;
   if (floors.of(null) > to || [...tableIds].some((id) => floors.of(id) > skipped[0]!.first)) {
     throw new BackupException(
       'cannot back up incrementally: SKIP_WAL commits were removed together with their history, region or table: take a full backup',
     );
   }
-  const backed = coveringRecords(server, tableIds, skipped);
-  const release = server.files.hold(backed.map(({ record }) => record.path));
+  const backed = coveringRecords(engine, tableIds, skipped);
+  const release = engine.files.hold(backed.map(({ record }) => record.path));
   try {
     // A separate folder, because the same file may already be in the backup as a loaded one.
     const files = await backUpFiles({ ...target, partial: `${target.partial}/skipped` }, backed);

@@ -81,7 +81,7 @@ export class BuiltTable {
 
   /** Returns a new file path, relative to the data folder, and creates its folder. */
   async newPath(region: number, family: string, ending: string = ''): Promise<string> {
-    const { env, layout } = this.#builder.server;
+    const { env, layout } = this.#builder.engine;
     const hex = (): string => Buffer.from(env.random.bytes(16)).toString('hex');
     this.#folders[region] ??= hex();
     const folder = `data/${tablePath(this.schema.name)}/${this.#folders[region]}/${diskName(family)}`;
@@ -183,8 +183,8 @@ export class BuiltTable {
   }
 
   async #open(group: readonly BuiltFile[]): Promise<OpenedCells & { readonly hasTags: boolean }> {
-    const { fs } = this.#builder.server.env;
-    const { layout } = this.#builder.server;
+    const { fs } = this.#builder.engine.env;
+    const { layout } = this.#builder.engine;
     const cache = new BlockCache(4 << 20);
     const readers: HFileReader[] = [];
     const sources: CellSource[] = [];
@@ -232,12 +232,12 @@ async function writeCells(
   source: CellSource,
   options: { readonly hasTags: boolean; readonly unique: boolean },
 ): Promise<HFileSummary | null> {
-  const { server, work } = builder;
+  const { engine, work } = builder;
   let state = source.seekToFirst();
   for (; state === WAIT; state = source.seekToFirst()) await source.load();
   if (state === END) return null;
-  const writer = await HFileWriter.create(server.env.fs, server.layout.resolve(path), {
-    createdMs: server.env.clock.nowMs(),
+  const writer = await HFileWriter.create(engine.env.fs, engine.layout.resolve(path), {
+    createdMs: engine.env.clock.nowMs(),
     ...familyFileOptions(family),
     hasTags: options.hasTags,
   });
@@ -270,7 +270,7 @@ async function writeCells(
 
 /** Builds tables for one store. */
 export class TableBuilder {
-  readonly server: BackupHost;
+  readonly engine: BackupHost;
   readonly work: Work;
   readonly tables: BuiltTable[] = [];
   readonly #gatherBytesMax: number;
@@ -278,8 +278,8 @@ export class TableBuilder {
   /** Memory of the cells gathered. */
   gatheredBytes = 0;
 
-  constructor(server: BackupHost, work: Work, gatherBytesMax: number = GATHER_BYTES_DEFAULT) {
-    this.server = server;
+  constructor(engine: BackupHost, work: Work, gatherBytesMax: number = GATHER_BYTES_DEFAULT) {
+    this.engine = engine;
     this.work = work;
     this.#gatherBytesMax = gatherBytesMax;
   }
@@ -296,7 +296,7 @@ export class TableBuilder {
   }
 
   async unmake(path: string): Promise<void> {
-    await this.server.env.fs.remove(this.server.layout.resolve(path));
+    await this.engine.env.fs.remove(this.engine.layout.resolve(path));
     this.#made.delete(path);
   }
 
@@ -312,7 +312,7 @@ export class TableBuilder {
 
   /** Syncs the folders of all new files. */
   async sync(): Promise<void> {
-    const { env, layout } = this.server;
+    const { env, layout } = this.engine;
     const paths = [...this.#made].map((path) => layout.resolve(path));
     if (paths.length > 0) await syncFolders(env, foldersOf(paths), layout.dir);
   }
@@ -325,9 +325,9 @@ export class TableBuilder {
   /** Removes the files of tables that were not placed. */
   async discard(): Promise<void> {
     // Only the next open can tell whether the commit is on disk. It sweeps unrecorded files.
-    if (this.server.manifest.hasFailed) return;
+    if (this.engine.manifest.hasFailed) return;
     // The WAL may have failed after the manifest commit that placed them.
-    const named = new Set([...this.server.manifest.all('file')].map(({ path }) => path));
+    const named = new Set([...this.engine.manifest.all('file')].map(({ path }) => path));
     for (const path of [...this.#made]) if (!named.has(path)) await this.unmake(path);
   }
 }

@@ -3,18 +3,18 @@ import type { BackupHost } from '../../engine/index.ts';
 import type { NamespaceRecord } from '../../manifest/index.ts';
 
 export class NewNamespaces {
-  readonly #server: BackupHost;
+  readonly #engine: BackupHost;
   readonly #backedUp: readonly NamespaceRecord[];
   readonly #created: string[] = [];
 
-  constructor(server: BackupHost, backedUp: readonly NamespaceRecord[]) {
-    this.#server = server;
+  constructor(engine: BackupHost, backedUp: readonly NamespaceRecord[]) {
+    this.#engine = engine;
     this.#backedUp = backedUp;
   }
 
   /** Creates the namespace, with the configuration that the backup has, unless it exists. */
   async ensure(namespace: string): Promise<void> {
-    const { schema } = this.#server;
+    const { schema } = this.#engine;
     if (schema.namespaces().includes(namespace)) return;
     const known = this.#backedUp.find(({ name }) => name === namespace);
     await schema.createNamespace(namespace, known?.configuration ?? {});
@@ -23,7 +23,7 @@ export class NewNamespaces {
 
   /** Drops what `ensure` created. Never throws: a namespace that has a table by now stays. */
   async undo(): Promise<void> {
-    const { schema, logger } = this.#server;
+    const { schema, logger } = this.#engine;
     for (const namespace of this.#created.splice(0)) {
       await schema.dropNamespace(namespace).catch((err: unknown) => {
         logger.warn({ err, namespace }, 'failed to drop the namespace of a failed restore');

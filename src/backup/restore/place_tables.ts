@@ -36,45 +36,45 @@ export interface PlaceOptions {
  * a family has NEW_VERSION_BEHAVIOR, which needs them.
  */
 export async function placeTables(builder: TableBuilder, options: PlaceOptions): Promise<bigint> {
-  const { server, tables } = builder;
-  checkExisting(server, tables, options);
+  const { engine, tables } = builder;
+  checkExisting(engine, tables, options);
   if (options.restamp) await restamp(tables);
-  else raiseOracle(server, newestOf(tables), 'the newest cell was written');
+  else raiseOracle(engine, newestOf(tables), 'the newest cell was written');
   await builder.sync();
   for (const { schema } of tables)
     await options.namespaces.ensure(parseTableName(schema.name).namespace);
   let placedTso = 0n;
-  await server.schema.inOrder(async () => {
+  await engine.schema.inOrder(async () => {
     const places = tables.map((table): TableToPlace => ({
       schema: table.schema,
       startKeys: table.startKeys,
       enabled: table.enabled,
-      replaces: replacedBy(server, table, options),
+      replaces: replacedBy(engine, table, options),
       ...idsOf(options.ids?.get(table)),
       files: (record, regions, tso) => {
         placedTso = tso;
         const records = table.files.map((file) =>
-          recordOf(server, file, record, regions, tso, options),
+          recordOf(engine, file, record, regions, tso, options),
         );
-        return [...records, ...server.archive.copiesOf(records)];
+        return [...records, ...engine.archive.copiesOf(records)];
       },
     }));
     const descents = Object.entries(options.rename ?? {}).map(
       ([from, to]) => [canonicalTableName(to), canonicalTableName(from)] as const,
     );
-    const further = [...(options.further ?? []), ...recordCopies(server.manifest, descents)];
-    await server.schema.placeTables(options.control, places, further);
+    const further = [...(options.further ?? []), ...recordCopies(engine.manifest, descents)];
+    await engine.schema.placeTables(options.control, places, further);
     builder.placed();
   });
   return placedTso;
 }
 
 function checkExisting(
-  server: BackupHost,
+  engine: BackupHost,
   tables: readonly BuiltTable[],
   options: PlaceOptions,
 ): void {
-  for (const table of tables) replacedBy(server, table, options);
+  for (const table of tables) replacedBy(engine, table, options);
 }
 
 function replacedBy(
@@ -90,7 +90,7 @@ function replacedBy(
 }
 
 function recordOf(
-  server: BackupHost,
+  engine: BackupHost,
   file: BuiltTable['files'][number],
   record: TableRecord,
   regions: readonly RegionRecord[],
@@ -104,7 +104,7 @@ function recordOf(
   return {
     ...file.facts,
     ...stamped,
-    id: server.manifest.takeId('file'),
+    id: engine.manifest.takeId('file'),
     tableId: record.id,
     regionId: regions[file.region]!.id,
     familyId,

@@ -6,7 +6,7 @@
  * A new store is built beside its destination and renamed last. An existing store gets the tables
  * in one commit.
  */
-import { openServer } from '../../engine/index.ts';
+import { openRegionServer } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
 import { IoException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
@@ -44,22 +44,22 @@ export async function restoreBackup(
       (choice) => restoreNew(env, dest, dir, choice, options),
     );
   }
-  const server = await openServer(dir, openOptions(env, options, true));
+  const engine = await openRegionServer(dir, openOptions(env, options, true));
   try {
-    return await withManager(server, (manager) =>
-      restoreIntoServer(server, dest, options, manager),
+    return await withManager(engine, (manager) =>
+      restoreIntoServer(engine, dest, options, manager),
     );
   } finally {
-    await server.close();
+    await engine.close();
   }
 }
 
 /** Runs `work` with a transaction manager, for a store that has none open. */
 export async function withManager<T>(
-  server: RegionServer,
+  engine: RegionServer,
   work: (manager: TransactionManager) => Promise<T>,
 ): Promise<T> {
-  const manager = await TransactionManager.open(server);
+  const manager = await TransactionManager.open(engine);
   try {
     return await work(manager);
   } finally {
@@ -74,7 +74,7 @@ const openOptions = (
   env: Env,
   { logger }: RestoreOptions,
   mustExist: boolean,
-): Parameters<typeof openServer>[1] => ({
+): Parameters<typeof openRegionServer>[1] => ({
   env,
   mustExist,
   ...(mustExist ? {} : { logSegmentBytes: BUILT_SEGMENT_BYTES }),
@@ -89,9 +89,9 @@ export function restoreNew(
   choice: RestoreChoice,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
-  return buildStore(env, dir, options, (server) =>
-    withManager(server, (manager) =>
-      restoreInto({ server, manager, isNew: true }, dest, choice, options),
+  return buildStore(env, dir, options, (engine) =>
+    withManager(engine, (manager) =>
+      restoreInto({ engine, manager, isNew: true }, dest, choice, options),
     ),
   );
 }
@@ -101,32 +101,32 @@ export function buildStore<T>(
   env: Env,
   place: string,
   options: RestoreOptions,
-  fill: (server: RegionServer) => Promise<T>,
+  fill: (engine: RegionServer) => Promise<T>,
 ): Promise<T> {
   return buildAside(env, place, async (building) => {
-    const server = await openServer(building, openOptions(env, options, false));
+    const engine = await openRegionServer(building, openOptions(env, options, false));
     try {
-      return await fill(server);
+      return await fill(engine);
     } finally {
-      await server.close();
+      await engine.close();
     }
   });
 }
 
 /** As `restoreBackup`, into an open store that keeps serving. `manager` runs its transactions. */
 export async function restoreIntoServer(
-  server: BackupHost,
+  engine: BackupHost,
   dest: string,
   options: RestoreOptions = {},
   manager: TransactionManager | null = null,
 ): Promise<RestoreReport> {
-  requireFolder(server.env, 'restore');
-  const { env, layout, manifest } = server;
+  requireFolder(engine.env, 'restore');
+  const { env, layout, manifest } = engine;
   return readingBackups(
     env,
     dest,
     (set) => chooseForRestore(env, set, { dir: layout.dir, manifest }, options),
-    (choice) => restoreInto({ server, manager, isNew: false }, dest, choice, options),
+    (choice) => restoreInto({ engine, manager, isNew: false }, dest, choice, options),
   );
 }
 
@@ -136,7 +136,7 @@ async function restoreInto(
   choice: RestoreChoice,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
-  const work = new Work(target.server.env, options);
+  const work = new Work(target.engine.env, options);
   const dirOf = (backup: Backup): string => `${dest}/${backup.id}`;
   const restore = new Restore({ target, work, dirOf, choice, options });
   await restore.check();
@@ -150,7 +150,7 @@ export async function restoreFrom(
   state: Backup,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
-  const work = new Work(target.server.env, options);
+  const work = new Work(target.engine.env, options);
   return new Restore({
     target,
     work,

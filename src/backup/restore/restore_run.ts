@@ -96,7 +96,7 @@ export interface RestoreReport {
 
 /** The store that is restored into. */
 export interface RestoreTarget {
-  readonly server: BackupHost;
+  readonly engine: BackupHost;
   /** Null if the store takes no transactions. */
   readonly manager: TransactionManager | null;
   /** The store was created for this restore. */
@@ -115,7 +115,7 @@ export interface RestoreDependencies {
 /** One restore: `check`, then `run`. */
 export class Restore {
   readonly #into: RestoreTarget;
-  readonly #server: BackupHost;
+  readonly #engine: BackupHost;
   readonly #work: Work;
   readonly #dirOf: (backup: Backup) => string;
   readonly #choice: RestoreChoice;
@@ -133,17 +133,17 @@ export class Restore {
   #commits = 0;
 
   constructor({ target, work, dirOf, choice, options }: RestoreDependencies) {
-    const { server } = target;
+    const { engine } = target;
     this.#into = target;
-    this.#server = server;
+    this.#engine = engine;
     this.#work = work;
     this.#dirOf = dirOf;
     this.#choice = choice;
     this.#chain = choice.chain;
     this.#tso = choice.tso;
     this.#options = options;
-    this.#builder = new TableBuilder(server, work, options.gatherBytes);
-    this.#namespaces = new NewNamespaces(server, this.#lastPart().catalog.namespaces);
+    this.#builder = new TableBuilder(engine, work, options.gatherBytes);
+    this.#namespaces = new NewNamespaces(engine, this.#lastPart().catalog.namespaces);
     this.#transactions = this.#transactionsOf(options);
   }
 
@@ -160,7 +160,7 @@ export class Restore {
       );
     }
     return new RestoredTransactions({
-      server: this.#server,
+      engine: this.#engine,
       work: this.#work,
       manager,
       tso: this.#tso,
@@ -181,7 +181,7 @@ export class Restore {
 
   /** Checks the length of every file and the CRC of the WAL's, before anything is written. */
   async check(): Promise<void> {
-    const { env } = this.#server;
+    const { env } = this.#engine;
     for (const backup of this.#chain) {
       const dir = this.#dirOf(backup);
       this.#work.bytesTotal += sizeOf(backup);
@@ -234,7 +234,7 @@ export class Restore {
       await this.#transactions?.plan();
       await this.#checkUnread();
       await this.#builder.spill();
-      if (this.#into.isNew) await this.#server.manifest.commit([putOrigin(this.#chain[0]!)]);
+      if (this.#into.isNew) await this.#engine.manifest.commit([putOrigin(this.#chain[0]!)]);
       return this.#report(await this.#place());
     } catch (error) {
       await this.#namespaces.undo();
@@ -247,7 +247,7 @@ export class Restore {
 
   #replaced(): string[] {
     const names = this.#builder.tables.map(({ schema }) => schema.name);
-    return names.filter((name) => this.#server.catalog.find(name) !== undefined);
+    return names.filter((name) => this.#engine.catalog.find(name) !== undefined);
   }
 
   #place(): Promise<bigint> {
@@ -293,10 +293,10 @@ export class Restore {
     const last = this.#lastPart();
     const [first] = this.#chain[0]!.parts;
     const wanted = this.#options.tables?.map(canonicalTableName) ?? null;
-    await refuseForgotten(this.#server.env, this.#dirOf, this.#choice, wanted);
+    await refuseForgotten(this.#engine.env, this.#dirOf, this.#choice, wanted);
     const chosen = this.#chosen(tablesAsOf(last, this.#tso));
     const dir = this.#dirOf(this.#chain.find(({ parts }) => parts.includes(last))!);
-    const enabled = await enabledAsOf(this.#server.env, dir, last, chosen, this.#tso);
+    const enabled = await enabledAsOf(this.#engine.env, dir, last, chosen, this.#tso);
     for (const table of chosen) {
       // Prefer the full backup's region boundaries, because its files fit them.
       const full = first!.catalog.tables.find(({ record }) => record.id === table.record.id);
@@ -409,13 +409,13 @@ export class Restore {
   }
 
   async #copyFile({ from, path, file }: Omit<FileCopy, 'records'>): Promise<void> {
-    const { layout, env } = this.#server;
+    const { layout, env } = this.#engine;
     this.#work.begin(file.path);
     const to = layout.resolve(path);
     if (this.#options.link !== true) {
       await copyChecked(this.#work, from, to, file);
       // An earlier release put files into backups without verifying their blocks.
-      const context = { work: this.#work, nativeChecksums: this.#server.files.nativeChecksums };
+      const context = { work: this.#work, nativeChecksums: this.#engine.files.nativeChecksums };
       await verifyFile(context, { path: from, records: [] }, 'checksums');
     } else if (!(await tryLink(env, from, to))) {
       await copyChecked(this.#work, from, to, file.crc32 === '' ? null : file);
@@ -445,7 +445,7 @@ export class Restore {
     part: BackupPart,
     isCovering: boolean,
   ): Promise<void> {
-    const { env } = this.#server;
+    const { env } = this.#engine;
     const path = `${dir}/${file.path}`;
     const fault = file.crc32 === '' ? null : await entryFault(this.#work, dir, file);
     if (fault !== null) throw new CorruptionException(`a backup is damaged: ${fault};`, path, 0);
@@ -487,7 +487,7 @@ export class Restore {
   async #log(dir: string, part: BackupPart): Promise<void> {
     this.#work.begin('log');
     const { dirs, bounds } = logOfPart(dir, part)!;
-    const reader = new LogReader(this.#server.env, dirs, {
+    const reader = new LogReader(this.#engine.env, dirs, {
       ...bounds,
       fromHigh: highOf(part.fromTso),
       fromLow: lowOf(part.fromTso),

@@ -49,7 +49,7 @@ export interface StagedSource {
 }
 
 export interface RestoredTransactionsDependencies {
-  readonly server: BackupHost;
+  readonly engine: BackupHost;
   readonly work: Work;
   readonly manager: TransactionManager;
   readonly tso: bigint;
@@ -90,8 +90,8 @@ export class RestoredTransactions {
 
   constructor(deps: RestoredTransactionsDependencies) {
     this.#deps = deps;
-    const { server, work, ledger, gatherBytes } = deps;
-    this.#builder = new TableBuilder(server, work, gatherBytes);
+    const { engine, work, ledger, gatherBytes } = deps;
+    this.#builder = new TableBuilder(engine, work, gatherBytes);
     const { schema } = ledger.record.schemas[0]!;
     const startKeys = ledger.regions.map(({ startKey }) => startKey);
     this.table = this.#builder.table(schema, startKeys, true);
@@ -193,14 +193,14 @@ export class RestoredTransactions {
    * Places the tables of `builder` and the transactions, all or nothing. Returns the commit's TSO.
    */
   async place(builder: TableBuilder, options: PlaceOptions): Promise<bigint> {
-    const { manager, isNew, server } = this.#deps;
+    const { manager, isNew, engine } = this.#deps;
     if (this.#coming.length === 0 && !isNew) return placeTables(builder, options);
     const ids = new Map(
-      builder.tables.map((table) => [table, takeTableIds(server.manifest, table.schema)]),
+      builder.tables.map((table) => [table, takeTableIds(engine.manifest, table.schema)]),
     );
     // Any commit makes the taken ids durable. The status table will name them before the tables
     // exist, so they must never be given out again.
-    await server.manifest.saveSetting('restore', null);
+    await engine.manifest.saveSetting('restore', null);
     await this.#raiseOracle();
     for (const { record } of this.#coming) await options.namespaces.ensure(record.namespace);
     const further: Edit[] = [];
@@ -235,7 +235,7 @@ export class RestoredTransactions {
         if (tso !== undefined && u64(tso, 0) > newest) newest = u64(tso, 0);
       }
     }
-    raiseOracle(this.#deps.server, newest, 'the newest transaction began');
+    raiseOracle(this.#deps.engine, newest, 'the newest transaction began');
   }
 
   /** Copies a transaction's staged files. Returns the manifest edits that record them. */
@@ -244,14 +244,14 @@ export class RestoredTransactions {
     ids: ReadonlyMap<BuiltTable, TableIds>,
   ): Promise<Edit[]> {
     if (staged.length === 0) return [];
-    const { server, familyOf, copy } = this.#deps;
+    const { engine, familyOf, copy } = this.#deps;
     const files: FileRecord[] = [];
     for (const source of staged) {
       const { table, family } = familyOf(source.record)!;
       const path = await table.newPath(0, family, '.staged');
       await copy(source, path);
       const { tableId, familyIds } = ids.get(table)!;
-      const id = server.manifest.takeId('file');
+      const id = engine.manifest.takeId('file');
       files.push({ ...source.record, id, tableId, familyId: familyIds[family]!, path });
     }
     return [...files.map((file) => put('file', file)), put('transaction', ofFiles(record, files))];
@@ -280,8 +280,8 @@ export class RestoredTransactions {
     families: readonly FamilyOrigin[],
     ids: ReadonlyMap<BuiltTable, TableIds>,
   ): LedgerRecord {
-    const { server, tso, familyOf } = this.#deps;
-    const pastMs = Math.max(0, server.oracle.nowMs() - physicalMsOf(tso));
+    const { engine, tso, familyOf } = this.#deps;
+    const pastMs = Math.max(0, engine.oracle.nowMs() - physicalMsOf(tso));
     const origins = families.map((one) => {
       const { table, family } = familyOf(one)!;
       const { tableId, familyIds } = ids.get(table)!;

@@ -27,7 +27,7 @@ const PRUNE_BYTES_PER_SECOND_MAX: number = 64 << 20;
 type KnownIncrement = Increment & Pick<Backup, 'replaces'>;
 
 export class ChainKeeper {
-  readonly #server: RegionServer;
+  readonly #engine: RegionServer;
   readonly #target: Target;
   readonly #settings: ScheduleSettings;
   /** Held by each step that changes the end of a chain, or the ids in it. */
@@ -40,15 +40,15 @@ export class ChainKeeper {
   /** The parent of the incremental backup that is under way. */
   #parentId: string | null = null;
 
-  constructor(server: RegionServer, target: Target, settings: ScheduleSettings) {
-    this.#server = server;
+  constructor(engine: RegionServer, target: Target, settings: ScheduleSettings) {
+    this.#engine = engine;
     this.#target = target;
     this.#settings = settings;
   }
 
   /** Whether an incremental backup still holds the WAL of a chain that its limit has ended. */
   get holdsEndedChain(): boolean {
-    const parent = this.#server.manifest.get('backup', this.#parentId ?? '');
+    const parent = this.#engine.manifest.get('backup', this.#parentId ?? '');
     return parent !== undefined && backupDetail(parent).standalone === true;
   }
 
@@ -56,7 +56,7 @@ export class ChainKeeper {
   limitRenewal(bytesMax: number): void {
     const renewal = this.#renewal;
     if (renewal === null) return;
-    if (this.#server.log!.metrics.bytes - renewal.fromBytes > bytesMax) renewal.hold.release();
+    if (this.#engine.log!.metrics.bytes - renewal.fromBytes > bytesMax) renewal.hold.release();
   }
 
   /** Lets the next full backup begin at once, whenever the last one failed. */
@@ -67,14 +67,14 @@ export class ChainKeeper {
   /** Backs up what has changed, in a new chain if the last cannot go on. Throws as a backup does. */
   backUp(context: JobContext): Promise<void> {
     return this.#mutex.run(async () => {
-      const { server } = context;
-      const key = await this.#target.identify(server);
-      await server.archive.limitChains(key, this.#settings.logBytesMax);
+      const { engine } = context;
+      const key = await this.#target.identify(engine);
+      await engine.archive.limitChains(key, this.#settings.logBytesMax);
       // Also in an idle store, which must notice that its backups were deleted. The status counts
       // every record with the folder's key, so none may stay for a backup that only a copy has.
-      await reconcile(server, this.#target.path, { replacesOriginal: true });
+      await reconcile(engine, this.#target.path, { replacesOriginal: true });
       const end = this.#target.growingChain()?.at(-1);
-      if (end !== undefined && end.toTso >= server.readPoint.appliedTso) return;
+      if (end !== undefined && end.toTso >= engine.readPoint.appliedTso) return;
       if (end !== undefined && (await this.#tryToExtend(context, end.id))) return;
       // The commits during the copy, of which its own flush is one, need not wait for an interval.
       await this.#tryToExtend(context, (await this.#takeFull(context)).id);
@@ -85,7 +85,7 @@ export class ChainKeeper {
   async merge(context: JobContext): Promise<void> {
     while (await this.#mutex.run(() => this.#mergeOnce(context)));
     for (const id of this.#increments.keys()) {
-      if (this.#server.manifest.get('backup', id) === undefined) this.#increments.delete(id);
+      if (this.#engine.manifest.get('backup', id) === undefined) this.#increments.delete(id);
     }
   }
 
@@ -95,7 +95,7 @@ export class ChainKeeper {
    */
   async renew(context: JobContext): Promise<void> {
     if (!(await this.#mutex.run(() => this.#needsRenewal(context)))) return;
-    const { archive, readPoint, log } = this.#server;
+    const { archive, readPoint, log } = this.#engine;
     const hold = archive.hold(readPoint.appliedTso, `a new chain in ${this.#target.path}`);
     this.#renewal = { hold, fromBytes: log!.metrics.bytes };
     try {
@@ -109,7 +109,7 @@ export class ChainKeeper {
 
   /** Returns the ids of the backups that ended before `keepMs`, outside the newest chain. */
   listExpired(): string[] {
-    const oldestMs = this.#server.oracle.nowMs() - this.#settings.keepMs;
+    const oldestMs = this.#engine.oracle.nowMs() - this.#settings.keepMs;
     const isOld = ({ toTso }: BackupRecord): boolean => physicalMsOf(toTso) < oldestMs;
     const records = this.#target.records();
     const chains = linkChains(records);
@@ -118,16 +118,16 @@ export class ChainKeeper {
   }
 
   /** Prunes the store's own chains. Throws as a prune does, and BackupException at damage. */
-  async prune({ server, isStopped }: JobContext): Promise<void> {
+  async prune({ engine, isStopped }: JobContext): Promise<void> {
     const { path } = this.#target;
     const rule = { ageMs: this.#settings.keepMs };
-    const { damaged } = await pruneBackups(server.env, path, rule, {
-      owner: await this.#mutex.run(() => describeOwner(server, path)),
+    const { damaged } = await pruneBackups(engine.env, path, rule, {
+      owner: await this.#mutex.run(() => describeOwner(engine, path)),
       quick: true,
       bytesPerSecondMax: PRUNE_BYTES_PER_SECOND_MAX,
       isStopped,
     });
-    await this.#mutex.run(() => reconcile(server, path));
+    await this.#mutex.run(() => reconcile(engine, path));
     const [first] = damaged;
     if (first !== undefined) throw new BackupException(`${first.id} is damaged: ${first.what}`);
   }
@@ -139,35 +139,35 @@ export class ChainKeeper {
       return true;
     } catch (error) {
       if (!(error instanceof BackupException || error instanceof CorruptionException)) throw error;
-      this.#server.logger.info({ reason: error.message }, 'beginning a new chain of backups');
+      this.#engine.logger.info({ reason: error.message }, 'beginning a new chain of backups');
       return false;
     }
   }
 
-  async #extend({ server, isStopped }: JobContext, parentId: string): Promise<void> {
+  async #extend({ engine, isStopped }: JobContext, parentId: string): Promise<void> {
     const { path, remembered } = this.#target;
     const options = { incremental: true, isStopped };
     this.#parentId = parentId;
     try {
-      await createBackup(server, path, options, { key: remembered!.key, parentId });
+      await createBackup(engine, path, options, { key: remembered!.key, parentId });
     } finally {
       this.#parentId = null;
     }
   }
 
   async #takeFull(
-    { server, isStopped }: JobContext,
+    { engine, isStopped }: JobContext,
     afterCopy?: () => Promise<void>,
   ): Promise<Backup> {
     const { path, remembered } = this.#target;
-    const { clock } = server.env;
+    const { clock } = engine.env;
     const startMs = clock.monotonicMs();
     if (this.#fullFailure !== null && startMs < this.#fullFailure.retryAtMs) {
       throw this.#fullFailure.error;
     }
     try {
       const options = { isStopped, parallel: 1 };
-      return await createBackup(server, path, options, { key: remembered!.key, afterCopy });
+      return await createBackup(engine, path, options, { key: remembered!.key, afterCopy });
     } catch (error) {
       const restMs = Math.min(RETRY_FACTOR * (clock.monotonicMs() - startMs), RETRY_MS_MAX);
       this.#fullFailure = { error, retryAtMs: startMs + restMs };
@@ -176,7 +176,7 @@ export class ChainKeeper {
   }
 
   async #needsRenewal(context: JobContext): Promise<boolean> {
-    const { archive } = this.#server;
+    const { archive } = this.#engine;
     const chain = this.#target.growingChain();
     if (chain === null) return false;
     const increments = await this.#readIncrements(context, chain);
@@ -191,10 +191,10 @@ export class ChainKeeper {
 
   /** Returns false if nothing is to be merged. */
   async #mergeOnce(context: JobContext): Promise<boolean> {
-    const { server, isStopped } = context;
+    const { engine, isStopped } = context;
     const { path } = this.#target;
     const growingId = this.#target.growingChain()?.[0]?.id;
-    const present = new Set(await backupIdsIn(server.env, path));
+    const present = new Set(await backupIdsIn(engine.env, path));
     for (const chain of this.#target.intactChains().reverse()) {
       const increments = await this.#readIncrements(context, chain);
       // A merge removes its first source last. Repeating it removes what an interruption has left.
@@ -203,27 +203,27 @@ export class ChainKeeper {
       const ids =
         interrupted?.replaces ?? chooseMerged(increments, chain[0]!.id === growingId, forkIds);
       const isRead = async (): Promise<boolean> => {
-        const readers = await listReaders(server.env, path);
+        const readers = await listReaders(engine.env, path);
         return ids.some((id) => readers.has(id));
       };
       if (ids.length === 0 || (await isRead())) continue;
       try {
-        await mergeBackups(server.env, path, ids, { isStopped, quick: true });
+        await mergeBackups(engine.env, path, ids, { isStopped, quick: true });
       } catch (error) {
         // A restore that has begun meanwhile is no failure.
         if (error instanceof BackupException && (await isRead())) continue;
         throw error;
       }
-      await reconcile(server, path);
+      await reconcile(engine, path);
       return true;
     }
     return false;
   }
 
-  async #readIncrements({ server }: JobContext, chain: Chain): Promise<KnownIncrement[]> {
+  async #readIncrements({ engine }: JobContext, chain: Chain): Promise<KnownIncrement[]> {
     const ids = chain.slice(1).map(({ id }) => id);
     for (const id of ids.filter((one) => !this.#increments.has(one))) {
-      const backup = await readBackup(server.env, `${this.#target.path}/${id}`);
+      const backup = await readBackup(engine.env, `${this.#target.path}/${id}`);
       this.#increments.set(id, {
         id,
         bytes: sizeOf(backup),

@@ -11,17 +11,17 @@ const BYTES_PER_SECOND_MAX: number = 8 << 20;
 
 /** Reads everything once, slowly. Throws IoException and InterruptedIOException. */
 export async function findDamage(
-  { server, isStopped }: JobContext,
+  { engine, isStopped }: JobContext,
   target: Target,
 ): Promise<Findings> {
-  const work = new Work(server.env, { isStopped, bytesPerSecondMax: BYTES_PER_SECOND_MAX });
-  const context = { work, nativeChecksums: server.files.nativeChecksums };
-  const { findings } = await checkRunning(context, server.layout, server.manifest);
+  const work = new Work(engine.env, { isStopped, bytesPerSecondMax: BYTES_PER_SECOND_MAX });
+  const context = { work, nativeChecksums: engine.files.nativeChecksums };
+  const { findings } = await checkRunning(context, engine.layout, engine.manifest);
   const backups: Record<string, string> = {};
   for (const { id } of target.records()) {
     const damage = await checkBackup(work, target.path, id);
     // A backup that is merged meanwhile is verified by that merge.
-    if (damage !== null && !(await hasVanished(server.env, target.path, id))) backups[id] = damage;
+    if (damage !== null && !(await hasVanished(engine.env, target.path, id))) backups[id] = damage;
   }
   return { store: findings[0]?.problem ?? null, backups };
 }

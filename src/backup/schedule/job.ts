@@ -7,7 +7,7 @@ import type { TargetAccess, TargetIo } from './target_io.ts';
 /** The context of one run. */
 export interface JobContext {
   /** The engine, with I/O that can be abandoned. It stays usable while the store closes. */
-  readonly server: RegionServer;
+  readonly engine: RegionServer;
   readonly isStopped: () => boolean;
 }
 
@@ -20,7 +20,7 @@ export function warnOwner(logger: Logger, warning: string, fields: object = {}):
 export class Job {
   /** Why the last run failed; null if it did not. */
   warning: string | null = null;
-  readonly #server: RegionServer;
+  readonly #engine: RegionServer;
   readonly #io: TargetIo;
   readonly #action: string;
   #running: Promise<void> | null = null;
@@ -29,8 +29,8 @@ export class Job {
   #ending: { readonly reason: string | null } | null = null;
 
   /** `action` completes "failed to". */
-  constructor(server: RegionServer, io: TargetIo, action: string) {
-    this.#server = server;
+  constructor(engine: RegionServer, io: TargetIo, action: string) {
+    this.#engine = engine;
     this.#io = io;
     this.#action = action;
   }
@@ -58,14 +58,14 @@ export class Job {
   async #run(work: (context: JobContext) => Promise<void>): Promise<void> {
     const { env, isStopped } = (this.#access = this.#io.access());
     this.#ending = null;
-    const server = overriding(this.#server, {
+    const engine = overriding(this.#engine, {
       env,
       checkOpen: () => undefined,
       track: (operation) => operation(),
-      sync: () => this.#server.syncCommits(),
+      sync: () => this.#engine.syncCommits(),
     });
     try {
-      await work({ server, isStopped });
+      await work({ engine, isStopped });
       this.warning = null;
     } catch (error) {
       this.#report(toError(error));
@@ -76,7 +76,7 @@ export class Job {
     const { reason } = this.#ending ?? { reason: error.message };
     if (reason === null) return;
     const warning = `failed to ${this.#action}: ${reason}`;
-    if (warning !== this.warning) warnOwner(this.#server.logger, warning, { err: error });
+    if (warning !== this.warning) warnOwner(this.#engine.logger, warning, { err: error });
     this.warning = warning;
   }
 }

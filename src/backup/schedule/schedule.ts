@@ -30,7 +30,7 @@ const DAMAGE = [BackupException, CorruptionException, FileNotFoundException];
 
 export class BackupSchedule {
   readonly settings: ScheduleSettings;
-  readonly #server: RegionServer;
+  readonly #engine: RegionServer;
   readonly #target: Target;
   readonly #keeper: ChainKeeper;
   readonly #jobs: Readonly<Record<'backup' | 'merge' | 'renew' | 'prune' | 'check', Job>>;
@@ -51,33 +51,33 @@ export class BackupSchedule {
    * Throws if `to` is a place that can never take the store's backups. A folder that fails or does
    * not respond is left to the schedule's warnings, because the store must open without it.
    */
-  static async checkFolder(server: RegionServer, to: string): Promise<void> {
-    const checked = checkTarget(server, to).catch((error: unknown) => {
+  static async checkFolder(engine: RegionServer, to: string): Promise<void> {
+    const checked = checkTarget(engine, to).catch((error: unknown) => {
       if (!(error instanceof IoException)) throw error;
     });
-    await within(server.env.timers, OPEN_WAIT_MS, checked, undefined);
+    await within(engine.env.timers, OPEN_WAIT_MS, checked, undefined);
   }
 
   /** Starts the schedule, which ends when the store closes. */
-  constructor(server: RegionServer, settings: ScheduleSettings) {
+  constructor(engine: RegionServer, settings: ScheduleSettings) {
     const { to } = settings;
-    const io = new TargetIo(server.env, server.layout.dir);
+    const io = new TargetIo(engine.env, engine.layout.dir);
     this.settings = settings;
-    this.#server = server;
-    this.#target = new Target(server.manifest, to);
-    this.#keeper = new ChainKeeper(server, this.#target, settings);
+    this.#engine = engine;
+    this.#target = new Target(engine.manifest, to);
+    this.#keeper = new ChainKeeper(engine, this.#target, settings);
     this.#jobs = {
-      backup: new Job(server, io, `back up to ${to}`),
-      merge: new Job(server, io, `merge the backups in ${to}`),
-      renew: new Job(server, io, `begin a new chain of backups in ${to}`),
-      prune: new Job(server, io, `prune the backups in ${to}`),
-      check: new Job(server, io, `check the store and its backups in ${to}`),
+      backup: new Job(engine, io, `back up to ${to}`),
+      merge: new Job(engine, io, `merge the backups in ${to}`),
+      renew: new Job(engine, io, `begin a new chain of backups in ${to}`),
+      prune: new Job(engine, io, `prune the backups in ${to}`),
+      check: new Job(engine, io, `check the store and its backups in ${to}`),
     };
-    this.#openedMs = server.oracle.nowMs();
+    this.#openedMs = engine.oracle.nowMs();
     this.#caughtUp = { tso: null, ms: this.#openedMs };
     this.#isCheckWanted = this.#target.describeDamage().length > 0;
-    this.#timer = server.env.timers.after(0, () => this.#poll());
-    server.afterLastOperation = () => this.#close();
+    this.#timer = engine.env.timers.after(0, () => this.#poll());
+    engine.afterLastOperation = () => this.#close();
   }
 
   /** Returns the current state, without any I/O. */
@@ -86,7 +86,7 @@ export class BackupSchedule {
     const restorableTso = this.#target.restorableTso();
     const lagMs = this.#measureLag(restorableTso);
     // A store that was closed for a week is not late while it takes its first backup.
-    const isLate = isBehind(Math.min(lagMs, this.#server.oracle.nowMs() - this.#openedMs), everyMs);
+    const isLate = isBehind(Math.min(lagMs, this.#engine.oracle.nowMs() - this.#openedMs), everyMs);
     return {
       to,
       everyMs,
@@ -113,7 +113,7 @@ export class BackupSchedule {
 
   #poll(): void {
     if (this.#closedTso !== null) return;
-    const { env, archive, log } = this.#server;
+    const { env, archive, log } = this.#engine;
     const { everyMs, logBytesMax } = this.settings;
     const dueInMs = (): number => this.#lastBackup.atMs + everyMs - env.clock.monotonicMs();
     const limitBytes = archive.resolveLimit(logBytesMax);
@@ -131,7 +131,7 @@ export class BackupSchedule {
   }
 
   #measureLag(restorableTso: bigint | null): number {
-    const { oracle, readPoint } = this.#server;
+    const { oracle, readPoint } = this.#engine;
     const nowMs = oracle.nowMs();
     if (restorableTso === null) return Math.max(1, nowMs - this.#openedMs);
     if (restorableTso >= (this.#closedTso ?? readPoint.appliedTso)) {
@@ -143,11 +143,11 @@ export class BackupSchedule {
   }
 
   async #backUp(context: JobContext): Promise<void> {
-    const { env, log, background } = this.#server;
+    const { env, log, background } = this.#engine;
     this.#lastBackup = { atMs: env.clock.monotonicMs(), logBytes: log!.metrics.bytes };
     try {
       await this.#keeper.backUp(context);
-      await this.#target.searchForLostStore(context.server);
+      await this.#target.searchForLostStore(context.engine);
     } catch (error) {
       // A flush applies the WAL's limit too, but bulk loads cause none.
       await background.releaseLog();
@@ -171,20 +171,20 @@ export class BackupSchedule {
     const expired = this.#keeper.listExpired();
     if (expired.length === 0) prune.warning = null;
     if (expired.length === 0 || prune.isRunning) return;
-    const atMs = this.#server.env.clock.monotonicMs();
+    const atMs = this.#engine.env.clock.monotonicMs();
     // Some chains are spared for good, such as the last one of a dropped table.
     const isRepeat = expired.every((id) => this.#lastPrune.expired.has(id));
     const restMs = Math.min(REPEAT_MS, this.settings.keepMs / 2);
     if (isRepeat && atMs - this.#lastPrune.atMs < restMs) return;
     this.#start(prune, async (context) => {
-      await this.#target.identify(context.server);
+      await this.#target.identify(context.engine);
       this.#lastPrune = { atMs, expired: new Set(expired) };
       await this.#keeper.prune(context);
     });
   }
 
   #checkIfDue(): void {
-    const { env, oracle, logger } = this.#server;
+    const { env, oracle, logger } = this.#engine;
     const { remembered } = this.#target;
     if (remembered === null || this.#closedTso !== null) return;
     const ageMs = Math.abs(oracle.nowMs() - (remembered.check?.endMs ?? remembered.sinceMs));
@@ -193,11 +193,11 @@ export class BackupSchedule {
     if (ageMs < everyMs && !this.#isCheckWanted) return;
     if (env.clock.monotonicMs() - this.#lastCheckAtMs < Math.min(REPEAT_MS, everyMs)) return;
     void this.#jobs.check.run(async (context) => {
-      await this.#target.identify(context.server);
+      await this.#target.identify(context.engine);
       this.#lastCheckAtMs = env.clock.monotonicMs();
       const findings = await findDamage(context, this.#target);
       // A disk that went away meanwhile would make every backup look damaged.
-      await this.#target.identify(context.server);
+      await this.#target.identify(context.engine);
       await this.#target.saveCheck(findings, oracle.nowMs());
       this.#isCheckWanted = false;
       for (const warning of this.#target.describeDamage()) warnOwner(logger, warning);
@@ -221,7 +221,7 @@ export class BackupSchedule {
 
   /** Merges, renewals and prunes get the time too, or a short-lived program would never do them. */
   async #close(): Promise<void> {
-    const { env, readPoint } = this.#server;
+    const { env, readPoint } = this.#engine;
     const { closeTimeoutMs } = this.settings;
     const { backup, check } = this.#jobs;
     this.#closedTso = readPoint.appliedTso;

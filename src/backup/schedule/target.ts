@@ -37,12 +37,12 @@ interface Remembered {
 }
 
 /** Throws IllegalArgumentException if `to` can never take the store's backups, and IoException. */
-export async function checkTarget(server: BackupHost, to: string): Promise<void> {
-  const { fs } = server.env;
+export async function checkTarget(engine: BackupHost, to: string): Promise<void> {
+  const { fs } = engine.env;
   const refusal = (why: string): Error =>
     new IllegalArgumentException(`cannot back up to ${to}: ${why}`);
   if ((await fs.stat(to))?.isDirectory === false) throw refusal('it is a file');
-  await checkDestination(server, to);
+  await checkDestination(engine, to);
   // The backups and that store would compete for the folder's lock.
   if ((await fs.stat(`${to}/manifest/CURRENT`)) !== null) throw refusal('it holds a store');
 }
@@ -75,16 +75,16 @@ export class Target {
    * Throws BackupException if the path leads to another folder than before, such as the mount point
    * of an absent disk, unless an operator has since taken a backup of the store there.
    */
-  async identify(server: BackupHost): Promise<string> {
+  async identify(engine: BackupHost): Promise<string> {
     const records = this.#complete();
     const earlier = records.findLast((record) => backupFolder(record) === this.path);
     const known = this.#remembered?.key ?? (earlier === undefined ? null : locationKey(earlier));
-    const found = known === null ? await this.#claim(server) : await readKey(server.env, this.path);
+    const found = known === null ? await this.#claim(engine) : await readKey(engine.env, this.path);
     const isAccepted = known === null || records.some((record) => locationKey(record) === found);
     const key = isAccepted ? found! : known;
     requireKey(this.path, found, key);
     if (key !== this.#remembered?.key) {
-      await this.#save({ key, sinceMs: server.oracle.nowMs(), check: null });
+      await this.#save({ key, sinceMs: engine.oracle.nowMs(), check: null });
     }
     return key;
   }
@@ -158,9 +158,9 @@ export class Target {
     return [...this.#manifest.all('backup')].filter(({ state }) => state === 'complete');
   }
 
-  async #claim(server: BackupHost): Promise<string> {
-    const { env } = server;
-    await checkTarget(server, this.path);
+  async #claim(engine: BackupHost): Promise<string> {
+    const { env } = engine;
+    await checkTarget(engine, this.path);
     await ensureDurableFolder(env, this.path);
     return changingBackups(new Work(env, {}), this.path, async () => {
       const found = await readKey(env, this.path);

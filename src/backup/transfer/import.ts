@@ -434,11 +434,11 @@ class TableImport {
   }
 
   /** Returns whether some cells skip the WAL, so that a sync does not make them durable. */
-  #skipsLog({ server }: EmbeddedConnection): boolean {
+  #skipsLog({ server: engine }: EmbeddedConnection): boolean {
     const { durability = 'USE_DEFAULT' } = this.#options;
     if (durability !== 'USE_DEFAULT') return durability === 'SKIP_WAL';
-    const isDefault = server.settings.durability === 'SKIP_WAL';
-    const { familyDurability } = server.catalog.get(this.#target);
+    const isDefault = engine.settings.durability === 'SKIP_WAL';
+    const { familyDurability } = engine.catalog.get(this.#target);
     return familyDurability.some((own) => own === SKIP_WAL || (own === 0 && isDefault));
   }
 

@@ -81,10 +81,10 @@ export interface ReplayReport {
 /**
  * Returns an open store's WAL up to the durable point. The caller syncs first, and holds the WAL.
  */
-export function logOfServer(server: BackupHost): LogSource {
-  const { layout, env, manifest, readPoint } = server;
+export function logOfServer(engine: BackupHost): LogSource {
+  const { layout, env, manifest, readPoint } = engine;
   const dirs = [layout.archivedWal, layout.wal];
-  const bounds = { writer: server.log };
+  const bounds = { writer: engine.log };
   const toTso = joinHalves(readPoint.durableHigh, readPoint.durableLow);
   return {
     env,

@@ -34,32 +34,32 @@ export interface ForkReport {
 
 /** Forks an open store into `dir`, which must be absent or empty. Writers go on. Throws IoException, BackupException. */
 export async function forkStore(
-  server: RegionServer,
+  engine: RegionServer,
   dir: string,
   options: ForkOptions = {},
 ): Promise<ForkReport> {
-  const { env } = server;
+  const { env } = engine;
   requireFolder(env, 'fork');
   const stat = await env.fs.stat(dir);
   if (stat !== null && (!stat.isDirectory || (await env.fs.list(dir)).length > 0)) {
     throw new IoException(`${dir} is not empty`, dir);
   }
-  requireWholeLedger(server);
-  const preparedAsOf = preparedReaderOf(server);
+  requireWholeLedger(engine);
+  const preparedAsOf = preparedReaderOf(engine);
   const wishes = { owner: 'fork', tables: options.tables ?? null, preparedAsOf };
-  return withState(server, wishes, (state) => forkOf(server, dir, options, state));
+  return withState(engine, wishes, (state) => forkOf(engine, dir, options, state));
 }
 
 async function forkOf(
-  server: BackupHost,
+  engine: BackupHost,
   dir: string,
   options: ForkOptions,
   { capture, prepared }: StoreState,
 ): Promise<ForkReport> {
-  const { env, layout } = server;
+  const { env, layout } = engine;
   const { tso } = capture;
   const { own, ledger } = splitLedger(capture.tables);
-  const staged = stagedRecords(server, prepared, { from: tso, to: tso }, null);
+  const staged = stagedRecords(engine, prepared, { from: tso, to: tso }, null);
   try {
     const records = capture.tables.flatMap(({ files }) =>
       files.map(({ record, isHistory }): BackedRecord => ({
@@ -67,12 +67,12 @@ async function forkOf(
         record,
       })),
     );
-    const state = stateOf(server, tso, [...records, ...staged.records], own);
+    const state = stateOf(engine, tso, [...records, ...staged.records], own);
     const [part] = state.parts;
     const whole = { ...state, parts: [{ ...part!, ...(ledger === null ? {} : { ledger }) }] };
     const report = await buildStore(env, dir, options, (fork) =>
       withManager(fork, (manager) =>
-        restoreFrom({ server: fork, manager, isNew: true }, layout.dir, whole, {
+        restoreFrom({ engine: fork, manager, isNew: true }, layout.dir, whole, {
           ...options,
           link: true,
         }),
@@ -87,7 +87,7 @@ async function forkOf(
 
 /** Returns the checkpoint in the form of a backup whose files lie in the data folder. */
 function stateOf(
-  server: BackupHost,
+  engine: BackupHost,
   tso: bigint,
   records: readonly BackedRecord[],
   tables: Backup['parts'][number]['catalog']['tables'],
@@ -99,15 +99,15 @@ function stateOf(
     file.records.push(backed);
     files.set(path, file);
   }
-  const catalog = { namespaces: [...server.manifest.all('namespace')], tables };
+  const catalog = { namespaces: [...engine.manifest.all('namespace')], tables };
   return {
     format: '',
     version: 1,
     id: 'fork',
     kind: 'full',
     parentId: null,
-    storeId: server.manifest.store.storeId,
-    createdMs: server.env.clock.nowMs(),
+    storeId: engine.manifest.store.storeId,
+    createdMs: engine.env.clock.nowMs(),
     fromTso: 0n,
     toTso: tso,
     all: true,

@@ -2,7 +2,7 @@
  * Opens a data folder or a backup read only, without changing any of its files. Store files are
  * read in place. The WAL, the manifest and the files built from a backup's WAL are kept in memory.
  */
-import { EmbeddedConnection, openServer, SILENT } from '../../engine/index.ts';
+import { EmbeddedConnection, openRegionServer, SILENT } from '../../engine/index.ts';
 import type { Logger, OpenOptions, RegionServer } from '../../engine/index.ts';
 import {
   CorruptionException,
@@ -45,8 +45,8 @@ export class ReadOnlyConnection extends EmbeddedConnection {
   readonly #release: (() => Promise<void>) | undefined;
 
   /** @internal */
-  constructor(server: RegionServer, moment: bigint | null, release?: () => Promise<void>) {
-    super(server);
+  constructor(engine: RegionServer, moment: bigint | null, release?: () => Promise<void>) {
+    super(engine);
     this.moment = moment;
     this.#release = release;
   }
@@ -84,7 +84,7 @@ async function openView(
   await view.fs.ensureFolder(VIEW_ROOT);
   const { logger } = options;
   const open = (): Promise<RegionServer> =>
-    openServer(VIEW_STORE, {
+    openRegionServer(VIEW_STORE, {
       env: view,
       autoCompact: false,
       logSegmentBytes: VIEW_SEGMENT_BYTES,

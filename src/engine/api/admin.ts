@@ -37,14 +37,14 @@ const TRUNCATE_OPTIONS: ReadonlySet<string> = new Set(['force', 'preserveSplits'
 const BULK_LOAD_OPTIONS: ReadonlySet<string> = new Set(['move']);
 
 export class EmbeddedAdmin implements Admin {
-  readonly #server: RegionServer;
+  readonly #engine: RegionServer;
 
-  constructor(server: RegionServer) {
-    this.#server = server;
+  constructor(engine: RegionServer) {
+    this.#engine = engine;
   }
 
   #run<T>(change: () => Promise<T>): Promise<T> {
-    return this.#server.track(change);
+    return this.#engine.track(change);
   }
 
   /** As `#run`, for a change of a table that must be one of the users' own. */
@@ -54,87 +54,87 @@ export class EmbeddedAdmin implements Admin {
   }
 
   createNamespace(name: string, attributes: Readonly<Record<string, string>> = {}): Promise<void> {
-    return this.#run(() => this.#server.schema.createNamespace(name, attributes));
+    return this.#run(() => this.#engine.schema.createNamespace(name, attributes));
   }
 
   dropNamespace(name: string): Promise<void> {
-    return this.#run(() => this.#server.schema.dropNamespace(name));
+    return this.#run(() => this.#engine.schema.dropNamespace(name));
   }
 
   async listNamespaces(): Promise<string[]> {
-    this.#server.checkOpen();
-    return this.#server.schema.namespaces();
+    this.#engine.checkOpen();
+    return this.#engine.schema.namespaces();
   }
 
   async describeNamespace(name: string): Promise<Record<string, string>> {
-    this.#server.checkOpen();
+    this.#engine.checkOpen();
     checkNamespaceName(name);
-    checkNamespaceExists(this.#server.manifest, name);
-    return { ...this.#server.manifest.get('namespace', name)?.configuration };
+    checkNamespaceExists(this.#engine.manifest, name);
+    return { ...this.#engine.manifest.get('namespace', name)?.configuration };
   }
 
   async alterNamespace(name: string, attributes: Readonly<Record<string, string>>): Promise<void> {
     checkNamespaceName(name);
     requireObject(attributes, 'Attributes of a namespace');
-    return this.#run(() => this.#server.schema.modifyNamespace(name, attributes));
+    return this.#run(() => this.#engine.schema.modifyNamespace(name, attributes));
   }
 
   createTable(spec: TableSpec, options: CreateTableOptions = {}): Promise<void> {
     const name = (spec as TableSpec | null)?.name ?? '';
     return createWith(options, () =>
-      this.#change(name, () => this.#server.schema.createTable(spec)),
+      this.#change(name, () => this.#engine.schema.createTable(spec)),
     );
   }
 
   async alterTable(spec: TableSpec): Promise<void> {
     requireObject(spec, 'The description of a table');
-    return this.#change(spec.name, () => this.#server.schema.alterTable(spec));
+    return this.#change(spec.name, () => this.#engine.schema.alterTable(spec));
   }
 
   addFamily(table: string, family: FamilySpec | string): Promise<void> {
-    return this.#change(table, () => this.#server.schema.addFamily(table, family));
+    return this.#change(table, () => this.#engine.schema.addFamily(table, family));
   }
 
   modifyFamily(table: string, family: FamilySpec): Promise<void> {
-    return this.#change(table, () => this.#server.schema.modifyFamily(table, family));
+    return this.#change(table, () => this.#engine.schema.modifyFamily(table, family));
   }
 
   dropFamily(table: string, family: string, options: DropOptions = {}): Promise<void> {
     checkOptionNames(options, DROP_OPTIONS, 'dropFamily');
-    return this.#change(table, () => this.#server.schema.dropFamily(table, family, options));
+    return this.#change(table, () => this.#engine.schema.dropFamily(table, family, options));
   }
 
   enableTable(table: string): Promise<void> {
-    return this.#change(table, () => this.#server.schema.setEnabled(table, true));
+    return this.#change(table, () => this.#engine.schema.setEnabled(table, true));
   }
 
   disableTable(table: string): Promise<void> {
-    return this.#change(table, () => this.#server.schema.setEnabled(table, false));
+    return this.#change(table, () => this.#engine.schema.setEnabled(table, false));
   }
 
   async isEnabled(table: string): Promise<boolean> {
-    this.#server.checkOpen();
-    return this.#server.catalog.get(table).enabled;
+    this.#engine.checkOpen();
+    return this.#engine.catalog.get(table).enabled;
   }
 
   truncateTable(table: string, options: TruncateOptions = {}): Promise<void> {
     checkOptionNames(options, TRUNCATE_OPTIONS, 'truncateTable');
-    return this.#change(table, () => this.#server.schema.truncateTable(table, options));
+    return this.#change(table, () => this.#engine.schema.truncateTable(table, options));
   }
 
   dropTable(table: string, options: DropOptions = {}): Promise<void> {
     checkOptionNames(options, DROP_OPTIONS, 'dropTable');
-    return this.#change(table, () => this.#server.schema.dropTable(table, options));
+    return this.#change(table, () => this.#engine.schema.dropTable(table, options));
   }
 
   async tableExists(table: string): Promise<boolean> {
-    this.#server.checkOpen();
-    return !isHiddenTable(table) && this.#server.catalog.find(table) !== undefined;
+    this.#engine.checkOpen();
+    return !isHiddenTable(table) && this.#engine.catalog.find(table) !== undefined;
   }
 
   async describeTable(name: string): Promise<TableDescription> {
-    this.#server.checkOpen();
-    const table = this.#server.catalog.get(name);
+    this.#engine.checkOpen();
+    const table = this.#engine.catalog.get(name);
     return {
       ...table.schema,
       enabled: table.enabled,
@@ -143,7 +143,7 @@ export class EmbeddedAdmin implements Admin {
   }
 
   flush(name?: string): Promise<void> {
-    const { catalog, background } = this.#server;
+    const { catalog, background } = this.#engine;
     return this.#run(async () => {
       const tables = name === undefined ? [...catalog.tables()] : [catalog.get(name)];
       for (const table of tables) await background.flushTable(table);
@@ -151,13 +151,13 @@ export class EmbeddedAdmin implements Admin {
   }
 
   compact(name: string, options: { major?: boolean } = {}): Promise<void> {
-    const { catalog, background } = this.#server;
+    const { catalog, background } = this.#engine;
     checkOptionNames(options, COMPACT_OPTIONS, 'compact');
     return this.#run(() => background.compactTable(catalog.get(name), options.major === true));
   }
 
   vacuum(table: string): Promise<VacuumResult> {
-    return this.#change(table, () => this.#server.vacuum.run(table));
+    return this.#change(table, () => this.#engine.vacuum.run(table));
   }
 
   snapshot(
@@ -165,33 +165,33 @@ export class EmbeddedAdmin implements Admin {
     tables: string | readonly string[],
     options?: TableSnapshotOptions,
   ): Promise<void> {
-    return this.#run(() => this.#server.snapshots.create(name, tables, options));
+    return this.#run(() => this.#engine.snapshots.create(name, tables, options));
   }
 
   async listSnapshots(options: { pattern?: string } = {}): Promise<SnapshotDescription[]> {
-    this.#server.checkOpen();
-    return this.#server.snapshots.list(patternOf(options.pattern));
+    this.#engine.checkOpen();
+    return this.#engine.snapshots.list(patternOf(options.pattern));
   }
 
   deleteSnapshot(name: string): Promise<void> {
-    return this.#run(() => this.#server.snapshots.delete(name));
+    return this.#run(() => this.#engine.snapshots.delete(name));
   }
 
   cloneSnapshot(name: string, table: string | Readonly<Record<string, string>>): Promise<void> {
-    return this.#run(() => this.#server.snapshots.clone(name, table));
+    return this.#run(() => this.#engine.snapshots.clone(name, table));
   }
 
   restoreSnapshot(name: string): Promise<void> {
-    return this.#run(() => this.#server.snapshots.restore(name));
+    return this.#run(() => this.#engine.snapshots.restore(name));
   }
 
   bulkLoad(table: string, dir: string, options: { move?: boolean } = {}): Promise<BulkLoadResult> {
     checkOptionNames(options, BULK_LOAD_OPTIONS, 'bulkLoad');
-    return this.#run(() => this.#server.bulkLoad.load(table, dir, options.move === true));
+    return this.#run(() => this.#engine.bulkLoad.load(table, dir, options.move === true));
   }
 
   split(target: string, row?: Bytes): Promise<void> {
-    const { splitter, catalog } = this.#server;
+    const { splitter, catalog } = this.#engine;
     return this.#run(async () => {
       const at = row === undefined ? null : toRow(row);
       const table = splitter.tableOfRegion(target);
@@ -201,7 +201,7 @@ export class EmbeddedAdmin implements Admin {
   }
 
   mergeRegions(name: string, one: string, other: string): Promise<void> {
-    const { splitter, catalog } = this.#server;
+    const { splitter, catalog } = this.#engine;
     return this.#run(async () => {
       const table = catalog.enabled(name);
       await splitter.merge(table, splitter.region(table, one), splitter.region(table, other));
@@ -209,16 +209,16 @@ export class EmbeddedAdmin implements Admin {
   }
 
   async isSwitchOn(name: RegionSwitch): Promise<boolean> {
-    this.#server.checkOpen();
-    return this.#server.splitter.isOn(checkedSwitch(name));
+    this.#engine.checkOpen();
+    return this.#engine.splitter.isOn(checkedSwitch(name));
   }
 
   setSwitch(name: RegionSwitch, on: boolean): Promise<boolean> {
-    return this.#run(() => this.#server.splitter.turn(checkedSwitch(name), on));
+    return this.#run(() => this.#engine.splitter.turn(checkedSwitch(name), on));
   }
 
   normalize(name?: string): Promise<NormalizeResult> {
-    const { splitter, catalog } = this.#server;
+    const { splitter, catalog } = this.#engine;
     return this.#run(async () => {
       const wants = ({ schema }: TableState): boolean =>
         schema.attributes['NORMALIZATION_ENABLED']?.toLowerCase() === 'true';
@@ -229,10 +229,10 @@ export class EmbeddedAdmin implements Admin {
   }
 
   async listTables(options: { namespace?: string; pattern?: string } = {}): Promise<string[]> {
-    this.#server.checkOpen();
+    this.#engine.checkOpen();
     checkOptionNames(options, LIST_OPTIONS, 'listTables');
     const matches = patternOf(options.pattern);
-    const names = [...this.#server.catalog.tables()].map((table) => table.name);
+    const names = [...this.#engine.catalog.tables()].map((table) => table.name);
     return names
       .filter((name) => {
         if (isHiddenTable(name)) return false;

@@ -23,7 +23,7 @@ export interface OperationAnswer {
 
 /** The table that batches run on. */
 export interface BatchTarget {
-  readonly server: WriteDependencies;
+  readonly engine: WriteDependencies;
   readonly name: string;
   /**
    * Checks an operation and, if it is a blind write without a nonce that need not wait, commits it
@@ -89,18 +89,18 @@ class Batch {
 
   /** Converts only the writes of rows that these adjacent puts and deletes first delete, then put. */
   #checkLostPuts(operations: readonly Operation[], from: number, end: number): void {
-    const { server, name } = this.#target;
+    const { engine, name } = this.#target;
     while (from < end && !('delete' in operations[from]!)) from++;
     while (from < end && !('put' in operations[end - 1]!)) end--;
     const lastDeletes = new Map<string, Mutation>();
-    for (let i = from; i < end && !server.lostPuts.isGiven; i++) {
+    for (let i = from; i < end && !engine.lostPuts.isGiven; i++) {
       // A write that had to wait has a timestamp of its own.
       if (this.#outcomes[i]?.ok !== true) continue;
       const write = operations[i] as Mutation;
       const key = mapKeyOf(toRow(rowOf(write)));
       const deleted = lastDeletes.get(key);
       if ('delete' in write) lastDeletes.set(key, write);
-      else if (deleted) server.lostPuts.check(name, [deleted, write].map(toByteMutation));
+      else if (deleted) engine.lostPuts.check(name, [deleted, write].map(toByteMutation));
     }
   }
 
@@ -109,7 +109,7 @@ class Batch {
       const options = this.#target.writeNow(operation);
       if (options === null) return this.#run(toRequest(operation), index);
       this.#written?.add(mapKeyOf(toRow(rowOf(operation as Mutation))));
-      this.#lastTso = this.#target.server.readPoint.appliedTso;
+      this.#lastTso = this.#target.engine.readPoint.appliedTso;
       this.#weakest = Math.min(this.#weakest, options.durability);
       (this.#committed ??= []).push(index);
       this.#outcomes[index] = { ok: true, tso: this.#lastTso, result: null };
@@ -143,7 +143,7 @@ class Batch {
   #awaitCommitted(): void {
     const indexes = this.#committed;
     if (indexes === null) return;
-    const { queue, rows } = this.#target.server;
+    const { queue, rows } = this.#target.engine;
     const slowed = queue.pacer.repay();
     const acknowledged = rows.acknowledged(this.#lastTso, this.#weakest);
     this.#pending++;

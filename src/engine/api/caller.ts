@@ -15,21 +15,21 @@ import { EmbeddedTable } from './table.ts';
 const TABLES_KEPT = 16;
 
 export class Caller {
-  readonly #server: RegionServer;
+  readonly #engine: RegionServer;
   readonly #durability: number;
   readonly #tables = new Map<string, Table>();
 
   /** A `durability` of 0 stands for the store's. */
-  constructor({ server }: { readonly server: RegionServer }, durability: number) {
-    this.#server = server;
-    this.#durability = durability || server.durability;
+  constructor({ server: engine }: { readonly server: RegionServer }, durability: number) {
+    this.#engine = engine;
+    this.#durability = durability || engine.durability;
   }
 
   /** Returns the table. A few are kept, since each has buffers of its own. */
   table(name: string): Table {
     let table = this.#tables.get(name);
     if (table !== undefined) return table;
-    table = new EmbeddedTable(this.#server, checkUserTable(name), this.#durability);
+    table = new EmbeddedTable(this.#engine, checkUserTable(name), this.#durability);
     if (this.#tables.size >= TABLES_KEPT) this.#tables.clear();
     this.#tables.set(name, table);
     return table;
@@ -37,7 +37,7 @@ export class Caller {
 
   /** Returns the pages of a scan. Throws as `Table#scan` does. */
   scan(table: string, request: ScanRequest): EmbeddedScanner {
-    return new EmbeddedScanner(this.#server, checkUserTable(table), request);
+    return new EmbeddedScanner(this.#engine, checkUserTable(table), request);
   }
 
   /**
@@ -49,7 +49,7 @@ export class Caller {
     parts: Iterable<readonly Uint8Array[]>,
     { spec, asOf }: ReadRequest,
   ): AsyncGenerator<(Result | null)[]> {
-    const { reads, past } = this.#server;
+    const { reads, past } = this.#engine;
     const moment = await reads.moment(spec, asOf);
     const table = reads.table(checkUserTable(name), spec);
     const tso = joinHalves(moment.high, moment.low);
@@ -60,7 +60,7 @@ export class Caller {
     };
     try {
       for (const rows of parts) {
-        this.#server.checkOpen();
+        this.#engine.checkOpen();
         past.floors.check(table.id, tso, table.name);
         yield await Promise.all(rows.map(get));
       }
@@ -77,22 +77,22 @@ export class Caller {
   ): Promise<TransactResult<void>> {
     if (request.region !== null) checkUserTable(request.region.table);
     const caller = { durability: this.#durability, client };
-    return this.#server.track(() => transact(this.#server, request, caller, work));
+    return this.#engine.track(() => transact(this.#engine, request, caller, work));
   }
 
   /** Returns whether the client's transaction of this id waits for a turn. */
   waitsForTurn(id: string): boolean {
-    return this.#server.turns.isWaiting(id);
+    return this.#engine.turns.isWaiting(id);
   }
 
   /** A number that changes whenever the result of `tableShapes` may. */
   get catalogVersion(): number {
-    return this.#server.catalog.version;
+    return this.#engine.catalog.version;
   }
 
   /** Returns, for each table by name, its shape or the error that a transaction gets for it. */
   tableShapes(): Map<string, TableShape | Error> {
-    const { catalog } = this.#server;
+    const { catalog } = this.#engine;
     const shapeOf = (name: string): TableShape | Error => {
       try {
         const { settings, families } = catalog.writable(name);

@@ -14,7 +14,7 @@ import { EmbeddedAdmin } from './admin.ts';
 import { openSnapshot, pinSnapshot } from './snapshot.ts';
 import { EmbeddedTable } from './table.ts';
 import type { OpenOptions } from '../options.ts';
-import { openServer } from '../open/open.ts';
+import { openRegionServer } from '../open/open.ts';
 import type { RecoverySummary, RegionServer } from '../region_server.ts';
 import { createRegionService } from '../region_service.ts';
 import type { RegionService } from '../region_service.ts';
@@ -31,10 +31,10 @@ export class EmbeddedConnection implements Connection {
   readonly service: RegionService;
 
   /** @internal */
-  constructor(server: RegionServer) {
-    this.server = server;
-    this.service = createRegionService(server);
-    this.admin = new EmbeddedAdmin(server);
+  constructor(engine: RegionServer) {
+    this.server = engine;
+    this.service = createRegionService(engine);
+    this.admin = new EmbeddedAdmin(engine);
   }
 
   table(name: string): Table {
@@ -100,9 +100,9 @@ export class EmbeddedConnection implements Connection {
 }
 
 /**
- * Opens the engine alone: in `dir` (made if absent), or in memory without one. See `openServer` for the errors. The
+ * Opens the engine alone: in `dir` (made if absent), or in memory without one. See `openRegionServer` for the errors. The
  * connection must be closed.
  */
-export async function open(dir?: string, options?: OpenOptions): Promise<EmbeddedConnection> {
-  return new EmbeddedConnection(await openServer(dir, options));
+export async function openEngine(dir?: string, options?: OpenOptions): Promise<EmbeddedConnection> {
+  return new EmbeddedConnection(await openRegionServer(dir, options));
 }

@@ -83,31 +83,31 @@ class RegionTally implements ScanTally {
 
 /** Explains a read of a table. Throws what the read would throw, and IllegalArgumentException for no read at all. */
 export async function explainRead(
-  server: RegionServer,
+  engine: RegionServer,
   tableName: string,
   target: ExplainTarget,
 ): Promise<ReadExplanation> {
   const wanted = checkExplainTarget(target);
-  const run = new Explainer(server);
+  const run = new Explainer(engine);
   return 'get' in wanted ? run.get(tableName, wanted) : run.scan(tableName, wanted);
 }
 
 class Explainer {
-  readonly #server: RegionServer;
+  readonly #engine: RegionServer;
   readonly #startMs: number;
   #waitedMs = 0;
   readonly #read: RegionTally[] = [];
 
-  constructor(server: RegionServer) {
-    this.#server = server;
-    this.#startMs = server.env.clock.monotonicMs();
+  constructor(engine: RegionServer) {
+    this.#engine = engine;
+    this.#startMs = engine.env.clock.monotonicMs();
   }
 
   async get(
     tableName: string,
     target: Extract<ExplainTarget, { get: unknown }>,
   ): Promise<ReadExplanation> {
-    const { reads } = this.#server;
+    const { reads } = this.#engine;
     const row = toRow(target.get);
     const spec = prepareFilter(normalizeRead(target.options));
     const moment = await reads.moment(spec, target.options?.asOf);
@@ -129,7 +129,7 @@ class Explainer {
     tableName: string,
     target: Extract<ExplainTarget, { scan: unknown }>,
   ): Promise<ReadExplanation> {
-    const { reads } = this.#server;
+    const { reads } = this.#engine;
     const spec = prepareScan(normalizeScan(target.scan));
     const moment = await reads.moment(spec, target.scan.asOf);
     const table = reads.table(tableName, spec);
@@ -175,7 +175,7 @@ class Explainer {
     const reader = openPointReader(stores, table.settings.maxRowSizeBytes);
     region.readRequests++;
     try {
-      reader.begin(row, spec, this.#server.reads.filterOf(spec));
+      reader.begin(row, spec, this.#engine.reads.filterOf(spec));
       while (reader.read(moment) === WAIT) {
         await this.#wait(() => reader.load());
       }
@@ -196,7 +196,7 @@ class Explainer {
     moment: ReadMoment,
     tally: RegionTally,
   ): Promise<boolean> {
-    const { reads, env } = this.#server;
+    const { reads, env } = this.#engine;
     const scanner = reads.openRegion(table, region, spec, moment, tally);
     if (scanner === null) return false;
     const batch = new CellBatch();
@@ -218,7 +218,7 @@ class Explainer {
   }
 
   async #wait(load: () => Promise<void>): Promise<void> {
-    const { clock } = this.#server.env;
+    const { clock } = this.#engine.env;
     const beganMs = clock.monotonicMs();
     await load();
     this.#waitedMs += clock.monotonicMs() - beganMs;
@@ -230,8 +230,8 @@ class Explainer {
     moment: ReadMoment,
     ruledOut: (region: ReadableRegion) => RegionRuledOut,
   ): ReadExplanation {
-    const elapsedMs = this.#server.env.clock.monotonicMs() - this.#startMs;
-    const relative = (path: string): string => this.#server.layout.relative(path);
+    const elapsedMs = this.#engine.env.clock.monotonicMs() - this.#startMs;
+    const relative = (path: string): string => this.#engine.layout.relative(path);
     const read = new Map(this.#read.map((tally) => [tally.region.encodedName, tally]));
     const regions = table.regions.map((region): RegionExplanation => {
       const tally = read.get(region.encodedName);

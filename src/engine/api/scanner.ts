@@ -15,7 +15,7 @@ import { RegionWalk } from '../read/region_walk.ts';
 const EXAMINED_MAX = 20_000;
 
 export class EmbeddedScanner implements PageSource {
-  readonly #server: RegionServer;
+  readonly #engine: RegionServer;
   readonly #tableName: string;
   readonly #asOf: AsOf | undefined;
   readonly #check: () => void;
@@ -34,12 +34,12 @@ export class EmbeddedScanner implements PageSource {
 
   /** `check` is asked step by step; what it throws ends the scan. */
   constructor(
-    server: RegionServer,
+    engine: RegionServer,
     tableName: string,
     { spec, asOf }: ScanRequest,
     check: () => void = () => undefined,
   ) {
-    this.#server = server;
+    this.#engine = engine;
     this.#tableName = tableName;
     this.#asOf = asOf;
     this.#check = check;
@@ -57,8 +57,8 @@ export class EmbeddedScanner implements PageSource {
     const seen = joinHalves(this.#moment!.high, this.#moment!.low);
     if (this.#spec.asOf !== null) return seen;
     // In an idle store the last commit may be older than the history, and than its cells' TTLs.
-    const now = await this.#server.tso().catch(() => seen);
-    return this.#server.readPoint.appliedTso === seen ? now : seen;
+    const now = await this.#engine.tso().catch(() => seen);
+    return this.#engine.readPoint.appliedTso === seen ? now : seen;
   }
 
   /** Returns at most `count` results. After it has thrown, the caller closes the scan. */
@@ -67,10 +67,10 @@ export class EmbeddedScanner implements PageSource {
     const batch = this.#batch;
     const bytesMax = this.#spec.maxResultSizeBytes;
     const limits = { resultsMax: count, bytesMax, examinedMax: EXAMINED_MAX };
-    this.#server.checkOpen();
+    this.#engine.checkOpen();
     this.#moment ??= await this.#begin();
-    this.#server.pins.renew(this.#hold!);
-    batch.takeRoomOf(this.#server.reads.spareRoom);
+    this.#engine.pins.renew(this.#hold!);
+    batch.takeRoomOf(this.#engine.reads.spareRoom);
     while (!this.#isClosed) {
       this.#check();
       const scanner = this.#current ?? this.#nextRegion(this.#moment);
@@ -82,13 +82,13 @@ export class EmbeddedScanner implements PageSource {
       else if (state === END) this.#endRegion(scanner);
       if (batch.size >= count || batch.bytes >= bytesMax || this.#isClosed) break;
       if (state !== WAIT && (batch.size === 0 || batch.isTired))
-        await this.#server.env.timers.sleep(0);
+        await this.#engine.env.timers.sleep(0);
     }
     return this.#take();
   }
 
   async #begin(): Promise<ReadMoment> {
-    const { reads } = this.#server;
+    const { reads } = this.#engine;
     const moment = await reads.moment(this.#spec, this.#asOf);
     this.#table = reads.table(this.#tableName, this.#spec);
     this.#batch.rowBytesMax = this.#table.settings.maxRowSizeBytes;
@@ -106,12 +106,12 @@ export class EmbeddedScanner implements PageSource {
     while (limit > 0) {
       const step = this.#walk!.next();
       if (step === null) break;
-      this.#server.reads.goOn(table, this.#hold!);
+      this.#engine.reads.goOn(table, this.#hold!);
       const { region, from, to } = step;
       const whole = this.#spec;
       const isWhole = from === whole.from && to === whole.to && limit === whole.limit;
       const spec = isWhole ? whole : { ...whole, from, to, limit };
-      this.#current = this.#server.reads.openScan(table, region, spec, moment, this.#hold!);
+      this.#current = this.#engine.reads.openScan(table, region, spec, moment, this.#hold!);
       if (this.#current !== null) return this.#current;
     }
     this.close();
@@ -137,7 +137,7 @@ export class EmbeddedScanner implements PageSource {
       if (!result.partial) this.#rowsLeft--;
     }
     batch.clear();
-    this.#server.reads.spareRoom.takeRoomOf(batch);
+    this.#engine.reads.spareRoom.takeRoomOf(batch);
     if (this.#rowsLeft <= 0) this.close();
     return results;
   }

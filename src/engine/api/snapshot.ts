@@ -34,12 +34,12 @@ const OPTION_NAMES: ReadonlySet<string> = new Set(['name', 'owner', 'leaseMs']);
  * Returns a fresh stamp or, if a wrong clock or a full disk prevents one, the oracle's cursor: no
  * commit of this process can come at or below it either. Exports depend on this.
  */
-async function takeMoment(server: RegionServer): Promise<bigint> {
+async function takeMoment(engine: RegionServer): Promise<bigint> {
   try {
-    return await server.tso();
+    return await engine.tso();
   } catch (error) {
     if (!(error instanceof TsoNotCalibrated || error instanceof DiskFullException)) throw error;
-    return server.oracle.cursor();
+    return engine.oracle.cursor();
   }
 }
 
@@ -48,7 +48,7 @@ async function takeMoment(server: RegionServer): Promise<bigint> {
  * SnapshotExistsException, IllegalArgumentException.
  */
 export async function pinSnapshot(
-  server: RegionServer,
+  engine: RegionServer,
   options: SnapshotOptions,
 ): Promise<PinnedSnapshot> {
   checkOptionNames(options, OPTION_NAMES, 'snapshot');
@@ -61,52 +61,52 @@ export async function pinSnapshot(
       requireText(what, text);
       checkText(text, what);
     }
-    server.pins.checkFree(name);
+    engine.pins.checkFree(name);
   }
   const holder = owner === '' ? 'a snapshot' : owner;
-  const tso = name === undefined ? await takeMoment(server) : await server.tso();
-  const hold = server.pins.holdSnapshot(tso, holder, leaseMs ?? LEASE_MS);
+  const tso = name === undefined ? await takeMoment(engine) : await engine.tso();
+  const hold = engine.pins.holdSnapshot(tso, holder, leaseMs ?? LEASE_MS);
   try {
     // What was given a smaller stamp is acknowledged, or not at all, before the snapshot is.
-    await server.reads.reached(tso);
+    await engine.reads.reached(tso);
     // A drop that could not keep the past was just under way: the next moment is behind it.
-    if (tso < server.past.floors.highest()) {
+    if (tso < engine.past.floors.highest()) {
       hold.release();
-      return await pinSnapshot(server, options);
+      return await pinSnapshot(engine, options);
     }
-    if (name === undefined) return new EmbeddedSnapshot(server, tso, null, hold);
-    await server.sync();
-    await server.pins.name(name, tso, { owner, leaseMs: leaseMs ?? null });
+    if (name === undefined) return new EmbeddedSnapshot(engine, tso, null, hold);
+    await engine.sync();
+    await engine.pins.name(name, tso, { owner, leaseMs: leaseMs ?? null });
   } catch (error) {
     hold.release();
     throw error;
   }
   hold.release();
-  return new EmbeddedSnapshot(server, tso, name, null);
+  return new EmbeddedSnapshot(engine, tso, name, null);
 }
 
 /** The snapshot that was pinned under this name. Throws SnapshotDoesNotExistException. */
-export function openSnapshot(server: RegionServer, name: string): PinnedSnapshot {
-  const { tso }: PinDescription = server.pins.named(name);
-  return new EmbeddedSnapshot(server, tso, name, null);
+export function openSnapshot(engine: RegionServer, name: string): PinnedSnapshot {
+  const { tso }: PinDescription = engine.pins.named(name);
+  return new EmbeddedSnapshot(engine, tso, name, null);
 }
 
 class EmbeddedSnapshot implements PinnedSnapshot {
   readonly tso: bigint;
   readonly name: string | null;
-  readonly #server: RegionServer;
+  readonly #engine: RegionServer;
   readonly #hold: PastHold | null;
   #isReleased = false;
 
-  constructor(server: RegionServer, tso: bigint, name: string | null, hold: PastHold | null) {
-    this.#server = server;
+  constructor(engine: RegionServer, tso: bigint, name: string | null, hold: PastHold | null) {
+    this.#engine = engine;
     this.tso = tso;
     this.name = name;
     this.#hold = hold;
   }
 
   table(name: string): SnapshotTable {
-    return new TableAsOf(new EmbeddedTable(this.#server, name), this.tso, () => this.#check());
+    return new TableAsOf(new EmbeddedTable(this.#engine, name), this.tso, () => this.#check());
   }
 
   #check(): void {
@@ -118,7 +118,7 @@ class EmbeddedSnapshot implements PinnedSnapshot {
     if (this.#isReleased) return;
     this.#isReleased = true;
     this.#hold?.release();
-    const { pins } = this.#server;
+    const { pins } = this.#engine;
     const isPinned = pins.list().some(({ name, tso }) => name === this.name && tso === this.tso);
     if (this.name !== null && isPinned) await pins.release(this.name);
   }

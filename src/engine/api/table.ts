@@ -75,7 +75,7 @@ import { EmbeddedScanner } from './scanner.ts';
 
 export class EmbeddedTable implements Table {
   readonly name: string;
-  readonly #server: RegionServer;
+  readonly #engine: RegionServer;
   readonly #durability: number;
   readonly #encoder: CellEncoder = new CellEncoder();
   readonly #rows: RowScratch = new RowScratch();
@@ -86,17 +86,17 @@ export class EmbeddedTable implements Table {
   #batchTarget: BatchTarget | null = null;
 
   /** `durability` is that of writes for which neither the call nor the table names one. */
-  constructor(server: RegionServer, name: string, durability: number = server.durability) {
+  constructor(engine: RegionServer, name: string, durability: number = engine.durability) {
     this.#durability = durability;
-    this.#server = server;
+    this.#engine = engine;
     this.name = name;
-    this.#incrementNow = new IncrementNow(server);
-    this.#byteRows = new ByteRows(server, { returnsTso: true, durability });
+    this.#incrementNow = new IncrementNow(engine);
+    this.#byteRows = new ByteRows(engine, { returnsTso: true, durability });
   }
 
   put(row: Bytes, values: Values, options?: PutOptions): Promise<bigint> {
     try {
-      this.#server.checkOpen();
+      this.#engine.checkOpen();
       const commit = isPlainPut(options) ? this.#writeNow(true, row, values, options, false) : null;
       return commit
         ? this.#answered(commit)
@@ -108,7 +108,7 @@ export class EmbeddedTable implements Table {
 
   delete(row: Bytes, spec?: DeleteSpec): Promise<bigint> {
     try {
-      this.#server.checkOpen();
+      this.#engine.checkOpen();
       const commit = isPlainDelete(spec) ? this.#writeNow(false, row, null, spec, false) : null;
       return commit
         ? this.#answered(commit)
@@ -119,7 +119,7 @@ export class EmbeddedTable implements Table {
   }
 
   async replace(row: Bytes, values: Values, options?: ReplaceOptions): Promise<bigint> {
-    this.#server.checkOpen();
+    this.#engine.checkOpen();
     return tsoOf(await this.#write(toReplace(row, values, options)));
   }
 
@@ -138,7 +138,7 @@ export class EmbeddedTable implements Table {
     spec: PutOptions | DeleteSpec | undefined,
     isThrottledAfter: boolean,
   ): CommitOptions | null {
-    const { catalog, rows, queue } = this.#server;
+    const { catalog, rows, queue } = this.#engine;
     const buffer = rows.take();
     try {
       const row = this.#rows.of(given);
@@ -163,7 +163,7 @@ export class EmbeddedTable implements Table {
   }
 
   #answered(commit: CommitOptions): Promise<bigint> {
-    return this.#server.rows.answered(commit, this.#server.readPoint.appliedTso);
+    return this.#engine.rows.answered(commit, this.#engine.readPoint.appliedTso);
   }
 
   /** Runs a write, and resolves after the `onHidden` of its puts was called. May throw. */
@@ -175,22 +175,22 @@ export class EmbeddedTable implements Table {
     if (kind === 'single' && isBlind(first) && first.nonce === null && !isWatched) {
       return this.#byteRows.write(name, first);
     }
-    this.#server.lostPuts.check(name, mutations);
+    this.#engine.lostPuts.check(name, mutations);
     const answer =
       kind === 'mutateRows'
         ? this.#byteRows.mutateRows(name, mutations, [])
         : this.#byteRows.mutateRow(name, mutations, condition, this.#batchMs);
     if (!isWatched) return answer;
-    return this.#server.track(async () => {
+    return this.#engine.track(async () => {
       const outcome = await answer;
-      if (outcome.tso !== null) await reportHidden(this.#server, name, mutations, outcome.tso);
+      if (outcome.tso !== null) await reportHidden(this.#engine, name, mutations, outcome.tso);
       return outcome;
     });
   }
 
   increment(row: Bytes, amounts: Amounts, options?: IncrementOptions): Promise<MutationResult> {
     try {
-      this.#server.checkOpen();
+      this.#engine.checkOpen();
       const answer = options === undefined ? this.#incrementPlain(row, amounts) : null;
       return answer ?? this.#write(toWrite({ increment: row, amounts, options })).then(committed);
     } catch (error) {
@@ -213,7 +213,7 @@ export class EmbeddedTable implements Table {
 
   append(row: Bytes, values: Values, options?: IncrementOptions): Promise<MutationResult> {
     try {
-      this.#server.checkOpen();
+      this.#engine.checkOpen();
       return this.#write(toWrite({ append: row, values, options })).then(committed);
     } catch (error) {
       return rejected(error);
@@ -222,7 +222,7 @@ export class EmbeddedTable implements Table {
 
   mutateRow(row: Bytes, mutations: readonly Mutation[]): Promise<MutationResult> {
     try {
-      this.#server.checkOpen();
+      this.#engine.checkOpen();
       return this.#write(toRowWrite(row, mutations)).then(committed);
     } catch (error) {
       return rejected(error);
@@ -235,7 +235,7 @@ export class EmbeddedTable implements Table {
     action: Mutation | readonly Mutation[],
   ): Promise<CheckAndMutateResult> {
     try {
-      this.#server.checkOpen();
+      this.#engine.checkOpen();
       return this.#write(toCheckedWrite(row, condition, action));
     } catch (error) {
       return rejected(error);
@@ -247,7 +247,7 @@ export class EmbeddedTable implements Table {
   }
 
   async mutateRows(given: readonly Mutation[]): Promise<bigint> {
-    this.#server.checkOpen();
+    this.#engine.checkOpen();
     return tsoOf(await this.#write(toRowsWrite(given)));
   }
 
@@ -256,10 +256,10 @@ export class EmbeddedTable implements Table {
     work: (tx: GroupTransaction) => Promise<T>,
     options: TransactOptions = {},
   ): Promise<TransactResult<T>> {
-    return this.#server.track(() => {
+    return this.#engine.track(() => {
       const request = toRegionTransact(this.name, target, work, options);
       const caller = { durability: this.#durability, client: null };
-      return transact(this.#server, request, caller, (tx) => work(tx));
+      return transact(this.#engine, request, caller, (tx) => work(tx));
     });
   }
 
@@ -270,7 +270,7 @@ export class EmbeddedTable implements Table {
 
   #batch(operations: readonly Operation[]): Promise<OperationOutcome[]> {
     try {
-      this.#server.checkOpen();
+      this.#engine.checkOpen();
       requireArray(operations, 'operations');
       return runBatch(operations, (this.#batchTarget ??= this.#newBatchTarget()));
     } catch (error) {
@@ -279,9 +279,9 @@ export class EmbeddedTable implements Table {
   }
 
   #newBatchTarget(): BatchTarget {
-    const server = this.#server;
+    const engine = this.#engine;
     return {
-      server,
+      engine,
       name: this.name,
       writeNow: (operation) => {
         checkOperation(operation);
@@ -291,23 +291,23 @@ export class EmbeddedTable implements Table {
           : this.#writeNow(false, operation.delete, null, operation.spec, true);
       },
       share: (putsAny) => {
-        const table = putsAny && server.catalog.find(this.name);
-        this.#batchMs = putsAny && table ? sharedMs(server, table, putsAny) : 0;
+        const table = putsAny && engine.catalog.find(this.name);
+        this.#batchMs = putsAny && table ? sharedMs(engine, table, putsAny) : 0;
       },
       write: (request) => this.#write(request),
       get: (request, followsWrite) =>
         followsWrite &&
         request.spec.asOf === null &&
-        !server.catalog.get(this.name).settings.readOnly
+        !engine.catalog.get(this.name).settings.readOnly
           ? this.#byteRows.getAfterWrites(this.name, request.row, request.spec)
-          : server.reads.get(this.name, request.row, request),
+          : engine.reads.get(this.name, request.row, request),
     };
   }
 
   get(row: Bytes, options?: ReadOptions): Promise<Result | null> {
     try {
-      this.#server.checkOpen();
-      const { reads } = this.#server;
+      this.#engine.checkOpen();
+      const { reads } = this.#engine;
       const bytes = this.#rows.of(row);
       const request = toRead(options);
       const { spec } = request;
@@ -323,15 +323,15 @@ export class EmbeddedTable implements Table {
   }
 
   getSync(row: Bytes, options?: ReadOptions): Result | null {
-    this.#server.checkOpen();
-    return this.#server.reads.getSync(this.name, this.#rows.of(row), toRead(options));
+    this.#engine.checkOpen();
+    return this.#engine.reads.getSync(this.name, this.#rows.of(row), toRead(options));
   }
 
   async getMany(rows: readonly Bytes[], options?: ReadOptions): Promise<(Result | null)[]> {
-    this.#server.checkOpen();
+    this.#engine.checkOpen();
     const own = toRows(rows);
     const read = toRead(options);
-    return Promise.all(own.map((row) => this.#server.reads.get(this.name, row, read)));
+    return Promise.all(own.map((row) => this.#engine.reads.get(this.name, row, read)));
   }
 
   async exists(row: Bytes, options?: ReadOptions): Promise<boolean> {
@@ -342,20 +342,20 @@ export class EmbeddedTable implements Table {
   scan(options?: ScanOptions, check?: () => void): Scanner {
     const request = toScan(options);
     return new PagedScanner(
-      new EmbeddedScanner(this.#server, this.name, request, check),
+      new EmbeddedScanner(this.#engine, this.name, request, check),
       request.spec,
     );
   }
 
   /** `check` as for `scan`. */
   async count(options?: ScanOptions, check?: () => void): Promise<number> {
-    this.#server.checkOpen();
-    return this.#server.reads.count(this.name, toScan(options), check);
+    this.#engine.checkOpen();
+    return this.#engine.reads.count(this.name, toScan(options), check);
   }
 
   async explain(target: ExplainTarget): Promise<ReadExplanation> {
-    this.#server.checkOpen();
-    return explainRead(this.#server, this.name, copyArgument(target));
+    this.#engine.checkOpen();
+    return explainRead(this.#engine, this.name, copyArgument(target));
   }
 }
 

@@ -54,7 +54,7 @@ const MEMORY_FOLDER = '/store';
  * FolderLockedException, CorruptionException, NewerVersionException, FileNotFoundException (`mustExist`), IoException,
  * IllegalArgumentException.
  */
-export async function openServer(
+export async function openRegionServer(
   dir: string | undefined,
   options: OpenOptions = {},
 ): Promise<RegionServer> {
@@ -147,11 +147,11 @@ interface Opened {
   readonly startMs: number;
 }
 
-/** Makes the server of an open manifest: files, log and oracle as a crash or a clean end left them. */
+/** Makes the engine of an open manifest: files, log and oracle as a crash or a clean end left them. */
 async function recover(opened: Opened): Promise<RegionServer> {
   const { env, dir, settings, logger, lock, manifest, startMs } = opened;
   const layout = new DataLayout(dir);
-  const server: { current: RegionServer | null } = { current: null };
+  const engine: { current: RegionServer | null } = { current: null };
   if (!settings.salvage) await requireNamedFiles(env.fs, layout, manifest);
   const recordedBefore = recordedNames(manifest);
   const files = await StoreFiles.create({ env, layout, manifest, logger, settings });
@@ -159,12 +159,12 @@ async function recover(opened: Opened): Promise<RegionServer> {
   await forgetUnsynced(manifest, logger);
   catalog.load({ manifest, files, settings });
   // The oracle starts after the replay, and until then no leap of the clock can be recognized.
-  const nonces = new Nonces(() => (server.current?.oracle ?? env.clock).nowMs());
+  const nonces = new Nonces(() => (engine.current?.oracle ?? env.clock).nowMs());
   nonces.restore(manifest.all('nonces'));
   const replay = new LogReplay(catalog, manifest, nonces);
   const logOptions = {
     ...logOptionsOf(settings, manifest),
-    isDiskBusy: () => server.current?.background.isBusy === true,
+    isDiskBusy: () => engine.current?.background.isBusy === true,
     archiveDir: layout.archivedWal,
   };
   const recovered = await replayLog(opened, logOptions, replay);
@@ -173,8 +173,8 @@ async function recover(opened: Opened): Promise<RegionServer> {
     advanced: (readHigh, readLow, durableHigh, durableLow) =>
       readPoint.advanced(readHigh, readLow, durableHigh, durableLow),
     failed: (error) => {
-      invariant(server.current !== null, 'a log fails only in use');
-      server.current.logFailed(error);
+      invariant(engine.current !== null, 'a log fails only in use');
+      engine.current.logFailed(error);
     },
   };
   const lastTso = lastStamp(manifest, joinHalves(recovered.lastHigh, recovered.lastLow));
@@ -192,7 +192,7 @@ async function recover(opened: Opened): Promise<RegionServer> {
   };
   for (const note of recovery.notes) logger.warn({ data: dir }, note);
   await tidyFolder(opened, layout, recovered.cleanEnd ? null : recordedBefore);
-  server.current = new RegionServer({
+  engine.current = new RegionServer({
     env,
     layout,
     settings,
@@ -208,9 +208,9 @@ async function recover(opened: Opened): Promise<RegionServer> {
     nonces,
     recovery,
   });
-  manifest.onFailed = (error) => server.current?.manifestFailed(error);
-  lock.onLost = (error) => server.current?.logFailed(error);
-  return server.current;
+  manifest.onFailed = (error) => engine.current?.manifestFailed(error);
+  lock.onLost = (error) => engine.current?.logFailed(error);
+  return engine.current;
 }
 
 /** Runs once recovery has found the store whole. `recordedBefore` is null after a clean close. */

@@ -33,7 +33,7 @@ const STALE: CommitOutcome = { state: 'lost', rows: new Map() };
 export class Attempt {
   readonly written: TableRows = new Map();
   readonly #read: TableRows = new Map();
-  readonly #server: RegionServer;
+  readonly #engine: RegionServer;
   readonly #request: TransactRequest;
   readonly #defaultDurability: number;
   readonly #snapshot: Snapshot;
@@ -47,15 +47,15 @@ export class Attempt {
   #durability = 0;
   #throttle: Promise<void> | null = null;
 
-  constructor(server: RegionServer, request: TransactRequest, defaultDurability: number) {
-    const { readPoint, reads, pins } = server;
-    this.#server = server;
+  constructor(engine: RegionServer, request: TransactRequest, defaultDurability: number) {
+    const { readPoint, reads, pins } = engine;
+    this.#engine = engine;
     this.#request = request;
     this.#defaultDurability = defaultDurability;
     const nowMs = reads.clock.followedMs();
     const { appliedHigh: high, appliedLow: low, appliedTso: tso } = readPoint;
-    const memory = new TransactMemory(server);
-    this.#snapshot = { server, tso, moment: { high, low, nowMs }, memory };
+    const memory = new TransactMemory(engine);
+    this.#snapshot = { engine, tso, moment: { high, low, nowMs }, memory };
     this.#hold = pins.hold(tso, 'a transaction');
   }
 
@@ -72,7 +72,7 @@ export class Attempt {
 
   /** Runs the work and all operations that it begins. Never rejects. */
   run<T>(work: (tx: never, region: RegionBounds | null) => Promise<T>): Promise<WorkOutcome<T>> {
-    const { catalog } = this.#server;
+    const { catalog } = this.#engine;
     const { region } = this.#request;
     return this.#operations.runWork(() => {
       if (region === null) {
@@ -89,7 +89,7 @@ export class Attempt {
   #boundsOf(table: TableState, { target }: TransactRegion): RegionBounds {
     const { encodedName, startKey, endKey } =
       'region' in target
-        ? this.#server.splitter.region(table, target.region)
+        ? this.#engine.splitter.region(table, target.region)
         : table.regionOf(target);
     return { encodedName, startKey, endKey };
   }
@@ -126,7 +126,7 @@ export class Attempt {
       return this.#views.every((view) => view.hasReadSnapshot) ? NOTHING_WRITTEN : STALE;
     }
     if (!this.#isCurrent()) return STALE;
-    const { queue, rows } = this.#server;
+    const { queue, rows } = this.#engine;
     const test = this.#conflictTest(this.tested);
     const wait = test.update();
     if (wait === null) {
@@ -141,12 +141,12 @@ export class Attempt {
       writes.isEmpty ? null : rows.afterWaiting(table),
     );
     return Promise.all([wait, ...earlier].filter((one) => one !== null)).then(() =>
-      lockedCommit(this.#server, () => this.#plan(test, mayCommit)),
+      lockedCommit(this.#engine, () => this.#plan(test, mayCommit)),
     );
   }
 
   #isFree(): boolean {
-    const { rows } = this.#server;
+    const { rows } = this.#engine;
     for (const [table, written] of this.written) {
       if (table.gate !== null) return false;
       for (const row of written.rows.values())
@@ -182,7 +182,7 @@ export class Attempt {
       const bufferOf = (row: Uint8Array): MutationBuffer => {
         const region = table.regionOf(row);
         let part = parts.findLast((one) => one.region === region);
-        if (!part) parts.push((part = { table, region, mutation: this.#server.rows.take() }));
+        if (!part) parts.push((part = { table, region, mutation: this.#engine.rows.take() }));
         return part.mutation;
       };
       const own = writes.encode(bufferOf, requested, this.#defaultDurability);
@@ -192,7 +192,7 @@ export class Attempt {
   }
 
   #apply(): CommitOutcome {
-    const { queue, readPoint } = this.#server;
+    const { queue, readPoint } = this.#engine;
     const { label } = this.#request;
     queue.commitParts(this.#parts, {
       durability: this.#durability,
@@ -202,25 +202,25 @@ export class Attempt {
     });
     this.#releaseParts();
     const tso = readPoint.appliedTso;
-    for (const { name, writes } of this.#views) this.#server.lostPuts.check(name, writes.mutations);
+    for (const { name, writes } of this.#views) this.#engine.lostPuts.check(name, writes.mutations);
     return { state: 'done', tso };
   }
 
   #releaseParts(): void {
-    while (this.#parts.length > 0) this.#server.rows.release(this.#parts.pop()!.mutation);
+    while (this.#parts.length > 0) this.#engine.rows.release(this.#parts.pop()!.mutation);
   }
 
   /** Waits until the commit or, for null, everything that was read is visible to all readers. */
   acknowledged(tso: bigint | null): Promise<unknown> {
-    const server = this.#server;
+    const engine = this.#engine;
     const { high, low } = this.#snapshot.moment;
-    if (tso === null) return server.readPoint.whenPassed(high, low, undefined);
-    let done = server.rows.acknowledged(tso, this.#durability);
+    if (tso === null) return engine.readPoint.whenPassed(high, low, undefined);
+    let done = engine.rows.acknowledged(tso, this.#durability);
     for (const {
       name,
       writes: { watched },
     } of this.#views) {
-      if (watched.length > 0) done = done.then(() => reportHidden(server, name, watched, tso));
+      if (watched.length > 0) done = done.then(() => reportHidden(engine, name, watched, tso));
     }
     return this.#throttle === null ? done : Promise.all([done, this.#throttle]);
   }
@@ -233,7 +233,7 @@ export class Attempt {
 
   #conflictTest(rows: TableRows): ConflictTest {
     const { high, low } = this.#snapshot.moment;
-    return new ConflictTest(this.#server, rows, high, low);
+    return new ConflictTest(this.#engine, rows, high, low);
   }
 
   #isCurrent(): boolean {

@@ -10,14 +10,14 @@ export const READ_OVERHEAD_BYTES = 256;
 
 /** One transaction's part of the store's budget. */
 export class TransactMemory {
-  readonly #server: Pick<RegionServer, 'transactBytes'>;
+  readonly #engine: Pick<RegionServer, 'transactBytes'>;
   readonly #bytesMax: number;
   #bytes = 0;
   #isReleased = false;
 
-  constructor(server: Pick<RegionServer, 'transactBytes' | 'settings'>) {
-    this.#server = server;
-    const { memstoreBytes } = server.settings;
+  constructor(engine: Pick<RegionServer, 'transactBytes' | 'settings'>) {
+    this.#engine = engine;
+    const { memstoreBytes } = engine.settings;
     this.#bytesMax = Math.max(TRANSACT_BYTES_MIN, MEMSTORE_MULTIPLE * memstoreBytes);
   }
 
@@ -33,19 +33,19 @@ export class TransactMemory {
         `the reads and writes of a transaction take more than ${bytesMax} bytes of memory: split it, or load the rows in a two-phase transaction`,
       );
     }
-    if (this.#server.transactBytes + bytes > bytesMax) {
+    if (this.#engine.transactBytes + bytes > bytesMax) {
       throw new RegionTooBusyException(
-        `running transactions hold ${this.#server.transactBytes} of ${bytesMax} bytes of memory: try again when some have ended`,
+        `running transactions hold ${this.#engine.transactBytes} of ${bytesMax} bytes of memory: try again when some have ended`,
       );
     }
     this.#bytes += bytes;
-    this.#server.transactBytes += bytes;
+    this.#engine.transactBytes += bytes;
   }
 
   /** Idempotent. Reads that are still running count nothing more. */
   release(): void {
     this.#isReleased = true;
-    this.#server.transactBytes -= this.#bytes;
+    this.#engine.transactBytes -= this.#bytes;
     this.#bytes = 0;
   }
 }

@@ -33,7 +33,7 @@ import type { TransactMemory } from './memory.ts';
 
 /** The snapshot that a transaction reads. */
 export interface Snapshot {
-  readonly server: RegionServer;
+  readonly engine: RegionServer;
   readonly tso: bigint;
   readonly moment: ReadMoment;
   readonly memory: TransactMemory;
@@ -248,7 +248,7 @@ export class OwnWrites {
   }
 
   #withCells({ mutation, encode }: Write, use: (buffer: MutationBuffer) => void): void {
-    const { rows } = this.#snapshot.server;
+    const { rows } = this.#snapshot.engine;
     const buffer = rows.take();
     try {
       encode(buffer, mutation);
@@ -261,7 +261,7 @@ export class OwnWrites {
   #oldCellOf(cell: Cell, column: ResolvedColumn): OldCell {
     const old = new OldCell().setValue(cell.value, ttlOfTags(cell.tags, 0, cell.tags.length));
     if (!this.#isProvisional(cell)) {
-      const { clock } = this.#snapshot.server.reads;
+      const { clock } = this.#snapshot.engine.reads;
       return old.setTimestamp(clock, this.#table, column, highOf(cell.ts), lowOf(cell.ts));
     }
     // Both take the commit's time, and the later write replaces the earlier.

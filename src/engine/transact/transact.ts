@@ -36,34 +36,34 @@ export type Work<T> = (
  * handle, and TransactionConflictException.
  */
 export function transact<T>(
-  server: RegionServer,
+  engine: RegionServer,
   request: TransactRequest,
   caller: TransactCaller,
   work: Work<T>,
 ): Promise<TransactResult<T>> {
-  return new Transaction(server, request, caller).run(work);
+  return new Transaction(engine, request, caller).run(work);
 }
 
 class Transaction {
-  readonly #server: RegionServer;
+  readonly #engine: RegionServer;
   readonly #request: TransactRequest;
   readonly #caller: TransactCaller;
   readonly #age: number;
   readonly #scope: WorkScope = currentScope();
   #contender: Contender | null = null;
 
-  constructor(server: RegionServer, request: TransactRequest, caller: TransactCaller) {
-    this.#server = server;
+  constructor(engine: RegionServer, request: TransactRequest, caller: TransactCaller) {
+    this.#engine = engine;
     this.#request = request;
     this.#caller = caller;
-    this.#age = server.turns.nextAge();
+    this.#age = engine.turns.nextAge();
   }
 
   async run<T>(work: Work<T>): Promise<TransactResult<T>> {
-    const { env, turns } = this.#server;
+    const { env, turns } = this.#engine;
     try {
       for (let attempts = 1; ; attempts++) {
-        const attempt = new Attempt(this.#server, this.#request, this.#caller.durability);
+        const attempt = new Attempt(this.#engine, this.#request, this.#caller.durability);
         const startMs = env.clock.monotonicMs();
         try {
           const outcome = await (attempts === 1 ? attempt.run(work) : this.#retry(attempt, work));
@@ -76,7 +76,7 @@ class Transaction {
             if ('error' in outcome) throw outcome.error;
             return { tso: end.tso, value: outcome.value, attempts };
           }
-          this.#server.transactConflicts++;
+          this.#engine.transactConflicts++;
           if (attempts >= this.#request.attemptsMax) throw tooManyConflicts(this.#request);
           const contender = this.#contend();
           contender.workMs = workMs;
@@ -97,7 +97,7 @@ class Transaction {
 
   /** Runs the work again, in a scope by which its own calls are known. */
   async #retry<T>(attempt: Attempt, work: Work<T>): Promise<WorkOutcome<T>> {
-    const { env, turns } = this.#server;
+    const { env, turns } = this.#engine;
     const contender = this.#contend();
     contender.reads = attempt.tested;
     turns.retrying.set(contender.id, contender);
@@ -118,7 +118,7 @@ class Transaction {
   #commit(attempt: Attempt): CommitOutcome | Promise<CommitOutcome> {
     const { nonce } = attempt;
     if (nonce === null) return this.#commitInTurn(attempt);
-    return this.#server.nonces.once(
+    return this.#engine.nonces.once(
       nonce,
       async () => this.#commitInTurn(attempt),
       (tso) => Promise.resolve({ state: 'done', tso }),
@@ -127,7 +127,7 @@ class Transaction {
 
   /** Waits while the turn of another transaction covers a written row. That costs no attempt. */
   #commitInTurn(attempt: Attempt): CommitOutcome | Promise<CommitOutcome> {
-    const { turns } = this.#server;
+    const { turns } = this.#engine;
     const scope = this.#scope;
     const mayCommit = (): boolean => {
       for (const [table, { rows }] of scope.length === 0 ? [] : attempt.written) {
@@ -148,11 +148,11 @@ class Transaction {
   }
 
   #contend(): Contender {
-    const { turns } = this.#server;
+    const { turns } = this.#engine;
     return (this.#contender ??= turns.contend(this.#age, this.#scope, this.#caller.client));
   }
 
   #endTurn(): void {
-    if (this.#contender !== null) this.#server.turns.end(this.#contender);
+    if (this.#contender !== null) this.#engine.turns.end(this.#contender);
   }
 }

@@ -66,8 +66,8 @@ export class TransactView implements TransactionBackend {
 
   /** Whether its reads have shown the snapshot, whatever became of the table afterwards. */
   get hasReadSnapshot(): boolean {
-    const { server, tso } = this.#snapshot;
-    return !this.#isStale && server.past.floors.of(this.table.id) <= tso;
+    const { engine, tso } = this.#snapshot;
+    return !this.#isStale && engine.past.floors.of(this.table.id) <= tso;
   }
 
   get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null> {
@@ -81,18 +81,18 @@ export class TransactView implements TransactionBackend {
     const wait = this.#whenInstalled();
     if (wait !== null) return wait.then(() => this.#read(row, spec, seesOwn));
     const { table, writes } = this;
-    const { server, moment, memory } = this.#snapshot;
+    const { engine, moment, memory } = this.#snapshot;
     this.#checkBounds(row);
     const key = mapKeyOf(row);
     if (!this.read.rows.has(key)) memory.take(2 * row.length + READ_OVERHEAD_BYTES);
     this.read.rows.set(key, row);
     const region = this.#readable(table.regionOf(row), seesOwn ? writes.memstoresOf(key) : null);
-    return server.reads.getIn(table, region, row, spec, moment);
+    return engine.reads.getIn(table, region, row, spec, moment);
   }
 
   async scan(given: ScanSpec): Promise<Result[]> {
     const { table } = this;
-    const { server, moment, memory } = this.#snapshot;
+    const { engine, moment, memory } = this.#snapshot;
     const prepared = prepareScan(given);
     for (const { family } of prepared.families ?? []) table.familyIndex(family);
     const spec = this.#bounds === null ? prepared : cutToRegion(prepared, this.#bounds);
@@ -107,7 +107,7 @@ export class TransactView implements TransactionBackend {
     let limit = spec.limit;
     for (let step = walk.next(); step !== null && limit > 0; step = walk.next()) {
       const rest = { ...spec, from: step.from, to: step.to, limit };
-      const scanner = server.reads.openRegion(
+      const scanner = engine.reads.openRegion(
         table,
         this.#readable(step.region, this.writes.toMemstores()),
         rest,
@@ -132,7 +132,7 @@ export class TransactView implements TransactionBackend {
 
   /** Adds the scanner's results, which count as the transaction's memory, and returns their rows. */
   async #collect(scanner: RegionScanner, results: Result[]): Promise<number> {
-    const { memory, server } = this.#snapshot;
+    const { memory, engine } = this.#snapshot;
     const batch = new CellBatch();
     batch.rowBytesMax = this.table.settings.maxRowSizeBytes;
     for (let examined = 0, rows = 0; ;) {
@@ -150,7 +150,7 @@ export class TransactView implements TransactionBackend {
       if (state === WAIT) await scanner.load();
       else if (examined >= COUNT_STEP.examinedMax!) {
         examined = 0;
-        await server.env.timers.sleep(0);
+        await engine.env.timers.sleep(0);
       }
     }
   }
@@ -166,10 +166,10 @@ export class TransactView implements TransactionBackend {
 
   async replace(given: Replacement): Promise<void> {
     const { table, writes } = this;
-    const { server, moment } = this.#snapshot;
+    const { engine, moment } = this.#snapshot;
     const replacement = afterOwnWrites(given, writes.mutationsOf(given.row));
     const stored = await this.#read(given.row, replacement.scope, false);
-    const plan = await drive(prepareReplace(server, table, replacement, stored, moment));
+    const plan = await drive(prepareReplace(engine, table, replacement, stored, moment));
     writes.addReplacement(replacement, plan);
   }
 
@@ -192,7 +192,7 @@ export class TransactView implements TransactionBackend {
   /** A change behind the write barrier may have a TSO within the snapshot, and no files in it yet. */
   #whenInstalled(): Promise<void> | null {
     if (this.table.gate === null) return null;
-    const { readPoint } = this.#snapshot.server;
+    const { readPoint } = this.#snapshot.engine;
     const { high, low } = this.#snapshot.moment;
     return readPoint.hasPassed(high, low) ? null : readPoint.whenPassed(high, low, undefined);
   }

@@ -10,14 +10,14 @@ import { columnAt } from './encode_cells.ts';
 
 /** Reads the rows of puts that were committed at `tso` and calls `onHidden` for each hidden cell. */
 export async function reportHidden(
-  server: WriteDependencies,
+  engine: WriteDependencies,
   tableName: string,
   puts: readonly CallerMutation[],
   tso: bigint,
 ): Promise<void> {
   for (const { row, cells, from, to, onHidden } of puts) {
     if (onHidden === undefined) continue;
-    const table = server.catalog.enabled(tableName);
+    const table = engine.catalog.enabled(tableName);
     const own = new Set<string>();
     for (let at = from; at < to; at += 4 + u32(cells, at)) {
       const { familyIndex, qualifier } = columnAt(table, cells, at + 4);
@@ -27,7 +27,7 @@ export async function reportHidden(
     }
     const isOwn = (cell: Cell): boolean =>
       cell.tso === tso && own.has(columnKey(cell.family, cell.qualifier));
-    const raw = await readRaw(server, tableName, row, tso);
+    const raw = await readRaw(engine, tableName, row, tso);
     for (const hidden of hiddenPuts(raw, isOwn)) onHidden(hidden);
   }
 }

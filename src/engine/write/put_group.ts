@@ -20,7 +20,7 @@ const GROUP_CELLS = 512;
 export class PutGroup {
   /** Puts added since the last commit. */
   count = 0;
-  readonly #server: WriteDependencies;
+  readonly #engine: WriteDependencies;
   readonly #table: TableState;
   readonly #region: Region;
   readonly #batchMs: number;
@@ -32,25 +32,25 @@ export class PutGroup {
   #isDistinct = true;
 
   constructor(deps: {
-    readonly server: WriteDependencies;
+    readonly engine: WriteDependencies;
     readonly table: TableState;
     readonly region: Region;
     readonly batchMs: number;
     readonly optionsOf: (buffer: MutationBuffer, durability: number) => CommitOptions;
   }) {
-    this.#server = deps.server;
+    this.#engine = deps.engine;
     this.#table = deps.table;
     this.#region = deps.region;
     this.#batchMs = deps.batchMs;
     this.#optionsOf = deps.optionsOf;
-    this.#buffer = deps.server.rows.take();
+    this.#buffer = deps.engine.rows.take();
   }
 
   /** Whether the put, of a row of the region, can be committed with others at all; if not it goes on its own. */
   mayTake(mutation: ByteMutation): boolean {
     return (
       mutation.type === MUTATE_PUT &&
-      this.#server.rows.freeRegionOf(this.#table, mutation.row) === this.#region &&
+      this.#engine.rows.freeRegionOf(this.#table, mutation.row) === this.#region &&
       fitsTable(this.#table, mutation)
     );
   }
@@ -80,9 +80,9 @@ export class PutGroup {
   commit(): boolean {
     const buffer = this.#buffer;
     try {
-      if (!this.#server.queue.admission.tryAdmit(this.#region, buffer, this.#batchMs)) return false;
+      if (!this.#engine.queue.admission.tryAdmit(this.#region, buffer, this.#batchMs)) return false;
       const options = this.#optionsOf(buffer, this.#durability);
-      this.#server.queue.commit(this.#table, this.#region, buffer, options, this.#isDistinct);
+      this.#engine.queue.commit(this.#table, this.#region, buffer, options, this.#isDistinct);
       this.#region.writeRequests += this.count - 1;
       return true;
     } finally {
@@ -94,6 +94,6 @@ export class PutGroup {
   }
 
   end(): void {
-    this.#server.rows.release(this.#buffer);
+    this.#engine.rows.release(this.#buffer);
   }
 }

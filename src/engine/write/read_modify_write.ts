@@ -32,7 +32,7 @@ export interface WriteContext {
   readonly table: TableState;
   readonly region: Region;
   readonly buffer: MutationBuffer;
-  readonly server: WriteDependencies;
+  readonly engine: WriteDependencies;
   /** Of a family that sets none. */
   readonly defaultDurability: number;
 }
@@ -89,32 +89,32 @@ export function* prepareMutations(
 /** Returns the timestamp of the cell seen (0 for none), or null if the condition does not hold. */
 function* checkCondition(context: WriteContext, condition: ByteCondition): Steps<bigint | null> {
   const { row, comparison, timeRange, filter } = condition;
-  const { table, region, server } = context;
+  const { table, region, engine } = context;
   if (comparison === null) {
     // HBase reads families on demand for gets and scans only (HRegion#get, RSRpcServices).
     const spec = { ...READ_DEFAULT, timeRange, filter, loadColumnFamiliesOnDemand: false };
-    const result = yield* server.reads.appliedRow(table, region, row, spec);
+    const result = yield* engine.reads.appliedRow(table, region, row, spec);
     return result === null ? null : result.cells[0]!.ts;
   }
   const column = namedColumn(table, table.familyIndex(comparison.family), comparison.qualifier);
-  const cell = yield* server.reads.newestCell(region, row, column, timeRange);
+  const cell = yield* engine.reads.newestCell(region, row, column, timeRange);
   if (!comparisonHolds(comparison, cell === null ? null : cell.value)) return null;
   return cell === null ? 0n : joinHalves(cell.tsHigh, cell.tsLow);
 }
 
 /** Reads each column's newest cell and adds what the increment or append makes of it. */
 function* addDeltas(context: WriteContext, mutation: ByteMutation): Steps<void> {
-  const { table, region, buffer, server } = context;
+  const { table, region, buffer, engine } = context;
   const { row, cells, from, to } = mutation;
   if (from === to) throw new DoNotRetryIOException('No columns to increment or append');
   const delta = new Delta();
   const old = new OldCell();
   for (let at = from; at < to; at += 4 + u32(cells, at)) {
     const column = columnAt(table, cells, at + 4);
-    const cell = yield* server.reads.newestCell(region, row, column, mutation.timeRange);
+    const cell = yield* engine.reads.newestCell(region, row, column, mutation.timeRange);
     if (cell !== null) {
       old.setValue(cell.value, cell.ttlMs);
-      old.setTimestamp(server.reads.clock, table, column, cell.tsHigh, cell.tsLow);
+      old.setTimestamp(engine.reads.clock, table, column, cell.tsHigh, cell.tsLow);
     }
     delta.setKeyValue(mutation, at + 4).apply(buffer, table, row, column, cell && old);
   }
@@ -122,12 +122,12 @@ function* addDeltas(context: WriteContext, mutation: ByteMutation): Steps<void> 
 
 /** Reads the scope of a replace, and adds its delete and its put. */
 function* addReplacement(context: WriteContext, replacement: Replacement): Steps<void> {
-  const { table, region, buffer, server } = context;
+  const { table, region, buffer, engine } = context;
   checkCells(table, replacement);
-  const stored = yield* server.reads.appliedRow(table, region, replacement.row, replacement.scope);
-  const { appliedHigh: high, appliedLow: low } = server.readPoint;
-  const moment = { high, low, nowMs: server.reads.clock.followedMs() };
-  const { deletion } = yield* prepareReplace(server, table, replacement, stored, moment);
+  const stored = yield* engine.reads.appliedRow(table, region, replacement.row, replacement.scope);
+  const { appliedHigh: high, appliedLow: low } = engine.readPoint;
+  const moment = { high, low, nowMs: engine.reads.clock.followedMs() };
+  const { deletion } = yield* prepareReplace(engine, table, replacement, stored, moment);
   if (deletion !== null) encodeCells(buffer, table, deletion, NO_FLOOR);
   encodeCells(buffer, table, replacement, NO_FLOOR);
 }
@@ -156,17 +156,17 @@ function* addVersionDeletes(context: WriteContext, mutation: ByteMutation): Step
 
 /** Returns the timestamp of the `count`th newest version of a column, or null if there is none. */
 function* versionTimestamp(
-  { table, region, server }: WriteContext,
+  { table, region, engine }: WriteContext,
   row: Uint8Array,
   column: ResolvedColumn,
   count: number,
 ): Steps<bigint | null> {
   if (count === 1) {
-    const cell = yield* server.reads.newestCell(region, row, column, ALL_TIME);
+    const cell = yield* engine.reads.newestCell(region, row, column, ALL_TIME);
     return cell === null ? null : joinHalves(cell.tsHigh, cell.tsLow);
   }
   const family = table.families[column.familyIndex]!.settings.name;
-  const result = yield* server.reads.appliedRow(table, region, row, {
+  const result = yield* engine.reads.appliedRow(table, region, row, {
     ...READ_DEFAULT,
     families: [{ family, qualifiers: [column.qualifier], timeRange: ALL_TIME }],
     versions: count,

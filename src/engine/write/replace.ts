@@ -15,16 +15,16 @@ import type { WriteDependencies } from './dependencies.ts';
  * of `moment`. Throws as `planReplace` does.
  */
 export function* prepareReplace(
-  server: WriteDependencies,
+  engine: WriteDependencies,
   table: TableState,
   replacement: Replacement,
   stored: Result | null,
   moment: ReadMoment,
 ): Steps<ReplacePlan> {
-  const { reads, oracle, env } = server;
+  const { reads, oracle, env } = engine;
   const settingsOf = (family: string): TableState['families'][number]['settings'] =>
     table.families[table.familyIndex(family)]!.settings;
-  const raw = yield* readMarkers(server, table, replacement.row, moment);
+  const raw = yield* readMarkers(engine, table, replacement.row, moment);
   const plan = planReplace(replacement, {
     stored: stored?.cells ?? [],
     // With NEW_VERSION_BEHAVIOR, markers hide older writes only.

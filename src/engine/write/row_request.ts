@@ -20,7 +20,7 @@ import type { Prepared, RowOperation } from './row_writer.ts';
 
 /** The state that all requests of one table handle or RPC service share. */
 export interface RequestContext {
-  readonly server: WriteDependencies;
+  readonly engine: WriteDependencies;
   readonly returnsTso: boolean;
   readonly defaultDurability: number;
   readonly fast: FastChange;
@@ -62,8 +62,8 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
   }
 
   runFast(table: TableState, region: Region): Promise<CheckAndMutateResult> | null {
-    const { server, fast, defaultDurability } = this.#context;
-    const { rows, queue, readPoint } = server;
+    const { engine, fast, defaultDurability } = this.#context;
+    const { rows, queue, readPoint } = engine;
     const { mutations, row } = this;
     const holds = fast.holds(table, region, this.conditions[0] ?? null);
     if (holds === null) return null;
@@ -99,8 +99,8 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
     region: Region,
     buffer: MutationBuffer,
   ): Steps<Prepared<CheckAndMutateResult>> {
-    const { server, defaultDurability } = this.#context;
-    const context = { table, region, buffer, server, defaultDurability };
+    const { engine, defaultDurability } = this.#context;
+    const context = { table, region, buffer, engine, defaultDurability };
     const prepared = yield* prepareMutations(context, this.mutations, this.conditions);
     if (prepared === null || buffer.count === 0) {
       return { writes: false, answer: { processed: prepared !== null, tso: null, result: null } };
@@ -116,12 +116,12 @@ export class RowRequest implements RowOperation<CheckAndMutateResult> {
 
   #options(buffer: MutationBuffer, durability: number): CommitOptions {
     this.admit?.(buffer.size);
-    return this.#context.server.rows.sharedOptions.of(durability, this.batchMs, this.nonce);
+    return this.#context.engine.rows.sharedOptions.of(durability, this.batchMs, this.nonce);
   }
 
   /** Returns the result of the commit just made. */
   #processed(result: Result | null): CheckAndMutateResult {
-    const { returnsTso, server } = this.#context;
-    return { processed: true, tso: returnsTso ? server.readPoint.appliedTso : null, result };
+    const { returnsTso, engine } = this.#context;
+    return { processed: true, tso: returnsTso ? engine.readPoint.appliedTso : null, result };
   }
 }

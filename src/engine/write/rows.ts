@@ -31,7 +31,7 @@ const NO_CONDITIONS: readonly ByteCondition[] = [];
 
 /** Methods throw or reject with the errors of `Catalog#writable` and `prepareMutations`. */
 export class ByteRows {
-  readonly #server: WriteDependencies;
+  readonly #engine: WriteDependencies;
   readonly #context: RequestContext;
 
   /**
@@ -40,15 +40,15 @@ export class ByteRows {
    * store's default.
    */
   constructor(
-    server: WriteDependencies,
+    engine: WriteDependencies,
     options: { readonly returnsTso: boolean; readonly durability?: number },
   ) {
-    this.#server = server;
+    this.#engine = engine;
     this.#context = {
-      server,
+      engine,
       returnsTso: options.returnsTso,
-      defaultDurability: options.durability ?? server.durability,
-      fast: new FastChange(server.reads),
+      defaultDurability: options.durability ?? engine.durability,
+      fast: new FastChange(engine.reads),
     };
   }
 
@@ -61,7 +61,7 @@ export class ByteRows {
   ): CommitOptions {
     const { defaultDurability } = this.#context;
     const durability = chooseDurability(table, buffer, 0, requested, defaultDurability);
-    return this.#server.rows.sharedOptions.of(durability, batchMs);
+    return this.#engine.rows.sharedOptions.of(durability, batchMs);
   }
 
   /**
@@ -69,8 +69,8 @@ export class ByteRows {
    * Returns false, with nothing written, if it would have to wait: then call `write`.
    */
   writeNow(tableName: string, mutation: ByteMutation, batchMs: number): boolean {
-    const { catalog, rows, queue } = this.#server;
-    this.#server.checkOpen();
+    const { catalog, rows, queue } = this.#engine;
+    this.#engine.checkOpen();
     const table = catalog.writable(tableName);
     const region = rows.freeRegionOf(table, mutation.row);
     if (region === null) return false;
@@ -89,12 +89,12 @@ export class ByteRows {
   /** Commits a blind mutation that could not be committed at once. Ignores its nonce. */
   write(tableName: string, mutation: ByteMutation): Promise<CheckAndMutateResult> {
     const request = new RowRequest(this.#context, tableName, [mutation], NO_CONDITIONS);
-    return this.#server.rows.runLocked(request);
+    return this.#engine.rows.runLocked(request);
   }
 
   /** Reads a row after the writes of it that were called before, and returns when they are visible. */
   getAfterWrites(tableName: string, row: Uint8Array, spec: ReadSpec): Promise<Result | null> {
-    const { rows, reads } = this.#server;
+    const { rows, reads } = this.#engine;
     return rows.run({
       tableName,
       row,
@@ -112,12 +112,12 @@ export class ByteRows {
 
   /** Begins a group of puts to this region, which are committed together. */
   putGroup(tableName: string, region: Region, batchMs: number): PutGroup {
-    const server = this.#server;
-    server.checkOpen();
-    const table = server.catalog.writable(tableName);
+    const engine = this.#engine;
+    engine.checkOpen();
+    const table = engine.catalog.writable(tableName);
     const optionsOf = (buffer: MutationBuffer, durability: number): CommitOptions =>
       this.optionsOf(table, buffer, durability, batchMs);
-    return new PutGroup({ server, table, region, batchMs, optionsOf });
+    return new PutGroup({ engine, table, region, batchMs, optionsOf });
   }
 
   /** Commits mutations of one row, all or none, if the condition on that row holds. */
@@ -128,7 +128,7 @@ export class ByteRows {
     batchMs: number = 0,
     room: AnswerRoom | null = null,
   ): Promise<CheckAndMutateResult> {
-    this.#server.checkOpen();
+    this.#engine.checkOpen();
     const conditions = condition === null ? NO_CONDITIONS : [condition];
     const request = new RowRequest(this.#context, tableName, mutations, conditions);
     request.nonce = nonceOf(mutations);
@@ -149,7 +149,7 @@ export class ByteRows {
     conditions: readonly ByteCondition[],
     nonce: Uint8Array | null = nonceOf(mutations),
   ): Promise<CheckAndMutateResult> {
-    this.#server.checkOpen();
+    this.#engine.checkOpen();
     const rows = [...mutations, ...conditions].map(({ row }) => row);
     if (rows.length === 0) return { processed: true, tso: null, result: null };
     const request = new RowRequest(this.#context, tableName, mutations, conditions);
@@ -164,7 +164,7 @@ export class ByteRows {
     repeated: readonly ByteMutation[],
     room: AnswerRoom | null,
   ): Promise<CheckAndMutateResult> {
-    const { rows, nonces } = this.#server;
+    const { rows, nonces } = this.#engine;
     if (request.nonce === null) return rows.run(request);
     return nonces.once(
       request.nonce,
@@ -180,7 +180,7 @@ export class ByteRows {
     tso: bigint,
     room: AnswerRoom | null,
   ): Promise<CheckAndMutateResult> {
-    const { rows, reads, catalog } = this.#server;
+    const { rows, reads, catalog } = this.#engine;
     await rows.acknowledged(tso);
     const answer = { processed: true, tso: this.#context.returnsTso ? tso : null, result: null };
     const columns: [string, Uint8Array][] = [];

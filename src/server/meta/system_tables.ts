@@ -5,7 +5,7 @@
  * one copy of that table for each advertised address.
  */
 import { Mutex } from '../../io/index.ts';
-import { open } from '../../engine/index.ts';
+import { openEngine } from '../../engine/index.ts';
 import type { EmbeddedConnection, RegionService, TableState } from '../../engine/index.ts';
 import { encodedRegionName, regionName } from '../../manifest/index.ts';
 import { NoSuchColumnFamilyException, parseTable } from '../../model/index.ts';
@@ -127,7 +127,7 @@ export class SystemTables {
   }
 
   static async open(served: RegionService, place: ServerPlace): Promise<SystemTables> {
-    const store = await open();
+    const store = await openEngine();
     await store.admin.createTable({
       name: NAMESPACE_TABLE,
       families: [{ name: 'info', VERSIONS: 10, IN_MEMORY: true, BLOCKSIZE: 8192 }],

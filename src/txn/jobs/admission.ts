@@ -76,7 +76,7 @@ export class Admission {
   }
 
   #withTableNames<T extends StartRequest>(request: T): T {
-    const { catalog } = this.#dependencies.server;
+    const { catalog } = this.#dependencies.engine;
     const from = request.from.map((origin) => ({
       ...origin,
       table: catalog.find(origin.table)?.name ?? origin.table,

@@ -32,7 +32,7 @@ const UNUSED_MS: number = 30 * DAY_MS;
 const SWEEP_RUNS = 50;
 
 export interface RunsDependencies {
-  readonly server: TransactionHost;
+  readonly engine: TransactionHost;
   readonly ledger: Ledger;
   readonly registry: Registry;
   readonly decider: Decider;
@@ -60,15 +60,15 @@ export class RunTable {
 
   /** Returns a new TSO. */
   async now(): Promise<bigint> {
-    return (await this.#dependencies.server.oracle.allocate(1)).first;
+    return (await this.#dependencies.engine.oracle.allocate(1)).first;
   }
 
   /** Stores the run as used now. The caller holds its key. */
   async save(run: RunRecord, more: readonly LedgerPut[] = []): Promise<void> {
-    const { server, ledger } = this.#dependencies;
-    const puts = [runPut(run.id, { ...run, usedMs: server.oracle.nowMs() }), ...more];
+    const { engine, ledger } = this.#dependencies;
+    const puts = [runPut(run.id, { ...run, usedMs: engine.oracle.nowMs() }), ...more];
     const commit = { puts, groups: [], txnId: 0n, label: null, isFresh: false, isDistinct: true };
-    await commitTransaction(server, ledger, commit);
+    await commitTransaction(engine, ledger, commit);
   }
 
   /** Makes the run's job the owner of its prefix and stream. The caller holds the table's key too. */
@@ -79,7 +79,7 @@ export class RunTable {
 
   /** Returns whether a use of the run has to be recorded. */
   isStale({ usedMs = 0 }: RunRecord): boolean {
-    return this.#dependencies.server.oracle.nowMs() - usedMs > DAY_MS;
+    return this.#dependencies.engine.oracle.nowMs() - usedMs > DAY_MS;
   }
 
   /** Returns the run, which will not expire soon, or null if it is unknown. */
@@ -104,9 +104,9 @@ export class RunTable {
 
   /** Throws SUPERSEDED if an expired run restarts from its own state after another took over. */
   async refuseReturn(own: Origin): Promise<void> {
-    const { ledger, server } = this.#dependencies;
+    const { ledger, engine } = this.#dependencies;
     // Such a run has not expired: it could not reach this server before.
-    if (own.after === 0n || server.oracle.nowMs() - physicalMsOf(own.after) < UNUSED_MS) return;
+    if (own.after === 0n || engine.oracle.nowMs() - physicalMsOf(own.after) < UNUSED_MS) return;
     for (const run of await ledger.runs<RunRecord>()) {
       const isRival = run.isActive && run.table === own.table && jobOf(run.id) !== jobOf(own.run);
       const isSameSink = run.prefix === own.prefix || run.stream === own.run;
@@ -118,7 +118,7 @@ export class RunTable {
 
   /** Deletes unused runs, with their epochs and the names that they own. */
   async expire(): Promise<void> {
-    const { ledger, registry, queue, server } = this.#dependencies;
+    const { ledger, registry, queue, engine } = this.#dependencies;
     const runs = await ledger.runs<RunRecord>();
     // A record of release 0.2 has no time of use, so its time starts now.
     for (const { id } of runs.filter((run) => run.usedMs === undefined).slice(0, SWEEP_RUNS)) {
@@ -143,14 +143,14 @@ export class RunTable {
         await this.#forget(run, left);
       }
       // A delete marker would hide a record that is written again in its millisecond.
-      server.oracle.closeMillisecond(server.oracle.physicalMs);
+      engine.oracle.closeMillisecond(engine.oracle.physicalMs);
     });
   }
 
   /** The origin of a run in use stays, because it links other restores of that state to the stream. */
   #findDue(runs: readonly RunRecord[]): RunRecord[] {
-    const { server, knobs } = this.#dependencies;
-    const oldestMs = server.oracle.nowMs() - knobs().label_keep_max_second * 1000 - UNUSED_MS;
+    const { engine, knobs } = this.#dependencies;
+    const oldestMs = engine.oracle.nowMs() - knobs().label_keep_max_second * 1000 - UNUSED_MS;
     const used = runs.filter(({ usedMs = Infinity }) => usedMs >= oldestMs);
     const kept = new Set(used.flatMap(({ id, origin }) => [id, origin?.run]));
     return runs.filter(({ id }) => !kept.has(id));

@@ -38,20 +38,20 @@ const MEMORY_SHARE = 4;
 
 export interface StagerDependencies {
   readonly memory: SharedMemory;
-  readonly server: TransactionHost;
+  readonly engine: TransactionHost;
   readonly ledger: Ledger;
   readonly knobs: () => TransactionKnobs;
 }
 
 export class Stager {
-  readonly #server: TransactionHost;
+  readonly #engine: TransactionHost;
   readonly #ledger: Ledger;
   readonly #memory: SharedMemory;
   readonly #knobs: () => TransactionKnobs;
   #spills = 0;
 
-  constructor({ server, ledger, memory, knobs }: StagerDependencies) {
-    this.#server = server;
+  constructor({ engine, ledger, memory, knobs }: StagerDependencies) {
+    this.#engine = engine;
     this.#ledger = ledger;
     this.#memory = memory;
     this.#knobs = knobs;
@@ -70,7 +70,7 @@ export class Stager {
     if (txn.facts.isolation === 'snapshot') return;
     const threshold = this.#knobs().txn_spill_bytes;
     const spillBytes = Math.min(SPILL_BYTES, Math.max(1, threshold) * 32);
-    const limit = this.#server.settings.memstoreBytes / MEMORY_SHARE;
+    const limit = this.#engine.settings.memstoreBytes / MEMORY_SHARE;
     const isFull = txn.batchBytes > threshold && memoryBytes > limit;
     if (txn.batchBytes <= spillBytes && !isFull) return;
     await this.#spill(txn);
@@ -78,13 +78,13 @@ export class Stager {
 
   async #spill(txn: Txn): Promise<void> {
     invariant(txn.facts.isolation !== 'snapshot', 'snapshot transactions stay in memory');
-    const { env, layout } = this.#server;
+    const { env, layout } = this.#engine;
     const folder = layout.transaction(txn.facts.id);
     await env.fs.ensureFolder(folder);
     if (txn.staged !== null) await this.#mergeSpills(txn.staged, folder);
     const { batches } = txn;
     const spills = await env.executor.run(
-      spillJob({ batches, prefix: this.#spillPrefix(folder), nowMs: this.#server.oracle.nowMs() }),
+      spillJob({ batches, prefix: this.#spillPrefix(folder), nowMs: this.#engine.oracle.nowMs() }),
     );
     txn.staged ??= { spills: [], files: [], bytes: 0, isVerified: true };
     txn.staged.spills.push(...spills);
@@ -95,14 +95,14 @@ export class Stager {
 
   /** Merges spills if there are too many. Precedes a spill, so that a failure changes no load. */
   async #mergeSpills(staged: StagedFiles, folder: string): Promise<void> {
-    const { env } = this.#server;
+    const { env } = this.#engine;
     for (
       let spills = spillsToMerge(staged.spills);
       spills.length > 0;
       spills = spillsToMerge(staged.spills)
     ) {
       const merged = await env.executor.run(
-        mergeJob({ spills, prefix: this.#spillPrefix(folder), nowMs: this.#server.oracle.nowMs() }),
+        mergeJob({ spills, prefix: this.#spillPrefix(folder), nowMs: this.#engine.oracle.nowMs() }),
       );
       staged.spills = [...staged.spills.filter((spill) => !spills.includes(spill)), merged];
       for (const { path } of spills) await env.fs.remove(path);
@@ -117,7 +117,7 @@ export class Stager {
 
   /** Writes the files that the commit will install, and records them in the manifest. */
   async seal(txn: Txn): Promise<void> {
-    const { env, files, layout, manifest } = this.#server;
+    const { env, files, layout, manifest } = this.#engine;
     const staged = (txn.staged ??= { spills: [], files: [], bytes: 0, isVerified: true });
     // The seal job reads either spills or memory, not both.
     if (staged.spills.length > 0 && txn.batches.length > 0) await this.#spill(txn);
@@ -131,7 +131,7 @@ export class Stager {
         batches: txn.batches,
         timestamps: txn.facts.timestamps,
         loadedMs: new Map([...txn.requests].map(([seq, { loadedMs }]) => [seq, loadedMs])),
-        nowMs: this.#server.oracle.nowMs(),
+        nowMs: this.#engine.oracle.nowMs(),
       }),
     );
     const paths = sealed.files.map(({ summary }) => layout.relative(summary.path));
@@ -180,7 +180,7 @@ export class Stager {
   }
 
   async #familyOf(tableId: number, familyId: number, spills: string[]): Promise<SealFamily> {
-    const table = this.#server.catalog.byId(tableId);
+    const table = this.#engine.catalog.byId(tableId);
     const family = table?.families.find(({ id }) => id === familyId);
     if (table === undefined || family === undefined) {
       throw new FileNotFoundException(`table ${tableId} or its family ${familyId} was dropped`, '');
@@ -188,7 +188,7 @@ export class Stager {
     const { regions } = table;
     const folders: string[] = [];
     for (const region of regions) {
-      const { path } = await this.#server.files.place({ table, region, family });
+      const { path } = await this.#engine.files.place({ table, region, family });
       folders.push(path.slice(0, path.lastIndexOf('/')));
     }
     const startKeys = regions.map(({ startKey }) => startKey);
@@ -199,11 +199,11 @@ export class Stager {
     const { summary, tableId, familyId, hasLatest } = file;
     return {
       ...describeNewFile(summary),
-      id: this.#server.manifest.takeId('file'),
+      id: this.#engine.manifest.takeId('file'),
       tableId,
       regionId: null,
       familyId,
-      path: this.#server.layout.relative(summary.path),
+      path: this.#engine.layout.relative(summary.path),
       kind: 'staged',
       minWriteNumber: 0n,
       maxWriteNumber: 0n,
@@ -219,7 +219,7 @@ export class Stager {
   async #removeSpills(txn: Txn): Promise<void> {
     if (txn.staged === null || txn.staged.spills.length === 0) return;
     txn.staged.spills = [];
-    await removeSpills(this.#server.env.fs, this.#server.layout, txn.facts.id);
+    await removeSpills(this.#engine.env.fs, this.#engine.layout, txn.facts.id);
   }
 
   // ---- the decision -------------------------------------------------------------------------------------------------
@@ -231,7 +231,7 @@ export class Stager {
   async link(txn: Txn, commit: Omit<TransactionCommit, 'groups'>): Promise<void> {
     await this.#verify(txn);
     const files = txn.staged?.files ?? [];
-    await commitTransaction(this.#server, this.#ledger, {
+    await commitTransaction(this.#engine, this.#ledger, {
       ...commit,
       groups: [],
       // Its rows are not checked for markers of the same millisecond, which would hide its puts.
@@ -251,7 +251,7 @@ export class Stager {
   }
 
   #install(txn: Txn, tables: readonly TableState[], tso: bigint): void {
-    const { installer, oracle, logger } = this.#server;
+    const { installer, oracle, logger } = this.#engine;
     const { id, label } = txn.facts;
     const staged = txn.staged?.files ?? [];
     // A put without timestamp in this millisecond would be hidden by a marker in the files.
@@ -259,7 +259,7 @@ export class Stager {
       oracle.closeMillisecond(physicalMsOf(tso));
     }
     installer
-      .installVisible(tables, buildCommitEdits(this.#server, id, staged, tso))
+      .installVisible(tables, buildCommitEdits(this.#engine, id, staged, tso))
       .catch((error: unknown) => {
         logger.error({ label, error }, 'files of a committed transaction are not named');
       });
@@ -268,7 +268,7 @@ export class Stager {
   #tablesOf(files: readonly FileRecord[], commit: Pick<TransactionCommit, 'gone'>): TableState[] {
     const ids = [...new Set(files.map(({ tableId }) => tableId))].sort((a, b) => a - b);
     return ids.map((id) => {
-      const table = this.#server.catalog.byId(id);
+      const table = this.#engine.catalog.byId(id);
       if (table === undefined) throw commit.gone?.(id) ?? new Error(`table ${id} is gone`);
       return table;
     });
@@ -284,7 +284,7 @@ export class Stager {
     await this.#checkFiles(txn);
     if (txn.corrupt !== null) throw new CorruptData(txn);
     if (staged.isVerified) return;
-    const { env, layout } = this.#server;
+    const { env, layout } = this.#engine;
     const files = staged.files.map(({ tableId, familyId, path }) => ({
       ...originOf({ tableId, familyId }, txn.origins),
       path: layout.resolve(path),
@@ -310,7 +310,7 @@ export class Stager {
     if (txn.staged === null) return;
     const { spills, files } = txn.staged;
     if (spills.length > 0) {
-      await removeSpills(this.#server.env.fs, this.#server.layout, txn.facts.id);
+      await removeSpills(this.#engine.env.fs, this.#engine.layout, txn.facts.id);
     }
     const isArchived = txn.preparedMs !== null && txn.corrupt === null;
     await this.#discardFiles(txn.facts.id, files, isArchived ? tso : null);
@@ -323,7 +323,7 @@ export class Stager {
     files: readonly FileRecord[],
     abortedTso: bigint | null,
   ): Promise<void> {
-    const { manifest, archive } = this.#server;
+    const { manifest, archive } = this.#engine;
     const edits: Edit[] = files.map((file) => remove('file', file.id));
     // A damaged file in the archive would fail the next open and every incremental backup.
     const isKept = abortedTso !== null && (await this.#findDamage(files)) === null;
@@ -331,7 +331,7 @@ export class Stager {
     for (const record of archive.copiesOf(kept)) edits.push(put('file', record));
     if (manifest.get('transaction', id) !== undefined) edits.push(remove('transaction', id));
     if (edits.length === 0) return;
-    const release = this.#server.files.hold(files.map(({ path }) => path));
+    const release = this.#engine.files.hold(files.map(({ path }) => path));
     try {
       await manifest.commit(edits);
     } finally {
@@ -350,7 +350,7 @@ export class Stager {
   }
 
   #preparedRecords(): TransactionRecord[] {
-    return [...this.#server.manifest.all('transaction')].filter(
+    return [...this.#engine.manifest.all('transaction')].filter(
       ({ state }) => state === 'PREPARED',
     );
   }
@@ -363,7 +363,7 @@ export class Stager {
     prepared: readonly Txn[],
     fates: ReadonlyMap<bigint, LedgerRecord | null>,
   ): Promise<void> {
-    const { manifest, env, layout } = this.#server;
+    const { manifest, env, layout } = this.#engine;
     await removeSpills(env.fs, layout, null);
     const byId = new Map(prepared.map((txn) => [txn.facts.id, txn]));
     for (const record of this.#preparedRecords()) {
@@ -373,14 +373,14 @@ export class Stager {
       const files = record.fileIds.flatMap((id) => manifest.get('file', id) ?? []);
       const wasPrepared = kept !== null && kept.preparedMs !== null;
       // The TSO of the abort is unknown, so the current one serves as its upper bound.
-      await this.#discardFiles(record.id, files, wasPrepared ? this.#server.oracle.cursor() : null);
+      await this.#discardFiles(record.id, files, wasPrepared ? this.#engine.oracle.cursor() : null);
     }
     for (const txn of prepared) await this.takeOver(txn);
   }
 
   async #finishIfCommitted(record: TransactionRecord, kept: LedgerRecord): Promise<boolean> {
     if (kept.state !== 'COMMITTED' || kept.tso === null) return false;
-    const files = record.fileIds.flatMap((id) => this.#server.manifest.get('file', id) ?? []);
+    const files = record.fileIds.flatMap((id) => this.#engine.manifest.get('file', id) ?? []);
     await this.#finishLink(record, files, BigInt(kept.tso));
     return true;
   }
@@ -405,7 +405,7 @@ export class Stager {
 
   /** Loads a prepared transaction's files from the manifest, and checks their sizes. */
   async takeOver(txn: Txn): Promise<void> {
-    const { manifest } = this.#server;
+    const { manifest } = this.#engine;
     if (txn.staged === null) return;
     const record = manifest.get('transaction', txn.facts.id);
     const ids = record?.state === 'PREPARED' ? record.fileIds : [];
@@ -422,7 +422,7 @@ export class Stager {
 
   /** Describes the first file that is missing or has a wrong size. Returns null if there is none. */
   async #findDamage(files: readonly FileRecord[]): Promise<string | null> {
-    const { env, layout } = this.#server;
+    const { env, layout } = this.#engine;
     for (const { path, sizeBytes } of files) {
       const stat = await env.fs.stat(layout.resolve(path));
       if (stat === null) return `its file ${path} is missing`;
@@ -438,11 +438,11 @@ export class Stager {
     files: readonly FileRecord[],
     tso: bigint,
   ): Promise<void> {
-    const { catalog, installer } = this.#server;
+    const { catalog, installer } = this.#engine;
     await installer.install({
       tables: [...new Set(files.flatMap(({ tableId }) => catalog.byId(tableId) ?? []))],
       changes: 'table',
-      plan: () => ({ edits: buildCommitEdits(this.#server, record.id, files, tso) }),
+      plan: () => ({ edits: buildCommitEdits(this.#engine, record.id, files, tso) }),
     });
   }
 
@@ -451,7 +451,7 @@ export class Stager {
    * change feed then reports a gap.
    */
   async sweep(): Promise<void> {
-    const { manifest } = this.#server;
+    const { manifest } = this.#engine;
     const done = [...manifest.all('transaction')].filter(({ state }) => state === 'COMMITTED');
     if (done.length === 0) return;
     const named = new Set<string>();
@@ -461,7 +461,7 @@ export class Stager {
   }
 
   async close(): Promise<void> {
-    const { env, layout } = this.#server;
+    const { env, layout } = this.#engine;
     if (this.#spills > 0) await removeSpills(env.fs, layout, null);
   }
 }

@@ -20,7 +20,7 @@ for (const found of readdirSync(path.join(ROOT, 'src'), { recursive: true, encod
   writeBuilt(built, name, transpile(readSource(name), name));
 }
 const load = (name) => import(pathToFileURL(path.join(built, 'src', name, 'index.js')).href);
-const { open } = await load('engine');
+const { openEngine: open } = await load('engine');
 const { realEnv } = await load('io');
 const { exportTables, importTables, verifyExport } = await load('backup');
 

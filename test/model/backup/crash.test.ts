@@ -14,7 +14,7 @@ import {
   verifyBackups,
   verifyExport,
 } from '../../../src/backup/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { seeded, simEnv } from '../../../src/io/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
@@ -22,7 +22,7 @@ import { Transfers, readState, setUp, sorted } from '../../support/transfers.ts'
 import { seeds } from '../../support/rounds.ts';
 
 const start = (env: SimEnv, dir = '/data'): Promise<EmbeddedConnection> =>
-  open(dir, { env, blockingSync: false, logSegmentBytes: 1 << 16, autoCompact: false });
+  openEngine(dir, { env, blockingSync: false, logSegmentBytes: 1 << 16, autoCompact: false });
 
 /** Runs `work`; answers copies of the machine as crashes at some of its steps leave it. */
 async function crashesOf(env: SimEnv, seed: number, work: () => Promise<void>): Promise<SimEnv[]> {

@@ -14,7 +14,7 @@ import {
   verifyExport,
 } from '../../../src/backup/index.ts';
 import type { ExportFormat, ExportManifest } from '../../../src/backup/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { seeded, simEnv } from '../../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
@@ -52,7 +52,7 @@ function stepClock(env: SimEnv, chance: SeededRandom): void {
 }
 
 const start = (env: SimEnv, dir: string): Promise<EmbeddedConnection> =>
-  open(dir, { env, ...OPTIONS });
+  openEngine(dir, { env, ...OPTIONS });
 
 interface Run {
   readonly env: SimEnv;

@@ -1,6 +1,6 @@
 /** Cellar as a side of the comparison: the embedded engine on a file system in memory, which outlives the connection. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { StoreException, memoryEnv } from '../../../src/io/index.ts';
 import type { Env } from '../../../src/io/index.ts';
@@ -52,7 +52,7 @@ export class CellarSide implements Side {
   #connection: EmbeddedConnection | null = null;
 
   async #open(): Promise<EmbeddedConnection> {
-    this.#connection ??= await open('/diff', {
+    this.#connection ??= await openEngine('/diff', {
       env: this.#env,
       autoCompact: false,
       blockingSync: false,

@@ -1,6 +1,6 @@
 /** Bad names, descriptors and options: a typed error that names the thing, and nothing made or lost. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection, OpenOptions } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { expectFault, faultOf, openAt } from './support.ts';
@@ -280,17 +280,17 @@ describe('options of open', () => {
   ])('$options', async ({ options, text }) => {
     const elsewhere = memoryEnv();
     const given = { env: elsewhere, ...options } as OpenOptions;
-    expectFault(await faultOf(() => open('/other', given)), 'IllegalArgumentException', text);
+    expectFault(await faultOf(() => openEngine('/other', given)), 'IllegalArgumentException', text);
     expect(await elsewhere.fs.stat('/other')).toBeNull();
   });
 
   test.each([null, 5, 'x'])('%s', async (options) => {
-    const call = (): Promise<unknown> => open('/other', options as OpenOptions | undefined);
+    const call = (): Promise<unknown> => openEngine('/other', options as OpenOptions | undefined);
     expectFault(await faultOf(call), 'IllegalArgumentException', 'open');
   });
 
   test.each(['', 5, null])('folder %s', async (dir) => {
-    const call = (): Promise<unknown> => open(dir as string, { env: memoryEnv() });
+    const call = (): Promise<unknown> => openEngine(dir as string, { env: memoryEnv() });
     expectFault(await faultOf(call), 'IllegalArgumentException', 'folder');
   });
 });

@@ -1,6 +1,6 @@
 /** What the tests of bad input and faults share: stores that can be reopened, errors checked by code and text. */
 import { expect } from 'vitest';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection, OpenOptions } from '../../../src/engine/index.ts';
 import { StoreException, simEnv } from '../../../src/io/index.ts';
 import type { Env, SimEnv } from '../../../src/io/index.ts';
@@ -41,7 +41,7 @@ export async function contentOf(connection: EmbeddedConnection, table = 't'): Pr
 const SMALL: OpenOptions = { blockingSync: false, logSegmentBytes: 65_536 };
 
 export function openAt(env: Env, options: OpenOptions = {}): Promise<EmbeddedConnection> {
-  return open(DIR, { ...SMALL, env, ...options });
+  return openEngine(DIR, { ...SMALL, env, ...options });
 }
 
 /**

@@ -2,7 +2,11 @@
  * Sequences that random operations hardly ever draw. Each runs at the end of a seed, on a copy of
  * the store that the seed has left.
  */
-import { open, type EmbeddedConnection, type OpenOptions } from '../../../src/engine/index.ts';
+import {
+  openEngine,
+  type EmbeddedConnection,
+  type OpenOptions,
+} from '../../../src/engine/index.ts';
 import type { SeededRandom, SimEnv } from '../../../src/io/index.ts';
 import { physicalMs } from './checker.ts';
 import { SimFailure } from './history.ts';
@@ -153,7 +157,7 @@ export async function runAimedSteps(
 ) {
   for (const step of STEPS) {
     const env = machine.kill();
-    const reopen = () => open(dir, { ...options, env, autoCompact: false });
+    const reopen = () => openEngine(dir, { ...options, env, autoCompact: false });
     await env.drive(step({ env, random, reopen }));
   }
   await runQueues(random.int(2 ** 30));

@@ -4,7 +4,7 @@
  * store must hold what was promised: every commit up to the promise, no hole below the last one, nothing else.
  */
 import { type RegionServer } from '../../../src/engine/region_server.ts';
-import { openServer } from '../../../src/engine/open/open.ts';
+import { openRegionServer } from '../../../src/engine/open/open.ts';
 import type { OpenOptions } from '../../../src/engine/index.ts';
 import {
   seeded,
@@ -197,7 +197,7 @@ export class Simulation {
   /** Null: the store was refused. */
   async #openRotten(env: SimEnv): Promise<RegionServer | null> {
     try {
-      return await env.drive(openServer(DIR, { ...this.#profile.open, env }), OPEN_LIMIT_MS);
+      return await env.drive(openRegionServer(DIR, { ...this.#profile.open, env }), OPEN_LIMIT_MS);
     } catch (error) {
       if (error instanceof StoreException) return null;
       throw error;
@@ -458,7 +458,7 @@ export class Simulation {
     for (let attempt = 0; attempt < 3 && random.chance(0.25); attempt++) {
       const env = this.#env;
       if (random.chance(0.5)) {
-        const opening = openServer(DIR, { ...options, env });
+        const opening = openRegionServer(DIR, { ...options, env });
         opening.catch(() => undefined);
         await env.timers.runFor(random.float() * 8);
         const ending = random.chance(0.7) ? 'power' : 'kill';
@@ -485,7 +485,9 @@ export class Simulation {
       }
     }
     const env = this.#env;
-    return env.drive(openServer(DIR, { ...options, env }), OPEN_LIMIT_MS).catch(this.#refused);
+    return env
+      .drive(openRegionServer(DIR, { ...options, env }), OPEN_LIMIT_MS)
+      .catch(this.#refused);
   }
 
   /** A store must open after any crash. */
@@ -497,7 +499,7 @@ export class Simulation {
   /** Null: a fault ended it. */
   async #tryOpen(options: OpenOptions): Promise<RegionServer | null> {
     try {
-      return await this.#env.drive(openServer(DIR, options), OPEN_LIMIT_MS);
+      return await this.#env.drive(openRegionServer(DIR, options), OPEN_LIMIT_MS);
     } catch (error) {
       const name = error instanceof Error ? error.name : '';
       if (

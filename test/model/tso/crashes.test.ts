@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { joinHalves } from '../../../src/cell/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import {
   memoryEnv,
   seeded,
@@ -160,7 +160,7 @@ const READS: ReadonlySet<string> = new Set(['read', 'readFile', 'list', 'stat', 
 
 test('points 1 to 4 and 7: a crash at each change of the disk, from the first window to the commits beside it', async () => {
   const env = simEnv({ seed: 14 });
-  const connection = await env.drive(open(DIR, { env, blockingSync: false }));
+  const connection = await env.drive(openEngine(DIR, { env, blockingSync: false }));
   await env.drive(connection.admin.createTable({ name: 't', families: ['f'] }));
   const t = connection.table('t');
   let told = 0n;
@@ -195,7 +195,7 @@ test('points 1 to 4 and 7: a crash at each change of the disk, from the first wi
     if (i > 12 && i % step !== 0) continue;
     await machine.drive(
       (async (): Promise<void> => {
-        const again = await open(DIR, { env: machine, blockingSync: false });
+        const again = await openEngine(DIR, { env: machine, blockingSync: false });
         const next = await again.table('t').put('next', { 'f:q': '' });
         expect(next).toBeGreaterThan(known[i]!);
         expect(await again.tso()).toBeGreaterThan(next);

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import { realEnv } from '../../../src/io/index.ts';
 import { areaOf, parseQuakes, quakeRow } from '../../../src/cli/demo/data.ts';
 import { demoCommands, describeHoldings, loadDemo } from '../../../src/cli/demo/demo.ts';
@@ -52,7 +52,7 @@ test('a quake that is not as expected is named', () => {
 });
 
 test('loading, once; versions and timestamps are those of the feed', async () => {
-  await using connection = await open();
+  await using connection = await openEngine();
   const env = realEnv();
   const seen: number[] = [];
   const first = await loadDemo(connection, env, (done) => void seen.push(done));
@@ -89,7 +89,7 @@ test('loading, once; versions and timestamps are those of the feed', async () =>
 });
 
 test('a load that was broken off is completed by the next', async () => {
-  await using connection = await open();
+  await using connection = await openEngine();
   const env = realEnv();
   const stop = new AbortController();
   const reason = new Error('stopped');
@@ -104,7 +104,7 @@ test('a load that was broken off is completed by the next', async () => {
 });
 
 test('an empty store says so; commands name the store', async () => {
-  await using connection = await open();
+  await using connection = await openEngine();
   expect(await describeHoldings(connection)).toEqual(['no tables yet']);
   expect(demoCommands('cellar', '--data data/demo', false).slice(0, 2)).toEqual([
     '  try it, when this server has stopped:',

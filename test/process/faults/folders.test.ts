@@ -15,7 +15,7 @@ import {
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection, OpenOptions } from '../../../src/engine/index.ts';
 import {
   FolderLockedException,
@@ -53,39 +53,39 @@ async function kill(child: ChildProcess): Promise<void> {
 }
 
 async function filled(): Promise<EmbeddedConnection> {
-  const store = await open(dir, SMALL);
+  const store = await openEngine(dir, SMALL);
   await store.admin.createTable({ name: 't', families: ['f'] });
   await store.table('t').put('a', { 'f:q': 'kept' });
   return store;
 }
 
 async function expectKept(): Promise<void> {
-  const store = await open(dir, SMALL);
+  const store = await openEngine(dir, SMALL);
   expect((await store.table('t').get('a'))?.text('f:q')).toBe('kept');
   await store.close();
 }
 
 describe('what is not there', () => {
   test('an absent folder that must exist', async () => {
-    const error = await faultOf(() => open(dir, { mustExist: true }));
+    const error = await faultOf(() => openEngine(dir, { mustExist: true }));
     expectFault(error, 'IoException', dir, 'holds no store');
     expect(existsSync(dir)).toBe(false);
     mkdirSync(dir);
-    expectFault(await faultOf(() => open(dir, { mustExist: true })), 'IoException', dir);
+    expectFault(await faultOf(() => openEngine(dir, { mustExist: true })), 'IoException', dir);
     expect(readdirSync(dir)).toEqual([]);
   });
 
   test('a file in place of the folder, or above it', async () => {
     writeFileSync(dir, 'a file');
-    expectFault(await faultOf(() => open(dir)), 'IoException', dir, 'is a file');
-    expectFault(await faultOf(() => open(path.join(dir, 'below'))), 'IoException', dir);
-    expectFault(await faultOf(() => open(dir, { mustExist: true })), 'IoException', dir);
+    expectFault(await faultOf(() => openEngine(dir)), 'IoException', dir, 'is a file');
+    expectFault(await faultOf(() => openEngine(path.join(dir, 'below'))), 'IoException', dir);
+    expectFault(await faultOf(() => openEngine(dir, { mustExist: true })), 'IoException', dir);
   });
 
   test.runIf(process.platform === 'linux')('a folder that cannot be made', async () => {
     // The kernel's own file systems take no folders, not even from root.
     const where = '/proc/self/cellar';
-    const error = await faultOf(() => open(where));
+    const error = await faultOf(() => openEngine(where));
     expect(['ReadOnlyException', 'FileNotFoundException', 'IoException']).toContain(
       (error as { code: string }).code,
     );
@@ -108,7 +108,7 @@ describe('what is not there', () => {
     }) as FileSystem;
     await (await filled()).close();
     const env: Env = { ...realEnv(), fs: refusing };
-    expectFault(await faultOf(() => open(dir, { ...SMALL, env })), 'ReadOnlyException', dir);
+    expectFault(await faultOf(() => openEngine(dir, { ...SMALL, env })), 'ReadOnlyException', dir);
     await expectKept();
   });
 });
@@ -126,7 +126,7 @@ describe('the lock', () => {
     const alias = path.join(top, 'alias');
     symlinkSync(dir, alias, 'junction');
     for (const name of [dir, alias, `${dir}/`, path.join(dir, '..', 'data')]) {
-      const error = await faultOf(() => open(name, SMALL));
+      const error = await faultOf(() => openEngine(name, SMALL));
       expectFault(error, 'FolderLockedException', `process ${process.pid}`);
       expect(error).toMatchObject({ holderPid: process.pid, retryable: true });
     }
@@ -143,7 +143,7 @@ describe('the lock', () => {
     children.push(child);
     const [said] = (await once(child.stdout, 'data')) as [Buffer];
     expect(said.toString().trim()).toBe('open');
-    const error = await faultOf(() => open(dir, SMALL));
+    const error = await faultOf(() => openEngine(dir, SMALL));
     expect(error).toBeInstanceOf(FolderLockedException);
     expectFault(
       error,
@@ -159,7 +159,7 @@ describe('the lock', () => {
 
   test('an open that failed frees the folder and its files', async () => {
     const env = memoryEnv();
-    const store = await open('/s', { ...SMALL, env });
+    const store = await openEngine('/s', { ...SMALL, env });
     await store.close();
     const [segment] = (await env.fs.list('/s/manifest')).filter((name) => name === 'CURRENT');
     expect(segment).toBe('CURRENT');
@@ -168,7 +168,7 @@ describe('the lock', () => {
     writeFileSync(current, 'garbage');
     const before = openFiles();
     for (let i = 0; i < 5; i++) {
-      expectFault(await faultOf(() => open(dir, SMALL)), 'CorruptionException', current);
+      expectFault(await faultOf(() => openEngine(dir, SMALL)), 'CorruptionException', current);
     }
     expect(openFiles()).toBe(before);
     expect(await realEnv().fs.lockHolder(dir)).toBeNull();

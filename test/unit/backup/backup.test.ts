@@ -12,7 +12,7 @@ import {
   verifyBackups,
 } from '../../../src/backup/index.ts';
 import type { Backup } from '../../../src/backup/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import type { Env } from '../../../src/io/index.ts';
@@ -26,7 +26,7 @@ const OPTIONS = { logSegmentBytes: 65_536, autoCompact: false };
 
 beforeEach(async () => {
   env = memoryEnv();
-  store = await open('source', { env, ...OPTIONS });
+  store = await openEngine('source', { env, ...OPTIONS });
 });
 
 afterEach(() => store.close());
@@ -51,7 +51,7 @@ async function withRestored<T>(
 ): Promise<T> {
   await env.fs.remove('restored');
   await restoreBackup(env, 'backups', 'restored', options);
-  const restored = await open('restored', { env, ...OPTIONS });
+  const restored = await openEngine('restored', { env, ...OPTIONS });
   try {
     return await work(restored);
   } finally {
@@ -216,7 +216,7 @@ describe('what changes beside cells', () => {
   });
 
   test('89: bulk loads, whole and across regions, also when they were compacted away since', async () => {
-    const donor = await open('donor', { env });
+    const donor = await openEngine('donor', { env });
     await donor.admin.createTable({ name: 't', families: ['f'] });
     for (const row of ['a', 'n', 'z']) await donor.table('t').put(row, { 'f:q': row }, { ts: 5 });
     const { exportTables } = await import('../../../src/backup/index.ts');
@@ -376,7 +376,7 @@ describe('chains', () => {
     await store.server.background.releaseLog();
     expect((await env.fs.list('source/archive/wal')).length).toBeGreaterThan(0);
     await store.close();
-    store = await open('source', { env, ...OPTIONS });
+    store = await openEngine('source', { env, ...OPTIONS });
     await createBackup(store.server, 'backups', { incremental: true });
     await withRestored({}, async (restored) => expect(await restored.table('t').count()).toBe(200));
     await write();

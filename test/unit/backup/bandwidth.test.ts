@@ -8,7 +8,7 @@ import {
 } from '../../../src/backup/index.ts';
 import type { WorkOptions } from '../../../src/work/index.ts';
 import { loadCrc32 } from '../../../src/codec/fast_crc.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { seeded, simEnv } from '../../../src/io/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
@@ -19,7 +19,7 @@ const ROWS = 2000;
 const PIECE = 1.25 * 1024 * 1024;
 
 async function filled(env: SimEnv): Promise<EmbeddedConnection> {
-  const store = await open('/data', { env, blockingSync: false, logSegmentBytes: 1 << 18 });
+  const store = await openEngine('/data', { env, blockingSync: false, logSegmentBytes: 1 << 18 });
   const chance = seeded(5);
   await store.admin.createTable({ name: 't', families: ['f'] });
   const rows = Array.from({ length: ROWS }, (_, i) => ({

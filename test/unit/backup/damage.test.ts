@@ -13,7 +13,7 @@ import {
   restoreIntoServer,
   verifyBackups,
 } from '../../../src/backup/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import type { Env } from '../../../src/io/index.ts';
@@ -25,7 +25,7 @@ const REFUSED = /damaged|changed|missing|bytes|CRC|no whole|cut|JSON/;
 
 beforeEach(async () => {
   env = memoryEnv();
-  store = await open('source', { env, ...OPTIONS });
+  store = await openEngine('source', { env, ...OPTIONS });
 });
 
 afterEach(() => store.close());
@@ -59,7 +59,7 @@ async function putRows(prefix: string): Promise<void> {
 
 /** A full backup, and an incremental one with each kind of file. */
 async function fill(): Promise<void> {
-  const donor = await open('donor', { env });
+  const donor = await openEngine('donor', { env });
   await donor.admin.createTable({ name: 't', families: ['f'] });
   await donor.table('t').put('bulk', { 'f:q': 'v' });
   await exportTables(donor, env, ['t'], 'bulk', { format: 'hfile' });
@@ -124,7 +124,7 @@ test('of a full and an incremental backup', async () => {
   const found = await damageEach(backups[1]!.id);
   expect([...found].sort()).toEqual([...KINDS, 'full manifest', 'incremental manifest'].sort());
   await restoreBackup(env, 'backups', 'restored');
-  const restored = await open('restored', { env });
+  const restored = await openEngine('restored', { env });
   expect(await restored.table('t').count()).toBe(61);
   await restored.close();
 });
@@ -162,7 +162,7 @@ test('of history files', async () => {
   }
   expect((await verifyBackups(env, 'backups', null)).faults).toEqual([]);
   await restoreBackup(env, 'backups', 'restored');
-  const restored = await open('restored', { env });
+  const restored = await openEngine('restored', { env });
   expect((await restored.table('t').get('r3'))?.text('f:q')).toBe('new');
   await restored.close();
 });

@@ -7,7 +7,7 @@ import {
   verifyExport,
 } from '../../../src/backup/index.ts';
 import type { ExportFormat } from '../../../src/backup/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import type { Env } from '../../../src/io/index.ts';
@@ -18,7 +18,7 @@ let store: EmbeddedConnection;
 
 beforeEach(async () => {
   env = memoryEnv();
-  store = await open('source', { env });
+  store = await openEngine('source', { env });
 });
 
 afterEach(() => store.close());
@@ -96,7 +96,7 @@ describe('there and back', () => {
     const report = await verifyExport(env, 'out');
     expect(report.faults).toEqual([]);
     expect(report.cells).toBe(wanted.length);
-    const other = await open('other', { env });
+    const other = await openEngine('other', { env });
     await other.admin.createNamespace('ns1');
     const done = await importTables(other, env, 'out', { create: true });
     expect(done[0]).toMatchObject({ table: 'ns1:t', deletes: 5, tagsLost: 0 });
@@ -122,7 +122,7 @@ describe('there and back', () => {
       asOf: tso,
     });
     expect(manifest.tso).toBe(String(tso));
-    const other = await open('other', { env });
+    const other = await openEngine('other', { env });
     await importTables(other, env, 'out', { create: true, rename: { a: 'c' } });
     expect((await other.table('c').get('r'))?.text('f:q')).toBe('1');
     expect((await other.table('b').get('r'))?.text('f:q')).toBe('1');
@@ -134,7 +134,7 @@ describe('there and back', () => {
     const options = { format, ...(compress === undefined ? {} : { compress }) };
     await exportTables(store, env, ['t'], 'out', options);
     expect((await verifyExport(env, 'out')).faults).toEqual([]);
-    const other = await open('other', { env });
+    const other = await openEngine('other', { env });
     const done = await importTables(other, env, 'out', {
       create: true,
       rename: { 'default:t': 'u' },
@@ -167,7 +167,7 @@ describe('there and back', () => {
   test('import filters rows and renames families', async () => {
     await withRows();
     await exportTables(store, env, ['ns1:t'], 'out');
-    const other = await open('other', { env });
+    const other = await openEngine('other', { env });
     await other.admin.createTable({ name: 't', families: ['h', 'g'] });
     const done = await importTables(other, env, 'out', {
       rename: { 'ns1:t': 't' },
@@ -212,7 +212,7 @@ describe('what HBase users met', () => {
     await table.delete('r', { families: ['f'], ts: 20 });
     const wanted = await rawCells(store, 't');
     await exportTables(store, env, ['t'], 'out', { raw: true });
-    const other = await open('other', { env });
+    const other = await openEngine('other', { env });
     await importTables(other, env, 'out', { create: true });
     expect(await rawCells(other, 't')).toEqual(wanted);
     await other.close();
@@ -229,7 +229,7 @@ describe('what HBase users met', () => {
       const wanted = await rawCells(store, 't');
       expect(wanted).toHaveLength(3);
       await exportTables(store, env, ['t'], 'out', { raw: true, format });
-      const other = await open('other', { env });
+      const other = await openEngine('other', { env });
       await importTables(other, env, 'out', { create: true });
       expect(await rawCells(other, 't')).toEqual(wanted);
       await other.close();
@@ -275,7 +275,7 @@ describe('interruptions and damage', () => {
   test('an import goes on where it was stopped', async () => {
     await withRows();
     await exportTables(store, env, null, 'out', { versions: 9, format: 'jsonl' });
-    const other = await open('other', { env });
+    const other = await openEngine('other', { env });
     await other.admin.createNamespace('ns1');
     let asked = 0;
     const options = { create: true, batch: 10 };
@@ -297,7 +297,7 @@ describe('interruptions and damage', () => {
         ...(compress === undefined ? {} : { compress }),
       });
       const manifest = (await readExportManifest(env, 'out'))!;
-      const other = await open('other', { env });
+      const other = await openEngine('other', { env });
       await other.admin.createNamespace('ns1');
       const paths = manifest.tables.flatMap(({ files }) => files.map(({ path }) => `out/${path}`));
       for (const path of [...paths, 'out/_cellar.json']) {

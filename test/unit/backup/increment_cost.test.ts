@@ -1,7 +1,7 @@
 /** What an incremental backup costs goes with what changed, not with the store or with the log that is kept: files opened, bytes read, written, syncs. */
 import { expect, test } from 'vitest';
 import { createBackup } from '../../../src/backup/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import type { Env, FileHandle } from '../../../src/io/index.ts';
@@ -84,7 +84,7 @@ async function putRows(store: EmbeddedConnection, from: number, count: number): 
 /** Costs of an incremental backup of `changed` rows in a store of `rows`, whose log is kept from its first row on. */
 async function costOf(rows: number, changed: number): Promise<Cost> {
   const { env, cost } = counting();
-  const store = await open('store', {
+  const store = await openEngine('store', {
     env,
     logSegmentBytes: SEGMENT,
     logBytesMax: 1 << 30,

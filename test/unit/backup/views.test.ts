@@ -12,7 +12,7 @@ import {
   replayToHFiles,
 } from '../../../src/backup/index.ts';
 import type { Difference, TableDifference } from '../../../src/backup/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import type { Env } from '../../../src/io/index.ts';
@@ -23,7 +23,7 @@ let store: EmbeddedConnection;
 
 beforeEach(async () => {
   env = memoryEnv();
-  store = await open('source', { env });
+  store = await openEngine('source', { env });
 });
 
 afterEach(() => store.close());
@@ -67,7 +67,7 @@ describe('forks', () => {
     await store.admin.split('a', 'r06');
     for (let i = 0; i < 30; i++) await transfers.step();
     const { tso } = await forkStore(store.server, 'fork');
-    const fork = await open('fork', { env });
+    const fork = await openEngine('fork', { env });
     expect(sorted(await readState(fork))).toEqual(sorted(transfers.at(tso)));
     expect(fork.server.manifest.store.serverId).not.toBe(store.server.manifest.store.serverId);
     expect((await fork.regions('a')).length).toBe(2);
@@ -79,7 +79,7 @@ describe('forks', () => {
     await store.admin.dropTable('c');
     expect(await fork.table('c').count()).toBe(12);
     await fork.close();
-    const again = await open('fork', { env });
+    const again = await openEngine('fork', { env });
     expect((await again.table('a').get('r00'))?.text('f:n')).toBe('1');
     await again.close();
     await expect(forkStore(store.server, 'fork')).rejects.toThrow(/is not empty/);
@@ -163,7 +163,7 @@ describe('differences', () => {
     await store.table('t').put('r', { 'f:q': '1' }, { ts: 1 });
     await store.table('t').delete('s', { ts: 4 });
     await forkStore(store.server, 'fork');
-    const fork = await open('fork', { env });
+    const fork = await openEngine('fork', { env });
     expect(await texts(diffStores(store, fork))).toEqual([]);
     await fork.admin.alterTable({ name: 't', families: [{ name: 'f', VERSIONS: 3 }] });
     await fork.admin.createTable({ name: 'made', families: ['f'] });

@@ -1,11 +1,11 @@
 /** `cellar verify` of a folder that holds an export and backups. */
 import { expect, test } from 'vitest';
 import { readExportManifest } from '../../../src/backup/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 
 test('a backup in the folder of an export does not hide damage to the export', async () => {
-  const cli = new CliHarness(open);
+  const cli = new CliHarness(openEngine);
   const commands = ['create t f', 'put t r f:q v', 'export t out', 'backup create backups'];
   for (const command of commands) {
     expect(await cli.run(words(command)), command).toMatchObject({ status: 0 });

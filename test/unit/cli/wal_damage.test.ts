@@ -1,7 +1,7 @@
 /** Damage in the last WAL segment looks like the WAL's end. Dumps and replays must report it. */
 import { expect, test } from 'vitest';
 import { listBackups } from '../../../src/backup/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import { CliHarness, words } from '../../support/cli.ts';
 
 const COMMITS = 40;
@@ -15,11 +15,13 @@ async function ok(cli: CliHarness, command: string): Promise<string> {
 
 /** Returns a closed store of 40 commits, a backup before them, and an empty target. */
 async function filled(): Promise<CliHarness> {
-  const cli = new CliHarness((dir, options) => open(dir, { ...options, logSegmentBytes: 1 << 20 }));
+  const cli = new CliHarness((dir, options) =>
+    openEngine(dir, { ...options, logSegmentBytes: 1 << 20 }),
+  );
   await ok(cli, 'create t f');
   await ok(cli, 'create t f --data target');
   await ok(cli, 'backup create backups');
-  await using db = await open('store', { env: cli.env, logSegmentBytes: 1 << 20 });
+  await using db = await openEngine('store', { env: cli.env, logSegmentBytes: 1 << 20 });
   for (let i = 0; i < COMMITS; i++) {
     // So much that the close flushes, and the next open does not read these records.
     await db.table('t').put(`r${i}`, { 'f:q': `${'x'.repeat(9000)}<${i}>` });

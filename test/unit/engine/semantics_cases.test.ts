@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { toStringBinary } from '../../../src/cell/index.ts';
 import { simEnv } from '../../../src/io/index.ts';
@@ -46,7 +46,7 @@ let outcomes: string[];
 
 beforeEach(async () => {
   env = simEnv({ seed: 7, startMs: NOW });
-  store = await env.drive(open('/data', { env, blockingSync: false, autoCompact: false }));
+  store = await env.drive(openEngine('/data', { env, blockingSync: false, autoCompact: false }));
   outcomes = [];
 });
 afterEach(async () => env.drive(store.close()));

@@ -3,7 +3,7 @@
  * about. What is read is read in memory, after a flush, and after reopening.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { BaseFilter, FILTER_INCLUDE } from '../../../src/filter/index.ts';
 import type { CellView } from '../../../src/cell/index.ts';
@@ -27,7 +27,7 @@ let table: Table;
 const run = <T>(work: Promise<T>): Promise<T> => env.drive(work);
 
 async function start(): Promise<void> {
-  store = await run(open('/data', { env, blockingSync: false, autoCompact: false }));
+  store = await run(openEngine('/data', { env, blockingSync: false, autoCompact: false }));
   table = store.table('t');
 }
 
@@ -144,7 +144,7 @@ describe('deletes, versions, TTL', () => {
 
   test('9: increments with a TTL of their own keep one TTL, and their size', async () => {
     const rounds = 10_000;
-    const memory = await open();
+    const memory = await openEngine();
     await memory.admin.createTable({ name: 't', families: [{ name: 'f', TTL: 86_400 }] });
     const counters = memory.table('t');
     const options = { ttl: 1_000_000 };
@@ -159,7 +159,7 @@ describe('deletes, versions, TTL', () => {
     const [file] = await memory.files('t');
     expect(file).toMatchObject({ cells: 1 });
     // Row, column, value and one TTL; the rest is the file's own.
-    const once = await open();
+    const once = await openEngine();
     await once.admin.createTable({ name: 't', families: [{ name: 'f', TTL: 86_400 }] });
     await once.table('t').increment('r', { 'f:q': 1n }, options);
     await once.admin.flush('t');

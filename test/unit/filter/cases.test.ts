@@ -1,6 +1,6 @@
 /** Cases 31 to 43 of the shared cases that are about filters, filters through every entry point, and filters of the user's own. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import {
   BaseFilter,
@@ -38,7 +38,7 @@ let store: EmbeddedConnection;
 let table: Table;
 
 async function start(splits: readonly string[] = []): Promise<void> {
-  store = await open();
+  store = await openEngine();
   const families = ['f', 'g'].map((name) => ({ name, VERSIONS: 5 }));
   await store.admin.createTable({ name: 't', families, SPLITS: splits });
   table = store.table('t');

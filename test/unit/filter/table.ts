@@ -1,6 +1,6 @@
 /** The table of the cases: families f and g, VERSIONS 5, four rows, in a store in memory. */
 import { fromStringBinary, toStringBinary } from '../../../src/cell/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import type { Result, ScanOptions, Table } from '../../../src/model/index.ts';
 
@@ -26,7 +26,7 @@ export async function putCells(table: Table, row: string, cells: string): Promis
 }
 
 export async function openCases(splits: readonly string[] = []): Promise<EmbeddedConnection> {
-  const store = await open();
+  const store = await openEngine();
   await store.admin.createTable({
     name: 't',
     families: [

@@ -1,7 +1,7 @@
 /** The layout in which every row starts afresh: against the general FAST_DIFF decoder, and in a store. */
 import { expect, test } from 'vitest';
 import { READY } from '../../../src/cell/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import { BlockCache, BlockCursor, HFileReader, HFileWriter } from '../../../src/hfile/index.ts';
 import type { HFileWriterOptions } from '../../../src/hfile/index.ts';
 import { BlockCells } from '../../../src/hfile/inspect/block_cells.ts';
@@ -95,7 +95,7 @@ test.each([
   [{ FILE_LAYOUT: 'HBASE' }, 'NONE', 'of BLOCKSIZE'],
 ])('a family of %o has %s blocks %s', async (family, encoding, size) => {
   const env = memoryEnv();
-  await using db = await open('/db', { env });
+  await using db = await openEngine('/db', { env });
   await db.admin.createTable({ name: 't', families: [{ name: 'f', ...family }] });
   const puts = Array.from({ length: 1000 }, (_, i) => ({
     put: `r${i}`,
@@ -141,7 +141,7 @@ test.each([
   async (layout, encoding) => {
     const env = simEnv({ seed: 1 });
     const run = async () => {
-      await using db = await open('/db', { env, blockingSync: false, blockCacheBytes: 0 });
+      await using db = await openEngine('/db', { env, blockingSync: false, blockCacheBytes: 0 });
       await db.admin.createTable({ name: 't', families: [{ name: 'f', FILE_LAYOUT: 'HBASE' }] });
       const value = 'x'.repeat(30_000);
       for (let i = 0; i < 10; i++) await db.table('t').put(`r${i}`, { 'f:a': value });

@@ -1,11 +1,11 @@
 /** Columns named by text, which is compared as it is, against the same named by bytes. */
 import { expect, test } from 'vitest';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import { splitColumn } from '../../../src/model/index.ts';
 
 test('a column is found by its text as by its bytes', async () => {
-  const connection = await open('/data', { env: memoryEnv() });
+  const connection = await openEngine('/data', { env: memoryEnv() });
   await connection.admin.createTable({ name: 't', families: ['f', 'fa', 'g'] });
   const table = connection.table('t');
   const there = ['f:', 'f:a', 'f:ab', 'f::', 'f:a:b', 'f:é', 'fa:b', 'g:\u0100'];

@@ -1,6 +1,6 @@
 /** Files that the ROWCOL Bloom filter rules out have nothing for a get: it answers as from memory, whatever the cache holds. */
 import { expect, test } from 'vitest';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import { seeded, simEnv } from '../../../src/io/index.ts';
 import { cellsOf } from '../../support/store.ts';
 
@@ -12,7 +12,7 @@ test.each([64 << 20, 8192, 0])(
     const random = seeded(blockCacheBytes + 1);
     const env = simEnv({ seed: 4, startMs: NOW });
     const store = await env.drive(
-      open('/data', { env, blockingSync: false, autoCompact: false, blockCacheBytes }),
+      openEngine('/data', { env, blockingSync: false, autoCompact: false, blockCacheBytes }),
     );
     for (const name of ['files', 'memory']) {
       const families = [{ name: 'f', VERSIONS: 100, BLOOMFILTER: 'ROWCOL' }];

@@ -4,7 +4,7 @@ import { diffMoments, exportTables } from '../../../src/backup/index.ts';
 import { InterruptedIOException, Work } from '../../../src/work/index.ts';
 import { runTask } from '../../../src/tasks/index.ts';
 import type { Task } from '../../../src/tasks/index.ts';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 
@@ -15,7 +15,7 @@ const env = memoryEnv();
 let store: EmbeddedConnection;
 
 beforeAll(async () => {
-  store = await open('store', { env, durability: 'SKIP_WAL' });
+  store = await openEngine('store', { env, durability: 'SKIP_WAL' });
   await store.admin.createTable({ name: 't', families: ['f'] });
   for (let from = 0; from < ROWS; from += 5000) {
     await store.table('t').batch(

@@ -1,6 +1,6 @@
 /** Segments that go into the archive between being seen and being opened are read there. */
 import { expect, test } from 'vitest';
-import { open } from '../../../src/engine/index.ts';
+import { openEngine } from '../../../src/engine/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
 import type { Env, FileSystem } from '../../../src/io/index.ts';
 import { LogReader } from '../../../src/wal/index.ts';
@@ -45,7 +45,11 @@ function moving(env: Env, nth: number): { env: Env; moved: () => number } {
 test.each([1, 2, 3])('moved before it is opened for the %d. time', async (nth) => {
   const env = memoryEnv();
   // It stays open, because a close would flush it and recycle the segments.
-  await using store = await open('store', { env, logSegmentBytes: 65_536, autoCompact: false });
+  await using store = await openEngine('store', {
+    env,
+    logSegmentBytes: 65_536,
+    autoCompact: false,
+  });
   await store.admin.createTable({ name: 't', families: ['f'] });
   for (let i = 0; i < 300; i++) await store.table('t').put(`r${i}`, { 'f:q': 'x'.repeat(900) });
   await env.fs.ensureFolder('store/archive/wal');

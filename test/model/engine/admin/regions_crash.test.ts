@@ -3,7 +3,7 @@
  * moment, life after life: every row that was acknowledged is there, once, in order, with a value that was written.
  */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
 import { seeded, simEnv } from '../../../../src/io/index.ts';
 import type { SeededRandom, SimEnv } from '../../../../src/io/index.ts';
@@ -113,7 +113,12 @@ class World {
 }
 
 const start = (env: SimEnv): Promise<EmbeddedConnection> =>
-  open('/data', { env, blockingSync: false, logSegmentBytes: 1 << 17, memstoreBytes: 1 << 20 });
+  openEngine('/data', {
+    env,
+    blockingSync: false,
+    logSegmentBytes: 1 << 17,
+    memstoreBytes: 1 << 20,
+  });
 
 async function everything(connection: EmbeddedConnection): Promise<Result[]> {
   const results: Result[] = [];

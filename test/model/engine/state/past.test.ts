@@ -4,7 +4,7 @@
  * the byte. Random workloads on a simulated machine; PAST_SEED is the first seed.
  */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
 import { seeded, simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
@@ -225,7 +225,7 @@ function textOf(results: readonly Result[]): string {
 }
 
 const openStore = (env: SimEnv): Promise<EmbeddedConnection> =>
-  open('/data', { env, blockingSync: false, historyFilesMax: 2 });
+  openEngine('/data', { env, blockingSync: false, historyFilesMax: 2 });
 
 /** Runs `work` to its end on the machine that is the run's when it begins. */
 async function on(env: SimEnv, work: () => Promise<void>): Promise<void> {

@@ -1,6 +1,6 @@
 /** Writers that wait for memory are let on as flushes make room, however often that takes. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 
 test.each([{ where: 'memory' }, { where: 'folder' }])(
@@ -10,7 +10,7 @@ test.each([{ where: 'memory' }, { where: 'folder' }])(
     await env.drive(
       (async (): Promise<void> => {
         const options = { env, blockingSync: false, memstoreBytes: 1 << 20 };
-        const connection = await open(where === 'memory' ? undefined : '/data', options);
+        const connection = await openEngine(where === 'memory' ? undefined : '/data', options);
         await connection.admin.createTable({ name: 't', families: ['d'] });
         const table = connection.table('t');
         const puts = Array.from({ length: 1500 }, (_, i) =>
@@ -41,7 +41,7 @@ test.each([{ failures: 0 }, { failures: 3 }])(
       kind === 'sync' && path.includes('/data/data/') && failing-- > 0 ? 'io' : null;
     await env.drive(
       (async (): Promise<void> => {
-        const connection = await open('/data', options);
+        const connection = await openEngine('/data', options);
         const SPLITS = Array.from({ length: 39 }, (_, i) => String((i + 1) * 250).padStart(4, '0'));
         await connection.admin.createTable({ name: 't', families: ['d', 'e'], SPLITS });
         const table = connection.table('t');
@@ -66,7 +66,7 @@ test.each([{ failures: 0 }, { failures: 3 }])(
     const after = env.crash({ keepUnsynced: 0 });
     await after.drive(
       (async (): Promise<void> => {
-        const connection = await open('/data', { ...options, env: after });
+        const connection = await openEngine('/data', { ...options, env: after });
         const table = connection.table('t');
         for (let i = 0; i < rows; i += 7) {
           const result = await table.get(rowOf(i));

@@ -1,6 +1,6 @@
 /** Writers are slowed step by step before memory stops them, told so, and let on; nobody is passed over. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { WritePacer } from '../../../../src/engine/commit/write_pacer.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 
@@ -47,7 +47,7 @@ test('a store that fills faster than it flushes slows its writers and says so', 
   const keep = (_: unknown, text: string): void => void lines.push(text);
   const logger = { info: keep, warn: keep, error: keep, debug: keep };
   const options = { env, blockingSync: false, memstoreBytes: 32 << 20, logger };
-  const store = await env.drive(open('/data', options));
+  const store = await env.drive(openEngine('/data', options));
   await env.drive(store.admin.createTable({ name: 't', families: ['f'] }));
   const table = store.table('t');
   const work = Array.from({ length: 1200 }, (_, i) =>
@@ -65,7 +65,12 @@ test('a store that fills faster than it flushes slows its writers and says so', 
 test('a batch that comes when memory is short waits once, not for each of its puts', async () => {
   const env = simEnv({ seed: 5 });
   const store = await env.drive(
-    open('/data', { env, blockingSync: false, durability: 'SKIP_WAL', memstoreBytes: 4 << 20 }),
+    openEngine('/data', {
+      env,
+      blockingSync: false,
+      durability: 'SKIP_WAL',
+      memstoreBytes: 4 << 20,
+    }),
   );
   await env.drive(store.admin.createTable({ name: 't', families: ['f'] }));
   const table = store.table('t');

@@ -2,7 +2,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 
 const MEBIBYTE = 1024 * 1024;
@@ -20,7 +20,7 @@ function heldBytes(): number {
 
 test('gets and conditions that have searched 384 files hold the blocks of 128', async () => {
   const options = { env: memoryEnv(), blockCacheBytes: MEBIBYTE, autoCompact: false };
-  await using store = await open('/data', options);
+  await using store = await openEngine('/data', options);
   await store.admin.createTable({ name: 't', families: ['f'], SPLITS: ROWS.slice(1) });
   const table = store.table('t');
   for (let file = 0; file < FILES; file++) {

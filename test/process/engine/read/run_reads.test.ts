@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { OpenOptions } from '../../../../src/engine/index.ts';
 import { memoryEnv, realEnv, seeded } from '../../../../src/io/index.ts';
 import type { SeededRandom } from '../../../../src/io/index.ts';
@@ -33,7 +33,7 @@ const textOf = (result: Result | null): string | null =>
   result === null ? null : `${result.partial} ${Buffer.from(result.packed).toString('latin1')}`;
 
 async function openStore(options: OpenOptions, family: object, dir = '/data') {
-  const store = await open(dir, { env: memoryEnv(), autoCompact: false, ...options });
+  const store = await openEngine(dir, { env: memoryEnv(), autoCompact: false, ...options });
   onTestFinished(() => store.close());
   const families = [{ name: 'f', VERSIONS: 3, ...family }, 'g'];
   await store.admin.createTable({ name: 't', families });

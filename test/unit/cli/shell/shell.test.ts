@@ -6,7 +6,7 @@ import { historyPath, readHistory, writeHistory } from '../../../../src/cli/shel
 import { runInteractive } from '../../../../src/cli/shell/repl.ts';
 import { Printer } from '../../../../src/cli/runtime/output.ts';
 import type { CliIo } from '../../../../src/cli/runtime/context.ts';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 
 test.each([
@@ -40,7 +40,7 @@ test('the history is kept, newest first in memory', async () => {
 
 test('a session at a terminal', async () => {
   const env = memoryEnv();
-  await using store = await open();
+  await using store = await openEngine();
   let text = '';
   const write = async (more: string): Promise<boolean> => {
     text += more;

@@ -1,7 +1,7 @@
 /** Bulk load, seen from the API: files of HBase's tools and of our writer, whole or not at all. */
 import { describe, expect, test } from 'vitest';
 import { open as openStore } from '../../../../src/embedded/index.ts';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
 import { HFileWriter } from '../../../../src/hfile/index.ts';
 import type { HFileWriterOptions } from '../../../../src/hfile/index.ts';
@@ -77,7 +77,7 @@ describe('files of HBase', () => {
     const env = memoryEnv();
     await writeBytes(env, 'in/f/some-name', goldenBytes(name));
     await writeBytes(env, 'in/_SUCCESS', new Uint8Array(0));
-    let connection = await open('/data', { env });
+    let connection = await openEngine('/data', { env });
     await connection.admin.createTable({
       name: 't',
       families: [{ name: 'f', VERSIONS: 100, KEEP_DELETED_CELLS: 'TRUE' }],
@@ -99,7 +99,7 @@ describe('files of HBase', () => {
     }
     const content = await contentOf(connection, 't');
     await connection.close();
-    connection = await open('/data', { env });
+    connection = await openEngine('/data', { env });
     expect(await rawOf(connection, 't')).toEqual(wanted);
     await connection.admin.compact('t', { major: true });
     expect(await contentOf(connection, 't')).toEqual(content);
@@ -121,7 +121,7 @@ describe('files of our writer', () => {
       cells.push(cell(row, 'b', 7n, `b${i}`));
     }
     await writeHFile(env, 'in/f/x', cells, { encoding, blockSizeBytes: 512, bloomType: 'ROW' });
-    const connection = await open('/data', { env });
+    const connection = await openEngine('/data', { env });
     const spec = { families: [{ name: 'f', VERSIONS: 10 }], SPLITS: ['row050', 'row120'] };
     await connection.admin.createTable({ name: 't', ...spec });
     const { tso } = await connection.admin.bulkLoad('t', 'in');
@@ -154,7 +154,7 @@ describe('files of our writer', () => {
       ...times.map((ts) => cell(row, 'b', ts, 'v')),
     ]);
     await writeHFile(env, 'in/f/x', cells, { blockSizeBytes: 150 });
-    await using connection = await open('/data', { env });
+    await using connection = await openEngine('/data', { env });
     await connection.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 10 }] });
     const { tso } = await connection.admin.bulkLoad('t', 'in');
     const stamped = cells.map((one) =>
@@ -180,7 +180,7 @@ describe('files of our writer', () => {
     const valueOf = (i: number): string => `${i}`.padEnd(400, '.');
     const cells = Array.from({ length: 2000 }, (_, i) => cell(rowOf(i), 'q', ts, valueOf(i)));
     await writeHFile(env, 'in/f/x', cells);
-    await using connection = await open('/data', { env, blockCacheBytes: 300_000 });
+    await using connection = await openEngine('/data', { env, blockCacheBytes: 300_000 });
     await connection.admin.createTable({ name: 't', families: ['f'], SPLITS: ['r1000'] });
     const table = connection.table('t');
     // The file's cells have write number 0: only its stamp lets them win over this one.
@@ -199,7 +199,7 @@ describe('files of our writer', () => {
   test('at equal keys the later of load and write wins', async () => {
     const env = memoryEnv();
     await writeHFile(env, 'in/f/x', [cell('r', 'a', 5n, 'loaded'), cell('r', 'b', 5n, 'loaded')]);
-    const connection = await open('/data', { env });
+    const connection = await openEngine('/data', { env });
     await connection.admin.createTable({ name: 't', families: ['f'] });
     const table = connection.table('t');
     await table.put('r', { 'f:a': 'before', 'f:b': 'before' }, { ts: 5n });
@@ -222,7 +222,7 @@ describe('files of our writer', () => {
     const env = memoryEnv();
     const eight = Buffer.from('0000000000000029', 'hex').toString('latin1');
     await writeHFile(env, 'in/f/x', [cell('r', 'n', LATEST, eight)]);
-    const connection = await open('/data', { env });
+    const connection = await openEngine('/data', { env });
     await connection.admin.createTable({ name: 't', families: ['f'] });
     await connection.table('t').increment('r', { 'f:n': 1 });
     await connection.admin.bulkLoad('t', 'in');
@@ -381,7 +381,7 @@ test.each([
     await writeHFile(env, 'in/f/markers', [
       cell('r', marker.qualifier, marker.ts, '', marker.type),
     ]);
-    const connection = await open('/data', { env });
+    const connection = await openEngine('/data', { env });
     await connection.admin.createTable({ name: 't', families: [{ name: 'f', VERSIONS: 5 }] });
     const table = connection.table('t');
     await table.put('r', { 'f:q': 'old' }, { ts: 100 });

@@ -1,11 +1,12 @@
 /** Families may have the names of members that every JavaScript object has. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 
 test.each(['constructor', '__proto__', 'toString', 'hasOwnProperty'])('%s', async (name) => {
   const env = simEnv({ seed: 5 });
-  const start = (): ReturnType<typeof open> => open('/data', { env, blockingSync: false });
+  const start = (): ReturnType<typeof openEngine> =>
+    openEngine('/data', { env, blockingSync: false });
   await env.drive(
     (async (): Promise<void> => {
       let connection = await start();

@@ -1,6 +1,6 @@
 /** Split and merge, seen from the API: the same rows before, meanwhile and after, also as of moments before and after a crash. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection, OpenOptions } from '../../../../src/engine/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
@@ -10,7 +10,7 @@ import type { RegionDescription, Result, Scanner, TableSpec } from '../../../../
 const TABLE: TableSpec = { name: 't', families: [{ name: 'f', VERSIONS: 2 }, 'g'] };
 
 const start = (env: SimEnv, options: OpenOptions = {}): Promise<EmbeddedConnection> =>
-  open('/data', { env, blockingSync: false, logSegmentBytes: 1 << 17, ...options });
+  openEngine('/data', { env, blockingSync: false, logSegmentBytes: 1 << 17, ...options });
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 

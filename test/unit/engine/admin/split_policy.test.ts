@@ -1,6 +1,6 @@
 /** When regions are split by themselves, and where; what the normalizer makes of sizes. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { normalizationOf } from '../../../../src/engine/admin/normalizer.ts';
 import { splitPolicyOf } from '../../../../src/engine/admin/split_policy.ts';
 import { seeded, simEnv } from '../../../../src/io/index.ts';
@@ -97,7 +97,7 @@ describe('splits by themselves', () => {
     const random = seeded(4);
     return env.drive(
       (async (): Promise<string[]> => {
-        const connection = await open('/data', { env, blockingSync: false });
+        const connection = await openEngine('/data', { env, blockingSync: false });
         await connection.admin.createTable({
           name: 't',
           families: ['f'],
@@ -142,7 +142,7 @@ describe('splits by themselves', () => {
     const env = simEnv({ seed: 5 });
     await env.drive(
       (async (): Promise<void> => {
-        const connection = await open('/data', { env, blockingSync: false });
+        const connection = await openEngine('/data', { env, blockingSync: false });
         await connection.admin.createTable({
           name: 't',
           families: ['f'],

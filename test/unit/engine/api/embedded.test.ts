@@ -4,7 +4,7 @@ import os from 'node:os';
 import path from 'node:path';
 import fsExtra from 'fs-extra';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
 
 let folder: string;
@@ -22,7 +22,7 @@ afterEach(async () => {
 const asText = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 
 async function start(dir?: string): Promise<EmbeddedConnection> {
-  connection = await open(dir);
+  connection = await openEngine(dir);
   return connection;
 }
 

@@ -1,6 +1,6 @@
 /** `table.explain`: each number against one that follows from how the store was filled. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection, OpenOptions } from '../../../../src/engine/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import type {
@@ -43,10 +43,10 @@ async function begin(
     explain: (target, table = 't') => env.drive(store.table(table).explain(target)),
     reopen: async () => {
       await env.drive(store.close());
-      return runOf(await env.drive(open('/data', options)));
+      return runOf(await env.drive(openEngine('/data', options)));
     },
   });
-  const run = runOf(await env.drive(open('/data', options)));
+  const run = runOf(await env.drive(openEngine('/data', options)));
   await run.do(run.store.admin.createTable({ name: 't', families: [...families] }));
   return run;
 }

@@ -1,11 +1,11 @@
 /** `onHidden` of a put names the marker that hides it already. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import type { HiddenPut } from '../../../../src/model/index.ts';
 
 test('puts below markers are told, with the marker that hides most', async () => {
-  await using connection = await open('/hidden', { env: memoryEnv(), blockingSync: false });
+  await using connection = await openEngine('/hidden', { env: memoryEnv(), blockingSync: false });
   await connection.admin.createTable({
     name: 't',
     families: ['f', { name: 'n', NEW_VERSION_BEHAVIOR: true }],

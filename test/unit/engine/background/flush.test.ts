@@ -1,12 +1,12 @@
 /** Flush and compaction, seen from the API: the same answers before and after, also as of moments before. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import type { Result } from '../../../../src/model/index.ts';
 
 const env = simEnv({ seed: 7 });
-const start = (): Promise<EmbeddedConnection> => open('/data', { env, blockingSync: false });
+const start = (): Promise<EmbeddedConnection> => openEngine('/data', { env, blockingSync: false });
 
 const cellsOf = (results: readonly Result[]): string[] =>
   results.flatMap((result) =>

@@ -1,6 +1,6 @@
 /** How long the past is kept, and who keeps it longer: retention, size, floors, pins; tables and families of before. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection, OpenOptions } from '../../../../src/engine/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
@@ -24,7 +24,7 @@ function simulated(name: string, work: Work): void {
   test(name, async () => {
     const env = simEnv({ seed: 11 });
     const start = (options: OpenOptions = {}): Promise<EmbeddedConnection> =>
-      open('/data', { env, blockingSync: false, ...options });
+      openEngine('/data', { env, blockingSync: false, ...options });
     await env.drive(work(env, start), 1e9);
   });
 }

@@ -4,7 +4,7 @@ import { NonceTable } from '../../../../src/engine/commit/nonce_table.ts';
 import { NONCE_KEPT_MS, Nonces } from '../../../../src/engine/commit/nonces.ts';
 import { nonceBytes } from '../../../../src/mutation/index.ts';
 import type { Edit, NoncesRecord } from '../../../../src/manifest/index.ts';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 
 const clock = { nowMs: () => 1_800_000_000_000, monotonicMs: () => 0 };
 const nonce = Uint8Array.from({ length: 16 }, (_, i) => i);
@@ -70,7 +70,7 @@ test('repeats of one that fails take their turns, and each is woken once', async
 });
 
 test('every kind of write honours it', async () => {
-  await using connection = await open();
+  await using connection = await openEngine();
   await connection.admin.createTable({ name: 't', families: ['f'] });
   const table = connection.table('t');
   const writes = [

@@ -1,13 +1,13 @@
 /** Files that a crash left in the data folders go at the next open; files that the manifest names stay. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 
 test('what no record names is removed after an unclean close', async () => {
   const env = simEnv({ seed: 11 });
   await env.drive(
     (async (): Promise<void> => {
-      const connection = await open('/data', { env, blockingSync: false });
+      const connection = await openEngine('/data', { env, blockingSync: false });
       await connection.admin.createTable({ name: 't', families: ['f'] });
       await connection.table('t').put('r', { 'f:q': 'v' });
       await connection.admin.flush('t');
@@ -21,7 +21,7 @@ test('what no record names is removed after an unclean close', async () => {
       await after.drive(
         (async (): Promise<void> => {
           expect(await after.fs.list(folder)).toHaveLength(2);
-          const again = await open('/data', { env: after, blockingSync: false });
+          const again = await openEngine('/data', { env: after, blockingSync: false });
           expect(await after.fs.list(folder)).toEqual([file!.path.split('/').at(-1)]);
           expect((await again.table('t').get('r'))?.text('f:q')).toBe('v');
           await again.close();

@@ -1,6 +1,6 @@
 /** Every read ends without a block cache, and reads about the blocks of its own rows. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { open, type EmbeddedConnection } from '../../../../src/engine/index.ts';
+import { openEngine, type EmbeddedConnection } from '../../../../src/engine/index.ts';
 import { prefixFilter } from '../../../../src/filter/builders.ts';
 import { memoryEnv, type SimFs } from '../../../../src/io/index.ts';
 
@@ -15,7 +15,7 @@ let asOf: bigint;
 /** The rows lie in a half of a split file, and their older versions in merged history files. */
 beforeAll(async () => {
   const options = { env, historyFilesMax: 2, autoCompact: false };
-  db = await open('/db', options);
+  db = await openEngine('/db', options);
   await db.admin.createTable({ name: 't', families: ['f'] });
   for (let round = 0; round < 8; round++) {
     const rows = Array.from({ length: ROWS }, (_, i) => i).slice(round < 6 ? 0 : -1);
@@ -28,7 +28,7 @@ beforeAll(async () => {
   expect(db.server.background.history.merges).toBeGreaterThan(0);
   await db.admin.split('t', key(ROWS / 2));
   await db.close();
-  db = await open('/db', { ...options, blockCacheBytes: 0 });
+  db = await openEngine('/db', { ...options, blockCacheBytes: 0 });
   // This opens the files.
   await counted(() => db.table('t').count({ asOf }));
 });

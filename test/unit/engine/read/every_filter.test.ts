@@ -3,7 +3,7 @@
  * and with each of its members broken: a typed error that says what is wrong, never one of JavaScript's own.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
 import {
   FILTER_TYPES,
@@ -65,7 +65,7 @@ let table: Table;
 
 /** r1 and r2: f:a=1 at 1, f:b=2 at 2, g:c=3 at 3; r3: g:c=0 at 3. */
 beforeAll(async () => {
-  store = await open();
+  store = await openEngine();
   await store.admin.createTable({ name: 't', families: ['f', 'g'] });
   table = store.table('t');
   for (const row of ['r1', 'r2']) {
@@ -234,7 +234,7 @@ describe('each comparator', () => {
   );
 
   test('LongComparator and BigDecimalComparator', async () => {
-    const numbers = await open();
+    const numbers = await openEngine();
     await numbers.admin.createTable({ name: 't', families: ['f'] });
     const decimal = (scale: number, unscaled: number): Uint8Array => {
       const bytes = new Uint8Array(5);

@@ -1,6 +1,6 @@
 /** Files that the manifest rules out for a read stay closed, and what is read is the same with and without them. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection, OpenOptions } from '../../../../src/engine/index.ts';
 import { seeded, simEnv } from '../../../../src/io/index.ts';
 import type { ReadOptions, ScanOptions } from '../../../../src/model/index.ts';
@@ -13,10 +13,10 @@ async function reopened(
 ): Promise<{ store: EmbeddedConnection; run: <T>(work: Promise<T>) => Promise<T> }> {
   const env = simEnv({ seed: 11, startMs: NOW });
   const options: OpenOptions = { env, blockingSync: false, autoCompact: false };
-  const first = await env.drive(open('/data', options));
+  const first = await env.drive(openEngine('/data', options));
   await env.drive(fill(first));
   await env.drive(first.close());
-  return { store: await env.drive(open('/data', options)), run: (work) => env.drive(work) };
+  return { store: await env.drive(openEngine('/data', options)), run: (work) => env.drive(work) };
 }
 
 const openFiles = (store: EmbeddedConnection): number =>
@@ -128,7 +128,9 @@ test('the same answers as from memory, over random cells, markers, flushes and t
   for (let seed = 1; seed <= 3; seed++) {
     const random = seeded(seed);
     const env = simEnv({ seed, startMs: NOW });
-    const store = await env.drive(open('/data', { env, blockingSync: false, autoCompact: false }));
+    const store = await env.drive(
+      openEngine('/data', { env, blockingSync: false, autoCompact: false }),
+    );
     // All versions are kept: else what a flush drops would be missing in the one and not in the other.
     const family = {
       name: 'f',

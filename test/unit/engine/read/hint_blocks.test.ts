@@ -3,7 +3,7 @@
  * with many small ones. The same for families that a filter does not need.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
 import { simEnv } from '../../../../src/io/index.ts';
 import type { SimEnv } from '../../../../src/io/index.ts';
@@ -39,7 +39,7 @@ let store: EmbeddedConnection;
 beforeAll(async () => {
   env = simEnv({ seed: 3, startMs: 1_700_000_000_000 });
   store = await env.drive(
-    open('/data', { env, blockingSync: false, autoCompact: false, blockCacheBytes: 0 }),
+    openEngine('/data', { env, blockingSync: false, autoCompact: false, blockCacheBytes: 0 }),
   );
   const family = (letter: string): object => ({
     name: letter,

@@ -1,6 +1,6 @@
 /** Scans pass the older versions of a column in all sources at once: they answer as a plain map does. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import { seeded } from '../../region/scan/support.ts';
 import { cellsOf } from '../../../support/store.ts';
@@ -12,7 +12,7 @@ test.each([
 ])('$rows rows of $VERSIONS versions, written while they are read', async (given) => {
   const random = seeded(given.seed);
   const below = (limit: number): number => Math.floor(random() * limit);
-  const connection = await open('/data', { env: memoryEnv(), autoCompact: false });
+  const connection = await openEngine('/data', { env: memoryEnv(), autoCompact: false });
   const families = [{ name: 'f', VERSIONS: given.VERSIONS, BLOCKSIZE: 1024 }];
   await connection.admin.createTable({ name: 't', families });
   const table = connection.table('t');

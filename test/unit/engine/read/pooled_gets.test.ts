@@ -1,6 +1,6 @@
 /** Gets with a filter, and gets of the past, share readers with other gets. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { BaseFilter, FILTER_INCLUDE } from '../../../../src/filter/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 
@@ -9,7 +9,7 @@ const valuesOf = (result) => result.cells.map(({ value }) => Buffer.from(value).
 
 async function opened() {
   const env = memoryEnv();
-  const db = await open('/db', { env });
+  const db = await openEngine('/db', { env });
   await db.admin.createTable({ name: 't', families: ['f'] });
   return { env, db, table: db.table('t') };
 }

@@ -1,6 +1,6 @@
 /** Filters that end a scan of several regions, and those that count columns. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import type { FamilySpec, FilterSpec, ScanOptions } from '../../../../src/model/index.ts';
@@ -13,7 +13,7 @@ async function withTable(
   splits: readonly string[],
   work: (connection: EmbeddedConnection) => Promise<void>,
 ): Promise<void> {
-  const connection = await open('/s', { env: memoryEnv(), autoCompact: false });
+  const connection = await openEngine('/s', { env: memoryEnv(), autoCompact: false });
   await connection.admin.createTable({ name: 't', families: [family], splits: splits.map(bytes) });
   await work(connection);
   await connection.close();

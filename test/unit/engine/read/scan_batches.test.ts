@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 
 test.each([false, true])(
   'batches are full across regions, and end at the limit; reversed: %s',
   async (reversed) => {
-    const connection = await open('/data', { env: memoryEnv() });
+    const connection = await openEngine('/data', { env: memoryEnv() });
     await connection.admin.createTable({
       name: 't',
       families: ['f'],

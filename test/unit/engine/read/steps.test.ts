@@ -1,6 +1,6 @@
 /** Operations in steps give back what they hold when what they wait for fails. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { drive } from '../../../../src/engine/read/steps.ts';
 import type { Steps } from '../../../../src/engine/read/steps.ts';
 import { simEnv } from '../../../../src/io/index.ts';
@@ -56,7 +56,7 @@ test.each(OPERATIONS)(
       failWhen: (op) => (fails && op.kind === 'read' && op.path.includes('/data/') ? 'io' : null),
     });
     const options = { env, blockingSync: false, autoCompact: false, blockCacheBytes: 0 };
-    const store = await env.drive(open('/data', options));
+    const store = await env.drive(openEngine('/data', options));
     const table = store.table('t');
     await env.drive(store.admin.createTable({ name: 't', families: ['f'] }));
     await env.drive(table.put('a', { 'f:n': 5n, 'f:q': 'x' }));

@@ -1,6 +1,6 @@
 /** Transactions over the rows of one region. */
 import { describe, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
 import { seeded, simEnv } from '../../../../src/io/index.ts';
 import { TransactionConflictException, WrongRegionException } from '../../../../src/model/index.ts';
@@ -13,7 +13,7 @@ const run = (
   const env = simEnv({ seed });
   return env.drive(
     (async (): Promise<void> => {
-      const connection = await open('/data', { env, blockingSync: false });
+      const connection = await openEngine('/data', { env, blockingSync: false });
       await connection.admin.createTable({ name: 't', families: ['f'], SPLITS: ['m'] });
       await work(connection, connection.table('t'), () => env.timers.sleep(1));
       await connection.close();

@@ -1,6 +1,6 @@
 /** Which writes of a batch a delete of the same millisecond hides: only the puts that stand together with it. The clock stands still. */
 import { expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import { memoryEnv } from '../../../../src/io/index.ts';
 import type { Operation } from '../../../../src/model/index.ts';
 
@@ -23,7 +23,10 @@ async function isThereAfter(...batches: Operation[][]): Promise<boolean> {
   const env = memoryEnv();
   const nowMs = env.clock.nowMs();
   const clock = { nowMs: () => nowMs, monotonicMs: () => env.clock.monotonicMs() };
-  await using store = await open('/data', { env: { ...env, clock }, logSegmentBytes: 65_536 });
+  await using store = await openEngine('/data', {
+    env: { ...env, clock },
+    logSegmentBytes: 65_536,
+  });
   await store.admin.createTable({ name: 't', families: ['f'] });
   for (const batch of batches) {
     const outcomes = await store.table('t').batch(batch);

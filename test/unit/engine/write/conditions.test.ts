@@ -1,6 +1,6 @@
 /** checkAndMutate: conditions by column and by filter, every action, alone and in batches. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
 import {
   columnValueFilter,
@@ -17,7 +17,7 @@ let connection: EmbeddedConnection;
 let table: Table;
 
 beforeEach(async () => {
-  connection = await open('/conditions', { env: memoryEnv(), blockingSync: false });
+  connection = await openEngine('/conditions', { env: memoryEnv(), blockingSync: false });
   await connection.admin.createTable({ name: 't', families: ['f', 'g'] });
   table = connection.table('t');
   await table.put('r', { 'f:a': 'x', 'f:n': 5n }, { ts: 100 });

@@ -1,6 +1,6 @@
 /** Writes of one cell that follow each other within a millisecond. */
 import { afterEach, expect, test, vi } from 'vitest';
-import { open } from '../../../../src/engine/index.ts';
+import { openEngine } from '../../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../../src/engine/index.ts';
 import { memoryEnv, simEnv } from '../../../../src/io/index.ts';
 import type { Env, SimEnv } from '../../../../src/io/index.ts';
@@ -17,7 +17,11 @@ interface Subject {
 }
 
 async function withTable(env: Env, work: (subject: Subject) => Promise<void>): Promise<void> {
-  await using store = await open('/data', { env, logSegmentBytes: 65_536, durability: 'SKIP_WAL' });
+  await using store = await openEngine('/data', {
+    env,
+    logSegmentBytes: 65_536,
+    durability: 'SKIP_WAL',
+  });
   if (!(await store.admin.tableExists('t'))) await store.admin.createTable(SPEC);
   const sleep = vi.spyOn(env.timers, 'sleep');
   await work({ store, table: store.table('t'), sleeps: () => sleep.mock.calls.length });
