@@ -11,7 +11,7 @@
  *     await writer.commit(committables);
  */
 import type { Env } from '../io/index.ts';
-import { Mutex, StoreException } from '../io/index.ts';
+import { Mutex, StoreException, realEnv } from '../io/index.ts';
 import { IllegalArgumentException, TransactionException } from '../model/index.ts';
 import type { LoadOperation, TransactionName, Transactions } from '../model/index.ts';
 import { retrying } from './txn/retry.ts';
@@ -40,8 +40,12 @@ export interface RestoredState {
   readonly committables: readonly Committable[];
 }
 
+/**
+ * How a writer chooses the server of a transaction: at random, in turn, or by its subtask number.
+ */
 export type WriteMode = 'random' | 'round_robin' | 'hash';
 
+/** The options of {@link ExactlyOnceWriter.open}. */
 export interface ExactlyOnceOptions {
   /** Addresses of the servers, each given to `connect`. */
   readonly servers: readonly string[];
@@ -49,11 +53,12 @@ export interface ExactlyOnceOptions {
   readonly connect: (address: string) => Promise<Transactions>;
   /** The prefix of the job's labels. It must be unique among jobs. */
   readonly prefix: string;
-  /** This writer's number of `parallelism`, from 0. Default 0 of 1. */
+  /** This writer's index among the job's writers, from 0. Default 0. */
   readonly subtask?: number;
+  /** The number of the job's writers. Default 1. */
   readonly parallelism?: number;
   readonly namespace?: string;
-  /** Null or absent: the job starts for the first time. */
+  /** The last complete checkpoint. Leave it out when the job starts for the first time. */
   readonly restored?: RestoredState | null;
   /** How a server is chosen for each transaction. Default `random`. */
   readonly writeMode?: WriteMode;
@@ -67,7 +72,8 @@ export interface ExactlyOnceOptions {
   readonly commitForMs?: number;
   /** Continues even if a later checkpoint was already committed, which writes its rows again. */
   readonly allowsReplay?: boolean;
-  readonly env: Pick<Env, 'clock' | 'random' | 'timers'>;
+  /** The clock, randomness and timers. Default: the real ones. */
+  readonly env?: Pick<Env, 'clock' | 'random' | 'timers'>;
 }
 
 /**
@@ -101,8 +107,14 @@ interface Current {
   rows: number;
 }
 
+/**
+ * Ties two-phase transactions to a program's checkpoints, so that each row is written once despite
+ * crashes. At each checkpoint, call `prepareCommit`, save its result durably with your position in
+ * the input, and then call `commit`.
+ */
 export class ExactlyOnceWriter {
   readonly #options: ExactlyOnceOptions;
+  readonly #env: NonNullable<ExactlyOnceOptions['env']>;
   readonly #subtask: number;
   readonly #parallelism: number;
   /** Servers that were fenced and cleaned, by address. */
@@ -116,6 +128,7 @@ export class ExactlyOnceWriter {
 
   private constructor(options: ExactlyOnceOptions) {
     this.#options = options;
+    this.#env = options.env ?? realEnv({ workersMax: 0 });
     this.#subtask = options.subtask ?? 0;
     this.#parallelism = options.parallelism ?? 1;
     this.#checkpointId = options.restored?.checkpointId ?? 0;
@@ -146,6 +159,7 @@ export class ExactlyOnceWriter {
     return writer;
   }
 
+  /** The name under which this subtask fences its earlier attempts. */
   get producer(): string {
     return `${this.#options.prefix}-${this.#subtask}`;
   }
@@ -175,7 +189,7 @@ export class ExactlyOnceWriter {
   }
 
   #randomId(): string {
-    return Buffer.from(this.#options.env.random.bytes(8)).toString('hex');
+    return Buffer.from(this.#env.random.bytes(8)).toString('hex');
   }
 
   async #takeOver(address: string, transactions: Transactions): Promise<Pinned> {
@@ -297,11 +311,11 @@ export class ExactlyOnceWriter {
 
   async #beginOn(server: Pinned): Promise<Current> {
     const label = `${this.producer}-${this.#checkpointId + 1}-${server.epoch}`;
-    const { namespace, timeoutMs, preparedTimeoutMs, env, servers } = this.#options;
+    const { namespace, timeoutMs, preparedTimeoutMs, servers } = this.#options;
     const requestId = this.#randomId();
     const retryForMs = this.#options.retryForMs ?? RETRY_MS;
     const forMs = servers.length === 1 ? retryForMs : Math.min(retryForMs, NEXT_SERVER_MS);
-    const begun = await retrying(env, forMs, () =>
+    const begun = await retrying(this.#env, forMs, () =>
       server.transactions.begin({
         label,
         requestId,
@@ -316,9 +330,9 @@ export class ExactlyOnceWriter {
   }
 
   #candidates(): string[] {
-    const { servers, writeMode = 'random', env } = this.#options;
+    const { servers, writeMode = 'random' } = this.#options;
     const first = {
-      random: () => env.random.int(servers.length),
+      random: () => this.#env.random.int(servers.length),
       round_robin: () => this.#begun % servers.length,
       hash: () => this.#subtask % servers.length,
     }[writeMode]();
@@ -389,9 +403,9 @@ export class ExactlyOnceWriter {
 
   async #commitOne(committable: Committable): Promise<void> {
     const { label } = committable;
-    const { commitForMs, preparedTimeoutMs, env } = this.#options;
+    const { commitForMs, preparedTimeoutMs } = this.#options;
     try {
-      await retrying(env, commitForMs ?? preparedTimeoutMs ?? COMMIT_MS, () =>
+      await retrying(this.#env, commitForMs ?? preparedTimeoutMs ?? COMMIT_MS, () =>
         this.#commitAnywhere(committable),
       );
     } catch (error) {
@@ -445,13 +459,14 @@ export class ExactlyOnceWriter {
     }
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
 
   /** Repeats the same verb while no answer comes: silence decides nothing. */
   #retry<T>(verb: () => Promise<T>): Promise<T> {
-    return retrying(this.#options.env, this.#options.retryForMs ?? RETRY_MS, verb);
+    return retrying(this.#env, this.#options.retryForMs ?? RETRY_MS, verb);
   }
 }
 

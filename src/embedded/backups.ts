@@ -24,12 +24,14 @@ import type { EmbeddedConnection } from '../engine/index.ts';
 import { machineOf } from '../io/index.ts';
 
 /**
- * Writers continue during all of these operations. One that fails or is stopped leaves its target
- * unchanged.
+ * Backs up, restores, exports, imports and forks an open store. It is the `backups` of a
+ * connection. Writers continue during all of these operations. A backup, restore or fork that fails
+ * or is stopped leaves its target unchanged; an import may have written some of its cells.
  */
 export class Backups {
   readonly #connection: EmbeddedConnection;
 
+  /** @internal */
   constructor(connection: EmbeddedConnection) {
     this.#connection = connection;
   }
@@ -44,17 +46,17 @@ export class Backups {
     options: ExportOptions = {},
   ): Promise<ExportManifest> {
     const connection = this.#connection;
-    const { server } = connection;
-    const env = machineOf(server.env);
-    return server.track(() => exportTables(connection, env, tables, out, options));
+    const engine = connection.server;
+    const env = machineOf(engine.env);
+    return engine.track(() => exportTables(connection, env, tables, out, options));
   }
 
   /** Imports an export of Cellar or HBase, and returns the counts for each table. */
   import(dir: string, options: ImportOptions = {}): Promise<ImportedTable[]> {
     const connection = this.#connection;
-    const { server } = connection;
-    const env = machineOf(server.env);
-    return server.track(() => importTables(connection, env, dir, options));
+    const engine = connection.server;
+    const env = machineOf(engine.env);
+    return engine.track(() => importTables(connection, env, dir, options));
   }
 
   /**
@@ -62,23 +64,26 @@ export class Backups {
    * BackupException if an incremental one is impossible.
    */
   create(dest: string, options: BackupOptions = {}): Promise<BackupSummary> {
-    const { server } = this.#connection;
-    return server.track(async () => summaryOf(await createBackup(server, dest, options)));
+    const engine = this.#connection.server;
+    return engine.track(async () => summaryOf(await createBackup(engine, dest, options)));
   }
 
   /**
-   * Restores tables from the backups in `dest` into this store. Throws TableExistsException without
-   * `overwrite`.
+   * Restores tables from the backups in `dest` into this store, and returns a report. Throws
+   * TableExistsException if one of them exists and `overwrite` is not set.
    */
   restore(dest: string, options: RestoreOptions = {}): Promise<RestoreReport> {
-    const { server } = this.#connection;
+    const engine = this.#connection.server;
     const manager = managerOf(this.#connection);
-    return server.track(() => restoreIntoServer(server, dest, options, manager));
+    return engine.track(() => restoreIntoServer(engine, dest, options, manager));
   }
 
-  /** Creates a writable copy of the store in `dir`, by hard links where possible. */
+  /**
+   * Creates a writable copy of the store in `dir`, by hard links where possible, and returns a
+   * report. Throws BackupException for a store in memory.
+   */
   fork(dir: string, options: ForkOptions = {}): Promise<ForkReport> {
-    const { server } = this.#connection;
-    return server.track(() => forkStore(server, dir, options));
+    const engine = this.#connection.server;
+    return engine.track(() => forkStore(engine, dir, options));
   }
 }

@@ -3,7 +3,7 @@ import { BackupSchedule, loadSchedule, saveSchedule } from '../backup/index.ts';
 import type { ScheduleSettings } from '../backup/index.ts';
 import { LeasedPins, changesOf, followRows } from '../feed/index.ts';
 import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
-import { EmbeddedConnection, checkUserTable, openServer, transact } from '../engine/index.ts';
+import { EmbeddedConnection, checkUserTable, openRegionServer, transact } from '../engine/index.ts';
 import type { OpenOptions, RegionServer } from '../engine/index.ts';
 import { toTransact } from '../front/index.ts';
 import { FolderLockedException, RealFs } from '../io/index.ts';
@@ -30,7 +30,7 @@ import type { KnobSet, KnobValue } from './knobs.ts';
 import { TransactionHandle, TransactionManager, XaVerbs } from '../txn/index.ts';
 import type { TransactionKnobs } from '../txn/index.ts';
 
-/** Options of the store as a whole. */
+/** The options of {@link open}. */
 export interface StoreOptions extends OpenOptions {
   /** Settings of two-phase transactions; see docs/settings.md. */
   readonly transactions?: Partial<TransactionKnobs>;
@@ -38,16 +38,23 @@ export interface StoreOptions extends OpenOptions {
   readonly backup?: BackupScheduleOptions | undefined;
 }
 
+/**
+ * The connection that {@link open} returns. Use `table` to read and write, `admin` to manage
+ * tables, and `close` when you are done.
+ */
 export class StoreConnection extends EmbeddedConnection implements TransactionalConnection {
+  /** The operations of two-phase transactions, which {@link Transactions} describes. */
   readonly transactions: TransactionManager;
+  /** Backs up, restores, exports, imports and forks this store. */
   readonly backups: Backups = new Backups(this);
   /** @internal The pins of the HTTP API. */
   readonly leasedPins: LeasedPins = new LeasedPins(this.server);
   /** @internal Null without the option `backup`. */
   backupSchedule: BackupSchedule | null = null;
 
-  constructor(server: RegionServer, transactions: TransactionManager) {
-    super(server);
+  /** @internal */
+  constructor(engine: RegionServer, transactions: TransactionManager) {
+    super(engine);
     this.transactions = transactions;
   }
 
@@ -69,10 +76,10 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
     work: (tx: WideTransaction) => Promise<T>,
     options: WorkOptions = {},
   ): Promise<TransactResult<T>> {
-    const { server } = this;
-    const caller = { durability: server.durability, client: null };
-    return server.track(() =>
-      transact(server, toTransact(work, options), caller, (tx) => work(tx)),
+    const engine = this.server;
+    const caller = { durability: engine.durability, client: null };
+    return engine.track(() =>
+      transact(engine, toTransact(work, options), caller, (tx) => work(tx)),
     );
   }
 
@@ -120,9 +127,9 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
   }
 
   /**
-   * Changes a setting. With `keep` the store remembers it, below config file, environment and
-   * flags. Throws IllegalArgumentException if the setting is unknown or fixed while the store is
-   * open.
+   * Changes a setting. With `keep` the store remembers the value after a restart, unless a config
+   * file, the environment or a flag overrides it. Throws IllegalArgumentException if the setting is
+   * unknown or cannot change while the store is open.
    */
   async setKnob(name: string, given: unknown, options: { keep?: boolean } = {}): Promise<void> {
     const { changeable } = findKnob(name);
@@ -150,28 +157,38 @@ export class StoreConnection extends EmbeddedConnection implements Transactional
 }
 
 /**
- * Opens the store in `dir`, creating it if absent, or a new store in memory without `dir`. Close
- * the connection when done. Throws FolderLockedException if the folder is in use,
- * CorruptionException if it is damaged, NewerVersionException for a newer format, and
- * IllegalArgumentException for a bad option.
+ * Opens the store in the folder `dir`, creating it if absent, and returns its connection. Without
+ * `dir` it opens a new store in memory. Close the connection when you are done. To use one folder
+ * from several processes, see {@link openShared}.
+ *
+ * Throws FolderLockedException if the folder is in use, CorruptionException if it is damaged,
+ * NewerVersionException if it has a newer format, and IllegalArgumentException for a bad option.
+ *
+ * @example
+ * ```js
+ * const db = await open('store');
+ * await db.admin.createTable({ name: 'people', families: ['info'] }, { ifNotExists: true });
+ * await db.table('people').put('alice', { 'info:city': 'Oslo' });
+ * await db.close();
+ * ```
  */
 export async function open(dir?: string, options: StoreOptions = {}): Promise<StoreConnection> {
   requireObject(options, 'Options of open');
-  const { transactions, backup, ...engine } = options;
-  const schedule = backup === undefined ? null : parseSchedule(dir, backup, engine);
-  const server = await openServer(dir, engine).catch(adviseSharing);
+  const { transactions, backup, ...engineOptions } = options;
+  const schedule = backup === undefined ? null : parseSchedule(dir, backup, engineOptions);
+  const engine = await openRegionServer(dir, engineOptions).catch(adviseSharing);
   try {
-    const kept = keptKnobs(server);
+    const kept = keptKnobs(engine);
     for (const [name, value] of Object.entries(kept.oracle)) {
-      if (!Object.hasOwn(engine.oracle ?? {}, name)) server.oracle.setKnob(name, value);
+      if (!Object.hasOwn(engineOptions.oracle ?? {}, name)) engine.oracle.setKnob(name, value);
     }
     const knobs = { ...kept.transactions, ...transactions };
-    if (schedule !== null) await BackupSchedule.checkFolder(server, schedule.to);
-    const store = new StoreConnection(server, await TransactionManager.open(server, { knobs }));
-    if (schedule !== null) store.backupSchedule = new BackupSchedule(server, schedule);
+    if (schedule !== null) await BackupSchedule.checkFolder(engine, schedule.to);
+    const store = new StoreConnection(engine, await TransactionManager.open(engine, { knobs }));
+    if (schedule !== null) store.backupSchedule = new BackupSchedule(engine, schedule);
     return store;
   } catch (error) {
-    await server.close();
+    await engine.close();
     throw error;
   }
 }
@@ -181,12 +198,12 @@ export async function open(dir?: string, options: StoreOptions = {}): Promise<St
  * last holder's backups, unless it has its own, because the other callers still count on them.
  */
 export async function inheritBackups(store: StoreConnection, isTakeover: boolean): Promise<void> {
-  const { server } = store;
-  const inherited = isTakeover ? loadSchedule(server.manifest) : null;
-  if (inherited !== null) store.backupSchedule ??= new BackupSchedule(server, inherited);
+  const engine = store.server;
+  const inherited = isTakeover ? loadSchedule(engine.manifest) : null;
+  if (inherited !== null) store.backupSchedule ??= new BackupSchedule(engine, inherited);
   // A store must open on a full disk too.
-  await saveSchedule(server.manifest, store.backupSchedule?.settings ?? null).catch(
-    (err: unknown) => server.logger.warn({ err }, 'failed to record the settings of backups'),
+  await saveSchedule(engine.manifest, store.backupSchedule?.settings ?? null).catch(
+    (err: unknown) => engine.logger.warn({ err }, 'failed to record the settings of backups'),
   );
 }
 
@@ -209,6 +226,6 @@ function adviseSharing(error: unknown): never {
 }
 
 /** What `cellar config set` left in the store. */
-function keptKnobs(server: RegionServer): KnobSet {
-  return knobSet([Object.fromEntries(settingsUnder(server.manifest, KNOB_SETTING))]);
+function keptKnobs(engine: RegionServer): KnobSet {
+  return knobSet([Object.fromEntries(settingsUnder(engine.manifest, KNOB_SETTING))]);
 }

@@ -11,7 +11,7 @@ import { BackupException } from '../common/errors.ts';
 import { ChainKeeper } from './chain_keeper.ts';
 import { findDamage } from './find_damage.ts';
 import { Job, warnOwner } from './job.ts';
-import type { Run } from './job.ts';
+import type { JobContext } from './job.ts';
 import { isBehind } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
 import { Target, checkTarget } from './target.ts';
@@ -30,7 +30,7 @@ const DAMAGE = [BackupException, CorruptionException, FileNotFoundException];
 
 export class BackupSchedule {
   readonly settings: ScheduleSettings;
-  readonly #server: RegionServer;
+  readonly #engine: RegionServer;
   readonly #target: Target;
   readonly #keeper: ChainKeeper;
   readonly #jobs: Readonly<Record<'backup' | 'merge' | 'renew' | 'prune' | 'check', Job>>;
@@ -51,33 +51,33 @@ export class BackupSchedule {
    * Throws if `to` is a place that can never take the store's backups. A folder that fails or does
    * not respond is left to the schedule's warnings, because the store must open without it.
    */
-  static async checkFolder(server: RegionServer, to: string): Promise<void> {
-    const checked = checkTarget(server, to).catch((error: unknown) => {
+  static async checkFolder(engine: RegionServer, to: string): Promise<void> {
+    const checked = checkTarget(engine, to).catch((error: unknown) => {
       if (!(error instanceof IoException)) throw error;
     });
-    await within(server.env.timers, OPEN_WAIT_MS, checked, undefined);
+    await within(engine.env.timers, OPEN_WAIT_MS, checked, undefined);
   }
 
   /** Starts the schedule, which ends when the store closes. */
-  constructor(server: RegionServer, settings: ScheduleSettings) {
+  constructor(engine: RegionServer, settings: ScheduleSettings) {
     const { to } = settings;
-    const io = new TargetIo(server.env, server.layout.dir);
+    const io = new TargetIo(engine.env, engine.layout.dir);
     this.settings = settings;
-    this.#server = server;
-    this.#target = new Target(server.manifest, to);
-    this.#keeper = new ChainKeeper(server, this.#target, settings);
+    this.#engine = engine;
+    this.#target = new Target(engine.manifest, to);
+    this.#keeper = new ChainKeeper(engine, this.#target, settings);
     this.#jobs = {
-      backup: new Job(server, io, `back up to ${to}`),
-      merge: new Job(server, io, `merge the backups in ${to}`),
-      renew: new Job(server, io, `begin a new chain of backups in ${to}`),
-      prune: new Job(server, io, `prune the backups in ${to}`),
-      check: new Job(server, io, `check the store and its backups in ${to}`),
+      backup: new Job(engine, io, `back up to ${to}`),
+      merge: new Job(engine, io, `merge the backups in ${to}`),
+      renew: new Job(engine, io, `begin a new chain of backups in ${to}`),
+      prune: new Job(engine, io, `prune the backups in ${to}`),
+      check: new Job(engine, io, `check the store and its backups in ${to}`),
     };
-    this.#openedMs = server.oracle.nowMs();
+    this.#openedMs = engine.oracle.nowMs();
     this.#caughtUp = { tso: null, ms: this.#openedMs };
     this.#isCheckWanted = this.#target.describeDamage().length > 0;
-    this.#timer = server.env.timers.after(0, () => this.#poll());
-    server.afterLastOperation = () => this.#close();
+    this.#timer = engine.env.timers.after(0, () => this.#poll());
+    engine.afterLastOperation = () => this.#close();
   }
 
   /** Returns the current state, without any I/O. */
@@ -86,7 +86,7 @@ export class BackupSchedule {
     const restorableTso = this.#target.restorableTso();
     const lagMs = this.#measureLag(restorableTso);
     // A store that was closed for a week is not late while it takes its first backup.
-    const isLate = isBehind(Math.min(lagMs, this.#server.oracle.nowMs() - this.#openedMs), everyMs);
+    const isLate = isBehind(Math.min(lagMs, this.#engine.oracle.nowMs() - this.#openedMs), everyMs);
     return {
       to,
       everyMs,
@@ -113,7 +113,7 @@ export class BackupSchedule {
 
   #poll(): void {
     if (this.#closedTso !== null) return;
-    const { env, archive, log } = this.#server;
+    const { env, archive, log } = this.#engine;
     const { everyMs, logBytesMax } = this.settings;
     const dueInMs = (): number => this.#lastBackup.atMs + everyMs - env.clock.monotonicMs();
     const limitBytes = archive.resolveLimit(logBytesMax);
@@ -124,14 +124,14 @@ export class BackupSchedule {
     }
     this.#measureLag(this.#target.restorableTso());
     const isEarly = log!.metrics.bytes - this.#lastBackup.logBytes > EARLY_SHARE * limitBytes;
-    if (dueInMs() <= 0 || isEarly) void this.#jobs.backup.run((run) => this.#backUp(run));
+    if (dueInMs() <= 0 || isEarly) void this.#jobs.backup.run((context) => this.#backUp(context));
     const waitMs = Math.min(POLL_MS, dueInMs() > 0 ? Math.ceil(dueInMs()) : everyMs / 4);
     this.#timer.cancel();
     this.#timer = env.timers.after(waitMs, () => this.#poll());
   }
 
   #measureLag(restorableTso: bigint | null): number {
-    const { oracle, readPoint } = this.#server;
+    const { oracle, readPoint } = this.#engine;
     const nowMs = oracle.nowMs();
     if (restorableTso === null) return Math.max(1, nowMs - this.#openedMs);
     if (restorableTso >= (this.#closedTso ?? readPoint.appliedTso)) {
@@ -142,22 +142,22 @@ export class BackupSchedule {
     return Math.max(1, nowMs - (tso === restorableTso ? ms : physicalMsOf(restorableTso)));
   }
 
-  async #backUp(run: Run): Promise<void> {
-    const { env, log, background } = this.#server;
+  async #backUp(context: JobContext): Promise<void> {
+    const { env, log, background } = this.#engine;
     this.#lastBackup = { atMs: env.clock.monotonicMs(), logBytes: log!.metrics.bytes };
     try {
-      await this.#keeper.backUp(run);
-      await this.#target.searchForLostStore(run.server);
+      await this.#keeper.backUp(context);
+      await this.#target.searchForLostStore(context.engine);
     } catch (error) {
       // A flush applies the WAL's limit too, but bulk loads cause none.
       await background.releaseLog();
       throw error;
     } finally {
       // Also after a failure: a prune may free the space that the backup lacked.
-      if (!run.isStopped()) this.#pruneIfDue();
+      if (!context.isStopped()) this.#pruneIfDue();
       this.#checkIfDue();
     }
-    if (run.isStopped()) return;
+    if (context.isStopped()) return;
     this.#start(this.#jobs.merge, async (next) => {
       // A prune would have to verify the merged backups again, and then under the folder's lock.
       await this.#jobs.prune.settled();
@@ -171,20 +171,20 @@ export class BackupSchedule {
     const expired = this.#keeper.listExpired();
     if (expired.length === 0) prune.warning = null;
     if (expired.length === 0 || prune.isRunning) return;
-    const atMs = this.#server.env.clock.monotonicMs();
+    const atMs = this.#engine.env.clock.monotonicMs();
     // Some chains are spared for good, such as the last one of a dropped table.
     const isRepeat = expired.every((id) => this.#lastPrune.expired.has(id));
     const restMs = Math.min(REPEAT_MS, this.settings.keepMs / 2);
     if (isRepeat && atMs - this.#lastPrune.atMs < restMs) return;
-    this.#start(prune, async (run) => {
-      await this.#target.identify(run.server);
+    this.#start(prune, async (context) => {
+      await this.#target.identify(context.engine);
       this.#lastPrune = { atMs, expired: new Set(expired) };
-      await this.#keeper.prune(run);
+      await this.#keeper.prune(context);
     });
   }
 
   #checkIfDue(): void {
-    const { env, oracle, logger } = this.#server;
+    const { env, oracle, logger } = this.#engine;
     const { remembered } = this.#target;
     if (remembered === null || this.#closedTso !== null) return;
     const ageMs = Math.abs(oracle.nowMs() - (remembered.check?.endMs ?? remembered.sinceMs));
@@ -192,12 +192,12 @@ export class BackupSchedule {
     const everyMs = Math.min(CHECK_EVERY_MS, this.settings.keepMs / 2);
     if (ageMs < everyMs && !this.#isCheckWanted) return;
     if (env.clock.monotonicMs() - this.#lastCheckAtMs < Math.min(REPEAT_MS, everyMs)) return;
-    void this.#jobs.check.run(async (run) => {
-      await this.#target.identify(run.server);
+    void this.#jobs.check.run(async (context) => {
+      await this.#target.identify(context.engine);
       this.#lastCheckAtMs = env.clock.monotonicMs();
-      const findings = await findDamage(run, this.#target);
+      const findings = await findDamage(context, this.#target);
       // A disk that went away meanwhile would make every backup look damaged.
-      await this.#target.identify(run.server);
+      await this.#target.identify(context.engine);
       await this.#target.saveCheck(findings, oracle.nowMs());
       this.#isCheckWanted = false;
       for (const warning of this.#target.describeDamage()) warnOwner(logger, warning);
@@ -205,9 +205,9 @@ export class BackupSchedule {
   }
 
   /** Starts a job. If it meets damage, a check follows, which finds out what can be restored. */
-  #start(job: Job, work: (run: Run) => Promise<void>): void {
-    void job.run((run) =>
-      work(run).catch((error: unknown) => {
+  #start(job: Job, work: (context: JobContext) => Promise<void>): void {
+    void job.run((context) =>
+      work(context).catch((error: unknown) => {
         if (DAMAGE.some((kind) => error instanceof kind)) this.#isCheckWanted = true;
         throw error;
       }),
@@ -221,7 +221,7 @@ export class BackupSchedule {
 
   /** Merges, renewals and prunes get the time too, or a short-lived program would never do them. */
   async #close(): Promise<void> {
-    const { env, readPoint } = this.#server;
+    const { env, readPoint } = this.#engine;
     const { closeTimeoutMs } = this.settings;
     const { backup, check } = this.#jobs;
     this.#closedTso = readPoint.appliedTso;
@@ -231,7 +231,7 @@ export class BackupSchedule {
     const finish = async (): Promise<void> => {
       await backup.settled();
       this.#keeper.retryNow();
-      if (!isOver) await backup.run((run) => this.#backUp(run));
+      if (!isOver) await backup.run((context) => this.#backUp(context));
       await this.#settled();
     };
     await within(env.timers, closeTimeoutMs, finish(), undefined);

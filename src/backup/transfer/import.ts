@@ -52,6 +52,7 @@ import { openSource, readCells } from '../formats/import_source.ts';
 import type { ImportSource, SourceFile, SourceTable } from '../formats/import_source.ts';
 import type { WorkOptions } from '../../work/index.ts';
 
+/** The options of {@link Backups.import}. */
 export interface ImportOptions extends WorkOptions {
   /** Imports only these tables of the export. */
   readonly tables?: readonly string[];
@@ -72,6 +73,7 @@ export interface ImportOptions extends WorkOptions {
   readonly skipVerify?: boolean;
 }
 
+/** The counts of one imported table. */
 export interface ImportedTable {
   readonly table: string;
   readonly puts: number;
@@ -432,11 +434,11 @@ class TableImport {
   }
 
   /** Returns whether some cells skip the WAL, so that a sync does not make them durable. */
-  #skipsLog({ server }: EmbeddedConnection): boolean {
+  #skipsLog({ server: engine }: EmbeddedConnection): boolean {
     const { durability = 'USE_DEFAULT' } = this.#options;
     if (durability !== 'USE_DEFAULT') return durability === 'SKIP_WAL';
-    const isDefault = server.settings.durability === 'SKIP_WAL';
-    const { familyDurability } = server.catalog.get(this.#target);
+    const isDefault = engine.settings.durability === 'SKIP_WAL';
+    const { familyDurability } = engine.catalog.get(this.#target);
     return familyDurability.some((own) => own === SKIP_WAL || (own === 0 && isDefault));
   }
 

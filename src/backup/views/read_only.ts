@@ -2,7 +2,7 @@
  * Opens a data folder or a backup read only, without changing any of its files. Store files are
  * read in place. The WAL, the manifest and the files built from a backup's WAL are kept in memory.
  */
-import { EmbeddedConnection, openServer, SILENT } from '../../engine/index.ts';
+import { EmbeddedConnection, openRegionServer, SILENT } from '../../engine/index.ts';
 import type { Logger, OpenOptions, RegionServer } from '../../engine/index.ts';
 import {
   CorruptionException,
@@ -27,6 +27,7 @@ const VIEW_STORE = `${VIEW_ROOT}/store`;
 /** Small, because segments are allocated whole, here in memory, and nothing is committed. */
 const VIEW_SEGMENT_BYTES: number = 64 * 1024;
 
+/** The options of {@link openReadOnly}. */
 export interface ReadOnlyOptions extends WorkOptions {
   /** For a backup, the point in time to show. Reads of a data folder have their own `asOf`. */
   readonly asOf?: bigint | Date;
@@ -37,14 +38,15 @@ export interface ReadOnlyOptions extends WorkOptions {
   readonly logger?: Logger;
 }
 
-/** A store that is only read. */
+/** A read-only connection to a data folder or a backup. Writes throw DoNotRetryIOException. */
 export class ReadOnlyConnection extends EmbeddedConnection {
   /** The TSO that it shows of a backup; null for a data folder. */
   readonly moment: bigint | null;
   readonly #release: (() => Promise<void>) | undefined;
 
-  constructor(server: RegionServer, moment: bigint | null, release?: () => Promise<void>) {
-    super(server);
+  /** @internal */
+  constructor(engine: RegionServer, moment: bigint | null, release?: () => Promise<void>) {
+    super(engine);
     this.moment = moment;
     this.#release = release;
   }
@@ -82,7 +84,7 @@ async function openView(
   await view.fs.ensureFolder(VIEW_ROOT);
   const { logger } = options;
   const open = (): Promise<RegionServer> =>
-    openServer(VIEW_STORE, {
+    openRegionServer(VIEW_STORE, {
       env: view,
       autoCompact: false,
       logSegmentBytes: VIEW_SEGMENT_BYTES,

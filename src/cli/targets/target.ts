@@ -21,7 +21,13 @@ import { CONNECTION_GROUP, addConnectOptions, connectOptionsOf } from './connect
 import { connectTo, credentialsOf, flagsForServedFolder, readPem } from './connect_options.ts';
 import type { ConnectFlags } from './connect_options.ts';
 import { UsageError } from '../runtime/context.ts';
-import type { CliContext, CliIo, GlobalOptions, Store, StoreAccess } from '../runtime/context.ts';
+import type {
+  CliContext,
+  CliIo,
+  GlobalOptions,
+  TargetConnection,
+  StoreAccess,
+} from '../runtime/context.ts';
 import type { Printer } from '../runtime/output.ts';
 import { withNewStore } from './new_store.ts';
 
@@ -76,7 +82,7 @@ export async function withTarget<T>(
     }
   };
   const { io } = context;
-  if (flags.server !== undefined) return run(openServer(flags.server, flags, io));
+  if (flags.server !== undefined) return run(openRegionServer(flags.server, flags, io));
   const folder = context.dataFolder(flags);
   const onFolder = (): Promise<T> => run(openFolder(folder, flags, io, access));
   return access.mustExist ? onFolder() : withNewStore(io.env, folder, onFolder);
@@ -86,7 +92,7 @@ export async function withTarget<T>(
 export async function withStore(
   context: CliContext,
   flags: TargetOptions,
-  work: (store: Store, printer: Printer) => Promise<void>,
+  work: (store: TargetConnection, printer: Printer) => Promise<void>,
   access?: StoreAccess,
 ): Promise<void> {
   const printer = context.printer(flags);
@@ -184,7 +190,7 @@ async function followLock(
   return rpcTarget(store, flags, io);
 }
 
-async function openServer(url: string, flags: ConnectFlags, io: CliIo): Promise<Target> {
+async function openRegionServer(url: string, flags: ConnectFlags, io: CliIo): Promise<Target> {
   if (URL_WITH_PASSWORD.test(url)) {
     // Checked first, because the other messages quote the URL.
     throw new UsageError(

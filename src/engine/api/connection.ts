@@ -14,11 +14,15 @@ import { EmbeddedAdmin } from './admin.ts';
 import { openSnapshot, pinSnapshot } from './snapshot.ts';
 import { EmbeddedTable } from './table.ts';
 import type { OpenOptions } from '../options.ts';
-import { openServer } from '../open/open.ts';
+import { openRegionServer } from '../open/open.ts';
 import type { RecoverySummary, RegionServer } from '../region_server.ts';
 import { createRegionService } from '../region_service.ts';
 import type { RegionService } from '../region_service.ts';
 
+/**
+ * The base class of connections to a store in this process. {@link open} returns its subclass
+ * {@link StoreConnection}.
+ */
 export class EmbeddedConnection implements Connection {
   readonly admin: Admin;
   /** @internal The engine, for Cellar's own layers. It may change in any release. */
@@ -26,17 +30,18 @@ export class EmbeddedConnection implements Connection {
   /** @internal The part of the engine that the network server uses. */
   readonly service: RegionService;
 
-  constructor(server: RegionServer) {
-    this.server = server;
-    this.service = createRegionService(server);
-    this.admin = new EmbeddedAdmin(server);
+  /** @internal */
+  constructor(engine: RegionServer) {
+    this.server = engine;
+    this.service = createRegionService(engine);
+    this.admin = new EmbeddedAdmin(engine);
   }
 
   table(name: string): Table {
     return new EmbeddedTable(this.server, name);
   }
 
-  /** What recovery found at open. */
+  /** The summary of the WAL recovery that ran when the store was opened. */
   get recovery(): RecoverySummary {
     return this.server.recovery;
   }
@@ -79,7 +84,7 @@ export class EmbeddedConnection implements Connection {
     return this.server.sync();
   }
 
-  /** Tells openers that find the folder locked where its holder can be reached. */
+  /** Sets the address that is reported to a process that finds the folder locked. */
   setAddress(address: string | null): Promise<void> {
     return this.server.setAddress(address);
   }
@@ -88,15 +93,16 @@ export class EmbeddedConnection implements Connection {
     return this.server.close();
   }
 
+  /** Calls `close` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
 }
 
 /**
- * Opens the engine alone: in `dir` (made if absent), or in memory without one. See `openServer` for the errors. The
+ * Opens the engine alone: in `dir` (made if absent), or in memory without one. See `openRegionServer` for the errors. The
  * connection must be closed.
  */
-export async function open(dir?: string, options?: OpenOptions): Promise<EmbeddedConnection> {
-  return new EmbeddedConnection(await openServer(dir, options));
+export async function openEngine(dir?: string, options?: OpenOptions): Promise<EmbeddedConnection> {
+  return new EmbeddedConnection(await openRegionServer(dir, options));
 }

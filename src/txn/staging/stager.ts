@@ -1,5 +1,5 @@
 /**
- * Keeps the cells of large transactions in files until they are decided (stage_job.ts). The runs of
+ * Keeps the cells of large transactions in files until they are decided (stage_job.ts). The spills of
  * an OPEN transaction lie in txn/<id>/ and are deleted at open. A prepared one has `.staged` files
  * among its tables' files. The manifest records those, without a region, and the transaction before
  * the status table says PREPARED.
@@ -11,7 +11,7 @@
 import { describeNewFile } from '../../engine/index.ts';
 import type { TransactionHost, TableState } from '../../engine/index.ts';
 import { FileNotFoundException, StoreException, invariant } from '../../io/index.ts';
-import { put, remove, removeRuns } from '../../manifest/index.ts';
+import { put, remove, removeSpills } from '../../manifest/index.ts';
 import type { Edit, FileRecord, TransactionRecord } from '../../manifest/index.ts';
 import { TransactionException } from '../../model/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
@@ -25,33 +25,33 @@ import type { Ledger, LedgerRecord } from '../ledger.ts';
 import { LATEST_FLAG, MARKERS_FLAG, buildCommitEdits } from './commit_edits.ts';
 import { archivedStaged, pathsOfRecord, recordOfStaged } from './staged_files.ts';
 import type { StagedFiles } from './staged_files.ts';
-import { mergeJob, runJob, runsToMerge } from './runs.ts';
+import { mergeJob, spillJob, spillsToMerge } from './spills.ts';
 import { digestJob, sealJob } from './stage_job.ts';
 import type { SealFamily, SealedFile } from './stage_job.ts';
 import type { SharedMemory } from './staging.ts';
 import type { Txn } from '../txn.ts';
 
-/** An open transaction spills a run when it has this many bytes in memory, at the latest. */
-const RUN_BYTES: number = 8 * 1024 * 1024;
+/** An open transaction spills when it has this many bytes in memory, at the latest. */
+const SPILL_BYTES: number = 8 * 1024 * 1024;
 /** All open transactions together may keep the memstore limit divided by this in memory. */
 const MEMORY_SHARE = 4;
 
 export interface StagerDependencies {
   readonly memory: SharedMemory;
-  readonly server: TransactionHost;
+  readonly engine: TransactionHost;
   readonly ledger: Ledger;
   readonly knobs: () => TransactionKnobs;
 }
 
 export class Stager {
-  readonly #server: TransactionHost;
+  readonly #engine: TransactionHost;
   readonly #ledger: Ledger;
   readonly #memory: SharedMemory;
   readonly #knobs: () => TransactionKnobs;
-  #runs = 0;
+  #spills = 0;
 
-  constructor({ server, ledger, memory, knobs }: StagerDependencies) {
-    this.#server = server;
+  constructor({ engine, ledger, memory, knobs }: StagerDependencies) {
+    this.#engine = engine;
     this.#ledger = ledger;
     this.#memory = memory;
     this.#knobs = knobs;
@@ -65,58 +65,62 @@ export class Stager {
 
   // ---- open ---------------------------------------------------------------------------------------------------------
 
-  /** Spills the transaction's cells to a run if it, or all together, use too much memory. */
+  /** Spills the transaction's cells to files if it, or all together, use too much memory. */
   async spillIfLarge(txn: Txn, memoryBytes: number): Promise<void> {
     if (txn.facts.isolation === 'snapshot') return;
-    const spill = this.#knobs().txn_spill_bytes;
-    const runBytes = Math.min(RUN_BYTES, Math.max(1, spill) * 32);
-    const limit = this.#server.settings.memstoreBytes / MEMORY_SHARE;
-    const isFull = txn.batchBytes > spill && memoryBytes > limit;
-    if (txn.batchBytes <= runBytes && !isFull) return;
+    const threshold = this.#knobs().txn_spill_bytes;
+    const spillBytes = Math.min(SPILL_BYTES, Math.max(1, threshold) * 32);
+    const limit = this.#engine.settings.memstoreBytes / MEMORY_SHARE;
+    const isFull = txn.batchBytes > threshold && memoryBytes > limit;
+    if (txn.batchBytes <= spillBytes && !isFull) return;
     await this.#spill(txn);
   }
 
   async #spill(txn: Txn): Promise<void> {
     invariant(txn.facts.isolation !== 'snapshot', 'snapshot transactions stay in memory');
-    const { env, layout } = this.#server;
+    const { env, layout } = this.#engine;
     const folder = layout.transaction(txn.facts.id);
     await env.fs.ensureFolder(folder);
-    if (txn.staged !== null) await this.#mergeRuns(txn.staged, folder);
+    if (txn.staged !== null) await this.#mergeSpills(txn.staged, folder);
     const { batches } = txn;
-    const runs = await env.executor.run(
-      runJob({ batches, prefix: this.#runPrefix(folder), nowMs: this.#server.oracle.nowMs() }),
+    const spills = await env.executor.run(
+      spillJob({ batches, prefix: this.#spillPrefix(folder), nowMs: this.#engine.oracle.nowMs() }),
     );
-    txn.staged ??= { runs: [], files: [], bytes: 0, isVerified: true };
-    txn.staged.runs.push(...runs);
+    txn.staged ??= { spills: [], files: [], bytes: 0, isVerified: true };
+    txn.staged.spills.push(...spills);
     txn.batches = txn.batches.filter((batch) => !batches.includes(batch));
     this.#memory.give(batches);
     txn.batchBytes = txn.batches.reduce((sum, { buf }) => sum + buf.length, 0);
   }
 
-  /** Merges runs if there are too many. Precedes a spill, so that a failure changes no load. */
-  async #mergeRuns(staged: StagedFiles, folder: string): Promise<void> {
-    const { env } = this.#server;
-    for (let runs = runsToMerge(staged.runs); runs.length > 0; runs = runsToMerge(staged.runs)) {
+  /** Merges spills if there are too many. Precedes a spill, so that a failure changes no load. */
+  async #mergeSpills(staged: StagedFiles, folder: string): Promise<void> {
+    const { env } = this.#engine;
+    for (
+      let spills = spillsToMerge(staged.spills);
+      spills.length > 0;
+      spills = spillsToMerge(staged.spills)
+    ) {
       const merged = await env.executor.run(
-        mergeJob({ runs, prefix: this.#runPrefix(folder), nowMs: this.#server.oracle.nowMs() }),
+        mergeJob({ spills, prefix: this.#spillPrefix(folder), nowMs: this.#engine.oracle.nowMs() }),
       );
-      staged.runs = [...staged.runs.filter((run) => !runs.includes(run)), merged];
-      for (const { path } of runs) await env.fs.remove(path);
+      staged.spills = [...staged.spills.filter((spill) => !spills.includes(spill)), merged];
+      for (const { path } of spills) await env.fs.remove(path);
     }
   }
 
-  #runPrefix(folder: string): string {
-    return `${folder}/run-${++this.#runs}`;
+  #spillPrefix(folder: string): string {
+    return `${folder}/run-${++this.#spills}`;
   }
 
   // ---- prepare ------------------------------------------------------------------------------------------------------
 
   /** Writes the files that the commit will install, and records them in the manifest. */
   async seal(txn: Txn): Promise<void> {
-    const { env, files, layout, manifest } = this.#server;
-    const staged = (txn.staged ??= { runs: [], files: [], bytes: 0, isVerified: true });
-    // The seal job reads either runs or memory, not both.
-    if (staged.runs.length > 0 && txn.batches.length > 0) await this.#spill(txn);
+    const { env, files, layout, manifest } = this.#engine;
+    const staged = (txn.staged ??= { spills: [], files: [], bytes: 0, isVerified: true });
+    // The seal job reads either spills or memory, not both.
+    if (staged.spills.length > 0 && txn.batches.length > 0) await this.#spill(txn);
     // A failed prepare may have left files.
     await this.#discardFiles(txn.facts.id, staged.files, null);
     staged.files = [];
@@ -127,7 +131,7 @@ export class Stager {
         batches: txn.batches,
         timestamps: txn.facts.timestamps,
         loadedMs: new Map([...txn.requests].map(([seq, { loadedMs }]) => [seq, loadedMs])),
-        nowMs: this.#server.oracle.nowMs(),
+        nowMs: this.#engine.oracle.nowMs(),
       }),
     );
     const paths = sealed.files.map(({ summary }) => layout.relative(summary.path));
@@ -151,32 +155,32 @@ export class Stager {
     txn.block = null;
   }
 
-  /** Deletes the runs, which a PREPARED transaction no longer needs. */
+  /** Deletes the spills, which a PREPARED transaction no longer needs. */
   async prepared(txn: Txn): Promise<void> {
-    await this.#removeRuns(txn);
+    await this.#removeSpills(txn);
   }
 
-  /** Returns the runs and target folders of each family. Throws if a table or family is gone. */
+  /** Returns the spills and target folders of each family. Throws if a table or family is gone. */
   async #familiesOf(txn: Txn): Promise<SealFamily[]> {
-    const runs = new Map<string, string[]>();
-    for (const { tableId, familyId, path } of txn.staged?.runs ?? []) {
+    const spills = new Map<string, string[]>();
+    for (const { tableId, familyId, path } of txn.staged?.spills ?? []) {
       const key = `${tableId}/${familyId}`;
-      runs.set(key, [...(runs.get(key) ?? []), path]);
+      spills.set(key, [...(spills.get(key) ?? []), path]);
     }
     for (const { tableId, familyId } of txn.batches.flatMap(({ stores }) => stores)) {
       const key = `${tableId}/${familyId}`;
-      if (!runs.has(key)) runs.set(key, []);
+      if (!spills.has(key)) spills.set(key, []);
     }
     const families: SealFamily[] = [];
-    for (const [key, paths] of runs) {
+    for (const [key, paths] of spills) {
       const [tableId, familyId] = key.split('/').map(Number);
       families.push(await this.#familyOf(tableId!, familyId!, paths));
     }
     return families.sort((a, b) => a.tableId - b.tableId || a.familyId - b.familyId);
   }
 
-  async #familyOf(tableId: number, familyId: number, runs: string[]): Promise<SealFamily> {
-    const table = this.#server.catalog.byId(tableId);
+  async #familyOf(tableId: number, familyId: number, spills: string[]): Promise<SealFamily> {
+    const table = this.#engine.catalog.byId(tableId);
     const family = table?.families.find(({ id }) => id === familyId);
     if (table === undefined || family === undefined) {
       throw new FileNotFoundException(`table ${tableId} or its family ${familyId} was dropped`, '');
@@ -184,22 +188,22 @@ export class Stager {
     const { regions } = table;
     const folders: string[] = [];
     for (const region of regions) {
-      const { path } = await this.#server.files.place({ table, region, family });
+      const { path } = await this.#engine.files.place({ table, region, family });
       folders.push(path.slice(0, path.lastIndexOf('/')));
     }
     const startKeys = regions.map(({ startKey }) => startKey);
-    return { tableId, familyId, settings: family.settings, runs, startKeys, folders };
+    return { tableId, familyId, settings: family.settings, spills, startKeys, folders };
   }
 
   #stagedRecord(file: SealedFile, hasMarkers: boolean): FileRecord {
     const { summary, tableId, familyId, hasLatest } = file;
     return {
       ...describeNewFile(summary),
-      id: this.#server.manifest.takeId('file'),
+      id: this.#engine.manifest.takeId('file'),
       tableId,
       regionId: null,
       familyId,
-      path: this.#server.layout.relative(summary.path),
+      path: this.#engine.layout.relative(summary.path),
       kind: 'staged',
       minWriteNumber: 0n,
       maxWriteNumber: 0n,
@@ -212,10 +216,10 @@ export class Stager {
     };
   }
 
-  async #removeRuns(txn: Txn): Promise<void> {
-    if (txn.staged === null || txn.staged.runs.length === 0) return;
-    txn.staged.runs = [];
-    await removeRuns(this.#server.env.fs, this.#server.layout, txn.facts.id);
+  async #removeSpills(txn: Txn): Promise<void> {
+    if (txn.staged === null || txn.staged.spills.length === 0) return;
+    txn.staged.spills = [];
+    await removeSpills(this.#engine.env.fs, this.#engine.layout, txn.facts.id);
   }
 
   // ---- the decision -------------------------------------------------------------------------------------------------
@@ -227,7 +231,7 @@ export class Stager {
   async link(txn: Txn, commit: Omit<TransactionCommit, 'groups'>): Promise<void> {
     await this.#verify(txn);
     const files = txn.staged?.files ?? [];
-    await commitTransaction(this.#server, this.#ledger, {
+    await commitTransaction(this.#engine, this.#ledger, {
       ...commit,
       groups: [],
       // Its rows are not checked for markers of the same millisecond, which would hide its puts.
@@ -247,7 +251,7 @@ export class Stager {
   }
 
   #install(txn: Txn, tables: readonly TableState[], tso: bigint): void {
-    const { installer, oracle, logger } = this.#server;
+    const { installer, oracle, logger } = this.#engine;
     const { id, label } = txn.facts;
     const staged = txn.staged?.files ?? [];
     // A put without timestamp in this millisecond would be hidden by a marker in the files.
@@ -255,7 +259,7 @@ export class Stager {
       oracle.closeMillisecond(physicalMsOf(tso));
     }
     installer
-      .installVisible(tables, buildCommitEdits(this.#server, id, staged, tso))
+      .installVisible(tables, buildCommitEdits(this.#engine, id, staged, tso))
       .catch((error: unknown) => {
         logger.error({ label, error }, 'files of a committed transaction are not named');
       });
@@ -264,7 +268,7 @@ export class Stager {
   #tablesOf(files: readonly FileRecord[], commit: Pick<TransactionCommit, 'gone'>): TableState[] {
     const ids = [...new Set(files.map(({ tableId }) => tableId))].sort((a, b) => a - b);
     return ids.map((id) => {
-      const table = this.#server.catalog.byId(id);
+      const table = this.#engine.catalog.byId(id);
       if (table === undefined) throw commit.gone?.(id) ?? new Error(`table ${id} is gone`);
       return table;
     });
@@ -280,7 +284,7 @@ export class Stager {
     await this.#checkFiles(txn);
     if (txn.corrupt !== null) throw new CorruptData(txn);
     if (staged.isVerified) return;
-    const { env, layout } = this.#server;
+    const { env, layout } = this.#engine;
     const files = staged.files.map(({ tableId, familyId, path }) => ({
       ...originOf({ tableId, familyId }, txn.origins),
       path: layout.resolve(path),
@@ -304,9 +308,9 @@ export class Stager {
   /** Removes the files of a transaction that the commit `tso` has aborted. */
   async discard(txn: Txn, tso: bigint): Promise<void> {
     if (txn.staged === null) return;
-    const { runs, files } = txn.staged;
-    if (runs.length > 0) {
-      await removeRuns(this.#server.env.fs, this.#server.layout, txn.facts.id);
+    const { spills, files } = txn.staged;
+    if (spills.length > 0) {
+      await removeSpills(this.#engine.env.fs, this.#engine.layout, txn.facts.id);
     }
     const isArchived = txn.preparedMs !== null && txn.corrupt === null;
     await this.#discardFiles(txn.facts.id, files, isArchived ? tso : null);
@@ -319,7 +323,7 @@ export class Stager {
     files: readonly FileRecord[],
     abortedTso: bigint | null,
   ): Promise<void> {
-    const { manifest, archive } = this.#server;
+    const { manifest, archive } = this.#engine;
     const edits: Edit[] = files.map((file) => remove('file', file.id));
     // A damaged file in the archive would fail the next open and every incremental backup.
     const isKept = abortedTso !== null && (await this.#findDamage(files)) === null;
@@ -327,7 +331,7 @@ export class Stager {
     for (const record of archive.copiesOf(kept)) edits.push(put('file', record));
     if (manifest.get('transaction', id) !== undefined) edits.push(remove('transaction', id));
     if (edits.length === 0) return;
-    const release = this.#server.files.hold(files.map(({ path }) => path));
+    const release = this.#engine.files.hold(files.map(({ path }) => path));
     try {
       await manifest.commit(edits);
     } finally {
@@ -346,21 +350,21 @@ export class Stager {
   }
 
   #preparedRecords(): TransactionRecord[] {
-    return [...this.#server.manifest.all('transaction')].filter(
+    return [...this.#engine.manifest.all('transaction')].filter(
       ({ state }) => state === 'PREPARED',
     );
   }
 
   /**
-   * Deletes runs, completes the committed transactions, and discards the files of the others that
+   * Deletes spills, completes the committed transactions, and discards the files of the others that
    * are not prepared.
    */
   async recover(
     prepared: readonly Txn[],
     fates: ReadonlyMap<bigint, LedgerRecord | null>,
   ): Promise<void> {
-    const { manifest, env, layout } = this.#server;
-    await removeRuns(env.fs, layout, null);
+    const { manifest, env, layout } = this.#engine;
+    await removeSpills(env.fs, layout, null);
     const byId = new Map(prepared.map((txn) => [txn.facts.id, txn]));
     for (const record of this.#preparedRecords()) {
       if ((byId.get(record.id)?.staged ?? null) !== null) continue;
@@ -369,14 +373,14 @@ export class Stager {
       const files = record.fileIds.flatMap((id) => manifest.get('file', id) ?? []);
       const wasPrepared = kept !== null && kept.preparedMs !== null;
       // The TSO of the abort is unknown, so the current one serves as its upper bound.
-      await this.#discardFiles(record.id, files, wasPrepared ? this.#server.oracle.cursor() : null);
+      await this.#discardFiles(record.id, files, wasPrepared ? this.#engine.oracle.cursor() : null);
     }
     for (const txn of prepared) await this.takeOver(txn);
   }
 
   async #finishIfCommitted(record: TransactionRecord, kept: LedgerRecord): Promise<boolean> {
     if (kept.state !== 'COMMITTED' || kept.tso === null) return false;
-    const files = record.fileIds.flatMap((id) => this.#server.manifest.get('file', id) ?? []);
+    const files = record.fileIds.flatMap((id) => this.#engine.manifest.get('file', id) ?? []);
     await this.#finishLink(record, files, BigInt(kept.tso));
     return true;
   }
@@ -401,7 +405,7 @@ export class Stager {
 
   /** Loads a prepared transaction's files from the manifest, and checks their sizes. */
   async takeOver(txn: Txn): Promise<void> {
-    const { manifest } = this.#server;
+    const { manifest } = this.#engine;
     if (txn.staged === null) return;
     const record = manifest.get('transaction', txn.facts.id);
     const ids = record?.state === 'PREPARED' ? record.fileIds : [];
@@ -418,7 +422,7 @@ export class Stager {
 
   /** Describes the first file that is missing or has a wrong size. Returns null if there is none. */
   async #findDamage(files: readonly FileRecord[]): Promise<string | null> {
-    const { env, layout } = this.#server;
+    const { env, layout } = this.#engine;
     for (const { path, sizeBytes } of files) {
       const stat = await env.fs.stat(layout.resolve(path));
       if (stat === null) return `its file ${path} is missing`;
@@ -434,11 +438,11 @@ export class Stager {
     files: readonly FileRecord[],
     tso: bigint,
   ): Promise<void> {
-    const { catalog, installer } = this.#server;
+    const { catalog, installer } = this.#engine;
     await installer.install({
       tables: [...new Set(files.flatMap(({ tableId }) => catalog.byId(tableId) ?? []))],
       changes: 'table',
-      plan: () => ({ edits: buildCommitEdits(this.#server, record.id, files, tso) }),
+      plan: () => ({ edits: buildCommitEdits(this.#engine, record.id, files, tso) }),
     });
   }
 
@@ -447,7 +451,7 @@ export class Stager {
    * change feed then reports a gap.
    */
   async sweep(): Promise<void> {
-    const { manifest } = this.#server;
+    const { manifest } = this.#engine;
     const done = [...manifest.all('transaction')].filter(({ state }) => state === 'COMMITTED');
     if (done.length === 0) return;
     const named = new Set<string>();
@@ -457,8 +461,8 @@ export class Stager {
   }
 
   async close(): Promise<void> {
-    const { env, layout } = this.#server;
-    if (this.#runs > 0) await removeRuns(env.fs, layout, null);
+    const { env, layout } = this.#engine;
+    if (this.#spills > 0) await removeSpills(env.fs, layout, null);
   }
 }
 
