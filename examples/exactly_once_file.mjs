@@ -10,7 +10,8 @@
  * time, once all that was there is committed.
  */
 import { open, readFile, rename } from 'node:fs/promises';
-import { ApiClient, ExactlyOnceWriter, RemoteTransactions, realEnv } from 'cellardb';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ApiClient, ExactlyOnceWriter, RemoteTransactions } from 'cellardb';
 
 const [file, stateFile, url = 'http://127.0.0.1:16030', seconds] = process.argv.slice(2);
 if (file === undefined || stateFile === undefined) {
@@ -18,7 +19,6 @@ if (file === undefined || stateFile === undefined) {
   process.exit(2);
 }
 const CHECKPOINT_MS = 500;
-const env = realEnv();
 
 /** The last complete checkpoint. */
 async function loadState() {
@@ -66,10 +66,9 @@ async function readLines(offset) {
 const saved = await loadState();
 const writer = await ExactlyOnceWriter.open({
   servers: [url],
-  connect: (address) => RemoteTransactions.connect(new ApiClient({ url: address, env })),
+  connect: (address) => RemoteTransactions.connect(new ApiClient({ url: address })),
   prefix: 'exactly-once-file',
   restored: { checkpointId: saved.checkpointId, committables: saved.committables },
-  env,
 });
 let { offset, lines: count, checkpointId } = saved;
 const endAt = seconds === undefined ? Infinity : Date.now() + Number(seconds) * 1000;
@@ -85,7 +84,7 @@ for (;;) {
     }
     offset = read.offset;
     isLast = isTimeUp && read.isAtEnd;
-    if (read.lines.length === 0) await env.timers.sleep(50);
+    if (read.lines.length === 0) await sleep(50);
   } while (Date.now() < until && !isLast);
   checkpointId++;
   const committables = await writer.prepareCommit(checkpointId);
