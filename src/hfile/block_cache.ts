@@ -25,6 +25,7 @@ import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';
 import { SpareBlocks, memoryOf } from './rows/row_block.ts';
 import type { Memory, RowBlock } from './rows/row_block.ts';
+import { ReadAheadBudget } from './read_ahead_budget.ts';
 import { RowIndexBudget } from './rows/row_index_budget.ts';
 import type { IndexMemory } from './rows/row_index_budget.ts';
 
@@ -146,6 +147,7 @@ class List {
 
 /** What looks for blocks of one file. */
 export interface BlockLookup {
+  readonly readAhead?: ReadAheadBudget;
   get(offset: number): CachedBlock | undefined;
 }
 
@@ -156,6 +158,7 @@ export interface CacheSource {
 
 /** The blocks of one file. Made by `BlockCache#file`, and closed once by each who got it. */
 export class CacheFile {
+  readonly readAhead: ReadAheadBudget;
   readonly indexes: RowIndexBudget;
   readonly spares: SpareBlocks;
   /** A row index of the whole file, which all users share. It is dropped with the blocks. */
@@ -173,6 +176,7 @@ export class CacheFile {
   constructor(cache: BlockCache, onClosed: () => void) {
     this.#cache = cache;
     this.indexes = cache.indexes;
+    this.readAhead = cache.readAhead;
     this.spares = cache.spares;
     this.#seed = Math.imul(++cache.fileCount, 0x85ebca6b);
     this.#onClosed = onClosed;
@@ -275,6 +279,7 @@ export class CacheFile {
 }
 
 export class BlockCache {
+  readonly readAhead: ReadAheadBudget;
   readonly indexes: RowIndexBudget;
   readonly spares: SpareBlocks;
   readonly #budgetBytes: number;
@@ -300,6 +305,7 @@ export class BlockCache {
     this.spares = new SpareBlocks();
     this.#garbage = new GarbageMeter(Math.max(GARBAGE_SHARE * budgetBytes, GARBAGE_BYTES_MIN));
     this.indexes = new RowIndexBudget(ROW_INDEX_SHARE * budgetBytes, () => this.#makeRoom());
+    this.readAhead = new ReadAheadBudget(budgetBytes, () => this.#makeRoom());
   }
 
   /** Returns a place for the blocks of one file. Users of one `name` share it. */
@@ -320,9 +326,11 @@ export class BlockCache {
     );
   }
 
-  /** The part of the budget that neither blocks nor row indexes take. */
+  /** The part of the budget that blocks, row indexes and read-ahead leave. */
   get freeBytes(): number {
-    return this.#budgetBytes - this.sizeBytes - this.indexes.sizeBytes;
+    return (
+      this.#budgetBytes - this.sizeBytes - this.indexes.sizeBytes - this.readAhead.chargedBytes
+    );
   }
 
   metrics(): BlockCacheMetrics {
@@ -373,7 +381,7 @@ export class BlockCache {
     const list = this.#listFor(priority);
     this.#tick++;
     const entry = new Entry(file, block, list, this.#tick);
-    if (entry.sizeBytes + this.indexes.sizeBytes > this.#budgetBytes) return null;
+    if (entry.sizeBytes > this.sizeBytes + this.freeBytes) return null;
     list.addFirst(entry);
     file.sizeBytes += entry.sizeBytes;
     this.#blockCount++;

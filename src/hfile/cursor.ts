@@ -72,7 +72,7 @@ export class HFileCursor implements CellSource {
     this.#ahead =
       reader.readRange === undefined || readAheadBytes === 0
         ? null
-        : new ReadAhead(reader.readRange, readAheadBytes, sequential);
+        : new ReadAhead(reader.readRange, readAheadBytes, sequential, reader.cached.readAhead);
     this.#levels = reader.indexLevels;
     this.#path = [reader.root];
     this.#pathAt = [0];

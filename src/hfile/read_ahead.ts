@@ -5,6 +5,7 @@
  */
 import { wholeBlocksSize } from './block.ts';
 import type { BlockRequest } from './block_cache.ts';
+import type { ReadAheadBudget } from './read_ahead_budget.ts';
 import type { Memory } from './rows/row_block.ts';
 
 /** Bytes read at once when a scan runs through a file whose blocks are not in memory. */
@@ -24,6 +25,8 @@ export class ReadAhead {
   readonly #read: ReadRange;
   readonly #bytesMax: number;
   readonly #isSequential: boolean;
+  readonly #budget: ReadAheadBudget | undefined;
+  #reservedBytes = 0;
   /** What `#passedBytes` is after a jump. */
   readonly #passedFrom: number;
   #passedBytes: number;
@@ -35,8 +38,9 @@ export class ReadAhead {
   #spent: FileRange | null = null;
   #coming: { readonly offset: number; readonly range: Promise<FileRange | null> } | null = null;
 
-  /** With `isSequential` it reads the full size from the first block on. */
-  constructor(read: ReadRange, bytesMax: number, isSequential: boolean) {
+  /** With `isSequential` it reads the full size from the first block on, outside the budget. */
+  constructor(read: ReadRange, bytesMax: number, isSequential: boolean, budget?: ReadAheadBudget) {
+    this.#budget = isSequential ? undefined : budget;
     this.#read = read;
     this.#bytesMax = bytesMax;
     this.#isSequential = isSequential;
@@ -72,6 +76,11 @@ export class ReadAhead {
     const size = Math.min(this.#passedBytes, this.#bytesMax);
     // A block that is wanted although it was read is damaged.
     if (!this.isOn || size < 2 * sizeOnDisk || this.rangeOf(request) !== null) return false;
+    if (!this.#reserve(size === this.#bytesMax ? 2 * size : size)) {
+      // The scan goes on block by block, and asks again after `PASSED_MIN`.
+      this.jumped();
+      return false;
+    }
     const coming = this.#coming;
     this.#coming = null;
     let range = coming !== null && coming.offset <= offset ? await coming.range : null;
@@ -93,6 +102,13 @@ export class ReadAhead {
 
   rest(): void {
     this.#range = this.#spent = this.#coming = null;
+    if (this.#reservedBytes > 0) this.#reserve(0);
+  }
+
+  #reserve(bytes: number): boolean {
+    if (this.#budget?.add(bytes - this.#reservedBytes) === false) return false;
+    this.#reservedBytes = bytes;
+    return true;
   }
 }
 

@@ -186,7 +186,7 @@ export class HFileReader implements BlockSource {
     return this.trailer.dataIndexLevels;
   }
 
-  /** A cursor of its own place. Close it, or drop it: it holds only references to blocks. */
+  /** Returns a new cursor. Close it, or its read-ahead stays counted in the cache's budget. */
   cursor(options: CursorOptions = {}): HFileCursor {
     return new HFileCursor(this, options);
   }

@@ -1,4 +1,4 @@
-/** The memory that a sequential cursor reads ahead into. */
+/** The memory that a cursor reads ahead into. */
 import { expect, test, vi } from 'vitest';
 import { WAIT } from '../../../src/cell/index.ts';
 import { BlockCache, HFileReader, HFileWriter } from '../../../src/hfile/index.ts';
@@ -17,13 +17,13 @@ const CELLS = Array.from({ length: 3000 }, (_, i) => ({
   tags: '',
 }));
 
-async function openFile() {
+async function openFile(cache = new BlockCache(0)) {
   const { fs } = memoryEnv();
   const options = { createdMs: 1, rowBlocks: true, blockSizeBytes: 2048 };
   const writer = await HFileWriter.create(fs, '/f', options);
   for (const cell of CELLS) writer.append(viewOf(cell));
   await writer.finish();
-  return HFileReader.open(fs, '/f', new BlockCache(0));
+  return HFileReader.open(fs, '/f', cache);
 }
 
 test('a scan reads a file of any size into three buffers', async () => {
@@ -47,4 +47,28 @@ test('the block that a cursor stands in outlives the loads of seeks that are giv
   await settle(cursor, () => cursor.next());
 
   expect(plainOf(cursor.cell)).toEqual(CELLS[1]);
+});
+
+test('read-ahead takes a part of the cache until its cursor is closed', async () => {
+  const cache = new BlockCache(256 * 1024);
+  const cursor = (await openFile(cache)).cursor({ readAheadBytes: 16 * 1024 });
+  await settle(cursor, () => cursor.seekToFirst());
+  for (let i = 0; i < 2000; i++) await settle(cursor, () => cursor.next());
+
+  expect(cache.readAhead.sizeBytes).toBe(2 * 16 * 1024);
+  expect(cache.sizeBytes).toBeLessThanOrEqual((256 - 2 * 16) * 1024);
+  cursor.close();
+  expect(cache.readAhead.sizeBytes).toBe(0);
+});
+
+test('a scan reads block by block while other scans have all the read-ahead', async () => {
+  const cache = new BlockCache(0);
+  const reader = await openFile(cache);
+  const ranges = vi.spyOn(reader, 'readRange');
+  expect(cache.readAhead.add(4 * 1024 * 1024)).toBe(true);
+
+  expect(await readAll(reader.cursor({ cacheBlocks: false }))).toEqual(CELLS);
+
+  expect(ranges).not.toHaveBeenCalled();
+  expect(cache.readAhead.sizeBytes).toBe(4 * 1024 * 1024);
 });
