@@ -3,6 +3,7 @@
  * and encoded, so that the two work at the same time. A scan reads one snapshot, so this changes
  * no result.
  */
+import type { Hold, Pool } from '../../budget/index.ts';
 import { nextTurn } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Result, Scanner } from '../../model/index.ts';
@@ -18,6 +19,8 @@ const FETCH_RESULTS_MAX = 5000;
 /** A client that asks for fewer results often wants no second page. */
 const AHEAD_RESULTS_MIN = 256;
 const AHEAD_BYTES_MAX = 1024 * 1024;
+/** A page is held as results and encoded. It counts as this much until its size is known. */
+const AHEAD_RESERVED_BYTES = 2 * AHEAD_BYTES_MAX;
 /** Of all scans of a gateway. */
 const AHEAD_PAGES_MAX = 16;
 /** Space before an encoded page for the start of its reply, which has at most 33 bytes. */
@@ -42,6 +45,8 @@ export interface ScanDependencies {
   readonly env: Pick<Env, 'clock' | 'timers'>;
   /** The scans of the gateway that hold a page ahead. */
   readonly scansAhead: Set<OpenScan>;
+  /** Counts those pages in the request memory. */
+  readonly aheadPool: Pool;
 }
 
 /** Calls must not overlap. */
@@ -50,17 +55,26 @@ export class OpenScan {
   readonly #codec: ResultsCodec;
   readonly #env: ScanDependencies['env'];
   readonly #scansAhead: Set<OpenScan>;
+  readonly #pool: Pool;
+  /** Counts a page from when it is read ahead until the client has asked for all of it. */
+  readonly #hold: Hold;
   /** Null inside if reading it has failed. */
   #ahead: Promise<Page | null> | null = null;
   /** Results that were read ahead, when the client then asked for another number. */
   #left: Result[] = [];
   #failure: { readonly error: unknown } | null = null;
 
-  constructor(scanner: Scanner, codec: ResultsCodec, { env, scansAhead }: ScanDependencies) {
+  constructor(
+    scanner: Scanner,
+    codec: ResultsCodec,
+    { env, scansAhead, aheadPool }: ScanDependencies,
+  ) {
     this.#scanner = scanner;
     this.#codec = codec;
     this.#env = env;
     this.#scansAhead = scansAhead;
+    this.#pool = aheadPool;
+    this.#hold = aheadPool.hold();
   }
 
   /**
@@ -76,13 +90,21 @@ export class OpenScan {
       page = await this.#read(count, bytesMax);
     }
     if (this.#left.length > 0) return page;
-    this.#scansAhead.delete(this);
+    this.#releasePage();
     const isWorthwhile = page.results.length === count && count >= AHEAD_RESULTS_MIN;
-    if (Writer !== undefined && isWorthwhile && this.#scansAhead.size < AHEAD_PAGES_MAX) {
+    const fits =
+      this.#scansAhead.size < AHEAD_PAGES_MAX && this.#pool.freeBytes >= AHEAD_RESERVED_BYTES;
+    if (Writer !== undefined && isWorthwhile && fits) {
+      this.#hold.set(AHEAD_RESERVED_BYTES);
       this.#scansAhead.add(this);
       this.#ahead = this.#readAhead(count, Math.min(bytesMax, AHEAD_BYTES_MAX), Writer);
     }
     return page;
+  }
+
+  #releasePage(): void {
+    this.#scansAhead.delete(this);
+    this.#hold.set(0);
   }
 
   async #readAhead(
@@ -94,13 +116,16 @@ export class OpenScan {
     await nextTurn(this.#env.timers);
     try {
       const page = await this.#read(count, bytesMax);
+      this.#hold.set(page.results.reduce((sum, { packed }) => sum + packed.length, 0));
       if (page.results.length < count) return page;
       const output = new Output();
       output.at = HEADROOM_BYTES;
       page.codec.write(new Writer(output), page.results);
+      this.#hold.set(this.#hold.bytes + output.at);
       return { ...page, encoded: { Writer, output } };
     } catch (error) {
       this.#failure = { error };
+      this.#releasePage();
       return null;
     }
   }
@@ -132,7 +157,7 @@ export class OpenScan {
 
   async close(): Promise<void> {
     await this.#ahead;
-    this.#scansAhead.delete(this);
+    this.#releasePage();
     await this.#scanner.close();
   }
 }

@@ -16,6 +16,8 @@ import type {
   Table,
 } from '../../model/index.ts';
 import { ACTIONS_PER_TURN } from '../rpc/turns.ts';
+import { PART_WAIT_MS } from './batch_memory.ts';
+import type { BatchMemory } from './batch_memory.ts';
 import type { CallOrder } from './call_order.ts';
 import { TABLE, callMethod } from './methods.ts';
 
@@ -23,12 +25,11 @@ import { TABLE, callMethod } from './methods.ts';
 export const GET_MANY_BYTES_MAX: number = 1024 * 1024 * 1024;
 /** Gets under way at a time: their size is known only when they are done. */
 export const GETS_PER_PART = 256;
-/** A part that takes longer may be waiting for a later call of its client, such as a commit. */
-const PART_WAIT_MS = 1000;
 
 export interface LongCallContext {
   readonly caller: Caller;
   readonly timers: Timers;
+  readonly batches: BatchMemory;
   readonly order: Pick<CallOrder, 'holdLaterCalls'>;
 }
 
@@ -42,7 +43,7 @@ export function callTable(
   const table = context.caller.table(name);
   const [items, options] = args;
   const count = Array.isArray(items) ? items.length : 0;
-  if (method === 'batch' && count > ACTIONS_PER_TURN) {
+  if (method === 'batch' && count > 0) {
     const run = (): Promise<OperationOutcome[]> => runBatch(context, table, items as Operation[]);
     return options === undefined ? run() : batchWith(options as BatchOptions, run);
   }
@@ -53,14 +54,24 @@ export function callTable(
 }
 
 async function runBatch(
-  { timers, order }: LongCallContext,
+  { timers, order, batches }: LongCallContext,
   table: Table,
   operations: readonly Operation[],
 ): Promise<OperationOutcome[]> {
+  const runAdmitted = (part: readonly Operation[]): Promise<OperationOutcome[]> =>
+    table.batch(part).finally(() => batches.release(part.length));
+  if (operations.length <= ACTIONS_PER_TURN) {
+    const turn = batches.admit(operations.length);
+    if (turn === null) return runAdmitted(operations);
+    // This is the first reaction to `turn`, so the batch begins before the later calls do.
+    const result = turn.then(() => runAdmitted(operations));
+    order.holdLaterCalls(turn);
+    return result;
+  }
   const outcomes = new Array<OperationOutcome>(operations.length);
   const running: Promise<void>[] = [];
   const runPart = async (indexes: readonly number[]): Promise<void> => {
-    const own = await table.batch(indexes.map((index) => operations[index]!));
+    const own = await runAdmitted(indexes.map((index) => operations[index]!));
     indexes.forEach((index, i) => (outcomes[index] = own[i]!));
   };
   const beginAll = async (): Promise<void> => {
@@ -69,6 +80,8 @@ async function runBatch(
         await within(timers, PART_WAIT_MS, running.at(-1)!, undefined);
         await nextTurn(timers);
       }
+      const turn = batches.admit(indexes.length);
+      if (turn !== null) await turn;
       running.push(runPart(indexes));
     }
   };

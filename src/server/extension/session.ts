@@ -26,6 +26,7 @@ import type {
   TransactStep,
 } from '../../wire/extension/index.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
+import { BatchMemory } from './batch_memory.ts';
 import { CallOrder } from './call_order.ts';
 import { listenForHidden } from './hidden_puts.ts';
 import { callTable } from './long_calls.ts';
@@ -51,12 +52,18 @@ interface KeptResource extends Lease {
   readonly resource: Resource;
 }
 
-export type Resources = LeaseTable<KeptResource>;
+export interface Resources {
+  readonly leases: LeaseTable<KeptResource>;
+  readonly batches: BatchMemory;
+}
 
-/** Returns the table that the sessions of one listener share. */
+/** Returns the budgets that the sessions of one listener share. */
 export function createResources({ env, memory, limits }: SessionDependencies): Resources {
   const { scannersMax: countMax, scanMessageBytesMax: bytesMax } = limits;
-  return new LeaseTable(env, memory, { countMax, bytesMax });
+  return {
+    leases: new LeaseTable(env, memory, { countMax, bytesMax }),
+    batches: new BatchMemory(memory, env.timers),
+  };
 }
 
 interface Pin {
@@ -77,10 +84,11 @@ export class ClientSession {
   caller: Caller;
   readonly order: CallOrder = new CallOrder();
   readonly timers: Timers;
+  readonly batches: BatchMemory;
   readonly #deps: SessionDependencies;
   readonly #ended: AbortSignal;
   readonly #resources = new Map<string, KeptResource>();
-  readonly #all: Resources;
+  readonly #all: LeaseTable<KeptResource>;
   /** Makes the ids of another socket unknown here. */
   readonly #prefix: string;
   #count = 0;
@@ -96,7 +104,8 @@ export class ClientSession {
     this.#isDirect = isDirect;
     this.caller = new Caller(deps.connection, 0);
     this.timers = deps.env.timers;
-    this.#all = all;
+    this.#all = all.leases;
+    this.batches = all.batches;
     this.#deps = deps;
     this.#ended = ended;
     this.#prefix = Buffer.from(deps.env.random.bytes(8)).toString('hex');

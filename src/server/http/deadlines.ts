@@ -29,8 +29,11 @@ export class BodyDeadlines {
     this.#streamed.add(request);
   }
 
-  /** Closes the socket if its client stops reading, until the returned function is called. */
-  watchReader(socket: Socket): () => void {
+  /**
+   * Closes the socket if its client stops reading, until the returned function is called. Time in
+   * which `mayPause` returns true does not count.
+   */
+  watchReader(socket: Socket, mayPause: () => boolean = () => false): () => void {
     const { timers } = this.#env;
     const periodMs = this.#limits.requestTimeoutMs / CHECKS_PER_TIMEOUT;
     if (periodMs === 0) return () => undefined;
@@ -38,7 +41,7 @@ export class BodyDeadlines {
     let stalledChecks = 0;
     const check = (): void => {
       const isStalled = socket.bytesWritten === bytesWritten && socket.writableLength > 0;
-      stalledChecks = isStalled ? stalledChecks + 1 : 0;
+      stalledChecks = isStalled && !mayPause() ? stalledChecks + 1 : 0;
       bytesWritten = socket.bytesWritten;
       if (stalledChecks === CHECKS_PER_TIMEOUT) socket.destroy();
       else timer = timers.after(periodMs, check);

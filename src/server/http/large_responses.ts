@@ -1,7 +1,6 @@
 /** Large responses of the HTTP API and of REST count in the request memory until they are taken. */
 import { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import type { Hold } from '../../budget/index.ts';
 import { HttpRefusal, shownError } from './api/answers.ts';
 import type { ApiDependencies } from './api/dependencies.ts';
 
@@ -18,7 +17,7 @@ export function* slicesOf(bytes: Uint8Array): Generator<Uint8Array> {
 
 /**
  * Makes the API answer 503 to a read whose response does not fit. The response to a write is only
- * counted. Streams are left alone: they hold a piece at a time, and their readers may pause.
+ * counted. Streams count through `countedStream`.
  */
 export function addResponseHook(scope: FastifyInstance, deps: ApiDependencies): void {
   const pool = deps.memory.pool('responses');
@@ -35,7 +34,8 @@ export function addResponseHook(scope: FastifyInstance, deps: ApiDependencies): 
       hold.set(0);
       return done(null, refuse(reply));
     }
-    releaseWhenSent(reply, hold, deps.deadlines.watchReader(request.socket));
+    whenClosed(reply, deps.deadlines.watchReader(request.socket));
+    whenClosed(reply, () => hold.set(0));
     reply.header('content-length', bytes.length);
     done(null, Readable.from(slicesOf(bytes), { objectMode: false }));
   });
@@ -49,14 +49,56 @@ function refuse(reply: FastifyReply): string {
   return JSON.stringify(body);
 }
 
-function releaseWhenSent({ raw, request }: FastifyReply, hold: Hold, stopWatch: () => void): void {
-  const { socket } = request;
-  const release = (): void => {
-    hold.set(0);
-    stopWatch();
-    socket.off('close', release);
+/**
+ * Returns the body of a streamed response. The piece that is being sent counts in the request
+ * memory, and the next one is made only after it.
+ *
+ * A stream never waits for memory and takes no `Hold`, because a reader may pause for any time and
+ * would block all others. Instead a paused reader is dropped when responses together exceed the
+ * ceiling.
+ */
+export function countedStream(
+  { memory, deadlines }: ApiDependencies,
+  reply: FastifyReply,
+  pieces: AsyncIterable<string | Buffer>,
+): Readable {
+  const pool = memory.pool('responses');
+  let heldBytes = 0;
+  let isClosed = false;
+  const count = (bytes: number): void => {
+    const added = bytes - heldBytes;
+    heldBytes = bytes;
+    pool.add(added);
   };
-  raw.once('close', release);
+  // A single reader takes nothing from other responses, however large its piece is.
+  const mayPause = (): boolean =>
+    pool.freeBytes >= 0 || heldBytes <= pool.smallBytes || heldBytes === pool.bytes;
+  whenClosed(reply, deadlines.watchReader(reply.request.socket, mayPause));
+  whenClosed(reply, () => {
+    isClosed = true;
+    count(0);
+  });
+  async function* slices(): AsyncGenerator<Uint8Array> {
+    for await (const piece of pieces) {
+      if (isClosed) return;
+      const bytes = typeof piece === 'string' ? Buffer.from(piece) : piece;
+      count(bytes.length);
+      // A view that waits in the socket would keep the whole piece in memory, uncounted.
+      for (const slice of slicesOf(bytes)) yield Buffer.from(slice);
+      count(0);
+    }
+  }
+  return Readable.from(slices(), { objectMode: false });
+}
+
+/** Calls `release`, perhaps twice, when the response is sent or its connection has closed. */
+export function whenClosed({ raw, request: { socket } }: FastifyReply, release: () => void): void {
+  if (socket.destroyed) return release();
+  const onClose = (): void => {
+    socket.off('close', onClose);
+    release();
+  };
+  raw.setMaxListeners(0).once('close', onClose);
   // A pipelined response, of which there may be many, is not notified when its connection closes.
-  socket.setMaxListeners(0).once('close', release);
+  socket.setMaxListeners(0).once('close', onClose);
 }

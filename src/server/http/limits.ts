@@ -12,7 +12,7 @@ export interface HttpLimits {
   readonly connectionsMax: number;
   /**
    * Milliseconds for the body of a request to arrive, unless it is a load, and that a large
-   * response may stand unread, unless it is a stream.
+   * response may stand unread. For a stream this holds only while the request memory is used up.
    */
   readonly requestTimeoutMs: number;
   /** Milliseconds that the body of a load may stand still. Default: `requestTimeoutMs`. */

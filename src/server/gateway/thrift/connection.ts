@@ -144,6 +144,7 @@ export class ThriftConnection {
       protocol,
       scanners,
       scansAhead,
+      aheadPool: this.#context.memory.pool('scanners'),
       server: place && {
         clusterId: place.clusterId,
         startCode: place.startCode,

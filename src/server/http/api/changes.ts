@@ -1,9 +1,9 @@
 /** `GET /api/changes`: the change feed as lines of JSON, streamed as fast as the client takes them. */
-import { Readable } from 'node:stream';
 import { createGzip, constants } from 'node:zlib';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { FEED_FORMATS, FEED_MODES, FeedFormatter } from '../../../feed/index.ts';
 import type { ChangesOptions, FormatOptions } from '../../../feed/index.ts';
+import { countedStream } from '../large_responses.ts';
 import { warningsMember } from '../warnings.ts';
 import { shownError } from './answers.ts';
 import { sendAnswer } from './dependencies.ts';
@@ -68,7 +68,7 @@ async function send(
     done(null, page.next === null ? '' : String(page.next));
   });
   reply.trailer('x-gaps', (_reply, _payload, done) => done(null, String(page.gaps)));
-  const lines = Readable.from(withFirst(first, pieces), { objectMode: false });
+  const lines = countedStream(deps, reply, withFirst(first, pieces));
   // The first line may be long in coming.
   if (options.follow === true) reply.raw.once('pipe', () => reply.raw.flushHeaders());
   const takesGzip = /\bgzip\b/.test(request.headers['accept-encoding'] ?? '');

@@ -15,6 +15,7 @@ import { runTask, taskOf } from '../../../tasks/index.ts';
 import type { WorkFigures } from '../../../work/index.ts';
 import type { Task, TaskWork } from '../../../tasks/index.ts';
 import { StoreException, toError } from '../../../io/index.ts';
+import { countedStream, whenClosed } from '../large_responses.ts';
 import { warningsMember } from '../warnings.ts';
 import { shownError } from './answers.ts';
 import { sendAnswer } from './dependencies.ts';
@@ -36,12 +37,12 @@ export function addTaskRoute(app: FastifyInstance, deps: ApiDependencies): void 
       if (answer.status === 401) reply.header('www-authenticate', 'Basic realm="cellar"');
       return sendAnswer(reply, answer);
     }
-    // Fastify destroys the stream when the client disconnects.
     const lines = new PassThrough();
+    whenClosed(reply, () => lines.destroy());
     const closing = warningsMember(request);
     void report(deps, task, lines).then((last) => lines.end(lineOf({ ...last, ...closing })));
     reply.header('content-type', 'application/x-ndjson; charset=utf-8');
-    return reply.header('cache-control', 'no-store').send(lines);
+    return reply.header('cache-control', 'no-store').send(countedStream(deps, reply, lines));
   });
 }
 

@@ -5,6 +5,7 @@
  * memory is answered in the turn of the event loop in which it came; a long search gives way to others in between, and tells
  * a client that can hear it after half of its patience that it goes on.
  */
+import type { RequestMemory } from '../../../budget/index.ts';
 import { END, NEWEST, WAIT, highOf, lowOf } from '../../../cell/index.ts';
 import type { PastHold, ReadMoment, RegionService } from '../../../engine/index.ts';
 import { nextTurn } from '../../../io/index.ts';
@@ -67,13 +68,17 @@ export class Scans {
     readonly regions: RegionFinder;
     readonly scanners: Scanners;
     readonly limits: RpcLimits;
+    readonly memory: RequestMemory;
   }) {
     this.#engine = deps.engine;
     this.#env = deps.env;
     this.#regions = deps.regions;
     this.#scanners = deps.scanners;
     this.#limits = deps.limits;
-    this.#aheadRoom = { bytesLeft: deps.limits.scanAheadBytesMax };
+    this.#aheadRoom = {
+      bytesLeft: deps.limits.scanAheadBytesMax,
+      pool: deps.memory.pool('scanners'),
+    };
   }
 
   scan(call: RpcCall): RpcAnswer | Promise<RpcAnswer> {

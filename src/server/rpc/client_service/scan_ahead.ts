@@ -5,6 +5,7 @@
  * something else (fewer rows, a limit, figures) finds it taken back: the scanner is opened anew behind the last row that was
  * sent, at the same moment. So this is for scans without filter, whose state would be lost, and of a fixed moment.
  */
+import type { Pool } from '../../../budget/index.ts';
 import type { ScanSpec } from '../../../model/index.ts';
 import type { BatchLimits, CellBatch } from '../../../region/index.ts';
 import type { RowScanner } from '../service.ts';
@@ -13,6 +14,8 @@ import type { ScanRequest } from './scan_message.ts';
 /** What is left for the pages of all scanners; below zero by one page at most. */
 export interface AheadRoom {
   bytesLeft: number;
+  /** The pages also count in the request memory. */
+  readonly pool: Pool;
 }
 
 /** What is needed of a client's scan. */
@@ -77,7 +80,7 @@ export class ScanAhead {
   read({ scanner, batch }: Paged): void {
     const limits = this.#limits;
     if (this.#lastRow === null || this.#page !== 'none' || limits === null) return;
-    if (this.#room.bytesLeft <= 0) return;
+    if (this.#room.bytesLeft <= 0 || this.#room.pool.freeBytes < PAGE_BYTES_MAX) return;
     try {
       scanner.next(batch, limits);
       this.#page = 'read';
@@ -87,11 +90,13 @@ export class ScanAhead {
     }
     this.#pageBytes = batch.bytes + batch.openBytes;
     this.#room.bytesLeft -= this.#pageBytes;
+    this.#room.pool.add(this.#pageBytes);
   }
 
   /** No page is due or held any more. Idempotent. */
   stop(): void {
     this.#room.bytesLeft += this.#pageBytes;
+    this.#room.pool.add(-this.#pageBytes);
     this.#pageBytes = 0;
     this.#page = 'none';
     this.#lastRow = null;

@@ -1,11 +1,13 @@
 /** Pages that are read before they are asked for: no client can tell, and their memory is bounded. */
 import { expect, test } from 'vitest';
+import { RequestMemory } from '../../../../src/budget/index.ts';
 import { READY } from '../../../../src/cell/index.ts';
 import { seeded } from '../../../../src/io/index.ts';
 import { normalizeScan } from '../../../../src/model/index.ts';
 import { CellBatch } from '../../../../src/region/index.ts';
 import { PackedCell } from '../../../../src/region/scan/cell_batch.ts';
 import { ScanAhead } from '../../../../src/server/rpc/client_service/scan_ahead.ts';
+import type { AheadRoom } from '../../../../src/server/rpc/client_service/scan_ahead.ts';
 import { readScanRequest } from '../../../../src/server/rpc/client_service/scan_message.ts';
 import type { RowScanner } from '../../../../src/server/rpc/service.ts';
 import { encode } from '../../../support/memstore_model.ts';
@@ -75,7 +77,7 @@ test.each<[ScanFields, number]>([
 );
 
 /** A scan whose every step gives one row of 20 KB, after two calls of the same kind. */
-function steadyScan(room: { bytesLeft: number }): {
+function steadyScan(room: AheadRoom): {
   readonly ahead: ScanAhead;
   readonly scan: { scanner: RowScanner; readonly batch: CellBatch };
   readonly openedFrom: string[];
@@ -114,7 +116,7 @@ function steadyScan(room: { bytesLeft: number }): {
 }
 
 test('no page is begun beyond the room of all scanners, and each gives its own back', () => {
-  const room = { bytesLeft: 30_000 };
+  const room = { bytesLeft: 30_000, pool: new RequestMemory().pool('scanners') };
   const scans = [steadyScan(room), steadyScan(room), steadyScan(room)];
   for (const { ahead, scan } of scans) ahead.read(scan);
   expect(scans.map(({ scan }) => scan.batch.size)).toEqual([1, 1, 0]);
@@ -125,7 +127,7 @@ test('no page is begun beyond the room of all scanners, and each gives its own b
 });
 
 test('a page that fails is read again, from behind the last row, by the call that wants it', () => {
-  const at = steadyScan({ bytesLeft: 30_000 });
+  const at = steadyScan({ bytesLeft: 30_000, pool: new RequestMemory().pool('scanners') });
   const { scanner } = at.scan;
   at.scan.scanner = {
     ...scanner,

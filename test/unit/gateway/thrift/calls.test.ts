@@ -1,5 +1,6 @@
 /** The calls of both services. test/interop/clients/thrift-random compares all of them with HBase's. */
 import { expect, test, vi } from 'vitest';
+import { RequestMemory } from '../../../../src/budget/index.ts';
 import { connect } from '../../../../src/client/index.ts';
 import { OpenScan } from '../../../../src/gateway/thrift/open_scan.ts';
 import { PART_ITEMS_MAX } from '../../../../src/gateway/thrift/operations.ts';
@@ -157,7 +158,11 @@ test('pages that were read ahead serve any count and either protocol', async () 
 
 test('a failed scan never looks finished', async () => {
   const nextBatch = vi.fn().mockRejectedValueOnce(new Error('lost')).mockResolvedValue([]);
-  const dependencies = { env: realEnv({ workersMax: 0 }), scansAhead: new Set<OpenScan>() };
+  const dependencies = {
+    env: realEnv({ workersMax: 0 }),
+    scansAhead: new Set<OpenScan>(),
+    aheadPool: new RequestMemory().pool('scanners'),
+  };
   const scan = new OpenScan({ nextBatch } as never, ROW_LIST, dependencies);
   await expect(scan.next(1, 1)).rejects.toThrow('lost');
   await expect(scan.next(1, 1)).rejects.toThrow('lost');

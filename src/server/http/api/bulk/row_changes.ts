@@ -12,10 +12,10 @@
  * A frame's TSO and row are the `after_tso` and `after` that resume the stream after it. The first
  * frame, and one each second without changes, has no rows.
  */
-import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { NO_BYTES } from '../../../../cell/index.ts';
 import type { ChangeCell, RowChanges, RowFeedOptions } from '../../../../feed/index.ts';
+import { countedStream } from '../../large_responses.ts';
 import { shownError } from '../answers.ts';
 import { bytesOf } from '../byte_text.ts';
 import { encodeRow, project, projectionOf } from './cell_blocks.ts';
@@ -63,7 +63,7 @@ export function addRowChangesRoute(app: FastifyInstance, deps: ApiDependencies):
     const frames = framesOf(first.value!, feed, (changes) =>
       rowsFrame(changes, projection, hasProgress),
     );
-    return { bytes: Readable.from(frames, { objectMode: false }), headers: {} };
+    return { bytes: countedStream(deps, reply, frames), headers: {} };
   });
 }
 
