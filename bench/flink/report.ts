@@ -1,7 +1,7 @@
 /** The tables and the plot of the Flink benchmark. Pure. */
 import type { Machine } from '../common/machine.ts';
 import { spreadOf } from '../common/stats.ts';
-import { curvesPlot } from './curves.ts';
+import { plotCurves } from '../report/plot.ts';
 import type { Sink, SinkRun } from './sink.ts';
 import type { SourceRun } from './source.ts';
 
@@ -14,8 +14,6 @@ export interface Results<Run> {
 }
 
 const SINKS: readonly Sink[] = ['exactly-once', 'at-least-once', 'hbase'];
-const GOAL_OF_AT_LEAST_ONCE = 0.85;
-const GOAL_OF_PEER = 2;
 
 const measuredOn = ({ date, machine, load }: Results<unknown>): string =>
   `Measured on ${date}: ${machine.cpu}, ${machine.cores} cores, load average ${load.toFixed(1)} before the run.`;
@@ -51,40 +49,22 @@ export function sinkTable(results: Results<SinkRun>): string {
   });
   const head = [
     ...['checkpoint interval', 'checkpoints, at least', 'exactly-once (records/s)'],
-    ...['at-least-once', 'HBase', `ratio to at-least-once (goal ${GOAL_OF_AT_LEAST_ONCE})`],
-    `ratio to HBase (goal ${GOAL_OF_PEER})`,
+    ...['at-least-once', 'HBase', 'ratio to at-least-once', 'ratio to HBase'],
   ];
   return `${measuredOn(results)}\n\n${markdown(head, rows)}`;
 }
 
 export function sinkPlot(results: Results<SinkRun>): string {
-  const points = (y: (rates: [number, number, number]) => number): { x: number; y: number }[] =>
-    intervalsOf(results.runs)
-      .map((x) => ({ x, y: y(ratesAt(results.runs, x)) }))
-      .filter((point) => Number.isFinite(point.y));
-  const curves = SINKS.map((name, i) => ({ name, points: points((rates) => rates[i]!) }));
-  return curvesPlot(
-    [
-      {
-        title: 'Rate',
-        unit: 'records a second',
-        curves: curves.filter((curve) => curve.points.length > 0),
-        goal: null,
-      },
-      {
-        title: 'Exactly-once rate',
-        unit: 'at-least-once = 1',
-        curves: [{ name: 'exactly-once', points: points(([on, off]) => on / off) }],
-        goal: { value: GOAL_OF_AT_LEAST_ONCE, what: 'goal' },
-      },
-    ],
-    {
-      title: 'Writing from Flink',
-      subtitle: measuredOn(results),
-      axis: 'checkpoint interval, seconds',
-      note: "hbase: Apache's HBase connector writing to Apache HBase. Every job has at least three checkpoints before its final one.",
-    },
-  );
+  const curves = SINKS.map((sink) => {
+    const runs = results.runs.filter((run) => run.sink === sink);
+    const points = runs.map((run) => [run.interval, run.records / run.seconds] as const);
+    return [sink === 'hbase' ? 'HBase' : sink, points.sort(([a], [b]) => a - b)] as const;
+  });
+  return plotCurves([{ title: 'Records a second', curves: Object.fromEntries(curves) }], {
+    title: 'Writing from Flink',
+    subtitle: measuredOn(results),
+    axis: 'checkpoint interval, seconds',
+  });
 }
 
 export function sourceTable(results: Results<SourceRun>, rowCount: number): string {
@@ -101,7 +81,7 @@ export function sourceTable(results: Results<SourceRun>, rowCount: number): stri
     ...[own!, other!, other! / own!].map(fixed),
   ];
   const rows = [
-    [`rate (rows/s; goal ${GOAL_OF_PEER})`, rate(ours), rate(peer), fixed(ours / peer)],
+    ['rate (rows/s)', rate(ours), rate(peer), fixed(ours / peer)],
     cpu(
       'Flink',
       medians((run) => run.flinkCpuSeconds),

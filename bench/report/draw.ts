@@ -1,10 +1,9 @@
 /** Pieces of plots as plain SVG: text, axes, colours. Pure. */
 
-export const FONT = 'DejaVu Sans, Verdana, sans-serif';
+const FONT = 'DejaVu Sans, Verdana, sans-serif';
 export const INK = '#1f2328';
 export const FAINT = '#59636e';
 export const GRID = '#e3e6ea';
-export const GOAL = '#1a7f37';
 
 export interface TextAt {
   readonly x: number;
@@ -34,15 +33,14 @@ export function rect(
   return `<rect x="${fixed(at.x)}" y="${fixed(at.y)}" width="${fixed(Math.max(0, at.width))}" height="${fixed(at.height)}" fill="${fill}"/>`;
 }
 
-/** A straight line; `dash` as SVG has it. */
+/** Returns a line through the points. */
 export function line(
-  from: { x: number; y: number },
-  to: { x: number; y: number },
+  points: readonly (readonly [x: number, y: number])[],
   stroke: string,
-  { width = 1, dash = '' }: { width?: number; dash?: string } = {},
+  width = 1,
 ): string {
-  const dashes = dash === '' ? '' : ` stroke-dasharray="${dash}"`;
-  return `<path d="M${fixed(from.x)} ${fixed(from.y)}L${fixed(to.x)} ${fixed(to.y)}" stroke="${stroke}" stroke-width="${width}" fill="none"${dashes}/>`;
+  const path = points.map((point) => point.map(fixed).join(',')).join(' ');
+  return `<polyline points="${path}" stroke="${stroke}" stroke-width="${width}" fill="none"/>`;
 }
 
 /** A whole plot on white: it is shown on dark pages too. */
@@ -59,9 +57,9 @@ ${body.join('\n')}
 `;
 }
 
-export const fixed = (value: number): string => (Math.round(value * 10) / 10).toString();
+const fixed = (value: number): string => (Math.round(value * 10) / 10).toString();
 
-export function escape(content: string): string {
+function escape(content: string): string {
   return content
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')

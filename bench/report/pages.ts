@@ -3,22 +3,21 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ROOT } from '../common/peers.ts';
 import { PARTS } from '../run/workloads.ts';
-import { ratioPlot } from './plot.ts';
+import { listHeadlines, plotHeadlines } from './headlines.ts';
 import { rasterize } from './png.ts';
 import { readResult } from './results.ts';
-import { headlines, partTables, replaceBlock } from './tables.ts';
+import { partTables, replaceBlock } from './tables.ts';
 
 const PLOT = 'bench/plots/speed.png';
 
 /** Rewrites the marked blocks and the plot. Throws if a page lacks its markers. */
 export async function writePages(): Promise<void> {
-  const [embedded, server] = [readResult('embedded'), readResult('server')];
   for (const part of PARTS) writeBlock('docs/bench.md', part, partTables(part, readResult(part)));
-  const png = await rasterize(ratioPlot(readResult));
+  const png = await rasterize(plotHeadlines(readResult));
   writeFileSync(path.join(ROOT, PLOT), png);
-  const image = `![Cellar's throughput as a multiple of the best peer's](${PLOT})`;
+  const image = `![Cellar's speed as a multiple of the best peer's](${PLOT})`;
   const source = '[Benchmarks](docs/bench.md) has every figure, the machine and the method.';
-  writeBlock('README.md', 'speed', [image, headlines(embedded, server), source].join('\n\n'));
+  writeBlock('README.md', 'speed', [image, listHeadlines(readResult), source].join('\n\n'));
 }
 
 function writeBlock(page: string, name: string, content: string): void {

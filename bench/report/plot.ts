@@ -1,130 +1,152 @@
-/** The README's plot: a panel of ratios for each part of the run, on a logarithmic axis. */
-import { CLIFFS, PLAIN } from '../embedded/stores/cliffs.ts';
-import type { Row } from '../run/turns.ts';
-import type { Part } from '../run/workloads.ts';
-import { FAINT, GRID, INK, line, rect, svg, text } from './draw.ts';
-import { formatRatio, ratioOf, shareOf } from './figures.ts';
-import type { PartResult } from './results.ts';
+/** The plots of all benchmarks, as SVG: bars of ratios, and panels of curves. */
+import { FAINT, GRID, INK, line, rect, short, svg, text, ticks } from './draw.ts';
+import { formatRatio } from './figures.ts';
 
-const PANEL_WIDTH = 560;
-const LABELS_WIDTH = 240;
-const AXIS_WIDTH = 310;
-const HEAD_HEIGHT = 56;
-const FOOT_HEIGHT = 52;
-const ROW_HEIGHT = 32;
-const BAR_HEIGHT = 13;
-/** The axis runs from 1/8 to 8. A longer bar is cut there and keeps its label. */
-const DOUBLINGS = 3;
-const LABEL_ROOM = 32;
-const COLOURS = ['#3b6ea5', '#e08a2e'];
-const WORKLOADS = ['uniform', 'ycsb-c', 'ycsb-b', 'ycsb-a', 'ycsb-e', 'load'];
-
-interface Panel {
+export interface Heading {
   readonly title: string;
+  readonly subtitle: string;
+}
+
+export interface Bar {
+  readonly label: string;
+  /** A second line below the label. */
   readonly note: string;
-  readonly legend: readonly string[];
-  /** One ratio for each entry of the legend; null leaves its bar out. */
-  readonly groups: readonly { label: string; ratios: readonly (number | null)[] }[];
+  /** Null leaves the bar out. */
+  readonly ratio: number | null;
 }
 
-/** Returns the plot as SVG. A missing result leaves its bars out. */
-export function ratioPlot(resultOf: (part: Part) => PartResult | null): string {
-  const rowsOf = (part: Part): readonly Row[] => resultOf(part)?.rows ?? [];
-  const embedded = 'against the best of lmdb, classic-level, SQLite';
-  const lines = [
-    [
-      byShape('Embedded', embedded, rowsOf('embedded')),
-      byShape('Server', 'against Apache HBase, both at SYNC_WAL', rowsOf('server')),
-    ],
-    [outgrown(rowsOf('outgrown')), cliffs(rowsOf('cliffs'))],
-  ];
-  const title = "Cellar's speed as a multiple of its peer's; right of the line is better";
-  const parts = [text({ x: 14, y: 26, size: 16, bold: true }, title)];
-  let top = 32;
-  for (const panels of lines) {
-    parts.push(...panels.flatMap((panel, i) => draw(panel, i * PANEL_WIDTH, top + HEAD_HEIGHT)));
-    const groupsMax = Math.max(...panels.map(({ groups }) => groups.length));
-    top += HEAD_HEIGHT + groupsMax * ROW_HEIGHT + FOOT_HEIGHT;
-  }
-  return svg({ width: 2 * PANEL_WIDTH, height: top }, title, parts);
+export interface Panel {
+  readonly title: string;
+  /** The points of each curve, by its name. */
+  readonly curves: Readonly<Record<string, readonly (readonly [x: number, y: number])[]>>;
 }
 
-function byShape(title: string, note: string, rows: readonly Row[]): Panel {
-  const groups = WORKLOADS.map((workload) => {
-    const found = ['narrow', 'wide'].map((id) =>
-      rows.find((row) => row.id === `${id}/${workload}`),
-    );
-    const ratios = found.map((row) => (row === undefined ? null : ratioOf(row, 'cellar')));
-    return { label: found[0]?.title ?? workload, ratios };
-  });
-  return { title, note, legend: ['one value', 'ten columns'], groups };
+export interface CurveOptions extends Heading {
+  /** The name of the horizontal axis, which all panels share. */
+  readonly axis: string;
+  readonly shaded?: readonly [from: number, to: number];
 }
 
-const outgrown = (rows: readonly Row[]): Panel => ({
-  title: 'Data far beyond the cache',
-  note: 'against classic-level with the same memory',
-  legend: ['default family', 'Snappy'],
-  groups: rows.map((row) => ({
-    label: row.title,
-    ratios: ['cellar:64', 'cellar:snappy'].map((name) => ratioOf(row, name)),
-  })),
-});
+const WIDTH = 860;
+const MARGIN = 16;
+const TOP = 64;
+const COLOURS = ['#3b6ea5', '#c8651b', '#4f8a3a'];
+const SHADE = '#f6f1e7';
+const SMALL = { size: 11, fill: FAINT };
 
-function cliffs(rows: readonly Row[]): Panel {
-  const reads = rows.filter(({ unit }) => unit === 'op/s');
-  return {
-    title: 'Other schemas and reads',
-    note: "against Cellar's own plain table",
-    legend: reads.map(({ title }) => title),
-    groups: Object.entries(CLIFFS)
-      .filter(([id]) => id !== PLAIN)
-      .map(([id, { title }]) => ({
-        label: title,
-        ratios: reads.map((row) => shareOf(row, `cellar:${id}`)),
-      })),
-  };
-}
+const ROW_HEIGHT = 44;
+const BAR_HEIGHT = 20;
+const EQUAL_X = 610;
+const DOUBLING_WIDTH = 46;
+/** The axis runs from 1/16 to 16. A longer bar is cut there and keeps its figure. */
+const DOUBLINGS = 4;
 
-function draw({ title, note, legend, groups }: Panel, left: number, top: number): string[] {
-  const middle = left + LABELS_WIDTH + AXIS_WIDTH / 2;
-  const step = (AXIS_WIDTH / 2 - LABEL_ROOM) / DOUBLINGS;
-  const bottom = top + groups.length * ROW_HEIGHT;
-  const parts = [
-    text({ x: middle, y: top - 28, anchor: 'middle', size: 13, bold: true }, title),
-    text({ x: middle, y: top - 11, anchor: 'middle', size: 11, fill: FAINT }, note),
-  ];
+const PANEL_LEFT = 64;
+const PANEL_RIGHT = WIDTH - 140;
+const PANEL_HEIGHT = 150;
+const PANEL_TITLE_HEIGHT = 36;
+/** A curve of more points gets no marks. */
+const MARKS_MAX = 12;
+
+/** Returns a plot with one bar for each ratio, on a logarithmic axis. */
+export function plotBars(bars: readonly Bar[], heading: Heading): string {
+  const bottom = TOP + bars.length * ROW_HEIGHT;
+  const parts: string[] = [];
   for (let power = -DOUBLINGS; power <= DOUBLINGS; power++) {
-    const x = middle + power * step;
+    const x = EQUAL_X + power * DOUBLING_WIDTH;
     const label = power < 0 ? `1/${2 ** -power}` : power === 0 ? 'equal' : `${2 ** power} ×`;
     parts.push(
-      line({ x, y: top }, { x, y: bottom }, power === 0 ? INK : GRID),
-      text({ x, y: bottom + 15, anchor: 'middle', size: 11, fill: FAINT }, label),
+      line(
+        [
+          [x, TOP],
+          [x, bottom],
+        ],
+        power === 0 ? INK : GRID,
+      ),
+      text({ x, y: bottom + 16, anchor: 'middle', ...SMALL }, label),
     );
   }
-  for (const [i, name] of legend.entries()) {
-    const x = left + LABELS_WIDTH + LABEL_ROOM + i * 130;
+  parts.push(...bars.flatMap((bar, i) => drawBar(bar, TOP + (i + 0.5) * ROW_HEIGHT)));
+  return frame(heading, bottom + 30, parts);
+}
+
+function drawBar({ label, note, ratio }: Bar, y: number): string[] {
+  const labels = [
+    text({ x: MARGIN, y: y - 2, size: 13 }, label),
+    text({ x: MARGIN, y: y + 13, ...SMALL }, note),
+  ];
+  if (ratio === null) return labels;
+  const width = Math.min(DOUBLINGS, Math.abs(Math.log2(ratio))) * DOUBLING_WIDTH;
+  const wins = ratio >= 1;
+  const left = wins ? EQUAL_X : EQUAL_X - width;
+  const x = wins ? left + width + 5 : left - 5;
+  return [
+    ...labels,
+    rect({ x: left, y: y - BAR_HEIGHT / 2, width, height: BAR_HEIGHT }, COLOURS[wins ? 0 : 1]!),
+    text({ x, y: y + 4, anchor: wins ? 'start' : 'end', halo: true }, `${formatRatio(ratio)} ×`),
+  ];
+}
+
+/** Returns a plot of panels, one below the other. Both axes start at 0. */
+export function plotCurves(panels: readonly Panel[], options: CurveOptions): string {
+  const xs = ticks(Math.max(1, ...panels.flatMap(pointsOf).map(([x]) => x)), 12);
+  const xOf = (x: number): number => PANEL_LEFT + (x / xs.at(-1)!) * (PANEL_RIGHT - PANEL_LEFT);
+  const bottom = TOP + panels.length * PANEL_HEIGHT;
+  const centred = { anchor: 'middle', ...SMALL } as const;
+  return frame(options, bottom + 46, [
+    ...panels.flatMap((panel, i) => drawPanel(panel, TOP + (i + 1) * PANEL_HEIGHT, xOf, options)),
+    ...xs.map((x) => text({ x: xOf(x), y: bottom + 17, ...centred }, short(x))),
+    text({ x: (PANEL_LEFT + PANEL_RIGHT) / 2, y: bottom + 35, ...centred }, options.axis),
+  ]);
+}
+
+const pointsOf = ({ curves }: Panel): (readonly [number, number])[] => Object.values(curves).flat();
+
+function drawPanel(
+  panel: Panel,
+  bottom: number,
+  xOf: (x: number) => number,
+  { shaded }: CurveOptions,
+): string[] {
+  const height = PANEL_HEIGHT - PANEL_TITLE_HEIGHT;
+  const top = bottom - height;
+  const ys = ticks(Math.max(1, ...pointsOf(panel).map(([, y]) => y)), 5);
+  const yOf = (y: number): number => bottom - (y / ys.at(-1)!) * height;
+  const parts = [text({ x: PANEL_LEFT, y: top - 9, bold: true }, panel.title)];
+  if (shaded !== undefined) {
+    const x = xOf(shaded[0]);
+    parts.push(rect({ x, y: top, width: xOf(shaded[1]) - x, height }, SHADE));
+  }
+  for (const tick of ys) {
+    const y = yOf(tick);
     parts.push(
-      rect({ x, y: bottom + 27, width: 12, height: 12 }, COLOURS[i]!),
-      text({ x: x + 18, y: bottom + 37 }, name),
+      line(
+        [
+          [PANEL_LEFT, y],
+          [PANEL_RIGHT, y],
+        ],
+        GRID,
+      ),
+      text({ x: PANEL_LEFT - 6, y: y + 4, anchor: 'end', ...SMALL }, short(tick)),
     );
   }
-  for (const [i, { label, ratios }] of groups.entries()) {
-    const centre = top + (i + 0.5) * ROW_HEIGHT;
-    parts.push(text({ x: left + 14, y: centre + 4 }, label));
-    for (const [j, ratio] of ratios.entries()) {
-      if (ratio === null) continue;
-      const width = Math.min(DOUBLINGS, Math.abs(Math.log2(ratio))) * step;
-      const y = centre + (j - 1) * (BAR_HEIGHT + 1);
-      const wins = ratio >= 1;
-      const x = wins ? middle + width + 4 : middle - width - 4;
-      parts.push(
-        rect({ x: wins ? middle : middle - width, y, width, height: BAR_HEIGHT }, COLOURS[j]!),
-        text(
-          { x, y: y + 11, anchor: wins ? 'start' : 'end', size: 11, halo: true },
-          formatRatio(ratio),
-        ),
-      );
-    }
+  for (const [i, [name, values]] of Object.entries(panel.curves).entries()) {
+    const fill = COLOURS[i % COLOURS.length]!;
+    const points = values.map(([x, y]) => [xOf(x), yOf(y)] as const);
+    const marks = points.length > MARKS_MAX ? [] : points;
+    parts.push(
+      line(points, fill, 1.8),
+      ...marks.map(([x, y]) => rect({ x: x - 3, y: y - 3, width: 6, height: 6 }, fill)),
+      text({ x: PANEL_RIGHT + 12, y: top + 14 + 18 * i, fill }, name),
+    );
   }
   return parts;
+}
+
+function frame({ title, subtitle }: Heading, height: number, body: readonly string[]): string {
+  return svg({ width: WIDTH, height }, title, [
+    text({ x: MARGIN, y: 28, size: 16, bold: true }, title),
+    text({ x: MARGIN, y: 47, ...SMALL }, subtitle),
+    ...body,
+  ]);
 }

@@ -1,4 +1,4 @@
-/** Turns saved results into the Markdown of docs/bench.md and the README. */
+/** Turns saved results into the Markdown of docs/bench.md. */
 import { CLIFFS, PLAIN } from '../embedded/stores/cliffs.ts';
 import type { Row } from '../run/turns.ts';
 import type { Part } from '../run/workloads.ts';
@@ -91,12 +91,13 @@ function cliffsTable({ rows }: PartResult): string {
   return [
     line([rows[0]?.dataset ?? '', ...reads.flatMap(({ title }) => [`${title} (op/s)`, 'share'])]),
     `|---|${'--:|--:|'.repeat(reads.length)}`,
-    ...Object.entries(CLIFFS).map(([id, { title }]) => {
+    ...Object.entries(CLIFFS).map(([id, { title, reversed }]) => {
       const name = `cellar:${id}`;
-      const cells = (row: Row): string[] => [
-        figure('', name)[1](row),
-        formatRatio(shareOf(row, name)),
-      ];
+      // A get has no direction, so that figure would be the plain table's once more.
+      const cells = (row: Row): string[] =>
+        reversed && row.id === 'cliffs/gets'
+          ? ['–', '–']
+          : [figure('', name)[1](row), formatRatio(shareOf(row, name))];
       return line([title, ...reads.flatMap(cells)]);
     }),
   ].join('\n');
@@ -113,26 +114,6 @@ function describeRun({ date, machine, loadBefore, versions }: PartResult): strin
     `Measured on ${date}: ${machine.cpu}, ${machine.cores} cores, ${memory},`,
     `load average ${loadBefore.toFixed(1)} before the run;`,
     `${software.join(', ')}.`,
-  ].join('\n');
-}
-
-/** Returns the lines of the README: a few absolute figures beside the ratios of its plot. */
-export function headlines(embedded: PartResult | null, server: PartResult | null): string {
-  const item = (result: PartResult | null, id: string, what: string): string[] => {
-    const row = result?.rows.find((one) => one.id === id);
-    const best = row && rankPeers(row)[0];
-    if (row === undefined || best === undefined || !('cellar' in row.samples)) return [];
-    const name = { hbase: 'HBase', sqlite: 'SQLite' }[best.name] ?? best.name;
-    const ours = `${formatFigure(figureOf(row, 'cellar'))} ${row.unit}`;
-    return [`- ${what}: ${ours} (${name}: ${formatFigure(best.value)}).`];
-  };
-  return [
-    ...item(embedded, 'narrow/uniform', 'Uniform reads as the cache fills, one column'),
-    ...item(embedded, 'wide/uniform', 'Uniform reads as the cache fills, ten columns'),
-    ...item(embedded, 'empty/puts', 'Durable puts by 64 writers'),
-    ...item(embedded, 'cached/reopen', 'Reopening after a clean close'),
-    ...item(server, 'wide/ycsb-a', 'Server, YCSB A on ten columns'),
-    ...item(server, 'small/start', 'Server, start to first response'),
   ].join('\n');
 }
 

@@ -14,7 +14,7 @@ import { flags } from './flags.mjs';
 import { startTarget } from './harness.mjs';
 import { BACKLOG_ROWS, prepareBatches, startBadClients, startFlood } from './load.mjs';
 import { BATCH_ROWS, connectSteadyWriters, startReader } from './load.mjs';
-import { plot } from './plot.mjs';
+import { plot } from './report.mjs';
 import { LOAD_LABEL, connectTo, describeProtocols, startRepeating } from './protocols.mjs';
 
 const OVERLOAD = 10;
@@ -256,6 +256,6 @@ for (const [name, value, max] of checks) {
 }
 const caption = `204 writers, 40 slow readers, 72 stalled uploads, 20 vanishing clients a second. Node ${process.versions.node}, ${availableParallelism()} cores for server and clients.`;
 mkdirSync(dirname(flags.plot), { recursive: true });
-writeFileSync(flags.plot, plot(toPoints(), [from, to], caption));
+writeFileSync(flags.plot, await plot(toPoints(), [from, to], caption));
 console.log(`plot: ${flags.plot}`);
 process.exit(checks.every(([, value, max]) => value <= max) ? 0 : 1);

@@ -3,6 +3,7 @@
  * main thread: `node bench/soak/stalls.mjs [PATTERN OF NAMES]`, on Linux, after a build.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { GATEWAY_CASES } from './gateway_requests.mjs';
 import { bytes, multi, number, openRpc, putFields, regionField } from './harness.mjs';
 import { request, startTarget } from './harness.mjs';
 
@@ -12,10 +13,14 @@ const times = (length, make) => Array.from({ length }, (_, index) => make(index)
 
 let heldMs = 0;
 let sampleCount = 0;
-const { client, port, stop } = await startTarget((sample) => {
-  heldMs = Math.max(heldMs, sample.heldMs);
-  sampleCount++;
-});
+const gateways = { thrift: { port: 0 }, thrift2: { port: 0 }, rest: { port: 0 } };
+const { client, port, addresses, stop } = await startTarget(
+  (sample) => {
+    heldMs = Math.max(heldMs, sample.heldMs);
+    sampleCount++;
+  },
+  { server: gateways },
+);
 
 async function create(name, batches, operationsOf) {
   await client.admin.createTable({ name, families: ['f'], SPLIT_ENABLED: false });
@@ -43,6 +48,7 @@ const wide = await create('wide', 50, (at) => {
 const large = await create('large', 8, (at) => [
   { put: rowOf(at), values: { 'f:a': 'ab'.repeat(500_000) } },
 ]);
+await create('t', 0);
 const [{ name: region }] = await client.regions('rows');
 const scan = (table, filter) => table.scan({ filter }).toArray();
 const valueIs = (value) => ({
@@ -104,6 +110,7 @@ const CASES = {
     rows.batch(times(100_000, (i) => ({ put: rowOf(i), values: { 'f:a': 'w' } }))),
   'a large page of a scan': () =>
     call(request('Scan', regionField(region), bytes(2), number(4, ROWS))),
+  ...GATEWAY_CASES,
 };
 
 async function awaitSamples() {
@@ -115,7 +122,7 @@ try {
     if (!new RegExp(process.argv[2] ?? '').test(name)) continue;
     await awaitSamples();
     heldMs = 0;
-    const outcome = await Promise.resolve()
+    const outcome = await Promise.resolve(addresses)
       .then(run)
       .then(
         (result) => (result === 'refused' ? ', refused' : ''),

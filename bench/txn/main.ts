@@ -1,18 +1,15 @@
 /**
  * `npm run bench -- txn`: the oracle and two-phase ingestion, beside plain writes and a bare HTTP server in the same run. Writes
- * JSON and a plot to bench/results/txn.
+ * JSON to bench/results/txn.
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { intervals } from './intervals.ts';
-import type { IntervalPoint } from './intervals.ts';
 import { ingestion, preparedLatency } from './ingestion.ts';
 import { largeTransaction } from './large.ts';
 import type { LargeFigures } from './large.ts';
 import { allocations, httpRates } from './oracle_rates.ts';
-import { plotOfIntervals } from './plot.ts';
 
 const USAGE = `npm run bench -- txn [options]
 
@@ -44,7 +41,6 @@ try {
   const report = await measure();
   mkdirSync(out, { recursive: true });
   writeFileSync(path.join(out, 'txn.json'), `${JSON.stringify(report, null, 2)}\n`);
-  writeFileSync(path.join(out, 'intervals.svg'), plotOfIntervals(report.intervals));
   process.stdout.write(`${JSON.stringify(report, null, 2)}\n`);
 } finally {
   rmSync(dir, { recursive: true, force: true });
@@ -54,7 +50,6 @@ interface Report {
   readonly node: string;
   readonly seconds: number;
   readonly figures: Readonly<Record<string, number>>;
-  readonly intervals: readonly IntervalPoint[];
   readonly large: LargeFigures | null;
 }
 
@@ -69,16 +64,11 @@ async function measure(): Promise<Report> {
   const loaded = await ingestion(path.join(dir, 'ingest'), rows);
   say('commits with 1,000 prepared');
   const latency = await preparedLatency(path.join(dir, 'prepared'), isQuick ? 100 : 1000);
-  say('checkpoint intervals');
-  // A real second of an interval is a fiftieth here, less in a quick run.
-  const scale = isQuick ? 500 : 50;
-  const curve = await intervals(path.join(dir, 'intervals'), scale, isQuick ? 0.3 : 6);
   say(`a transaction of ${gb} GB`);
   return {
     node: process.version,
     seconds,
-    figures: { ...inProcess, ...http, ...loaded, ...latency, intervalScale: scale },
-    intervals: curve,
+    figures: { ...inProcess, ...http, ...loaded, ...latency },
     large: gb > 0 ? await largeTransaction(gb) : null,
   };
 }

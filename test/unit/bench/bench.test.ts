@@ -4,9 +4,10 @@ import { Random, Zipf, ascendingKey, hashedKey } from '../../../bench/common/row
 import { Driver } from '../../../bench/embedded/driver.ts';
 import type { Store } from '../../../bench/embedded/store.ts';
 import { figureOf, rankPeers, ratioOf } from '../../../bench/report/figures.ts';
+import { LISTED, PLOTTED, plotHeadlines } from '../../../bench/report/headlines.ts';
 import { mergeRows } from '../../../bench/report/results.ts';
 import { replaceBlock } from '../../../bench/report/tables.ts';
-import { parseOptions } from '../../../bench/run/options.ts';
+import { listWorkloads, parseOptions } from '../../../bench/run/options.ts';
 import type { Field, Unit } from '../../../bench/run/plan.ts';
 import { runDataset } from '../../../bench/run/turns.ts';
 import type { Row } from '../../../bench/run/turns.ts';
@@ -143,4 +144,17 @@ test('only a full-size run is saved, and unknown names are refused', () => {
   for (const option of ['--only', '--part', '--stores', '--rows']) {
     expect(() => parseOptions([option, 'nope'])).toThrow(option);
   }
+});
+
+test('the README shows workloads that exist', () => {
+  for (const [part, id] of [...PLOTTED, ...LISTED]) expect(listWorkloads(part)).toContain(id);
+});
+
+test('the plot shows a loss against the best peer, and says what was not measured', () => {
+  const took = (value) => [{ value, seconds: 0 }];
+  const samples = { cellar: took(8), lmdb: took(4), sqlite: took(2) };
+  const plot = plotHeadlines(() => ({ rows: [{ id: 'sessions/visit', unit: 'ms', samples }] }));
+  expect(plot).toContain('>8 ms (SQLite: 2)<');
+  expect(plot).toContain('>0.25 ×<');
+  expect(plot.match(/not measured/g)).toHaveLength(PLOTTED.length - 1);
 });

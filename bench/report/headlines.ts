@@ -1,0 +1,55 @@
+/** The workloads that the README shows. They are chosen by what users do, whichever store wins. */
+import type { Part } from '../run/workloads.ts';
+import { figureOf, formatFigure, rankPeers, ratioOf } from './figures.ts';
+import { plotBars } from './plot.ts';
+import type { Bar } from './plot.ts';
+import type { PartResult } from './results.ts';
+
+type Headline = readonly [part: Part, workload: string, label: string];
+type ResultOf = (part: Part) => PartResult | null;
+
+export const PLOTTED: readonly Headline[] = [
+  ['applications', 'records/puts', 'Write typed records durably'],
+  ['applications', 'records/gets', 'Get a record'],
+  ['applications', 'records/scans', 'Scan 50 records'],
+  ['applications', 'queue/jobs', 'Take a job from a queue and add one'],
+  ['applications', 'accounts/transfers', 'Transfer between accounts in a transaction'],
+  ['applications', 'sessions/visit', 'Open a store, get, put and close'],
+  ['server', 'wide/ycsb-a', 'Server: reads and updates (YCSB A)'],
+  ['server', 'wide/ycsb-e', 'Server: short scans (YCSB E)'],
+];
+
+export const LISTED: readonly Headline[] = [
+  ['embedded', 'narrow/load', 'Loading a million rows'],
+  ['embedded', 'narrow/uniform', 'Random reads of those rows'],
+  ['server', 'small/start', "From a server's start to its first response"],
+];
+
+/** Returns the README's plot as SVG. */
+export function plotHeadlines(resultOf: ResultOf): string {
+  return plotBars(
+    PLOTTED.map((headline) => compare(headline, resultOf)),
+    {
+      title: "Cellar's speed as a multiple of its peer's",
+      subtitle:
+        'The peer is the faster of lmdb and SQLite, or Apache HBase for the server. Right of the line, Cellar is faster.',
+    },
+  );
+}
+
+/** Returns the README's list of further figures as Markdown. */
+export function listHeadlines(resultOf: ResultOf): string {
+  return LISTED.map((headline) => compare(headline, resultOf))
+    .map(({ label, note }) => `- ${label}: ${note}.`)
+    .join('\n');
+}
+
+function compare([part, workload, label]: Headline, resultOf: ResultOf): Bar {
+  const row = resultOf(part)?.rows.find(({ id }) => id === workload);
+  const ratio = row === undefined ? null : ratioOf(row, 'cellar');
+  if (row === undefined || ratio === null) return { label, note: 'not measured', ratio };
+  const best = rankPeers(row)[0]!;
+  const peer = { hbase: 'HBase', sqlite: 'SQLite' }[best.name] ?? best.name;
+  const ours = `${formatFigure(figureOf(row, 'cellar'))} ${row.unit}`;
+  return { label, note: `${ours} (${peer}: ${formatFigure(best.value)})`, ratio };
+}
