@@ -109,3 +109,8 @@ install() {
 }
 
 can_install_packages() { [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; }
+
+# hbase_classes [-v]: prints the classes of HBase's tests that need a quiet machine, or with -v all others.
+hbase_classes() {
+  grep -vE '^#|^$' test/interop/hbase-suite/classes.txt | grep "$@" -E 'TestJoinedScanners$|Test(Raw)?AsyncTableScan$'
+}

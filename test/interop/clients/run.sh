@@ -3,8 +3,8 @@
 # ~/.cache/cellar-clients (or CELLAR_CLIENTS_CACHE). Needs Node, a JDK of 17 or newer, Maven and Python 3.
 set -u
 cd "$(dirname "$0")"
-[ -n "${CELLAR_DIST:-}" ] || npm run --silent build --prefix ../.. || exit 1
-names=${*:-java java-old java-edges java-tls compression shell hbase-driver hbase-rpc-client asynchbase happybase thbase thrift-connection thrift-random mapreduce synctable rest janusgraph spark opentsdb}
+[ -n "${CELLAR_DIST:-}" ] || (cd ../../.. && node scripts/build_if_stale.mjs) || exit 1
+names=${*:-$(dirname -- */run.sh)}
 failed=
 for name in $names; do
   echo "== $name"

@@ -109,7 +109,7 @@ async function injectFaults(round: number) {
   await fault(`resume ${paused}`);
   const victim = await cluster.serverOf(round % 2 === 0 ? 'hbase:meta' : 't');
   await fault(`kill ${victim}`);
-  if (ROUNDS > 1) await fault(`start ${victim}`);
+  await fault(`start ${victim}`);
 }
 
 test('no acknowledged write is lost, no scan skips or repeats, counters are exact', async () => {

@@ -11,7 +11,7 @@ import { text } from 'node:stream/consumers';
 import { startCluster } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
 
-/** The rounds of faults. The short form is one round that restarts no server. */
+/** The rounds of faults. */
 export const ROUNDS = Number(process.env['CLUSTER_ROUNDS'] ?? 5);
 
 /** Vitest's global setup: starts the cluster, unless one is named, and returns its teardown. */

@@ -3,7 +3,6 @@
  * projects run one after the other on one cluster; `--project NAME` selects one.
  */
 import { defineConfig } from 'vitest/config';
-import { ROUNDS } from './shared_cluster.ts';
 
 const API = [
   'test/process/client/{parity,records,retries}.test.ts',
@@ -14,8 +13,7 @@ const FAULTS = ['test/interop/hbase-cluster/faults.cluster.ts'];
 const PAGES = 'test/interop/hbase-cluster/pages.cluster.ts';
 const KEYS = 'test/interop/hbase-cluster/ordered_bytes.cluster.ts';
 
-const SHORT = { rpc: [...API, PAGES, KEYS], faults: FAULTS };
-const LONG = {
+const PROJECTS = {
   rpc: [
     ...API,
     'test/process/{client/conformance,cli/targets,cli/column_types,migration/push,migration/ownership}.test.ts',
@@ -31,7 +29,7 @@ const LONG = {
 export default defineConfig({
   test: {
     globalSetup: 'test/interop/hbase-cluster/shared_cluster.ts',
-    projects: Object.entries(ROUNDS === 1 ? SHORT : LONG).map(([name, include], groupOrder) => ({
+    projects: Object.entries(PROJECTS).map(([name, include], groupOrder) => ({
       test: {
         name,
         include,
