@@ -32,7 +32,7 @@ export function plotHeadlines(resultOf: ResultOf): string {
     {
       title: "Cellar's speed as a multiple of its peer's",
       subtitle:
-        'The peer is the faster of lmdb and SQLite, or Apache HBase for the server. Right of the line, Cellar is faster.',
+        'The peer is the faster of lmdb and SQLite, or for the server Apache HBase (both at SYNC_WAL). Right of the line, Cellar is faster.',
     },
   );
 }
