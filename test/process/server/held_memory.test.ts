@@ -21,7 +21,11 @@ const puts = (length, value = 'v', prefix = 'r') =>
 
 async function served(ceiling, options = {}, storeOptions = {}) {
   const memory = new RequestMemory(ceiling);
-  const connection = await open(scratchFolder(), { durability: 'SYNC_WAL', ...storeOptions });
+  const connection = await open(scratchFolder(), {
+    durability: 'SYNC_WAL',
+    oracle: { enable_feature_binlog: true },
+    ...storeOptions,
+  });
   const server = await startServerWithin(memory, { port: 0, connection, ...options });
   await connection.admin.createTable({ name: 't', families: ['f'] });
   return {
@@ -99,7 +103,6 @@ describe('read-ahead', () => {
 describe.each(['feed', 'rows', 'task'])('the HTTP stream: %s', (kind) => {
   /** Writes more than the kernel's socket buffers take. Returns a reader that reads nothing. */
   async function prepare(at) {
-    await at.connection.setKnob('enable_feature_binlog', true);
     await at.connection.admin.alterTable({ name: 't', CHANGE_BEFORE: true });
     const { tso } = await at.connection.snapshot();
     for (const put of puts(6, 'v'.repeat(2 * MIB))) await at.table.batch([put]);
@@ -152,24 +155,31 @@ describe.each(['feed', 'rows', 'task'])('the HTTP stream: %s', (kind) => {
 });
 
 describe('the actions of connect() batches', () => {
-  test.each(['commit', 'close'])('count while they wait for a lock, until a %s', async (end) => {
-    await using at = await served(8 * MIB);
-    await at.connection.setKnob('txn_intent_wait_ms', 30_000);
-    await using client = await connect(`hbase+rpc://${at.rpc}`);
-    const [{ transactions }, name] = [at.connection, { label: 'lock' }];
-    await transactions.begin({ ...name, isolation: 'snapshot' });
-    await transactions.load(name, 0, puts(1), { table: 't' });
-    await transactions.prepare(name);
-    const batches = ['a', 'b'].map((value) => client.table('t').batch(puts(600, value)));
-    await until(() => expect(at.memory.bytes).toBeGreaterThan(600 * CALL_OVERHEAD_BYTES));
-    // The commit follows a batch that waits for the memory of one that waits for the commit.
-    if (end === 'commit') await client.transactions.commit(name);
-    else
-      await Promise.all([client.close(), transactions.rollback(name), Promise.allSettled(batches)]);
-    if (end === 'commit')
-      expect((await Promise.all(batches)).flat().filter(({ ok }) => ok)).toHaveLength(1200);
-    await at.released();
-  });
+  test.each(['commit', 'rollback and a close'])(
+    'count while they wait for a lock, until a %s',
+    async (end) => {
+      await using at = await served(8 * MIB);
+      await at.connection.setKnob('txn_intent_wait_ms', 30_000);
+      await using client = await connect(`hbase+rpc://${at.rpc}`);
+      const [{ transactions }, name] = [at.connection, { label: 'lock' }];
+      await transactions.begin({ ...name, isolation: 'snapshot' });
+      await transactions.load(name, 0, puts(1), { table: 't' });
+      await transactions.prepare(name);
+      const batches = ['a', 'b'].map((value) => client.table('t').batch(puts(600, value)));
+      await until(() => expect(at.memory.bytes).toBeGreaterThan(600 * CALL_OVERHEAD_BYTES));
+      // The commit follows a batch that waits for the memory of one that waits for the commit.
+      if (end === 'commit') await client.transactions.commit(name);
+      else
+        await Promise.all([
+          client.close(),
+          transactions.rollback(name),
+          Promise.allSettled(batches),
+        ]);
+      if (end === 'commit')
+        expect((await Promise.all(batches)).flat().filter(({ ok }) => ok)).toHaveLength(1200);
+      await at.released();
+    },
+  );
 
   test('of several clients pass a small ceiling in order, and failures are released', async () => {
     await using at = await served(2 * MIB);
