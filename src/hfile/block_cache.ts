@@ -25,7 +25,7 @@ import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';
 import { SpareBlocks, memoryOf } from './rows/row_block.ts';
 import type { Memory, RowBlock } from './rows/row_block.ts';
-import { ReadAheadBudget } from './read_ahead_budget.ts';
+import { ReadAheadBudget } from './read_ahead.ts';
 import { RowIndexBudget } from './rows/row_index_budget.ts';
 import type { IndexMemory } from './rows/row_index_budget.ts';
 

@@ -5,13 +5,15 @@
  */
 import { wholeBlocksSize } from './block.ts';
 import type { BlockRequest } from './block_cache.ts';
-import type { ReadAheadBudget } from './read_ahead_budget.ts';
 import type { Memory } from './rows/row_block.ts';
 
 /** Bytes read at once when a scan runs through a file whose blocks are not in memory. */
 export const READ_AHEAD_DEFAULT: number = 256 * 1024;
 /** Bytes passed in a row before a scan reads ahead. */
 const PASSED_MIN = 32 * 1024;
+/** Scans may read this much ahead even beside a cache that is tiny or turned off. */
+const BUDGET_BYTES_MIN = 4 * 1024 * 1024;
+const CACHE_SHARE = 1 / 4;
 
 /** Bytes of a file from `offset` on. */
 export interface FileRange extends Memory {
@@ -108,6 +110,35 @@ export class ReadAhead {
   #reserve(bytes: number): boolean {
     if (this.#budget?.add(bytes - this.#reservedBytes) === false) return false;
     this.#reservedBytes = bytes;
+    return true;
+  }
+}
+
+/**
+ * The share of the block cache's budget that the read-ahead of all scans takes. A scan that gets
+ * none reads block by block, so no scan ever waits for it.
+ */
+export class ReadAheadBudget {
+  sizeBytes = 0;
+  readonly #shareBytes: number;
+  readonly #onGrowth: () => void;
+
+  /** `onGrowth` evicts blocks to make up for a new buffer. */
+  constructor(cacheBytes: number, onGrowth: () => void) {
+    this.#shareBytes = Math.floor(CACHE_SHARE * cacheBytes);
+    this.#onGrowth = onGrowth;
+  }
+
+  /** The part of `sizeBytes` that the cache makes up for. */
+  get chargedBytes(): number {
+    return Math.min(this.sizeBytes, this.#shareBytes);
+  }
+
+  /** Counts bytes or, if negative, releases them. Returns false if they do not fit. */
+  add(bytes: number): boolean {
+    if (this.sizeBytes + bytes > Math.max(this.#shareBytes, BUDGET_BYTES_MIN)) return false;
+    this.sizeBytes += bytes;
+    if (bytes > 0) this.#onGrowth();
     return true;
   }
 }

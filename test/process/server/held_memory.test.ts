@@ -2,7 +2,7 @@
 import { connect as dial } from 'node:net';
 import { describe, expect, test, vi } from 'vitest';
 import { RequestMemory } from '../../../src/budget/index.ts';
-import { ReadAheadBudget } from '../../../src/hfile/read_ahead_budget.ts';
+import { ReadAheadBudget } from '../../../src/hfile/read_ahead.ts';
 import { connect, open } from '../../../src/index.ts';
 import { simEnv } from '../../../src/io/index.ts';
 import { BatchMemory } from '../../../src/server/extension/batch_memory.ts';
