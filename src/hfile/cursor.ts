@@ -241,6 +241,8 @@ export class HFileCursor implements CellSource {
   }
 
   close(): void {
+    // A late `load` would reserve read-ahead that is never released.
+    this.#wanted = null;
     this.rest();
   }
 

@@ -4,7 +4,6 @@
  * works on this one. A block is checked only when the scan gets to it.
  */
 import { wholeBlocksSize } from './block.ts';
-import type { BlockRequest } from './block_cache.ts';
 import type { Memory } from './rows/row_block.ts';
 
 /** Bytes read at once when a scan runs through a file whose blocks are not in memory. */
@@ -14,6 +13,11 @@ const PASSED_MIN = 32 * 1024;
 /** Scans may read this much ahead even beside a cache that is tiny or turned off. */
 const BUDGET_BYTES_MIN = 4 * 1024 * 1024;
 const CACHE_SHARE = 1 / 4;
+
+interface BlockExtent {
+  readonly offset: number;
+  readonly sizeOnDisk: number;
+}
 
 /** Bytes of a file from `offset` on. */
 export interface FileRange extends Memory {
@@ -65,7 +69,7 @@ export class ReadAhead {
   }
 
   /** Returns the range that holds the block; null if it was not read. */
-  rangeOf(request: BlockRequest): FileRange | null {
+  rangeOf(request: BlockExtent): FileRange | null {
     return this.#range !== null && holds(this.#range, request) ? this.#range : null;
   }
 
@@ -73,7 +77,7 @@ export class ReadAhead {
    * Reads a range that holds the block. Returns false if the block must be read alone. The memory
    * of an earlier range is overwritten unless `isInUse`.
    */
-  async load(request: BlockRequest, isInUse: (memory: Memory) => boolean): Promise<boolean> {
+  async load(request: BlockExtent, isInUse: (memory: Memory) => boolean): Promise<boolean> {
     const { offset, sizeOnDisk } = request;
     const size = Math.min(this.#passedBytes, this.#bytesMax);
     // A block that is wanted although it was read is damaged.
@@ -144,5 +148,5 @@ export class ReadAheadBudget {
 }
 
 /** Returns whether the whole block lies in the range. */
-export const holds = (range: FileRange, { offset, sizeOnDisk }: BlockRequest): boolean =>
+export const holds = (range: FileRange, { offset, sizeOnDisk }: BlockExtent): boolean =>
   offset >= range.offset && offset + sizeOnDisk <= range.offset + range.bytes.length;

@@ -68,6 +68,29 @@ describe('read-ahead', () => {
     expect(budget.sizeBytes).toBe(0);
   });
 
+  test('of the reads of a wide row is released', async () => {
+    await using at = await served(MIB, {}, { blockCacheBytes: 0 });
+    const { table, connection } = at;
+    await connection.admin.alterTable({ name: 't', CHANGE_BEFORE: true });
+    const values = Object.fromEntries(puts(800).map(({ put }) => [`f:${put}`, 'v'.repeat(1000)]));
+    await table.put('wide', values);
+    await connection.admin.flush('t');
+    using add = vi.spyOn(ReadAheadBudget.prototype, 'add');
+    for (const read of [
+      () => table.get('wide'),
+      () => table.get('wide', { filter: "ValueFilter(=,'binary:none')" }),
+      () => table.get('wide', { versions: 3 }),
+      () => table.getMany(['wide', 'wide']),
+      () => table.transact('wide', (tx) => tx.get('wide')),
+      () => table.replace('wide', { 'f:q': 'v' }),
+      () => table.delete('wide'),
+      () => table.scan().toArray(),
+    ]) {
+      await read();
+      expect(add.mock.contexts[0].sizeBytes, String(read)).toBe(0);
+    }
+  });
+
   /** Each reads two pages of 300 rows, and abandons its scanner. */
   const READERS = {
     rpc: async (at) => {
@@ -104,7 +127,7 @@ describe.each(['feed', 'rows', 'task'])('the HTTP stream: %s', (kind) => {
   /** Writes more than the kernel's socket buffers take. Returns a reader that reads nothing. */
   async function prepare(at) {
     await at.connection.admin.alterTable({ name: 't', CHANGE_BEFORE: true });
-    const { tso } = await at.connection.snapshot();
+    const { tso } = await at.connection.leasedPins.create({ owner: 'test', leaseMs: 60_000 });
     for (const put of puts(6, 'v'.repeat(2 * MIB))) await at.table.batch([put]);
     const [line, members] = {
       feed: [`GET /api/changes?from_tso=${tso}`],
