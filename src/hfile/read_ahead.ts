@@ -4,13 +4,20 @@
  * works on this one. A block is checked only when the scan gets to it.
  */
 import { wholeBlocksSize } from './block.ts';
-import type { BlockRequest } from './block_cache.ts';
 import type { Memory } from './rows/row_block.ts';
 
 /** Bytes read at once when a scan runs through a file whose blocks are not in memory. */
 export const READ_AHEAD_DEFAULT: number = 256 * 1024;
 /** Bytes passed in a row before a scan reads ahead. */
 const PASSED_MIN = 32 * 1024;
+/** Scans may read this much ahead even beside a cache that is tiny or turned off. */
+const BUDGET_BYTES_MIN = 4 * 1024 * 1024;
+const CACHE_SHARE = 1 / 4;
+
+interface BlockExtent {
+  readonly offset: number;
+  readonly sizeOnDisk: number;
+}
 
 /** Bytes of a file from `offset` on. */
 export interface FileRange extends Memory {
@@ -24,6 +31,8 @@ export class ReadAhead {
   readonly #read: ReadRange;
   readonly #bytesMax: number;
   readonly #isSequential: boolean;
+  readonly #budget: ReadAheadBudget | undefined;
+  #reservedBytes = 0;
   /** What `#passedBytes` is after a jump. */
   readonly #passedFrom: number;
   #passedBytes: number;
@@ -35,8 +44,9 @@ export class ReadAhead {
   #spent: FileRange | null = null;
   #coming: { readonly offset: number; readonly range: Promise<FileRange | null> } | null = null;
 
-  /** With `isSequential` it reads the full size from the first block on. */
-  constructor(read: ReadRange, bytesMax: number, isSequential: boolean) {
+  /** With `isSequential` it reads the full size from the first block on, outside the budget. */
+  constructor(read: ReadRange, bytesMax: number, isSequential: boolean, budget?: ReadAheadBudget) {
+    this.#budget = isSequential ? undefined : budget;
     this.#read = read;
     this.#bytesMax = bytesMax;
     this.#isSequential = isSequential;
@@ -59,7 +69,7 @@ export class ReadAhead {
   }
 
   /** Returns the range that holds the block; null if it was not read. */
-  rangeOf(request: BlockRequest): FileRange | null {
+  rangeOf(request: BlockExtent): FileRange | null {
     return this.#range !== null && holds(this.#range, request) ? this.#range : null;
   }
 
@@ -67,11 +77,16 @@ export class ReadAhead {
    * Reads a range that holds the block. Returns false if the block must be read alone. The memory
    * of an earlier range is overwritten unless `isInUse`.
    */
-  async load(request: BlockRequest, isInUse: (memory: Memory) => boolean): Promise<boolean> {
+  async load(request: BlockExtent, isInUse: (memory: Memory) => boolean): Promise<boolean> {
     const { offset, sizeOnDisk } = request;
     const size = Math.min(this.#passedBytes, this.#bytesMax);
     // A block that is wanted although it was read is damaged.
     if (!this.isOn || size < 2 * sizeOnDisk || this.rangeOf(request) !== null) return false;
+    if (!this.#reserve(size === this.#bytesMax ? 2 * size : size)) {
+      // The scan goes on block by block, and asks again after `PASSED_MIN`.
+      this.jumped();
+      return false;
+    }
     const coming = this.#coming;
     this.#coming = null;
     let range = coming !== null && coming.offset <= offset ? await coming.range : null;
@@ -93,9 +108,45 @@ export class ReadAhead {
 
   rest(): void {
     this.#range = this.#spent = this.#coming = null;
+    if (this.#reservedBytes > 0) this.#reserve(0);
+  }
+
+  #reserve(bytes: number): boolean {
+    if (this.#budget?.add(bytes - this.#reservedBytes) === false) return false;
+    this.#reservedBytes = bytes;
+    return true;
+  }
+}
+
+/**
+ * The share of the block cache's budget that the read-ahead of all scans takes. A scan that gets
+ * none reads block by block, so no scan ever waits for it.
+ */
+export class ReadAheadBudget {
+  sizeBytes = 0;
+  readonly #shareBytes: number;
+  readonly #onGrowth: () => void;
+
+  /** `onGrowth` evicts blocks to make up for a new buffer. */
+  constructor(cacheBytes: number, onGrowth: () => void) {
+    this.#shareBytes = Math.floor(CACHE_SHARE * cacheBytes);
+    this.#onGrowth = onGrowth;
+  }
+
+  /** The part of `sizeBytes` that the cache makes up for. */
+  get chargedBytes(): number {
+    return Math.min(this.sizeBytes, this.#shareBytes);
+  }
+
+  /** Counts bytes or, if negative, releases them. Returns false if they do not fit. */
+  add(bytes: number): boolean {
+    if (this.sizeBytes + bytes > Math.max(this.#shareBytes, BUDGET_BYTES_MIN)) return false;
+    this.sizeBytes += bytes;
+    if (bytes > 0) this.#onGrowth();
+    return true;
   }
 }
 
 /** Returns whether the whole block lies in the range. */
-export const holds = (range: FileRange, { offset, sizeOnDisk }: BlockRequest): boolean =>
+export const holds = (range: FileRange, { offset, sizeOnDisk }: BlockExtent): boolean =>
   offset >= range.offset && offset + sizeOnDisk <= range.offset + range.bytes.length;
