@@ -36,7 +36,7 @@ export interface Cell {
 /** The type of a cell: a put, or one of HBase's delete markers, which only raw scans return. */
 export type CellType = 'Put' | 'Delete' | 'DeleteFamilyVersion' | 'DeleteColumn' | 'DeleteFamily';
 
-const TYPE_NAMES = new Map<number, CellType>([
+export const TYPE_NAMES: ReadonlyMap<number, CellType> = new Map<number, CellType>([
   [4, 'Put'],
   [8, 'Delete'],
   [10, 'DeleteFamilyVersion'],

@@ -5,8 +5,14 @@
  */
 import { types } from 'node:util';
 import { isBytes, isDate, isError, isPlainObject } from '../../io/index.ts';
-import { keyValueFault, u32, wordsOf } from '../../cell/index.ts';
-import { IllegalArgumentException, PACKED_CELL_HEADER, Result, shown } from '../../model/index.ts';
+import { TIMESTAMP_SIZE, keyValueFault, timestampAt, u32, wordsOf } from '../../cell/index.ts';
+import {
+  IllegalArgumentException,
+  PACKED_CELL_HEADER,
+  Result,
+  TYPE_NAMES,
+  shown,
+} from '../../model/index.ts';
 import { hiddenMembersOf, withHiddenMembers } from '../../model/argument_copy.ts';
 import { MalformedMessageException } from '../errors.ts';
 import { ProtoReader } from '../proto_reader.ts';
@@ -278,6 +284,8 @@ export class ValueReader {
     for (; at < to; at += PACKED_CELL_HEADER + u32(buf, at), size++) {
       const fault = keyValueFault(buf, at + PACKED_CELL_HEADER, u32(buf, at));
       if (fault !== null) throw malformed(fault);
+      const type = buf[timestampAt(buf, at + PACKED_CELL_HEADER) + TIMESTAMP_SIZE]!;
+      if (!TYPE_NAMES.has(type)) throw malformed(`cell type ${type} is unknown`);
     }
     if (at !== to || size === 0) throw malformed('a result is cut short');
     this.#reader.at = to;
