@@ -5,3 +5,8 @@ import * as library from '../../src/index.ts';
 test('the library exports the recorded names and no others', async () => {
   await expect(`${Object.keys(library).sort().join('\n')}\n`).toMatchFileSnapshot('exports.txt');
 });
+
+test('db.transactions keeps its released member server', async () => {
+  await using db = await library.open();
+  expect(db.transactions.server).toBe(db.server);
+});

@@ -82,7 +82,7 @@ export async function withTarget<T>(
     }
   };
   const { io } = context;
-  if (flags.server !== undefined) return run(openRegionServer(flags.server, flags, io));
+  if (flags.server !== undefined) return run(connectToServer(flags.server, flags, io));
   const folder = context.dataFolder(flags);
   const onFolder = (): Promise<T> => run(openFolder(folder, flags, io, access));
   return access.mustExist ? onFolder() : withNewStore(io.env, folder, onFolder);
@@ -190,7 +190,7 @@ async function followLock(
   return rpcTarget(store, flags, io);
 }
 
-async function openRegionServer(url: string, flags: ConnectFlags, io: CliIo): Promise<Target> {
+async function connectToServer(url: string, flags: ConnectFlags, io: CliIo): Promise<Target> {
   if (URL_WITH_PASSWORD.test(url)) {
     // Checked first, because the other messages quote the URL.
     throw new UsageError(
