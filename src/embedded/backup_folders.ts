@@ -106,7 +106,8 @@ export function restoreBackup(...given: unknown[]): Promise<RestoreReport> {
 
 /**
  * Opens a data folder, a folder of backups or a single backup for reading, and returns a connection
- * whose writes throw DoNotRetryIOException. Close it when you are done.
+ * whose writes throw DoNotRetryIOException. Close it when you are done. The options `asOf`, `id`
+ * and `store` apply only to backups; for a data folder, pass `asOf` to each read.
  *
  * Throws FolderLockedException for a data folder that is in use, and FileNotFoundException if there
  * is no such folder. For backups it throws as {@link restoreBackup} does.

@@ -23,13 +23,13 @@ export interface CellarLevelOptions<K, V>
   readonly store?: StoreOptions | undefined;
 }
 
-/** The option of reads that `classic-level` has. */
+/** The cache option of a read, as in `classic-level`. */
 export interface CacheOption {
   /** Whether the blocks that are read enter the cache. Default: true. */
   readonly fillCache?: boolean | undefined;
 }
 
-/** The options of iterators that `classic-level` has. */
+/** The cache and read-ahead options of an iterator, as in `classic-level`. */
 export interface ReadAheadOptions extends CacheOption {
   /** An iterator stops reading ahead at this many bytes. Default: 2 MiB. */
   readonly highWaterMarkBytes?: number | undefined;

@@ -343,7 +343,7 @@ export type TransactTarget = Bytes | { readonly region: string };
 
 /** The options of {@link Table.transact}. */
 export interface TransactOptions {
-  /** The least durability of the commit. */
+  /** The minimum durability of the commit. */
   readonly durability?: Durability;
   /** How often `work` may run before TransactionConflictException is thrown. Default 50. */
   readonly attemptsMax?: number;

@@ -213,9 +213,9 @@ export interface FenceAnswer {
 }
 
 /**
- * The operations of two-phase transactions, by label or id. They may be repeated safely, and those
- * on one transaction run in order. A refusal is a TransactionException, whose `code` is named
- * below.
+ * The operations of two-phase transactions, by label or id. Those on one transaction run in order
+ * and may be repeated safely; a repeated `begin` needs the same `requestId`. A refusal is a
+ * TransactionException, whose `code` is named below.
  */
 export interface Transactions {
   /** The id of the store that holds the transactions. */
@@ -304,7 +304,7 @@ export interface WorkOptions {
    * only the rows that it writes can.
    */
   readonly isolation?: 'serializable' | 'snapshot';
-  /** The least durability of the commit. */
+  /** The minimum durability of the commit. */
   readonly durability?: Durability;
   /** How often `work` may run before TransactionConflictException is thrown. Default 50. */
   readonly attemptsMax?: number;
