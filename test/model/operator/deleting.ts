@@ -10,9 +10,9 @@ import type { PruneRule } from '../../../src/backup/index.ts';
 import { entriesOf } from '../../../src/backup/chain/format.ts';
 import { backingUp, expectNewestKept, noteRemovals, pickFolder } from './backups.ts';
 import { together, type Process } from './machine.ts';
-import { isIntact, list } from './restorable.ts';
+import { expectNoOlder, isIntact, list, newestStates } from './restorable.ts';
 import { adoptNewStore } from './transfers.ts';
-import { check, isPlain, type Command, type Draw, type World } from './world.ts';
+import { check, isPlain, STORES, type Command, type Draw, type World } from './world.ts';
 
 export const prune: Draw = (world) => {
   const dest = pickFolder(world, 2);
@@ -69,6 +69,7 @@ export const rotate: Draw = (world) => {
   const dir = world.pickStore((store) => isPlain(store) && store.content.size > 0);
   const dest = pickFolder(world, 0)!;
   if (dir === undefined) return null;
+  const copy = world.random.chance(0.3) ? STORES.find((one) => !world.stores.has(one)) : undefined;
   const run = async () => {
     world.interruption = null;
     const full = { incremental: false };
@@ -79,8 +80,20 @@ export const rotate: Draw = (world) => {
     const older = [...models.keys()].at(-2)!;
     await pruning(world, dest, { chains: 1 }, dir).run();
     check(!models.has(older), 'a prune kept a backup that a newer one replaces');
+    if (copy === undefined) return;
+    // A backup of a copy does not replace that of its original.
+    const restorable = newestStates(world);
+    await world.machine.copy(dir, copy);
+    world.stores.set(copy, structuredClone(world.stores.get(dir)!));
+    await backingUp(world, { dir: copy, dest }, full).run();
+    await pruning(world, dest, { chains: 1 }).run();
+    await expectNoOlder(world, restorable);
   };
-  return { text: `back up ${dir} repeatedly to ${dest}, and prune`, targets: [dir, dest], run };
+  return {
+    text: `back up ${dir} repeatedly to ${dest}, and prune`,
+    targets: [dir, dest, copy ?? dir],
+    run,
+  };
 };
 
 /** Harms a file of a backup, mostly of the newest. */

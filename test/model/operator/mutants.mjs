@@ -145,8 +145,8 @@ export const OPERATOR_MUTANTS = [
     name: 'prune takes a copy for its original',
     theme: 'deleting',
     file: 'src/backup/manage/prune_plan.ts',
-    from: 'isOfSameCopy(facts, chain, other)',
-    to: 'true',
+    from: 'return earlier.storeDir === later.storeDir;',
+    to: 'return true;',
   },
   {
     name: "a push empties others' cells without a snapshot",
