@@ -16,6 +16,7 @@ import type {
 } from '../backup/index.ts';
 import { isDate, isPlainObject } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
+import { DataLayout } from '../manifest/index.ts';
 import { IllegalArgumentException, shown } from '../model/index.ts';
 import { callWithEnv, folderParameter, optionsParameter } from './optional_env.ts';
 import type { OptionRule } from './optional_env.ts';
@@ -120,10 +121,23 @@ export function openReadOnly(
   options?: ReadOnlyOptions,
 ): Promise<ReadOnlyConnection>;
 export function openReadOnly(...given: unknown[]): Promise<ReadOnlyConnection> {
-  return callWithEnv('openReadOnly', backup.openReadOnly, given, [
+  // Released programs, which pass an Env, may give `asOf` both here and to their reads.
+  const open = typeof given[0] === 'string' ? openWithoutIgnoring : backup.openReadOnly;
+  return callWithEnv('openReadOnly', open, given, [
     folderParameter('a data folder or of backups'),
     optionsParameter<ReadOnlyOptions>(READ_ONLY_RULES),
   ]);
+}
+
+async function openWithoutIgnoring(
+  env: Env,
+  dir: string,
+  options: ReadOnlyOptions = {},
+): Promise<ReadOnlyConnection> {
+  if (options.asOf !== undefined && (await env.fs.stat(new DataLayout(dir).manifest)) !== null) {
+    throw new IllegalArgumentException(`${dir} is a data folder: pass asOf to each read instead`);
+  }
+  return backup.openReadOnly(env, dir, options);
 }
 
 /**

@@ -46,6 +46,7 @@ test('restores into a new and into an existing store', async () => {
 test('a read-only connection outlives the call that opened it', async () => {
   expect(await readAndClose(cellar.openReadOnly(at('store')))).toBe('three');
   expect(await readAndClose(cellar.openReadOnly(backups, { asOf: tsos[1] }))).toBe('two');
+  await expect(cellar.openReadOnly(at('store'), { asOf: tsos[1] })).rejects.toThrow('each read');
 });
 
 test('lists, merges and verifies', async () => {
