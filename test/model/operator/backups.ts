@@ -231,7 +231,9 @@ function defaultChoices(all: BackupModel[], world: World, dir: string, tables: s
   const atPath = of(target?.identity).filter((one) => one.dir === dir || taken.includes(one));
   // A repair may have lost the records that tell its backups from those of a copy.
   const ofCopies = target?.isRepaired === true ? of(target.identity) : [];
-  if (taken.length > 0) return [taken, atPath, ofCopies].flatMap((own) => newestOf(own, tables));
+  // Without those records, only the path is left to go by.
+  const views = [taken, atPath, ofCopies, ofCopies.filter((one) => one.dir === dir)];
+  if (taken.length > 0) return views.flatMap((own) => newestOf(own, tables));
   const near = [of(target?.identity), of(target?.origin)].filter((some) => some.length > 0);
   if (near.length > 0) return [atPath, ...near].flatMap((some) => newestOf(some, tables));
   const offered = all.filter(
