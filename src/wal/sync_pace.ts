@@ -16,6 +16,8 @@ const COPIES_AFTER_SLOW = 200;
 const QUICK_SYNCS_MIN = 8;
 /** Turns taken in microtasks before one goes through the event loop. */
 const MICROTASK_TURNS_MAX = 4;
+/** So many commits in one go may be one writer's, such as a delete and a put in `Promise.all`. */
+const BURST_MAX = 4;
 /** The same limit for turns without a sync, while they have had only one commit each. */
 const LONE_COPIES_MAX = 32;
 /** The least thread time assumed for a commit with its acknowledgement. */
@@ -32,6 +34,8 @@ export class SyncPace {
   readonly #mayBlock: boolean;
   #quickCount = 0;
   #microtaskTurns = 0;
+  /** Consecutive synced turns with at most BURST_MAX writers. */
+  #smallTurns = 0;
   /** Consecutive copies with at most one waiting commit each. */
   #loneCopies = 0;
   /** Further writes that go to the background because a copy was slow. */
@@ -70,6 +74,7 @@ export class SyncPace {
   /** A turn ended with a sync for `flown` commits, while `gathered` arrived. */
   noteTurn(flown: number, gathered: number): void {
     this.#writers = flown + gathered;
+    this.#smallTurns = this.#writers <= BURST_MAX ? this.#smallTurns + 1 : 0;
     this.#commitsSinceTurn = 0;
   }
 
@@ -85,6 +90,11 @@ export class SyncPace {
     if (writers < SHARED_WRITERS_MAX || commits < EARLY_COMMITS_MIN) return false;
     const workMs = Math.max(writers * COMMIT_MS_MIN, writers * this.#commitMs - EXTRA_TURN_MS);
     return commits * 2 >= writers && this.#syncMs < workMs;
+  }
+
+  /** Returns whether commits that came in one go count as one writer's: no crowd was seen lately. */
+  isBurst(commits: number): boolean {
+    return commits > 1 && commits <= BURST_MAX && this.#smallTurns >= QUICK_SYNCS_MIN;
   }
 
   /** Recent syncs were quick. */

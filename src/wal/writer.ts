@@ -41,8 +41,6 @@ import { TurnWaiters } from './turn_waiters.ts';
 
 /** A larger batch is never written in this thread. */
 const BLOCKING_BYTES_MAX = 256 * 1024;
-/** So many commits in one go count as one writer's, such as a delete and a put in `Promise.all`. */
-const BURST_MAX = 4;
 /** Bytes logged before the native CRC is worth its loading time. */
 const NATIVE_CRC_AFTER_BYTES = 4 * 1024 * 1024;
 
@@ -438,7 +436,7 @@ export class LogWriter {
 
   readonly #startQuick = (): void => {
     const { waiterCount, hasFsync } = this.#gathering;
-    if (waiterCount > 1 && waiterCount <= BURST_MAX) this.#burst = waiterCount;
+    if (this.#pace.isBurst(waiterCount)) this.#burst = waiterCount;
     if (this.#pace.takeMicrotask(hasFsync)) this.#startScheduled();
     else this.#env.timers.soon(this.#startScheduled);
   };

@@ -430,16 +430,16 @@ describe('a lone waiter', () => {
     expect(await recordsOf(env.crash({ keepUnsynced: 0 }))).toEqual(linesTo(count));
   });
 
-  test('a few commits in one go share a blocking sync, and many do not block', async () => {
+  test('a few commits in one go share a blocking sync, unless many came lately', async () => {
     const env = machine();
     const log = await env.drive(openLog(env, { blockingSync: true }));
     const { metrics } = log.writer;
     while (metrics.blockingSyncs === 0) await env.drive(log.commit());
     const before = metrics.syncs;
-    for (const length of [2, 3, 4, 2, 2, 2, 7]) {
+    for (const length of [2, 3, 4, 2, 2, 2, 7, 2]) {
       await env.drive(Promise.all(Array.from({ length }, () => log.commit())));
     }
-    expect([metrics.syncs - before, metrics.blockingSyncs]).toEqual([7, 1 + 6]);
+    expect([metrics.syncs - before, metrics.blockingSyncs]).toEqual([8, 1 + 6]);
     expect(await recordsOf(env.crash({ keepUnsynced: 0 }))).toEqual(linesTo(log.tso));
   });
 
