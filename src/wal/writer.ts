@@ -458,7 +458,9 @@ export class LogWriter {
 
   /** Returns whether a single writer waits for the disk, and recent syncs were quick. */
   #isLone(): boolean {
-    return this.#gathering.waiterCount === this.#burst && this.#pace.mayBlock && !this.#isDiskBusy();
+    return (
+      this.#gathering.waiterCount === this.#burst && this.#pace.mayBlock && !this.#isDiskBusy()
+    );
   }
 
   /**
