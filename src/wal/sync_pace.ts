@@ -16,10 +16,10 @@ const COPIES_AFTER_SLOW = 200;
 const QUICK_SYNCS_MIN = 8;
 /** Turns taken in microtasks before one goes through the event loop. */
 const MICROTASK_TURNS_MAX = 4;
-/** So many commits in one go may be one writer's, such as a delete and a put in `Promise.all`. */
-const BURST_MAX = 4;
 /** The same limit for turns without a sync, while they have had only one commit each. */
 const LONE_COPIES_MAX = 32;
+/** So many commits in one go may be one writer's, such as a delete and a put in `Promise.all`. */
+const BURST_MAX = 4;
 /** The least thread time assumed for a commit with its acknowledgement. */
 const COMMIT_MS_MIN = 0.008;
 /** The cost of a second write and sync. Slower commits must outweigh it to start a turn early. */
