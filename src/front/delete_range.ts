@@ -36,8 +36,14 @@ export async function deleteRange(table: Rows, given: DeleteRangeOptions = {}): 
     throw new IllegalArgumentException(`all must be true or false, not ${shown(all)}`);
   }
   toDurability(durability);
-  // Beside a prefix, a bound that is named but unset is a cutoff that the program has lost.
   const named = (['prefix', 'start', 'stop'] as const).filter((name) => name in given);
+  // A bound that is named but unset is one that the program has lost.
+  const unset = named.find((name) => (range[name] ?? null) === null);
+  if (all && unset !== undefined) {
+    throw new IllegalArgumentException(
+      `the ${unset} of deleteRange is ${shown(range[unset])}. To delete without that bound, leave the option out`,
+    );
+  }
   const bounds =
     range.prefix === undefined ? [range.start, range.stop] : named.map((name) => range[name]);
   if (!all && bounds.some((bound) => (bound ?? '').length === 0)) {

@@ -205,6 +205,9 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
       { start: 'd', stop: '' },
       { all: 'no' },
       { prefx: 'd', all: true },
+      { prefix: undefined, all: true },
+      { start: undefined, all: true },
+      { start: 'd', stop: null, all: true },
     ]) {
       expect(await outcomeOf(table.deleteRange(range))).toBe(ILLEGAL);
     }
