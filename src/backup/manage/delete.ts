@@ -76,8 +76,10 @@ function withDependents(set: BackupSet, ids: readonly string[], cascade: boolean
     }
     for (const other of dependents) gone.add(other);
   }
-  const ordered = [...gone].sort((a, b) => (a.toTso > b.toTso ? -1 : 1));
-  return [...ordered.map(({ id }) => id), ...broken];
+  const ordered = [...gone].sort((a, b) => (a.toTso > b.toTso ? -1 : 1)).map(({ id }) => id);
+  // Without a manifest, only the id tells which backups one may depend on.
+  for (const id of broken) ordered.splice(ordered.findLastIndex((other) => other > id) + 1, 0, id);
+  return ordered;
 }
 
 /** Returns the ids by which others name a backup as their parent, also from before its merges. */

@@ -49,7 +49,7 @@ test.each([0, 1])('a parent is not deleted alone while link %i cannot be read', 
     const { id } = await store.backups.create('/b', { incremental: true });
     env.fs.breakSector(`/b/${[full.id, id][link]}/backup.json`, 0);
     await expect(deleteBackups(env, '/b', [full.id], false)).rejects.toThrow(`${id} depend`);
-    expect(await deleteBackups(env, '/b', [full.id, id], false)).toHaveLength(2);
+    expect(await deleteBackups(env, '/b', [full.id, id], false)).toEqual([id, full.id]);
   }),
 );
 
