@@ -225,12 +225,16 @@ export const takenEnds = ({ ends, parts }: Backup): readonly bigint[] =>
 /** Prefers a chain of all tables, and then the newest of `backups`. */
 function chainCovering(set: BackupSet, backups: readonly Backup[], tso: bigint): ChosenChain {
   const reasons: string[] = [];
+  /** The range of a chain's newest backup includes theirs, so the error need not list them. */
+  const described = new Set<Backup>();
   for (const backup of backups.toSorted((a, b) => Number(b.all) - Number(a.all))) {
+    if (described.has(backup)) continue;
     try {
       const chain = chainOf(set, backup);
       const base = firstTso(chain[0]!);
       if (tso < base || tso > backup.toTso) {
         reasons.push(`${backup.id}: ${rangeText(base, backup.toTso)}`);
+        for (const link of chain) described.add(link);
         continue;
       }
       const last = chain.findIndex((link) => tso <= link.toTso);

@@ -172,7 +172,7 @@ describe('states of any moment', () => {
     expect(await at(third)).toEqual({ 'f:b': '2' });
     expect(await at(backups[1]!.toTso)).toEqual({ 'f:b': '2' });
     await expect(restoreBackup(env, 'backups', 'x', { asOf: first - 1n })).rejects.toThrow(
-      /no backup in backups covers/,
+      new RegExp(`no backup in backups covers [^;]+; ${backups[1]!.id}: from [^;]+$`),
     );
     await expect(
       restoreBackup(env, 'backups', 'x', { asOf: backups[1]!.toTso + 1n }),
