@@ -2,12 +2,13 @@
 // built output. dist is emptied first: a renamed module must not live on there. Then the command line is put into one file
 // and runs once, which leaves its compiled code beside it.
 import { rmSync, chmodSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import path from 'node:path';
-import { writePlainEntries } from './entries.mjs';
+import { copyDeclarations, writePlainEntries } from './entries.mjs';
 import { firstSteps } from './first_request.mjs';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
@@ -15,15 +16,12 @@ const dist = path.join(root, 'dist');
 const main = path.join(dist, 'cli', 'main.cjs');
 rmSync(dist, { recursive: true, force: true });
 const tsc = path.join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-const result = spawnSync(
-  process.execPath,
-  [tsc, '--noCheck', '-p', path.join(root, 'tsconfig.json')],
-  {
-    stdio: 'inherit',
-    cwd: root,
-  },
-);
-if (result.status !== 0) process.exit(result.status ?? 1);
+// The bundles need no declarations, so those are written meanwhile.
+const declared = compile('--emitDeclarationOnly');
+if (!(await compile('--declaration', 'false', '--isolatedDeclarations', 'false'))) {
+  await declared;
+  process.exit(1);
+}
 const entry = path.join(dist, 'cli', 'main.js');
 chmodSync(entry, 0o755);
 writeFileSync(main, "#!/usr/bin/env node\nimport('./main.js');\n", { mode: 0o755 });
@@ -36,6 +34,19 @@ try {
 } catch (error) {
   // Where the bundler's native part is not installed, say: all works from the modules, it starts later.
   console.error(`the command line stays in many files and will start slowly: ${error.stack}`);
+}
+if (!(await declared)) process.exit(1);
+copyDeclarations(dist);
+
+/**
+ * Returns whether tsc succeeded. With V8's defaults, its optimizer and collector would take the second core.
+ * @type {(...flags: string[]) => Promise<boolean>}
+ */
+async function compile(...flags) {
+  const v8 = ['--max-semi-space-size=64', '--max-inlined-bytecode-size-cumulative=100'];
+  const args = [...v8, tsc, '--noCheck', '-p', path.join(root, 'tsconfig.json'), ...flags];
+  const [status] = await once(spawn(process.execPath, args, { stdio: 'inherit', cwd: root }), 'exit');
+  return status === 0;
 }
 
 /** A server that is talked to, so that what the first requests of others need is compiled, too. */

@@ -14,8 +14,11 @@ export const ENTRIES = {
 
 const write = (dist, name, text) => writeFileSync(path.join(dist, 'bundle', name), `${text}\n`);
 
-/** Writes entries that load the unbundled modules, and the declarations. */
-export function writePlainEntries(dist) {
+/**
+ * Copies the declarations to where the entries look for them.
+ * @param {string} dist
+ */
+export function copyDeclarations(dist) {
   // CommonJS declarations can be imported by both kinds of module; those of ES modules cannot.
   const types = path.join(dist, 'types');
   const isDeclaration = (file) => file.endsWith('.d.ts') || statSync(file).isDirectory();
@@ -26,6 +29,10 @@ export function writePlainEntries(dist) {
     });
   }
   writeFileSync(path.join(types, 'package.json'), '{ "type": "commonjs" }\n');
+}
+
+/** Writes entries that load the unbundled modules. */
+export function writePlainEntries(dist) {
   for (const [name, module] of Object.entries(ENTRIES)) {
     write(dist, `${name}.js`, `export * from '../${module}';`);
     write(dist, `${name}.cjs`, `module.exports = require('../${module}');`);
