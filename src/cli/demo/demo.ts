@@ -120,7 +120,7 @@ async function describeTable(connection: Connection, name: string): Promise<stri
 function rowsText(rows: number | null): string {
   if (rows === null) return 'disabled';
   if (rows > COUNT_MAX) return `more than ${COUNT_MAX.toLocaleString('en')} rows`;
-  return `${rows.toLocaleString('en')} rows`;
+  return rows === 1 ? '1 row' : `${rows.toLocaleString('en')} rows`;
 }
 
 /** Commands to try, and what each shows. */
