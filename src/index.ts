@@ -358,7 +358,8 @@ export type {
   TlsOptions,
   TestHooks,
 } from './server/index.ts';
-export { diffMoments, diffStores } from './backup/index.ts';
+export { BackupException, ExportFormatException, diffMoments, diffStores } from './backup/index.ts';
+export { InterruptedIOException } from './work/index.ts';
 export {
   listBackups,
   mergeBackups,

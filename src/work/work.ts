@@ -1,7 +1,7 @@
 /** Context of a long-running job: its `Env`, cancellation, rate limit and progress callback. */
 import { type Env, StoreException } from '../io/index.ts';
 
-/** Ctrl-C, or `isStopped` said so. What was begun is undone or can be resumed, as the operation says. */
+/** Ctrl-C or `isStopped` cancelled an operation. Its work is undone or can be resumed, as its documentation says. */
 export class InterruptedIOException extends StoreException {
   readonly code: string = 'InterruptedIOException';
   readonly retryable: boolean = true;
