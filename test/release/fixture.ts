@@ -7,7 +7,14 @@ import type { Connection, ScanOptions } from '../../src/index.ts';
 export const RELEASES = ['0.1.0', 'bb5429d', 'f2c2e52f'] as const;
 export type Release = (typeof RELEASES)[number];
 
+const archives = new Map<Release, ReturnType<typeof readArchive>>();
+
 export function dataOf(release: Release) {
+  if (!archives.has(release)) archives.set(release, readArchive(release));
+  return archives.get(release)!;
+}
+
+function readArchive(release: Release) {
   const archive = readFileSync(path.join(import.meta.dirname, `data-${release}.json.gz`));
   return JSON.parse(gunzipSync(archive).toString()) as {
     tsos: { early: string; beforeDelete: string };
