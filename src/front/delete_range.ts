@@ -26,7 +26,17 @@ export const FIRST_KEY: FilterSpec = {
 type Rows = Pick<PortableTable, 'scan' | 'batch'>;
 
 /** Implements `Table#deleteRange` for every kind of connection. */
-export async function deleteRange(table: Rows, given: DeleteRangeOptions = {}): Promise<number> {
+export async function deleteRange(
+  table: Rows,
+  given: DeleteRangeOptions = {},
+  extra?: unknown,
+): Promise<number> {
+  // Other writes take their options last, and a `limit` that is ignored would delete too much.
+  if (typeof extra === 'object' && extra !== null) {
+    throw new IllegalArgumentException(
+      'deleteRange takes one argument, with the bounds and the options',
+    );
+  }
   checkOptionNames(given, OPTION_NAMES, 'deleteRange');
   // Members that are getters of a class would be lost in a spread.
   const members = [...OPTION_NAMES].map((name) => [name, Reflect.get(given, name) as unknown]);

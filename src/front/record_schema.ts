@@ -12,6 +12,7 @@ import type {
   DeleteSpec,
   Operation,
   ReadOptions,
+  ReplaceOptions,
   ScanOptions,
   Values,
 } from '../model/requests.ts';
@@ -24,6 +25,7 @@ import type { ColumnCodecs, RowOf, TypedOperation, TypedRow } from '../model/rec
 
 /** Above the header of every part, so that a prefix with it lies after all keys of that prefix. */
 const AFTER_PARTS: Uint8Array = Uint8Array.of(0xff);
+const DELETE_LISTS = ['columns', 'families', 'versions', 'familyVersions'] as const;
 
 /** Methods throw IllegalArgumentException for an argument, and RangeError for a stored row. */
 export class RecordSchema {
@@ -103,7 +105,7 @@ export class RecordSchema {
     requireObject(record, 'Values of replace');
     if (Object.values(record).some((value) => value !== undefined))
       return this.codec.encode(record);
-    if (isPlainObject(record)) return {};
+    if (isPlainObject(record) && Object.keys(record).length === 0) return {};
     throw new IllegalArgumentException('Values of replace have no columns: to delete all, pass {}');
   }
 
@@ -118,18 +120,29 @@ export class RecordSchema {
     return Object.fromEntries(amounts);
   }
 
+  /** Returns the options with the declared columns, unless they name some of them. */
+  replaceOptions(options: ReplaceOptions | undefined): Pick<ReadOptions, 'columns'> {
+    if ('columns' in Object(options)) this.#requireDeclared(options!.columns, 'replace');
+    return this.withColumns(options);
+  }
+
+  /** Returns the spec. Refuses an empty or unset list, which the table beneath takes for the whole row. */
   deleteSpec(spec: DeleteSpec | undefined): DeleteSpec | undefined {
-    const columns = spec?.columns;
-    // A list that is named but unset would delete the whole row.
-    if (!('columns' in Object(spec))) return spec;
-    requireArray(columns, 'columns of delete');
-    // The table beneath takes an empty list for the whole row.
-    if (columns.length === 0) throw new IllegalArgumentException('No columns to delete');
-    for (const column of columns) {
-      if (this.#codecOf.has(column as string)) continue;
-      throw new IllegalArgumentException(`Cannot delete ${String(column)}: it has no codec`);
+    for (const name of DELETE_LISTS.filter((one) => one in Object(spec))) {
+      const list = spec![name];
+      requireArray(list, `${name} of delete`);
+      if (list.length === 0) throw new IllegalArgumentException(`No ${name} to delete`);
+      if (name === 'columns') this.#requireDeclared(list, 'delete');
     }
     return spec;
+  }
+
+  #requireDeclared(columns: unknown, operation: string): void {
+    requireArray(columns, `columns of ${operation}`);
+    for (const column of columns) {
+      if (this.#codecOf.has(column as string)) continue;
+      throw new IllegalArgumentException(`Cannot ${operation} ${String(column)}: it has no codec`);
+    }
   }
 
   /** Unknown members are passed on, for the table to refuse. */
@@ -145,7 +158,7 @@ export class RecordSchema {
         ...one,
         replace: this.row(one.replace),
         values,
-        options: this.withColumns(one.options),
+        options: this.replaceOptions(one.options),
       };
     }
     if ('delete' in one) {

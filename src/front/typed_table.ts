@@ -74,8 +74,9 @@ function tableView(table: Table, schema: RecordSchema): TypedTable<ColumnCodecs,
       }
     },
     replace: async (row, values, options) =>
-      writable().replace(schema.row(row), schema.replacing(values), schema.withColumns(options)),
-    deleteRange: async (range) => writable().deleteRange(schema.withBounds(range)!),
+      writable().replace(schema.row(row), schema.replacing(values), schema.replaceOptions(options)),
+    deleteRange: async (range, ...rest: []) =>
+      writable().deleteRange(schema.withBounds(range)!, ...rest),
     delete: async (row, spec) => writable().delete(schema.row(row), schema.deleteSpec(spec)),
     async increment(row, amounts, options) {
       const sums = await writable().increment(schema.row(row), schema.amounts(amounts), options);
@@ -132,7 +133,7 @@ function transactionView(
       return Promise.resolve();
     },
     replace: (row, values, options) =>
-      tx.replace(schema.row(row), schema.replacing(values), schema.withColumns(options)),
+      tx.replace(schema.row(row), schema.replacing(values), schema.replaceOptions(options)),
     delete: (row, spec) => tx.delete(schema.row(row), schema.deleteSpec(spec)),
     increment: (row, amounts, options) =>
       tx.increment(schema.row(row), schema.amounts(amounts), options) as Promise<never>,

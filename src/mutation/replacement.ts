@@ -40,7 +40,8 @@ export function toReplacement(row: Bytes, values: Values, given: ReplaceOptions 
   checkOptionNames(given, OPTION_NAMES, 'replace');
   const { columns, ttl, durability, nonce } = given;
   const scope = columns === undefined ? READ_DEFAULT : normalizeRead({ columns });
-  if (columns !== undefined && scope.families === null) {
+  // A list that is named but unset would replace the whole row.
+  if ('columns' in given && scope.families === null) {
     throw new IllegalArgumentException('No columns to replace');
   }
   const put = isEmpty(values)

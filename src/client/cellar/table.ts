@@ -108,7 +108,7 @@ export function serverTable(
           throw explained(error);
         },
       ),
-    deleteRange: (range) => deleteRange({ scan: reads.scan, batch }, range),
+    deleteRange: (...args) => deleteRange({ scan: reads.scan, batch }, ...args),
     delete: (row, spec) => write('delete', [row, spec], () => toWrite({ delete: row, spec })),
     increment: (row, amounts, options) =>
       write('increment', [row, amounts, options], () =>

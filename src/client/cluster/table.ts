@@ -194,8 +194,8 @@ export class HBaseTable implements PortableTable {
     return null;
   }
 
-  deleteRange(range: DeleteRangeOptions): Promise<number> {
-    return deleteRange(this, range);
+  deleteRange(...args: [range: DeleteRangeOptions]): Promise<number> {
+    return deleteRange(this, ...args);
   }
 
   async increment(row: Bytes, amounts: Amounts, options: IncrementOptions = {}): Promise<Changed> {

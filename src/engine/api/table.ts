@@ -123,8 +123,8 @@ export class EmbeddedTable implements Table {
     return tsoOf(await this.#write(toReplace(row, values, options)));
   }
 
-  deleteRange(range: DeleteRangeOptions): Promise<number> {
-    return deleteRange(this, range);
+  deleteRange(...args: [range: DeleteRangeOptions]): Promise<number> {
+    return deleteRange(this, ...args);
   }
 
   /**

@@ -226,6 +226,30 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     expect([await table.deleteRange({ all: true }), await table.count()]).toEqual([left, 0]);
   });
 
+  test('an unset or misplaced argument removes nothing', async () => {
+    const typed = typedTable(table, { 'f:a': codecs.text, 'f:b': codecs.text });
+    const stored = { 'f:a': 'a', 'f:b': 'b', 'f:undeclared': 'u' };
+    await table.put('kept', stored);
+    const calls = [
+      (t) => t.replace('kept', { 'f:a': 'x' }, { columns: undefined }),
+      (t) => t.raw.replace('kept', { 'f:a': 'x' }, { columns: undefined }),
+      (t) => t.replace('kept', { 'f:a': 'x' }, { columns: ['f'] }),
+      (t) => t.replace('kept', { 'f:a': undefined }),
+      ...['columns', 'families', 'versions', 'familyVersions'].flatMap((name) =>
+        [[], undefined].map((list) => (t) => t.delete('kept', { [name]: list })),
+      ),
+    ];
+    for (const call of calls) {
+      expect(await outcomeOf(call(typed))).toBe(ILLEGAL);
+      expect(await outcomeOf(typed.transact('kept', call))).toBe(ILLEGAL);
+    }
+    for (const one of [table, typed]) {
+      expect(await outcomeOf(one.deleteRange({ prefix: 'kept' }, { limit: 0 }))).toBe(ILLEGAL);
+    }
+    expect((await table.get('kept')).toObject()).toEqual(stored);
+    await table.delete('kept');
+  });
+
   test('a typed table writes, counts and deletes records', async () => {
     const typed = typedTable(table, COLUMNS);
     const record = { 'f:name': 'Ada', 'g:at': new Date(-5) };
