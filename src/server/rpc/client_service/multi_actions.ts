@@ -159,6 +159,8 @@ export class ActionRunner {
     if (isEmptyPut(mutation) || !puts.group.mayTake(mutation)) return false;
     if (!puts.group.add(mutation)) {
       this.#commitPuts(batch, puts);
+      // An earlier put of this row may now be waiting, and must not be overtaken.
+      if (!puts.group.mayTake(mutation)) return false;
       puts.group.add(mutation);
     }
     puts.gathered.push({ found, mutation, index, at: puts.outcomes.length });
