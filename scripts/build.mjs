@@ -45,7 +45,10 @@ copyDeclarations(dist);
 async function compile(...flags) {
   const v8 = ['--max-semi-space-size=64', '--max-inlined-bytecode-size-cumulative=100'];
   const args = [...v8, tsc, '--noCheck', '-p', path.join(root, 'tsconfig.json'), ...flags];
-  const [status] = await once(spawn(process.execPath, args, { stdio: 'inherit', cwd: root }), 'exit');
+  const [status] = await once(
+    spawn(process.execPath, args, { stdio: 'inherit', cwd: root }),
+    'exit',
+  );
   return status === 0;
 }
 
