@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openEngine } from '../../../src/engine/index.ts';
 import type { EmbeddedConnection } from '../../../src/engine/index.ts';
-import { StoreException, memoryEnv } from '../../../src/io/index.ts';
-import type { Env } from '../../../src/io/index.ts';
+import { InlineExecutor, StoreException, memoryEnv } from '../../../src/io/index.ts';
+import type { Env, SimFs } from '../../../src/io/index.ts';
 import type {
   CheckAndMutate,
   CompareOperator,
@@ -48,7 +48,7 @@ const ROWS_A_FETCH = 1000;
 const LOAD_FOLDER = '/load';
 
 export class CellarSide implements Side {
-  readonly #env: Env = memoryEnv();
+  #env: Env = memoryEnv();
   #connection: EmbeddedConnection | null = null;
 
   async #open(): Promise<EmbeddedConnection> {
@@ -63,6 +63,19 @@ export class CellarSide implements Side {
   async close(): Promise<void> {
     await this.#connection?.close();
     this.#connection = null;
+  }
+
+  /**
+   * A close flushes a long WAL, and a flush drops cells that raw reads in HBase's memstore still see.
+   * If the close flushed, the store therefore goes on from the files that a kill would have left.
+   */
+  async #stopWithoutFlush(): Promise<void> {
+    const fs = this.#env.fs as SimFs;
+    const killed = fs.kill();
+    const before = new Set(killed.paths());
+    await this.close();
+    if (!fs.paths().some((file) => file.startsWith('/diff/data/') && !before.has(file))) return;
+    this.#env = { ...this.#env, fs: killed, executor: new InlineExecutor(() => this.#env) };
   }
 
   async create(
@@ -88,7 +101,7 @@ export class CellarSide implements Side {
         await admin.compact(table, { major: true });
         return table;
       case 'reopen':
-        await this.close();
+        await this.#stopWithoutFlush();
         return table;
       case 'alter':
         // HBase closes the regions, and flushes them as the table was.
