@@ -78,8 +78,8 @@ describe('a cluster that requires TLS', () => {
 
     test.each([
       ['no TLS', '', /requires TLS/],
-      ['no certificate', '--tls-ca ca.pem', /cert and key/],
-      ['an unknown certificate', TLS.replaceAll('client', 'stranger'), /cert and key/],
+      ['no certificate', '--tls-ca ca.pem', /--tls-cert and --tls-key/],
+      ['an unknown certificate', TLS.replaceAll('client', 'stranger'), /--tls-cert and --tls-key/],
       [
         'another authority',
         TLS.replace('ca.pem', 'stranger.pem'),

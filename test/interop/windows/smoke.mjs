@@ -130,6 +130,12 @@ storeTest('backup: a chain restores to its end and to a point in time', async ({
 
   cellar('backup', 'create', at('backups'), '--link', '--data', dir);
   cellar('backup', 'prune', at('backups'), '--keep', '1', '--data', dir);
+  assert.match(cellar('backup', 'list', at('backups')), /incremental/, 'the only unlinked chain');
+  cellar('restore', at('backups'), at('linked'));
+  assert.deepEqual(await rowsIn(at('linked'), 'con'), firstRows(60));
+
+  cellar('backup', 'create', at('backups'), '--data', dir);
+  cellar('backup', 'prune', at('backups'), '--keep', '1', '--data', dir);
   assert.doesNotMatch(cellar('backup', 'list', at('backups')), /incremental/);
   cellar('restore', at('backups'), at('pruned'));
   assert.deepEqual(await rowsIn(at('pruned'), 'con'), firstRows(60));
