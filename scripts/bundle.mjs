@@ -12,8 +12,7 @@ import { isBuiltin } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { rolldown } from 'rolldown';
-import { parseAst } from 'rolldown/parseAst';
-import { visit } from './bundle_graph.mjs';
+import { parseSync } from 'rolldown/utils';
 import { LIBRARY_NEEDS, LIBRARY_PARTS, PROGRAM_PARTS } from './bundle_parts.mjs';
 import { ENTRIES, writeBundledEntries } from './entries.mjs';
 import { sharedHelpers } from './shared_helpers.mjs';
@@ -57,8 +56,9 @@ const escaped = (code) =>
 
 /** Modules outside are imported as runCompiled wants it. Those inside are not imported any more. */
 function importing(code) {
-  const starts = [];
-  visit(parseAst(code), (node) => node.type === 'ImportExpression' && starts.push(node.start));
+  const { errors, module } = parseSync('bundle.js', code);
+  if (errors.length > 0) throw new Error(errors[0].message);
+  const starts = module.dynamicImports.map(({ start }) => start);
   const pieces = [0, ...starts].map((from, i) => code.slice(from, starts[i] ?? code.length));
   return pieces.join('__');
 }

@@ -67,8 +67,9 @@ export function readStatements(code, modules) {
  *
  * @type {(node: unknown, onNode: (node: any) => unknown) => void}
  */
-export function visit(node, onNode) {
+function visit(node, onNode) {
   if (node === null || typeof node !== 'object') return;
+  if (Array.isArray(node)) return node.forEach((child) => visit(child, onNode));
   onNode(node);
   for (const key in node) visit(node[key], onNode);
 }
