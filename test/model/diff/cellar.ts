@@ -74,7 +74,7 @@ export class CellarSide implements Side {
     const killed = fs.kill();
     const before = new Set(killed.paths());
     await this.close();
-    if (!fs.paths().some((file) => file.startsWith('/diff/data/') && !before.has(file))) return;
+    if (!fs.paths().some((file) => file.startsWith('diff/data/') && !before.has(file))) return;
     this.#env = { ...this.#env, fs: killed, executor: new InlineExecutor(() => this.#env) };
   }
 
