@@ -1,5 +1,5 @@
 /**
- * How much of a randomized suite runs. `CELLAR_ROUNDS` is 1 in `npm test` and 10 in CI. A suite
+ * How much of a randomized suite runs. `CELLAR_ROUNDS` is 1 by default and 10 in CI. A suite
  * states its sizes for 10 rounds, and a higher number runs further seeds.
  */
 const ROUNDS_IN_CI = 10;
