@@ -250,6 +250,25 @@ describe.each(BACKENDS)('$name', ({ open, isNative }) => {
     await table.delete('kept');
   });
 
+  test('a typed batch refuses such arguments, and runs its other operations', async () => {
+    const typed = typedTable(table, { 'f:a': codecs.text, 'f:b': codecs.text }, { key: KEY });
+    const row = ['kept', new Date(0), 1];
+    await typed.put(row, { 'f:a': 'a', 'f:b': 'b' });
+    const refused = [
+      { replace: row, values: { 'f:a': 'x' }, options: { columns: undefined } },
+      { replace: row, values: { 'f:a': undefined } },
+      { delete: row, spec: { columns: [] } },
+      { delete: row, spec: { families: undefined } },
+    ];
+    const operations = [...refused, { put: row, values: { 'f:a': 'new' } }];
+    const outcomes = await typed.batch(operations, { throwOnError: false });
+    const codes = outcomes.map(({ error }) => error?.code);
+    expect(codes).toEqual([...refused.map(() => ILLEGAL), undefined]);
+    expect(await outcomeOf(typed.deleteRange({ prefix: ['kept'] }, { limit: 0 }))).toBe(ILLEGAL);
+    expect(await typed.get(row)).toEqual({ 'f:a': 'new', 'f:b': 'b' });
+    await typed.delete(row);
+  });
+
   test('a typed table writes, counts and deletes records', async () => {
     const typed = typedTable(table, COLUMNS);
     const record = { 'f:name': 'Ada', 'g:at': new Date(-5) };
