@@ -306,6 +306,19 @@ export class Oracle {
     }
   }
 
+  /** As `runAt`, for one synchronous step, which no read can observe. Returns its result. */
+  stepAt<T>(ms: number, step: () => T): T {
+    const wasHeld = this.#isHeld;
+    this.#setBack(ms);
+    this.#isHeld = true;
+    try {
+      return step();
+    } finally {
+      this.#isHeld = wasHeld;
+      this.follow();
+    }
+  }
+
   #followClock(): void {
     if (this.#isHeld) return;
     const now = this.nowMs();

@@ -13,7 +13,7 @@ import { describeOwner, reconcile } from '../create/own_backups.ts';
 import { mergeBackups } from '../manage/merge.ts';
 import { pruneBackups } from '../manage/prune.ts';
 import { listReaders } from '../manage/readers.ts';
-import type { JobContext } from './job.ts';
+import { type JobContext, atSafeTime } from './job.ts';
 import { findForks, linkChains, needsNewChain, chooseMerged } from './policy.ts';
 import type { Chain, Increment } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
@@ -150,7 +150,7 @@ export class ChainKeeper {
     const options = { incremental: true, isStopped };
     this.#parentId = parentId;
     try {
-      await createBackup(engine, path, options, { key: remembered!.key, parentId });
+      await createBackup(atSafeTime(engine), path, options, { key: remembered!.key, parentId });
     } finally {
       this.#parentId = null;
     }

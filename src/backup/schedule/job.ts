@@ -13,6 +13,17 @@ export interface JobContext {
 
 export const BACKUP_WARNING = 'CellarBackupWarning';
 
+/** Returns the engine for a backup that must not commit a reader's wrong clock. */
+export function atSafeTime(engine: RegionServer): RegionServer {
+  const { installer, maintenance } = engine;
+  return overriding(engine, {
+    installer: overriding(installer, {
+      commitControl: (control, editsAt) =>
+        installer.commitControl(control, editsAt, (takeTso) => maintenance.takeSafeTso(takeTso)),
+    }),
+  });
+}
+
 export class Job {
   /** Why the last run failed; null if it did not. */
   warning: string | null = null;

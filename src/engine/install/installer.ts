@@ -124,17 +124,21 @@ export class Installer {
     }
   }
 
-  /** Commits a control record and these edits, which touch no open table. Returns its TSO. */
+  /**
+   * Commits a control record and these edits, which touch no open table. Returns its TSO. `around`
+   * runs the step that takes the TSO.
+   */
   async commitControl(
     control: Control,
     editsAt: (tso: bigint) => readonly Edit[],
+    around: (takeTso: () => bigint) => bigint = (takeTso) => takeTso(),
   ): Promise<bigint> {
     let tso = 0n;
     await this.install({
       tables: [],
       changes: 'table',
       control,
-      plan: (takeTso) => ({ edits: editsAt((tso = takeTso())) }),
+      plan: (takeTso) => ({ edits: editsAt((tso = around(takeTso))) }),
     });
     return tso;
   }

@@ -109,13 +109,27 @@ export class Maintenance {
    */
   async #atSafeTime(work: () => Promise<void>): Promise<void> {
     const { oracle, confirmedClock, readPoint } = this.#deps;
-    if (this.#hasCommitted() || confirmedClock.doubt() === null) return work();
+    if (this.#commitsByClock()) return work();
     this.#quietTso = null;
     try {
       await oracle.runAt(confirmedClock.confirmedMs(), work);
     } finally {
       this.#quietTso = readPoint.appliedTso;
     }
+  }
+
+  /**
+   * Returns a TSO from `takeTso` by the rule of `#atSafeTime`, for other automatic work. A chore is
+   * a commit, so an automatic backup follows it even in a program that only reads.
+   */
+  takeSafeTso(takeTso: () => bigint): bigint {
+    const { oracle, confirmedClock } = this.#deps;
+    if (this.#commitsByClock() || this.#quietTso === null) return takeTso();
+    return (this.#quietTso = oracle.stepAt(confirmedClock.confirmedMs(), takeTso));
+  }
+
+  #commitsByClock(): boolean {
+    return this.#hasCommitted() || this.#deps.confirmedClock.doubt() === null;
   }
 
   /** Runs the timer's pass now, after the passes under way. Failures are logged, not thrown. */

@@ -354,6 +354,23 @@ test.each(['closes', 'is killed', 'stays for minutes'])(
   },
 );
 
+test.each([1, 2, 3, 4])(
+  'a reader with automatic backups blocks no write if its clock is ahead on day %i',
+  async (day) => {
+    const options = { ...daily, backup: { to: '/backups', keep: '90d' } };
+    const { machine, db, reopen, runDaily, error } = await setUp(options);
+    await db.close();
+    await runDaily(day - 1);
+    error.aheadMs = 20 * HOUR;
+    await runDaily(1, 0.5);
+    error.aheadMs = 0;
+    const again = await reopen();
+    await again.table('t').put('new', VALUE);
+    await machine.elapse(120_000);
+    expect(again.status().backup).toMatchObject({ lagMs: 0, warnings: [] });
+  },
+);
+
 test.each<StoreOptions>([
   { autoCompact: false },
   { tableDefaults: { 'hbase.hregion.majorcompaction': '0' } },
