@@ -65,7 +65,12 @@ export interface BackupHost extends Host {
   readonly archive: LogArchive;
   readonly schema: Pick<
     SchemaChanges,
-    'inOrder' | 'namespaces' | 'createNamespace' | 'dropNamespace' | 'placeTables'
+    | 'inOrder'
+    | 'namespaces'
+    | 'createNamespace'
+    | 'dropNamespace'
+    | 'modifyNamespace'
+    | 'placeTables'
   >;
   readonly background: CaptureDependencies['background'] &
     Pick<Background, 'flushTable' | 'releaseLog'>;

@@ -22,7 +22,7 @@
  *     parts           in the order of time, each [fromTso, toTso]:
  *       kind base     the state at toTso: files
  *       kind log      the commits in (fromTso, toTso]: log, files that the log does not carry, ranges that skipped the log
- *       catalog       tables and regions as they were at the end of the part
+ *       catalog       tables, regions, namespaces and settings as they were at the end of the part
  *       ledger        the same for the transaction status table, whose files and commits are
  *                     among the others; absent: none
  *
@@ -80,6 +80,10 @@ export interface BackupCatalog {
   readonly namespaces: readonly NamespaceRecord[];
   /** Includes the tables that were dropped within the part. */
   readonly tables: readonly CatalogTable[];
+  /** The kept settings, by their names in the manifest. Absent in backups of earlier releases. */
+  readonly settings?: Readonly<Record<string, string>>;
+  /** Names what the store had and no backup holds, such as its table snapshots. */
+  readonly leftOut?: readonly string[];
 }
 
 /** A transaction that was PREPARED at the end of a backup. */

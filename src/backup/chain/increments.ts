@@ -5,6 +5,7 @@ import type { RegionRecord } from '../../manifest/index.ts';
 import { SYSTEM_NAMESPACE, parseTableName } from '../../model/index.ts';
 import { archivedFor } from '../../txn/index.ts';
 import type { BackedRecord, BackupCatalog, SkippedRange } from './format.ts';
+import { describeStore } from './store_wide.ts';
 
 /** Returns the tables that exist, or were dropped after `from`. */
 export function incrementalCatalog(
@@ -19,7 +20,7 @@ export function incrementalCatalog(
       (names === null ? parseTableName(name).namespace !== SYSTEM_NAMESPACE : names.includes(name)),
   );
   return {
-    namespaces: [...manifest.all('namespace')],
+    ...describeStore(manifest),
     tables: tables.map((record) => ({ record, regions: regionsOf(engine, record.id) })),
   };
 }

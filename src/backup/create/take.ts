@@ -17,6 +17,7 @@ import type {
   SkippedRange,
 } from '../chain/format.ts';
 import { coveringRecords, incrementalCatalog, loadedFiles } from '../chain/increments.ts';
+import { describeStore } from '../chain/store_wide.ts';
 import { copyChecked, linkSynced, readEntry, syncFolders } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
 import { sideBySide } from '../../work/index.ts';
@@ -139,7 +140,7 @@ function rolesOf(capture: Capture): BackedRecord[] {
 
 function catalogOf(engine: BackupHost, tables: readonly CapturedTable[]): BackupCatalog {
   return {
-    namespaces: [...engine.manifest.all('namespace')],
+    ...describeStore(engine.manifest),
     tables: tables.map(({ record, regions }) => ({ record, regions })),
   };
 }

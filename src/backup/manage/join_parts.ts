@@ -53,7 +53,7 @@ const isSmallLog = (part: BackupPart): boolean =>
   logBytesOf(part) <= PART_BYTES_MAX;
 
 const schemasOf = ({ catalog, ledger }: BackupPart): unknown => ({
-  namespaces: catalog.namespaces,
+  ...catalog,
   tables: catalog.tables.map(({ record }) => record),
   ledger: ledger?.record,
 });

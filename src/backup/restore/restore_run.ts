@@ -37,6 +37,7 @@ import { NewNamespaces } from './new_namespaces.ts';
 import { placeTables } from './place_tables.ts';
 import { RestoredTransactions } from './restore_transactions.ts';
 import type { FamilyTarget, StagedSource } from './restore_transactions.ts';
+import { restoreStoreWide } from './whole_store.ts';
 import { sideBySide } from '../../work/index.ts';
 import type { Work, WorkOptions } from '../../work/index.ts';
 
@@ -92,6 +93,8 @@ export interface RestoreReport {
   readonly prepared: number;
   /** The TSO at which the tables appeared in the target. */
   readonly placedTso: bigint;
+  /** Names what a restore of all tables did not bring back, such as `snapshot year-end`. */
+  readonly leftOut: readonly string[];
 }
 
 /** The store that is restored into. */
@@ -235,7 +238,11 @@ export class Restore {
       await this.#checkUnread();
       await this.#builder.spill();
       if (this.#into.isNew) await this.#engine.manifest.commit([putOrigin(this.#chain[0]!)]);
-      return this.#report(await this.#place());
+      const { catalog } = this.#lastPart();
+      const leftOut = this.#isWhole()
+        ? await restoreStoreWide(this.#into, catalog, this.#tso, this.#namespaces)
+        : [];
+      return { ...this.#report(await this.#place()), leftOut };
     } catch (error) {
       await this.#namespaces.undo();
       await this.#builder.discard();
@@ -243,6 +250,10 @@ export class Restore {
     } finally {
       await this.#transactions?.discard();
     }
+  }
+
+  #isWhole(): boolean {
+    return this.#options.tables === undefined && this.#chain.every(({ all }) => all);
   }
 
   #replaced(): string[] {
@@ -272,7 +283,7 @@ export class Restore {
     await this.#transactions?.checkKnown(last.prepared ?? []);
   }
 
-  #report(placedTso: bigint): RestoreReport {
+  #report(placedTso: bigint): Omit<RestoreReport, 'leftOut'> {
     return {
       tso: this.#tso,
       storeId: this.#chain[0]!.storeId,

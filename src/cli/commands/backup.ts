@@ -306,12 +306,14 @@ async function dryRun(
     planRestore(context.io.env, dest, target, { ...options, ...progress.options }),
   );
   if (plan === null) return;
-  const { tables, tso, backups, replaces, commits, prepared } = plan;
+  const { tables, tso, backups, replaces, commits, prepared, leftOut } = plan;
   const printer = context.printer(flags);
   const into = target ?? flags.server;
-  printer.either({ dryRun: true, dir: into, tables, tso, backups, replaces, commits, prepared }, [
+  const fields = { tables, tso, backups, replaces, commits, prepared, leftOut };
+  printer.either({ dryRun: true, dir: into, ...fields }, [
     `Would restore ${tables.join(', ')} as of ${tso} (${timeText(tso)}) into ${into} from ${backups.join(', ')}`,
     ...replaces.map((table) => `Would overwrite table ${table}`),
+    ...leftOut.map((name) => `Would leave out ${name}`),
   ]);
   await printer.flush();
 }
@@ -345,10 +347,11 @@ async function restore(
 }
 
 function printRestore(report: RestoreReport, dir: string, printer: Printer): void {
-  const { tables, tso, files, commits, backups, prepared } = report;
+  // A server of an earlier release reports no `leftOut`.
+  const { tables, tso, files, commits, backups, prepared, leftOut = [] } = report;
   const waiting = prepared === 0 ? '' : `, ${prepared} prepared transaction(s)`;
-  printer.either(
-    { dir, ...report },
+  printer.either({ dir, ...report }, [
     `Restored ${tables.join(', ')} as of ${tso} (${timeText(tso)}) into ${dir}: ${files} file(s) of ${backups.length} backup(s), ${commits} commit(s) of the log${waiting}`,
-  );
+    ...leftOut.map((name) => `Left out ${name}`),
+  ]);
 }
