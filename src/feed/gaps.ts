@@ -3,7 +3,7 @@ import { tablePath } from '../manifest/index.ts';
 import type { Manifest } from '../manifest/index.ts';
 import type { GapChange } from '../model/change.ts';
 import { LEDGER_TABLE } from '../txn/index.ts';
-import { addsFiles, controlOf } from '../wal/index.ts';
+import { ANY_TABLE, addsFiles, controlOf } from '../wal/index.ts';
 import type { Control, LogRecord } from '../wal/index.ts';
 
 /** Returns the gap that a control record stands for, or null if no reader's cells changed. */
@@ -51,6 +51,8 @@ function changedBy(manifest: Manifest, control: Control, tso: bigint): string[] 
     case 'dropTable':
     case 'bulkLoad':
       return [control.table];
+    case 'repair':
+      return control.tables.includes(ANY_TABLE) ? null : control.tables.split(' ');
     case 'alterTable':
       return dropsFamily(manifest, tso) ? [control.table] : [];
     default:

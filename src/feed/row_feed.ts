@@ -180,7 +180,7 @@ class RowFeed {
 
   #gap({ first, last }: GapChange): ReaderException {
     const when = first === last ? `at TSO ${first}` : `from TSO ${first} to ${last}`;
-    const causes = 'a truncation, a drop, a restore, a bulk load or SKIP_WAL writes';
+    const causes = 'a truncation, a drop, a restore, a repair, a bulk load or SKIP_WAL writes';
     return this.#refusal('FEED_GAP', `it changed outside the feed ${when}, by ${causes}`);
   }
 

@@ -23,7 +23,7 @@ export { removeSocketAtExit } from './lock/socket_files.ts';
 export { chooseSocket, isAbstractName, socketPathsOf } from './lock/socket_names.ts';
 export { RUNTIME, warnOfFallback } from './runtime.ts';
 export { RealFs } from './real/fs.ts';
-export { isLockFileName } from './lock/record.ts';
+export { DISPLACED_NAME, isLockFileName } from './lock/record.ts';
 export { ViewFs, viewEnv } from './view_fs.ts';
 export { afterMicrotasks, andThen, inMicrotask } from './microtask.ts';
 export { KeyedMutex, Mutex } from './mutex.ts';

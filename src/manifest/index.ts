@@ -27,3 +27,4 @@ export * from './salvage.ts';
 export * from './data_files.ts';
 export * from './lost_files.ts';
 export * from './folder_claim.ts';
+export * from './takeover.ts';

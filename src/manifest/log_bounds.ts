@@ -9,7 +9,7 @@
  *                   of the segment's records up to there. A reader may ignore it and replay them.
  */
 import { CorruptionException } from '../io/index.ts';
-import type { FlushedRecords, LogPlace } from '../wal/index.ts';
+import { ANY_TABLE, type FlushedRecords, type LogPlace } from '../wal/index.ts';
 import { removeSettingsUnder } from './settings.ts';
 import { type Edit, type ManifestReader, put, remove } from './state.ts';
 
@@ -45,18 +45,28 @@ export const putLogFlushed = ({ segment, offset, firstTso, lastTso }: FlushedRec
  */
 export function acceptLogLoss(manifest: ManifestReader): Edit[] {
   const bounds = [LOG_START, LOG_END, LOG_FLUSHED].map((name) => remove('setting', name));
-  return [...bounds, ...acceptChangedRows(manifest)];
+  return [...bounds, ...acceptChangedRows(manifest, null)];
 }
 
 /** On disk: the start of the settings that say how far a pull has copied a table. */
 export const PULL_POSITION_PREFIX = 'pull.position.';
 
+/** On disk: the tables that a repair has changed, as in its control record, until the WAL has that. */
+export const REPAIRED_TABLES = 'log.repaired';
+
 /**
- * Returns the edits for rows that changed without a commit. Work that counts on the old rows must
- * begin again: the next backup is a full one, and no pull resumes.
+ * Returns the edits for rows that changed without a commit, in `tables` or, if null, in any. Work
+ * that counts on the old rows must begin again: the next backup is a full one, no pull resumes, and
+ * the change feed gets a gap.
  */
-export function acceptChangedRows(manifest: ManifestReader): Edit[] {
+export function acceptChangedRows(
+  manifest: ManifestReader,
+  tables: readonly string[] | null,
+): Edit[] {
+  const earlier = manifest.get('setting', REPAIRED_TABLES)?.value.split(' ') ?? [];
+  const value = [...new Set([...earlier, ...(tables ?? [ANY_TABLE])])].join(' ');
   return [
+    put('setting', { name: REPAIRED_TABLES, value }),
     ...Array.from(manifest.all('backup'), ({ id }) => remove('backup', id)),
     ...removeSettingsUnder(manifest, PULL_POSITION_PREFIX),
   ];

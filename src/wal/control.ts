@@ -39,7 +39,11 @@ const TEXTS = {
   flush: 'flush {table} {region}',
   compact: 'compact {table} {region} {family}',
   vacuum: 'vacuum {table}',
+  /** The names of the tables whose rows have changed, or `ANY_TABLE`, separated by spaces. */
+  repair: 'repair {tables}',
 } as const;
+
+export const ANY_TABLE = '*';
 
 export type ControlKind = keyof typeof TEXTS;
 

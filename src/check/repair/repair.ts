@@ -12,7 +12,12 @@ import { CorruptionException, FileNotFoundException, type Hole } from '../../io/
 import { type Env, isUnreadable, readingAround } from '../../io/index.ts';
 import { acceptChangedRows, acceptLogLoss, copySynced, DataLayout } from '../../manifest/index.ts';
 import { floorSetting, FolderClaim, namedFiles, ONLY, put, remove } from '../../manifest/index.ts';
-import { replaceManifest, salvageManifest, setAside } from '../../manifest/index.ts';
+import {
+  detachDisplacedHolder,
+  replaceManifest,
+  salvageManifest,
+  setAside,
+} from '../../manifest/index.ts';
 import { type Edit, LOG_FLUSHED, type SalvagedManifest } from '../../manifest/index.ts';
 import { segmentNumbersIn, storeIdOfLog } from '../../wal/index.ts';
 import { requireManifest } from '../check_store.ts';
@@ -126,7 +131,7 @@ async function planRepair(plan: RepairPlan, found: FoundManifest): Promise<Findi
   // No backup can carry such a change: a restore of its chain would have other rows than the store.
   if (plan.endsBackupChains || plan.losesLog || plan.losses.some(changesRows)) {
     if (state.size('backup') > 0) plan.actions.push('end the backup chains: take a full backup');
-    plan.apply(...acceptChangedRows(state));
+    plan.apply(...acceptChangedRows(state, listChangedTables(plan)));
   }
   return damaged
     .filter(({ isRepairable }) => !isRepairable)
@@ -154,6 +159,13 @@ async function findDamagedFiles(
 }
 
 const changesRows = ({ kind }: Loss): boolean => kind !== 'history' && kind !== 'snapshot';
+
+/** Returns null if the rows, or the logged commits, of any table may have changed. */
+function listChangedTables({ losses, losesLog, endsBackupChains }: RepairPlan): string[] | null {
+  const tables = losses.filter(changesRows).map(({ table }) => table);
+  if (losesLog || endsBackupChains) return null;
+  return tables.every((table) => table !== null) ? tables : null;
+}
 
 const hasLog = async ({ fs, layout }: RepairPlan): Promise<boolean> =>
   (await segmentNumbersIn(fs, layout.wal)).length > 0;
@@ -214,6 +226,8 @@ async function carryOut(plan: RepairPlan, old: FoundManifest, claim: FolderClaim
     return replaceManifest(env, layout.dir, state, generation++);
   };
   await beginReport(fs, plan);
+  // If this fails, the next open tries again and warns.
+  await detachDisplacedHolder(fs, layout);
   for (const step of plan.fileSteps) await step();
   for (const path of old.paths) await setAside(fs, layout, path, { by: copySynced });
   await install([]);

@@ -14,6 +14,7 @@ import {
   FolderClaim,
   Manifest,
   acceptLogLoss,
+  detachDisplacedHolder,
   flushedRecordsOf,
   logBoundsOf,
   markClones,
@@ -31,6 +32,7 @@ import { Catalog } from '../state/catalog.ts';
 import { prepareFolder } from './data_folder.ts';
 import { keepSettings, withKeptSettings } from './kept_settings.ts';
 import { withProgramOptions } from './program_options.ts';
+import { logRepair } from './repair_record.ts';
 import { recordedNames, sweepStoreFiles, sweepTmp } from './sweep.ts';
 import { fillReserve, probePath } from '../state/reserve.ts';
 import { SILENT } from '../logger.ts';
@@ -87,6 +89,8 @@ async function lockAndOpen(
   let claim: FolderClaim | null = null;
   try {
     claim = await FolderClaim.take(env.fs, new DataLayout(folder), () => readManifest(env, folder));
+    const err = await detachDisplacedHolder(env.fs, new DataLayout(folder));
+    if (err !== null) logger.warn({ err }, 'failed to copy the files of a displaced holder');
     return await openFolder({ env, dir: folder, settings, logger, lock, claim }, toolOptions);
   } catch (error) {
     await Promise.all([claim?.release(), lock.release()]);
@@ -220,6 +224,7 @@ async function recover(opened: Opened): Promise<RegionServer> {
   });
   manifest.onFailed = (error) => engine.current?.manifestFailed(error);
   lock.onLost = (error) => engine.current?.logFailed(error);
+  await logRepair(engine.current);
   return engine.current;
 }
 

@@ -11,9 +11,12 @@ import type { ProcessIdentity } from './process_identity.ts';
 export const LOCK_NAME = 'LOCK';
 /** Starts the names of the files that takers keep open on Windows (held_file.ts). */
 export const HELD_PREFIX = 'LOCK.held.';
+/** An empty file: a holder that may still be alive has lost the lock. A later holder removes it. */
+export const DISPLACED_NAME = 'LOCK.displaced';
 export const HEARTBEAT_MS = 2_000;
 
-const SIDE_FILE = /^LOCK\.(?:(?:held\.)?[0-9a-f]{32}|damaged-\d+-\d+|tmp\.\d+\.[0-9a-f]{32})$/;
+const SIDE_FILE =
+  /^LOCK\.(?:(?:held\.)?[0-9a-f]{32}|displaced|damaged-\d+-\d+|tmp\.\d+\.[0-9a-f]{32})$/;
 
 export interface LockRecord extends ProcessIdentity {
   /** Never used twice. */

@@ -30,6 +30,7 @@ import { SHARED_ADDRESS } from './holder_file.ts';
 import { takeKernelLock, type KernelLock } from './kernel_lock.ts';
 import { livenessOf, ownIdentity } from './process_identity.ts';
 import {
+  DISPLACED_NAME,
   HEARTBEAT_MS,
   isLockFileName,
   LOCK_NAME,
@@ -171,7 +172,10 @@ async function tryToTake(taker: Taker, isBlank: boolean): Promise<boolean> {
   return false;
 }
 
-/** Returns false if it is too early to tell. Throws FolderLockedException for a live holder. */
+/**
+ * Returns false if it is too early to tell. Throws FolderLockedException for a live holder. Marks
+ * the folder if the holder may only be stalled.
+ */
 async function isAbandoned(taker: Taker, end: LockFile): Promise<boolean> {
   const { folder, watchMs } = taker;
   if (end.record === null) {
@@ -187,6 +191,11 @@ async function isAbandoned(taker: Taker, end: LockFile): Promise<boolean> {
   if (verdict === 'alive' || (await changesWithin(end, watchMs))) {
     throw lockedBy(folder, end.record);
   }
+  await promises
+    .writeFile(path.join(folder, DISPLACED_NAME), '', { flag: 'wx' })
+    .catch((error: unknown) => {
+      if (!isDiskFull(error) && systemCode(error) !== 'EEXIST') throw error;
+    });
   return true;
 }
 
@@ -235,7 +244,8 @@ function lockedBy(folder: string, record: LockRecord | null, remedy = ''): Folde
 /** Removes the files that dead or outrun takers left beside the lock. Only the holder may. */
 async function sweep(folder: string): Promise<void> {
   for (const name of readdirSync(folder)) {
-    if (name === LOCK_NAME || !isLockFileName(name) || isHeldFile(folder, name)) continue;
+    if (name === LOCK_NAME || name === DISPLACED_NAME) continue;
+    if (!isLockFileName(name) || isHeldFile(folder, name)) continue;
     const file = path.join(folder, name);
     if (name.startsWith(`${LOCK_NAME}.tmp.`)) {
       // A recent one is about to be linked by a live process.

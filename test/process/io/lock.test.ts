@@ -1,7 +1,16 @@
 /** The folder lock under stalls, containers, worker threads, copies and the loss of its file. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  openSync,
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
@@ -92,6 +101,31 @@ test('a holder whose LOCK was replaced changes no byte of the folder', async () 
   const before = content();
   expect(await writer.resume()).toMatch(/^(LockLost|LogFailed)Exception$/);
   expect(content()).toEqual(before);
+});
+
+test("a displaced holder's late writes do not reach its successor's files", async () => {
+  const writer = startWriter('a');
+  expect(await writer.next()).toBe('written');
+  await kill(writer.child);
+  // The descriptors and the record of a holder on another machine, stalled just before a write.
+  const files = readdirSync(dir, { recursive: true, encoding: 'utf8' });
+  const held = files.filter((name) => /\.wal$|MANIFEST|\.copy$/.test(name));
+  expect(held.length).toBeGreaterThanOrEqual(3);
+  const descriptors = held.map((name) => openSync(path.join(dir, name), 'r+'));
+  const lock = path.join(dir, 'LOCK');
+  const record = JSON.parse(readFileSync(lock, 'utf8'));
+  writeFileSync(lock, JSON.stringify({ ...record, boot: 'other', disk: 'network' }));
+  // As `cellar unlock` does, the taker leaves the writing to the next opener.
+  await (await lockRealFolder(dir, { address: null }, 1)).release();
+  const successor = startWriter('b');
+  expect(await successor.next()).toBe('written');
+  for (const descriptor of descriptors) {
+    writeFileSync(descriptor, Buffer.alloc(4096, 1));
+    closeSync(descriptor);
+  }
+  await kill(successor.child);
+  expect(await rowsIn(dir)).toEqual(['a-1', 'b-1']);
+  expect(readdirSync(dir).filter((name) => name.startsWith('LOCK'))).toEqual([]);
 });
 
 test('a store whose folder was removed closes without an error', async () => {

@@ -50,6 +50,31 @@ test('a damaged block loses exactly the reported rows, and a dry run changes not
   expect((await repair(dir)).actions).toEqual([]);
 });
 
+test.each([
+  { damaged: 'of r050', by: 'repair', gaps: [['T']] },
+  { damaged: 'BLMFBLK2', by: 'repair', gaps: [] },
+  { damaged: 'logged', by: 'repair', gaps: [null] },
+  { damaged: 'logged', by: 'salvage', gaps: [null] },
+])('after the $by of $damaged, a reader of the feed gets the gaps $gaps', async (given) => {
+  const { dir, file } = await storeIn(`feed ${given.by} ${given.damaged}`);
+  const readFeed = async (from: bigint) => {
+    await using db = await open(dir, { env });
+    const changes = [];
+    for await (const change of db.changes({ from })) changes.push(change);
+    return changes;
+  };
+  const { tso } = (await readFeed(0n)).at(-1);
+  const path = given.damaged === 'logged' ? `${dir}/wal/0000000001.wal` : file;
+  flip(path, fs.readFileSync(path).indexOf(given.damaged));
+  if (given.by === 'repair') await repair(dir);
+  else await (await open(dir, { env, salvage: true })).close();
+  await repair(dir);
+  for (let opens = 0; opens < 2; opens++) {
+    const gaps = (await readFeed(tso)).filter(({ kind }) => kind === 'gap');
+    expect(gaps.map(({ tables }) => tables)).toEqual(given.gaps);
+  }
+});
+
 test.each(['ROW', 'ROWCOL'])(
   'a damaged %s Bloom chunk is found and loses nothing',
   async (type) => {
