@@ -1,11 +1,17 @@
 /** The store, backups and exports that each release wrote (write_data.mjs), and the cells that they hold. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import type { Connection, ScanOptions } from '../../src/index.ts';
 
-export const RELEASES = ['0.1.0', 'bb5429d', 'f2c2e52f', '38d85fbc'] as const;
-export type Release = (typeof RELEASES)[number];
+/** The releases that git can check out. */
+export const PUBLISHED = ['0.1.0', 'bb5429d', 'f2c2e52f', '38d85fbc'];
+const RECORDED = readdirSync(import.meta.dirname).flatMap(
+  (name) => /^data-(.+)\.json\.gz$/.exec(name)?.[1] ?? [],
+);
+/** The published releases, and then any that `npm run release` has prepared. */
+export const RELEASES = [...new Set([...PUBLISHED, ...RECORDED])];
+export type Release = string;
 
 const archives = new Map<Release, ReturnType<typeof readArchive>>();
 

@@ -4,7 +4,7 @@
  */
 import path from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { RELEASES } from '../../release/fixture.ts';
+import { PUBLISHED } from '../../release/fixture.ts';
 import { checkOut } from './checkout.ts';
 
 const OPTIONS = {
@@ -17,7 +17,7 @@ const OPTIONS = {
   hookTimeout: 60_000,
 };
 
-const programs = RELEASES.map((name) => {
+const programs = PUBLISHED.map((name) => {
   const root = path.resolve(import.meta.dirname, '../../../build/releases', name);
   const include = checkOut(name, root).map((file) => path.relative(root, file));
   return { root, test: { ...OPTIONS, name, include } };

@@ -1,0 +1,71 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+    inputs:
+      steps:
+        description: Steps of .ci/full, separated by spaces; empty for all
+        default: ''
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, macos-15, windows-2025]
+        node: [20, 24]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 20
+    steps:
+      - run: git config --global core.longpaths true
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: ${{ matrix.node }}
+          cache: npm
+      - run: npm ci
+      - run: npm test
+
+  # The gate on a push or pull request, and the full run on request.
+  suites:
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ github.event_name == 'workflow_dispatch' && 360 || 45 }}
+    # The scripts install Debian packages and mount disk images, which needs root.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The suite `releases` builds earlier commits.
+          fetch-depth: 0
+      - run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          apt-get update -qq
+          apt-get install -y -qq openjdk-17-jdk-headless maven python3-pip python3-venv
+      - if: github.event_name != 'workflow_dispatch'
+        run: bash .ci/run
+      - if: github.event_name == 'workflow_dispatch'
+        uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - if: github.event_name == 'workflow_dispatch'
+        uses: mamba-org/setup-micromamba@v2
+      - if: github.event_name == 'workflow_dispatch'
+        env:
+          NAMES: ${{ inputs.steps }}
+        shell: bash
+        run: |
+          read -ra names <<<"$NAMES"
+          bash .ci/full "${names[@]}"

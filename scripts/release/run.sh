@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# `npm run release -- VERSION` prepares a release in build/release. It commits, tags and publishes
+# nothing, and can be run again until the version has a tag. Needs Java 17, Maven and Python.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+root=$PWD
+if [ $# != 1 ]; then
+  echo 'usage: npm run release -- VERSION' >&2
+  exit 2
+fi
+version=$1
+if git rev-parse --quiet --verify "refs/tags/v$version" >/dev/null; then
+  echo "cannot release '$version': it has a tag, so its fixtures must stay as they are" >&2
+  exit 2
+fi
+node scripts/release/set_version.mjs "$version"
+rm -rf build/release
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+out=$work/release
+mkdir "$out" "$work/app" "$work/fixtures"
+
+echo '-- tarball'
+npm pack --silent --pack-destination "$out"
+(
+  cd "$work/app"
+  npm init --yes >/dev/null
+  npm install --silent "$out/cellardb-$version.tgz"
+  # The README's first program.
+  awk '/^```$/ && on { exit } on; /^```js$/ { on = 1 }' "$root/README.md" >people.mjs
+  node people.mjs
+  node_modules/.bin/cellar scan people --data people.db | grep Bergen
+  node_modules/.bin/cellar --version | grep -F "$version"
+)
+
+# These parts build the executable and the kits, and try each of them in an empty folder.
+bash test/interop/kits/run.sh package executable manual beam
+platform=$(node -p 'process.platform + "-" + process.arch')
+cp build/cellar "$out/cellar-$version-$platform"
+cp build/LICENSE* "build/cellardb-$version-py3-none-any.whl" "$out"
+cp kits/java/pom.xml "$out/cellar-kits-$version.pom"
+for module in testing hbase-testing-util; do
+  cp "kits/java/$module/target/cellar-$module-$version.jar" "$out"
+  cp "kits/java/$module/pom.xml" "$out/cellar-$module-$version.pom"
+done
+
+for line in 1.20 2; do
+  echo "-- connector for Flink $line"
+  built=$root/connectors/flink/target/flink-$line/flink-connector-cellar-$line.jar
+  jar=$out/flink-connector-cellar-$version-$line.jar
+  rm -rf "$(dirname "$built")"
+  path=$(sh connectors/flink/classpath.sh "$line" example/ExactlyOnceExample.java)
+  cp "$built" "$jar"
+  mkdir "$work/flink-$line"
+  java -XX:TieredStopAtLevel=1 -Dlog4j2.level=off -cp "${path/"$built"/$jar}" ExactlyOnceExample \
+    "$work/app/node_modules/cellardb/dist/cli/main.cjs" "$work/flink-$line"
+done
+
+echo '-- fixtures'
+node test/release/write_data.mjs . "$work/fixtures/data-$version.json.gz"
+node test/release/write_migrations.mjs . "$work/fixtures/migrations-$version.json.gz"
+node test/release/surface.mjs . >"$work/fixtures/surface-$version.txt"
+mv "$work"/fixtures/* test/release/
+npx vitest run test/release/ test/process/migration/released_states
+
+(cd "$out" && shasum -a 256 -- *) >"$work/SHA256SUMS"
+mv "$out" build/release
+# The checksums come last, so a folder that has them is complete.
+mv "$work/SHA256SUMS" build/release/
+echo "Prepared build/release. Commit the changes, run 'bash .ci/full', and tag v$version."
