@@ -18,6 +18,7 @@ import type { Maintenance } from './maintenance/maintenance.ts';
 import type { Settings } from './options.ts';
 import type { Reads } from './read/reads.ts';
 import type { Catalog } from './state/catalog.ts';
+import type { Followers } from './state/followers.ts';
 import type { HistoryFloor } from './state/history_floor.ts';
 import type { PastTables } from './state/past_tables.ts';
 import type { Pins } from './state/pins.ts';
@@ -92,6 +93,7 @@ export interface FeedHost extends Host {
   readonly files: Pick<StoreFiles, 'hold'>;
   readonly installer: Pick<Installer, 'commitControl' | 'whenRecorded'>;
   readonly archive: Pick<LogArchive, 'hold' | 'settled' | 'feed'>;
+  readonly followers: Followers;
   /** Throws StoreClosedException once the store is closing. */
   checkOpen(): void;
   /** Runs an operation that `close` waits for. */

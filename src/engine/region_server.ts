@@ -42,6 +42,7 @@ import { collectStatus } from './admin/store_status.ts';
 import { Splitter } from './admin/splitter.ts';
 import type { StoreFiles } from './state/store_files.ts';
 import { TableSnapshots } from './admin/table_snapshots.ts';
+import { Followers } from './state/followers.ts';
 import { Vacuum } from './admin/vacuum.ts';
 
 /** The commits and cells that were replayed from the WAL when the store was opened. */
@@ -103,6 +104,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly confirmedClock: ConfirmedClock;
   readonly maintenance: Maintenance;
   readonly archive: LogArchive;
+  readonly followers: Followers;
   readonly lateSyncs: LateSyncs;
   readonly installer: Installer;
   readonly recovery: RecoverySummary;
@@ -165,6 +167,10 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       publish: this.log === null ? null : (tso) => this.oracle.publish(tso),
     });
     this.archive = new LogArchive(this);
+    this.followers = new Followers(this.env.timers);
+    this.readPoint.onDurable = this.followers.wake;
+    // A record that only names SKIP_WAL commits does not move the durable point.
+    if (this.log !== null) this.log.onSynced = this.followers.wake;
     this.lateSyncs = new LateSyncs({
       env: this.env,
       manifest: this.manifest,
@@ -343,6 +349,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
         failures.push(error);
       }
     };
+    this.followers.wake();
     this.maintenance.beginClose();
     if (this.#running > 0) {
       await new Promise<void>((resolve) => (this.#whenIdle = resolve));

@@ -4,13 +4,15 @@
  */
 import { joinHalves } from '../cell/index.ts';
 import type { FeedHold, FeedHost } from '../engine/index.ts';
+import { interruptible } from '../io/index.ts';
 import {
   IllegalArgumentException,
   SnapshotTooOld,
   TableNotFoundException,
   canonicalTableName,
 } from '../model/index.ts';
-import { BEFORE_GROUP, KIND_COMMIT, LogReader } from '../wal/index.ts';
+import { physicalMsOf } from '../tso/index.ts';
+import { BEFORE_GROUP, KIND_COMMIT } from '../wal/index.ts';
 import type { LogRecord } from '../wal/index.ts';
 import { changeCell } from './change_cell.ts';
 import type {
@@ -23,10 +25,16 @@ import type {
 } from '../model/change.ts';
 import { gapFor, gapOfControl, gapOfSkipped } from './gaps.ts';
 import { FeedNames } from './names.ts';
+import { firstRecordFrom } from './positions.ts';
+import { RecordCursor } from './record_cursor.ts';
 import { stagedChanges } from './staged_changes.ts';
 
-/** How long a feed that follows rests when there is nothing new. */
-const REST_MS = 20;
+/** A follower is woken by commits. Its timer only keeps the process alive. */
+const WAIT_MS_MAX = 60_000;
+/** The longest wait for a point in time, because the clock may be set during the wait. */
+const CLOCK_WAIT_MS_MAX = 1000;
+/** The oracle may reach the window's end later than the clock does. */
+const END_WAIT_MS_MIN = 20;
 
 /**
  * The changes, one commit after the other. Leaving the loop closes it. Throws SnapshotTooOld when the log does not reach
@@ -35,10 +43,19 @@ const REST_MS = 20;
  * IllegalArgumentException, CorruptionException, IoException. `passed` is called with the TSO of
  * each record of the WAL once all its changes have been returned.
  */
-export async function* changesOf(
+export function changesOf(
   engine: FeedHost,
   options: ChangesOptions = {},
   passed: (tso: bigint) => void = () => undefined,
+): AsyncGenerator<Change, void, void> {
+  return interruptible(options.signal, (signal) => read(engine, options, signal, passed));
+}
+
+async function* read(
+  engine: FeedHost,
+  options: ChangesOptions,
+  signal: AbortSignal,
+  passed: (tso: bigint) => void,
 ): AsyncGenerator<Change, void, void> {
   engine.checkOpen();
   if (engine.log === null) {
@@ -47,7 +64,7 @@ export async function* changesOf(
   if ((options.from ?? 0n) < 0n || (options.to ?? 0n) < 0n) {
     throw new IllegalArgumentException('a TSO must not be negative');
   }
-  const feed = new Feed(engine, options);
+  const feed = new Feed(engine, options, signal);
   try {
     await feed.start();
     yield* feed.run(passed);
@@ -65,7 +82,8 @@ class Feed {
   readonly #options: ChangesOptions;
   readonly #tables: ReadonlySet<string> | null;
   readonly #names: FeedNames;
-  readonly #reader: LogReader;
+  readonly #signal: AbortSignal;
+  readonly #records: RecordCursor;
   readonly #hold: FeedHold;
   /** What comes next. */
   #next: bigint;
@@ -73,12 +91,12 @@ class Feed {
   #to: bigint;
   /** More may be committed below `#to`. */
   #isFollowing = true;
-  #hasRecord = false;
   #saidAtMs = 0;
   /** The number of SKIP_WAL commits that records on the disk are known to name. */
   #namedSkips = 0;
 
-  constructor(engine: FeedHost, options: ChangesOptions) {
+  constructor(engine: FeedHost, options: ChangesOptions, signal: AbortSignal) {
+    this.#signal = signal;
     this.#engine = engine;
     this.#options = options;
     this.#tables =
@@ -86,18 +104,13 @@ class Feed {
     this.#names = new FeedNames(engine.manifest);
     this.#next = options.from ?? engine.archive.feed.lostBelow;
     this.#to = options.to ?? 2n ** 63n;
-    const { archivedWal, wal } = engine.layout;
-    this.#reader = new LogReader(engine.env, [archivedWal, wal], {
-      fromHigh: Number(BigInt.asUintN(64, this.#next) >> 32n),
-      fromLow: Number(BigInt.asUintN(32, this.#next)),
-      writer: engine.log,
-    });
+    this.#records = new RecordCursor(engine, this.#next, options.follow === true);
     this.#hold = engine.archive.feed.hold(this.#next);
   }
 
   async close(): Promise<void> {
     this.#hold.release();
-    await this.#reader.close();
+    await this.#records.close();
   }
 
   /** Throws SnapshotTooOld if the size limit has overtaken the reader. */
@@ -149,12 +162,14 @@ class Feed {
 
   /** Throws SnapshotTooOld. */
   async #checkReach(): Promise<void> {
-    const { archivedWal, wal } = this.#engine.layout;
-    await using oldest = new LogReader(this.#engine.env, [archivedWal, wal], {
-      writer: this.#engine.log,
-    });
-    if (!(await oldest.nextBatch()) || !oldest.next()) return;
-    const { segment, tso } = oldest.record;
+    const engine = this.#engine;
+    if (this.#next > engine.readPoint.appliedTso) return;
+    const find = (): ReturnType<typeof firstRecordFrom> => firstRecordFrom(engine, 0n);
+    const oldest = await (this.#options.follow === true
+      ? engine.followers.catchUp.run(find)
+      : find());
+    if (oldest === null) return;
+    const { segment, tso } = oldest;
     this.#hold.advance(tso - 1n);
     // The first segment of all: nothing was ever given up.
     if (segment === 1) return;
@@ -174,30 +189,28 @@ class Feed {
   }
 
   get #isStopped(): boolean {
-    return this.#options.signal?.aborted === true;
+    return this.#signal.aborted;
   }
 
   async *run(advanced: (tso: bigint) => void): AsyncGenerator<Change, void, void> {
+    let pending: LogRecord | null = null;
     while (!this.#isStopped && this.#next < this.#to) {
+      const { version } = this.#engine.followers;
       const durable = this.#durable();
-      const hasRecord = await this.#fetch();
+      const record: LogRecord | null = pending ?? (await this.#records.next(this.#next));
       this.checkHeld();
-      if (!hasRecord) {
-        if (!this.#isFollowing) break;
-        yield* this.#idle(durable);
-        continue;
-      }
-      const { record } = this.#reader;
-      if (record.tso >= this.#to) {
+      if (record !== null && record.tso >= this.#to) {
         yield* this.#gapBefore(record);
         break;
       }
-      if (record.tso > durable) {
+      if (record === null || record.tso > durable) {
         if (!this.#isFollowing) break;
+        pending = record;
         yield* this.#idle(durable);
+        await this.#rest(version);
         continue;
       }
-      this.#hasRecord = false;
+      pending = null;
       yield* this.#gapBefore(record);
       if (record.tso < this.#next) continue;
       const { tso } = record;
@@ -233,19 +246,20 @@ class Feed {
     return this.#to < durable ? this.#to : durable;
   }
 
-  /** The reader stands on a record; false: there is none for now. */
-  async #fetch(): Promise<boolean> {
-    if (this.#hasRecord) return true;
-    while (!this.#reader.next()) {
-      if (!(await this.#reader.nextBatch())) return false;
-    }
-    this.#hasRecord = true;
-    return true;
+  /** Returns the milliseconds until a heartbeat or the window's end may be due. */
+  #restMs(): number {
+    const { oracle } = this.#engine;
+    const endInMs =
+      this.#options.to === undefined ? Infinity : physicalMsOf(this.#to) - oracle.nowMs();
+    const ms = Math.min(this.#heartbeatInMs(), Math.max(endInMs, END_WAIT_MS_MIN));
+    return ms === Infinity ? WAIT_MS_MAX : Math.min(Math.max(1, Math.ceil(ms)), CLOCK_WAIT_MS_MAX);
   }
 
-  async #rest(): Promise<void> {
+  /** Waits for the store's progress, unless there was some since `Followers` had this version. */
+  async #rest(version: number): Promise<void> {
+    const { followers } = this.#engine;
     this.#engine.checkOpen();
-    await this.#engine.env.timers.sleep(REST_MS);
+    if (version === followers.version) await followers.wait(this.#restMs(), this.#signal);
     if (this.#options.to === undefined) return;
     // In an idle store no record tells that the window's end has passed.
     const { oracle } = this.#engine;
@@ -260,12 +274,17 @@ class Feed {
       if (this.#engine.log!.skippedCount === this.#namedSkips) yield this.#heartbeat(durable);
       else await this.#sync();
     }
-    await this.#rest();
   }
 
   #isHeartbeatDue(): boolean {
+    return this.#heartbeatInMs() <= 0;
+  }
+
+  #heartbeatInMs(): number {
     const everyMs = this.#options.heartbeatMs ?? 0;
-    return everyMs > 0 && this.#engine.env.clock.monotonicMs() - this.#saidAtMs >= everyMs;
+    return everyMs > 0
+      ? everyMs - (this.#engine.env.clock.monotonicMs() - this.#saidAtMs)
+      : Infinity;
   }
 
   #heartbeat(lastTso: bigint): Change {

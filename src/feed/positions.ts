@@ -5,7 +5,7 @@
  */
 import { highOf, lowOf } from '../cell/index.ts';
 import type { FeedHost } from '../engine/index.ts';
-import { LogReader } from '../wal/index.ts';
+import { openLog } from './record_cursor.ts';
 
 /** `expired`: the WAL no longer reaches back to the position. `foreign`: it never had it. */
 export type PositionState = 'present' | 'expired' | 'foreign';
@@ -25,14 +25,17 @@ export async function findPosition(engine: FeedHost, tso: bigint): Promise<Posit
   }
 }
 
-async function firstRecordFrom(
-  { env, layout, log }: FeedHost,
+/** Returns the first record at or above the TSO; null if there is none. */
+export async function firstRecordFrom(
+  engine: FeedHost,
   tso: bigint,
 ): Promise<{ readonly tso: bigint; readonly segment: number } | null> {
-  await using reader = new LogReader(env, [layout.archivedWal, layout.wal], {
+  await using reader = openLog(engine, {
     fromHigh: highOf(tso),
     fromLow: lowOf(tso),
-    writer: log,
+    isSyncedOnly: false,
+    // The oldest record needs no search, and each new feed asks for it.
+    ...(tso === 0n ? { batchBytes: 1024 } : {}),
   });
   while (await reader.nextBatch()) {
     if (reader.next()) return { tso: reader.record.tso, segment: reader.record.segment };

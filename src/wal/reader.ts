@@ -51,6 +51,8 @@ export interface ReadLogOptions {
   readonly reached?: LogPlace | null;
   /** The writer of the log, if it is open in this process. It replaces `reached`. Default: none. */
   readonly writer?: { readonly syncedPlace: LogPlace } | null;
+  /** Reads nothing that `writer` has not synced. Default: false. */
+  readonly isSyncedOnly?: boolean;
   /** Bytes read at once; default 1 MiB. */
   readonly batchBytes?: number;
   /** Alternates two buffers, so a batch stays valid while the next is in use. Default: false. */
@@ -77,6 +79,7 @@ export class LogReader {
   readonly #startAt: LogPlace | null;
   readonly #reached: LogPlace | null;
   readonly #writer: { readonly syncedPlace: LogPlace } | null;
+  readonly #isSyncedOnly: boolean;
   readonly #batchBytes: number;
   readonly #crc32c: Crc32c | undefined;
   /** The last survey. The folders are surveyed again if it lacks the next segment. */
@@ -106,13 +109,27 @@ export class LogReader {
     this.#writer = options.writer ?? null;
     this.#batchBytes = options.batchBytes ?? BATCH_SIZE;
     this.#crc32c = options.crc32c;
-    this.#buf = new Uint8Array(this.#batchBytes);
+    this.#isSyncedOnly = options.isSyncedOnly ?? false;
+    this.#buf = new Uint8Array(this.#isSyncedOnly ? 0 : this.#batchBytes);
     this.#last = options.keepsLast === true ? new Uint8Array(this.#batchBytes) : null;
   }
 
   /** The header of the segment that `record` lies in. */
   get headerBytes(): Uint8Array {
     return this.#headerBytes;
+  }
+
+  /** The position of the next record. Segment 0 before the first read, unless `startAt` is set. */
+  get place(): LogPlace {
+    const start = this.#number === 0 ? this.#startAt : null;
+    return start ?? { segment: this.#number, offset: this.#at };
+  }
+
+  /** Whether every record that `writer` has synced was read. */
+  get isAtSyncedEnd(): boolean {
+    const { segment, offset } = this.place;
+    const end = this.#writer!.syncedPlace;
+    return compareHalves(segment, offset, end.segment, end.offset) >= 0;
   }
 
   /**
@@ -181,6 +198,10 @@ export class LogReader {
 
   /** Reads `size` bytes from the next record on, fewer at the end of the file. */
   async #fill(size: number): Promise<void> {
+    const end = this.#isSyncedOnly ? this.#knownEnd : null;
+    if (end !== null && end.segment <= this.#number) {
+      size = this.isAtSyncedEnd ? 0 : Math.min(size, end.offset - this.#at);
+    }
     if (this.#buf.length < size) this.#buf = new Uint8Array(align8(size));
     this.#base = this.#at;
     this.#length = await this.#handle!.read(this.#buf.subarray(0, size), this.#at);
@@ -290,7 +311,7 @@ export class LogReader {
   async #continuesBeyond(): Promise<boolean> {
     const end = this.#knownEnd;
     if (end !== null && this.#isBefore(end.segment, end.offset)) return true;
-    // The writer's position is exact, so a follower does not search the files at every poll.
+    // The writer's position is exact, so a follower does not search the files at every read.
     if (this.#writer !== null || this.#isBetweenSegments) return false;
     const next = this.#follower(await this.#survey());
     if (next !== undefined && (await this.#holdsRecords(next))) return true;

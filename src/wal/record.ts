@@ -177,6 +177,11 @@ export class LogRecord {
     return Array.from({ length }, (_, i) => u32(this.buf, this.bodyAt + i * TABLE_ID_SIZE));
   }
 
+  /** A view of the whole record, valid as long as the record. */
+  get bytes(): Uint8Array {
+    return this.buf.subarray(this.#at, this.#at + this.size);
+  }
+
   /** A view of the body, valid as long as the record. */
   get body(): Uint8Array {
     return this.buf.subarray(this.bodyAt, this.bodyAt + this.bodyLength);

@@ -57,6 +57,8 @@ type TurnMode = 'blocking' | 'overlapped' | 'async';
  */
 export class LogWriter {
   readonly metrics: LogMetrics = { records: 0, bytes: 0, batches: 0, syncs: 0, blockingSyncs: 0 };
+  /** Called when `syncedPlace` has moved. It must not throw. */
+  onSynced: (() => void) | null = null;
   readonly #env: Env;
   readonly #dir: string;
   readonly #batchBytesMax: number;
@@ -629,6 +631,7 @@ export class LogWriter {
     this.#pace.noteSync(this.#env.clock.monotonicMs() - startMs);
     this.#syncedSegment = segment.number;
     this.#syncedOffset = to;
+    this.onSynced?.();
   }
 
   /** Switches to the next segment, whose header was synced at its creation. This one is synced. */

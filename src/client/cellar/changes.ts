@@ -1,5 +1,7 @@
 /** The change feed of a Cellar server or a shared folder, read by long polls. */
+import { interruptible } from '../../io/index.ts';
 import type { Change, ChangesOptions } from '../../model/change.ts';
+import type { ReadyFeeds } from '../../wire/extension/index.ts';
 import { codeOf } from '../rpc/session.ts';
 import type { Invoker } from './invoker.ts';
 
@@ -9,9 +11,17 @@ const WAIT_MS = 1000;
 const FOLDER_WAIT_MS = 200;
 
 /** Returns the changes. The feed of a shared folder goes on when its holder changes. */
-export async function* changesRemotely(
+export function changesRemotely(
   invoker: Invoker,
   { signal, ...options }: ChangesOptions,
+): AsyncGenerator<Change, void, void> {
+  return interruptible(signal, (stopped) => read(invoker, options, stopped));
+}
+
+async function* read(
+  invoker: Invoker,
+  options: ChangesOptions,
+  signal: AbortSignal,
 ): AsyncGenerator<Change, void, void> {
   const position = new FeedPosition(options.from);
   for (;;) {
@@ -21,7 +31,7 @@ export async function* changesRemotely(
       }
       return;
     } catch (error) {
-      if (signal?.aborted === true) return;
+      if (signal.aborted) return;
       if (invoker.folder === null || codeOf(error) !== 'ConnectionException') throw error;
     }
   }
@@ -30,17 +40,23 @@ export async function* changesRemotely(
 async function* poll(
   base: Invoker,
   options: ChangesOptions,
-  signal: AbortSignal | undefined,
+  signal: AbortSignal,
 ): AsyncGenerator<Change, void, void> {
-  const { limits, folder } = base;
-  const signals = [signal, limits.signal].filter((one) => one !== undefined);
-  const invoker = base.withLimits({ ...limits, signal: AbortSignal.any(signals) });
+  const { limits, folder, feedWaits } = base;
+  const stopped = limits.signal === undefined ? signal : AbortSignal.any([signal, limits.signal]);
+  const invoker = base.withLimits({ ...limits, signal: stopped });
   const id = await base.read<string>(SESSION, 'feedOpen', options);
+  const wake = (): void => feedWaits.wake(id);
+  stopped.addEventListener('abort', wake);
   try {
     // The server responds within the wait even if nothing has changed.
     const waitMs = Math.min(limits.timeoutMs / 2, folder === null ? WAIT_MS : FOLDER_WAIT_MS);
+    let sharesPoll = options.follow === true;
     for (;;) {
-      const changes = await invoker.read<Change[] | null>(SESSION, 'feedNext', id, waitMs);
+      if (sharesPoll) sharesPoll = await feedWaits.wait(id, () => pollAll(base, waitMs));
+      if (sharesPoll) feedWaits.expect(id);
+      const args = sharesPoll ? [id, 0, true] : [id, waitMs];
+      const changes = await invoker.read<Change[] | null>(SESSION, 'feedNext', ...args);
       if (changes === null) return;
       // An older server's gaps name no tables.
       yield* changes.map((one) =>
@@ -48,7 +64,22 @@ async function* poll(
       );
     }
   } finally {
+    stopped.removeEventListener('abort', wake);
+    wake();
     await invoker.release(id);
+  }
+}
+
+/** Waits for any feed of the connection. Closing the connection aborts the call. */
+async function pollAll(base: Invoker, waitMs: number): Promise<ReadyFeeds> {
+  const stop = new AbortController();
+  const abort = (): void => stop.abort();
+  base.session.sleepers.add(abort);
+  try {
+    const invoker = base.withLimits({ ...base.limits, signal: stop.signal });
+    return await invoker.read<ReadyFeeds>(SESSION, 'feedWait', waitMs);
+  } finally {
+    base.session.sleepers.delete(abort);
   }
 }
 

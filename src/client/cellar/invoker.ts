@@ -12,6 +12,7 @@ export class Invoker {
   /** Null for a server. */
   readonly folder: SharedFolder | null;
   readonly conditions: Link['conditions'];
+  readonly feedWaits: Link['feedWaits'];
   readonly #link: Link;
   readonly #isPart: boolean;
 
@@ -20,6 +21,7 @@ export class Invoker {
     this.folder = link.folder;
     this.limits = limits;
     this.conditions = link.conditions;
+    this.feedWaits = link.feedWaits;
     this.#link = link;
     this.#isPart = isPart;
   }

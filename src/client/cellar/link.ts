@@ -29,6 +29,7 @@ import type { Channel } from '../rpc/channel.ts';
 import type { Operation, Repeatable, Session } from '../rpc/session.ts';
 import { CallLine } from './call_line.ts';
 import type { Place } from './call_line.ts';
+import { FeedWaits } from './feed_waits.ts';
 import { OpenConditions } from './open_conditions.ts';
 import type { IsAnyCommitted } from './open_conditions.ts';
 
@@ -85,6 +86,7 @@ export class Link {
   readonly session: Session;
   readonly folder: SharedFolder | null;
   readonly conditions: OpenConditions = new OpenConditions();
+  readonly feedWaits: FeedWaits = new FeedWaits();
   readonly #options: LinkOptions;
   readonly #line = new CallLine(() => this.#local !== null);
   /** The socket on which the durability was sent, and the default that its peer applies. */

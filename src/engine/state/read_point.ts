@@ -33,6 +33,8 @@ export class ReadPoint {
   /** The newest TSO applied to a memstore. */
   appliedHigh = 0;
   appliedLow = 0;
+  /** Called when the durable point has moved. It must not throw. */
+  onDurable: (() => void) | null = null;
   /** How far the log's progress alone would let the read point go. */
   #logHigh = 0;
   #logLow = 0;
@@ -132,9 +134,11 @@ export class ReadPoint {
       this.high = high;
       this.low = low;
     }
+    const { durableHigh, durableLow } = this;
     const durableIsBelow = isLess(this.#logDurableHigh, this.#logDurableLow, this.high, this.low);
     this.durableHigh = durableIsBelow ? this.#logDurableHigh : this.high;
     this.durableLow = durableIsBelow ? this.#logDurableLow : this.low;
+    if (durableLow !== this.durableLow || durableHigh !== this.durableHigh) this.onDurable?.();
     this.#wake();
   }
 

@@ -26,6 +26,7 @@ import { methodNames } from './methods.ts';
 import { ClientSession, createResources } from './session.ts';
 
 const FOR_ADMINISTRATORS = methodNames('tso knobs setKnob taskOpen vacuum');
+const LONG_POLLS = methodNames('feedNext feedWait taskNext');
 
 interface Invocation {
   readonly authorization: unknown;
@@ -97,7 +98,7 @@ function readInvocation(values: readonly unknown[]): Invocation {
 
 /** Returns how the request log names the call. */
 function describeInvocation({ table, method }: Invocation): Partial<RpcAnswer> {
-  if (method === 'feedNext' || method === 'taskNext') return { operation: null };
+  if (LONG_POLLS.has(method)) return { operation: null };
   const operation = METHODS.has(method) ? (method as string) : 'unknown';
   return typeof table === 'string' ? { operation, table } : { operation };
 }

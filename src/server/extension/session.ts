@@ -20,6 +20,7 @@ import { toDurability } from '../../mutation/index.ts';
 import type {
   HiddenReport,
   QueuedWrite,
+  ReadyFeeds,
   ScanPage,
   TableShapes,
   TaskStep,
@@ -92,6 +93,10 @@ export class ClientSession {
   /** Makes the ids of another socket unknown here. */
   readonly #prefix: string;
   #count = 0;
+  #feedCount = 0;
+  /** The feeds that the next `feedWait` reports. */
+  readonly #readyFeeds = new Set<string>();
+  #endFeedWait: (() => void) | null = null;
   readonly #isDirect: boolean;
 
   /** With `isDirect`, the client is in this process, and its calls begin whole before they return. */
@@ -200,10 +205,11 @@ export class ClientSession {
 
   feedOpen(options: ChangesOptions): string {
     const id = this.#newId('feed');
-    const stop = new AbortController();
-    const changes = this.#deps.connection.changes({ ...options, signal: stop.signal });
+    const changes = this.#deps.connection.changes({ ...options, signal: this.#ended });
+    this.#feedCount++;
     const close = (): Promise<unknown> => {
-      stop.abort();
+      this.#readyFeeds.delete(id);
+      if (--this.#feedCount === 0) this.#endFeedWait?.();
       return changes.return();
     };
     const feed: Feed = { changes, next: null, close };
@@ -211,8 +217,11 @@ export class ClientSession {
     return id;
   }
 
-  /** Returns the changes that are ready, waiting at most `waitMs` for the first; null at the end. */
-  async feedNext(id: string, waitMs: number): Promise<Change[] | null> {
+  /**
+   * Returns the changes that are ready, waiting at most `waitMs` for the first; null at the end.
+   * With `reportsNext`, `feedWait` reports the feed once it has more.
+   */
+  async feedNext(id: string, waitMs: number, reportsNext?: boolean): Promise<Change[] | null> {
     const feed = this.#find<Feed>('feed', id);
     const page: Change[] = [];
     for (let cells = 0; page.length < PAGE_CHANGES && cells < PAGE_CHANGE_CELLS;) {
@@ -225,12 +234,34 @@ export class ClientSession {
         (error: unknown) => (page.length === 0 ? Promise.reject(error as Error) : null),
       );
       if (step === null) break;
-      if (step.done === true) return page.length === 0 ? null : page;
+      if (step.done === true && page.length === 0) return null;
+      if (step.done === true) break;
       feed.next = null;
       page.push(step.value);
       if (step.value.kind === 'commit') cells += step.value.cells.length;
     }
+    const report = (): void => {
+      if (!this.#resources.has(id)) return;
+      this.#readyFeeds.add(id);
+      this.#endFeedWait?.();
+    };
+    if (reportsNext === true) Promise.resolve(feed.next).then(report, report);
     return page;
+  }
+
+  /** Returns the feeds that have become ready, waiting at most `waitMs` for the first. */
+  async feedWait(waitMs: number): Promise<ReadyFeeds> {
+    const idPrefix = `feed ${this.#prefix}-`;
+    if (this.#readyFeeds.size === 0 && this.#feedCount > 0) {
+      let end!: () => void;
+      const woken = new Promise<void>((resolve) => (this.#endFeedWait = end = resolve));
+      await this.#within(woken, Math.min(waitMs, WAIT_MS_MAX));
+      // The client has given up this call and made another, which must get the report.
+      if (this.#endFeedWait !== end) return { idPrefix, ids: [] };
+    }
+    const ids = [...this.#readyFeeds];
+    this.#readyFeeds.clear();
+    return { idPrefix, ids };
   }
 
   taskOpen(request: unknown): string {

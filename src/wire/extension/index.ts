@@ -74,6 +74,12 @@ export interface ScanPage {
   readonly asOf?: bigint;
 }
 
+/** The feeds of a socket that have a page. An id without the prefix is of a lost socket. */
+export interface ReadyFeeds {
+  readonly idPrefix: string;
+  readonly ids: readonly string[];
+}
+
 /** The state of a task of `backups`: its latest progress and, once it is done, its result. */
 export interface TaskStep {
   readonly figures: object | null;
