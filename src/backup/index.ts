@@ -46,5 +46,7 @@ export {
 } from './transfer/wal_replay.ts';
 export type { LogSource, ReplayOptions, ReplayReport } from './transfer/wal_replay.ts';
 export { BackupSchedule } from './schedule/schedule.ts';
+export { BACKUP_WARNING } from './schedule/job.ts';
+export { warnOfNoSchedule } from './schedule/target.ts';
 export { loadSchedule, saveSchedule } from './schedule/settings.ts';
 export type { ScheduleSettings } from './schedule/settings.ts';

@@ -14,7 +14,8 @@ export {
   verifyExport,
 } from './backup_folders.ts';
 export type { ServerBackups } from './served.ts';
-export { StoreConnection, inheritBackups, open, openStore } from './open.ts';
+export { grantBackups, inheritBackups } from './backup_start.ts';
+export { StoreConnection, open, openStore } from './open.ts';
 export type { StoreOptions } from './open.ts';
 export {
   OPEN_OPTIONS,

@@ -1,5 +1,5 @@
 /** The public `open`: the engine, transactions, the change feed and backups on one connection. */
-import { BackupSchedule, loadSchedule, saveSchedule } from '../backup/index.ts';
+import { BackupSchedule, warnOfNoSchedule } from '../backup/index.ts';
 import type { ScheduleSettings } from '../backup/index.ts';
 import { LeasedPins, changesOf, followRows } from '../feed/index.ts';
 import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
@@ -191,12 +191,13 @@ export function open(dir?: string, options: StoreOptions = {}): Promise<StoreCon
 
 /**
  * As `open`. A `tool` may lack the settings of the program that owns the store, and may only be
- * looking at it, so it starts no maintenance unless it writes.
+ * looking at it, so it starts no maintenance unless it writes. A `holder` is a program that calls
+ * `inheritBackups` next.
  */
 export async function openStore(
   dir: string | undefined,
   options: StoreOptions,
-  user: 'program' | 'tool',
+  user: 'program' | 'holder' | 'tool',
 ): Promise<StoreConnection> {
   requireObject(options, 'Options of open');
   const { transactions, backup, ...engineOptions } = options;
@@ -216,30 +217,19 @@ export async function openStore(
         .measure()
         .catch((err: unknown) => engine.logger.warn({ err }, 'failed to measure the WAL archive'));
     }
-    if (user === 'program') {
+    // Before maintenance commits anything, which would hide that the backups had every commit.
+    if (schedule !== null) store.backupSchedule = new BackupSchedule(engine, schedule);
+    else if (user === 'program') warnOfNoSchedule(engine);
+    if (user !== 'tool') {
       await saveProgramOptions(engine.settings, engine.manifest, engine.logger);
       await engine.maintenance.start();
     }
-    if (schedule !== null) store.backupSchedule = new BackupSchedule(engine, schedule);
+    await store.backupSchedule?.start();
     return store;
   } catch (error) {
     await engine.close();
     throw error;
   }
-}
-
-/**
- * Called by a holder that serves other processes. After a takeover it goes on with the
- * last holder's backups, unless it has its own, because the other callers still count on them.
- */
-export async function inheritBackups(store: StoreConnection, isTakeover: boolean): Promise<void> {
-  const engine = store.server;
-  const inherited = isTakeover ? loadSchedule(engine.manifest) : null;
-  if (inherited !== null) store.backupSchedule ??= new BackupSchedule(engine, inherited);
-  // A store must open on a full disk too.
-  await saveSchedule(engine.manifest, store.backupSchedule?.settings ?? null).catch(
-    (err: unknown) => engine.logger.warn({ err }, 'failed to record the settings of backups'),
-  );
 }
 
 function parseSchedule(

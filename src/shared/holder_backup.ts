@@ -1,8 +1,30 @@
-/** Compares a caller's option `backup` with that of the folder's holder, which takes the backups. */
+/** Passes a caller's option `backup` to the folder's holder, which takes the backups. */
+import { dialHolder } from '../client/index.ts';
 import type { SharedConnection } from '../client/index.ts';
+import type { BackupScheduleOptions } from '../embedded/index.ts';
+import type { HolderRecord } from '../io/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
+import { readLine } from '../wire/extension/index.ts';
 
-/** Throws IllegalArgumentException if the caller would count on backups in `to` that none takes. */
+/** Returns the holder's reason against the backups; null if it takes them or does not respond. */
+export async function askForBackups(
+  record: HolderRecord,
+  option: BackupScheduleOptions,
+  stop: AbortSignal,
+): Promise<string | null> {
+  const socket = await dialHolder(record, 'backUp', stop, false);
+  if (socket === null) return null;
+  stop.addEventListener('abort', () => socket.destroy());
+  socket.write(`${JSON.stringify(option)}\n`);
+  const response = await readLine(socket);
+  socket.destroy();
+  return JSON.parse(response ?? 'null') as string | null;
+}
+
+/**
+ * Throws IllegalArgumentException if the caller would count on backups in `to` that none takes. A
+ * holder of release 0.3.0 does not respond to `askForBackups`.
+ */
 export async function checkHolderBackup(
   connection: SharedConnection,
   folder: string,
@@ -11,7 +33,11 @@ export async function checkHolderBackup(
   const { backup } = await connection.status();
   if (backup?.to === to) return;
   const instead = backup === undefined ? 'takes none' : `takes them to ${backup.to}`;
-  throw new IllegalArgumentException(
-    `cannot open ${folder} with backups to ${to}: its holder ${instead}. Give all callers the same option`,
-  );
+  throw backupsRefused(folder, to, `its holder ${instead}`);
 }
+
+/** Returns the error of an open whose backups the holder does not take. */
+export const backupsRefused = (folder: string, to: string, reason: string): Error =>
+  new IllegalArgumentException(
+    `cannot open ${folder} with backups to ${to}: ${reason}. Give all callers the same option`,
+  );

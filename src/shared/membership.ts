@@ -5,14 +5,17 @@
  * A search keeps no process alive by itself, so that an idle caller can exit. Whoever waits for it
  * does.
  */
+import { BACKUP_WARNING } from '../backup/index.ts';
 import { ConnectionException, TimeoutException, dialHolder } from '../client/index.ts';
 import type { LocalCall, LocalSocket, SharedFolder } from '../client/index.ts';
-import { inheritBackups, open } from '../embedded/index.ts';
+import { inheritBackups, openStore } from '../embedded/index.ts';
 import type { StoreConnection, StoreOptions } from '../embedded/index.ts';
+import { SILENT, warnOwner } from '../engine/index.ts';
 import { FolderLockedException, IoException, SHARED_ADDRESS } from '../io/index.ts';
 import { RUNTIME, isWanted, readHolderRecord } from '../io/index.ts';
 import type { Env, HolderRecord, Timer } from '../io/index.ts';
 import { LocalServer } from '../server/index.ts';
+import { askForBackups, backupsRefused } from './holder_backup.ts';
 
 const POLL_FIRST_MS = 5;
 const POLL_LONGEST_MS = 200;
@@ -150,7 +153,10 @@ export class Membership implements SharedFolder {
   /** Returns false if the record's holder is gone. */
   async #follow(record: HolderRecord): Promise<boolean> {
     this.#holderPid = record.pid;
-    const socket = await this.#dialWhileHolder(record);
+    if (record.serverId === (this.#serverId ?? record.serverId)) await this.#askForBackups(record);
+    const socket = await this.#whileHolder(record, (stop) =>
+      dialHolder(record, 'rpc', stop, false),
+    );
     if (socket === null) return false;
     try {
       this.#checkStore(record.serverId);
@@ -169,29 +175,43 @@ export class Membership implements SharedFolder {
     return true;
   }
 
+  /** Throws IllegalArgumentException if the first holder refuses. A later refusal is a warning. */
+  async #askForBackups(record: HolderRecord): Promise<void> {
+    const { backup, logger = SILENT } = this.#options;
+    if (backup === undefined) return;
+    const refusal = await this.#whileHolder(record, (stop) => askForBackups(record, backup, stop));
+    if (refusal === null) return;
+    if (this.#serverId === null) throw backupsRefused(this.path, backup.to, refusal);
+    warnOwner(logger, BACKUP_WARNING, `${this.path} is not backed up to ${backup.to}: ${refusal}`);
+  }
+
   /**
    * Waits for a stalled holder, but not for one that has gone meanwhile. On Deno, a holder's child
    * processes keep its socket listening.
    */
-  async #dialWhileHolder(record: HolderRecord): Promise<LocalSocket | null> {
+  async #whileHolder<T>(
+    record: HolderRecord,
+    call: (stop: AbortSignal) => Promise<T | null>,
+  ): Promise<T | null> {
     const stop = new AbortController();
-    const dialing = dialHolder(record, 'rpc', stop.signal, false);
+    const calling = call(stop.signal);
     for (;;) {
-      const socket = await Promise.race([dialing, this.#pause(POLL_LONGEST_MS)]);
+      const result = await Promise.race([calling, this.#pause(POLL_LONGEST_MS)]);
       this.#wake?.();
-      if (socket !== undefined) return socket;
+      if (result !== undefined) return result;
       const current = await readHolderRecord(this.path).catch(() => record);
       if (this.#closed.signal.aborted || current?.secret !== record.secret) break;
     }
     stop.abort();
-    return dialing;
+    return calling;
   }
 
   /** Throws as `open` does. */
   async #hold(): Promise<void> {
     // A folder that was removed must not come back empty.
     const again = this.#serverId === null ? {} : { mustExist: true };
-    const store = await open(this.path, { ...this.#options, ...again, address: SHARED_ADDRESS });
+    const options = { ...this.#options, ...again, address: SHARED_ADDRESS };
+    const store = await openStore(this.path, options, 'holder');
     try {
       this.#checkStore(store.transactions.serverId);
       await inheritBackups(store, again.mustExist === true);

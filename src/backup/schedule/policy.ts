@@ -46,16 +46,16 @@ export function findForks(chain: Chain, records: readonly BackupRecord[]): strin
   return chain.filter(({ toTso }) => starts.has(toTso)).map(({ id }) => id);
 }
 
-/** Returns the newest TSO that a restore reaches without a damaged backup, or null. */
+/** Returns the newest backup that a restore reaches without a damaged one, or null. */
 export function findRestorable(
   chains: readonly Chain[],
   isDamaged: (id: string) => boolean,
-): bigint | null {
-  let newest: bigint | null = null;
+): BackupRecord | null {
+  let newest: BackupRecord | null = null;
   for (const chain of chains) {
-    for (const { id, toTso } of chain) {
-      if (isDamaged(id)) break;
-      if (newest === null || toTso > newest) newest = toTso;
+    for (const record of chain) {
+      if (isDamaged(record.id)) break;
+      if (newest === null || record.toTso > newest.toTso) newest = record;
     }
   }
   return newest;

@@ -6,12 +6,12 @@ import { type RegionServer, warnOwner } from '../../engine/index.ts';
 import { CorruptionException, FileNotFoundException, IoException, within } from '../../io/index.ts';
 import type { Timer } from '../../io/index.ts';
 import type { BackupStatus } from '../../model/index.ts';
-import { physicalMsOf } from '../../tso/index.ts';
 import { BackupException } from '../common/errors.ts';
 import { ChainKeeper } from './chain_keeper.ts';
 import { findDamage } from './find_damage.ts';
 import { BACKUP_WARNING, Job } from './job.ts';
 import type { JobContext } from './job.ts';
+import { Lag } from './lag.ts';
 import { isBehind } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
 import { Target, checkTarget } from './target.ts';
@@ -34,16 +34,16 @@ export class BackupSchedule {
   readonly #target: Target;
   readonly #keeper: ChainKeeper;
   readonly #jobs: Readonly<Record<'backup' | 'merge' | 'renew' | 'prune' | 'check', Job>>;
-  readonly #openedMs: number;
-  #timer: Timer;
+  readonly #lag: Lag;
+  #timer: Timer | null = null;
   /** The monotonic time and the WAL's byte count at the start of the last backup. */
   #lastBackup = { atMs: -Infinity, logBytes: 0 };
   #lastPrune = { atMs: -Infinity, expired: new Set<string>() };
   #lastCheckAtMs = -Infinity;
   /** Damage is suspected, or may have been repaired since it was found. */
   #isCheckWanted: boolean;
-  /** The last time at which the backups up to `tso` were seen to have every commit. */
-  #caughtUp: { readonly tso: bigint | null; readonly ms: number };
+  /** The findings that have been logged and still hold. */
+  #logged: readonly string[] = [];
   /** The last commit, once the store closes. */
   #closedTso: bigint | null = null;
 
@@ -58,7 +58,6 @@ export class BackupSchedule {
     await within(engine.env.timers, OPEN_WAIT_MS, checked, undefined);
   }
 
-  /** Starts the schedule, which ends when the store closes. */
   constructor(engine: RegionServer, settings: ScheduleSettings) {
     const { to } = settings;
     const io = new TargetIo(engine.env, engine.layout.dir);
@@ -73,33 +72,34 @@ export class BackupSchedule {
       prune: new Job(engine, io, `prune the backups in ${to}`),
       check: new Job(engine, io, `check the store and its backups in ${to}`),
     };
-    this.#openedMs = engine.oracle.nowMs();
-    this.#caughtUp = { tso: null, ms: this.#openedMs };
+    this.#lag = new Lag(engine);
+    this.#measureLag();
     this.#isCheckWanted = this.#target.describeDamage().length > 0;
+  }
+
+  /** Starts the schedule, which ends when the store closes. Warns of what earlier runs have left. */
+  async start(): Promise<void> {
+    const engine = this.#engine;
+    for (const warning of this.#describeLag()) warnOwner(engine.logger, BACKUP_WARNING, warning);
+    this.#logFindings();
     this.#timer = engine.env.timers.after(0, () => this.#poll());
     engine.afterLastOperation = () => this.#close();
+    await this.#lag.save();
   }
 
   /** Returns the current state, without any I/O. */
   status(): BackupStatus {
     const { to, everyMs, keepMs } = this.settings;
-    const restorableTso = this.#target.restorableTso();
-    const lagMs = this.#measureLag(restorableTso);
-    // A store that was closed for a week is not late while it takes its first backup.
-    const isLate = isBehind(Math.min(lagMs, this.#engine.oracle.nowMs() - this.#openedMs), everyMs);
     return {
       to,
       everyMs,
       keepMs,
-      restorableTso,
-      restorableUntilMs: restorableTso === null ? null : physicalMsOf(restorableTso) - 1,
-      lagMs,
+      ...this.#measureLag(),
       checkedMs: this.#target.remembered?.check?.endMs ?? null,
       warnings: [
         ...Object.values(this.#jobs).flatMap(({ warning }) => warning ?? []),
-        ...this.#target.describeDamage(),
-        ...this.#target.describeLostStore(),
-        ...(isLate ? [`the backups in ${to} are ${Math.round(lagMs / 1000)} s behind`] : []),
+        ...this.#describeFindings(),
+        ...this.#describeLag(),
       ],
     };
   }
@@ -122,24 +122,44 @@ export class BackupSchedule {
       const reason = `the folder is too slow: more than ${limitBytes} bytes of WAL waited for it`;
       for (const job of [this.#jobs.backup, this.#jobs.renew]) job.end(reason);
     }
-    this.#measureLag(this.#target.restorableTso());
+    this.#measureLag();
+    void this.#lag.save();
     const isEarly = log!.metrics.bytes - this.#lastBackup.logBytes > EARLY_SHARE * limitBytes;
     if (dueInMs() <= 0 || isEarly) void this.#jobs.backup.run((context) => this.#backUp(context));
     const waitMs = Math.min(POLL_MS, dueInMs() > 0 ? Math.ceil(dueInMs()) : everyMs / 4);
-    this.#timer.cancel();
+    this.#timer?.cancel();
     this.#timer = env.timers.after(waitMs, () => this.#poll());
   }
 
-  #measureLag(restorableTso: bigint | null): number {
-    const { oracle, readPoint } = this.#engine;
-    const nowMs = oracle.nowMs();
-    if (restorableTso === null) return Math.max(1, nowMs - this.#openedMs);
-    if (restorableTso >= (this.#closedTso ?? readPoint.appliedTso)) {
-      this.#caughtUp = { tso: restorableTso, ms: nowMs };
-      return 0;
+  #measureLag(): ReturnType<Lag['measure']> {
+    const lastTso = this.#closedTso ?? this.#engine.readPoint.appliedTso;
+    return this.#lag.measure(this.#target.restorable(), lastTso);
+  }
+
+  #describeLag(): string[] {
+    const { to, everyMs } = this.settings;
+    const { lagMs } = this.#measureLag();
+    if (!isBehind(lagMs, everyMs)) return [];
+    return [`the backups in ${to} are ${Math.round(lagMs / 1000)} s behind`];
+  }
+
+  #describeFindings(): string[] {
+    const warnings = [...this.#target.describeDamage(), ...this.#target.describeLostStore()];
+    const { sinceMs = Infinity } = this.#target.remembered?.unfinished ?? {};
+    if (this.#engine.oracle.nowMs() - sinceMs >= CHECK_EVERY_MS) {
+      warnings.push(
+        `the check of the store and its backups in ${this.settings.to} is overdue since ${new Date(sinceMs).toISOString()}: keep the store open for longer, or raise backup.closeTimeout`,
+      );
     }
-    const { tso, ms } = this.#caughtUp;
-    return Math.max(1, nowMs - (tso === restorableTso ? ms : physicalMsOf(restorableTso)));
+    return warnings;
+  }
+
+  #logFindings(): void {
+    const findings = this.#describeFindings();
+    for (const warning of findings.filter((one) => !this.#logged.includes(one))) {
+      warnOwner(this.#engine.logger, BACKUP_WARNING, warning);
+    }
+    this.#logged = findings;
   }
 
   async #backUp(context: JobContext): Promise<void> {
@@ -155,7 +175,8 @@ export class BackupSchedule {
     } finally {
       // Also after a failure: a prune may free the space that the backup lacked.
       if (!context.isStopped()) await this.#pruneIfDue();
-      this.#checkIfDue();
+      if (!context.isStopped()) this.#checkIfDue();
+      this.#logFindings();
     }
     if (context.isStopped()) return;
     this.#start(this.#jobs.merge, async (next) => {
@@ -187,9 +208,9 @@ export class BackupSchedule {
   }
 
   #checkIfDue(): void {
-    const { env, oracle, logger } = this.#engine;
+    const { env, oracle } = this.#engine;
     const { remembered } = this.#target;
-    if (remembered === null || this.#closedTso !== null) return;
+    if (remembered === null || (this.#closedTso !== null && !this.#mayWaitForCheck())) return;
     const ageMs = Math.abs(oracle.nowMs() - (remembered.check?.endMs ?? remembered.sinceMs));
     // A short `keep` must not let the last intact chain expire before damage is noticed.
     const everyMs = Math.min(CHECK_EVERY_MS, this.settings.keepMs / 2);
@@ -198,14 +219,36 @@ export class BackupSchedule {
     void this.#jobs.check.run(async (context) => {
       await this.#target.identify(context.engine);
       this.#lastCheckAtMs = env.clock.monotonicMs();
+      if (remembered.unfinished === undefined) {
+        await this.#target.saveUnfinished({ sinceMs: oracle.nowMs(), waitedMs: 0 });
+      }
       const findings = await findDamage(context, this.#target);
       // A disk that went away meanwhile would make every backup look damaged.
       await this.#target.identify(context.engine);
       await this.#target.saveCheck(findings, oracle.nowMs());
       this.#isCheckWanted = false;
-      for (const warning of this.#target.describeDamage())
-        warnOwner(logger, BACKUP_WARNING, warning);
+      this.#logFindings();
     });
+  }
+
+  /** A check that is too long for `closeTimeout` may delay one close a day. */
+  #mayWaitForCheck(): boolean {
+    const { waitedMs = 0 } = this.#target.remembered?.unfinished ?? {};
+    return Math.abs(this.#engine.oracle.nowMs() - waitedMs) >= CHECK_EVERY_MS;
+  }
+
+  /** Cancels the check for which a close has waited in vain. */
+  async #giveUpCheck(): Promise<void> {
+    const { oracle, logger } = this.#engine;
+    const { check } = this.#jobs;
+    if (!check.isRunning) return;
+    check.end(null);
+    await check.settled();
+    const { unfinished } = this.#target.remembered!;
+    if (unfinished === undefined) return;
+    await this.#target
+      .saveUnfinished({ ...unfinished, waitedMs: oracle.nowMs() })
+      .catch((err: unknown) => logger.warn({ err }, 'failed to record an unfinished check'));
   }
 
   /** Starts a job. If it meets damage, a check follows, which finds out what can be restored. */
@@ -223,14 +266,14 @@ export class BackupSchedule {
     for (const job of Object.values(this.#jobs)) await job.settled();
   }
 
-  /** Merges, renewals and prunes get the time too, or a short-lived program would never do them. */
+  /** The other jobs get the time too, or a short-lived program would never do them. */
   async #close(): Promise<void> {
     const { env, readPoint } = this.#engine;
     const { closeTimeoutMs } = this.settings;
     const { backup, check } = this.#jobs;
     this.#closedTso = readPoint.appliedTso;
-    this.#timer.cancel();
-    check.end(null);
+    this.#timer?.cancel();
+    if (!this.#mayWaitForCheck()) check.end(null);
     let isOver = false;
     const finish = async (): Promise<void> => {
       await backup.settled();
@@ -241,7 +284,10 @@ export class BackupSchedule {
     await within(env.timers, closeTimeoutMs, finish(), undefined);
     isOver = true;
     const reason = `the store closed after waiting ${closeTimeoutMs} ms`;
-    for (const job of Object.values(this.#jobs)) job.end(reason);
+    for (const job of Object.values(this.#jobs)) if (job !== check) job.end(reason);
+    await this.#giveUpCheck();
     await this.#settled();
+    this.#measureLag();
+    await this.#lag.save();
   }
 }

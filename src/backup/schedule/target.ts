@@ -5,7 +5,7 @@
  *     setting                value, in JSON
  *     backup.target.<path>   `Remembered`
  */
-import { backupDetail, backupFolder, locationKey } from '../../engine/index.ts';
+import { backupDetail, backupFolder, locationKey, warnOwner } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import { resolvePlace, settingsUnder } from '../../manifest/index.ts';
 import type { BackupRecord, Manifest, ManifestReader } from '../../manifest/index.ts';
@@ -16,6 +16,7 @@ import { findLostStore } from '../chain/origin.ts';
 import { ensureDurableFolder } from '../common/checked_file.ts';
 import { changingBackups } from '../common/folder_lock.ts';
 import { checkDestination, newKey, readKey, requireKey, writeKey } from '../create/destination.ts';
+import { BACKUP_WARNING } from './job.ts';
 import { findRestorable, linkChains } from './policy.ts';
 import type { Chain } from './policy.ts';
 
@@ -34,6 +35,8 @@ interface Remembered {
   readonly key: string;
   readonly sinceMs: number;
   readonly check: (Findings & { readonly endMs: number }) | null;
+  /** When a check began that no process has finished, and when a close last waited for it. */
+  readonly unfinished?: { readonly sinceMs: number; readonly waitedMs: number } | undefined;
 }
 
 /** Throws IllegalArgumentException if `to` can never take the store's backups, and IoException. */
@@ -50,6 +53,19 @@ export async function checkTarget(engine: BackupHost, to: string): Promise<void>
 /** Returns whether the store's automatic backups have ever reached a folder. */
 export const hasHadSchedule = (manifest: ManifestReader): boolean =>
   settingsUnder(manifest, SETTING_PREFIX).size > 0;
+
+/** Warns the opener of a store that has automatic backups, and now runs without them. */
+export function warnOfNoSchedule({ manifest, logger, layout }: BackupHost): void {
+  const [last] = [...settingsUnder(manifest, SETTING_PREFIX).keys()]
+    .flatMap((path) => new Target(manifest, path).restorable() ?? [])
+    .sort((a, b) => Number(b.toTso - a.toTso));
+  // With a standalone backup, the operator has said that no other will follow.
+  if (last === undefined || (last.kind === 'full' && backupDetail(last).standalone === true))
+    return;
+  const to = backupFolder(last);
+  const warning = `${layout.dir} was opened without the option 'backup', so its backups in ${to} end at ${new Date(last.createdMs).toISOString()}: give the option or, to end them for good, run 'cellar backup create ${to} --standalone'`;
+  warnOwner(logger, BACKUP_WARNING, warning);
+}
 
 export class Target {
   readonly path: string;
@@ -109,8 +125,8 @@ export class Target {
     return this.intactChains().find((chain) => chain.at(-1) === newest) ?? null;
   }
 
-  /** Returns the newest TSO that can be restored, or null. */
-  restorableTso(): bigint | null {
+  /** Returns the newest backup that can be restored, or null. */
+  restorable(): BackupRecord | null {
     return findRestorable(linkChains(this.records()), (id) => this.#isDamaged(id));
   }
 
@@ -147,7 +163,16 @@ export class Target {
 
   /** Records the result of a check, which must have followed `identify`. */
   saveCheck(findings: Findings, endMs: number): Promise<void> {
-    return this.#save({ ...this.#remembered!, check: { ...findings, endMs } });
+    return this.#save({
+      ...this.#remembered!,
+      check: { ...findings, endMs },
+      unfinished: undefined,
+    });
+  }
+
+  /** Records the state of a check that has not ended. */
+  saveUnfinished(unfinished: Remembered['unfinished']): Promise<void> {
+    return this.#save({ ...this.#remembered!, unfinished });
   }
 
   #isDamaged(id: string): boolean {
@@ -171,7 +196,8 @@ export class Target {
   }
 
   async #save(remembered: Remembered): Promise<void> {
-    await this.#manifest.saveSetting(SETTING_PREFIX + this.path, JSON.stringify(remembered));
+    // First, so that a save by another job meanwhile builds on this one.
     this.#remembered = remembered;
+    await this.#manifest.saveSetting(SETTING_PREFIX + this.path, JSON.stringify(remembered));
   }
 }

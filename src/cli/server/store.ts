@@ -1,6 +1,6 @@
 /** How the command line opens stores. */
 import { pino, type Logger } from 'pino';
-import { open, openStore } from '../../embedded/index.ts';
+import { openStore } from '../../embedded/index.ts';
 import type { Env } from '../../io/index.ts';
 import type { Connection } from '../../model/index.ts';
 import { readConfig } from './config_file.ts';
@@ -23,7 +23,7 @@ export async function openFolder(
 /** The way of `serve`: without a folder the store is in memory, with a world of its own. */
 export function openForServe(env: Env): OpenStore {
   return async (dir, { knobs, ...options } = {}) =>
-    open(dir, { ...options, ...knobs, ...(dir === undefined ? {} : { env }) });
+    openStore(dir, { ...options, ...knobs, ...(dir === undefined ? {} : { env }) }, 'holder');
 }
 
 /** A logger that writes lines of JSON through `write`; CELLAR_LOG_LEVEL sets its level, by default `warn`. */

@@ -22,6 +22,7 @@ import { RPC_LIMITS } from '../rpc/limits.ts';
 import { RpcServer } from '../rpc/rpc_server.ts';
 import type { ServerDependencies } from '../rpc/service.ts';
 import { serve } from '../start/services.ts';
+import { serveBackupRequest } from './backup_request.ts';
 import { LocalListener } from './local_listener.ts';
 
 export interface LocalServerOptions {
@@ -107,6 +108,7 @@ export class LocalServer {
       const onHandOver = this.#onHandOver;
       return onHandOver === undefined ? null : (socket) => (socket.destroy(), onHandOver());
     }
+    if (purpose === 'backUp') return (socket) => void serveBackupRequest(socket, this.#deps);
     const protocol = await (purpose === 'rpc'
       ? (this.#rpc ??= this.#startRpc())
       : (this.#http ??= this.#startHttp()));

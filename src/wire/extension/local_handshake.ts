@@ -10,17 +10,37 @@
  *     holder    1  1: granted; 0: refused
  *
  * A proof is the HMAC-SHA-256 of the role's name and both challenges, the caller's first.
+ *
+ * For the purpose `backUp`, each end then sends one line of JSON. The caller sends its option
+ * `backup`. The holder responds with null if it takes those backups, or else with the reason.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
+import type { Readable } from 'node:stream';
 
 /** On the wire: these never change. */
 export const CHALLENGE_SIZE = 16;
 export const PROOF_SIZE = 32;
 /** By their byte. `handOver` asks the holder to give the folder up to a server. */
-export const LOCAL_PURPOSES = ['rpc', 'http', 'handOver'] as const;
+export const LOCAL_PURPOSES = ['rpc', 'http', 'handOver', 'backUp'] as const;
+
+const LINE_LENGTH_MAX = 65_536;
 
 export type LocalPurpose = (typeof LOCAL_PURPOSES)[number];
 type Role = 'holder' | 'caller';
+
+/** Returns the one line that the other end sends, or null if it closes first. */
+export function readLine(socket: Readable): Promise<string | null> {
+  return new Promise((resolve) => {
+    let text = '';
+    socket.setEncoding('utf8').on('data', (chunk: string) => {
+      text += chunk;
+      if (text.endsWith('\n')) resolve(text);
+      else if (text.length > LINE_LENGTH_MAX) socket.destroy();
+    });
+    socket.once('end', () => socket.destroy()).once('close', () => resolve(null));
+    if (socket.resume().destroyed) resolve(null);
+  });
+}
 
 /** Returns the proof that one end gives. */
 export const proofOf = (role: Role, secret: string, challenges: Uint8Array): Uint8Array =>

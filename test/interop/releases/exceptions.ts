@@ -97,6 +97,17 @@ export const CORRECTIONS: readonly Correction[] = [
     ],
   },
   {
+    result: 'The holder of a shared folder starts the backups that a later caller asks for.',
+    edits: [
+      {
+        releases: ['38d85fbc'],
+        file: '/process/backup/schedule.test.ts',
+        was: "await expect(openShared(data, { backup: { to } })).rejects.toThrow('its holder takes none');",
+        now: 'await (await openShared(data, { backup: { to } })).close();',
+      },
+    ],
+  },
+  {
     result: 'The result of a scan with a WhileMatchFilter no longer depends on its page size.',
     edits: [
       {

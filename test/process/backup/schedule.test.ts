@@ -156,5 +156,10 @@ test('the backups of a shared folder go on in whichever process takes it over', 
 
   await using later = await openShared(data);
   expect((await later.status()).backup).toBeUndefined();
-  await expect(openShared(data, { backup: { to } })).rejects.toThrow('its holder takes none');
+  await expect(openShared(data, { backup: { to: `${data}/in` } })).rejects.toThrow('outside it');
+  await using asking = await openShared(data, { backup: { to, every: 100 } });
+  await asking.table('t').put('c', { 'f:q': 'c' });
+  await expect.poll(async () => (await later.status()).backup!.lagMs, PATIENT).toBe(0);
+  rmSync(`${top}/restored`, { recursive: true });
+  expect([...(await restoredRows(top))]).toEqual(['a', 'b', 'c']);
 }, 300_000);

@@ -1,0 +1,44 @@
+/** Starts the backups that other users of a shared folder count on. */
+import { BackupSchedule, loadSchedule, saveSchedule, warnOfNoSchedule } from '../backup/index.ts';
+import type { ScheduleSettings } from '../backup/index.ts';
+import type { RegionServer } from '../engine/index.ts';
+import { IllegalArgumentException } from '../model/index.ts';
+
+interface Holder {
+  readonly server: RegionServer;
+  backupSchedule: BackupSchedule | null;
+}
+
+/**
+ * Called by a holder that serves other processes. After a takeover it goes on with the
+ * last holder's backups, unless it has its own, because the other callers still count on them.
+ */
+export async function inheritBackups(store: Holder, isTakeover: boolean): Promise<void> {
+  await adopt(store, isTakeover ? loadSchedule(store.server.manifest) : null);
+  if (store.backupSchedule === null) warnOfNoSchedule(store.server);
+}
+
+/**
+ * Starts the backups that a caller asks for, unless the holder takes some already. Throws
+ * IllegalArgumentException if those go elsewhere, or if the target can never take backups.
+ */
+export async function grantBackups(store: Holder, settings: ScheduleSettings): Promise<void> {
+  if (store.backupSchedule === null) {
+    await BackupSchedule.checkFolder(store.server, settings.to);
+    await store.server.track(() => adopt(store, settings));
+  }
+  const { to } = store.backupSchedule!.settings;
+  if (to !== settings.to) throw new IllegalArgumentException(`its holder takes them to ${to}`);
+}
+
+async function adopt(store: Holder, settings: ScheduleSettings | null): Promise<void> {
+  const engine = store.server;
+  if (settings !== null && store.backupSchedule === null) {
+    store.backupSchedule = new BackupSchedule(engine, settings);
+    await store.backupSchedule.start();
+  }
+  // A store must open on a full disk too.
+  await saveSchedule(engine.manifest, store.backupSchedule?.settings ?? null).catch(
+    (err: unknown) => engine.logger.warn({ err }, 'failed to record the settings of backups'),
+  );
+}

@@ -1,0 +1,28 @@
+/** Serves the purpose `backUp` of the local socket, which `wire/extension` describes. */
+import type { Socket } from 'node:net';
+import { grantBackups, parseBackupOption } from '../../embedded/index.ts';
+import type { BackupScheduleOptions } from '../../embedded/index.ts';
+import { toError } from '../../io/index.ts';
+import { StoreClosedException } from '../../model/index.ts';
+import { readLine } from '../../wire/extension/index.ts';
+import type { ServerDependencies } from '../rpc/service.ts';
+
+/** Starts the backups that the caller asks for, or responds with the reason against them. */
+export async function serveBackupRequest(
+  socket: Socket,
+  { connection, env, paths }: Pick<ServerDependencies, 'connection' | 'env' | 'paths'>,
+): Promise<void> {
+  const request = await readLine(socket.unref());
+  if (request === null) return;
+  let refusal: string | null = null;
+  try {
+    const settings = parseBackupOption(JSON.parse(request) as BackupScheduleOptions, env.fs);
+    if (connection.backupSchedule === null) await paths.check(settings.to);
+    await grantBackups(connection, settings);
+  } catch (error) {
+    // The caller asks the next holder.
+    if (error instanceof StoreClosedException) return void socket.destroy();
+    refusal = toError(error).message;
+  }
+  socket.end(`${JSON.stringify(refusal)}\n`);
+}
