@@ -11,10 +11,11 @@
  */
 import { keyValueSize, putU32, u16, u32, writeKeyValue } from '../cell/index.ts';
 import type { KeyValueParts } from '../cell/index.ts';
-import { readCell, writeCell } from './cell_message.ts';
+import { readCell } from './cell_message.ts';
 import { MalformedMessageException } from './errors.ts';
 import { ProtoReader } from './proto_reader.ts';
 import { ProtoWriter } from './proto_writer.ts';
+import { CellWriter } from './cell_writer.ts';
 
 export interface CellCodec {
   /** It carries tags. */
@@ -167,14 +168,7 @@ function decodeMessages(block: Uint8Array): Uint8Array {
 
 function encodeMessages(pieces: readonly Uint8Array[]): readonly Uint8Array[] {
   const writer = new ProtoWriter(1024);
-  const cell = new ProtoWriter(256);
-  for (const piece of pieces) {
-    for (let at = 0; at < piece.length; at += 4 + u32(piece, at)) {
-      cell.at = 0;
-      writeCell(cell, piece, at + 4);
-      writer.uint32Bare(cell.at);
-      writer.raw(cell.take());
-    }
-  }
+  const cells = new CellWriter(writer, false);
+  for (const piece of pieces) cells.writeBlock(piece);
   return [writer.take()];
 }

@@ -10,7 +10,7 @@
 import { putU32, u32 } from '../cell/index.ts';
 import { PACKED_CELL_HEADER } from '../model/index.ts';
 import type { Result } from '../model/index.ts';
-import { writeCell } from './cell_message.ts';
+import { CellWriter } from './cell_writer.ts';
 import type { ProtoWriter } from './proto_writer.ts';
 
 /** Below this a loop copies faster than a native call. */
@@ -66,11 +66,7 @@ export class ResultWriter {
 
 /** Writes packed cells as Cell messages, field 1. */
 export function writeCells(writer: ProtoWriter, packed: Uint8Array): void {
-  for (let at = 0; at < packed.length; at += PACKED_CELL_HEADER + u32(packed, at)) {
-    const mark = writer.begin(1);
-    writeCell(writer, packed, at + PACKED_CELL_HEADER);
-    writer.end(mark);
-  }
+  new CellWriter(writer, false).writePacked(packed);
 }
 
 /** Packed cells as a piece of a cell block. */
