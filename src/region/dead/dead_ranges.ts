@@ -3,6 +3,7 @@
  * (survey.ts), a write cuts its column out, and reads seek past what remains (skipper.ts).
  * Forgetting a range is always correct.
  */
+import { invariant } from '../../io/index.ts';
 import { afterColumn, afterRow } from './position.ts';
 import type { Position } from './position.ts';
 
@@ -81,6 +82,8 @@ export class DeadRanges {
 
   /** Adds a range that `reader` has proved. It replaces what it overlaps. */
   add(range: DeadRange, reader: Viewpoint): void {
+    invariant(range.from < range.to, 'a dead range is not empty');
+    invariant(holdsFor(range, reader), 'a dead range holds for the reader that proved it');
     this.#remove(range);
     const index = this.#indexAhead(range.from, false);
     this.#replace(index, index, [{ ...range, lastUse: ++this.#uses }]);
@@ -160,6 +163,11 @@ export class DeadRanges {
 
   #replace(start: number, end: number, entries: readonly Entry[]): void {
     this.#bytes += bytesOf(entries) - bytesOf(this.#entries.splice(start, end - start, ...entries));
+    // A range out of order would escape `cut`, and hide the cells that are written into it.
+    const last = Math.min(start + entries.length, this.#entries.length - 1);
+    for (let i = Math.max(start, 1); i <= last; i++) {
+      invariant(this.#entries[i - 1]!.to <= this.#entries[i]!.from, 'dead ranges are in order', i);
+    }
   }
 
   /** Drops the half of the ranges that was used least recently, until the rest fits. */
