@@ -151,7 +151,25 @@ export class MutationBuffer {
   }
 
   /**
-   * Adds a later cell to the last edit, which has no tags. Returns the offset of its value as `add`
+   * Returns whether a cell without tags may join the last edit, which is of the same mutation. Both
+   * must be puts without tags, of one family and at one timestamp.
+   */
+  mayJoin(familyIndex: number, type: number, high: number, low: number): boolean {
+    const index = this.count - 1;
+    if (type !== TYPE_PUT || this.family[index] !== familyIndex) return false;
+    const { buf, words } = this;
+    const at = this.at[index]!;
+    const stampAt = at + KEY_AT + words.getInt32(at) - TIMESTAMP_FROM_KEY_END;
+    return (
+      words.getUint32(stampAt) === high &&
+      words.getUint32(stampAt + 4) === low &&
+      buf[stampAt + TIMESTAMP_SIZE] === TYPE_PUT &&
+      (this.cells[index]! > 1 || laterCellsAt(buf, at) === at + this.length[index]!)
+    );
+  }
+
+  /**
+   * Adds a cell that `mayJoin` the last edit. Returns the offset of its value as `add`
    * does, or -1 if the cell must begin an edit of its own.
    */
   addLater(qualifier: Uint8Array, from: number, length: number, valueLength: number): number {
@@ -207,10 +225,13 @@ export class MutationBuffer {
     return false;
   }
 
-  /** As `addLater`, for a KeyValue without tags, whose value is copied too. Returns whether it was added. */
-  addLaterKeyValue(source: Uint8Array, sourceAt: number): boolean {
+  /** Adds a KeyValue without tags to the last edit, if it may join it. Returns whether it did. */
+  addLaterKeyValue(familyIndex: number, source: Uint8Array, sourceAt: number): boolean {
     const qualifierAt = qualifierAtOf(source, sourceAt);
     const stampAt = timestampAt(source, sourceAt);
+    const type = source[stampAt + TIMESTAMP_SIZE]!;
+    if (!this.mayJoin(familyIndex, type, u32(source, stampAt), u32(source, stampAt + 4)))
+      return false;
     const valueLength = u32(source, sourceAt + 4);
     const at = this.addLater(source, qualifierAt, stampAt - qualifierAt, valueLength);
     if (at >= 0) this.#copy(source, stampAt + TIMESTAMP_FROM_KEY_END, at, valueLength);

@@ -122,28 +122,13 @@ export function addCells(
     const isJoined =
       last >= 0 &&
       mutation.ttlMs === 0 &&
-      sharesEdit(cells, last, cellAt) &&
-      checkCellAt(table, cells, cellAt) === buffer.family[buffer.count - 1] &&
-      buffer.addLaterKeyValue(cells, cellAt);
+      u32(cells, at) === limitedSizeAt(cells, cellAt) &&
+      buffer.addLaterKeyValue(checkCellAt(table, cells, cellAt), cells, cellAt);
     if (!isJoined) addCell(buffer, table, mutation, cellAt, floor);
     if (distinct && last >= 0) distinct = isColumnBefore(cells, last, cellAt);
     last = cellAt;
   }
   return distinct;
-}
-
-/** Returns whether two KeyValues of a mutation are puts without tags, at one timestamp. */
-function sharesEdit(cells: Uint8Array, a: number, b: number): boolean {
-  const aAt = timestampAt(cells, a);
-  const bAt = timestampAt(cells, b);
-  return (
-    cells[aAt + 8] === TYPE_PUT &&
-    cells[bAt + 8] === TYPE_PUT &&
-    u32(cells, aAt + 4) === u32(cells, bAt + 4) &&
-    u32(cells, aAt) === u32(cells, bAt) &&
-    u32(cells, a - 4) === limitedSizeAt(cells, a) &&
-    u32(cells, b - 4) === limitedSizeAt(cells, b)
-  );
 }
 
 /** Adds the KeyValue at `at` of the mutation's cells. */

@@ -2,7 +2,7 @@
  * Encodes plain puts and deletes from caller values straight into a commit buffer, without the
  * byte form in between. The checks and the cells are those of mutation/value_cells.ts.
  */
-import { LATEST_HIGH, LATEST_LOW, TYPE_PUT, highOf, lowOf } from '../../cell/index.ts';
+import { LATEST_HIGH, LATEST_LOW, highOf, lowOf } from '../../cell/index.ts';
 import { toRow } from '../../model/index.ts';
 import type { Bytes, Column, DeleteSpec, PutOptions, Value, Values } from '../../model/index.ts';
 import { addDeleteCells, addPutCells, writeValue } from '../../mutation/index.ts';
@@ -20,8 +20,8 @@ export class CellEncoder implements CellSink {
   #buffer: MutationBuffer | null = null;
   #table: TableState | null = null;
   readonly #joinsCells: boolean;
-  /** The family of the buffer's last edit, if the next cell may join it; else -1. */
-  #openFamily = -1;
+  /** The buffer's last edit is of the current mutation, and may take further cells. */
+  #hasEdit = false;
 
   /** `keyValues` makes each cell an edit of its own, for a caller that sorts cells and does not commit them. */
   constructor(form: 'edits' | 'keyValues' = 'edits') {
@@ -50,17 +50,13 @@ export class CellEncoder implements CellSink {
     this.#buffer = buffer;
     this.#table = table;
     this.#cell.row = row;
-    this.#openFamily = -1;
+    this.#hasEdit = false;
   }
 
   stamp(ts: bigint | null, ttlMs: number): void {
     const cell = this.#cell;
-    const high = ts === null ? LATEST_HIGH : highOf(ts);
-    const low = ts === null ? LATEST_LOW : lowOf(ts);
-    if (high !== cell.timestampHigh || low !== cell.timestampLow || ttlMs > 0)
-      this.#openFamily = -1;
-    cell.timestampHigh = high;
-    cell.timestampLow = low;
+    cell.timestampHigh = ts === null ? LATEST_HIGH : highOf(ts);
+    cell.timestampLow = ts === null ? LATEST_LOW : lowOf(ts);
     cell.ttlMs = ttlMs;
   }
 
@@ -76,14 +72,13 @@ export class CellEncoder implements CellSink {
     cell.valueLength = length;
     checkCellSize(table, cell);
     const { qualifier, familyIndex } = column;
-    let at =
-      familyIndex === this.#openFamily
-        ? buffer.addLater(qualifier, 0, qualifier.length, length)
-        : -1;
-    if (at < 0) {
-      at = buffer.add(cell);
-      if (this.#joinsCells && type === TYPE_PUT && cell.ttlMs === 0) this.#openFamily = familyIndex;
-    }
+    const joins =
+      this.#hasEdit &&
+      cell.ttlMs === 0 &&
+      buffer.mayJoin(familyIndex, type, cell.timestampHigh, cell.timestampLow);
+    let at = joins ? buffer.addLater(qualifier, 0, qualifier.length, length) : -1;
+    if (at < 0) at = buffer.add(cell);
+    this.#hasEdit = this.#joinsCells;
     writeValue(value, buffer.buf as Buffer, at, length);
   }
 }

@@ -22,6 +22,7 @@ import { NATIVE_TIMING } from '../commit/row_times.ts';
 
 /** Small, since a result that is kept keeps its chunk. */
 const ANSWERS_CHUNK_SIZE = 8 * 1024;
+const SLOW_PATH = false;
 
 /** Serves one table handle. Holds scratch space and the counter that it wrote last. */
 export class IncrementNow {
@@ -71,7 +72,7 @@ export class IncrementNow {
     const old = isKnown
       ? this.#lastCell(table, row, column)
       : this.#read(table, region, row, column);
-    if (old === WAIT) return null;
+    if (old === SLOW_PATH) return null;
     const mayKnow = isKnown || this.#reads.isNewestUnmarked;
     const mutation = this.#rows.take();
     try {
@@ -107,16 +108,16 @@ export class IncrementNow {
     return old.setTimestamp(this.#queue.rowTimes, table, row, column, timestampHigh, timestampLow);
   }
 
-  /** Returns the old cell, null if there is none, or WAIT if the fast path does not apply. */
+  /** Returns the old cell, null if there is none, or SLOW_PATH. */
   #read(
     table: TableState,
     region: Region,
     row: Uint8Array,
     column: ResolvedColumn,
-  ): OldCell | null | typeof WAIT {
+  ): OldCell | null | typeof SLOW_PATH {
     const cell = this.#reads.newestNow(region, row, column, ALL_TIME);
-    if (cell === WAIT || cell === null) return cell;
-    if (cell.valueLength !== COUNTER_SIZE || cell.tagsLength > 0) return WAIT;
+    if (cell === null) return null;
+    if (cell === WAIT || cell.valueLength !== COUNTER_SIZE || cell.tagsLength > 0) return SLOW_PATH;
     const high = u32(cell.block, cell.timestampAt);
     const low = u32(cell.block, cell.timestampAt + 4);
     return this.#old
