@@ -2,6 +2,7 @@
 export * from './bytes.ts';
 export * from './crc32c.ts';
 export * from './key_value.ts';
+export * from './key_order.ts';
 export * from './cell_source.ts';
 export * from './words.ts';
 export * from './halves.ts';

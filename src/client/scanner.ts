@@ -1,9 +1,9 @@
 /** The part of a remote scan that does not depend on the protocol: reading ahead and resuming. */
 import { PagedScanner } from '../front/index.ts';
 import type { PageSource } from '../front/index.ts';
-import { compareBytes, equalBytes, u32 } from '../cell/index.ts';
+import { compareBytes, compareCells, equalBytes, u32 } from '../cell/index.ts';
 import { PACKED_CELL_HEADER, Result } from '../model/index.ts';
-import type { Cell, CellType, ScanSpec, Scanner } from '../model/index.ts';
+import type { Cell, ScanSpec, Scanner } from '../model/index.ts';
 
 /** Returns a scanner that fetches the next page while the caller works on the current one. */
 export function remoteScanner(source: PageSource, spec: ScanSpec): Scanner {
@@ -88,25 +88,6 @@ export class ScanPosition {
     else if (this.reversed) this.to = border;
     else this.from = border;
   }
-}
-
-/** Cell types in their order within one timestamp. */
-const TYPE_ORDER: readonly CellType[] = [
-  'DeleteFamily',
-  'DeleteColumn',
-  'DeleteFamilyVersion',
-  'Delete',
-  'Put',
-];
-
-/** Orders two cells of one row as HBase does. */
-export function compareCells(a: Cell, b: Cell): number {
-  if (a.family !== b.family) return a.family < b.family ? -1 : 1;
-  return (
-    compareBytes(a.qualifier, b.qualifier) ||
-    Number(b.ts - a.ts) ||
-    TYPE_ORDER.indexOf(a.type) - TYPE_ORDER.indexOf(b.type)
-  );
 }
 
 /** Returns the cells of a result with the indexes `from` to `to`, exclusive. */

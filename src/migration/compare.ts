@@ -1,6 +1,6 @@
 /** Compares the visible cells of a table and its copy: every version, with timestamp and value. */
 import type { Work } from '../work/index.ts';
-import { TAG_TTL, compareBytes, equalBytes, u16, u64 } from '../cell/index.ts';
+import { TAG_TTL, compareCells, equalBytes, u16, u64 } from '../cell/index.ts';
 import type { RawCell } from '../client/index.ts';
 import { SnapshotTooOld, TTL_FOREVER, familySettings } from '../model/index.ts';
 import type { Cell, Result, Scanner, Table, TableSchema } from '../model/index.ts';
@@ -32,7 +32,7 @@ export async function firstDifference(
     let a = await next(left);
     let b = await next(right);
     while (a !== null || b !== null) {
-      const order = a === null ? 1 : b === null ? -1 : compareKeys(a, b);
+      const order = a === null ? 1 : b === null ? -1 : compareCells(a, b);
       const cell = order <= 0 ? a! : b!;
       if (order === 0) {
         if (!equalBytes(cell.value, b!.value)) return cell;
@@ -109,15 +109,6 @@ export async function readAsOf(
 
 async function* cellsOf(results: Results): AsyncGenerator<Cell, void> {
   for await (const result of results) if (result !== null) yield* result.cells;
-}
-
-function compareKeys(a: Cell, b: Cell): number {
-  return (
-    compareBytes(a.row, b.row) ||
-    (a.family === b.family ? 0 : a.family < b.family ? -1 : 1) ||
-    compareBytes(a.qualifier, b.qualifier) ||
-    Number(b.ts - a.ts)
-  );
 }
 
 function expiryMs({ families }: TableSchema, { family, ts, tags }: Cell): number {

@@ -9,7 +9,7 @@ import type {
   Scanner,
   TableDescription,
 } from '../../model/index.ts';
-import { compareRanges, u32 } from '../../cell/index.ts';
+import { compareKeyValues, compareRanges, u32 } from '../../cell/index.ts';
 import { PackedCell } from '../../region/index.ts';
 import type { Cell } from '../../model/index.ts';
 import { scanFor } from '../../work/index.ts';
@@ -92,33 +92,6 @@ class Side {
   }
 }
 
-/** Row, family and qualifier rising, timestamp and type falling. */
-function compareKeys(a: PackedCell, b: PackedCell): number {
-  const rows = compareRanges(a.block, a.rowAt, a.rowLength, b.block, b.rowAt, b.rowLength);
-  if (rows !== 0) return rows;
-  const aFamily = a.rowAt + a.rowLength + 1;
-  const bFamily = b.rowAt + b.rowLength + 1;
-  const families = compareRanges(
-    a.block,
-    aFamily,
-    a.qualifierAt - aFamily,
-    b.block,
-    bFamily,
-    b.qualifierAt - bFamily,
-  );
-  if (families !== 0) return families;
-  const qualifiers = compareRanges(
-    a.block,
-    a.qualifierAt,
-    a.qualifierLength,
-    b.block,
-    b.qualifierAt,
-    b.qualifierLength,
-  );
-  if (qualifiers !== 0) return qualifiers;
-  return compareRanges(b.block, b.timestampAt, 9, a.block, a.timestampAt, 9);
-}
-
 function sameContent(a: PackedCell, b: PackedCell): boolean {
   return (
     compareRanges(a.block, a.valueAt, a.valueLength, b.block, b.valueAt, b.valueLength) === 0 &&
@@ -140,7 +113,8 @@ export async function* diffScans(
     let a = await old.next();
     let b = await now.next();
     while (a !== null || b !== null) {
-      const order = a === null ? 1 : b === null ? -1 : compareKeys(a, b);
+      const order =
+        a === null ? 1 : b === null ? -1 : compareKeyValues(a.block, a.at, b.block, b.at);
       if (order < 0) yield { table, kind: 'removed', before: old.cell, after: null };
       else if (order > 0) yield { table, kind: 'added', before: null, after: now.cell };
       else if (!sameContent(a!, b!)) {

@@ -1,5 +1,5 @@
 /** The buffered writes of one row in a transaction on Apache HBase, which gives them one timestamp. */
-import { LATEST, equalBytes } from '../../cell/index.ts';
+import { LATEST, compareCells, equalBytes } from '../../cell/index.ts';
 import type { Cell, ReadSpec } from '../../model/index.ts';
 import {
   DeletedScope,
@@ -15,7 +15,6 @@ import {
 } from '../../mutation/index.ts';
 import type { ByteMutation, CellColumn } from '../../mutation/index.ts';
 import { notOnHBase } from '../errors.ts';
-import { compareCells } from '../scanner.ts';
 import { cellsOf, mutationOfCells } from './cells.ts';
 
 /**

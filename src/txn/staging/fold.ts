@@ -12,6 +12,7 @@ import {
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
   TYPE_PUT,
+  compareKeyValues,
   putU32,
   timestampAt,
   u16,
@@ -20,7 +21,7 @@ import {
 import type { TransactionTimestamps } from '../../model/index.ts';
 import { BlockBuilder } from '../cells.ts';
 import type { CellGroup } from '../cells.ts';
-import { compareKeys, sortLoaded } from './load_order.ts';
+import { sortLoaded } from './load_order.ts';
 import type { LoadBatch } from './staging.ts';
 
 export interface Folded {
@@ -148,7 +149,7 @@ export class Folder {
     for (const cell of held) row.take(cell);
     const kept = row.finish(this.#timestamps);
     this.isFresh ||= row.isFresh;
-    return kept.sort((a, b) => compareKeys(a, 0, b, 0));
+    return kept.sort((a, b) => compareKeyValues(a, 0, b, 0));
   }
 }
 

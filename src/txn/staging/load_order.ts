@@ -2,7 +2,7 @@
  * Sorts loaded cells by family and key; among equal keys the last loaded comes first. Cells that
  * were loaded in order cost one comparison each, because the sort detects ascending runs.
  */
-import { ROW_AT, compareRanges, rowLengthAt, timestampAt } from '../../cell/index.ts';
+import { ROW_AT, compareKeyValues, rowLengthAt } from '../../cell/index.ts';
 import { prefixNumber, sharedLength } from '../../hfile/index.ts';
 import type { LoadBatch } from './staging.ts';
 
@@ -75,7 +75,7 @@ function orderOf(bufs: readonly Uint8Array[], batch: Uint32Array, at: Uint32Arra
   return order.sort((a, b) => {
     const difference = prefix[a]! - prefix[b]!;
     if (difference !== 0) return difference;
-    return compareKeys(bufs[batch[a]!]!, at[a]!, bufs[batch[b]!]!, at[b]!) || b - a;
+    return compareKeyValues(bufs[batch[a]!]!, at[a]!, bufs[batch[b]!]!, at[b]!) || b - a;
   });
 }
 
@@ -105,20 +105,4 @@ function commonLength(bufs: readonly Uint8Array[], batch: Uint32Array, at: Uint3
     common = sharedLength(first, firstAt, common, buf, at[i]! + ROW_AT, rowLength);
   }
   return common;
-}
-
-/** HBase's order of two cells of one family: row and qualifier up, timestamp and type down. */
-export function compareKeys(a: Uint8Array, aAt: number, b: Uint8Array, bAt: number): number {
-  const aRow = rowLengthAt(a, aAt);
-  const bRow = rowLengthAt(b, bAt);
-  const rows = compareRanges(a, aAt + ROW_AT, aRow, b, bAt + ROW_AT, bRow);
-  if (rows !== 0) return rows;
-  // Both cells are of one family, so its name has the same length in both.
-  const skipped = ROW_AT + aRow + 1 + a[aAt + ROW_AT + aRow]!;
-  const aTime = timestampAt(a, aAt);
-  const bTime = timestampAt(b, bAt);
-  const aFrom = aAt + skipped;
-  const bFrom = bAt + skipped;
-  const columns = compareRanges(a, aFrom, aTime - aFrom, b, bFrom, bTime - bFrom);
-  return columns !== 0 ? columns : compareRanges(b, bTime, 9, a, aTime, 9);
 }
