@@ -120,6 +120,26 @@ export function rowLengthAt(buf: Uint8Array, at: number): number {
   return u16(buf, at + KEY_AT);
 }
 
+/** Returns the row of the KeyValue at `at`, as a view. */
+export function rowIn(buf: Uint8Array, at: number): Uint8Array {
+  return buf.subarray(at + ROW_AT, at + ROW_AT + u16(buf, at + KEY_AT));
+}
+
+/** Returns the offset of the family's name. Its length is the byte before. */
+export function familyAtOf(buf: Uint8Array, at: number): number {
+  return at + ROW_AT + u16(buf, at + KEY_AT) + 1;
+}
+
+/** Returns the offset of the value. */
+export function valueAtOf(buf: Uint8Array, at: number): number {
+  return at + KEY_AT + u32(buf, at);
+}
+
+/** Returns the offset of the first tag, which lies past the end of a cell without tags. */
+export function tagsAtOf(buf: Uint8Array, at: number): number {
+  return valueAtOf(buf, at) + u32(buf, at + 4) + TAGS_LENGTH_SIZE;
+}
+
 /** Offset of the timestamp of the KeyValue at `at`; the type is the byte 8 after it. */
 export function timestampAt(buf: Uint8Array, at: number): number {
   return at + KEY_AT + u32(buf, at) - TIMESTAMP_FROM_KEY_END;

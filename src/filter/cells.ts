@@ -1,5 +1,5 @@
 /** Parts of a cell under a view, and places to seek to: small helpers, all without allocation. */
-import { KeptBytes, SeekTarget, compareRanges, u32 } from '../cell/index.ts';
+import { KeptBytes, SeekTarget, TIMESTAMP_SIZE, compareRanges, u32 } from '../cell/index.ts';
 import type { CellView, SeekKey } from '../cell/index.ts';
 
 /** Offset of the family's bytes; the byte before is their count. */
@@ -101,7 +101,7 @@ export class KeptHint extends SeekTarget {
     const order =
       this.timestampHigh - u32(block, timestampAt) ||
       this.timestampLow - u32(block, timestampAt + 4) ||
-      this.type - block[timestampAt + 8]!;
+      this.type - block[timestampAt + TIMESTAMP_SIZE]!;
     return order < 0;
   }
 }

@@ -4,7 +4,10 @@
  */
 import { inspect, type InspectOptions } from 'node:util';
 import {
+  KEY_AT,
   LATEST,
+  ROW_AT,
+  TIMESTAMP_FROM_KEY_END,
   compareRanges,
   toBytes,
   toStringBinary,
@@ -136,13 +139,13 @@ export class Result {
   /** The row key. */
   get row(): Uint8Array {
     const at = this.#from + PACKED_CELL_HEADER;
-    return this.#range(at + 10, u16(this.#buf, at + 8));
+    return this.#range(at + ROW_AT, u16(this.#buf, at + KEY_AT));
   }
 
   /** The row key as UTF-8 text. */
   get rowText(): string {
     const at = this.#from + PACKED_CELL_HEADER;
-    return this.#text(at + 10, u16(this.#buf, at + 8));
+    return this.#text(at + ROW_AT, u16(this.#buf, at + KEY_AT));
   }
 
   /** All cells in HBase's order. Decoded at each call. */
@@ -158,14 +161,14 @@ export class Result {
   value(column: Column): Uint8Array | null {
     const at = this.#find(column);
     if (at < 0) return null;
-    const valueAt = at + 8 + u32(this.#buf, at);
+    const valueAt = at + KEY_AT + u32(this.#buf, at);
     return this.#range(valueAt, u32(this.#buf, at + 4));
   }
 
   /** Returns the column's value as UTF-8 text, or null. */
   text(column: Column): string | null {
     const at = this.#find(column);
-    return at < 0 ? null : this.#text(at + 8 + u32(this.#buf, at), u32(this.#buf, at + 4));
+    return at < 0 ? null : this.#text(at + KEY_AT + u32(this.#buf, at), u32(this.#buf, at + 4));
   }
 
   /**
@@ -281,12 +284,13 @@ export class Result {
     const buf = this.#buf;
     for (let at = this.#from; at < this.#to; at += PACKED_CELL_HEADER + u32(buf, at)) {
       const cellAt = at + PACKED_CELL_HEADER;
-      const familyAt = cellAt + 11 + u16(buf, cellAt + 8);
+      const familyAt = cellAt + (ROW_AT + 1) + u16(buf, cellAt + KEY_AT);
       const familyLength = buf[familyAt - 1]!;
       if (familyLength !== family.length) continue;
       if (!sameText(buf, familyAt, family, 0, familyLength)) continue;
       const qualifierAt = familyAt + familyLength;
-      const qualifierLength = cellAt + 8 + u32(buf, cellAt) - 9 - qualifierAt;
+      const qualifierLength =
+        cellAt + KEY_AT + u32(buf, cellAt) - TIMESTAMP_FROM_KEY_END - qualifierAt;
       if (
         qualifierLength === qualifier.length &&
         compareRanges(buf, qualifierAt, qualifierLength, qualifier, 0, qualifier.length) === 0
@@ -316,7 +320,7 @@ function sameText(buf: Uint8Array, at: number, text: string, from: number, to: n
 /** Whether the text is `family:qualifier` of the packed cell, all in ASCII. No family has a ':' in its name. */
 function isNamed(buf: Uint8Array, packedAt: number, column: string): boolean {
   const at = packedAt + PACKED_CELL_HEADER;
-  const familyAt = at + 11 + u16(buf, at + 8);
+  const familyAt = at + (ROW_AT + 1) + u16(buf, at + KEY_AT);
   const colon = buf[familyAt - 1]!;
   const { length } = column;
   // Family and qualifier stand side by side, before the nine bytes that end the key.
@@ -352,16 +356,16 @@ const toReadable = (bytes: Bytes): string => toStringBinary(toBytes(bytes));
 function decodeCell(buf: Uint8Array, packedAt: number): Cell {
   const at = packedAt + PACKED_CELL_HEADER;
   const length = u32(buf, packedAt);
-  const keyEnd = at + 8 + u32(buf, at);
-  const rowLength = u16(buf, at + 8);
-  const familyAt = at + 11 + rowLength;
+  const keyEnd = at + KEY_AT + u32(buf, at);
+  const rowLength = u16(buf, at + KEY_AT);
+  const familyAt = at + (ROW_AT + 1) + rowLength;
   const familyLength = buf[familyAt - 1]!;
   const valueEnd = keyEnd + u32(buf, at + 4);
   const end = at + length;
   const type = TYPE_NAMES.get(buf[keyEnd - 1]!);
   if (type === undefined) throw new RangeError(`cell type ${buf[keyEnd - 1]} is unknown`);
   return {
-    row: buf.subarray(at + 10, at + 10 + rowLength),
+    row: buf.subarray(at + ROW_AT, at + ROW_AT + rowLength),
     family: Buffer.from(buf.subarray(familyAt, familyAt + familyLength)).toString('latin1'),
     qualifier: buf.subarray(familyAt + familyLength, keyEnd - 9),
     ts: u64(buf, keyEnd - 9) & LATEST,

@@ -1,5 +1,5 @@
 /** The keys of a mutation's cells as objects, for the rules that are not on a hot path. */
-import { joinHalves, mapKeyOf, timestampAt, u32, u64 } from '../cell/index.ts';
+import { TIMESTAMP_SIZE, joinHalves, mapKeyOf, timestampAt, u32, u64 } from '../cell/index.ts';
 import type { Cell } from '../model/index.ts';
 import { MUTATE_DELETE } from './mutation.ts';
 import type { ByteMutation } from './mutation.ts';
@@ -29,7 +29,7 @@ export function cellKeysOf({ cells, from, to }: ByteMutation): CellKey[] {
       family: familyNameOf(cells, at + 4),
       qualifier: qualifierOf(cells, at + 4),
       ts: u64(cells, stampAt),
-      code: cells[stampAt + 8]!,
+      code: cells[stampAt + TIMESTAMP_SIZE]!,
       from: at,
       to: at + 4 + u32(cells, at),
     });

@@ -10,6 +10,7 @@ import {
   LATEST_HIGH,
   LATEST_LOW,
   ROW_AT,
+  TIMESTAMP_SIZE,
   copyBytes,
   equalBytes,
   highOf,
@@ -276,7 +277,7 @@ function writeCell(
   const stampAt = familyAt + family.length + qualifier.length;
   putU32(buf, stampAt, cell.timestampHigh);
   putU32(buf, stampAt + 4, cell.timestampLow);
-  buf[stampAt + 8] = cell.type;
+  buf[stampAt + TIMESTAMP_SIZE] = cell.type;
   writeValue(cell.value, buf, stampAt + 9, valueLength);
   if (tags.length > 0) {
     putU16(buf, stampAt + 9 + valueLength, tags.length);

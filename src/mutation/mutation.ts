@@ -1,5 +1,12 @@
 /** The byte form of row mutations and conditions, shared by the wire protocol and the engine. */
-import { LATEST_HIGH, LATEST_LOW, TYPE_DELETE, timestampAt, u32 } from '../cell/index.ts';
+import {
+  LATEST_HIGH,
+  LATEST_LOW,
+  TIMESTAMP_SIZE,
+  TYPE_DELETE,
+  timestampAt,
+  u32,
+} from '../cell/index.ts';
 import type { Comparator } from '../filter/index.ts';
 import type {
   CompareOperator,
@@ -116,7 +123,7 @@ export function needsNewestVersion(mutation: ByteMutation): boolean {
 export function isNewestVersion(cells: Uint8Array, at: number): boolean {
   const stampAt = timestampAt(cells, at);
   return (
-    cells[stampAt + 8] === TYPE_DELETE &&
+    cells[stampAt + TIMESTAMP_SIZE] === TYPE_DELETE &&
     u32(cells, stampAt) === LATEST_HIGH &&
     u32(cells, stampAt + 4) === LATEST_LOW
   );

@@ -1,10 +1,12 @@
 /** Checks of a mutation against its table and region, which the engine and the client both make. */
 import {
+  ROW_AT,
   compareBytes,
   compareRanges,
+  familyAtOf,
+  rowLengthAt,
   timestampAt,
   toStringBinary,
-  u16,
   u32,
 } from '../cell/index.ts';
 import {
@@ -83,19 +85,19 @@ export function cellTooLarge(
 
 /** Returns a view of the qualifier of the KeyValue at `at`. */
 export function qualifierOf(cells: Uint8Array, at: number): Uint8Array {
-  const rowEnd = at + 10 + u16(cells, at + 8);
+  const rowEnd = at + ROW_AT + rowLengthAt(cells, at);
   return cells.subarray(rowEnd + 1 + cells[rowEnd]!, timestampAt(cells, at));
 }
 
 /** Returns the name of the family of the KeyValue at `at`. */
 export function familyNameOf(cells: Uint8Array, at: number): string {
-  const familyAt = at + 11 + u16(cells, at + 8);
+  const familyAt = familyAtOf(cells, at);
   return Buffer.from(cells.subarray(familyAt, familyAt + cells[familyAt - 1]!)).toString();
 }
 
 /** Returns the index of the family of the KeyValue at `at`, or -1 if the table has no such family. */
 export function knownFamilyAt({ families }: TableShape, cells: Uint8Array, at: number): number {
-  const familyAt = at + 11 + u16(cells, at + 8);
+  const familyAt = familyAtOf(cells, at);
   const length = cells[familyAt - 1]!;
   for (let i = 0; i < families.length; i++) {
     const { nameBytes } = families[i]!.settings;

@@ -2,7 +2,7 @@
  * Commits a two-phase transaction's cells and its ledger rows with one TSO and one WAL record,
  * over any tables and regions. Cells go to the regions that hold their rows at the commit.
  */
-import { ROW_AT, equalBytes, highOf, lowOf, putU32, u16 } from '../cell/index.ts';
+import { equalBytes, highOf, lowOf, putU32, rowIn } from '../cell/index.ts';
 import { NATIVE_TIMING, lockedCommit, seeTable } from '../engine/index.ts';
 import type {
   CommitPart,
@@ -124,7 +124,7 @@ function placeCells(engine: TransactionHost, commit: TransactionCommit): Placeme
     let region: Region | null = null;
     for (let i = 0; i < group.at.length; i++) {
       const at = group.at[i]!;
-      const row = group.buf.subarray(at + ROW_AT, at + ROW_AT + u16(group.buf, at + 8));
+      const row = rowIn(group.buf, at);
       if (!equalBytes(row, last)) {
         if (region === null || !region.contains(row)) region = table.regionOf(row);
         plan.rows.push({ table, region, row });

@@ -6,7 +6,7 @@
  * The commit step cannot read files, so `look` reads them before it. `confirm` then checks in the
  * step what has happened since, and asks for another `look` if the memstores cannot tell.
  */
-import { ROW_AT, highOf, lowOf, u16 } from '../cell/index.ts';
+import { highOf, lowOf, rowIn } from '../cell/index.ts';
 import type { TransactionHost, TableRows } from '../engine/index.ts';
 import { ConflictTest, isIntended, rowSetOf } from '../engine/index.ts';
 import { TransactionException } from '../model/index.ts';
@@ -129,7 +129,7 @@ export function rowsOfGroup({ buf, at }: CellGroup): Uint8Array[] {
   const rows: Uint8Array[] = [];
   let last: Uint8Array = new Uint8Array(0);
   for (const cellAt of at) {
-    const row = buf.subarray(cellAt + ROW_AT, cellAt + ROW_AT + u16(buf, cellAt + 8));
+    const row = rowIn(buf, cellAt);
     if (rows.length > 0 && Buffer.compare(row, last) === 0) continue;
     rows.push(row);
     last = row;

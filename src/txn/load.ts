@@ -4,12 +4,14 @@ import {
   LATEST_HIGH,
   LATEST_LOW,
   ROW_AT,
+  TIMESTAMP_SIZE,
   TYPE_DELETE,
   TYPE_DELETE_FAMILY_VERSION,
   compareRanges,
   isStoredType,
   keyValueFault,
   rowLengthAt,
+  tagsAtOf,
   timestampAt,
   toStringBinary,
   u32,
@@ -208,7 +210,7 @@ function encodeCells(
     const stampAt = timestampAt(mutation.buf, mutation.at[mutation.count - 1]!);
     const isLatest =
       u32(mutation.buf, stampAt) === LATEST_HIGH && u32(mutation.buf, stampAt + 4) === LATEST_LOW;
-    const type = mutation.buf[stampAt + 8]!;
+    const type = mutation.buf[stampAt + TIMESTAMP_SIZE]!;
     if (isLatest && (type === TYPE_DELETE || type === TYPE_DELETE_FAMILY_VERSION)) {
       throw unsupported('markers of one version have a timestamp of their own');
     }
@@ -252,6 +254,6 @@ function contentFault(
   }
   const type = buf[timestampAt(buf, at) + 8]!;
   if (!isStoredType(type)) return `cell has type ${type}`;
-  const tagsAt = at + 8 + u32(buf, at) + u32(buf, at + 4) + 2;
+  const tagsAt = tagsAtOf(buf, at);
   return ownTagsFault(buf, tagsAt, at + length - tagsAt);
 }

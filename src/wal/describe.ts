@@ -1,16 +1,17 @@
 /** Log records as text, for `cellar wal dump`. */
 import {
-  keyLengthAt,
-  rowLengthAt,
   ROW_AT,
-  timestampAt,
-  toStringBinary,
+  TIMESTAMP_SIZE,
   TYPE_DELETE,
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
   TYPE_DELETE_FAMILY_VERSION,
   TYPE_PUT,
+  rowLengthAt,
+  timestampAt,
+  toStringBinary,
   u64,
+  valueAtOf,
   valueLengthAt,
 } from '../cell/index.ts';
 import {
@@ -156,9 +157,9 @@ function cellText(record: LogRecord): string {
   const stampAt = timestampAt(buf, cellAt);
   const row = textOf(cellAt + ROW_AT, rowLength);
   const column = `${textOf(familyAt + 1, familyLength)}:${textOf(qualifierAt, stampAt - qualifierAt)}`;
-  const typeCode = buf[stampAt + 8]!;
+  const typeCode = buf[stampAt + TIMESTAMP_SIZE]!;
   const type = TYPE_NAMES.get(typeCode) ?? `type-${typeCode}`;
-  const valueAt = cellAt + 8 + keyLengthAt(buf, cellAt);
+  const valueAt = valueAtOf(buf, cellAt);
   const value = textOf(valueAt, valueLengthAt(buf, cellAt));
   return `${row} ${column}/${u64(buf, stampAt)}/${type} value=${value}`;
 }

@@ -9,7 +9,7 @@
  *     CellCodecWithTags       … · u32+value · u32+tags · u64 sequence id
  *     MessageCodec            Cell messages, delimited
  */
-import { keyValueSize, putU32, u16, u32, writeKeyValue } from '../cell/index.ts';
+import { TIMESTAMP_SIZE, keyValueSize, putU32, u16, u32, writeKeyValue } from '../cell/index.ts';
 import type { KeyValueParts } from '../cell/index.ts';
 import { readCell } from './cell_message.ts';
 import { MalformedMessageException } from './errors.ts';
@@ -113,7 +113,7 @@ function decodeFields(block: Uint8Array, hasTags: boolean): Uint8Array {
       qualifier,
       timestampHigh: u32(block, stampAt),
       timestampLow: u32(block, stampAt + 4),
-      type: block[stampAt + 8]!,
+      type: block[stampAt + TIMESTAMP_SIZE]!,
       value,
       tags,
     });

@@ -1,7 +1,9 @@
 /** Writes KeyValues as Cell messages (cell_message.ts has the fields), in one pass over each. */
 import {
+  KEY_AT,
   NO_BYTES,
   NO_WORDS,
+  ROW_AT,
   TAGS_LENGTH_SIZE,
   WORD_COPY_MAX,
   copyBytes,
@@ -99,10 +101,10 @@ export class CellWriter {
   /** Writes the source's KeyValue [at, end) at `start`. Returns the offset after the message. */
   #cell(start: number, at: number, end: number): number {
     const words = this.#sourceWords;
-    const keyEnd = at + 8 + words.getInt32(at);
+    const keyEnd = at + KEY_AT + words.getInt32(at);
     const valueLength = words.getInt32(at + 4);
-    const rowLength = words.getUint16(at + 8);
-    const familyAt = at + 11 + rowLength;
+    const rowLength = words.getUint16(at + KEY_AT);
+    const familyAt = at + (ROW_AT + 1) + rowLength;
     const familyLength = words.getUint8(familyAt - 1);
     const qualifierLength = keyEnd - 9 - familyAt - familyLength;
     const high = words.getInt32(keyEnd - 9);
@@ -119,7 +121,7 @@ export class CellWriter {
       (tagsLength > 0 ? fieldSize(tagsLength) : 0);
     const buf = this.#buf;
     let to = putVarint(buf, start, size);
-    to = this.#field(to, CELL_ROW, at + 10, rowLength);
+    to = this.#field(to, CELL_ROW, at + ROW_AT, rowLength);
     to = this.#field(to, CELL_FAMILY, familyAt, familyLength);
     to = this.#field(to, CELL_QUALIFIER, familyAt + familyLength, qualifierLength);
     buf[to] = CELL_TIMESTAMP;

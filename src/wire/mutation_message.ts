@@ -6,6 +6,7 @@ import {
   FAMILY_LENGTH_MAX,
   LATEST_HIGH,
   LATEST_LOW,
+  ROW_AT,
   ROW_LENGTH_MAX,
   TYPE_DELETE,
   TYPE_DELETE_COLUMN,
@@ -17,9 +18,10 @@ import {
   keyValueFault,
   keyValueSize,
   putU32,
+  rowLengthAt,
+  tagsAtOf,
   timestampAt,
   toStringBinary,
-  u16,
   u32,
   writeKeyValue,
 } from '../cell/index.ts';
@@ -257,9 +259,9 @@ function checkCell(fields: MutationFields, cells: Uint8Array, at: number, length
   const fault = keyValueFault(cells, at, length);
   if (fault !== null) throw new DoNotRetryIOException(`Malformed cell: ${fault}`);
   const { row } = fields;
-  const rowLength = u16(cells, at + 8);
-  if (compareRanges(cells, at + 10, rowLength, row, 0, row.length) !== 0) {
-    const own = toStringBinary(cells.subarray(at + 10, at + 10 + rowLength));
+  const rowLength = rowLengthAt(cells, at);
+  if (compareRanges(cells, at + ROW_AT, rowLength, row, 0, row.length) !== 0) {
+    const own = toStringBinary(cells.subarray(at + ROW_AT, at + ROW_AT + rowLength));
     throw new WrongRowIOException(
       `The row in ${own} doesn't match the original one ${toStringBinary(row)}`,
     );
@@ -271,7 +273,7 @@ function checkCell(fields: MutationFields, cells: Uint8Array, at: number, length
 }
 
 function checkTags(cells: Uint8Array, at: number, length: number): void {
-  const tagsAt = at + 8 + u32(cells, at) + u32(cells, at + 4) + 2;
+  const tagsAt = tagsAtOf(cells, at);
   const fault = ownTagsFault(cells, tagsAt, at + length - tagsAt);
   if (fault !== null) throw new DoNotRetryIOException(`Malformed cell: ${fault}`);
 }

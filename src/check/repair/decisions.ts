@@ -3,7 +3,7 @@
  * transaction, but all files of one have the same creation time, between its begin and its prepare,
  * and together they have its cells. The table's layout is in txn/ledger.ts.
  */
-import { u16, u32, u64 } from '../../cell/index.ts';
+import { ROW_AT, rowLengthAt, u32, u64, valueAtOf } from '../../cell/index.ts';
 
 /** The row of a transaction is `i` and its id. */
 const ID_ROW = 0x69;
@@ -26,10 +26,10 @@ export class Decisions {
 
   /** Takes the KeyValue at `at`. Returns whether it is the record of a transaction. */
   note(buf: Uint8Array, at: number): boolean {
-    const rowAt = at + 10;
-    if (u16(buf, at + 8) !== ID_ROW_LENGTH || buf[rowAt] !== ID_ROW) return false;
+    const rowAt = at + ROW_AT;
+    if (rowLengthAt(buf, at) !== ID_ROW_LENGTH || buf[rowAt] !== ID_ROW) return false;
     const id = u64(buf, rowAt + 1);
-    const valueAt = at + 8 + u32(buf, at);
+    const valueAt = valueAtOf(buf, at);
     const value = Buffer.from(buf.subarray(valueAt, valueAt + u32(buf, at + 4)));
     // The family's length, the family and the qualifier stand before timestamp and type.
     const column = Buffer.from(buf.subarray(rowAt + ID_ROW_LENGTH, valueAt - 9)).toString();

@@ -1,5 +1,13 @@
 /** Works out the record of a store file from the file alone. */
-import { joinHalves, LATEST, ROW_AT, TYPE_PUT, u16, u64 } from '../../cell/index.ts';
+import {
+  LATEST,
+  ROW_AT,
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  joinHalves,
+  rowLengthAt,
+  u64,
+} from '../../cell/index.ts';
 import { UnsupportedFormatException } from '../../codec/index.ts';
 import { BlockCache, HFileReader, javascriptChecksums, rowOfKey } from '../../hfile/index.ts';
 import { type BlockCells, salvageBlocks } from '../../hfile/index.ts';
@@ -23,7 +31,7 @@ export type CellListener = (buf: Uint8Array, at: number) => unknown;
 
 /** Returns the family of the KeyValue at `cellAt`. */
 export function familyOf(buf: Uint8Array, cellAt: number): string {
-  const at = cellAt + ROW_AT + u16(buf, cellAt + 8);
+  const at = cellAt + ROW_AT + rowLengthAt(buf, cellAt);
   return Buffer.from(buf.subarray(at + 1, at + 1 + buf[at]!)).toString('utf8');
 }
 
@@ -106,7 +114,7 @@ class CellBounds {
       onCell?.(bytes, rowAt - ROW_AT);
       const timestamp = u64(bytes, timestampAt);
       // A marker may hide cells of any earlier time.
-      const earliest = bytes[timestampAt + 8] === TYPE_PUT ? timestamp : 0n;
+      const earliest = bytes[timestampAt + TIMESTAMP_SIZE] === TYPE_PUT ? timestamp : 0n;
       const written = joinHalves(writeHigh, writeLow);
       if (earliest < this.minTimestamp) this.minTimestamp = earliest;
       if (timestamp > this.maxTimestamp) this.maxTimestamp = timestamp;

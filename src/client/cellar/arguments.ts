@@ -4,12 +4,13 @@
  */
 import {
   LATEST,
+  TIMESTAMP_SIZE,
   TYPE_DELETE,
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
+  familyAtOf,
   joinHalves,
   timestampAt,
-  u16,
   u32,
   u64,
 } from '../../cell/index.ts';
@@ -202,7 +203,7 @@ const COLON = 0x3a;
 const NAME_LENGTH_MAX = 128;
 
 function asciiName(cells: Uint8Array, at: number, end: number): string | null {
-  const familyAt = at + 11 + u16(cells, at + 8);
+  const familyAt = familyAtOf(cells, at);
   const qualifierAt = familyAt + cells[familyAt - 1]!;
   if (end - familyAt > NAME_LENGTH_MAX || qualifierAt === familyAt) return null;
   const codes: number[] = [];
@@ -246,7 +247,7 @@ function markersOf({ cells, from, to, timestampHigh, timestampLow }: CallerMutat
   let ts = joinHalves(timestampHigh, timestampLow);
   for (let at = from + 4; at < to; at += 4 + u32(cells, at - 4)) {
     const stampAt = timestampAt(cells, at);
-    const type = cells[stampAt + 8];
+    const type = cells[stampAt + TIMESTAMP_SIZE];
     const family = familyNameOf(cells, at);
     ts = u64(cells, stampAt);
     if (type === TYPE_DELETE || type === TYPE_DELETE_COLUMN) {

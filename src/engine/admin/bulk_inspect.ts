@@ -6,6 +6,7 @@ import {
   LATEST_HIGH,
   LATEST_LOW,
   READY,
+  TIMESTAMP_SIZE,
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
   TYPE_PUT,
@@ -131,7 +132,7 @@ class Inspector {
   add(cell: CellView): string | null {
     const { block, timestampAt } = cell;
     if (!this.#isOfFamily(cell)) return this.#fault(cell, `is of family ${familyText(cell)}`);
-    const type = block[timestampAt + 8]!;
+    const type = block[timestampAt + TIMESTAMP_SIZE]!;
     if (!isStoredType(type)) return this.#fault(cell, `has type ${type}`);
     const ofTags = ownTagsFault(block, cell.tagsAt, cell.tagsLength);
     if (ofTags !== null) return this.#fault(cell, `is malformed: ${ofTags}`);

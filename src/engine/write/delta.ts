@@ -7,6 +7,7 @@ import {
   BEFORE_LOW,
   LATEST_HIGH,
   LATEST_LOW,
+  TIMESTAMP_SIZE,
   TYPE_PUT,
   copyBytes,
   putU32,
@@ -101,7 +102,7 @@ export class Delta {
     this.#valueLength = u32(cells, at + 4);
     this.#timestampHigh = u32(cells, stampAt);
     this.#timestampLow = u32(cells, stampAt + 4);
-    this.#type = cells[stampAt + 8]!;
+    this.#type = cells[stampAt + TIMESTAMP_SIZE]!;
     const tagsAt = this.#valueAt + this.#valueLength + 2;
     this.#ttlMs = mutation.ttlMs || ttlOfTags(cells, tagsAt, at + u32(cells, at - 4) - tagsAt);
     return this;

@@ -2,10 +2,13 @@
 import {
   LATEST_HIGH,
   LATEST_LOW,
-  keyValueSize,
+  ROW_AT,
+  TIMESTAMP_SIZE,
   TYPE_DELETE_FAMILY,
   TYPE_PUT,
   compareRanges,
+  keyValueSize,
+  rowLengthAt,
   timestampAt,
   u16,
   u32,
@@ -147,17 +150,17 @@ export function addCell(
     return;
   }
   const stampAt = timestampAt(cells, at);
-  const rowEnd = at + 10 + u16(cells, at + 8);
+  const rowEnd = at + ROW_AT + rowLengthAt(cells, at);
   const qualifierAt = rowEnd + 1 + cells[rowEnd]!;
   const valueLength = u32(cells, at + 4);
   const valueAt = buffer.add({
     familyIndex,
-    row: cells.subarray(at + 10, rowEnd),
+    row: cells.subarray(at + ROW_AT, rowEnd),
     family: cells.subarray(rowEnd + 1, qualifierAt),
     qualifier: cells.subarray(qualifierAt, stampAt),
     timestampHigh: u32(cells, stampAt),
     timestampLow: u32(cells, stampAt + 4),
-    type: cells[stampAt + 8]!,
+    type: cells[stampAt + TIMESTAMP_SIZE]!,
     valueLength,
     ttlMs,
     floorHigh,

@@ -1,5 +1,5 @@
 /** The result of increments and appends: their new cells, read from the commit buffer. */
-import { compareRanges, putU32, u32 } from '../../cell/index.ts';
+import { KEY_AT, compareRanges, putU32, u32 } from '../../cell/index.ts';
 import { PACKED_CELL_HEADER, Result } from '../../model/index.ts';
 import type { MutationBuffer } from '../../region/index.ts';
 
@@ -24,7 +24,7 @@ function compareColumns(buf: Uint8Array, a: NewCell, b: NewCell): number {
   const aLength = u32(buf, a.at) - 9;
   const bLength = u32(buf, b.at) - 9;
   const byFamily = a.familyIndex - b.familyIndex;
-  return byFamily || compareRanges(buf, a.at + 8, aLength, buf, b.at + 8, bLength);
+  return byFamily || compareRanges(buf, a.at + KEY_AT, aLength, buf, b.at + KEY_AT, bLength);
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   LATEST_HIGH,
   LATEST_LOW,
   ROW_AT,
+  TIMESTAMP_SIZE,
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
   TYPE_PUT,
@@ -114,7 +115,7 @@ export class Folder {
     const keyAt = at + KEY_AT;
     const stampAt = keyAt + keyLength - 9;
     const waits =
-      buf[stampAt + 8] !== TYPE_PUT &&
+      buf[stampAt + TIMESTAMP_SIZE] !== TYPE_PUT &&
       u32(buf, stampAt) === LATEST_HIGH &&
       u32(buf, stampAt + 4) === LATEST_LOW;
     if (waits) this.isHolding = true;
@@ -176,7 +177,7 @@ class RowFold {
       return;
     }
     const qualifier = textOf(bytes, qualifierAtOf(bytes), at);
-    switch (bytes[at + 8]) {
+    switch (bytes[at + TIMESTAMP_SIZE]) {
       case TYPE_PUT:
         this.#puts.set(qualifier, cell);
         break;

@@ -9,6 +9,7 @@ import {
   LATEST_HIGH,
   LATEST_LOW,
   ROW_AT,
+  TIMESTAMP_SIZE,
   TYPE_PUT,
   compareRanges,
   crc32c,
@@ -237,7 +238,11 @@ class Seal {
     const waits = isLatest(buf, stampAt);
     const file = this.#open[waits ? 1 : 0];
     if (file === null) return false;
-    if (waits && buf[stampAt + 8] !== TYPE_PUT && u32(buf, stampAt + 4) === LATEST_LOW) {
+    if (
+      waits &&
+      buf[stampAt + TIMESTAMP_SIZE] !== TYPE_PUT &&
+      u32(buf, stampAt + 4) === LATEST_LOW
+    ) {
       this.#hasLatestMarkers = true;
     }
     file.crc = crc32c(buf, at, length, file.crc);

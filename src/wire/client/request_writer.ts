@@ -2,13 +2,14 @@
 import {
   LATEST_HIGH,
   LATEST_LOW,
+  TIMESTAMP_SIZE,
   TYPE_DELETE,
   TYPE_DELETE_COLUMN,
   TYPE_DELETE_FAMILY,
   TYPE_DELETE_FAMILY_VERSION,
+  familyAtOf,
   timestampAt,
   toBytes,
-  u16,
   u32,
 } from '../../cell/index.ts';
 import { COMPARE_OPERATORS, STORE_LIMIT_NONE, toValueBytes } from '../../model/index.ts';
@@ -213,7 +214,7 @@ export function writeMutation(
 }
 
 function writeColumnValue(writer: ProtoWriter, { cells, type }: ByteMutation, at: number): void {
-  const familyAt = at + 11 + u16(cells, at + 8);
+  const familyAt = familyAtOf(cells, at);
   const qualifierAt = familyAt + cells[familyAt - 1]!;
   const stampAt = timestampAt(cells, at);
   const valueEnd = stampAt + 9 + u32(cells, at + 4);
@@ -224,7 +225,8 @@ function writeColumnValue(writer: ProtoWriter, { cells, type }: ByteMutation, at
   writer.bytesOf(1, cells, qualifierAt, stampAt);
   writer.bytesOf(2, cells, stampAt + 9, valueEnd);
   writer.uint64(3, u32(cells, stampAt), u32(cells, stampAt + 4));
-  if (type === MUTATE_DELETE) writer.uint32(4, DELETE_TYPES.indexOf(cells[stampAt + 8]!));
+  if (type === MUTATE_DELETE)
+    writer.uint32(4, DELETE_TYPES.indexOf(cells[stampAt + TIMESTAMP_SIZE]!));
   if (end > valueEnd) writer.bytesOf(5, cells, valueEnd + 2, end);
   writer.end(value);
   writer.end(column);
