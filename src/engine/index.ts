@@ -58,4 +58,4 @@ export { readerStampOf } from './state/file_stamp.ts';
 export { TransactMemory } from './transact/memory.ts';
 export { recordCopies } from './admin/lineage.ts';
 export type { VacuumPlan } from './admin/vacuum_plan.ts';
-export { NATIVE_TIMING, ROW_LEAD_MS_MAX, type Timing, lastRowMs } from './commit/row_times.ts';
+export { NATIVE_TIMING, ROW_LEAD_MS_MAX, lastRowMs } from './commit/row_times.ts';

@@ -5,7 +5,7 @@
  */
 import { equalBytes } from '../../../cell/index.ts';
 import { isBlind, isDelta } from '../../../mutation/index.ts';
-import type { PutGroup, RegionService, Timing } from '../../../engine/index.ts';
+import type { PutGroup, RegionService } from '../../../engine/index.ts';
 import type { ByteCondition, ByteMutation } from '../../../mutation/index.ts';
 import type { CheckAndMutateResult, Result } from '../../../model/index.ts';
 import {
@@ -28,6 +28,8 @@ import { checkMutation, checkSameRow, isEmptyPut } from './mutate.ts';
 import type { Mutates, NonceGroup } from './mutate.ts';
 import { checkRowInRegion, isServed, isStoreRegion, notServing } from './regions.ts';
 import type { FoundRegion } from './regions.ts';
+
+type Timing = ReturnType<RegionService['rowTimes']['share']>;
 
 /** A batch while it runs. */
 export interface Batch {
