@@ -112,7 +112,7 @@ describe('29: the answer of a verb is lost', () => {
     through([at('during:load', 2), at('during:prepare', 2), at('during:commit', 2)]));
 });
 
-test('30: repeated by two tasks at once', async () => {
+test('repeated by two tasks at once', async () => {
   const { job, books } = await newJob();
   await untilGone(job, books, at('told', 2));
   const doubles: Task[] = [job.spawn(0), job.spawn(0)];
@@ -136,16 +136,16 @@ test('30: repeated by two tasks at once', async () => {
   await books.check(job.saved.offsets);
 });
 
-test('31: killed after prepare, before the checkpoint', () => through([at('prepared', 2)]));
+test('killed after prepare, before the checkpoint', () => through([at('prepared', 2)]));
 
-test('32: the checkpoint complete, the committer killed', () =>
+test('the checkpoint complete, the committer killed', () =>
   through([at('told', 2), at('before:commit', 2), at('after:commit', 2), at('committed', 2)]));
 
-test('33: restored twice from one checkpoint', () =>
+test('restored twice from one checkpoint', () =>
   // The second attempt commits what the checkpoint holds, and is gone; the third does it again.
   through([at('told', 2), at('opened'), at('read')]));
 
-test('34: zombies that load and prepare when a new attempt has begun, or had prepared before', async () => {
+test('zombies that load and prepare when a new attempt has begun, or had prepared before', async () => {
   const { job, books } = await newJob();
   await restart(job, books, null);
   await round(job, books);
@@ -174,7 +174,7 @@ test('34: zombies that load and prepare when a new attempt has begun, or had pre
   await books.check(job.saved.offsets);
 });
 
-test('35: rescaled from 2 to 4 to 1, killed each time', async () => {
+test('rescaled from 2 to 4 to 1, killed each time', async () => {
   const { job, books } = await newJob({ partitions: 4, parallelism: 2 });
   await job.start(at('prepared', 2), 2);
   await round(job, books);
@@ -233,7 +233,7 @@ describe('servers of their own', () => {
     await job.stop();
   });
 
-  test('36: what was loaded and not prepared is gone with the server: the checkpoint fails', async () => {
+  test('what was loaded and not prepared is gone with the server: the checkpoint fails', async () => {
     const dir = path.join(top, 'server-unprepared');
     const first = await child(dir, ['prepare', 'received']);
     const job = new Job({ servers: [first.url], prefix: 'job', table: 't', partitions: 2 });
@@ -248,7 +248,7 @@ describe('servers of their own', () => {
     await job.stop();
   });
 
-  test('37: one of three is away, and its committables wait while the others go on', async () => {
+  test('one of three is away, and its committables wait while the others go on', async () => {
     const dirs = [0, 1, 2].map((i) => path.join(top, `away-${i}`));
     const away = await child(dirs[1]!);
     const stores: StoreConnection[] = [];

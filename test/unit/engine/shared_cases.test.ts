@@ -87,7 +87,7 @@ async function refusal(work: () => Promise<unknown>): Promise<string> {
 }
 
 describe('deletes, versions, TTL', () => {
-  test('5: VERSIONS counts within the time range until the cells are gone', async () => {
+  test('VERSIONS counts within the time range until the cells are gone', async () => {
     await make({ VERSIONS: 1 });
     await put('r', 10, 'a');
     await put('r', 20, 'b');
@@ -98,7 +98,7 @@ describe('deletes, versions, TTL', () => {
     expect(await scanned()).toEqual(['r f:q@20=b']);
   });
 
-  test('7: with KEEP_DELETED_CELLS=TTL a marker goes once it is older than the TTL', async () => {
+  test('with KEEP_DELETED_CELLS=TTL a marker goes once it is older than the TTL', async () => {
     await make({ VERSIONS: 3, KEEP_DELETED_CELLS: 'TTL', TTL: 10 });
     await run(table.put('r', { 'f:q': 'v' }));
     await run(env.timers.sleep(10));
@@ -129,7 +129,7 @@ describe('deletes, versions, TTL', () => {
     });
   });
 
-  test('8: a cell that is exactly as old as the TTL is alive', async () => {
+  test('a cell that is exactly as old as the TTL is alive', async () => {
     await make({ TTL: 10 });
     await put('r', NOW + 5000, 'v');
     const seenAt = async (ms: number): Promise<number> => {
@@ -142,7 +142,7 @@ describe('deletes, versions, TTL', () => {
     expect(await seenAt(NOW + 15_001)).toBe(0);
   });
 
-  test('9: increments with a TTL of their own keep one TTL, and their size', async () => {
+  test('increments with a TTL of their own keep one TTL, and their size', async () => {
     const rounds = 10_000;
     const memory = await openEngine();
     await memory.admin.createTable({ name: 't', families: [{ name: 'f', TTL: 86_400 }] });
@@ -168,7 +168,7 @@ describe('deletes, versions, TTL', () => {
     await memory.close();
   });
 
-  test('9: a TTL of a cell does not outlive that of the family, nor the other way round', async () => {
+  test('a TTL of a cell does not outlive that of the family, nor the other way round', async () => {
     await make({ TTL: 86_400 });
     const ts = NOW - 86_399_000;
     await run(table.put('family', { 'f:q': 'v' }, { ts, ttl: 10 * 86_400_000 }));
@@ -180,7 +180,7 @@ describe('deletes, versions, TTL', () => {
     });
   });
 
-  test('11: truncation leaves no marker behind', async () => {
+  test('truncation leaves no marker behind', async () => {
     await make();
     for (let i = 0; i < 100; i++) await put(`r${i}`, 1000, 'old');
     await flush();
@@ -193,7 +193,7 @@ describe('deletes, versions, TTL', () => {
     expect(await got('r7')).toEqual(['r7 f:q@500=new']);
   });
 
-  test('12: deleted rows do not use up the limit', async () => {
+  test('deleted rows do not use up the limit', async () => {
     await make();
     for (const row of ['r1', 'r2', 'r3']) await put(row, 1, 'v');
     await run(table.delete('r1', { ts: 5 }));
@@ -202,7 +202,7 @@ describe('deletes, versions, TTL', () => {
     });
   });
 
-  test('13: the newest three of four versions', async () => {
+  test('the newest three of four versions', async () => {
     await make({ VERSIONS: 3 });
     for (const ts of [1, 2, 3, 4]) await put('r', ts, `v${ts}`);
     await everywhere(async () => {
@@ -216,7 +216,7 @@ describe('deletes, versions, TTL', () => {
 });
 
 describe('conditions, counters, row mutations', () => {
-  test('17: a counter of one byte is refused for good, and stays', async () => {
+  test('a counter of one byte is refused for good, and stays', async () => {
     await make();
     await put('r', 1, '1');
     const before = store.status().counters['commits'];
@@ -231,7 +231,7 @@ describe('conditions, counters, row mutations', () => {
     });
   });
 
-  test('19: an increment is newer than the cell it adds to', async () => {
+  test('an increment is newer than the cell it adds to', async () => {
     await make({ VERSIONS: 2 });
     const ahead = NOW + 9_000_000;
     await run(table.put('r', { 'f:q': 7n }, { ts: ahead }));
@@ -243,7 +243,7 @@ describe('conditions, counters, row mutations', () => {
     });
   });
 
-  test('21: a condition on one row does not change another', async () => {
+  test('a condition on one row does not change another', async () => {
     await make();
     await put('r', 1, 'v');
     const text = await refusal(() =>
@@ -258,7 +258,7 @@ describe('conditions, counters, row mutations', () => {
     });
   });
 
-  test('24: a row mutation of put, increment and append answers both, or does nothing', async () => {
+  test('a row mutation of put, increment and append answers both, or does nothing', async () => {
     await make();
     const { result } = await run(
       table.mutateRow('r', [
@@ -283,7 +283,7 @@ describe('conditions, counters, row mutations', () => {
     });
   });
 
-  test('28: an option in the wrong place is refused when the table is made', async () => {
+  test('an option in the wrong place is refused when the table is made', async () => {
     const spec = { name: 't', families: ['f'], VERSIONS: 3 };
     expect(await refusal(() => store.admin.createTable(spec))).toMatch(/VERSIONS/);
     const family = { name: 'f', SPLIT_POLICY: 'x', MAX_FILESIZE: 3 };
@@ -296,7 +296,7 @@ describe('conditions, counters, row mutations', () => {
 });
 
 describe('scans', () => {
-  test('41: bounds, reversed and forward, included and excluded', async () => {
+  test('bounds, reversed and forward, included and excluded', async () => {
     await make();
     for (const row of ['a', 'b', 'c', 'd']) await put(row, 1, 'v');
     const rows = async (options: ScanOptions): Promise<string> =>
@@ -311,7 +311,7 @@ describe('scans', () => {
     });
   });
 
-  test('43: a time range of one family', async () => {
+  test('a time range of one family', async () => {
     await make({ VERSIONS: 3 }, ['g']);
     for (const ts of [10, 20]) {
       await put('r', ts, 'v');
@@ -325,7 +325,7 @@ describe('scans', () => {
     });
   });
 
-  test('45: a filter is shown keys that are there, no borders of regions', async () => {
+  test('a filter is shown keys that are there, no borders of regions', async () => {
     await run(store.admin.createTable({ name: 't', families: ['f'], SPLITS: ['m'] }));
     for (const row of ['a1', 'mm1', 'mm2']) await put(row, 1, 'v');
     const seen: string[] = [];
@@ -347,7 +347,7 @@ describe('scans', () => {
     });
   });
 
-  test('54: a timestamp near the greatest keeps its nineteen digits', async () => {
+  test('a timestamp near the greatest keeps its nineteen digits', async () => {
     await make();
     const ts = 9_223_370_282_904_775_684n;
     await run(table.put('r', { 'f:q': 'v' }, { ts }));

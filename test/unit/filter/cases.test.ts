@@ -55,7 +55,7 @@ const rowsOf = async (filter: FilterInput, options: object = {}): Promise<string
   (await scanText(table, { ...options, filter })).replaceAll(/\{(\S+)[^}]*\}/g, '$1');
 
 describe('shared cases', () => {
-  test('31: a list of prefix and pagination, in both orders', async () => {
+  test('a list of prefix and pagination, in both orders', async () => {
     await fill({ r: 'f:a1@1=v f:a2@1=v f:b1@1=v f:b2@1=v f:b3@1=v' });
     const page = columnPaginationFilter({ limit: 2, offset: 0 });
     const prefix = columnPrefixFilter('b');
@@ -65,13 +65,13 @@ describe('shared cases', () => {
     expect(await scanText(table, { filter: mustPassAll(page, prefix) })).toBe('{r f:b1@1=v}');
   });
 
-  test('32: pagination counts columns, not versions', async () => {
+  test('pagination counts columns, not versions', async () => {
     await fill({ r: 'f:a@1=1 f:a@2=2 f:a@3=3 f:b@1=1 f:c@1=1' });
     const filter = columnPaginationFilter({ limit: 2, offset: 0 });
     expect(await scanText(table, { filter, versions: 3 })).toBe('{r f:a@3=3 f:b@1=1}');
   });
 
-  test('33: a filter of whole rows and batch exclude each other', async () => {
+  test('a filter of whole rows and batch exclude each other', async () => {
     await fill({ r: 'f:a@1=1' });
     const filter = singleColumnValueFilter(['f', 'a'], 'EQUAL', '1');
     await expect(scanText(table, { filter, batch: 1000 })).rejects.toThrow(
@@ -81,7 +81,7 @@ describe('shared cases', () => {
     await expect(table.count({ filter, batch: 2 })).rejects.toThrow('Cannot set batch');
   });
 
-  test('34: a column that is not read counts as missing', async () => {
+  test('a column that is not read counts as missing', async () => {
     await fill({ r1: 'f:a@1=1 f:b@1=x f:b@2=y', r2: 'f:a@1=1' });
     const test = (options: object): FilterInput =>
       singleColumnValueFilter(['f', 'b'], 'EQUAL', 'x', options);
@@ -92,18 +92,18 @@ describe('shared cases', () => {
     expect(await rowsOf(test(any), { versions: 2 })).toBe('r1');
   });
 
-  test('35: not equal to nothing', async () => {
+  test('not equal to nothing', async () => {
     await fill({ empty: 'f:q@1= f:z@1=1', full: 'f:q@1=x', missing: 'f:z@1=1' });
     expect(await rowsOf(singleColumnValueFilter(['f', 'q'], 'NOT_EQUAL', ''))).toBe('full missing');
   });
 
-  test('36: one of two expressions on the row', async () => {
+  test('one of two expressions on the row', async () => {
     await fill({ '/b=A': 'f:q@1=1', '/b=B': 'f:q@1=1', '/b=C': 'f:q@1=1' });
     const row = (pattern: string) => rowFilter('EQUAL', regexStringComparator(pattern));
     expect(await rowsOf(mustPassOne(row('A$'), row('C$')))).toBe('/b=A /b=C');
   });
 
-  test("37: one branch's hint does not pass over what the other wants", async () => {
+  test("one branch's hint does not pass over what the other wants", async () => {
     await fill({ aa1: 'f:c@1=1', aa2: 'f:c@1=2', bb1: 'f:c@1=2', bb2: 'f:c@1=1' });
     const fuzzy = fuzzyRowFilter([{ pattern: 'aa?', mask: [0, 0, 1] }]);
     const filter = mustPassOne(fuzzy, singleColumnValueFilter(['f', 'c'], 'EQUAL', '2'));
@@ -111,7 +111,7 @@ describe('shared cases', () => {
     expect(await rowsOf(filter, { reversed: true })).toBe('bb1 aa2 aa1');
   });
 
-  test('38: PageFilter counts in each region, the limit over all', async () => {
+  test('PageFilter counts in each region, the limit over all', async () => {
     await store.close();
     await start(['m']);
     await fill({ a: 'f:q@1=1', b: 'f:q@1=1', x: 'f:q@1=1', y: 'f:q@1=1' });
@@ -121,7 +121,7 @@ describe('shared cases', () => {
     expect(await table.count({ filter: pageFilter(1) })).toBe(2);
   });
 
-  test('40: reversed with column and row hints', async () => {
+  test('reversed with column and row hints', async () => {
     await fill({ a: 'f:p1@1=1 f:q@1=1', b: 'f:p2@1=1', c: 'f:p3@1=1 f:q@1=1', d: 'f:p4@1=1' });
     const ranges = multiRowRangeFilter([
       { start: 'a', stop: 'b', stopInclusive: true },
@@ -133,7 +133,7 @@ describe('shared cases', () => {
     expect(reversed).toBe('{d f:p4@1=1} {b f:p2@1=1} {a f:p1@1=1}');
   });
 
-  test('42: prefixes of 0xff', async () => {
+  test('prefixes of 0xff', async () => {
     const rows = [
       'a\\xFE',
       'a\\xFF',

@@ -74,7 +74,7 @@ describe.each([
   ['in memory', {}],
   ['staged', { transactions: { txn_spill_bytes: 60 } }],
 ] as const)('%s', (_, options) => {
-  test('22: rolled back', async () => {
+  test('rolled back', async () => {
     const states = await statesOf(22, options, async ({ transactions }) => {
       await transactions.rollback(NAME);
     });

@@ -57,7 +57,7 @@ async function refusal(answer: Promise<unknown>): Promise<string> {
   return `${error.className} ${error.doNotRetry ? 'final' : 'retried'}`;
 }
 
-test('18: an increment whose cell carries LATEST is stamped with the time, never 0', async () => {
+test('an increment whose cell carries LATEST is stamped with the time, never 0', async () => {
   const before = Date.now();
   const fields = { type: INCREMENT, row: 'a', cellCount: 1 };
   const amount = valueBytes(2n).toString('latin1');
@@ -118,7 +118,7 @@ async function mutateRows(rows: readonly string[], conditionRow?: string): Promi
   return fieldsOf(value).get(1)?.[0] === 1n;
 }
 
-test('25: rows of several rows outside the region: the first may be retried, a later one not', async () => {
+test('rows of several rows outside the region: the first may be retried, a later one not', async () => {
   expect(await refusal(mutateRows(['a', 'n']))).toBe('WrongRegionException retried');
   expect(await refusal(mutateRows(['n', 'z']))).toBe('DoNotRetryIOException final');
   expect(await connection.table(table).count()).toBe(0);
@@ -127,12 +127,12 @@ test('25: rows of several rows outside the region: the first may be retried, a l
   expect(rows.map(({ rowText }) => rowText)).toEqual(['n', 'p']);
 });
 
-test('26: a condition that does not hold is an answer, and nothing is applied', async () => {
+test('a condition that does not hold is an answer, and nothing is applied', async () => {
   expect(await mutateRows(['n', 'p'], 'o')).toBe(false);
   expect(await connection.table(table).count()).toBe(0);
 });
 
-test('51: replies keep the scanner id to the end, and closing twice does no harm', async () => {
+test('replies keep the scanner id to the end, and closing twice does no harm', async () => {
   for (const row of ['n', 'o', 'p']) await connection.table(table).put(row, { 'f:q': 'v' });
   // An old client: no partial results, no heartbeats.
   const call = async (request: Uint8Array): Promise<ReturnType<typeof scanAnswer>> =>
