@@ -1,4 +1,12 @@
-/** The command line as a function of its arguments and its world: parses, runs one command, answers the exit status. */
+/**
+ * The command line as a function of its arguments and `Env`, so that tests can run it in process.
+ *
+ * `withTarget` in `targets/` opens a folder, follows its lock to the server, or connects to
+ * `--server`. For an HTTP address the connection is tunnelled by `CONNECT`, so advertised addresses
+ * do not matter. Tasks, the feed and administration use plain requests instead, because the tunnel
+ * may be off, admits only administrators and does not pass a reverse proxy. `shell/ruby/` evaluates
+ * the part of Ruby that HBase scripts use, and knows no store.
+ */
 import { Command, CommanderError } from 'commander';
 import { ApiException } from '../client/txn/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';

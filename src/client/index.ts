@@ -1,4 +1,23 @@
-/** The network client: `connect`, its connections and errors, and the buffered writer. */
+/**
+ * The network client: `connect`, its connections and errors, and the buffered writer.
+ *
+ * `connect.ts` asks the registry for the server of `hbase:meta`. A Cellar server adds a field to
+ * that response. The client then uses `cellar`, which sends each method call to `server/extension`,
+ * where the embedded API runs it; scanners, pins, feeds and interactive transactions end with the
+ * socket. Any other server gets `cluster`, which speaks HBase's protocol: `locator.ts` caches
+ * regions, `multi.ts` groups actions by server and region, and `region_scan.ts` reopens lost
+ * scanners.
+ *
+ * `cellar/arguments.ts` writes a checked request as plain arguments, which servers of all releases
+ * read. `call_line.ts` sends and repeats calls in their order, and `server/extension/call_order.ts`
+ * begins them in that order, also when one runs in parts. The first call on a new socket sends the
+ * caller's durability.
+ *
+ * `rpc/channel.ts` knows for each call whether it was sent. `Operation#judge` in `session.ts`
+ * decides on retries by that. Data messages are written by hand; administrative ones go through
+ * protobufjs, loaded at first use. The ZooKeeper reader is our own: it needs one `getData`,
+ * `zookeeper` is a native addon, and `node-zookeeper-client` is not maintained.
+ */
 export { BufferedWriteException, BufferedWriter } from './buffered_writer.ts';
 export type { BufferedWriterOptions, FailedWrite } from './buffered_writer.ts';
 export type { ServerConnection, ServerSnapshot } from './cellar/connection.ts';

@@ -1,6 +1,15 @@
 /**
  * The manifest, which durably records a store's tables, regions, files and settings, and the layout
  * of the data folder.
+ *
+ * `places.ts` says which folders a store manages, and `folder_claim.ts` guards those that are
+ * reached through links. Exports keep plain folder names instead of those of `disk_names.ts`,
+ * because HBase's bulk load needs them, unless the names collide or are forbidden.
+ *
+ * Three things reveal lost data: the manifest's copy (`manifest_copy.ts`), the bounds of the WAL
+ * (`log_bounds.ts`), and the records of store files. An open compares the size of every store file
+ * with its record, and a reader compares the cell count and the newest write number when it first
+ * opens the file.
  */
 export * from './errors.ts';
 export * from './layout.ts';

@@ -5,6 +5,10 @@
  * Clocks decide only when to take over. Safety rests on `checkAndMutate`: a takeover replaces the
  * very state whose window it calibrates above, and a TSO leaves the master only after a later write
  * of its own has succeeded. So a master that was paused and replaced gives out nothing more.
+ *
+ * The master rewrites the cell four times in each lease. A follower whose clock is too far behind
+ * frees the lease again. A write without a response confirms nothing: the next write's condition
+ * shows its outcome.
  */
 import { setMaxListeners } from 'node:events';
 import { StoreException, toError } from '../io/index.ts';

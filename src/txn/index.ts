@@ -1,4 +1,25 @@
-/** Two-phase transactions and XA: their status table, staged loads, decisions and time-outs. */
+/**
+ * Two-phase transactions and XA: their status table, staged loads, decisions and time-outs.
+ *
+ * Conflicts are exact at any size. The row keys of a staged file are read into memory if its
+ * transaction is serializable, or if a conflict check meets its key range (`written_rows.ts`).
+ *
+ * A prepared XA branch that is decided by anything but XA is marked `heuristic` in the commit of
+ * that decision, together with an index row for `recover`. Expiry skips such records; `forget`
+ * removes them.
+ *
+ * An HTTP load is cut into pieces of about 1 MiB at record borders. Each piece is one operation in
+ * the transaction's queue, so a slow client never blocks a rollback or a fence. `incoming_load.ts`
+ * keeps a request's cells apart until its last piece.
+ *
+ * The Flink connector (`connectors/flink`, outside `src/`) uses only the HTTP routes. A writer
+ * loads each checkpoint into transactions labelled `prefix-subtask-checkpoint-epoch`. The server
+ * decides whether a job may start (`jobs/`). Each subtask first calls `join`, which may be refused
+ * and changes nothing for other jobs. At the first checkpoint, when all have joined, the subtasks
+ * call `takeover`, which fences the earlier job and rolls back its transactions.
+ * `jobs/run_table.ts` lists the states of this protocol. Only `VersionedSink` differs between Flink
+ * 1.20 and 2.x.
+ */
 export { TRANSACTION_KNOB_DEFAULTS, checkTransactionKnobs } from './knobs.ts';
 export type { TransactionKnobs } from './knobs.ts';
 export { TransactionManager } from './manager.ts';

@@ -1,4 +1,21 @@
-/** Opens a store: takes the folder lock, reads the manifest, replays the log and starts the oracle. */
+/**
+ * Opens a store: takes the folder lock, reads the manifest, replays the log and starts the oracle.
+ *
+ * After a clean close, recovery can prove that the files are durable, and syncs none of them. A
+ * manifest that equals its copy is durable, because a file is copied only after `CURRENT` names it
+ * durably. A WAL of one segment is durable if it ends with a close record at the position that the
+ * manifest records. The data folder itself is synced before the next manifest record. If
+ * `lost+found/` exists, the folder is synced at open, because a repair cannot sync its last step.
+ *
+ * A clean close flushes a long WAL (`engine/background/close_policy.ts`) and records the position
+ * as `log.flushed`, where the next recovery starts. It is only a hint: salvage and check ignore it.
+ * One manifest record holds the WAL's end and the oracle's cursor. A close that has written also
+ * checkpoints a manifest whose edits exceed both 16 KiB and the size of its last checkpoint.
+ *
+ * A manifest of format 1 is never appended to. Open replaces it by a checkpoint once recovery has
+ * found the store intact. If the disk is full then, the replacement happens before the next change.
+ * One rename makes the new manifest current.
+ */
 import {
   CorruptionException,
   DiskFullException,

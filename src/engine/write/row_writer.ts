@@ -2,8 +2,11 @@
  * Runs row writes and acknowledges them once the read point has passed their commit.
  *
  * An uncontended write runs from call to commit synchronously and takes no lock. A write that has
- * to wait, for a lock, a block or admission, goes through `lockedCommit`, after its turn in the
- * table's `WriteLine`.
+ * to wait, for a lock, a block or admission, goes through `lockedCommit`.
+ *
+ * At most 128 row writes of a table are in that loop. Later ones queue in the table's `WriteLine`,
+ * which holds only their byte form, and start in call order. A write of a row that a prepared
+ * transaction holds is set aside, so that it blocks no other row.
  */
 import type { Turns } from '../commit/turns.ts';
 import { HeldWrites } from './held_writes.ts';

@@ -1,6 +1,26 @@
 /**
  * The dead ranges of one `Store`. A store is immutable but for the commits to its memstore, so a
  * flush, compaction, load, split or schema change begins without ranges.
+ *
+ * 1. After 16 successive rows with nothing alive, or about 32 dead cells of one row, a read runs a
+ *    *survey*. It walks to the next live column with cursors and a matcher of its own, so the
+ *    read's filter, columns, time range and own writes play no part. It also ends at a cell above
+ *    the read point, and at one whose expiry could bring a put back.
+ * 2. A range is valid for readers whose read point has reached the greatest write number of its
+ *    cells. If cells in it have expired, the reader's time must also have reached the survey's.
+ *    Other readers ignore the range. Touching ranges are merged only when they are of similar size,
+ *    so a transaction that lags a little can still use most of them.
+ * 3. A commit cuts each written column out of the ranges, and shortens running surveys (`cut.ts`).
+ *    Every other change makes a new `Store`, which has no ranges. The first read after a flush or
+ *    compaction therefore surveys again.
+ * 4. Readers of history files have separate ranges, for each of their last four read points.
+ * 5. A transaction never seeks past a write of its own. Its conflict test skips dead ranges too,
+ *    because they hold no later write.
+ *
+ * Some reads walk all dead cells: raw scans, explanations, reads as of an earlier schema, and time
+ * ranges on families with `KEEP_DELETED_CELLS` or `NEW_VERSION_BEHAVIOR`. Filters that a dead row
+ * can affect, such as `WhileMatchFilter` and the user's own, still see every dead row
+ * (`filter/dead_rows.ts`).
  */
 import { joinHalves } from '../../cell/index.ts';
 import type { CellSource, CellView, SeekKey } from '../../cell/index.ts';

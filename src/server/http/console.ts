@@ -1,6 +1,13 @@
 /**
  * Serves the web console, which scripts/build_console.mjs builds from console/ into dist/console.
  * Its files hold no data, so they need no user: the page signs in to the API itself.
+ *
+ * The console's browser code is in `console/`, outside `src/`. It shares the API's shapes with the
+ * server, and a few files that therefore use no Node API: column types, times, `\xNN` text and CSV
+ * lines. Its files are read when they are requested, so it adds nothing to the start. A page of
+ * rows is a fresh scan after a key, so the server keeps no cursor. The console sends credentials
+ * itself, because a browser would add stored ones to other pages' requests. It derives rates from
+ * successive polls of `/api/status`, which `server/metrics/request_log.ts` feeds.
  */
 import { fileURLToPath } from 'node:url';
 import type { FastifyInstance } from 'fastify';
