@@ -18,13 +18,9 @@ import org.apache.flink.table.data.RowData;
 import org.apache.flink.table.factories.FactoryUtil;
 import org.apache.flink.table.types.DataType;
 import org.apache.flink.types.RowKind;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** A SQL table as a {@link CellarSink}. */
 final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata {
-  private static final Logger LOG = LoggerFactory.getLogger(CellarTableSink.class);
-
   private final ReadableConfig options;
   private final TableLayout layout;
   private final ResolvedSchema schema;
@@ -66,7 +62,7 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
   @Override
   public SinkRuntimeProvider getSinkRuntimeProvider(Context context) {
     TargetColumns targets = TargetColumns.of(schema, context);
-    warnOfTimestamps(targets);
+    checkTimestamps(targets);
     RowDataSerializer serializer =
         new RowDataSerializer(
             layout,
@@ -97,18 +93,16 @@ final class CellarTableSink implements DynamicTableSink, SupportsWritingMetadata
     return SinkV2Provider.of(builder.build(), options.get(FactoryUtil.SINK_PARALLELISM));
   }
 
-  /** A mirror's timestamps can fall, but the plan does not show where a query's come from. */
-  private void warnOfTimestamps(TargetColumns targets) {
+  /** A row's timestamp falls when its newest cell is deleted, and a mirror would miss that. */
+  private void checkTimestamps(TargetColumns targets) {
     if (receivesDeletes
         && metadataKeys.contains(RowDataSerializer.TIMESTAMP)
         && targets.hasMetadata(RowDataSerializer.TIMESTAMP)
         && !options.get(CellarOptions.ASCENDING_TIMESTAMPS)) {
-      LOG.warn(
-          "A query that deletes rows writes the metadata 'timestamp' to table {}: a change with an"
-              + " older timestamp than the one before it has no effect. Write the time to an"
-              + " ordinary column, or set '{}' = 'true' if each row's timestamps only grow.",
-          options.get(CellarOptions.TABLE_NAME),
-          CellarOptions.ASCENDING_TIMESTAMPS.key());
+      throw new ValidationException(
+          "Cannot write the metadata 'timestamp' to table %s from a query that deletes rows: a change with an older timestamp than the one before it would have no effect. Write the time to an ordinary column, or set '%s' = 'true' if each row's timestamps only grow."
+              .formatted(
+                  options.get(CellarOptions.TABLE_NAME), CellarOptions.ASCENDING_TIMESTAMPS.key()));
     }
   }
 

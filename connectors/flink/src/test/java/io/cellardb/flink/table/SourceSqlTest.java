@@ -17,7 +17,6 @@ import java.util.stream.Stream;
 import org.apache.flink.table.api.EnvironmentSettings;
 import org.apache.flink.table.api.TableEnvironment;
 import org.apache.flink.test.junit5.MiniClusterExtension;
-import org.apache.flink.testutils.logging.LoggerAuditingExtension;
 import org.apache.flink.types.Row;
 import org.apache.flink.util.CloseableIterator;
 import org.junit.jupiter.api.AfterAll;
@@ -28,15 +27,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.slf4j.event.Level;
 
 /** The source in Flink SQL. */
 class SourceSqlTest {
   @RegisterExtension static final MiniClusterExtension CLUSTER = Jobs.cluster();
-
-  @RegisterExtension
-  final LoggerAuditingExtension sinkLog =
-      new LoggerAuditingExtension(CellarTableSink.class, Level.WARN);
 
   private static final ScriptedStore STORE = new ScriptedStore(ScriptedStore.FED, Map.of());
   private static final String COLUMNS = "k STRING, d ROW<a STRING, b STRING>, e ROW<c STRING>";
@@ -275,12 +269,14 @@ class SourceSqlTest {
   }
 
   @Test
-  void aMirrorOfChangesThatKeepsTimestampsGetsOneWarning() {
+  void aMirrorOfChangesCannotKeepTimestamps() {
     String columns =
         COLUMNS + ", ts TIMESTAMP_LTZ(3) METADATA FROM 'timestamp', PRIMARY KEY (k) NOT ENFORCED";
     declare("t", columns, CDC);
     declare("mirror", columns, "");
     declare("ascending", columns, ", 'sink.ascending-timestamps' = 'true'");
+    assertThatThrownBy(() -> sql.explainSql("INSERT INTO mirror SELECT * FROM t"))
+        .hasStackTraceContaining("Cannot write the metadata 'timestamp'");
     for (String insert :
         List.of(
             "ascending SELECT * FROM t",
@@ -288,9 +284,6 @@ class SourceSqlTest {
             "t SELECT * FROM mirror")) {
       assertThat(sql.explainSql("INSERT INTO " + insert)).contains("Sink");
     }
-    assertThat(sinkLog.getMessages()).isEmpty();
-    assertThat(sql.explainSql("INSERT INTO mirror SELECT * FROM t")).contains("Sink");
-    assertThat(sinkLog.getMessages()).singleElement().asString().contains("metadata 'timestamp'");
   }
 
   @Test
