@@ -1,5 +1,6 @@
 /** Exports, imports, backups and restores, the log's archive, forks and differences. */
 export * from './common/errors.ts';
+export { absoluteDest } from './storage/index.ts';
 export { exportTables } from './transfer/export.ts';
 export type { ExportOptions } from './transfer/export.ts';
 export { EXPORT_FORMATS, readExportManifest } from './formats/export_manifest.ts';

@@ -1,6 +1,8 @@
 /** The option `backup` of `open` and `openShared`. */
 import path from 'node:path';
+import { absoluteDest } from '../backup/index.ts';
 import type { ScheduleSettings } from '../backup/index.ts';
+import { isBucketUrl } from '../io/index.ts';
 import type { FileSystem } from '../io/index.ts';
 import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
 import { parseAmount } from './named_options.ts';
@@ -35,14 +37,8 @@ const LOG_BYTES_MIN: number = 1 << 20;
 export function parseBackupOption(given: BackupScheduleOptions, fs: FileSystem): ScheduleSettings {
   checkOptionNames(given, NAMES, 'backup');
   const { to, every = '1m', keep = '7d', closeTimeout = '10s', logBytesMax } = given;
-  if (typeof to !== 'string' || to === '' || /^[a-z][\w+.-]+:\/\/|\0/i.test(to)) {
-    throw new IllegalArgumentException(`backup.to must be the path of a folder, not ${shown(to)}`);
-  }
-  // One spelling, because the store remembers its folders of backups by their paths.
-  const absolute = fs.absolute?.(to) ?? to;
-  const uncSlash = absolute.startsWith('//') ? '/' : '';
   return {
-    to: uncSlash + path.posix.normalize(absolute).replace(/(?<=[^:])\/$/, ''),
+    to: parseDestination(to, fs),
     everyMs: parseAtLeast('every', 'ms', every, EVERY_MS_MIN),
     keepMs: parseAtLeast('keep', 'ms', keep, KEEP_MS_MIN),
     closeTimeoutMs: parseAtLeast('closeTimeout', 'ms', closeTimeout, 0),
@@ -51,6 +47,21 @@ export function parseBackupOption(given: BackupScheduleOptions, fs: FileSystem):
         ? null
         : parseAtLeast('logBytesMax', 'bytes', logBytesMax, LOG_BYTES_MIN),
   };
+}
+
+/** Returns one spelling, because the store remembers its folders of backups by their paths. */
+function parseDestination(to: unknown, fs: FileSystem): string {
+  if (typeof to !== 'string' || to === '' || /^(?!s3:)[a-z][\w+.-]+:\/\/|\0/i.test(to)) {
+    // A URL may hold a password.
+    const given = typeof to === 'string' ? to.replace(/(?<=:\/\/).*/s, '…') : to;
+    throw new IllegalArgumentException(
+      `backup.to must be the path of a folder or an s3:// URL, not ${shown(given)}`,
+    );
+  }
+  const absolute = absoluteDest(fs, to);
+  if (isBucketUrl(to)) return absolute;
+  const uncSlash = absolute.startsWith('//') ? '/' : '';
+  return uncSlash + path.posix.normalize(absolute).replace(/(?<=[^:])\/$/, '');
 }
 
 function parseAtLeast(name: string, unit: string, given: number | string, least: number): number {

@@ -3,6 +3,7 @@
  * and nothing else, so that the simulator can stand in for the machine and replay it from a seed.
  */
 import type { IoException } from './errors.ts';
+import type { OpenBucket } from './bucket/bucket.ts';
 
 /** How a file is opened: `read` needs it to exist; `create` fails if it exists; `write` opens or creates. */
 export type OpenMode = 'read' | 'create' | 'write';
@@ -197,6 +198,10 @@ export interface Env {
   readonly timers: Timers;
   /** @internal */
   readonly executor: Executor;
+  /** @internal Object storage. Absent: there is none. */
+  readonly buckets?: OpenBucket | undefined;
+  /** @internal Returns a new folder for temporary files, which the caller removes. */
+  readonly newTempFolder?: () => Promise<string>;
   /** Bytes of memory that the process may use, within its control group. Absent: not known. */
   readonly memoryBytes?: number;
   /**

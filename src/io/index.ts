@@ -2,6 +2,7 @@
  * `Env`, through which all other code reaches files, locks, the clock, randomness, timers and
  * workers. It has a real and a simulated implementation.
  */
+export * from './bucket/bucket.ts';
 export * from './collection.ts';
 export * from './env.ts';
 export * from './errors.ts';
@@ -10,6 +11,7 @@ export { interruptible } from './interruptible.ts';
 export { measureSync, type SyncMeasure } from './measure_sync.ts';
 export { folderlessEnv, memoryEnv } from './memory_env.ts';
 export { realEnv, type RealEnvOptions } from './real/env.ts';
+export { MemoryBuckets } from './sim/buckets.ts';
 export { SimClock, type SimClockOptions, type VirtualTime } from './sim/clock.ts';
 export { SimEnv, simEnv, type SimEnvOptions } from './sim/env.ts';
 export type { FsFault, FsOp, FsOpKind } from './sim/faults.ts';

@@ -39,6 +39,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   ],
   backup: [
     'common',
+    'storage',
     'chain',
     'formats',
     'create',

@@ -1,13 +1,19 @@
 /** Lists the backups in a folder and links them: an incremental one begins at its parent's TSO. */
 import type { Env } from '../../io/index.ts';
-import { IoException, StoreException } from '../../io/index.ts';
+import {
+  BucketException,
+  FileNotFoundException,
+  IoException,
+  StoreException,
+} from '../../io/index.ts';
 import { BACKUP_ID } from '../../manifest/index.ts';
 import { physicalMsOf, tsoAsOf } from '../../tso/index.ts';
 import { storeText } from './copies.ts';
-import { BACKUP_MANIFEST, PARTIAL_PREFIX, readBackup } from './format.ts';
+import { BACKUP_MANIFEST, readBackup } from './format.ts';
 import type { Backup } from './format.ts';
-import { requireFolder } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
+import { storageOf } from '../storage/index.ts';
+import { listCurrent } from './retired.ts';
 
 /** A folder that should hold a backup and cannot be read as one. */
 export interface BrokenBackup {
@@ -31,9 +37,9 @@ const LISTINGS_MAX = 5;
 
 /** Reads the manifests of all backups in a folder. Throws FileNotFoundException. */
 export async function listBackups(env: Env, dir: string): Promise<BackupSet> {
-  await requireFolder(env, dir);
   for (let listings = 1; ; listings++) {
-    const names = await env.fs.list(dir);
+    const names = await listCurrent(env, dir);
+    if (names === null) throw new FileNotFoundException(`${dir} is not a folder`, dir);
     const set = await readBackups(env, dir, names);
     // A backup that has vanished may have been merged into one that this listing lacks.
     const listed = names.filter((name) => BACKUP_ID.test(name)).length;
@@ -41,9 +47,9 @@ export async function listBackups(env: Env, dir: string): Promise<BackupSet> {
   }
 }
 
-/** Returns the names in a folder that are ids of backups, in order, and reads none of them. */
+/** Returns the ids of the backups in `dir`, which may be absent, in order. It reads none of them. */
 export async function backupIdsIn(env: Env, dir: string): Promise<string[]> {
-  return (await env.fs.list(dir)).filter((name) => BACKUP_ID.test(name)).sort();
+  return ((await listCurrent(env, dir)) ?? []).filter((name) => BACKUP_ID.test(name));
 }
 
 /** Returns the id in a backup's closing record. A merge appends `m` and a count to the last id. */
@@ -59,21 +65,17 @@ export async function readBackups(
   const broken: BrokenBackup[] = [];
   for (const id of ids) {
     if (id.startsWith('.')) continue;
-    if ((await env.fs.stat(`${dir}/${id}/${BACKUP_MANIFEST}`)) === null) {
-      const isFolder = (await env.fs.stat(`${dir}/${id}`))?.isDirectory === true;
-      if (isFolder && BACKUP_ID.test(id))
-        broken.push({ id, what: `${BACKUP_MANIFEST} is missing` });
-      continue;
-    }
     try {
-      backups.push(await readBackup(env, `${dir}/${id}`));
+      backups.push(await readBackup(env, dir, id));
     } catch (error) {
-      if (!(error instanceof StoreException)) throw error;
+      if (!(error instanceof StoreException) || error instanceof BucketException) throw error;
+      const isMissing = error instanceof FileNotFoundException;
+      if (isMissing && !BACKUP_ID.test(id)) continue;
       if (await hasVanished(env, dir, id)) continue;
       broken.push({
         id,
         what: error.message,
-        ...(error instanceof IoException && { isUnread: true }),
+        ...(error instanceof IoException && !isMissing && { isUnread: true }),
       });
     }
   }
@@ -83,21 +85,16 @@ export async function readBackups(
 
 /** Whether a folder holds backups rather than an export. */
 export async function holdsBackups(env: Env, dir: string): Promise<boolean> {
-  if ((await env.fs.stat(dir))?.isDirectory !== true) return false;
-  for (const name of await env.fs.list(dir)) {
-    if ((await env.fs.stat(`${dir}/${name}/${BACKUP_MANIFEST}`)) !== null) return true;
+  const storage = storageOf(env, dir);
+  for (const name of (await storage.list()) ?? []) {
+    if ((await storage.sizes([`${name}/${BACKUP_MANIFEST}`]))[0] !== null) return true;
   }
   return false;
 }
 
 /** Returns whether a backup that was listed has been deleted or merged since. */
 export async function hasVanished(env: Env, dir: string, id: string): Promise<boolean> {
-  return (await env.fs.stat(`${dir}/${id}`)) === null;
-}
-
-/** Returns the folder names of unfinished backups. */
-export async function partialsIn(env: Env, dir: string): Promise<string[]> {
-  return (await env.fs.list(dir)).filter((name) => name.startsWith(PARTIAL_PREFIX));
+  return !(await storageOf(env, dir).has(id));
 }
 
 /** Returns whether the backup has this id, or a backup with this id was merged into it. */

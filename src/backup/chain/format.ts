@@ -4,7 +4,6 @@
  *     DEST/<id>/backup.json
  *     DEST/<id>/files/…            store files, under their paths in the data folder
  *     DEST/<id>/log/<n>/…          log segments with the records of one part (wal/format.ts), whole records as they were
- *     DEST/.partial-<id>/          running, or interrupted
  *
  *     format "cellar-backup", version 1; 3 with a ledger in some part (2: one without heuristic outcomes); 4 with a branch;
  *                     5 with ends
@@ -29,7 +28,7 @@
  * 64-bit numbers, bytes and times are written as in codec/tagged_json.ts.
  */
 import type { Env } from '../../io/index.ts';
-import { CorruptionException } from '../../io/index.ts';
+import { CorruptionException, FileNotFoundException } from '../../io/index.ts';
 import { plainOf, richOf } from '../../codec/index.ts';
 import { BACKUP_MANIFEST } from '../../manifest/index.ts';
 import type {
@@ -41,10 +40,10 @@ import type {
 import type { FamilyOrigin } from '../../txn/index.ts';
 import type { LogPlace } from '../../wal/index.ts';
 import type { FileEntry } from '../common/checked_file.ts';
-import { leavesFolder, readSealed, writeSealed } from '../common/sealed_json.ts';
+import { decodeSealed, encodeSealed, leavesFolder } from '../common/sealed_json.ts';
+import { storageOf } from '../storage/index.ts';
 
 export { BACKUP_MANIFEST };
-export const PARTIAL_PREFIX = '.partial-';
 const FORMAT = 'cellar-backup';
 const VERSION_MAX = 5;
 
@@ -176,15 +175,16 @@ export function sealedOf(body: BackupBody): Backup {
   return { format: FORMAT, version, ...body };
 }
 
-export async function writeBackup(env: Env, dir: string, backup: BackupBody): Promise<void> {
-  const body = plainOf(sealedOf(backup)) as { format: string; version: number };
-  await writeSealed(env, `${dir}/${BACKUP_MANIFEST}`, body);
-}
+/** Returns the content of a backup's `backup.json`. */
+export const encodeBackup = (backup: BackupBody): Uint8Array =>
+  encodeSealed(plainOf(sealedOf(backup)) as { format: string; version: number });
 
-/** Throws FileNotFoundException, CorruptionException, ExportFormatException. */
-export async function readBackup(env: Env, dir: string): Promise<Backup> {
-  const path = `${dir}/${BACKUP_MANIFEST}`;
-  const body = richOf(await readSealed(env, path, { format: FORMAT, version: VERSION_MAX }));
+/** Returns a manifest. Throws FileNotFoundException, CorruptionException, ExportFormatException. */
+export async function readBackup(env: Env, dest: string, id: string): Promise<Backup> {
+  const path = `${dest}/${id}/${BACKUP_MANIFEST}`;
+  const bytes = await storageOf(env, dest).read(`${id}/${BACKUP_MANIFEST}`);
+  if (bytes === null) throw new FileNotFoundException(`${BACKUP_MANIFEST} is missing`, path);
+  const body = richOf(decodeSealed(bytes, path, { format: FORMAT, version: VERSION_MAX }));
   if (!isBackup(body)) throw new CorruptionException('members of a backup are missing', path, 0);
   return body;
 }
@@ -193,6 +193,7 @@ function isBackup(body: unknown): body is Backup {
   const { id, fromTso, toTso, parts, tables, replaces } = body as Readonly<Record<string, unknown>>;
   return (
     typeof id === 'string' &&
+    !leavesFolder(id) &&
     typeof fromTso === 'bigint' &&
     typeof toTso === 'bigint' &&
     Array.isArray(tables) &&

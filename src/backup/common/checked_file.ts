@@ -9,10 +9,11 @@ import {
   parentOf,
   syncFile,
 } from '../../io/index.ts';
-import type { Env, FileHandle } from '../../io/index.ts';
+import type { ChunkReader, Env, Sink } from '../../io/index.ts';
 import { loadCrc32 } from '../../codec/index.ts';
 import type { Crc32 } from '../../codec/index.ts';
 import type { Work } from '../../work/index.ts';
+import { FileSink } from './file_sink.ts';
 
 /**
  * Bytes read, checked and written at once. One thread writes what another has just read, from the
@@ -25,11 +26,6 @@ const PACED_PIECE_SIZE: number = 256 * 1024;
 /** Bytes to take at once. */
 export const pieceSize = ({ isPaced }: Work): number => (isPaced ? PACED_PIECE_SIZE : CHUNK_SIZE);
 
-/** Bytes between two syncs. That keeps the last sync short, and none delays the WAL's for long. */
-const SYNC_EVERY: number = 16 * 1024 * 1024;
-/** As SYNC_EVERY, for short jobs, whose duration depends on the final sync. */
-export const SYNC_OFTEN: number = 4 * 1024 * 1024;
-
 /** A file as a manifest lists it. */
 export interface FileEntry {
   /** Relative to the folder of the manifest, '/' between parts. */
@@ -39,70 +35,34 @@ export interface FileEntry {
   readonly crc32: string;
 }
 
+export type FileFacts = Omit<FileEntry, 'path'>;
+
+/** Passes all chunks of a file to `use`. */
+export type Chunks = (use: ChunkReader) => Promise<void>;
+
 export const crcText = (crc: number): string => (crc >>> 0).toString(16).padStart(8, '0');
-
-/** Syncs a file in the background. Bytes written during a sync are covered by the next. */
-class SyncAhead {
-  readonly #handle: FileHandle;
-  #underWay: Promise<void> = Promise.resolve();
-  #failure: { readonly error: unknown } | null = null;
-
-  constructor(handle: FileHandle) {
-    this.#handle = handle;
-  }
-
-  /** Starts a sync after the previous one. Throws the previous one's error. */
-  async begin(): Promise<void> {
-    await this.#settle();
-    this.#underWay = this.#handle.sync().catch((error: unknown) => {
-      this.#failure = { error };
-    });
-  }
-
-  /** Resolves when everything written is on disk. */
-  async finish(): Promise<void> {
-    await this.#settle();
-    await this.#handle.sync();
-  }
-
-  async #settle(): Promise<void> {
-    await this.#underWay;
-    if (this.#failure !== null) throw this.#failure.error;
-  }
-}
 
 /** Writes a new file from its start to its end. */
 export class CheckedWriter {
-  readonly path: string;
   readonly #work: Work;
-  readonly #handle: FileHandle;
-  readonly #sync: SyncAhead;
+  readonly #sink: Sink;
   readonly #crc32: Crc32;
-  readonly #syncEvery: number;
   #chunks: Uint8Array[] = [];
   #gathered = 0;
   #written = 0;
-  #synced = 0;
   #crc = 0;
 
-  private constructor(work: Work, handle: FileHandle, crc32: Crc32, syncEvery: number) {
-    this.#crc32 = crc32;
-    this.#syncEvery = syncEvery;
-    this.path = handle.path;
+  private constructor(work: Work, sink: Sink, crc32: Crc32) {
     this.#work = work;
-    this.#handle = handle;
-    this.#sync = new SyncAhead(handle);
+    this.#sink = sink;
+    this.#crc32 = crc32;
   }
 
-  /** Creates a file that must not exist. A background sync starts every `syncEvery` bytes. */
-  static async create(
-    work: Work,
-    path: string,
-    syncEvery: number = SYNC_EVERY,
-  ): Promise<CheckedWriter> {
+  /** Returns a writer of a sink, or of a local file that must not exist. */
+  static async create(work: Work, to: Sink | string): Promise<CheckedWriter> {
     const crc32 = await loadCrc32();
-    const handle = await work.env.fs.open(path, 'create');
-    return new CheckedWriter(work, handle, crc32, syncEvery);
+    const sink = typeof to === 'string' ? await FileSink.create(work.env, to) : to;
+    return new CheckedWriter(work, sink, crc32);
   }
 
   /** Bytes so far. */
@@ -125,12 +85,8 @@ export class CheckedWriter {
     this.#chunks = [];
     this.#gathered = 0;
     this.#crc = this.#crc32(data, this.#crc);
-    await this.#handle.write(data, this.#written);
+    await this.#sink.write(data);
     this.#written += data.length;
-    if (this.#written - this.#synced >= this.#syncEvery) {
-      this.#synced = this.#written;
-      await this.#sync.begin();
-    }
     await this.#work.step(data.length);
   }
 
@@ -141,15 +97,13 @@ export class CheckedWriter {
   /** Syncs and closes the file, and returns its entry under `path`. The caller syncs the folder. */
   async finish(path: string): Promise<FileEntry> {
     await this.drain();
-    await this.#sync.finish();
-    await this.#handle.close();
+    await this.#sink.finish();
     return { path, sizeBytes: this.#written, crc32: crcText(this.#crc) };
   }
 
   /** Closes and removes it. */
-  async abort(): Promise<void> {
-    await this.#handle.close();
-    await this.#work.env.fs.remove(this.path);
+  abort(): Promise<void> {
+    return this.#sink.abort();
   }
 }
 
@@ -170,11 +124,7 @@ export async function* chunksOf(env: Env, path: string): AsyncGenerator<Uint8Arr
 }
 
 /** Passes a file to `use` in chunks, reading one ahead. Each is valid until its `use` settles. */
-async function eachChunk(
-  work: Work,
-  path: string,
-  use: (chunk: Uint8Array) => Promise<void>,
-): Promise<void> {
+export async function eachChunk(work: Work, path: string, use: ChunkReader): Promise<void> {
   const handle = await work.env.fs.open(path, 'read');
   const size = pieceSize(work);
   let buf = work.takeBuffer(size);
@@ -197,11 +147,15 @@ async function eachChunk(
 }
 
 /** The length and CRC of a file as it is now. */
-export async function readEntry(work: Work, path: string): Promise<Omit<FileEntry, 'path'>> {
+export const readEntry = (work: Work, path: string): Promise<FileFacts> =>
+  measureChunks(work, (use) => eachChunk(work, path, use));
+
+/** Returns the length and CRC of the chunks. */
+export async function measureChunks(work: Work, chunks: Chunks): Promise<FileFacts> {
   const crc32 = await loadCrc32();
   let crc = 0;
   let sizeBytes = 0;
-  await eachChunk(work, path, (chunk) => {
+  await chunks((chunk) => {
     crc = crc32(chunk, crc);
     sizeBytes += chunk.length;
     return work.step(chunk.length);
@@ -215,24 +169,22 @@ export async function entryFault(
   dir: string,
   entry: FileEntry,
 ): Promise<string | null> {
-  const fault = await entryLengthFault(work.env, dir, entry);
-  if (fault !== null) return fault;
-  const found = await readEntry(work, `${dir}/${entry.path}`);
+  const stat = await work.env.fs.stat(`${dir}/${entry.path}`);
+  const fault = lengthFault(stat?.sizeBytes ?? null, entry);
+  return fault ?? crcFault(await readEntry(work, `${dir}/${entry.path}`), entry);
+}
+
+/** Returns how a file's CRC differs from its entry, or null. */
+export function crcFault(found: FileFacts, entry: FileFacts): string | null {
   return found.crc32 === entry.crc32
     ? null
     : `its CRC-32 is ${found.crc32}, not ${entry.crc32}: it was changed`;
 }
 
-/** As `entryFault`, without reading the file. */
-export async function entryLengthFault(
-  env: Env,
-  dir: string,
-  entry: FileEntry,
-): Promise<string | null> {
-  const stat = await env.fs.stat(`${dir}/${entry.path}`);
-  if (stat === null) return 'it is missing';
-  if (stat.sizeBytes === entry.sizeBytes) return null;
-  return `it has ${stat.sizeBytes} bytes, not ${entry.sizeBytes}`;
+/** Returns how a file's size (null: it is absent) differs from its entry, or null. */
+export function lengthFault(sizeBytes: number | null, entry: FileFacts): string | null {
+  if (sizeBytes === null) return 'it is missing';
+  return sizeBytes === entry.sizeBytes ? null : `it has ${sizeBytes} bytes, not ${entry.sizeBytes}`;
 }
 
 /**
@@ -244,13 +196,23 @@ export async function copyChecked(
   work: Work,
   from: string,
   to: string,
-  expected: Omit<FileEntry, 'path'> | null,
-): Promise<Omit<FileEntry, 'path'>> {
+  expected: FileFacts | null,
+): Promise<FileFacts> {
   if (work.clones && (await work.env.fs.clone(from, to))) {
     return checkClone(work, from, to, expected);
   }
   work.clones = false;
-  const found = await copyFile(work, from, to);
+  const found = await copyChunks(work, (use) => eachChunk(work, from, use), to);
+  return keepIfExpected(work, { from, to }, found, expected);
+}
+
+/** Returns `found`. If it is not as expected, removes the copy and throws CorruptionException. */
+export async function keepIfExpected(
+  work: Work,
+  { from, to }: { readonly from: string; readonly to: string },
+  found: FileFacts,
+  expected: FileFacts | null,
+): Promise<FileFacts> {
   try {
     if (expected !== null) checkCopied(from, found, expected);
   } catch (error) {
@@ -260,10 +222,15 @@ export async function copyChecked(
   return found;
 }
 
-async function copyFile(work: Work, from: string, to: string): Promise<Omit<FileEntry, 'path'>> {
+/** Writes the chunks to a sink or a new local file, and returns their length and CRC. */
+export async function copyChunks(
+  work: Work,
+  chunks: Chunks,
+  to: Sink | string,
+): Promise<FileFacts> {
   const writer = await CheckedWriter.create(work, to);
   try {
-    await eachChunk(work, from, (chunk) => {
+    await chunks((chunk) => {
       writer.add(chunk);
       return writer.drain();
     });
@@ -280,8 +247,8 @@ async function checkClone(
   work: Work,
   from: string,
   to: string,
-  expected: Omit<FileEntry, 'path'> | null,
-): Promise<Omit<FileEntry, 'path'>> {
+  expected: FileFacts | null,
+): Promise<FileFacts> {
   try {
     const [found] = await Promise.all([readEntry(work, to), syncFile(work.env.fs, to)]);
     if (expected !== null) checkCopied(from, found, expected);
@@ -292,11 +259,7 @@ async function checkClone(
   }
 }
 
-function checkCopied(
-  from: string,
-  found: Omit<FileEntry, 'path'>,
-  expected: Omit<FileEntry, 'path'>,
-): void {
+function checkCopied(from: string, found: FileFacts, expected: FileFacts): void {
   if (found.sizeBytes !== expected.sizeBytes) {
     throw new CorruptionException(
       `a file of ${expected.sizeBytes} bytes was expected`,

@@ -11,6 +11,7 @@ import { CorruptionException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { crcText } from './checked_file.ts';
 import { ExportFormatException } from './errors.ts';
+import { replaceFile } from './file_sink.ts';
 
 export interface Sealed {
   readonly format: string;
@@ -19,32 +20,33 @@ export interface Sealed {
 
 const sealOf = (body: object): string => crcText(crc32(Buffer.from(JSON.stringify(body), 'utf8')));
 
-/** Writes the manifest durably and atomically, through a temporary file. `body` has no `crc32`. */
-export async function writeSealed(env: Env, path: string, body: Sealed): Promise<void> {
-  const text = `${JSON.stringify({ ...body, crc32: sealOf(body) }, null, 1)}\n`;
-  const passing = `${path}.new`;
-  await env.fs.remove(passing);
-  const handle = await env.fs.open(passing, 'create');
-  try {
-    await handle.write(Buffer.from(text, 'utf8'), 0);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-  await env.fs.rename(passing, path);
-  await env.fs.syncFolder(path.slice(0, path.lastIndexOf('/')));
-}
+/** Returns the bytes of a manifest. `body` has no `crc32`. */
+export const encodeSealed = (body: Sealed): Uint8Array =>
+  Buffer.from(`${JSON.stringify({ ...body, crc32: sealOf(body) }, null, 1)}\n`, 'utf8');
 
-/**
- * Reads a manifest of this format. Throws FileNotFoundException, CorruptionException for one that was changed or cut,
- * ExportFormatException for another format or a newer version.
- */
+/** Writes a manifest to a local file, durably and atomically. */
+export const writeSealed = (env: Env, path: string, body: Sealed): Promise<void> =>
+  replaceFile(env, path, encodeSealed(body));
+
+/** Reads a local manifest. Throws FileNotFoundException, and as `decodeSealed` does. */
 export async function readSealed(
   env: Env,
   path: string,
   wanted: Sealed,
 ): Promise<Record<string, unknown>> {
-  const text = Buffer.from(await env.fs.readFile(path)).toString('utf8');
+  return decodeSealed(await env.fs.readFile(path), path, wanted);
+}
+
+/**
+ * Returns the members of the manifest from `path`. Throws CorruptionException for one that was
+ * changed or cut, and ExportFormatException for another format or a newer version.
+ */
+export function decodeSealed(
+  bytes: Uint8Array,
+  path: string,
+  wanted: Sealed,
+): Record<string, unknown> {
+  const text = Buffer.from(bytes).toString('utf8');
   if (!text.endsWith('\n')) throw new CorruptionException('the manifest is cut', path, text.length);
   let parsed: unknown;
   try {

@@ -1,32 +1,30 @@
 /**
- * Takes a backup. It is written to a `.partial-` folder, synced and renamed last, so a folder with
- * the name of an id is whole. The store's manifest has a record of it, which keeps the WAL from
- * there on.
+ * Takes a backup. It is written as a draft and published last, so a backup that is listed is whole.
+ * The store's manifest has a record of it, which keeps the WAL from there on.
  */
 import { packBackupDetail } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
+import { isBucketUrl } from '../../io/index.ts';
 import { put, remove } from '../../manifest/index.ts';
 import type { BackupRecord } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import { requireWholeLedger } from '../../txn/index.ts';
-import { sealedOf, writeBackup } from '../chain/format.ts';
+import { encodeBackup, sealedOf } from '../chain/format.ts';
 import type { Backup, BackupBody, BackupBranch } from '../chain/format.ts';
-import { ensureDurableFolder } from '../common/checked_file.ts';
 import { requireFolder } from '../common/errors.ts';
-import { changingBackups } from '../common/folder_lock.ts';
-import { newFoldersOf } from '../common/new_folders.ts';
+import { storageOf } from '../storage/index.ts';
 import { Work } from '../../work/index.ts';
 import { preparedReaderOf } from './backup_transactions.ts';
 import {
   checkDestination,
+  claimKey,
+  draftTag,
   newKey,
   nextId,
-  partialPrefix,
   readKey,
   removeAbandoned,
   removeKey,
   requireKey,
-  writeKey,
 } from './destination.ts';
 import { recordOf } from './classify.ts';
 import { locateStore, locationOf, rivalIn, surveyBackups } from './own_backups.ts';
@@ -68,17 +66,16 @@ export async function createBackup(
 ): Promise<Backup> {
   const { env, archive } = engine;
   const plan = await planBackup(engine, dest, options, scheduled);
-  const { id, partial, parent, work } = plan;
-  const removeFolders = await newFoldersOf(env, dest);
+  const { id, draft, parent, work } = plan;
+  const storage = storageOf(env, dest);
+  const removeFolders = await storage.prepare();
   let published: Backup | null = null;
   archive.underWay.add(id);
   try {
-    await ensureDurableFolder(env, dest);
     await removeAbandoned(engine, dest);
-    await env.fs.ensureFolder(partial);
     const body = parent === null ? await fullBackup(plan) : await incrementalBackup(plan, parent);
     await scheduled?.afterCopy?.();
-    const backup = await changingBackups(work, dest, async () => {
+    const backup = await storage.exclusive(work, 'add', async () => {
       const { backup, record } = await publish(plan, body);
       published = backup;
       await record();
@@ -92,9 +89,10 @@ export async function createBackup(
       engine.logger.warn({ err: error, id }, 'failed to release the WAL after a backup');
       return published;
     }
-    // A rename that a schedule has abandoned may still happen. Its next survey settles the record.
-    const unrecord = scheduled === null ? [() => forget(engine, id)] : [];
-    await undo(engine, [() => env.fs.remove(partial), ...unrecord, removeFolders]);
+    // An abandoned rename, or a request that failed, may still publish it. The next survey settles
+    // the record.
+    const unrecord = scheduled === null && !isBucketUrl(dest) ? [() => forget(engine, id)] : [];
+    await undo(engine, [() => draft.discard(), ...unrecord, removeFolders]);
     throw error;
   } finally {
     archive.underWay.delete(id);
@@ -114,6 +112,9 @@ async function planBackup(
   if (incremental && (link || standalone)) {
     throw new IllegalArgumentException('link and standalone are for full backups');
   }
+  if (link && isBucketUrl(dest)) {
+    throw new IllegalArgumentException('link needs a folder of backups: a bucket has no links');
+  }
   requireWholeLedger(engine);
   const work = new Work(env, options);
   await checkDestination(engine, dest);
@@ -131,7 +132,7 @@ async function planBackup(
     preparedAsOf: preparedReaderOf(engine),
     work,
     id,
-    partial: `${dest}/${await partialPrefix(engine)}${id}`,
+    draft: storageOf(env, dest).draft(id, await draftTag(engine)),
     options,
     closingEdit: (body) =>
       put('backup', {
@@ -152,11 +153,11 @@ function recordAt(location: string, body: BackupBody, options: BackupOptions): B
 }
 
 /**
- * Gives the backup its name, durably, or throws and leaves the folder as it was. The caller holds
- * the folder's lock, and calls `record` to bring the store's manifest up to date.
+ * Gives the backup its name, durably, or throws and leaves the folder as it was. The caller is
+ * within `exclusive`, and calls `record` to bring the store's manifest up to date.
  */
 async function publish(
-  { engine, dest, key, hasKey, id, partial, parent, options }: Plan,
+  { engine, dest, key, hasKey, draft, parent, options }: Plan,
   body: BackupBody,
 ): Promise<{ readonly backup: Backup; readonly record: () => Promise<void> }> {
   const { env, manifest } = engine;
@@ -164,26 +165,18 @@ async function publish(
   // A disk that was unmounted since the plan must not pass its key on to its mount point.
   if (hasKey) requireKey(dest, knownKey, key);
   try {
-    if (knownKey === null) await writeKey(env, dest, key);
+    const location = locationOf(engine, dest, knownKey ?? (await claimKey(env, dest, key)));
     // Backups may have been taken, merged or deleted since the plan.
     const survey = await surveyBackups(engine, dest);
     if (parent !== null) await requireChain(engine, survey, parent);
     const branch = parent === null ? branchOf(survey, body) : parent.branch;
     const place = await locateStore(engine);
     const whole = { ...body, ...place, ...(branch === undefined ? {} : { branch }) };
-    await writeBackup(env, partial, whole);
-    await env.fs.rename(partial, `${dest}/${id}`);
-    await env.fs.syncFolder(dest);
-    const complete = put(
-      'backup',
-      recordAt(locationOf(engine, dest, knownKey ?? key), whole, options),
-    );
+    await draft.publish(encodeBackup(whole));
+    const complete = put('backup', recordAt(location, whole, options));
     return { backup: sealedOf(whole), record: () => manifest.commit([...survey.edits, complete]) };
   } catch (error) {
-    const unname = async (): Promise<void> => {
-      if ((await env.fs.stat(partial)) === null) await env.fs.rename(`${dest}/${id}`, partial);
-    };
-    await undo(engine, knownKey === null ? [unname, () => removeKey(env, dest)] : [unname]);
+    if (knownKey === null) await undo(engine, [() => removeKey(env, dest)]);
     throw error;
   }
 }

@@ -1,7 +1,7 @@
 /** The folder that a store backs up into: its key, its unfinished backups and the next id. */
 import { crc32 } from 'node:zlib';
 import type { BackupHost } from '../../engine/index.ts';
-import { IoException } from '../../io/index.ts';
+import { IoException, isBucketUrl } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import {
   BACKUPS_KEY_FILE as KEY_FILE,
@@ -9,13 +9,13 @@ import {
   resolvePlace,
 } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
-import { partialsIn } from '../chain/chains.ts';
-import { PARTIAL_PREFIX } from '../chain/format.ts';
 import { crcText } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
+import { storageOf } from '../storage/index.ts';
 
 /** Throws IoException or IllegalArgumentException if backups must not be written to `dest`. */
 export async function checkDestination({ env, layout }: BackupHost, dest: string): Promise<void> {
+  if (isBucketUrl(dest)) return;
   const stat = await env.fs.stat(dest);
   if (stat !== null && !stat.isDirectory) throw new IoException(`${dest} is a file`, dest);
   const [place, own] = [await resolvePlace(env.fs, dest), await resolvePlace(env.fs, layout.dir)];
@@ -29,9 +29,8 @@ export async function checkDestination({ env, layout }: BackupHost, dest: string
 
 /** Returns the folder's key, or null if no store has used it for backups yet. */
 export async function readKey(env: Env, dest: string): Promise<string | null> {
-  const path = `${dest}/${KEY_FILE}`;
-  if ((await env.fs.stat(path)) === null) return null;
-  return Buffer.from(await env.fs.readFile(path)).toString('latin1');
+  const bytes = await storageOf(env, dest).read(KEY_FILE);
+  return bytes === null ? null : Buffer.from(bytes).toString('latin1');
 }
 
 /** Throws BackupException unless the key `found` in `dest` is the one that is expected there. */
@@ -44,24 +43,15 @@ export function requireKey(dest: string, found: string | null, expected: string)
 
 export const newKey = (env: Env): string => Buffer.from(env.random.bytes(8)).toString('hex');
 
-/** Gives the folder its key, durably. The caller holds the folder's lock. */
-export async function writeKey(env: Env, dest: string, key: string): Promise<void> {
-  const passing = `${dest}/${KEY_FILE}.new`;
-  await env.fs.remove(passing);
-  const handle = await env.fs.open(passing, 'create');
-  try {
-    await handle.write(Buffer.from(key, 'latin1'), 0);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-  await env.fs.rename(passing, `${dest}/${KEY_FILE}`);
-  await env.fs.syncFolder(dest);
+/** Gives the storage this key unless it has one, and returns its key. Call it within `exclusive`. */
+export async function claimKey(env: Env, dest: string, key: string): Promise<string> {
+  await storageOf(env, dest).write(KEY_FILE, Buffer.from(key, 'latin1'), true);
+  return (await readKey(env, dest)) ?? key;
 }
 
-/** Undoes `writeKey`, also one that failed. */
+/** Undoes `claimKey`, also one that failed. In a bucket another store may have the key by now. */
 export async function removeKey(env: Env, dest: string): Promise<void> {
-  for (const name of [`${KEY_FILE}.new`, KEY_FILE]) await env.fs.remove(`${dest}/${name}`);
+  if (!isBucketUrl(dest)) await storageOf(env, dest).remove(KEY_FILE);
 }
 
 /**
@@ -75,22 +65,22 @@ export function nextId(env: Env, ids: readonly string[]): string {
   return `${time.replaceAll(/[-:.]/g, '')}-${Buffer.from(env.random.bytes(2)).toString('hex')}`;
 }
 
-const storePrefix = ({ manifest }: BackupHost): string =>
-  `${PARTIAL_PREFIX}${manifest.store.storeId.slice(0, 8)}-`;
+const storePrefix = ({ manifest }: BackupHost): string => `${manifest.store.storeId.slice(0, 8)}-`;
 
-/** Returns how the names of the store's unfinished backups begin. A copy elsewhere has others. */
-export async function partialPrefix(engine: BackupHost): Promise<string> {
+/** Returns the tag of the store's unfinished backups. A copy elsewhere has another. */
+export async function draftTag(engine: BackupHost): Promise<string> {
   const storeDir = await resolvePlace(engine.env.fs, engine.layout.dir);
   return `${storePrefix(engine)}${crcText(crc32(storeDir))}@`;
 }
 
 /** Removes the unfinished backups that a crash of this store has left. */
 export async function removeAbandoned(engine: BackupHost, dest: string): Promise<void> {
-  const prefix = await partialPrefix(engine);
-  for (const name of await partialsIn(engine.env, dest)) {
-    const isOfOldRelease = name.startsWith(storePrefix(engine)) && !name.includes('@');
-    if (!name.startsWith(prefix) && !isOfOldRelease) continue;
-    const id = name.slice(prefix.length);
-    if (!engine.archive.underWay.has(id)) await engine.env.fs.remove(`${dest}/${name}`);
-  }
+  const tag = await draftTag(engine);
+  await storageOf(engine.env, dest).removeDrafts(({ label }) => {
+    const id = label.slice(label.indexOf('@') + 1);
+    const isOfOldRelease = label.startsWith(storePrefix(engine)) && id === label;
+    const isRecorded = engine.manifest.get('backup', label)?.state === 'running';
+    const isOwn = label.startsWith(tag) || isOfOldRelease || isRecorded;
+    return isOwn && !engine.archive.underWay.has(id);
+  });
 }

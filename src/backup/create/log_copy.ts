@@ -16,11 +16,12 @@ import {
 } from '../../wal/index.ts';
 import type { LogPlace, LogRecord } from '../../wal/index.ts';
 import type { SkippedRange } from '../chain/format.ts';
-import { CheckedWriter, SYNC_OFTEN, pieceSize, syncFolders } from '../common/checked_file.ts';
+import { CheckedWriter, pieceSize } from '../common/checked_file.ts';
 import type { FileEntry } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
 import { loadCrc32c } from '../../codec/index.ts';
 import type { Work } from '../../work/index.ts';
+import type { Draft } from '../storage/index.ts';
 
 export interface LogCopy {
   readonly log: readonly FileEntry[];
@@ -33,8 +34,8 @@ export interface LogCopyOptions {
   readonly engine: BackupHost;
   readonly from: bigint;
   readonly to: bigint;
-  /** The backup's folder, and the segments' folder relative to it. */
-  readonly top: string;
+  readonly draft: Draft;
+  /** The segments' folder in the backup. */
   readonly dir: string;
   /** No record above `from` lies before this position; null if none is known. */
   readonly startAt: LogPlace | null;
@@ -55,11 +56,9 @@ export function recordStart(record: LogRecord): number {
  * has lost records since, and CorruptionException for damage below the durable point.
  */
 export async function copyLog(options: LogCopyOptions): Promise<LogCopy> {
-  const { engine, to, top, dir, work } = options;
-  const { env } = engine;
+  const { to, work } = options;
   const [toHigh, toLow] = [highOf(to), lowOf(to)];
   const reader = (await readerAtPlace(options)) ?? (await readerOfAll(options));
-  await env.fs.ensureFolder(`${top}/${dir}`);
   const copy = new Copy(options, reader);
   try {
     read: for (;;) {
@@ -76,9 +75,7 @@ export async function copyLog(options: LogCopyOptions): Promise<LogCopy> {
       work.check();
       invariant(await reader.nextBatch(), 'the record that ends a backup is synced');
     }
-    const copied = await copy.finish();
-    await syncFolders(env, [`${top}/${dir}`], top);
-    return copied;
+    return await copy.finish();
   } catch (error) {
     await copy.abort();
     throw error;
@@ -244,11 +241,12 @@ class Copy {
 
   async #begin(record: LogRecord): Promise<void> {
     this.#end();
-    const { work, top, dir } = this.#options;
+    // An upload holds its bytes until it has ended, and the WAL is read much faster.
+    await this.#ended.at(-2);
+    const { work, draft, dir } = this.#options;
     this.#name = record.path.slice(record.path.lastIndexOf('/') + 1);
     this.#segment = record.segment;
-    const path = `${top}/${dir}/${this.#name}`;
-    this.#writer = await CheckedWriter.create(work, path, SYNC_OFTEN);
+    this.#writer = await CheckedWriter.create(work, await draft.create(`${dir}/${this.#name}`));
     // Write the header alone: buffered with the records, it would force a copy of them all.
     this.#writer.add(this.#reader.headerBytes);
     await this.#writer.drain();
@@ -284,7 +282,7 @@ class Copy {
     return { log, skipped: this.#skipped, commits: this.#commits };
   }
 
-  /** Closes the open files. The caller removes the folder. */
+  /** Closes the open files. The caller discards the draft. */
   async abort(): Promise<void> {
     await Promise.allSettled([...this.#ended, this.#writing]);
     await this.#writer?.abort();

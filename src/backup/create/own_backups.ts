@@ -6,7 +6,7 @@
 import { highOf, lowOf } from '../../cell/index.ts';
 import { backupFolder, locationKey } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
-import { CorruptionException, IoException } from '../../io/index.ts';
+import { CorruptionException, IoException, isBucketUrl } from '../../io/index.ts';
 import { resolvePlace } from '../../manifest/index.ts';
 import type { BackupRecord, Edit } from '../../manifest/index.ts';
 import { LogReader, controlOf } from '../../wal/index.ts';
@@ -16,6 +16,7 @@ import type { Backup } from '../chain/format.ts';
 import { buildEdits, classify, foreignBackups, ownRecords } from './classify.ts';
 import type { FolderFacts } from './classify.ts';
 import { readKey, removeAbandoned } from './destination.ts';
+import { absoluteDest, storageOf } from '../storage/index.ts';
 
 /** A folder of backups as one store sees it. */
 export interface Survey {
@@ -68,7 +69,7 @@ async function readFacts(
   // Taken before the listing, so that a backup which ends meanwhile does not seem to be missing.
   const records = [...manifest.all('backup')];
   const underWay = new Set(archive.underWay);
-  const ids = (await env.fs.stat(dest)) === null ? [] : await backupIdsIn(env, dest);
+  const ids = await backupIdsIn(env, dest);
   const key = await readKey(env, dest);
   const recorded = new Set(records.map(({ id }) => id));
   const newestId = ids.findLast((id) => recorded.has(id)) ?? '';
@@ -104,6 +105,7 @@ async function isSeparateFolder(
   const folder = backupFolder({ location });
   try {
     if ((await readKey(env, folder)) !== locationKey({ location })) return false;
+    if (isBucketUrl(folder) || isBucketUrl(dest)) return true;
     return (await resolvePlace(env.fs, folder)) !== (await resolvePlace(env.fs, dest));
   } catch (error) {
     if (!(error instanceof IoException)) throw error;
@@ -121,7 +123,7 @@ async function findLogged(engine: BackupHost, facts: FolderFacts): Promise<Backu
 
 /** Returns a record's location. Its path is absolute: a relative one names another folder elsewhere. */
 export function locationOf({ env }: BackupHost, dest: string, key: string | null): string {
-  return `${env.fs.absolute?.(dest) ?? dest}#${key}`;
+  return `${absoluteDest(env.fs, dest)}#${key}`;
 }
 
 /** The data folder that took a backup. */
@@ -210,7 +212,7 @@ export async function reconcile(
   dest: string,
   options: SurveyOptions = {},
 ): Promise<void> {
-  if ((await engine.env.fs.stat(dest)) === null) return;
+  if ((await storageOf(engine.env, dest).list()) === null) return;
   const { edits } = await surveyBackups(engine, dest, options);
   await removeAbandoned(engine, dest);
   if (edits.length > 0) await engine.manifest.commit(edits);

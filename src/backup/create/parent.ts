@@ -9,6 +9,7 @@ import type { Backup } from '../chain/format.ts';
 import { BackupException } from '../common/errors.ts';
 import { closedInLog, firstReadable, rivalIn } from './own_backups.ts';
 import type { Survey } from './own_backups.ts';
+import { storageOf } from '../storage/index.ts';
 
 /**
  * Returns the store's newest backup in the folder that has the tables `wanted`. For null that is a
@@ -65,19 +66,19 @@ export async function requireChain(
   refuseRival(survey);
   // By TSO, because a merge changes ids.
   const byEnd = new Map<bigint, BackupRecord>(own.map((record) => [record.toTso, record]));
-  for (let [id, tso] = [parent.id, parent.toTso]; ;) {
+  const missing = (id: string): Error =>
+    new BackupException(
+      `the incremental backup depends on ${id}, which is missing from ${dest}: take a full backup`,
+    );
+  const ids: string[] = [];
+  for (let [id, tso]: [string | null, bigint] = [parent.id, parent.toTso]; id !== null;) {
     const link = byEnd.get(tso);
-    if (
-      link === undefined ||
-      (await env.fs.stat(`${dest}/${link.id}/${BACKUP_MANIFEST}`)) === null
-    ) {
-      throw new BackupException(
-        `the incremental backup depends on ${id}, which is missing from ${dest}: take a full backup`,
-      );
-    }
-    if (link.parentId === null) return;
+    if (link === undefined) throw missing(id);
+    ids.push(link.id);
     [id, tso] = [link.parentId, link.fromTso];
   }
+  const sizes = await storageOf(env, dest).sizes(ids.map((id) => `${id}/${BACKUP_MANIFEST}`));
+  if (sizes.includes(null)) throw missing(ids[sizes.indexOf(null)]!);
 }
 
 /** A job that backed up all tables must not go on with some, after their chain has ended. */

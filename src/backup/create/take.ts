@@ -4,6 +4,7 @@
  */
 import { verifyFile } from '../../check/index.ts';
 import type { Capture, CapturedTable, BackupHost } from '../../engine/index.ts';
+import { syncFile } from '../../io/index.ts';
 import type { Edit } from '../../manifest/index.ts';
 import type { LogPlace } from '../../wal/index.ts';
 import type {
@@ -18,7 +19,9 @@ import type {
 } from '../chain/format.ts';
 import { coveringRecords, incrementalCatalog, loadedFiles } from '../chain/increments.ts';
 import { describeStore } from '../chain/store_wide.ts';
-import { copyChecked, linkSynced, readEntry, syncFolders } from '../common/checked_file.ts';
+import { readEntry } from '../common/checked_file.ts';
+import type { FileFacts } from '../common/checked_file.ts';
+import type { Draft } from '../storage/index.ts';
 import { BackupException } from '../common/errors.ts';
 import { sideBySide } from '../../work/index.ts';
 import type { Work, WorkOptions } from '../../work/index.ts';
@@ -57,8 +60,7 @@ export interface Target {
   readonly preparedAsOf: PreparedReader;
   readonly work: Work;
   readonly id: string;
-  /** The folder while it is written. */
-  readonly partial: string;
+  readonly draft: Draft;
   readonly options: BackupOptions;
   /** Returns the edit committed at the backup's last TSO, which proves that this store took it. */
   readonly closingEdit: (backup: BackupBody) => Edit;
@@ -149,8 +151,9 @@ function catalogOf(engine: BackupHost, tables: readonly CapturedTable[]): Backup
 async function backUpFiles(
   target: Target,
   records: readonly BackedRecord[],
+  folder = 'files',
 ): Promise<BackedFile[]> {
-  const { engine, work, partial, options } = target;
+  const { engine, work, draft, options } = target;
   const byPath = new Map<string, BackedRecord[]>();
   for (const backed of records) {
     const known = byPath.get(backed.record.path);
@@ -161,37 +164,28 @@ async function backUpFiles(
   for (const { path } of files) {
     work.bytesTotal += (await engine.env.fs.stat(engine.layout.resolve(path)))?.sizeBytes ?? 0;
   }
-  const folders = new Set(files.map(({ path }) => `${partial}/files/${folderOf(path)}`));
-  for (const folder of folders) await engine.env.fs.ensureFolder(folder);
   const done: BackedFile[] = [];
   await sideBySide(files, options.parallel ?? 2, async ({ path, of }) => {
     work.begin(path);
     const from = engine.layout.resolve(path);
-    const to = `${partial}/files/${path}`;
+    const to = `${folder}/${path}`;
     // Verify first: the backup's own checksum would be computed over the damage and hide it.
     const context = { work, nativeChecksums: engine.files.nativeChecksums };
     await verifyFile(context, { path: from, records: of.map(({ record }) => record) }, 'checksums');
     const facts =
-      options.link === true
-        ? await linkFile(work, from, to)
-        : await copyChecked(work, from, to, null);
-    done.push({ path: `files/${path}`, ...facts, records: of });
+      options.link === true ? await linkFile(target, from, to) : await draft.copy(work, from, to);
+    done.push({ path: to, ...facts, records: of });
   });
-  if (files.length > 0) await syncFolders(engine.env, folders, partial);
   done.sort((a, b) => (a.path < b.path ? -1 : 1));
   return done;
 }
 
-async function linkFile(
-  work: Work,
-  from: string,
-  to: string,
-): Promise<{ sizeBytes: number; crc32: string }> {
-  await linkSynced(work.env, from, to);
-  return readEntry(work, to);
+async function linkFile({ work, draft }: Target, from: string, to: string): Promise<FileFacts> {
+  await draft.link(from, to);
+  // Not every store file is synced when it is written.
+  await syncFile(work.env.fs, from);
+  return readEntry(work, from);
 }
-
-const folderOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
 
 /** Writes the files of an incremental backup, and returns its manifest. */
 export async function incrementalBackup(target: Target, parent: Backup): Promise<BackupBody> {
@@ -265,7 +259,7 @@ async function incrementalPart(
       engine,
       from,
       to,
-      top: target.partial,
+      draft: target.draft,
       dir: 'log/0',
       startAt: parent.parts.at(-1)?.logAt ?? null,
       tableIds: names === null ? null : logged,
@@ -338,8 +332,7 @@ async function coveringFiles(
   const release = engine.files.hold(backed.map(({ record }) => record.path));
   try {
     // A separate folder, because the same file may already be in the backup as a loaded one.
-    const files = await backUpFiles({ ...target, partial: `${target.partial}/skipped` }, backed);
-    return files.map((file) => ({ ...file, path: `skipped/${file.path}` }));
+    return await backUpFiles(target, backed, 'skipped/files');
   } finally {
     await release();
   }

@@ -1,24 +1,10 @@
-/** Deletes backups by name, and removes the folders of those that a merge or prune has replaced. */
+/** Deletes backups by name. */
 import type { Env } from '../../io/index.ts';
-import { CrossDeviceException } from '../../io/index.ts';
 import { Work } from '../../work/index.ts';
-import {
-  closingId,
-  dependentsOf,
-  findBackup,
-  isBackupOf,
-  listBackups,
-  partialsIn,
-} from '../chain/chains.ts';
+import { closingId, dependentsOf, findBackup, isBackupOf, listBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
-import { BACKUP_MANIFEST, PARTIAL_PREFIX } from '../chain/format.ts';
 import { BackupException } from '../common/errors.ts';
-import { changingBackups } from '../common/folder_lock.ts';
-import { sweepLeases } from './readers.ts';
-
-/** How the name of an unfinished merge begins. */
-export const MERGING: string = `${PARTIAL_PREFIX}merge-`;
-const DELETING: string = `${PARTIAL_PREFIX}delete-`;
+import { removingBackups } from './removal.ts';
 
 /** With `dryRun` the backups that would go are returned, and nothing is changed. */
 export interface DeleteOptions {
@@ -39,9 +25,9 @@ export async function deleteBackups(
   const choose = async (): Promise<string[]> =>
     withDependents(await listBackups(env, dest), ids, cascade);
   if (options.dryRun === true) return choose();
-  return changingBackups(new Work(env, {}), dest, async () => {
+  return removingBackups(new Work(env, {}), dest, {}, async (removal) => {
     const chosen = await choose();
-    await removeBackups(env, dest, chosen);
+    await removal.remove(chosen);
     return chosen;
   });
 }
@@ -87,40 +73,3 @@ const parentIdsFor = ({ backups }: BackupSet, id: string): string[] =>
   backups
     .flatMap(({ parentId }) => parentId ?? [])
     .filter((one) => closingId(one) === closingId(id));
-
-/**
- * Removes backups in the given order, which must leave whole chains at every step. The caller holds
- * the folder's lock.
- */
-export async function removeBackups(env: Env, dest: string, ids: readonly string[]): Promise<void> {
-  await sweepLeftovers(env, dest);
-  // A process that was killed may have published their replacement without syncing its name.
-  if (ids.length > 0) await env.fs.syncFolder(dest);
-  for (const id of ids) await removeFolder(env, dest, id);
-}
-
-/**
- * Deletes a backup. It is renamed, or loses its manifest, first, so a rest is never listed as one.
- */
-async function removeFolder(env: Env, dest: string, id: string): Promise<void> {
-  try {
-    await env.fs.rename(`${dest}/${id}`, `${dest}/${DELETING}${id}`);
-  } catch (error) {
-    if (!(error instanceof CrossDeviceException)) throw error;
-    // overlayfs renames no folder of a lower layer.
-    await env.fs.remove(`${dest}/${id}/${BACKUP_MANIFEST}`);
-    await env.fs.syncFolder(`${dest}/${id}`);
-    await env.fs.remove(`${dest}/${id}`);
-  }
-  await env.fs.syncFolder(dest);
-  await env.fs.remove(`${dest}/${DELETING}${id}`);
-}
-
-/** Removes the leftovers of interrupted merges, deletions and readers, under the folder's lock. */
-export async function sweepLeftovers(env: Env, dest: string): Promise<void> {
-  await sweepLeases(env, dest);
-  for (const name of await partialsIn(env, dest)) {
-    if (name.startsWith(MERGING) || name.startsWith(DELETING))
-      await env.fs.remove(`${dest}/${name}`);
-  }
-}

@@ -10,16 +10,17 @@ import { sealRecords, segmentPath, segmentSeed } from '../../wal/index.ts';
 import type { Work } from '../../work/index.ts';
 import type { BackupPart } from '../chain/format.ts';
 import { logOfPart } from '../chain/part_log.ts';
-import { CHUNK_SIZE, CheckedWriter, syncFolders } from '../common/checked_file.ts';
+import { CHUNK_SIZE, CheckedWriter } from '../common/checked_file.ts';
 import { recordStart } from '../create/log_copy.ts';
+import type { Draft } from '../storage/index.ts';
 
 /** A larger part is linked, because rewriting it costs more than its few files do. */
 const PART_BYTES_MAX: number = 4 << 20;
 const JOINED_BYTES_MAX: number = 64 << 20;
 
-/** A part, and the folder of its backup. */
+/** A part, and the id of its backup. */
 export interface PlacedPart {
-  readonly dir: string;
+  readonly id: string;
   readonly part: BackupPart;
 }
 
@@ -59,24 +60,26 @@ const schemasOf = ({ catalog, ledger }: BackupPart): unknown => ({
 });
 
 /**
- * Writes the records of a group into one segment in `top/dir`, durably, and returns the part that
- * replaces the group. Throws CorruptionException if a record is damaged or missing.
+ * Writes the records of a group, whose backups are in the local folder `root`, into one segment in
+ * the draft's `dir`. Returns the part that replaces the group. Throws CorruptionException if a
+ * record is damaged or missing.
  */
 export async function joinParts(
   work: Work,
   group: readonly PlacedPart[],
-  top: string,
+  root: string,
+  draft: Draft,
   dir: string,
 ): Promise<BackupPart> {
   const first = group[0]!;
-  const { segment } = logOfPart(first.dir, first.part)!.bounds.startAt!;
+  const { segment } = logOfPart(first.id, first.part)!.bounds.startAt!;
   const path = segmentPath(dir, segment);
-  await work.env.fs.ensureFolder(`${top}/${dir}`);
-  const writer = await CheckedWriter.create(work, `${top}/${path}`);
+  const writer = await CheckedWriter.create(work, await draft.create(path));
   try {
-    for (const placed of group) await appendRecords(work, placed, writer, segment);
+    for (const { id, part } of group) {
+      await appendRecords(work, `${root}/${id}`, part, writer, segment);
+    }
     const entry = await writer.finish(path);
-    await syncFolders(work.env, [`${top}/${dir}`], top);
     return { ...group.at(-1)!.part, fromTso: first.part.fromTso, log: [entry] };
   } catch (error) {
     await writer.abort();
@@ -87,7 +90,8 @@ export async function joinParts(
 /** Leaves out the log's own records, which end segments. The first part gives the header. */
 async function appendRecords(
   work: Work,
-  { dir, part }: PlacedPart,
+  dir: string,
+  part: BackupPart,
   writer: CheckedWriter,
   segment: number,
 ): Promise<void> {

@@ -5,18 +5,22 @@ import { Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
 import { findBackup, isBackupOf, listBackups, takenEnds } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
-import { sealedOf, writeBackup } from '../chain/format.ts';
+import { keysOf } from '../chain/entries.ts';
+import { encodeBackup, sealedOf } from '../chain/format.ts';
 import type { Backup, BackupPart } from '../chain/format.ts';
-import { copyChecked, syncFolders } from '../common/checked_file.ts';
+import type { FileEntry } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
-import { changingBackups } from '../common/folder_lock.ts';
+import { storageOf } from '../storage/index.ts';
+import type { Draft } from '../storage/index.ts';
 import type { VerifyOptions } from '../formats/verify_export.ts';
-import { MERGING, removeBackups, sweepLeftovers } from './delete.ts';
 import { groupParts, joinParts } from './join_parts.ts';
+import type { PlacedPart } from './join_parts.ts';
 import { listReaders } from './readers.ts';
 import type { Readers } from './readers.ts';
 import { mergedPlaces } from './places.ts';
 import { verifyFiles } from './verify.ts';
+import { MERGE_TAG, removingBackups } from './removal.ts';
+import type { Removal, RemovalOptions } from './removal.ts';
 
 export interface MergePlan {
   /** The backups that go, the oldest first. */
@@ -36,15 +40,16 @@ export async function mergeBackups(
   env: Env,
   dest: string,
   ids: readonly string[],
-  options: VerifyOptions = {},
+  options: VerifyOptions & RemovalOptions = {},
 ): Promise<Backup> {
   const work = new Work(env, options);
-  return changingBackups(work, dest, async () => {
+  return removingBackups(work, dest, options, async (removal) => {
     const plan = planMerge(await listBackups(env, dest), ids, await listReaders(env, dest));
     if (plan.published !== null) await requireReplaceable(work, dest, plan, plan.published);
-    const merged = plan.published ?? (await writeMerged(work, dest, plan, options.quick === true));
+    const merged =
+      plan.published ?? (await writeMerged(work, dest, plan, removal, options.quick === true));
     // The last first, so that a crash leaves a chain.
-    await removeBackups(env, dest, plan.sources.map(({ id }) => id).reverse());
+    await removal.remove(plan.sources.map(({ id }) => id).reverse());
     return merged;
   });
 }
@@ -89,21 +94,22 @@ async function requireReplaceable(
   { sources }: MergePlan,
   backup: Backup,
 ): Promise<void> {
-  await requireIntact(work, dest, `${dest}/${backup.id}`, backup, false);
+  await requireIntact(work, dest, dest, backup, false);
   refuseRead(sources, await listReaders(work.env, dest));
 }
 
+/** Verifies the backup in `place`, which is `dest` or its mirror. */
 async function requireIntact(
   work: Work,
   dest: string,
-  dir: string,
+  place: string,
   backup: Backup,
   isQuick: boolean,
 ): Promise<void> {
-  const [fault] = (await verifyFiles(work, dir, backup, isQuick)).faults;
+  const [fault] = (await verifyFiles(work, place, backup, isQuick)).faults;
   if (fault !== undefined) {
     throw new BackupException(
-      `cannot merge: ${fault.path} is damaged: ${fault.what}; nothing was deleted, and "cellar backup verify ${dest}" names the damaged backups`,
+      `cannot merge: ${dest}${fault.path.slice(place.length)} is damaged: ${fault.what}; nothing was deleted, and "cellar backup verify ${dest}" names the damaged backups`,
     );
   }
 }
@@ -112,16 +118,17 @@ async function writeMerged(
   work: Work,
   dest: string,
   plan: MergePlan,
+  removal: Removal,
   isQuick: boolean,
 ): Promise<Backup> {
   const { id, sources: row } = plan;
   const { env } = work;
   const first = row[0]!;
   const last = row.at(-1)!;
-  const partial = `${dest}/${MERGING}${id}`;
-  await sweepLeftovers(env, dest);
+  const draft = storageOf(env, dest).draft(id, MERGE_TAG);
+  await removal.sweep();
   try {
-    const parts = await writeParts(work, dest, row, partial, isQuick);
+    const parts = await writeParts(work, dest, row, draft, isQuick);
     const ends = row.flatMap(takenEnds);
     const { storeId, storeDir, storeInode, branch, createdMs, toTso, all, tables, prepared } = last;
     const merged = {
@@ -144,48 +151,42 @@ async function writeMerged(
       ...(prepared === undefined ? {} : { prepared }),
       parts,
     };
-    await env.fs.ensureFolder(partial);
-    await writeBackup(env, partial, merged);
     refuseRead(row, await listReaders(env, dest));
-    await env.fs.rename(partial, `${dest}/${id}`);
-    await env.fs.syncFolder(dest).catch(async (error: unknown) => {
-      await env.fs.rename(`${dest}/${id}`, partial);
-      throw error;
-    });
+    removal.confirm();
+    await draft.publish(encodeBackup(merged));
     return sealedOf(merged);
   } catch (error) {
-    await env.fs.remove(partial);
+    await draft.discard();
     throw error;
   }
 }
 
-/** Joins or links the parts of `row` into `partial`, and verifies each result. */
+/** Joins or links the parts of `row` into the draft, and verifies each result. */
 async function writeParts(
   work: Work,
   dest: string,
   row: readonly Backup[],
-  partial: string,
+  draft: Draft,
   isQuick: boolean,
 ): Promise<BackupPart[]> {
-  const verify = (dir: string, part: BackupPart, byCrc: boolean): Promise<void> =>
-    requireIntact(work, dest, dir, { ...row[0]!, parts: [part] }, byCrc);
-  const placed = row.flatMap(({ id, parts }) =>
-    parts.map((part) => ({ dir: `${dest}/${id}`, part })),
-  );
+  const verify = (place: string, { id, part }: PlacedPart, byCrc: boolean): Promise<void> =>
+    requireIntact(work, dest, place, { ...row[0]!, id, parts: [part] }, byCrc);
+  const placed = row.flatMap(({ id, parts }) => parts.map((part) => ({ id, part })));
   const written: BackupPart[] = [];
   for (const [index, group] of groupParts(placed).entries()) {
-    const { dir, part: source } = group[0]!;
+    await using mirror = await storageOf(work.env, dest).mirror(work);
+    await mirror.fetch(group.flatMap(({ id, part }) => keysOf(id, [...part.files, ...part.log])));
     const isJoined = group.length > 1;
     // A joined segment gets a new CRC, which would hide damage in its sources.
-    if (isJoined) for (const one of group) await verify(one.dir, one.part, true);
+    if (isJoined) for (const one of group) await verify(mirror.dir, one, true);
     const part = isJoined
-      ? await joinParts(work, group, partial, `${index}/log`)
-      : await movePart(work, dir, partial, source, index).catch(async (error: unknown) => {
+      ? await joinParts(work, group, mirror.dir, draft, `${index}/log`)
+      : await movePart(work, group[0]!, mirror.dir, draft, index).catch(async (error: unknown) => {
           // A file that is missing or unreadable is damage too, and is reported as such.
-          await verify(dir, source, true);
+          await verify(mirror.dir, group[0]!, true);
           throw error;
         });
-    await verify(partial, part, isQuick && !isJoined);
+    await verify(dest, { id: draft.name, part }, isQuick && !isJoined);
     written.push(part);
   }
   return written;
@@ -228,28 +229,21 @@ function rowOf(set: BackupSet, ids: readonly string[]): Backup[] {
   return row;
 }
 
-/** Links, or else copies, the files of a part into the new folder. */
+/** Links, or else copies, the files of a part from the local folder `root` into the draft. */
 async function movePart(
   work: Work,
-  from: string,
-  to: string,
-  part: BackupPart,
+  { id, part }: PlacedPart,
+  root: string,
+  draft: Draft,
   index: number,
 ): Promise<BackupPart> {
-  const { env } = work;
-  const folders = new Set<string>();
-  const move = async <T extends { path: string; sizeBytes: number; crc32: string }>(
-    entry: T,
-  ): Promise<T> => {
-    const path = `${index}/${entry.path}`;
-    const folder = `${to}/${path.slice(0, path.lastIndexOf('/'))}`;
-    await env.fs.ensureFolder(folder);
-    folders.add(folder);
+  const move = async <T extends FileEntry>(entry: T): Promise<T> => {
+    const [from, path] = [`${root}/${id}/${entry.path}`, `${index}/${entry.path}`];
     try {
-      await env.fs.link(`${from}/${entry.path}`, `${to}/${path}`);
+      await draft.link(from, path);
     } catch (error) {
       if (!(error instanceof StoreException)) throw error;
-      await copyChecked(work, `${from}/${entry.path}`, `${to}/${path}`, entry);
+      await draft.copy(work, from, path);
     }
     return { ...entry, path };
   };
@@ -257,6 +251,5 @@ async function movePart(
   for (const entry of part.files) files.push(await move(entry));
   const log = [];
   for (const entry of part.log) log.push(await move(entry));
-  if (folders.size > 0) await syncFolders(env, folders, to);
   return { ...part, files, log };
 }

@@ -3,18 +3,18 @@ import type { Env } from '../../io/index.ts';
 import { Work } from '../../work/index.ts';
 import { listBackups } from '../chain/chains.ts';
 import type { BackupSet } from '../chain/chains.ts';
-import { changingBackups } from '../common/folder_lock.ts';
 import type { BackupOwner } from '../create/own_backups.ts';
 import type { VerifyOptions } from '../formats/verify_export.ts';
-import { removeBackups } from './delete.ts';
 import type { DeleteOptions } from './delete.ts';
 import { placesOf } from './places.ts';
 import { planPrune, prunedIds } from './prune_plan.ts';
 import type { PruneFacts, PrunePlan, PruneRule } from './prune_plan.ts';
 import { listReaders } from './readers.ts';
 import { verifyBackup } from './verify.ts';
+import { removingBackups } from './removal.ts';
+import type { RemovalOptions } from './removal.ts';
 
-export interface PruneOptions extends DeleteOptions, VerifyOptions {
+export interface PruneOptions extends DeleteOptions, VerifyOptions, RemovalOptions {
   /** Limits the prune to one store (see `describeOwner`). Default: every store in the folder. */
   readonly owner?: BackupOwner;
   /** @internal The time from which ages count. Default: the clock's. */
@@ -60,10 +60,10 @@ export async function pruneBackups(
   // Most is verified before the lock is taken, so that backups can be published meanwhile.
   const draft = await prove();
   if (options.dryRun === true) return draft;
-  return changingBackups(work, dest, async () => {
+  return removingBackups(work, dest, options, async (removal) => {
     const plan = await prove();
     work.check();
-    await removeBackups(env, dest, prunedIds(plan));
+    await removal.remove(prunedIds(plan));
     return plan;
   });
 }

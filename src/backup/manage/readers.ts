@@ -5,9 +5,9 @@
  *     DEST/.reading-<16 hex digits>/ids     the ids of the backups, one on each line
  *
  * A restore must also work from a medium that is read only or full, or that a dead host has locked.
- * A reader that cannot take a lease therefore reads without one.
+ * A reader that cannot take a lease therefore reads without one, as every reader of a bucket does.
  */
-import { FileNotFoundException, IoException } from '../../io/index.ts';
+import { FileNotFoundException, IoException, isBucketUrl } from '../../io/index.ts';
 import type { Env, FolderLock } from '../../io/index.ts';
 import { Work } from '../../work/index.ts';
 import { hasVanished, holdsBackups, listBackups } from '../chain/chains.ts';
@@ -39,6 +39,9 @@ export async function leaseBackups<C extends Choice>(
   dest: string,
   choose: (set: BackupSet) => C | Promise<C>,
 ): Promise<Lease<C>> {
+  if (isBucketUrl(dest)) {
+    return { choice: await choose(await listBackups(env, dest)), release: () => Promise.resolve() };
+  }
   const name = LEASE_PREFIX + Buffer.from(env.random.bytes(8)).toString('hex');
   const dir = `${env.fs.absolute?.(dest) ?? dest}/${name}`;
   let held: FolderLock | null = null;
@@ -124,7 +127,7 @@ export async function sweepLeases(env: Env, dest: string): Promise<void> {
 }
 
 async function leasesIn({ fs }: Env, dest: string): Promise<string[]> {
-  const names = await fs.list(dest);
+  const names = isBucketUrl(dest) ? [] : await fs.list(dest);
   return names.filter((name) => name.startsWith(LEASE_PREFIX)).map((name) => `${dest}/${name}`);
 }
 

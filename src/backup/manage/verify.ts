@@ -9,11 +9,13 @@ import type { BackupSet } from '../chain/chains.ts';
 import { entriesOf, sizeOf } from '../chain/format.ts';
 import type { Backup, BackupPart } from '../chain/format.ts';
 import { logOfPart } from '../chain/part_log.ts';
-import { entryFault } from '../common/checked_file.ts';
+import { keysOf, storedFault } from '../chain/entries.ts';
+import type { FileEntry } from '../common/checked_file.ts';
 import { BackupException } from '../common/errors.ts';
 import type { Fault, VerifyOptions, VerifyReport } from '../formats/verify_export.ts';
 import { vanishedError } from './readers.ts';
 import { transactionFaults } from './verify_transactions.ts';
+import { storageOf } from '../storage/index.ts';
 
 type Findings = Pick<VerifyReport, 'faults' | 'cells'>;
 
@@ -59,7 +61,7 @@ export async function verifyBackup(
   backup: Backup,
   quick: boolean,
 ): Promise<Findings> {
-  const found = await verifyFiles(work, `${set.dir}/${backup.id}`, backup, quick);
+  const found = await verifyFiles(work, set.dir, backup, quick);
   // Check transactions only if the files are intact, or the same damage is reported twice.
   if (found.faults.length > 0) return found;
   return { ...found, faults: await transactionFaults(work, set, backup, quick) };
@@ -75,40 +77,48 @@ function chainFaults(set: BackupSet, backup: Backup): Fault[] {
   }
 }
 
-/** Returns the damage in the files of a backup that lies in `dir`, published or not. */
+/** Returns the damage in the files of a backup in `dest`. Its id may be the name of a draft. */
 export async function verifyFiles(
   work: Work,
-  dir: string,
+  dest: string,
   backup: Backup,
   quick: boolean,
 ): Promise<Findings> {
   work.bytesTotal += sizeOf(backup);
+  const { id } = backup;
   const faults: Fault[] = [];
   let cells = 0;
-  for (const part of backup.parts) {
-    for (const entry of [...part.files, ...part.log]) {
+  /** Checks the CRCs of the files and, if they match, has `count` read their cells. */
+  const verify = async (
+    entries: readonly FileEntry[],
+    name: string,
+    count: (dir: string) => Promise<number | string>,
+  ): Promise<void> => {
+    await using mirror = quick ? null : await storageOf(work.env, dest).mirror(work);
+    await mirror?.fetch(keysOf(id, entries));
+    const known = faults.length;
+    for (const entry of entries) {
       work.begin(entry.path);
-      const path = `${dir}/${entry.path}`;
-      const fault = await guarded(() => entryFault(work, dir, entry));
-      if (fault !== null) {
-        faults.push({ path, what: fault });
-        continue;
-      }
-      if (quick || part.log.includes(entry)) continue;
-      const nativeChecksums = work.env.loadsNativeCode === true;
-      const found = await guarded(() =>
-        verifyFile({ work, nativeChecksums }, { path, records: [] }, 'cells'),
-      );
-      if (typeof found === 'string') faults.push({ path, what: found });
-      else cells += found;
+      const what = await guarded(() => storedFault(work, mirror?.dir ?? dest, id, entry));
+      if (what !== null) faults.push({ path: `${dest}/${id}/${entry.path}`, what });
     }
-    if (!quick && faults.length === 0) {
-      const found = await countLog(work, dir, part);
-      if (typeof found === 'string') faults.push({ path: `${dir}/log`, what: found });
-      else cells += found;
+    if (mirror === null || faults.length > known) return;
+    const found = await count(`${mirror.dir}/${id}`);
+    if (typeof found === 'string') faults.push({ path: `${dest}/${id}/${name}`, what: found });
+    else cells += found;
+  };
+  for (const part of backup.parts) {
+    for (const file of part.files) {
+      await verify([file], file.path, (dir) => countFile(work, `${dir}/${file.path}`));
     }
+    await verify(part.log, 'log', (dir) => countLog(work, dir, part));
   }
   return { faults, cells };
+}
+
+function countFile(work: Work, path: string): Promise<number | string> {
+  const nativeChecksums = work.env.loadsNativeCode === true;
+  return guarded(() => verifyFile({ work, nativeChecksums }, { path, records: [] }, 'cells'));
 }
 
 async function countLog(work: Work, dir: string, part: BackupPart): Promise<number | string> {

@@ -7,9 +7,10 @@ import type { BackupSet } from '../chain/chains.ts';
 import { BackupException } from '../common/errors.ts';
 import type { Fault } from '../formats/verify_export.ts';
 import type { Work } from '../../work/index.ts';
+import { storageOf } from '../storage/index.ts';
 
 interface Placed {
-  readonly path: string;
+  readonly key: string;
   readonly id: number;
   readonly tableId: number;
   readonly familyId: number;
@@ -36,9 +37,12 @@ export async function transactionFaults(
       }
       continue;
     }
-    const fault = isQuick ? null : await digestFault(work, one, own);
+    const fault = isQuick ? null : await digestFault(work, set.dir, one, own);
     if (fault !== null) {
-      faults.push({ path: own[0]!.path, what: `prepared transaction ${one.label}: ${fault}` });
+      faults.push({
+        path: `${set.dir}/${own[0]!.key}`,
+        what: `prepared transaction ${one.label}: ${fault}`,
+      });
     }
     work.check();
   }
@@ -57,7 +61,7 @@ function stagedFilesOf(set: BackupSet, backup: Backup): Map<bigint, Placed[]> {
   for (const link of chain) {
     for (const { files } of link.parts) {
       const own = new Map<bigint, Placed[]>();
-      for (const file of files) note(own, file, `${set.dir}/${link.id}`);
+      for (const file of files) note(own, file, link.id);
       // If a transaction was sealed again, the later files count.
       for (const [txnId, placed] of own) {
         found.set(
@@ -70,21 +74,27 @@ function stagedFilesOf(set: BackupSet, backup: Backup): Map<bigint, Placed[]> {
   return found;
 }
 
-function note(own: Map<bigint, Placed[]>, file: BackedFile, dir: string): void {
+function note(own: Map<bigint, Placed[]>, file: BackedFile, backupId: string): void {
   for (const { role, record, txnId } of file.records) {
     if (role !== 'staged' || txnId === undefined) continue;
     const { id, tableId, familyId } = record;
-    const placed = { path: `${dir}/${file.path}`, id, tableId, familyId };
+    const placed = { key: `${backupId}/${file.path}`, id, tableId, familyId };
     own.set(txnId, [...(own.get(txnId) ?? []), placed]);
   }
 }
 
 async function digestFault(
   work: Work,
+  dest: string,
   { cells, digest, origins }: PreparedName,
   own: readonly Placed[],
 ): Promise<string | null> {
-  const files = own.map(({ path, ...place }) => ({ path, ...originOf(place, origins) }));
+  await using mirror = await storageOf(work.env, dest).mirror(work);
+  await mirror.fetch(own.map(({ key }) => key));
+  const files = own.map(({ key, ...place }) => ({
+    path: `${mirror.dir}/${key}`,
+    ...originOf(place, origins),
+  }));
   try {
     const found = await digestFiles({ files }, work.env);
     if (found.cells !== cells) return `its files hold ${found.cells} cells, not ${cells}`;

@@ -2,6 +2,10 @@
 import { CorruptionException, type Env, viewEnv } from '../../io/index.ts';
 import { readManifest } from '../../manifest/index.ts';
 import { TableExistsException } from '../../model/index.ts';
+import { Work } from '../../work/index.ts';
+import { keysOf } from '../chain/entries.ts';
+import { BACKUP_MANIFEST, entriesOf } from '../chain/format.ts';
+import { storageOf } from '../storage/index.ts';
 import { readingBackups } from '../manage/readers.ts';
 import { verifyBackups } from '../manage/verify.ts';
 import { chooseForRestore, refuseForeign } from './choose.ts';
@@ -50,15 +54,23 @@ async function rehearse(
   choice: RestoreChoice,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
+  await using mirror = await storageOf(env, dest).mirror(new Work(env, options));
+  for (const backup of choice.chain) {
+    await mirror.fetch([
+      ...keysOf(backup.id, entriesOf(backup)),
+      `${backup.id}/${BACKUP_MANIFEST}`,
+    ]);
+  }
   const view = viewEnv(env, VIEW_ROOT);
   await view.fs.ensureFolder(VIEW_ROOT);
-  const report = await restoreNew(view, dest, `${VIEW_ROOT}/store`, choice, {
+  const report = await restoreNew(view, mirror.dir, `${VIEW_ROOT}/store`, choice, {
     ...options,
     link: true,
   });
-  const [fault] = (await verifyBackups(env, dest, report.backups, options)).faults;
+  const [fault] = (await verifyBackups(env, mirror.dir, report.backups, options)).faults;
   if (fault !== undefined) {
-    throw new CorruptionException(`a backup is damaged: ${fault.what};`, fault.path, 0);
+    const path = dest + fault.path.slice(mirror.dir.length);
+    throw new CorruptionException(`a backup is damaged: ${fault.what};`, path, 0);
   }
   return report;
 }

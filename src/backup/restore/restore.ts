@@ -8,7 +8,7 @@
  */
 import { openRegionServer } from '../../engine/index.ts';
 import type { BackupHost, RegionServer } from '../../engine/index.ts';
-import { IoException } from '../../io/index.ts';
+import { IoException, isBucketUrl } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { TransactionManager } from '../../txn/index.ts';
 import type { Backup } from '../chain/format.ts';
@@ -21,6 +21,9 @@ import { Restore } from './restore_run.ts';
 import type { RestoreOptions, RestoreReport, RestoreTarget } from './restore_run.ts';
 import { buildAside, isVacant } from '../common/store_place.ts';
 import { Work } from '../../work/index.ts';
+import { storageOf } from '../storage/index.ts';
+import { withTempInStore } from '../common/temp_folders.ts';
+import { ChainFiles } from './chain_files.ts';
 
 /**
  * Restores the backups in `dest` into the folder `dir`, a new or an existing store. Throws
@@ -33,7 +36,7 @@ export async function restoreBackup(
   dir: string,
   options: RestoreOptions = {},
 ): Promise<RestoreReport> {
-  await requireExisting(env, dest);
+  if (!isBucketUrl(dest)) await requireExisting(env, dest);
   const stat = await env.fs.stat(dir);
   if (stat !== null && !stat.isDirectory) throw new IoException(`${dir} is a file`, dir);
   if (await isVacant(env, dir)) {
@@ -138,11 +141,13 @@ async function restoreInto(
   choice: RestoreChoice,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
-  const work = new Work(target.engine.env, options);
-  const dirOf = (backup: Backup): string => `${dest}/${backup.id}`;
-  const restore = new Restore({ target, work, dirOf, choice, options });
-  await restore.check();
-  return restore.run();
+  const { env, layout } = target.engine;
+  const work = new Work(env, options);
+  await using mirror = await storageOf(withTempInStore(env, layout.dir), dest).mirror(work);
+  const source = new ChainFiles(work, { dest, mirror, isStore: false });
+  const restore = new Restore({ target, work, source, choice, options });
+  await source.check(choice.chain);
+  return await restore.run();
 }
 
 /** Restores a fork's checkpoint, whose files lie in `dir` and have no CRCs. */
@@ -153,10 +158,11 @@ export async function restoreFrom(
   options: RestoreOptions,
 ): Promise<RestoreReport> {
   const work = new Work(target.engine.env, options);
-  return new Restore({
+  await using mirror = await storageOf(work.env, dir).mirror(work);
+  return await new Restore({
     target,
     work,
-    dirOf: () => dir,
+    source: new ChainFiles(work, { dest: dir, mirror, isStore: true }),
     choice: { chain: [state], tso: state.toTso, isForeign: false },
     options,
   }).run();

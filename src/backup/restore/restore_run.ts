@@ -6,10 +6,7 @@ import { MERGED_FLAG } from '../../engine/index.ts';
 import { highOf, joinHalves, lowOf, READY, WAIT } from '../../cell/index.ts';
 import type { Logger, BackupHost } from '../../engine/index.ts';
 import type { CellSource } from '../../cell/index.ts';
-import { verifyFile } from '../../check/index.ts';
 import { BlockCache, HFileReader } from '../../hfile/index.ts';
-import { CorruptionException, IoException } from '../../io/index.ts';
-import type { Env } from '../../io/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
 import {
   IllegalArgumentException,
@@ -22,10 +19,9 @@ import type { TransactionManager } from '../../txn/index.ts';
 import { KIND_COMMIT, LogReader } from '../../wal/index.ts';
 import type { LogRecord } from '../../wal/index.ts';
 import type { BackedFile, Backup, BackupPart, CatalogTable } from '../chain/format.ts';
-import { entriesOf, sizeOf } from '../chain/format.ts';
 import { logOfPart } from '../chain/part_log.ts';
 import { TableBuilder } from './built_table.ts';
-import { copyChecked, entryFault, entryLengthFault, linkSynced } from '../common/checked_file.ts';
+import type { ChainFiles } from './chain_files.ts';
 import { BackupException } from '../common/errors.ts';
 import { putOrigin } from '../chain/origin.ts';
 import { refuseForeign } from './choose.ts';
@@ -43,7 +39,7 @@ import type { Work, WorkOptions } from '../../work/index.ts';
 
 /** A file that is copied unchanged, and its records. */
 interface FileCopy {
-  readonly from: string;
+  readonly backup: Backup;
   /** Relative to the data folder. */
   readonly path: string;
   readonly file: BackedFile;
@@ -109,18 +105,17 @@ export interface RestoreTarget {
 export interface RestoreDependencies {
   readonly target: RestoreTarget;
   readonly work: Work;
-  /** The folder in which a backup's files are. */
-  readonly dirOf: (backup: Backup) => string;
+  readonly source: ChainFiles;
   readonly choice: RestoreChoice;
   readonly options: RestoreOptions;
 }
 
-/** One restore: `check`, then `run`. */
+/** One restore, of a source that has been checked. */
 export class Restore {
   readonly #into: RestoreTarget;
   readonly #engine: BackupHost;
   readonly #work: Work;
-  readonly #dirOf: (backup: Backup) => string;
+  readonly #source: ChainFiles;
   readonly #choice: RestoreChoice;
   readonly #chain: readonly Backup[];
   readonly #tso: bigint;
@@ -130,17 +125,15 @@ export class Restore {
   readonly #families = new Map<string, FamilyTarget>();
   readonly #transactions: RestoredTransactions | null;
   readonly #namespaces: NewNamespaces;
-  /** Files that were read, and so checked. */
-  readonly #read = new Set<BackedFile>();
   #files = 0;
   #commits = 0;
 
-  constructor({ target, work, dirOf, choice, options }: RestoreDependencies) {
+  constructor({ target, work, source, choice, options }: RestoreDependencies) {
     const { engine } = target;
     this.#into = target;
     this.#engine = engine;
     this.#work = work;
-    this.#dirOf = dirOf;
+    this.#source = source;
     this.#choice = choice;
     this.#chain = choice.chain;
     this.#tso = choice.tso;
@@ -172,7 +165,7 @@ export class Restore {
       isNew,
       gatherBytes,
       familyOf: (place) => this.#familyOf(place),
-      copy: ({ dir, file }, path) => this.#copyFile({ from: `${dir}/${file.path}`, path, file }),
+      copy: ({ backup, file }, path) => this.#copyFile({ backup, path, file }),
     });
   }
 
@@ -180,23 +173,6 @@ export class Restore {
   #lastPart(): BackupPart {
     const parts = this.#chain.flatMap((backup) => backup.parts);
     return parts.find((part) => this.#tso <= part.toTso) ?? parts.at(-1)!;
-  }
-
-  /** Checks the length of every file and the CRC of the WAL's, before anything is written. */
-  async check(): Promise<void> {
-    const { env } = this.#engine;
-    for (const backup of this.#chain) {
-      const dir = this.#dirOf(backup);
-      this.#work.bytesTotal += sizeOf(backup);
-      for (const entry of entriesOf(backup)) {
-        const fault = await entryLengthFault(env, dir, entry);
-        if (fault !== null) throw this.#damaged(backup, entry.path, fault);
-      }
-      for (const entry of backup.parts.flatMap(({ log }) => log)) {
-        const fault = await entryFault(this.#work, dir, entry);
-        if (fault !== null) throw this.#damaged(backup, entry.path, fault);
-      }
-    }
   }
 
   /**
@@ -207,21 +183,7 @@ export class Restore {
     const { tables, asOf, transactions, link } = this.#options;
     if (tables !== undefined || asOf !== undefined || transactions === 'leave' || link === true)
       return;
-    for (const backup of this.#chain) {
-      for (const file of backup.parts.flatMap(({ files }) => files)) {
-        if (this.#read.has(file)) continue;
-        const fault = await entryFault(this.#work, this.#dirOf(backup), file);
-        if (fault !== null) throw this.#damaged(backup, file.path, fault);
-      }
-    }
-  }
-
-  #damaged(backup: Backup, path: string, fault: string): CorruptionException {
-    return new CorruptionException(
-      `backup ${backup.id} is damaged ("cellar backup verify" shows which backups are intact): ${fault};`,
-      `${this.#dirOf(backup)}/${path}`,
-      0,
-    );
+    await this.#source.checkUnread(this.#chain);
   }
 
   async run(): Promise<RestoreReport> {
@@ -304,9 +266,9 @@ export class Restore {
     const last = this.#lastPart();
     const [first] = this.#chain[0]!.parts;
     const wanted = this.#options.tables?.map(canonicalTableName) ?? null;
-    await refuseForgotten(this.#engine.env, this.#dirOf, this.#choice, wanted);
+    await refuseForgotten(this.#engine.env, this.#source.dirOf, this.#choice, wanted);
     const chosen = this.#chosen(tablesAsOf(last, this.#tso));
-    const dir = this.#dirOf(this.#chain.find(({ parts }) => parts.includes(last))!);
+    const dir = this.#source.dirOf(this.#chain.find(({ parts }) => parts.includes(last))!);
     const enabled = await enabledAsOf(this.#engine.env, dir, last, chosen, this.#tso);
     for (const table of chosen) {
       // Prefer the full backup's region boundaries, because its files fit them.
@@ -357,18 +319,17 @@ export class Restore {
   // ---- Files and log -------------------------------------------------------------------------------------------------
 
   async #part(backup: Backup, part: BackupPart): Promise<void> {
-    const dir = this.#dirOf(backup);
     const copies: FileCopy[] = [];
-    this.#noteStaged(dir, part);
+    this.#noteStaged(backup, part);
     for (const file of part.files) {
       this.#work.begin(file.path);
-      const whole = await this.#gatherParts(dir, part, file);
-      if (whole.length > 0) copies.push(await this.#planCopy(dir, file, whole));
+      const whole = await this.#gatherParts(backup, part, file);
+      if (whole.length > 0) copies.push(await this.#planCopy(backup, file, whole));
       await this.#relieve();
     }
     await sideBySide(copies, this.#options.parallel ?? 2, (copy) => this.#copyFile(copy));
     for (const { records, path } of copies) this.#addRecords(records, part, path);
-    if (part.log.length > 0) await this.#log(dir, part);
+    if (part.log.length > 0) await this.#log(this.#source.dirOf(backup), part);
   }
 
   async #relieve(): Promise<void> {
@@ -376,12 +337,12 @@ export class Restore {
     await this.#transactions?.relieve();
   }
 
-  #noteStaged(dir: string, part: BackupPart): void {
+  #noteStaged(backup: Backup, part: BackupPart): void {
     const byId = new Map<bigint, StagedSource[]>();
     for (const file of part.files) {
       for (const { role, record, txnId } of file.records) {
         if (role !== 'staged' || txnId === undefined) continue;
-        byId.set(txnId, [...(byId.get(txnId) ?? []), { dir, file, record }]);
+        byId.set(txnId, [...(byId.get(txnId) ?? []), { backup, file, record }]);
       }
     }
     for (const [txnId, sources] of byId) {
@@ -391,13 +352,13 @@ export class Restore {
   }
 
   /** Gathers the cells of records that count only in part. Returns those that count whole. */
-  async #gatherParts(dir: string, part: BackupPart, file: BackedFile): Promise<FileRecord[]> {
+  async #gatherParts(backup: Backup, part: BackupPart, file: BackedFile): Promise<FileRecord[]> {
     const whole: FileRecord[] = [];
     for (const { role, record } of file.records) {
       if (role === 'staged' || this.#familyOf(record) === undefined) continue;
-      if (role === 'covering') await this.#gatherFile(dir, file, record, part, true);
+      if (role === 'covering') await this.#gatherFile(backup, file, record, part, true);
       else if (role === 'history' && record.flags.includes(MERGED_FLAG)) {
-        await this.#gatherFile(dir, file, record, part, false);
+        await this.#gatherFile(backup, file, record, part, false);
       } else if (role !== 'loaded' || record.addedTso <= this.#tso) whole.push(record);
     }
     return whole;
@@ -411,27 +372,19 @@ export class Restore {
   }
 
   async #planCopy(
-    dir: string,
+    backup: Backup,
     file: BackedFile,
     records: readonly FileRecord[],
   ): Promise<FileCopy> {
     const { table, family } = this.#familyOf(records[0]!)!;
-    return { from: `${dir}/${file.path}`, path: await table.newPath(0, family), file, records };
+    return { backup, path: await table.newPath(0, family), file, records };
   }
 
-  async #copyFile({ from, path, file }: Omit<FileCopy, 'records'>): Promise<void> {
-    const { layout, env } = this.#engine;
+  async #copyFile({ backup, path, file }: Omit<FileCopy, 'records'>): Promise<void> {
+    const { layout, files } = this.#engine;
     this.#work.begin(file.path);
-    const to = layout.resolve(path);
-    if (this.#options.link !== true) {
-      await copyChecked(this.#work, from, to, file);
-      // An earlier release put files into backups without verifying their blocks.
-      const context = { work: this.#work, nativeChecksums: this.#engine.files.nativeChecksums };
-      await verifyFile(context, { path: from, records: [] }, 'checksums');
-    } else if (!(await tryLink(env, from, to))) {
-      await copyChecked(this.#work, from, to, file.crc32 === '' ? null : file);
-    }
-    this.#read.add(file);
+    const options = { link: this.#options.link === true, nativeChecksums: files.nativeChecksums };
+    await this.#source.copy(backup, file, layout.resolve(path), options);
     this.#files++;
   }
 
@@ -450,17 +403,14 @@ export class Restore {
    * files after the checkpoint.
    */
   async #gatherFile(
-    dir: string,
+    backup: Backup,
     file: BackedFile,
     record: FileRecord,
     part: BackupPart,
     isCovering: boolean,
   ): Promise<void> {
     const { env } = this.#engine;
-    const path = `${dir}/${file.path}`;
-    const fault = file.crc32 === '' ? null : await entryFault(this.#work, dir, file);
-    if (fault !== null) throw new CorruptionException(`a backup is damaged: ${fault};`, path, 0);
-    this.#read.add(file);
+    const path = await this.#source.fetch(backup, file);
     const { table, family } = this.#familyOf(record)!;
     const { from, to } = rowsOf(record, part);
     const reader = await HFileReader.open(env.fs, path, new BlockCache(1 << 20));
@@ -532,17 +482,6 @@ export class Restore {
       }
     }
     if (isOurs) this.#commits++;
-  }
-}
-
-/** Returns false if the file system cannot hard-link the file there. */
-async function tryLink(env: Env, from: string, to: string): Promise<boolean> {
-  try {
-    await linkSynced(env, from, to);
-    return true;
-  } catch (error) {
-    if (!(error instanceof IoException)) throw error;
-    return false;
   }
 }
 

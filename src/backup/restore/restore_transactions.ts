@@ -26,7 +26,7 @@ import type {
   TransactionManager,
 } from '../../txn/index.ts';
 import { u64 } from '../../cell/index.ts';
-import type { BackedFile, CatalogTable, PreparedName } from '../chain/format.ts';
+import type { BackedFile, Backup, CatalogTable, PreparedName } from '../chain/format.ts';
 import { TableBuilder } from './built_table.ts';
 import type { BuiltTable } from './built_table.ts';
 import { BackupException } from '../common/errors.ts';
@@ -43,7 +43,7 @@ export interface FamilyTarget {
 
 /** A staged file of the backups, and the record of it. */
 export interface StagedSource {
-  readonly dir: string;
+  readonly backup: Backup;
   readonly file: BackedFile;
   readonly record: FileRecord;
 }

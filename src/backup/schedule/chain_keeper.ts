@@ -224,7 +224,7 @@ export class ChainKeeper {
   async #readIncrements({ engine }: JobContext, chain: Chain): Promise<KnownIncrement[]> {
     const ids = chain.slice(1).map(({ id }) => id);
     for (const id of ids.filter((one) => !this.#increments.has(one))) {
-      const backup = await readBackup(engine.env, `${this.#target.path}/${id}`);
+      const backup = await readBackup(engine.env, this.#target.path, id);
       this.#increments.set(id, {
         id,
         bytes: sizeOf(backup),

@@ -30,6 +30,6 @@ export async function findDamage(
 async function checkBackup(work: Work, dest: string, id: string): Promise<string | null> {
   const { backups, broken } = await readBackups(work.env, dest, [id]);
   if (backups[0] === undefined) return broken[0]?.what ?? null;
-  const [fault] = (await verifyFiles(work, `${dest}/${id}`, backups[0], true)).faults;
+  const [fault] = (await verifyFiles(work, dest, backups[0], true)).faults;
   return fault === undefined ? null : `${fault.path}: ${fault.what}`;
 }

@@ -3,7 +3,14 @@
  * stops no backup; only a merge takes turns with them. Writers wait for none of them.
  */
 import { type RegionServer, warnOwner } from '../../engine/index.ts';
-import { CorruptionException, FileNotFoundException, IoException, within } from '../../io/index.ts';
+import {
+  CorruptionException,
+  FileNotFoundException,
+  IoException,
+  UnusableBucketException,
+  overriding,
+  within,
+} from '../../io/index.ts';
 import type { Timer } from '../../io/index.ts';
 import type { BackupStatus } from '../../model/index.ts';
 import { BackupException } from '../common/errors.ts';
@@ -31,6 +38,7 @@ const DAMAGE = [BackupException, CorruptionException, FileNotFoundException];
 export class BackupSchedule {
   readonly settings: ScheduleSettings;
   readonly #engine: RegionServer;
+  readonly #io: TargetIo;
   readonly #target: Target;
   readonly #keeper: ChainKeeper;
   readonly #jobs: Readonly<Record<'backup' | 'merge' | 'renew' | 'prune' | 'check', Job>>;
@@ -52,10 +60,12 @@ export class BackupSchedule {
    * not respond is left to the schedule's warnings, because the store must open without it.
    */
   static async checkFolder(engine: RegionServer, to: string): Promise<void> {
-    const checked = checkTarget(engine, to).catch((error: unknown) => {
-      if (!(error instanceof IoException)) throw error;
+    const { env, abandon } = new TargetIo(engine.env, engine.layout.dir).access();
+    const checked = checkTarget(overriding(engine, { env }), to).catch((error: unknown) => {
+      if (!(error instanceof IoException) || error instanceof UnusableBucketException) throw error;
     });
     await within(engine.env.timers, OPEN_WAIT_MS, checked, undefined);
+    abandon(`${to} does not respond`);
   }
 
   constructor(engine: RegionServer, settings: ScheduleSettings) {
@@ -63,6 +73,7 @@ export class BackupSchedule {
     const io = new TargetIo(engine.env, engine.layout.dir);
     this.settings = settings;
     this.#engine = engine;
+    this.#io = io;
     this.#target = new Target(engine.manifest, to);
     this.#keeper = new ChainKeeper(engine, this.#target, settings);
     this.#jobs = {
@@ -165,6 +176,7 @@ export class BackupSchedule {
   async #backUp(context: JobContext): Promise<void> {
     const { env, log, background } = this.#engine;
     this.#lastBackup = { atMs: env.clock.monotonicMs(), logBytes: log!.metrics.bytes };
+    this.#io.refresh();
     try {
       await this.#keeper.backUp(context);
       await this.#target.searchForLostStore(context.engine);

@@ -7,16 +7,16 @@
  */
 import { backupDetail, backupFolder, locationKey, warnOwner } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
+import { isBucketUrl } from '../../io/index.ts';
 import { resolvePlace, settingsUnder } from '../../manifest/index.ts';
 import type { BackupRecord, Manifest, ManifestReader } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import { Work } from '../../work/index.ts';
 import { backupIdsIn, readBackups } from '../chain/chains.ts';
 import { findLostStore } from '../chain/origin.ts';
-import { ensureDurableFolder } from '../common/checked_file.ts';
-import { changingBackups } from '../common/folder_lock.ts';
-import { checkDestination, newKey, readKey, requireKey, writeKey } from '../create/destination.ts';
 import { BACKUP_WARNING } from './job.ts';
+import { storageOf } from '../storage/index.ts';
+import { checkDestination, claimKey, newKey, readKey, requireKey } from '../create/destination.ts';
 import { findRestorable, linkChains } from './policy.ts';
 import type { Chain } from './policy.ts';
 
@@ -41,6 +41,7 @@ interface Remembered {
 
 /** Throws IllegalArgumentException if `to` can never take the store's backups, and IoException. */
 export async function checkTarget(engine: BackupHost, to: string): Promise<void> {
+  if (isBucketUrl(to)) return void (await storageOf(engine.env, to).prepare());
   const { fs } = engine.env;
   const refusal = (why: string): Error =>
     new IllegalArgumentException(`cannot back up to ${to}: ${why}`);
@@ -186,13 +187,9 @@ export class Target {
   async #claim(engine: BackupHost): Promise<string> {
     const { env } = engine;
     await checkTarget(engine, this.path);
-    await ensureDurableFolder(env, this.path);
-    return changingBackups(new Work(env, {}), this.path, async () => {
-      const found = await readKey(env, this.path);
-      const key = found ?? newKey(env);
-      if (found === null) await writeKey(env, this.path, key);
-      return key;
-    });
+    const storage = storageOf(env, this.path);
+    await storage.prepare();
+    return storage.exclusive(new Work(env, {}), 'add', () => claimKey(env, this.path, newKey(env)));
   }
 
   async #save(remembered: Remembered): Promise<void> {

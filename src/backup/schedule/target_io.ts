@@ -3,8 +3,11 @@
  * job that must end abandons it: the call's promise rejects, and the job unwinds and releases what
  * it holds in the store. For the folder, that is the same as a crash.
  */
-import { IoException, overriding } from '../../io/index.ts';
+import { setMaxListeners } from 'node:events';
+import { BucketException, IoException, overriding } from '../../io/index.ts';
 import type { Env, FileHandle, FileSystem, FolderLock } from '../../io/index.ts';
+import { withTempInStore } from '../common/temp_folders.ts';
+import { BucketCache } from '../storage/bucket_cache.ts';
 
 /** Node has four threads for all files. Calls that hang must leave some to the WAL and to reads. */
 const CALLS_MAX = 2;
@@ -30,6 +33,8 @@ export class TargetIo {
   readonly #env: Env;
   readonly #storeDir: string;
   readonly #waiting = new Set<() => Promise<void>>();
+  /** By URL. */
+  readonly #caches = new Map<string, BucketCache>();
   #running = 0;
 
   /** Every path outside `storeDir` counts as the target's, because its parents may hang with it. */
@@ -38,13 +43,21 @@ export class TargetIo {
     this.#storeDir = storeDir;
   }
 
+  /** Makes all accesses see what other processes have changed in a bucket since it was listed. */
+  refresh(): void {
+    for (const cache of this.#caches.values()) cache.expire();
+  }
+
   /** Returns a new access. All of them share the limit on concurrent calls. */
   access(): TargetAccess {
-    const { fs, timers } = this.#env;
+    const { fs, timers, buckets } = this.#env;
+    const requests = new AbortController();
+    setMaxListeners(0, requests.signal);
     const pending = new Set<() => void>();
     let reason: string | null = null;
     const abandon = (message: string): void => {
       reason ??= message;
+      requests.abort(new BucketException(reason, ''));
       for (const fail of pending) fail();
     };
     const guard: Guard = (path, call, discard) => {
@@ -71,7 +84,8 @@ export class TargetIo {
       });
     };
     const env: Env = {
-      ...this.#env,
+      ...withTempInStore(this.#env, this.#storeDir),
+      buckets: buckets && ((url) => this.#cacheOf(url).wrap(buckets(url, requests.signal))),
       fs: this.#guardFs(fs, guard),
       timers: {
         after: (ms, task, keepsAlive) => timers.after(ms, task, keepsAlive),
@@ -80,6 +94,12 @@ export class TargetIo {
       },
     };
     return { env, isStopped: () => reason !== null, abandon };
+  }
+
+  #cacheOf(url: string): BucketCache {
+    const cache = this.#caches.get(url) ?? new BucketCache();
+    this.#caches.set(url, cache);
+    return cache;
   }
 
   #isOfStore(path: string): boolean {

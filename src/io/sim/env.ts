@@ -1,4 +1,5 @@
 /** A whole machine from a seed: disk, clock, chance, time and background work, replayed to the byte. */
+import type { OpenBucket } from '../bucket/bucket.ts';
 import type { Env } from '../env.ts';
 import { InlineExecutor } from '../inline_executor.ts';
 import { SimClock, type SimClockOptions } from './clock.ts';
@@ -23,6 +24,8 @@ export class SimEnv implements Env {
   readonly random: SeededRandom;
   readonly timers: SimTimers;
   readonly executor: InlineExecutor;
+  /** Outlasts a crash of the machine. */
+  buckets: OpenBucket | undefined;
   readonly #chance: SeededRandom;
 
   constructor(parts: {
@@ -65,7 +68,9 @@ export class SimEnv implements Env {
     const clock = this.clock.on(timers);
     const fs = fork({ random: this.#chance.fork(), timers, clock });
     const chance = this.#chance.fork();
-    return new SimEnv({ fs, clock, timers, random: chance.fork(), chance });
+    const next = new SimEnv({ fs, clock, timers, random: chance.fork(), chance });
+    next.buckets = this.buckets;
+    return next;
   }
 }
 

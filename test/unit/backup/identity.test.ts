@@ -14,7 +14,7 @@ import {
   type BackupOptions,
   type RestoreOptions,
 } from '../../../src/backup/index.ts';
-import { writeBackup } from '../../../src/backup/chain/format.ts';
+import { writeBackup } from '../../support/backup_manifest.ts';
 import { recordOf } from '../../../src/backup/create/classify.ts';
 import { open, type StoreConnection } from '../../../src/embedded/index.ts';
 import { simEnv } from '../../../src/io/index.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { listBackups, restoreBackup, summaryOf, verifyBackups } from '../../../src/backup/index.ts';
 import type { BackedFile, BackupBody } from '../../../src/backup/chain/format.ts';
-import { readBackup, writeBackup } from '../../../src/backup/chain/format.ts';
+import { readBackup, writeBackup } from '../../support/backup_manifest.ts';
 import { CorruptionException } from '../../../src/io/index.ts';
 import type { SimEnv } from '../../../src/io/index.ts';
 import { LEDGER_TABLE } from '../../../src/txn/index.ts';

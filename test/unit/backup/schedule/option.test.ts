@@ -6,7 +6,7 @@ test.each([
   ['/b', 'Options of backup'],
   [null, 'Options of backup'],
   [{}, 'backup.to must be the path'],
-  [{ to: 's3://bucket/b' }, 'backup.to must be the path'],
+  [{ to: 'gs://bucket/b' }, 'backup.to must be the path'],
   [{ to: '/b', evry: '1s' }, "did you mean 'every'"],
   [{ to: '/b', every: 60 }, 'at least 100 ms'],
   [{ to: '/b', every: NaN }, 'at least 100 ms'],
