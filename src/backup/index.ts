@@ -24,7 +24,7 @@ export type { PrunePlan, PruneRule, SparedChain } from './manage/prune_plan.ts';
 export { summaryOf } from './manage/summary.ts';
 export type { BackupSummary } from './manage/summary.ts';
 export { verifyBackups } from './manage/verify.ts';
-export { storeText } from './chain/copies.ts';
+export { branchText, storeText } from './chain/timelines.ts';
 export { restoreBackup, restoreIntoServer } from './restore/restore.ts';
 export type { RestoreOptions, RestoreReport } from './restore/restore_run.ts';
 export { planRestore } from './restore/dry_run.ts';

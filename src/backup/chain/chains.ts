@@ -8,7 +8,7 @@ import {
 } from '../../io/index.ts';
 import { BACKUP_ID } from '../../manifest/index.ts';
 import { physicalMsOf, tsoAsOf } from '../../tso/index.ts';
-import { storeText } from './copies.ts';
+import { storeText } from './timelines.ts';
 import { BACKUP_MANIFEST, readBackup } from './format.ts';
 import type { Backup } from './format.ts';
 import { BackupException } from '../common/errors.ts';
@@ -79,9 +79,13 @@ export async function readBackups(
       });
     }
   }
-  backups.sort((a, b) => (a.toTso < b.toTso ? -1 : a.toTso > b.toTso ? 1 : a.id < b.id ? -1 : 1));
+  backups.sort(byEnd);
   return { dir, backups, broken };
 }
+
+/** Orders backups by their TSOs, and then by their ids. */
+export const byEnd = (a: Backup, b: Backup): number =>
+  a.toTso < b.toTso ? -1 : a.toTso > b.toTso ? 1 : a.id < b.id ? -1 : 1;
 
 /** Whether a folder holds backups rather than an export. */
 export async function holdsBackups(env: Env, dir: string): Promise<boolean> {

@@ -6,12 +6,14 @@
  *     DEST/<id>/log/<n>/…          log segments with the records of one part (wal/format.ts), whole records as they were
  *
  *     format "cellar-backup", version 1; 3 with a ledger in some part (2: one without heuristic outcomes); 4 with a branch;
- *                     5 with ends
+ *                     5 with ends; 6 with ancestors
  *     id, kind (full, incremental), parentId, storeId, createdMs, fromTso, toTso
  *     storeDir        the path of the data folder; absent: not known
  *     storeInode      the inode of its `manifest` folder, in decimal; absent: not known
  *     places          storeDir and storeInode of the merged backups; absent if they are all the same
- *     branch          id, sinceTso (copies.ts); absent in the first branch of a store's backups
+ *     branch          id, sinceTso (timelines.ts); absent in the first branch of a store's backups
+ *     ancestors       of a full backup: the timelines that its own has left, the oldest first
+ *     takenBy         hand, schedule; absent: not known
  *     all, tables     every table, including those created later, or only the named ones
  *     linked          files are links to those of the store: to damage one is to damage both
  *     replaces        backups that were merged into this one
@@ -45,7 +47,7 @@ import { storageOf } from '../storage/index.ts';
 
 export { BACKUP_MANIFEST };
 const FORMAT = 'cellar-backup';
-const VERSION_MAX = 5;
+const VERSION_MAX = 6;
 
 /**
  * Why a file is in a backup:
@@ -129,6 +131,15 @@ export interface BackupBranch {
   readonly sinceTso: bigint;
 }
 
+/** An earlier timeline, and where its descendant left it. */
+export interface Ancestor {
+  readonly timeline: string;
+  /** The descendant has its commits up to here. */
+  readonly tso: bigint;
+  /** Its mark when the descendant began; null if it had none. */
+  readonly mark: string | null;
+}
+
 /** The manifest of one backup. */
 export interface Backup {
   readonly format: string;
@@ -145,6 +156,10 @@ export interface Backup {
   readonly places?: readonly Pick<Backup, 'storeDir' | 'storeInode'>[];
   /** @internal */
   readonly branch?: BackupBranch;
+  /** @internal */
+  readonly ancestors?: readonly Ancestor[];
+  /** A schedule never deletes a backup that was taken by hand. Absent in earlier releases. */
+  readonly takenBy?: 'hand' | 'schedule';
   readonly createdMs: number;
   readonly fromTso: bigint;
   readonly toTso: bigint;
@@ -166,9 +181,11 @@ export type BackupBody = Omit<Backup, 'format' | 'version'>;
  * Returns the backup with the lowest version whose readers understand it. A reader of version 1
  * takes staged files for those of a table; one of version 2 forgets heuristic XA outcomes; one of
  * version 3 takes two copies of a store for one; one of version 4 restores the wrong state for the
- * id of a backup whose part was joined with others.
+ * id of a backup whose part was joined with others; one of version 5 takes diverged timelines for
+ * one line.
  */
 export function sealedOf(body: BackupBody): Backup {
+  if (body.ancestors !== undefined) return { format: FORMAT, version: 6, ...body };
   if (body.ends !== undefined) return { format: FORMAT, version: 5, ...body };
   const hasLedger = body.parts.some(({ ledger }) => ledger !== undefined);
   const version = body.branch !== undefined ? 4 : hasLedger ? 3 : 1;

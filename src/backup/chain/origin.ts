@@ -1,10 +1,24 @@
 /** Relates a store to the one that came before it. */
+import { plainOf, richOf } from '../../codec/index.ts';
 import { put } from '../../manifest/index.ts';
 import type { Edit, ManifestReader } from '../../manifest/index.ts';
-import type { Backup } from './format.ts';
+import type { Ancestor, Backup } from './format.ts';
+import { timelineOf } from './timelines.ts';
 
 /** A manifest setting: the id of the store from which this one was restored or forked. */
 const ORIGIN_SETTING = 'store.origin';
+/** A manifest setting: the ancestors of a store that was restored whole, in JSON. */
+const ANCESTORS_SETTING = 'store.ancestors';
+
+/** Returns the edit that makes a new store the descendant of a chain, as of `tso`. */
+export function putAncestors(full: Backup, tso: bigint): Edit {
+  const ancestors = [...(full.ancestors ?? []), { timeline: timelineOf(full), tso, mark: null }];
+  return put('setting', { name: ANCESTORS_SETTING, value: JSON.stringify(plainOf(ancestors)) });
+}
+
+/** Returns the ancestors of a restored store, or none. The last one lacks its mark. */
+export const restoredAncestors = (manifest: ManifestReader): Ancestor[] =>
+  richOf(JSON.parse(manifest.get('setting', ANCESTORS_SETTING)?.value ?? '[]')) as Ancestor[];
 
 export const putOrigin = ({ storeId }: Backup): Edit =>
   put('setting', { name: ORIGIN_SETTING, value: storeId });

@@ -10,7 +10,7 @@ import type { BackupRecord } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import { requireWholeLedger } from '../../txn/index.ts';
 import { encodeBackup, sealedOf } from '../chain/format.ts';
-import type { Backup, BackupBody, BackupBranch } from '../chain/format.ts';
+import type { Backup, BackupBody } from '../chain/format.ts';
 import { requireFolder } from '../common/errors.ts';
 import { storageOf } from '../storage/index.ts';
 import { Work } from '../../work/index.ts';
@@ -26,9 +26,9 @@ import {
   removeKey,
   requireKey,
 } from './destination.ts';
+import { chooseTimeline } from './branching.ts';
 import { recordOf } from './classify.ts';
-import { locateStore, locationOf, rivalIn, surveyBackups } from './own_backups.ts';
-import type { Survey } from './own_backups.ts';
+import { locateStore, locationOf, surveyBackups } from './own_backups.ts';
 import { chooseParent, requireChain } from './parent.ts';
 import { tableNames } from './store_state.ts';
 import { fullBackup, incrementalBackup } from './take.ts';
@@ -74,9 +74,10 @@ export async function createBackup(
   try {
     await removeAbandoned(engine, dest);
     const body = parent === null ? await fullBackup(plan) : await incrementalBackup(plan, parent);
+    const takenBy = scheduled === null ? 'hand' : 'schedule';
     await scheduled?.afterCopy?.();
     const backup = await storage.exclusive(work, 'add', async () => {
-      const { backup, record } = await publish(plan, body);
+      const { backup, record } = await publish(plan, { ...body, takenBy });
       published = backup;
       await record();
       return backup;
@@ -169,9 +170,12 @@ async function publish(
     // Backups may have been taken, merged or deleted since the plan.
     const survey = await surveyBackups(engine, dest);
     if (parent !== null) await requireChain(engine, survey, parent);
-    const branch = parent === null ? branchOf(survey, body) : parent.branch;
-    const place = await locateStore(engine);
-    const whole = { ...body, ...place, ...(branch === undefined ? {} : { branch }) };
+    const placed = { ...body, ...(await locateStore(engine)) };
+    const timeline =
+      parent === null
+        ? await chooseTimeline(engine, survey, placed)
+        : parent.branch && { branch: parent.branch };
+    const whole = { ...placed, ...timeline };
     await draft.publish(encodeBackup(whole));
     const complete = put('backup', recordAt(location, whole, options));
     return { backup: sealedOf(whole), record: () => manifest.commit([...survey.edits, complete]) };
@@ -179,13 +183,6 @@ async function publish(
     if (knownKey === null) await undo(engine, [() => removeKey(env, dest)]);
     throw error;
   }
-}
-
-/** Returns the branch of a full backup: the store's own, or a new one if a copy has taken that. */
-function branchOf(survey: Survey, { id, toTso }: BackupBody): BackupBranch | undefined {
-  if (rivalIn(survey) === null) return survey.last?.branch;
-  const newest = survey.foreign.at(-1)!.toTso;
-  return { id, sinceTso: newest > toTso ? newest : toTso };
 }
 
 async function forget({ manifest }: BackupHost, id: string): Promise<void> {

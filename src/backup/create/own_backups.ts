@@ -11,7 +11,7 @@ import { resolvePlace } from '../../manifest/index.ts';
 import type { BackupRecord, Edit } from '../../manifest/index.ts';
 import { LogReader, controlOf } from '../../wal/index.ts';
 import { backupIdsIn, closingId, readBackups } from '../chain/chains.ts';
-import { branchKey } from '../chain/copies.ts';
+import { timelineOf } from '../chain/timelines.ts';
 import type { Backup } from '../chain/format.ts';
 import { buildEdits, classify, foreignBackups, ownRecords } from './classify.ts';
 import type { FolderFacts } from './classify.ts';
@@ -172,7 +172,9 @@ export async function firstReadable(
  * For a store without own backups in the folder, any backup with its id counts.
  */
 export function rivalIn({ last, foreign }: Survey): Backup | null {
-  return foreign.findLast((other) => last === null || branchKey(other) === branchKey(last)) ?? null;
+  return (
+    foreign.findLast((other) => last === null || timelineOf(other) === timelineOf(last)) ?? null
+  );
 }
 
 /** Returns those of the backups whose closing record is in the store's WAL, at or after `from`. */
@@ -207,13 +209,13 @@ export async function closedInLog(
  * Brings the store's records of the backups in `dest` up to date, after backups were merged or
  * deleted there, and removes what a crash left unfinished.
  */
-export async function reconcile(
-  engine: BackupHost,
-  dest: string,
-  options: SurveyOptions = {},
-): Promise<void> {
+export async function reconcile(engine: BackupHost, dest: string): Promise<void> {
   if ((await storageOf(engine.env, dest).list()) === null) return;
-  const { edits } = await surveyBackups(engine, dest, options);
+  await applySurvey(engine, await surveyBackups(engine, dest));
+}
+
+/** As `reconcile`, for a folder that has just been surveyed. */
+export async function applySurvey(engine: BackupHost, { dest, edits }: Survey): Promise<void> {
   await removeAbandoned(engine, dest);
   if (edits.length > 0) await engine.manifest.commit(edits);
 }

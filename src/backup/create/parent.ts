@@ -1,9 +1,8 @@
 /** Chooses the backup that an incremental one continues, or says why there is none. */
 import { backupDetail } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
-import type { BackupRecord } from '../../manifest/index.ts';
-import { hasTables, readBackups } from '../chain/chains.ts';
-import { branchKey, storeText } from '../chain/copies.ts';
+import { closingId, hasTables, readBackups } from '../chain/chains.ts';
+import { timelineOf, storeText } from '../chain/timelines.ts';
 import { BACKUP_MANIFEST } from '../chain/format.ts';
 import type { Backup } from '../chain/format.ts';
 import { BackupException } from '../common/errors.ts';
@@ -39,7 +38,7 @@ export async function chooseParent(
           : `no backup in ${dest} has the tables ${wanted?.join(', ')}`;
     throw new BackupException(`${why}: take a full backup first`);
   }
-  if (last !== null && branchKey(parent) !== branchKey(last)) {
+  if (last !== null && timelineOf(parent) !== timelineOf(last)) {
     throw new BackupException(
       `backup ${parent.id} in ${dest} is from before this store and a copy of it parted: take a full backup`,
     );
@@ -64,18 +63,17 @@ export async function requireChain(
 ): Promise<void> {
   const { dest, own } = survey;
   refuseRival(survey);
-  // By TSO, because a merge changes ids.
-  const byEnd = new Map<bigint, BackupRecord>(own.map((record) => [record.toTso, record]));
+  const byId = new Map(own.map((record) => [closingId(record.id), record]));
   const missing = (id: string): Error =>
     new BackupException(
       `the incremental backup depends on ${id}, which is missing from ${dest}: take a full backup`,
     );
   const ids: string[] = [];
-  for (let [id, tso]: [string | null, bigint] = [parent.id, parent.toTso]; id !== null;) {
-    const link = byEnd.get(tso);
+  for (let id: string | null = parent.id; id !== null;) {
+    const link = byId.get(closingId(id));
     if (link === undefined) throw missing(id);
     ids.push(link.id);
-    [id, tso] = [link.parentId, link.fromTso];
+    id = link.parentId;
   }
   const sizes = await storageOf(env, dest).sizes(ids.map((id) => `${id}/${BACKUP_MANIFEST}`));
   if (sizes.includes(null)) throw missing(ids[sizes.indexOf(null)]!);

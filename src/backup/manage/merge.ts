@@ -130,6 +130,7 @@ async function writeMerged(
   try {
     const parts = await writeParts(work, dest, row, draft, isQuick);
     const ends = row.flatMap(takenEnds);
+    const { takenBy } = row.find((one) => one.takenBy === 'hand') ?? last;
     const { storeId, storeDir, storeInode, branch, createdMs, toTso, all, tables, prepared } = last;
     const merged = {
       id,
@@ -137,6 +138,8 @@ async function writeMerged(
       ...(storeDir === undefined ? {} : { storeDir }),
       ...(storeInode === undefined ? {} : { storeInode }),
       ...mergedPlaces(row),
+      ...(first.ancestors && { ancestors: first.ancestors }),
+      ...(takenBy && { takenBy }),
       ...(branch === undefined ? {} : { branch }),
       createdMs,
       toTso,

@@ -6,6 +6,9 @@ import type { BackupSet } from '../chain/chains.ts';
 import type { BackupOwner } from '../create/own_backups.ts';
 import type { VerifyOptions } from '../formats/verify_export.ts';
 import type { DeleteOptions } from './delete.ts';
+import { readMarks } from '../chain/marks.ts';
+import { planExpiry } from './expiry.ts';
+import type { Expiry } from './expiry.ts';
 import { placesOf } from './places.ts';
 import { planPrune, prunedIds } from './prune_plan.ts';
 import type { PruneFacts, PrunePlan, PruneRule } from './prune_plan.ts';
@@ -17,8 +20,6 @@ import type { RemovalOptions } from './removal.ts';
 export interface PruneOptions extends DeleteOptions, VerifyOptions, RemovalOptions {
   /** Limits the prune to one store (see `describeOwner`). Default: every store in the folder. */
   readonly owner?: BackupOwner;
-  /** @internal The time from which ages count. Default: the clock's. */
-  readonly nowMs?: number;
 }
 
 /**
@@ -28,7 +29,7 @@ export interface PruneOptions extends DeleteOptions, VerifyOptions, RemovalOptio
 export async function pruneBackups(
   env: Env,
   dest: string,
-  rule: PruneRule,
+  rule: PruneRule | Expiry,
   options: PruneOptions = {},
 ): Promise<PrunePlan> {
   const work = new Work(env, options);
@@ -37,13 +38,11 @@ export async function pruneBackups(
   const prove = async (): Promise<PrunePlan> => {
     let folder = await readFolder(env, dest);
     for (;;) {
-      const facts = {
-        ...folder,
-        nowMs: options.nowMs ?? folder.nowMs,
-        owner: options.owner ?? null,
-        damage,
-      };
-      const plan = planPrune(facts, rule);
+      const facts = { ...folder, owner: options.owner ?? null, damage };
+      const plan =
+        'timeline' in rule
+          ? planExpiry({ ...facts, marks: await readMarks(env, dest) }, rule)
+          : planPrune(facts, rule);
       const needed = new Set(plan.pruned.flatMap(({ replacedBy }) => replacedBy.flat()));
       const unproved = [...needed].filter(({ id }) => !verified.has(id));
       if (unproved.length === 0) return plan;

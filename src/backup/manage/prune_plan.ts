@@ -2,7 +2,7 @@
 import { TSO_KNOB_DEFAULTS } from '../../tso/index.ts';
 import { dependentsOf, hasTables, isBackupOf } from '../chain/chains.ts';
 import type { BackupSet, BrokenBackup } from '../chain/chains.ts';
-import { branchKey } from '../chain/copies.ts';
+import { timelineOf } from '../chain/timelines.ts';
 import type { Backup } from '../chain/format.ts';
 import type { BackupOwner, StorePlace } from '../create/own_backups.ts';
 import { placesOf } from './places.ts';
@@ -41,6 +41,8 @@ export type SpareReason =
   /** The intact chains that could replace it share their files with the store, and it does not. */
   | { readonly reason: 'last-independent' }
   | { readonly reason: 'being-read'; readonly reader: string }
+  /** A schedule keeps it because a backup that was taken by hand depends on it. */
+  | { readonly reason: 'by-hand' }
   /** A newer backup is damaged. */
   | { readonly reason: 'damage' }
   /** Another copy of the data folder took it, and that copy may still be in use. */
@@ -76,17 +78,28 @@ export function planPrune(facts: PruneFacts, rule: PruneRule): PrunePlan {
     else kept.push(chain);
     if (verdict !== 'kept' && 'reason' in verdict) spared.push({ ...verdict, chain });
   }
+  const damaged = kept
+    .filter((chain) => isInScope(facts, chain))
+    .flatMap((chain) => damageIn(facts, chain));
+  return {
+    pruned: listPruned(replaced, kept),
+    spared,
+    damaged: [...unreadable(facts), ...damaged],
+  };
+}
+
+/** Returns the backups of the replaced chains, without those that a kept chain has too. */
+export function listPruned(
+  replaced: ReadonlyMap<Chain, readonly Chain[]>,
+  kept: readonly Chain[],
+): PrunedChain[] {
   // After an interrupted merge, two full backups share their incremental ones.
   const settled = new Set(kept.flat());
-  const pruned = [...replaced].map(([chain, replacedBy]) => {
+  return [...replaced].map(([chain, replacedBy]) => {
     const backups = chain.filter((backup) => !settled.has(backup)).reverse();
     for (const backup of backups) settled.add(backup);
     return { backups, replacedBy };
   });
-  const damaged = kept
-    .filter((chain) => isInScope(facts, chain))
-    .flatMap((chain) => damageIn(facts, chain));
-  return { pruned, spared, damaged: [...unreadable(facts), ...damaged] };
 }
 
 /** Returns the ids of the backups that a plan deletes, in the order of their deletion. */
@@ -103,7 +116,8 @@ function trustedNowMs({ nowMs, set }: PruneFacts): number {
   return nowMs - newestMs > leapMs ? newestMs : nowMs;
 }
 
-function chainsNewestFirst(set: BackupSet): Chain[] {
+/** Returns the chains in the reverse order of their last backups in the set. */
+export function chainsNewestFirst(set: BackupSet): Chain[] {
   const known = new Set(set.backups.flatMap(({ id, replaces }) => [id, ...replaces]));
   const rankOf = (chain: Chain): number => set.backups.indexOf(chain.at(-1)!);
   const chains = set.backups
@@ -167,19 +181,24 @@ function findNewerStates(
       placesOf([backup]).every(isHere) || chain.some(({ id }) => isBackupOf(backup, id));
     const wanted = newestStates(chain.filter((backup) => placesOf([backup]).some(isHere)));
     for (const candidate of candidates) {
-      if (wanted.size === 0) break;
-      const states = newestStates(candidate.filter(counts));
-      const held = [...wanted].filter(([table, tso]) => (states.get(table) ?? 0n) >= tso);
-      for (const [table] of held) wanted.delete(table);
-      if (held.length > 0) holders.push(candidate);
+      if (takeHeld(wanted, candidate.filter(counts))) holders.push(candidate);
     }
     tables.push(...wanted.keys());
   }
   return { holders, tables: [...new Set(tables)].sort() };
 }
 
+/** Removes the states that the chain holds, or has newer, from `wanted`. Returns whether any. */
+export function takeHeld(wanted: Map<string, bigint>, chain: Chain): boolean {
+  if (wanted.size === 0) return false;
+  const states = newestStates(chain);
+  const held = [...wanted].filter(([table, tso]) => (states.get(table) ?? 0n) >= tso);
+  for (const [table] of held) wanted.delete(table);
+  return held.length > 0;
+}
+
 /** Returns, by name, the last TSO as of which the chain has each table. */
-function newestStates(chain: Chain): Map<string, bigint> {
+export function newestStates(chain: Chain): Map<string, bigint> {
   const states = new Map<string, bigint>();
   for (const { catalog, toTso } of chain.flatMap(({ parts }) => parts)) {
     for (const { record } of catalog.tables) {
@@ -193,7 +212,7 @@ function newestStates(chain: Chain): Map<string, bigint> {
 
 /** Returns whether every data folder that wrote into `chain` also wrote into `newer`. */
 function isOfSameCopy(facts: PruneFacts, chain: Chain, newer: Chain): boolean {
-  if (branchKey(chain[0]!) !== branchKey(newer[0]!)) return false;
+  if (timelineOf(chain[0]!) !== timelineOf(newer[0]!)) return false;
   const later = placesOf(newer);
   return placesOf(chain).every((place) => later.some((other) => isSameFolder(facts, place, other)));
 }

@@ -12,6 +12,12 @@ export interface BackupSummary {
   readonly storeId: string;
   /** The path of that store's data folder; null if an earlier release took the backup. */
   readonly storeDir: string | null;
+  /** The first backup of its branch, if its data folder was copied, moved or set back. */
+  readonly branch: string | null;
+  /** For a full backup: the timeline that its own has left, and at which TSO. */
+  readonly continues: { readonly timeline: string; readonly tso: bigint } | null;
+  /** Null if an earlier release took the backup. */
+  readonly takenBy: 'hand' | 'schedule' | null;
   /** The range of TSOs that it can restore, together with its ancestors. */
   readonly fromTso: bigint;
   readonly toTso: bigint;
@@ -32,12 +38,16 @@ export interface BackupSummary {
 export function summaryOf(backup: Backup): BackupSummary {
   const { id, kind, parentId, createdMs, all, tables, linked, replaces, parts } = backup;
   const log = parts.flatMap((part) => part.log);
+  const parent = backup.ancestors?.at(-1);
   return {
     id,
     kind,
     parentId,
     storeId: backup.storeId,
     storeDir: backup.storeDir ?? null,
+    branch: backup.branch?.id ?? null,
+    continues: parent === undefined ? null : { timeline: parent.timeline, tso: parent.tso },
+    takenBy: backup.takenBy ?? null,
     fromTso: kind === 'full' ? firstTso(backup) : backup.fromTso,
     toTso: backup.toTso,
     createdMs,

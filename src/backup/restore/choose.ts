@@ -5,7 +5,9 @@ import type { ManifestReader } from '../../manifest/index.ts';
 import { canonicalTableName } from '../../model/index.ts';
 import { chooseChain } from '../chain/chains.ts';
 import type { BackupSet, ChosenChain } from '../chain/chains.ts';
-import { copiesText, groupByCopy, storeText } from '../chain/copies.ts';
+import { Timelines, linesText, storeText, timelineOf } from '../chain/timelines.ts';
+import type { Line } from '../chain/timelines.ts';
+import { readMarks } from '../chain/marks.ts';
 import type { Backup } from '../chain/format.ts';
 import { findLostStore, originOf } from '../chain/origin.ts';
 import { BackupException } from '../common/errors.ts';
@@ -40,6 +42,8 @@ export interface RestoreChoice extends ChosenChain {
   readonly isForeign: boolean;
 }
 
+type LinesOf = (backups: readonly Backup[]) => Line[];
+
 /** Returns the chain to restore. Throws BackupException, which names what there is to choose. */
 export async function chooseForRestore(
   env: Env,
@@ -49,16 +53,20 @@ export async function chooseForRestore(
 ): Promise<RestoreChoice> {
   const { id = null, asOf = null, store } = options;
   const tables = options.tables?.map(canonicalTableName) ?? null;
-  const named = store === undefined ? set.backups : backupsOfStore(set, store);
+  const marks = await readMarks(env, set.dir);
+  const linesOf: LinesOf = (backups) => new Timelines(backups, marks).lines();
+  const named = store === undefined ? set.backups : backupsOfStore(set, store, linesOf);
   if (id !== null) {
     return { ...chooseChain(set, asOf, { id, tables, among: named }), isForeign: false };
   }
-  const own = target === null ? [] : await ownAmong(env, named, target);
+  const own = target === null ? [] : await ownAmong(env, named, target, linesOf);
   if (target !== null && own.length > 0) await refuseAfterLoss(env, named, target, own.at(-1)!);
   const origin = target === null ? null : originOf(target.manifest);
   const inherited = named.filter(({ storeId }) => storeId === origin);
   const among =
-    own.length > 0 ? own : onlyCopy(set.dir, inherited.length > 0 ? inherited : named, tables);
+    own.length > 0
+      ? withEarlierStores(own, new Timelines(named, marks))
+      : onlyLine(set.dir, linesOf(inherited.length > 0 ? inherited : named), tables);
   const isForeign = target !== null && store === undefined && own.length + inherited.length === 0;
   return { ...chooseChain(set, asOf, { id, tables, among }), isForeign };
 }
@@ -90,10 +98,10 @@ async function refuseAfterLoss(
   );
 }
 
-function backupsOfStore({ backups, dir }: BackupSet, store: string): Backup[] {
+function backupsOfStore({ backups, dir }: BackupSet, store: string, linesOf: LinesOf): Backup[] {
   const found = backups.filter(({ storeId }) => store !== '' && storeId.startsWith(store));
   if (found.length > 0) return found;
-  const held = backups.length === 0 ? '' : `; it has ${copiesText(groupByCopy(backups))}`;
+  const held = backups.length === 0 ? '' : `; it has ${linesText(linesOf(backups))}`;
   throw new BackupException(`${dir} has no backup of store '${store}'${held}`);
 }
 
@@ -105,12 +113,13 @@ async function ownAmong(
   env: Env,
   backups: readonly Backup[],
   { dir, manifest }: ExistingStore,
+  linesOf: LinesOf,
 ): Promise<readonly Backup[]> {
   const place = await resolvePlace(env.fs, dir);
   const [store] = manifest.all('store');
   const isRecorded = ({ id, replaces, toTso }: Backup): boolean =>
     [id, ...replaces].some((known) => manifest.get('backup', known)?.toTso === toTso);
-  const copies = groupByCopy(
+  const copies = linesOf(
     backups.filter(
       (backup) =>
         backup.storeId === store?.storeId &&
@@ -118,25 +127,28 @@ async function ownAmong(
     ),
   );
   // Two machines may use the same path.
-  const current = copies.findLast((copy) => copy.some(isRecorded));
+  const newest = backups.findLast(isRecorded);
+  const current = copies.findLast((copy) => copy.some((backup) => backup === newest));
   if (current === undefined) return copies.length === 1 ? copies[0]! : [];
-  return copies.flatMap((copy) => (copy === current ? copy : copy.filter(isRecorded)));
+  return [...backups.filter((one) => isRecorded(one) && !current.includes(one)), ...current];
 }
 
-/** Returns the backups of the one copy of a store that has the tables. Throws if there are more. */
-function onlyCopy(
-  dir: string,
-  backups: readonly Backup[],
-  tables: readonly string[] | null,
-): readonly Backup[] {
-  const copies = groupByCopy(backups);
+/** Puts the backups of the stores that this one continues before its own. */
+function withEarlierStores(own: Line, timelines: Timelines): Line {
+  const last = own.at(-1)!;
+  const line = timelines.lineTo(timelineOf(last));
+  return [...line.filter(({ storeId }) => storeId !== last.storeId), ...own];
+}
+
+/** Returns the one line that has the tables. Throws BackupException if there are more. */
+function onlyLine(dir: string, copies: readonly Line[], tables: readonly string[] | null): Line {
   const having = copies.filter((copy) =>
     (tables ?? []).every((table) => copy.some((backup) => backup.tables.includes(table))),
   );
   const fitting = having.length > 0 ? having : copies;
   if (fitting.length <= 1) return fitting[0] ?? [];
-  const haveOneId = new Set(fitting.map(([first]) => first!.storeId)).size === 1;
+  const haveOneId = new Set(fitting.map((line) => line.at(-1)!.storeId)).size === 1;
   throw new BackupException(
-    `${dir} holds backups of ${haveOneId ? 'several copies of a store' : 'several stores'}: ${copiesText(fitting)}; choose with ${haveOneId ? '--id' : '--store or --id'}`,
+    `${dir} holds backups of ${haveOneId ? 'several copies of a store' : 'several stores'}: ${linesText(fitting)}; choose with ${haveOneId ? '--id' : '--store or --id'}`,
   );
 }

@@ -12,6 +12,7 @@ import { IoException, isBucketUrl } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { TransactionManager } from '../../txn/index.ts';
 import type { Backup } from '../chain/format.ts';
+import { putAncestors } from '../chain/origin.ts';
 import { requireFolder as requireExisting } from '../common/checked_file.ts';
 import { requireFolder } from '../common/errors.ts';
 import { readingBackups } from '../manage/readers.ts';
@@ -19,6 +20,7 @@ import { chooseForRestore } from './choose.ts';
 import type { RestoreChoice } from './choose.ts';
 import { Restore } from './restore_run.ts';
 import type { RestoreOptions, RestoreReport, RestoreTarget } from './restore_run.ts';
+import { isWhole } from './whole_store.ts';
 import { buildAside, isVacant } from '../common/store_place.ts';
 import { Work } from '../../work/index.ts';
 import { storageOf } from '../storage/index.ts';
@@ -147,6 +149,13 @@ async function restoreInto(
   const source = new ChainFiles(work, { dest, mirror, isStore: false });
   const restore = new Restore({ target, work, source, choice, options });
   await source.check(choice.chain);
+  if (
+    target.isNew &&
+    isWhole(choice.chain, options) &&
+    Object.keys(options.rename ?? {}).length === 0
+  ) {
+    await target.engine.manifest.commit([putAncestors(choice.chain[0]!, choice.tso)]);
+  }
   return await restore.run();
 }
 

@@ -33,7 +33,7 @@ import { NewNamespaces } from './new_namespaces.ts';
 import { placeTables } from './place_tables.ts';
 import { RestoredTransactions } from './restore_transactions.ts';
 import type { FamilyTarget, StagedSource } from './restore_transactions.ts';
-import { restoreStoreWide } from './whole_store.ts';
+import { isWhole, restoreStoreWide } from './whole_store.ts';
 import { sideBySide } from '../../work/index.ts';
 import type { Work, WorkOptions } from '../../work/index.ts';
 
@@ -201,7 +201,7 @@ export class Restore {
       await this.#builder.spill();
       if (this.#into.isNew) await this.#engine.manifest.commit([putOrigin(this.#chain[0]!)]);
       const { catalog } = this.#lastPart();
-      const leftOut = this.#isWhole()
+      const leftOut = isWhole(this.#chain, this.#options)
         ? await restoreStoreWide(this.#into, catalog, this.#tso, this.#namespaces)
         : [];
       return { ...this.#report(await this.#place()), leftOut };
@@ -212,10 +212,6 @@ export class Restore {
     } finally {
       await this.#transactions?.discard();
     }
-  }
-
-  #isWhole(): boolean {
-    return this.#options.tables === undefined && this.#chain.every(({ all }) => all);
   }
 
   #replaced(): string[] {

@@ -2,8 +2,13 @@
 import type { BackupHost } from '../../engine/index.ts';
 import { put } from '../../manifest/index.ts';
 import type { ManifestReader } from '../../manifest/index.ts';
-import type { BackupCatalog } from '../chain/format.ts';
+import type { Backup, BackupCatalog } from '../chain/format.ts';
+import type { ChoiceOptions } from './choose.ts';
 import type { NewNamespaces } from './new_namespaces.ts';
+
+/** Returns whether a restore takes all tables of the store. */
+export const isWhole = (chain: readonly Backup[], { tables }: ChoiceOptions): boolean =>
+  tables === undefined && chain.every(({ all }) => all);
 
 /**
  * Creates the namespaces that existed at `tso`. A new store also gets the settings, whereas an

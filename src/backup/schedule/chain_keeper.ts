@@ -2,19 +2,23 @@
 import { backupDetail } from '../../engine/index.ts';
 import type { ArchiveHold, RegionServer } from '../../engine/index.ts';
 import { CorruptionException, Mutex } from '../../io/index.ts';
-import type { BackupRecord } from '../../manifest/index.ts';
 import { physicalMsOf } from '../../tso/index.ts';
 import { backupIdsIn, takenIds } from '../chain/chains.ts';
+import { findMissing } from '../chain/entries.ts';
 import { readBackup, sizeOf } from '../chain/format.ts';
 import type { Backup } from '../chain/format.ts';
+import { timelineOf } from '../chain/timelines.ts';
 import { BackupException } from '../common/errors.ts';
 import { createBackup } from '../create/create_backup.ts';
-import { describeOwner, reconcile } from '../create/own_backups.ts';
+import { requireKey } from '../create/destination.ts';
+import { applySurvey, reconcile, surveyBackups } from '../create/own_backups.ts';
+import type { Expiry } from '../manage/expiry.ts';
 import { mergeBackups } from '../manage/merge.ts';
 import { pruneBackups } from '../manage/prune.ts';
 import { listReaders } from '../manage/readers.ts';
 import { type JobContext, atSafeTime } from './job.ts';
-import { findForks, linkChains, needsNewChain, chooseMerged } from './policy.ts';
+import type { Lineage } from './lineage.ts';
+import { findForks, needsNewChain, chooseMerged } from './policy.ts';
 import type { Chain, Increment } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
 import type { Target } from './target.ts';
@@ -32,17 +36,19 @@ export class ChainKeeper {
   readonly #settings: ScheduleSettings;
   /** Held by each step that changes the end of a chain, or the ids in it. */
   readonly #mutex = new Mutex();
-  /** By id. A backup never changes, so its manifest is read once. */
-  readonly #increments = new Map<string, KnownIncrement>();
+  readonly #lineage: Lineage;
+  /** The full backup of the chain whose files this process has seen. */
+  #seenChainId: string | null = null;
   #fullFailure: { readonly error: unknown; readonly retryAtMs: number } | null = null;
   /** The WAL that the full backup of a renewal needs, and the WAL's byte count at its start. */
   #renewal: { readonly hold: ArchiveHold; readonly fromBytes: number } | null = null;
   /** The parent of the incremental backup that is under way. */
   #parentId: string | null = null;
 
-  constructor(engine: RegionServer, target: Target, settings: ScheduleSettings) {
+  constructor(engine: RegionServer, target: Target, lineage: Lineage, settings: ScheduleSettings) {
     this.#engine = engine;
     this.#target = target;
+    this.#lineage = lineage;
     this.#settings = settings;
   }
 
@@ -70,31 +76,35 @@ export class ChainKeeper {
       const { engine } = context;
       const key = await this.#target.identify(engine);
       await engine.archive.limitChains(key, this.#settings.logBytesMax);
-      // Also in an idle store, which must notice that its backups were deleted. The status counts
-      // every record with the folder's key, so none may stay for a backup that only a copy has.
-      await reconcile(engine, this.#target.path, { replacesOriginal: true });
-      const end = this.#target.growingChain()?.at(-1);
-      if (end !== undefined && end.toTso >= engine.readPoint.appliedTso) return;
-      if (end !== undefined && (await this.#tryToExtend(context, end.id))) return;
+      await this.#look(context);
+      const end = await this.#findEnd(context);
+      const hasAll = end !== null && end.toTso >= engine.readPoint.appliedTso;
+      if (hasAll && !this.#lineage.lacksSettings(engine, end.id)) return;
+      if (end !== null && (await this.#tryToExtend(context, end.id))) return;
+      const full = await this.#takeFull(context);
+      await this.#look(context);
       // The commits during the copy, of which its own flush is one, need not wait for an interval.
-      await this.#tryToExtend(context, (await this.#takeFull(context)).id);
+      await this.#tryToExtend(context, full.id);
     });
+  }
+
+  /** Leaves a mark between two backups. Throws IoException and BackupException. */
+  mark(context: JobContext): Promise<void> {
+    return this.#mutex.run(() => this.#look(context));
   }
 
   /** Merges as `chooseMerged` says, and lets backups in between. Throws as a merge does. */
   async merge(context: JobContext): Promise<void> {
     while (await this.#mutex.run(() => this.#mergeOnce(context)));
-    for (const id of this.#increments.keys()) {
-      if (this.#engine.manifest.get('backup', id) === undefined) this.#increments.delete(id);
-    }
   }
 
   /**
    * Begins a new chain if that is due. The old one goes on during the full backup, which may take
-   * hours, and ends after it, so that no point in time falls between the two.
+   * hours, and ends after it, so that no point in time falls between the two. A chain without
+   * commits has aged up to `nowMs`, so that deleted data leaves the backups of a quiet store too.
    */
-  async renew(context: JobContext): Promise<void> {
-    if (!(await this.#mutex.run(() => this.#needsRenewal(context)))) return;
+  async renew(context: JobContext, nowMs: number): Promise<void> {
+    if (!(await this.#mutex.run(() => this.#needsRenewal(context, nowMs)))) return;
     const { archive, readPoint, log } = this.#engine;
     const hold = archive.hold(readPoint.appliedTso, `a new chain in ${this.#target.path}`);
     this.#renewal = { hold, fromBytes: log!.metrics.bytes };
@@ -107,23 +117,10 @@ export class ChainKeeper {
     }
   }
 
-  /** Returns the ids of the backups that ended before `keepMs`, outside the newest chain. */
-  listExpired(nowMs: number): string[] {
-    const oldestMs = nowMs - this.#settings.keepMs;
-    const isOld = ({ toTso }: BackupRecord): boolean => physicalMsOf(toTso) < oldestMs;
-    const records = this.#target.records();
-    const chains = linkChains(records);
-    const kept = new Set(chains.filter((one) => one === chains.at(-1) || !one.every(isOld)).flat());
-    return records.filter((record) => isOld(record) && !kept.has(record)).map(({ id }) => id);
-  }
-
-  /** Prunes the store's own chains. Throws as a prune does, and BackupException at damage. */
-  async prune({ engine, isStopped }: JobContext): Promise<void> {
+  /** Prunes the store's own line. Throws as a prune does, and BackupException at damage. */
+  async prune({ engine, isStopped }: JobContext, rule: Expiry): Promise<void> {
     const { path } = this.#target;
-    const rule = { ageMs: this.#settings.keepMs };
     const { damaged } = await pruneBackups(engine.env, path, rule, {
-      owner: await this.#mutex.run(() => describeOwner(engine, path)),
-      nowMs: engine.confirmedClock.confirmedMs(),
       quick: true,
       bytesPerSecondMax: PRUNE_BYTES_PER_SECOND_MAX,
       isStopped,
@@ -131,6 +128,42 @@ export class ChainKeeper {
     await this.#mutex.run(() => reconcile(engine, path));
     const [first] = damaged;
     if (first !== undefined) throw new BackupException(`${first.id} is damaged: ${first.what}`);
+  }
+
+  /** Runs in an idle store too, which must notice a copy of itself, and deleted backups. */
+  async #look({ engine }: JobContext): Promise<void> {
+    // The status counts every record with the folder's key, so none may stay for a backup that only
+    // a copy of the folder has.
+    const survey = await surveyBackups(engine, this.#target.path, { replacesOriginal: true });
+    requireKey(survey.dest, survey.key, this.#target.remembered!.key);
+    await applySurvey(engine, survey);
+    await this.#lineage.look(engine, survey);
+  }
+
+  /** Returns the backup to continue, or null. It looks once for the files of each chain. */
+  async #findEnd({ engine }: JobContext): Promise<Chain[number] | null> {
+    const chain = this.#target.growingChain();
+    if (chain === null || !this.#isOnTimeline(chain)) return null;
+    for (const { id } of chain[0]!.id === this.#seenChainId ? [] : chain) {
+      const backup = this.#lineage.find(id);
+      const fault = backup && (await findMissing(engine.env, this.#target.path, backup));
+      const broken = this.#lineage.set.broken.find((one) => one.id === id);
+      const damage = fault ? `${fault.path}: ${fault.what}` : broken?.what;
+      if (damage === undefined) continue;
+      await this.#target.saveDamage(id, damage);
+      return null;
+    }
+    this.#seenChainId = chain[0]!.id;
+    return chain.at(-1)!;
+  }
+
+  /** A copy of a data folder also has records of the chains that its original goes on with. */
+  #isOnTimeline([full]: Chain): boolean {
+    const backup = this.#lineage.find(full!.id);
+    const { timeline, set } = this.#lineage;
+    if (backup !== undefined) return timelineOf(backup) === timeline;
+    // A renewal, or a backup by hand, may have ended since the last look.
+    return timeline !== null && !set.broken.some(({ id }) => id === full!.id);
   }
 
   /** Returns false if the chain cannot go on. */
@@ -176,15 +209,18 @@ export class ChainKeeper {
     }
   }
 
-  async #needsRenewal(context: JobContext): Promise<boolean> {
+  async #needsRenewal(context: JobContext, nowMs: number): Promise<boolean> {
     const { archive } = this.#engine;
     const chain = this.#target.growingChain();
     if (chain === null) return false;
     const increments = await this.#readIncrements(context, chain);
+    const { toTso, createdMs } = chain[0]!;
+    // A reader's backup has a TSO from before it was taken.
+    const startMs = createdMs <= this.#engine.oracle.nowMs() ? createdMs : physicalMsOf(toTso);
     return needsNewChain({
       incrementBytes: increments.reduce((sum, { bytes }) => sum + bytes, 0),
       storeBytes: archive.storeBytes(),
-      spanMs: physicalMsOf(chain.at(-1)!.toTso) - physicalMsOf(chain[0]!.toTso),
+      spanMs: Math.max(nowMs, physicalMsOf(chain.at(-1)!.toTso)) - startMs,
       keepMs: this.#settings.keepMs,
       chainCount: this.#target.intactChains().length,
     });
@@ -197,6 +233,7 @@ export class ChainKeeper {
     const growingId = this.#target.growingChain()?.[0]?.id;
     const present = new Set(await backupIdsIn(engine.env, path));
     for (const chain of this.#target.intactChains().reverse()) {
+      if (!this.#isOnTimeline(chain)) continue;
       const increments = await this.#readIncrements(context, chain);
       // A merge removes its first source last. Repeating it removes what an interruption has left.
       const interrupted = increments.find(({ replaces }) => present.has(replaces[0] ?? ''));
@@ -222,16 +259,18 @@ export class ChainKeeper {
   }
 
   async #readIncrements({ engine }: JobContext, chain: Chain): Promise<KnownIncrement[]> {
-    const ids = chain.slice(1).map(({ id }) => id);
-    for (const id of ids.filter((one) => !this.#increments.has(one))) {
-      const backup = await readBackup(engine.env, this.#target.path, id);
-      this.#increments.set(id, {
+    const increments: KnownIncrement[] = [];
+    for (const { id } of chain.slice(1)) {
+      const backup =
+        this.#lineage.find(id) ?? (await readBackup(engine.env, this.#target.path, id));
+      increments.push({
         id,
         bytes: sizeOf(backup),
         taken: takenIds(backup).length,
+        isByHand: backup.takenBy === 'hand',
         replaces: backup.replaces,
       });
     }
-    return ids.map((id) => this.#increments.get(id)!);
+    return increments;
   }
 }

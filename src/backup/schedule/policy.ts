@@ -1,6 +1,7 @@
 /** What a schedule decides, as pure functions of the store's records of its backups. */
 import { backupDetail } from '../../engine/index.ts';
 import type { BackupRecord } from '../../manifest/index.ts';
+import { closingId } from '../chain/chains.ts';
 
 /** So many backups of one tier are merged into one of the next. */
 const MERGE_WIDTH = 16;
@@ -21,16 +22,20 @@ export interface Increment {
   readonly bytes: number;
   /** The number of backups that were taken and are now this one. */
   readonly taken: number;
+  /** It keeps its id, and outlasts the automatic ones after it. */
+  readonly isByHand?: boolean;
 }
 
 /** Returns the chains among one folder's complete backups, in the order of their ends. */
 export function linkChains(records: readonly BackupRecord[]): Chain[] {
   const ordered = records.toSorted((a, b) => Number(a.toTso - b.toTso));
-  // By TSO, because a merge changes ids. Of two followers, the later one replaced the earlier.
-  const followers = new Map(ordered.map((record) => [record.fromTso, record]));
+  // Not by TSO: a full backup may end at that of an incremental one which was taken meanwhile. Of
+  // two followers, the later one replaced the earlier.
+  const followers = new Map(ordered.map((record) => [closingId(record.parentId ?? ''), record]));
   const follow = (full: BackupRecord): Chain => {
     const chain = [full];
-    for (let next; (next = followers.get(chain.at(-1)!.toTso)) !== undefined;) chain.push(next);
+    for (let next; (next = followers.get(closingId(chain.at(-1)!.id))) !== undefined;)
+      chain.push(next);
     return chain;
   };
   return ordered
@@ -42,8 +47,9 @@ export function linkChains(records: readonly BackupRecord[]): Chain[] {
 /** Returns the ids of the chain's backups that one outside it follows, as after two at once. */
 export function findForks(chain: Chain, records: readonly BackupRecord[]): string[] {
   const ids = new Set(chain.map(({ id }) => id));
-  const starts = new Set(records.filter(({ id }) => !ids.has(id)).map(({ fromTso }) => fromTso));
-  return chain.filter(({ toTso }) => starts.has(toTso)).map(({ id }) => id);
+  const others = records.filter(({ id }) => !ids.has(id));
+  const parents = new Set(others.map(({ parentId }) => closingId(parentId ?? '')));
+  return [...ids].filter((id) => parents.has(closingId(id)));
 }
 
 /** Returns the newest backup that a restore reaches without a damaged one, or null. */
@@ -74,7 +80,7 @@ export function chooseMerged(
 ): string[] {
   const stretches: Increment[][] = [[]];
   for (const increment of increments) {
-    if (increment.bytes >= MERGED_BYTES_MAX) stretches.push([]);
+    if (increment.bytes >= MERGED_BYTES_MAX || increment.isByHand === true) stretches.push([]);
     else stretches.at(-1)!.push(increment);
     if (forkIds.includes(increment.id)) stretches.push([]);
   }

@@ -1,5 +1,5 @@
 /**
- * Keeps an open store backed up. Five jobs run beside each other, so that a long or failing one
+ * Keeps an open store backed up. Its jobs run beside each other, so that a long or failing one
  * stops no backup; only a merge takes turns with them. Writers wait for none of them.
  */
 import { type RegionServer, warnOwner } from '../../engine/index.ts';
@@ -14,11 +14,14 @@ import {
 import type { Timer } from '../../io/index.ts';
 import type { BackupStatus } from '../../model/index.ts';
 import { BackupException } from '../common/errors.ts';
+import { describeSpared, planExpiry } from '../manage/expiry.ts';
+import { prunedIds } from '../manage/prune_plan.ts';
 import { ChainKeeper } from './chain_keeper.ts';
 import { findDamage } from './find_damage.ts';
 import { BACKUP_WARNING, Job } from './job.ts';
 import type { JobContext } from './job.ts';
 import { Lag } from './lag.ts';
+import { Lineage, MARK_EVERY_MS } from './lineage.ts';
 import { isBehind } from './policy.ts';
 import type { ScheduleSettings } from './settings.ts';
 import { Target, checkTarget } from './target.ts';
@@ -32,6 +35,8 @@ const CHECK_EVERY_MS: number = 24 * HOUR_MS;
 const REPEAT_MS: number = HOUR_MS;
 /** A backup is taken early at this share of the WAL's limit, so a working target never meets it. */
 const EARLY_SHARE = 0.25;
+/** A time counts as confirmed after this share of `keep` at the latest. */
+const CONFIRM_SHARE = 0.125;
 const OPEN_WAIT_MS = 2000;
 const DAMAGE = [BackupException, CorruptionException, FileNotFoundException];
 
@@ -40,13 +45,16 @@ export class BackupSchedule {
   readonly #engine: RegionServer;
   readonly #io: TargetIo;
   readonly #target: Target;
+  readonly #lineage: Lineage;
   readonly #keeper: ChainKeeper;
-  readonly #jobs: Readonly<Record<'backup' | 'merge' | 'renew' | 'prune' | 'check', Job>>;
+  readonly #jobs: Readonly<Record<'backup' | 'mark' | 'merge' | 'renew' | 'prune' | 'check', Job>>;
   readonly #lag: Lag;
   #timer: Timer | null = null;
   /** The monotonic time and the WAL's byte count at the start of the last backup. */
   #lastBackup = { atMs: -Infinity, logBytes: 0 };
   #lastPrune = { atMs: -Infinity, expired: new Set<string>() };
+  #spared: readonly string[] = [];
+  #lastMarkAtMs = -Infinity;
   #lastCheckAtMs = -Infinity;
   /** Damage is suspected, or may have been repaired since it was found. */
   #isCheckWanted: boolean;
@@ -75,9 +83,11 @@ export class BackupSchedule {
     this.#engine = engine;
     this.#io = io;
     this.#target = new Target(engine.manifest, to);
-    this.#keeper = new ChainKeeper(engine, this.#target, settings);
+    this.#lineage = new Lineage(to);
+    this.#keeper = new ChainKeeper(engine, this.#target, this.#lineage, settings);
     this.#jobs = {
       backup: new Job(engine, io, `back up to ${to}`),
+      mark: new Job(engine, io, `leave a mark in ${to}`),
       merge: new Job(engine, io, `merge the backups in ${to}`),
       renew: new Job(engine, io, `begin a new chain of backups in ${to}`),
       prune: new Job(engine, io, `prune the backups in ${to}`),
@@ -137,9 +147,24 @@ export class BackupSchedule {
     void this.#lag.save();
     const isEarly = log!.metrics.bytes - this.#lastBackup.logBytes > EARLY_SHARE * limitBytes;
     if (dueInMs() <= 0 || isEarly) void this.#jobs.backup.run((context) => this.#backUp(context));
+    this.#markIfDue();
     const waitMs = Math.min(POLL_MS, dueInMs() > 0 ? Math.ceil(dueInMs()) : everyMs / 4);
     this.#timer?.cancel();
     this.#timer = env.timers.after(waitMs, () => this.#poll());
+  }
+
+  /** Each interval sees to the mark, so this job runs only if the interval is long. */
+  #markIfDue(): void {
+    const atMs = this.#engine.env.clock.monotonicMs();
+    const ageMs = atMs - Math.max(this.#lastMarkAtMs, this.#lastBackup.atMs);
+    if (ageMs < MARK_EVERY_MS || this.#lineage.timeline === null) return;
+    this.#lastMarkAtMs = atMs;
+    this.#io.refresh();
+    this.#lineage.markSoon();
+    void this.#jobs.mark.run(async (context) => {
+      await this.#keeper.mark(context);
+      this.#logFindings();
+    });
   }
 
   #measureLag(): ReturnType<Lag['measure']> {
@@ -155,7 +180,7 @@ export class BackupSchedule {
   }
 
   #describeFindings(): string[] {
-    const warnings = [...this.#target.describeDamage(), ...this.#target.describeLostStore()];
+    const warnings = [...this.#target.describeDamage(), ...this.#lineage.warnings, ...this.#spared];
     const { sinceMs = Infinity } = this.#target.remembered?.unfinished ?? {};
     if (this.#engine.oracle.nowMs() - sinceMs >= CHECK_EVERY_MS) {
       warnings.push(
@@ -179,7 +204,7 @@ export class BackupSchedule {
     this.#io.refresh();
     try {
       await this.#keeper.backUp(context);
-      await this.#target.searchForLostStore(context.engine);
+      this.#jobs.mark.warning = null;
     } catch (error) {
       // A flush applies the WAL's limit too, but bulk loads cause none.
       await background.releaseLog();
@@ -196,26 +221,47 @@ export class BackupSchedule {
       await this.#jobs.prune.settled();
       await this.#keeper.merge(next);
     });
-    this.#start(this.#jobs.renew, (next) => this.#keeper.renew(next));
+    // A full backup commits, so a quiet store takes none by a clock that is in doubt.
+    const nowMs = this.#engine.oracle.nowMs();
+    this.#renew(this.#confirmedMs() >= nowMs ? nowMs : 0);
+  }
+
+  #renew(nowMs: number): void {
+    this.#start(this.#jobs.renew, (context) => this.#keeper.renew(context, nowMs));
+  }
+
+  /** The backups tell which times earlier processes saw, also those whose data folder is gone. */
+  #confirmedMs(): number {
+    const seenMs = this.#lineage.line.map(({ createdMs }) => createdMs);
+    const waitMs = CONFIRM_SHARE * this.settings.keepMs;
+    return this.#engine.confirmedClock.confirmedWithin(waitMs, seenMs);
   }
 
   async #pruneIfDue(): Promise<void> {
-    const { confirmedClock, oracle } = this.#engine;
+    const { confirmedClock, manifest } = this.#engine;
     const { prune } = this.#jobs;
-    const expired = this.#keeper.listExpired(confirmedClock.confirmedMs());
-    const isWaiting = this.#keeper.listExpired(oracle.nowMs()).length > expired.length;
-    if (isWaiting) await confirmedClock.save();
+    const { set, marks, timeline } = this.#lineage;
+    if (timeline === null) return;
+    await confirmedClock.save();
+    const rule = {
+      oldestMs: this.#confirmedMs() - this.settings.keepMs,
+      timeline,
+      isRecorded: (id: string) => manifest.get('backup', id) !== undefined,
+    };
+    const plan = planExpiry({ set, marks, readers: new Map(), damage: new Map() }, rule);
+    const expired = prunedIds(plan);
+    this.#spared = describeSpared(set.dir, plan.spared);
     if (expired.length === 0) prune.warning = null;
     if (expired.length === 0 || prune.isRunning) return;
     const atMs = this.#engine.env.clock.monotonicMs();
-    // Some chains are spared for good, such as the last one of a dropped table.
+    // A reader, or damage in a newer chain, may hold a prune up for long.
     const isRepeat = expired.every((id) => this.#lastPrune.expired.has(id));
     const restMs = Math.min(REPEAT_MS, this.settings.keepMs / 2);
     if (isRepeat && atMs - this.#lastPrune.atMs < restMs) return;
     this.#start(prune, async (context) => {
       await this.#target.identify(context.engine);
       this.#lastPrune = { atMs, expired: new Set(expired) };
-      await this.#keeper.prune(context);
+      await this.#keeper.prune(context, rule);
     });
   }
 
@@ -280,9 +326,9 @@ export class BackupSchedule {
 
   /** The other jobs get the time too, or a short-lived program would never do them. */
   async #close(): Promise<void> {
-    const { env, readPoint } = this.#engine;
+    const { env, readPoint, maintenance } = this.#engine;
     const { closeTimeoutMs } = this.settings;
-    const { backup, check } = this.#jobs;
+    const { backup, check, renew } = this.#jobs;
     this.#closedTso = readPoint.appliedTso;
     this.#timer?.cancel();
     if (!this.#mayWaitForCheck()) check.end(null);
@@ -290,7 +336,13 @@ export class BackupSchedule {
     const finish = async (): Promise<void> => {
       await backup.settled();
       this.#keeper.retryNow();
+      this.#lineage.markSoon();
       if (!isOver) await backup.run((context) => this.#backUp(context));
+      await renew.settled();
+      // No read runs any more, so a program that has only read can commit at the confirmed time.
+      if (!isOver && (backup.warning ?? renew.warning) === null) {
+        await maintenance.atSafeTime(() => (this.#renew(this.#confirmedMs()), renew.settled()));
+      }
       await this.#settled();
     };
     await within(env.timers, closeTimeoutMs, finish(), undefined);

@@ -8,12 +8,10 @@
 import { backupDetail, backupFolder, locationKey, warnOwner } from '../../engine/index.ts';
 import type { BackupHost } from '../../engine/index.ts';
 import { isBucketUrl } from '../../io/index.ts';
-import { resolvePlace, settingsUnder } from '../../manifest/index.ts';
+import { settingsUnder } from '../../manifest/index.ts';
 import type { BackupRecord, Manifest, ManifestReader } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import { Work } from '../../work/index.ts';
-import { backupIdsIn, readBackups } from '../chain/chains.ts';
-import { findLostStore } from '../chain/origin.ts';
 import { BACKUP_WARNING } from './job.ts';
 import { storageOf } from '../storage/index.ts';
 import { checkDestination, claimKey, newKey, readKey, requireKey } from '../create/destination.ts';
@@ -34,7 +32,7 @@ interface Remembered {
   /** The folder's key. It outlasts the records of the backups, which a repair removes. */
   readonly key: string;
   readonly sinceMs: number;
-  readonly check: (Findings & { readonly endMs: number }) | null;
+  readonly check: (Findings & { readonly endMs: number | null }) | null;
   /** When a check began that no process has finished, and when a close last waited for it. */
   readonly unfinished?: { readonly sinceMs: number; readonly waitedMs: number } | undefined;
 }
@@ -72,8 +70,6 @@ export class Target {
   readonly path: string;
   readonly #manifest: Manifest;
   #remembered: Remembered | null;
-  /** Undefined until the folder has been searched. */
-  #lostStoreId: string | null | undefined;
 
   constructor(manifest: Manifest, path: string) {
     this.path = path;
@@ -143,23 +139,11 @@ export class Target {
     return [...warnings, `backup ${subject} damaged: ${backups[id]}; ${remedy}`];
   }
 
-  /** Looks for the backups of a lost store, until a search finds none. Throws IoException. */
-  async searchForLostStore({ env, layout, manifest }: BackupHost): Promise<void> {
-    if (this.#lostStoreId === null) return;
-    const ids = await backupIdsIn(env, this.path);
-    const unrecorded = ids.filter((id) => manifest.get('backup', id) === undefined);
-    const { backups } = await readBackups(env, this.path, unrecorded);
-    const place = await resolvePlace(env.fs, layout.dir);
-    this.#lostStoreId = findLostStore(backups, place, manifest)?.storeId ?? null;
-  }
-
-  /** Returns a warning if the last search found a lost store. */
-  describeLostStore(): string[] {
-    const id = this.#lostStoreId?.slice(0, 8);
-    if (id === undefined) return [];
-    return [
-      `this store began empty in the place of store ${id}, whose backups are in ${this.path}: restore them into a new folder with 'cellar restore --store ${id}', or give this store another folder of backups`,
-    ];
+  /** Records damage that was found between two checks. */
+  saveDamage(id: string, what: string): Promise<void> {
+    const check = this.#remembered!.check ?? { store: null, backups: {}, endMs: null };
+    const backups = { ...check.backups, [id]: what };
+    return this.#save({ ...this.#remembered!, check: { ...check, backups } });
   }
 
   /** Records the result of a check, which must have followed `identify`. */

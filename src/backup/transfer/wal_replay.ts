@@ -39,7 +39,7 @@ import { openReadOnly, throwForFolder } from '../views/read_only.ts';
 import { isVacant } from '../common/store_place.ts';
 import { Work } from '../../work/index.ts';
 import type { WorkOptions } from '../../work/index.ts';
-import { copiesText, groupByCopy } from '../chain/copies.ts';
+import { Timelines, linesText } from '../chain/timelines.ts';
 
 const BEFORE_GROUP_BIT = 0x80000000;
 const BATCH_CELLS = 2000;
@@ -123,10 +123,13 @@ function requireWhole(set: BackupSet): void {
   const [broken] = set.broken;
   if (broken !== undefined)
     throw new BackupException(`backup ${broken.id} in ${set.dir} is damaged: ${broken.what}`);
-  const copies = groupByCopy(set.backups);
+  const copies = [...new Set(set.backups.map(({ storeId }) => storeId))].flatMap((id) => {
+    const backups = set.backups.filter(({ storeId }) => storeId === id);
+    return new Timelines(backups, new Map()).lines();
+  });
   if (copies.length > 1) {
     throw new BackupException(
-      `${set.dir} holds backups of several stores, whose logs are not one: ${copiesText(copies)}; move the chain to replay into a folder of its own`,
+      `${set.dir} holds backups of several stores, whose logs are not one: ${linesText(copies)}; move the chain to replay into a folder of its own`,
     );
   }
   for (const backup of set.backups) chainOf(set, backup);

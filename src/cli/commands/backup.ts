@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import {
   BackupException,
+  branchText,
   findBackup,
   listBackups,
   mergeBackups,
@@ -118,7 +119,7 @@ function summaryText(summary: BackupSummary, source = ''): string {
 
 function listLine(summary: BackupSummary): string {
   const tables = summary.all ? ` (${summary.tables.join(', ')})` : '';
-  return summaryText(summary, `${tables} of ${storeText(summary)}`);
+  return summaryText(summary, `${tables} of ${storeText(summary)}${branchText(summary.branch)}`);
 }
 
 function addList(group: Command, context: CliContext): void {
@@ -150,10 +151,16 @@ function addList(group: Command, context: CliContext): void {
 
 function describeLines(summary: BackupSummary): string[] {
   const { id, kind, parentId, fromTso, toTso, createdMs, tables, all, files, bytes } = summary;
+  const { branch, continues, takenBy } = summary;
   return [
     `backup      ${id}`,
     `kind        ${kind}${summary.linked ? ', its files are links to those of the store' : ''}`,
     `store       ${summary.storeId}${summary.storeDir === null ? '' : ` (${summary.storeDir})`}`,
+    ...(branch === null ? [] : [`branch      ${branch}`]),
+    ...(continues === null
+      ? []
+      : [`continues   ${continues.timeline} from ${continues.tso} (${timeText(continues.tso)})`]),
+    ...(takenBy === null ? [] : [`taken by    ${takenBy}`]),
     `hangs on    ${parentId ?? '-'}`,
     `from        ${fromTso} (${timeText(fromTso)})`,
     `to          ${toTso} (${timeText(toTso)})`,

@@ -58,7 +58,7 @@ export class Maintenance {
   readonly #cleanups = new Mutex();
   readonly #compactions = new Mutex();
   readonly #openedMs: number;
-  /** Later commits took their TSOs from the wall clock. Null during `#atSafeTime`. */
+  /** Later commits took their TSOs from the wall clock. Null during `atSafeTime`. */
   #quietTso: bigint | null;
   #timer: Timer | null = null;
   #isCompacting = false;
@@ -95,7 +95,7 @@ export class Maintenance {
     const pass: Pass = { trigger: 'open', done: [], errors: [] };
     const isOverdue = ({ dueMs }: Chore): boolean => dueMs + OVERDUE_MS < planned.now.confirmedMs;
     this.#warnOfLarge(planned.waiting.filter(isOverdue));
-    await this.#atSafeTime(async () => {
+    await this.atSafeTime(async () => {
       await this.#cleanUp(pass);
       if (!this.#deps.recovery.cleanClose || planned.ready.some(isOverdue))
         await this.#compactAll(pass);
@@ -107,7 +107,7 @@ export class Maintenance {
    * Runs the pass of an open or a close. Unless the process has written, the pass commits at the
    * confirmed time, so that a reader under a wrong clock leaves no TSO from the future.
    */
-  async #atSafeTime(work: () => Promise<void>): Promise<void> {
+  async atSafeTime(work: () => Promise<void>): Promise<void> {
     const { oracle, confirmedClock, readPoint } = this.#deps;
     if (this.#commitsByClock()) return work();
     this.#quietTso = null;
@@ -119,7 +119,7 @@ export class Maintenance {
   }
 
   /**
-   * Returns a TSO from `takeTso` by the rule of `#atSafeTime`, for other automatic work. A chore is
+   * Returns a TSO from `takeTso` by the rule of `atSafeTime`, for other automatic work. A chore is
    * a commit, so an automatic backup follows it even in a program that only reads.
    */
   takeSafeTso(takeTso: () => bigint): bigint {
@@ -202,7 +202,7 @@ export class Maintenance {
       await this.#cleanUp(pass);
       if (!this.#isCompacting) await this.#compactAll(pass);
     };
-    await (trigger === 'close' ? this.#atSafeTime(work) : work());
+    await (trigger === 'close' ? this.atSafeTime(work) : work());
     if (trigger === 'close' && !this.#isLongRun()) this.#warnOfLarge(planned.waiting);
   }
 

@@ -41,6 +41,7 @@ export class ConfirmedClock {
   #confirmedOffsetMs: number;
   #steadySinceMs: number;
   #seenMs: number;
+  readonly #openedMs: number;
   readonly #pauseMs: number;
   /** The offset at open, or when the clock was last steady. */
   #baseOffsetMs: number;
@@ -63,6 +64,7 @@ export class ConfirmedClock {
         ? nowMs
         : Math.max(savedMs <= nowMs ? savedMs : 0, ifOld(seenMs), ifOld(lastCommitMs));
     this.#seenMs = seenMs;
+    this.#openedMs = nowMs;
     this.#steadySinceMs = clock.monotonicMs();
     this.#baseOffsetMs = this.#lastOffsetMs = nowMs - this.#steadySinceMs;
     this.#confirmedOffsetMs = confirmedMs - this.#steadySinceMs;
@@ -84,6 +86,18 @@ export class ConfirmedClock {
       this.#baseOffsetMs = offsetMs;
     }
     return this.#isConfirmed() ? wallMs : Math.floor(monotonicMs + this.#confirmedOffsetMs);
+  }
+
+  /**
+   * As `confirmedMs`, for a retention that is too short for the usual waits: neither is longer than
+   * `waitMs`. `seenMs` are further wall times that earlier processes saw.
+   */
+  confirmedWithin(waitMs: number, seenMs: readonly number[]): number {
+    const confirmedMs = this.confirmedMs();
+    const wallMs = this.#oracle.nowMs();
+    if (this.#clock.monotonicMs() - this.#steadySinceMs >= waitMs) return wallMs;
+    const latestMs = Math.min(this.#openedMs, wallMs) - Math.min(waitMs, HOUR_MS);
+    return seenMs.reduce((a, b) => (b <= latestMs ? Math.max(a, b) : a), confirmedMs);
   }
 
   /**

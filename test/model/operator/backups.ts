@@ -146,6 +146,7 @@ export function backingUp(
         parent: kind === 'full' ? undefined : models.get(fromTso),
         isHarmed: false,
         identity: store.identity,
+        origin: store.origin,
         dir,
         tables: all ? null : tables,
         content: filtered(store.content, isIn),
@@ -239,13 +240,18 @@ function defaultChoices(all: BackupModel[], world: World, dir: string, tables: s
   const offered = all.filter(
     (one) => tables === null || tables.every((name) => one.content.has(name)),
   );
-  if (new Set(offered.map(({ identity }) => identity)).size > 1) return [];
   const replaces = (name: string) => target?.content.has(name) && (tables?.includes(name) ?? true);
+  // A store that was restored in the place of another goes on with its history.
+  const continues = (one: BackupModel, i: number) =>
+    i === 0 ||
+    one.identity === all[i - 1]!.identity ||
+    (one.origin === all[i - 1]!.identity && one.dir === all[i - 1]!.dir);
+  const isOneStore = new Set(offered.map(({ identity }) => identity)).size <= 1;
   // Of several copies of a store, the only one whose backups have the tables needs no asking.
   const ofStore = of(offered[0]?.identity);
   const isOneCopy = new Set(offered.map((one) => one.dir)).size === 1;
   const ofCopy = isOneCopy ? ofStore.filter((one) => one.dir === offered[0]!.dir) : [];
-  return [ofStore, ofCopy]
+  return [...(isOneStore ? [ofStore, ofCopy] : []), ...(all.every(continues) ? [all] : [])]
     .flatMap((some) => newestOf(some, tables))
     .filter(({ content }) => ![...content.keys()].some(replaces));
 }

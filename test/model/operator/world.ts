@@ -64,6 +64,7 @@ export interface Damage {
 }
 
 export interface BackupModel {
+  readonly origin: Store['origin'];
   /** Grows with the time at which the backup was taken. */
   readonly order: number;
   readonly identity: number;

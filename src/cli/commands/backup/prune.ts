@@ -192,6 +192,8 @@ function reasonText(spared: SparedChain, command: string): string {
       return `the backups that would replace it share their files with the store; take a full backup without --link, or run: ${command}`;
     case 'being-read':
       return `it is being read by ${spared.reader}`;
+    case 'by-hand':
+      return 'a backup that was taken by hand depends on it';
     case 'damage':
       return 'a newer backup is damaged';
     case 'other-copy':

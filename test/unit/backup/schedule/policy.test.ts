@@ -1,8 +1,25 @@
 import { expect, test } from 'vitest';
-import { needsNewChain, chooseMerged } from '../../../../src/backup/schedule/policy.ts';
+import {
+  findForks,
+  linkChains,
+  needsNewChain,
+  chooseMerged,
+} from '../../../../src/backup/schedule/policy.ts';
 import type { Increment } from '../../../../src/backup/schedule/policy.ts';
+import { recordOf } from '../../../../src/backup/create/classify.ts';
 
 const MIB = 1 << 20;
+
+test("a full backup at the TSO of another chain's backup does not join that chain", () => {
+  const record = (id: string, parentId: string | null, fromTso: bigint, toTso: bigint) => {
+    const kind = parentId === null ? 'full' : 'incremental';
+    return recordOf({ id, kind, parentId, fromTso, toTso, createdMs: 0 }, '', Buffer.of());
+  };
+  const old = [record('a', null, 0n, 1n), record('bm2', 'a', 1n, 2n), record('d', 'b', 2n, 3n)];
+  const renewed = [record('c', null, 0n, 2n), record('e', 'c', 2n, 4n)];
+  expect(linkChains([...old, ...renewed])).toEqual([old, renewed]);
+  expect(findForks(old, [...old, ...renewed])).toEqual([]);
+});
 
 test('a growing chain has as many backups as the hex digits of their count add up to', () => {
   const chain: Increment[] = [];

@@ -56,7 +56,7 @@ describe('a working target', () => {
     await site.db.admin.flush();
     await site.db.admin.compact('t', { major: true });
     await site.pass();
-    await site.pass(30 * DAY);
+    await site.pass(3 * DAY);
     await site.db.close();
     await site.open();
     await site.pass();
@@ -83,19 +83,15 @@ describe('a working target', () => {
   });
 
   test('is merged and pruned by a program that opens the store for each write', async () => {
-    const site = await Site.start({ keep: '40h' });
+    const site = await Site.start({ keep: '40m' });
     const [first] = await site.backups();
     const tsos = [];
     for (let i = 0; i < 15; i++) {
       tsos.push(await site.put('r', `${i}`));
       await site.db.close();
-      site.machine.clock.advance(300 * MINUTE);
-      await site.open({ keep: '40h' });
+      site.machine.clock.advance(5 * MINUTE);
+      await site.open({ keep: '40m' });
     }
-    // A later run confirms the time that the last one saw.
-    await site.db.close();
-    site.machine.clock.advance(60 * MINUTE);
-    await site.open({ keep: '40h' });
     await site.pass(0);
     expect(await site.kinds()).toMatch(/^(?:fi*){3}$/);
     expect((await site.backups())[0]!.id).not.toBe(first!.id);

@@ -1,0 +1,71 @@
+/** Decides on which timeline (chain/timelines.ts) a full backup lies. */
+import type { BackupHost } from '../../engine/index.ts';
+import { listBackups } from '../chain/chains.ts';
+import type { Ancestor, Backup, BackupBody } from '../chain/format.ts';
+import { findHeldTimeline, readMarks } from '../chain/marks.ts';
+import { restoredAncestors } from '../chain/origin.ts';
+import { Timelines, isMarked, timelineOf } from '../chain/timelines.ts';
+import type { Marks } from '../chain/timelines.ts';
+import { rivalIn } from './own_backups.ts';
+import type { Survey } from './own_backups.ts';
+
+/** Returns whether another copy of the data folder has backed up on, or marked, its timeline. */
+export async function mustBranch(
+  engine: BackupHost,
+  survey: Survey,
+  marks: Marks,
+): Promise<boolean> {
+  if (rivalIn(survey) !== null) return true;
+  const timeline = timelineOf(survey.last ?? engine.manifest.store);
+  return marks.has(timeline) && (await findHeldTimeline(engine, survey.key!, marks)) !== timeline;
+}
+
+/** Returns the members that place a new full backup on its timeline. Throws IoException. */
+export async function chooseTimeline(
+  engine: BackupHost,
+  survey: Survey,
+  full: BackupBody,
+): Promise<Pick<Backup, 'branch' | 'ancestors'>> {
+  const { env, manifest } = engine;
+  const { dest, last, foreign } = survey;
+  const marks = await readMarks(env, dest);
+  const isNew = await mustBranch(engine, survey, marks);
+  const restored = restoredAncestors(manifest);
+  if (!isNew && last?.branch === undefined && restored.length === 0) return {};
+
+  const { backups, broken } = await listBackups(env, dest);
+  const timelines = new Timelines(backups, marks);
+  const usesMarks = (timeline: string): boolean =>
+    full.takenBy === 'schedule' || isMarked(timelines.backupsOf(timeline));
+  const leave = (timeline: string, tso: bigint): Ancestor => ({
+    timeline,
+    tso,
+    mark: marks.get(timeline) ?? null,
+  });
+  // A repair removes the store's records of its backups, but not the memory of its mark.
+  const held = await findHeldTimeline(engine, survey.key!, marks);
+  const from = last ?? timelines.backupsOf(held ?? '').at(-1);
+  let ancestors: Ancestor[] = [];
+  if (from !== undefined) {
+    const parent = timelineOf(from);
+    ancestors = [...timelines.ancestorsOf(parent)];
+    if (isNew && usesMarks(parent)) ancestors.push(leave(parent, from.toTso));
+  } else if (restored.length > 0) {
+    const { timeline, tso } = restored.at(-1)!;
+    // Without marks, only the path suggests that the earlier store is gone.
+    const isHeir =
+      usesMarks(timeline) || timelines.backupsOf(timeline).at(-1)?.storeDir === full.storeDir;
+    if (isHeir) ancestors = [...restored.slice(0, -1), leave(timeline, tso)];
+  }
+  // The first one tells which lines are related, and the last one is shown to operators.
+  ancestors = ancestors.filter(
+    (one, i) =>
+      i === 0 ||
+      one === ancestors.at(-1) ||
+      broken.length > 0 ||
+      timelines.backupsOf(one.timeline).length > 0,
+  );
+  const sinceTso = [...foreign, full].map(({ toTso }) => toTso).reduce((a, b) => (a > b ? a : b));
+  const branch = isNew ? { id: full.id, sinceTso } : last?.branch;
+  return { ...(branch && { branch }), ...(ancestors.length > 0 && { ancestors }) };
+}

@@ -1,0 +1,110 @@
+/** A schedule's view of all backups in its target, and of the store's timeline among them. */
+import { isDeepStrictEqual } from 'node:util';
+import type { BackupHost } from '../../engine/index.ts';
+import { resolvePlace } from '../../manifest/index.ts';
+import { byEnd, readBackups } from '../chain/chains.ts';
+import type { BackupSet } from '../chain/chains.ts';
+import type { Backup } from '../chain/format.ts';
+import { readMarks, removeMark, writeMark } from '../chain/marks.ts';
+import { findLostStore } from '../chain/origin.ts';
+import { describeStore } from '../chain/store_wide.ts';
+import { Timelines, branchText, storeText, timelineOf } from '../chain/timelines.ts';
+import type { Line } from '../chain/timelines.ts';
+import { mustBranch } from '../create/branching.ts';
+import type { Survey } from '../create/own_backups.ts';
+
+export const MARK_EVERY_MS = 600_000;
+
+export class Lineage {
+  /** The members are as of the last `look`. */
+  set: BackupSet;
+  marks: Map<string, string> = new Map();
+  /** Null while the store needs a full backup to begin one. */
+  timeline: string | null = null;
+  line: Line = [];
+  warnings: readonly string[] = [];
+  #markedAtMs = -Infinity;
+
+  constructor(dir: string) {
+    this.set = { dir, backups: [], broken: [] };
+  }
+
+  /** Makes the next `look` leave a mark. */
+  markSoon(): void {
+    this.#markedAtMs = -Infinity;
+  }
+
+  find(id: string): Backup | undefined {
+    return this.set.backups.find((backup) => backup.id === id);
+  }
+
+  /** Returns whether a kept setting has changed since a backup. Such a change is no commit. */
+  lacksSettings({ manifest }: BackupHost, id: string): boolean {
+    const { settings = {} } = this.find(id)?.parts.at(-1)?.catalog ?? {};
+    return !isDeepStrictEqual(settings, describeStore(manifest).settings);
+  }
+
+  /** Reads the marks and the new backups, and leaves a mark if one is due. Throws IoException. */
+  async look(engine: BackupHost, survey: Survey): Promise<void> {
+    const { dest, last } = survey;
+    this.marks = await readMarks(engine.env, dest);
+    const isDisplaced = await mustBranch(engine, survey, this.marks);
+    await this.#readNew(engine, survey.ids);
+    const timelines = new Timelines(this.set.backups, this.marks);
+    const timeline = (this.timeline = last === null || isDisplaced ? null : timelineOf(last));
+    this.line = timeline === null ? [] : timelines.lineTo(timeline);
+    const others = timeline === null ? [] : timelines.divergedFrom(timeline);
+    this.warnings = [
+      ...(isDisplaced ? [describeDisplaced(dest)] : []),
+      ...(others.length > 0 ? [describeDiverged(dest, others)] : []),
+      ...(await this.#describeLostStore(engine)),
+    ];
+    if (timeline !== null) await this.#markIfDue(engine, survey, timelines, timeline);
+  }
+
+  /** A backup never changes, so its manifest is read once. */
+  async #readNew({ env }: BackupHost, ids: readonly string[]): Promise<void> {
+    const unread = new Set(ids);
+    const known = this.set.backups.filter(({ id }) => unread.delete(id));
+    const fresh = await readBackups(env, this.set.dir, [...unread]);
+    this.set = { ...fresh, backups: [...known, ...fresh.backups].sort(byEnd) };
+  }
+
+  async #markIfDue(
+    engine: BackupHost,
+    { dest, key }: Survey,
+    timelines: Timelines,
+    timeline: string,
+  ): Promise<void> {
+    const atMs = engine.env.clock.monotonicMs();
+    // Until the next mark, a restore would take the rows of a supposed successor.
+    const isUrgent = !this.marks.has(timeline) || timelines.isContinued(timeline);
+    if (!isUrgent && atMs - this.#markedAtMs < MARK_EVERY_MS) return;
+    await writeMark(engine, { dest, key: key! }, timeline, this.marks);
+    this.#markedAtMs = atMs;
+    if (this.set.broken.length > 0) return;
+    for (const other of this.marks.keys()) {
+      if (timelines.backupsOf(other).length === 0) await removeMark(engine.env, dest, other);
+    }
+  }
+
+  async #describeLostStore({ env, layout, manifest }: BackupHost): Promise<string[]> {
+    const place = await resolvePlace(env.fs, layout.dir);
+    const id = findLostStore(this.set.backups, place, manifest)?.storeId.slice(0, 8);
+    if (id === undefined) return [];
+    return [
+      `this store began empty in the place of store ${id}, whose backups are in ${this.set.dir}: restore them into a new folder with 'cellar restore --store ${id}', or give this store another folder of backups`,
+    ];
+  }
+}
+
+const describeDisplaced = (dest: string): string =>
+  `this data folder was copied, moved, repaired or set back, so a restore from ${dest} may not give its rows until it has taken a new full backup`;
+
+/** It names no backup, so that it stays the same, and is logged once, while the others go on. */
+function describeDiverged(dest: string, others: readonly Line[]): string {
+  const names = others.map(
+    (line) => `${storeText(line.at(-1)!)}${branchText(line.at(-1)!.branch?.id)}`,
+  );
+  return `this store has diverged from ${names.sort().join(', ')} in ${dest}, so a restore will ask which is meant: give each copy its own target, and delete the backups that are not wanted there`;
+}
