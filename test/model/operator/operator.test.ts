@@ -3,11 +3,12 @@ import { expect, test } from 'vitest';
 import { seeds } from '../../support/rounds.ts';
 import { OPERATOR_STEPS_DEFAULT, OperatorSimulation } from './operator.ts';
 
-async function run(seed: number, steps: number) {
-  const simulation = new OperatorSimulation({ seed, steps });
+async function run(seed: number, steps: number, theme?: string) {
+  const simulation = new OperatorSimulation({ seed, steps, theme });
   return simulation.run().catch((cause: unknown) => {
     const last = simulation.journal.last.slice(-15).join('\n');
-    throw new Error(`npm run sim -- --operator --seed ${seed} --steps ${steps}\n${last}`, {
+    const mode = theme === undefined ? '' : ` --theme ${theme}`;
+    throw new Error(`npm run sim -- --operator${mode} --seed ${seed} --steps ${steps}\n${last}`, {
       cause,
     });
   });
@@ -17,6 +18,11 @@ test.each(seeds(10))('the operator meets no fault with seed %i', async (seed) =>
   const { done } = await run(seed, OPERATOR_STEPS_DEFAULT);
   expect(done['done']).toBeGreaterThan(10);
   expect(done['interrupted']).toBeGreaterThan(0);
+});
+
+test.each(seeds(10))('automatic backups keep their promises for weeks, seed %i', async (seed) => {
+  const { done } = await run(seed, OPERATOR_STEPS_DEFAULT, 'weeks');
+  expect((done['restored'] ?? 0) + (done['asked'] ?? 0)).toBeGreaterThan(0);
 });
 
 test('a seed replays: the same commands with the same outcomes', async () => {

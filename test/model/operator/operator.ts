@@ -10,7 +10,7 @@
  * 4. No command makes a table's newest restorable state older, unless it named that backup.
  *
  * So that refusing everything does not pass, a command must succeed where the model knows no reason
- * against it. `npm run sim -- --operator` runs it.
+ * against it. `npm run sim -- --operator` runs it. The theme `weeks` has a model of its own.
  */
 import { Codecs } from '../../../src/codec/index.ts';
 import { loadChecksums } from '../../../src/hfile/checksums.ts';
@@ -32,6 +32,7 @@ import {
 } from './migration.ts';
 import { expectNoOlder, newestStates } from './restorable.ts';
 import { exportTables, fork, importTable } from './transfers.ts';
+import { runWeeks } from './weeks/weeks.ts';
 import { check, World, type Command, type Draw } from './world.ts';
 
 export const OPERATOR_STEPS_DEFAULT = 40;
@@ -116,7 +117,8 @@ export class OperatorSimulation {
   readonly journal: Journal;
   readonly #world: World;
   readonly #steps: number;
-  readonly #theme: Draw[];
+  readonly #seed: number;
+  readonly #theme: string;
   #files = new Map<string, string>();
 
   constructor(options: OperatorOptions) {
@@ -124,14 +126,22 @@ export class OperatorSimulation {
     this.#world = new World(options.seed, this.journal);
     this.#steps = options.steps;
     const names = Object.keys(THEMES);
-    const theme = THEMES[options.theme ?? names[options.seed % names.length]!];
-    if (theme === undefined) throw new Error(`the themes are ${names.join(', ')}`);
-    this.#theme = theme;
+    this.#seed = options.seed;
+    this.#theme = options.theme ?? names[options.seed % names.length]!;
+    names.push('weeks');
+    if (!names.includes(this.#theme)) throw new Error(`the themes are ${names.join(', ')}`);
   }
 
   /** Throws OperatorFailure, or the error of a bug. */
   async run() {
     await loadModules();
+    if (this.#theme === 'weeks') await runWeeks(this.#seed, this.#steps, this.journal);
+    else await this.#giveCommands(THEMES[this.#theme]!);
+    const done = Object.fromEntries(this.journal.counts);
+    return { steps: this.journal.step, done, faults: {}, digest: this.journal.digest() };
+  }
+
+  async #giveCommands(theme: Draw[]) {
     const world = this.#world;
     const { random } = world;
     let repeats: { command: Command; atStep: number }[] = [];
@@ -139,7 +149,7 @@ export class OperatorSimulation {
     while (this.journal.step < this.#steps || repeats.length > 0) {
       const due = repeats.find(({ atStep }) => atStep <= this.journal.step);
       repeats = repeats.filter((one) => one !== due);
-      const draws = random.chance(0.25) ? [work] : random.chance(0.8) ? this.#theme : EVERYTHING;
+      const draws = random.chance(0.25) ? [work] : random.chance(0.8) ? theme : EVERYTHING;
       const command = due?.command ?? world.pick(draws)!(world);
       if (command === null) continue;
       const mayStrike = this.journal.step < this.#steps && random.chance(due ? 0.1 : 0.3);
@@ -148,8 +158,6 @@ export class OperatorSimulation {
       if (world.wasInterrupted)
         repeats.push({ command, atStep: this.journal.step + random.int(4) });
     }
-    const done = Object.fromEntries(this.journal.counts);
-    return { steps: this.journal.step, done, faults: {}, digest: this.journal.digest() };
   }
 
   /** Runs a command, and asserts that it changes no file that is not its own. */
