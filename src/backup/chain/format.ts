@@ -14,6 +14,7 @@
  *     branch          id, sinceTso (timelines.ts); absent in the first branch of a store's backups
  *     ancestors       of a full backup: the timelines that its own has left, the oldest first
  *     takenBy         hand, schedule; absent: not known
+ *     keepMs          of an automatic backup: the `keep` of its schedule
  *     all, tables     every table, including those created later, or only the named ones
  *     linked          files are links to those of the store: to damage one is to damage both
  *     replaces        backups that were merged into this one
@@ -160,6 +161,8 @@ export interface Backup {
   readonly ancestors?: readonly Ancestor[];
   /** A schedule never deletes a backup that was taken by hand. Absent in earlier releases. */
   readonly takenBy?: 'hand' | 'schedule';
+  /** @internal */
+  readonly keepMs?: number;
   readonly createdMs: number;
   readonly fromTso: bigint;
   readonly toTso: bigint;

@@ -40,6 +40,7 @@ export interface Scheduled {
   readonly key: string;
   /** The backup to continue, which need not be the newest while two chains overlap. */
   readonly parentId?: string;
+  readonly keepMs: number;
   /** Runs when the backup is written and has no name yet. */
   readonly afterCopy?: (() => Promise<void>) | undefined;
 }
@@ -74,10 +75,15 @@ export async function createBackup(
   try {
     await removeAbandoned(engine, dest);
     const body = parent === null ? await fullBackup(plan) : await incrementalBackup(plan, parent);
+    const { keepMs } = scheduled ?? {};
     const takenBy = scheduled === null ? 'hand' : 'schedule';
     await scheduled?.afterCopy?.();
     const backup = await storage.exclusive(work, 'add', async () => {
-      const { backup, record } = await publish(plan, { ...body, takenBy });
+      const { backup, record } = await publish(plan, {
+        ...body,
+        takenBy,
+        ...(keepMs && { keepMs }),
+      });
       published = backup;
       await record();
       return backup;

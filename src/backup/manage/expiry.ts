@@ -11,9 +11,10 @@ const NAMED_MAX = 10;
 
 /** The rule of a schedule. */
 export interface Expiry {
-  /** Every state from this time on stays restorable. */
-  readonly oldestMs: number;
+  readonly nowMs: number;
+  readonly keepMs: number;
   readonly timeline: string;
+  readonly storeDir: string;
   /** Returns whether the store has a record of the backup with this id. */
   readonly isRecorded: (id: string) => boolean;
 }
@@ -24,7 +25,6 @@ type Facts = Pick<PruneFacts, 'set' | 'readers' | 'damage'> & { readonly marks: 
 export function planExpiry({ set, readers, damage, marks }: Facts, rule: Expiry): PrunePlan {
   const line = new Timelines(set.backups, marks).lineTo(rule.timeline);
   const isOwn = ownership(line, rule);
-  const isOld = (tso: bigint): boolean => physicalMsOf(tso) < rule.oldestMs;
   const unreadable = set.broken.filter(({ id }) => rule.isRecorded(id));
   const kept: Chain[] = [];
   /** The chains that stay and can replace others, the newest first. */
@@ -41,6 +41,10 @@ export function planExpiry({ set, readers, damage, marks }: Facts, rule: Expiry)
     return [...new Set([sound[0]!, covering, ...holders])];
   };
   for (const chain of chainsNewestFirst({ ...set, backups: line })) {
+    // A staging copy passes for a successor at first, and must not impose its shorter `keep`.
+    const isInherited = timelineOf(chain[0]!) !== rule.timeline;
+    const keepMs = Math.max(rule.keepMs, isInherited ? (chain.at(-1)!.keepMs ?? 0) : 0);
+    const isOld = (tso: bigint): boolean => physicalMsOf(tso) < rule.nowMs - keepMs;
     const covering = sound.find(([full]) => isOld(firstTso(full!)) && full!.all);
     const byHand = chain.slice(0, chain.findLastIndex(({ takenBy }) => takenBy === 'hand') + 1);
     const isDue = covering !== undefined && isOld(chain.at(-1)!.toTso) && chain.every(isOwn);
@@ -75,17 +79,18 @@ export function describeSpared(dest: string, spared: readonly SparedChain[]): st
   ];
 }
 
-/** Earlier releases did not say who took a backup, so only a record makes theirs the store's own. */
+/** Earlier releases left no marks, so only a record and the path make a backup of theirs its own. */
 function ownership(
   line: readonly Backup[],
-  { timeline, isRecorded }: Expiry,
+  { timeline, storeDir, isRecorded }: Expiry,
 ): (backup: Backup) => boolean {
   // The sources that an interrupted merge has left have no records of their own.
   const merged = new Set(line.filter(({ id }) => isRecorded(id)).flatMap((one) => one.replaces));
-  return (backup) =>
-    isRecorded(backup.id) ||
-    merged.has(backup.id) ||
-    (backup.takenBy !== undefined && timelineOf(backup) !== timeline);
+  return (backup) => {
+    const hasRecord = isRecorded(backup.id) || merged.has(backup.id);
+    if (backup.takenBy !== undefined) return hasRecord || timelineOf(backup) !== timeline;
+    return hasRecord && (backup.storeDir ?? storeDir) === storeDir;
+  };
 }
 
 /** Returns the newer chains that have the chain's tables, and the tables that none has. */

@@ -139,6 +139,7 @@ async function writeMerged(
       ...(storeInode === undefined ? {} : { storeInode }),
       ...mergedPlaces(row),
       ...(first.ancestors && { ancestors: first.ancestors }),
+      ...(last.keepMs && { keepMs: last.keepMs }),
       ...(takenBy && { takenBy }),
       ...(branch === undefined ? {} : { branch }),
       createdMs,

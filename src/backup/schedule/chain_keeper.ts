@@ -180,10 +180,15 @@ export class ChainKeeper {
 
   async #extend({ engine, isStopped }: JobContext, parentId: string): Promise<void> {
     const { path, remembered } = this.#target;
+    const { keepMs } = this.#settings;
     const options = { incremental: true, isStopped };
     this.#parentId = parentId;
     try {
-      await createBackup(atSafeTime(engine), path, options, { key: remembered!.key, parentId });
+      await createBackup(atSafeTime(engine), path, options, {
+        key: remembered!.key,
+        keepMs,
+        parentId,
+      });
     } finally {
       this.#parentId = null;
     }
@@ -200,8 +205,9 @@ export class ChainKeeper {
       throw this.#fullFailure.error;
     }
     try {
+      const { keepMs } = this.#settings;
       const options = { isStopped, parallel: 1 };
-      return await createBackup(engine, path, options, { key: remembered!.key, afterCopy });
+      return await createBackup(engine, path, options, { key: remembered!.key, keepMs, afterCopy });
     } catch (error) {
       const restMs = Math.min(RETRY_FACTOR * (clock.monotonicMs() - startMs), RETRY_MS_MAX);
       this.#fullFailure = { error, retryAtMs: startMs + restMs };

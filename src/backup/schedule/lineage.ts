@@ -21,6 +21,7 @@ export class Lineage {
   marks: Map<string, string> = new Map();
   /** Null while the store needs a full backup to begin one. */
   timeline: string | null = null;
+  storeDir = '';
   line: Line = [];
   warnings: readonly string[] = [];
   #markedAtMs = -Infinity;
@@ -48,6 +49,7 @@ export class Lineage {
   async look(engine: BackupHost, survey: Survey): Promise<void> {
     const { dest, last } = survey;
     this.marks = await readMarks(engine.env, dest);
+    this.storeDir = await resolvePlace(engine.env.fs, engine.layout.dir);
     const isDisplaced = await mustBranch(engine, survey, this.marks);
     await this.#readNew(engine, survey.ids);
     const timelines = new Timelines(this.set.backups, this.marks);
@@ -57,7 +59,7 @@ export class Lineage {
     this.warnings = [
       ...(isDisplaced ? [describeDisplaced(dest)] : []),
       ...(others.length > 0 ? [describeDiverged(dest, others)] : []),
-      ...(await this.#describeLostStore(engine)),
+      ...this.#describeLostStore(engine),
     ];
     if (timeline !== null) await this.#markIfDue(engine, survey, timelines, timeline);
   }
@@ -88,9 +90,8 @@ export class Lineage {
     }
   }
 
-  async #describeLostStore({ env, layout, manifest }: BackupHost): Promise<string[]> {
-    const place = await resolvePlace(env.fs, layout.dir);
-    const id = findLostStore(this.set.backups, place, manifest)?.storeId.slice(0, 8);
+  #describeLostStore({ manifest }: BackupHost): string[] {
+    const id = findLostStore(this.set.backups, this.storeDir, manifest)?.storeId.slice(0, 8);
     if (id === undefined) return [];
     return [
       `this store began empty in the place of store ${id}, whose backups are in ${this.set.dir}: restore them into a new folder with 'cellar restore --store ${id}', or give this store another folder of backups`,

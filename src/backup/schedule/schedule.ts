@@ -240,12 +240,14 @@ export class BackupSchedule {
   async #pruneIfDue(): Promise<void> {
     const { confirmedClock, manifest } = this.#engine;
     const { prune } = this.#jobs;
-    const { set, marks, timeline } = this.#lineage;
+    const { set, marks, timeline, storeDir } = this.#lineage;
     if (timeline === null) return;
     await confirmedClock.save();
     const rule = {
-      oldestMs: this.#confirmedMs() - this.settings.keepMs,
+      nowMs: this.#confirmedMs(),
+      keepMs: this.settings.keepMs,
       timeline,
+      storeDir,
       isRecorded: (id: string) => manifest.get('backup', id) !== undefined,
     };
     const plan = planExpiry({ set, marks, readers: new Map(), damage: new Map() }, rule);

@@ -62,7 +62,7 @@ export function warnOfNoSchedule({ manifest, logger, layout }: BackupHost): void
   if (last === undefined || (last.kind === 'full' && backupDetail(last).standalone === true))
     return;
   const to = backupFolder(last);
-  const warning = `${layout.dir} was opened without the option 'backup', so its backups in ${to} end at ${new Date(last.createdMs).toISOString()}: give the option or, to end them for good, run 'cellar backup create ${to} --standalone'`;
+  const warning = `${layout.dir} was opened without the option 'backup', so its backups in ${to} end at ${new Date(last.createdMs).toISOString()}`;
   warnOwner(logger, BACKUP_WARNING, warning);
 }
 

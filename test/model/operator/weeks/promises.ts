@@ -15,7 +15,7 @@ export function tryRestore(site: Site, options: RestoreOptions = {}) {
       await restoreBackup(env, site.to, '/judged', options);
     } catch (error) {
       if (!(error instanceof Error && 'code' in error)) throw error;
-      return error as Error;
+      return error;
     }
     const db = await open('/judged', { ...OPTIONS, env });
     return (await db.table('t').scan().toArray()).map(({ rowText }) => rowText);

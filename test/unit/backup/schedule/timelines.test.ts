@@ -8,8 +8,8 @@ import { DAY, MINUTE, Site, TO } from '../../../support/scheduled.ts';
 
 const DIVERGED = [expect.stringContaining('has diverged')];
 
-async function runStaging(site: Site) {
-  const db = await open('/staging', { env: site.machine.env, backup: { to: TO } });
+async function runStaging(site: Site, keep = '7d') {
+  const db = await open('/staging', { env: site.machine.env, backup: { to: TO, keep } });
   await db.table('t').put('a', { 'f:q': 'masked' });
   await db.close();
 }
@@ -63,6 +63,17 @@ test.each([
   await site.pass(given.waitMs);
   expect(site.status.warnings).toEqual([]);
   expect(await site.restored()).toEqual({ a: 'a' });
+});
+
+test("a copy with a shorter `keep` leaves its original's chains alone", async () => {
+  const site = await Site.start();
+  const asOf = await site.put('a');
+  for (const days of [4, 1]) await site.put('b').then(() => site.pass(days * DAY));
+  await site.db.close();
+  site.machine.clock.advance(DAY);
+  await copyTree(site.machine.env, '/data', '/staging');
+  await runStaging(site, '1h');
+  expect(await site.restored({ asOf })).toEqual({ a: 'a' });
 });
 
 test('an old volume neither hides nor prunes the commits that it lacks', async () => {
