@@ -4,35 +4,50 @@ import { listBackups, restoreBackup } from '../../src/backup/index.ts';
 import type { RestoreOptions } from '../../src/backup/index.ts';
 import { open } from '../../src/embedded/index.ts';
 import type { BackupScheduleOptions, StoreConnection } from '../../src/embedded/index.ts';
-import { overriding } from '../../src/io/index.ts';
-import type { Env, FileSystem } from '../../src/io/index.ts';
+import { MemoryBuckets, overriding } from '../../src/io/index.ts';
+import type { Env, FileSystem, OpenBucket } from '../../src/io/index.ts';
 import { TestMachine } from '../../src/testing/test_machine.ts';
 
 export const MINUTE = 60_000;
 export const DAY = 24 * 60 * MINUTE;
 export const TO = '/mnt/backups';
+export const BUCKET = 's3://bucket/backups';
 
 export class Site {
   readonly machine: TestMachine;
+  readonly buckets: MemoryBuckets;
+  readonly #openBucket: OpenBucket;
+  /** The target of the last open. */
+  to = TO;
   db!: StoreConnection;
   /** Is awaited before each file is opened, so that a test can stall the target. */
   beforeOpen: (path: string) => unknown = () => undefined;
   #restores = 0;
 
-  constructor(seed = 0) {
+  constructor(seed = 0, openBucket?: OpenBucket) {
     this.machine = new TestMachine({ now: Date.UTC(2030, 0, 1), seed });
+    this.buckets = new MemoryBuckets(this.machine.clock);
+    this.#openBucket = openBucket ?? this.buckets.open;
     onTestFinished(() => this.db.close().catch(() => undefined));
   }
 
   /** Returns a site with the table `t`, and its first chain: a full and an incremental backup. */
-  static async start(backup: Partial<BackupScheduleOptions> = {}, seed = 0) {
-    const site = new Site(seed);
+  static async start(
+    backup: Partial<BackupScheduleOptions> = {},
+    seed = 0,
+    openBucket?: OpenBucket,
+  ) {
+    const site = new Site(seed, openBucket);
     await site.open(null);
     await site.db.admin.createTable({ name: 't', families: ['f'] });
     await site.db.close();
     await site.open(backup);
     await site.pass(0);
     return site;
+  }
+
+  get env(): Env {
+    return { ...this.machine.env, buckets: this.#openBucket };
   }
 
   get fs(): FileSystem {
@@ -46,7 +61,7 @@ export class Site {
   async open(backup: Partial<BackupScheduleOptions> | null = {}) {
     const { fs } = this;
     const env: Env = {
-      ...this.machine.env,
+      ...this.env,
       fs: overriding(fs, {
         open: async (path, mode) => {
           await this.beforeOpen(path);
@@ -55,6 +70,7 @@ export class Site {
       }),
     };
     const option = backup === null ? undefined : { to: TO, ...backup };
+    this.to = option?.to ?? this.to;
     this.db = await open('/data', { env, logSegmentBytes: 65_536, backup: option });
   }
 
@@ -69,7 +85,7 @@ export class Site {
   }
 
   async backups() {
-    return (await listBackups(this.machine.env, TO)).backups;
+    return (await listBackups(this.env, this.to)).backups;
   }
 
   /** Returns a letter for each backup: `f` for a full one, `i` for an incremental one. */
@@ -80,8 +96,8 @@ export class Site {
   /** Restores into a new store, and returns the values of `t` by their rows. */
   async restored(options: RestoreOptions = {}) {
     const dir = `/restored${this.#restores++}`;
-    const { env } = this.machine;
-    await restoreBackup(env, TO, dir, options);
+    const { env } = this;
+    await restoreBackup(env, this.to, dir, options);
     const copy = await open(dir, { env, logSegmentBytes: 65_536 });
     const rows = await copy.table('t').scan().toArray();
     await copy.close();
@@ -93,6 +109,7 @@ export class Site {
 
   /** Returns the paths of the files below a folder. */
   async files(dir = TO): Promise<string[]> {
+    if (dir === BUCKET) return [...this.buckets.objects.keys()].sort();
     const stat = await this.fs.stat(dir);
     if (stat?.isDirectory !== true) return stat === null ? [] : [dir];
     const names = await this.fs.list(dir);

@@ -121,9 +121,11 @@ export function chainOf(set: BackupSet, backup: Backup): Backup[] {
   const chain = [backup];
   for (let at = backup; at.kind === 'incremental'; at = chain[0]!) {
     const parentId = at.parentId ?? '';
-    const parent = set.backups.find((other) => other !== at && isBackupOf(other, parentId));
+    const named = set.backups.filter((other) => other !== at && isBackupOf(other, parentId));
+    // A merged backup is preferred to its sources, of which a slow copy may have only some files.
+    const parent = named.findLast(({ toTso }) => toTso === at.fromTso) ?? named[0];
     const broken = set.broken.find((other) => other.id === parentId);
-    if (broken !== undefined) {
+    if (parent === undefined && broken !== undefined) {
       throw new BackupException(
         `backup ${at.id} depends on ${parentId}, which is damaged: ${broken.what}`,
       );

@@ -2,7 +2,7 @@
 import { DiskFullException } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
 import { BACKUP_ID } from '../../manifest/index.ts';
-import type { Work } from '../../work/index.ts';
+import { Work } from '../../work/index.ts';
 import { readContents, saveRetired } from '../chain/retired.ts';
 import type { RetiredBatch } from '../chain/retired.ts';
 import { storageOf } from '../storage/index.ts';
@@ -11,9 +11,13 @@ import { listReaders, sweepLeases } from './readers.ts';
 /** The tag of a merge's draft. */
 export const MERGE_TAG = 'merge-';
 /** How long a schedule keeps the files of a retired backup, at most. */
-export const GRACE_MS = 3_600_000;
+const GRACE_MS = 3_600_000;
 /** An hour of merges at one backup a second. Beyond it every listing would be slow. */
 const BATCHES_MAX = 256;
+
+/** Returns a schedule's grace. A short `keepMs` limits it, or it would multiply the space needed. */
+export const graceOf = ({ keepMs }: { readonly keepMs: number }): number =>
+  Math.min(GRACE_MS, keepMs);
 
 export interface RemovalOptions {
   /** @internal Retires the backups for so long. Default: they are deleted, with all retired ones. */
@@ -59,10 +63,10 @@ export function removingBackups<T>(
 }
 
 /** Deletes the retired backups whose time is over, or all if `graceMs` is 0. */
-export async function deleteRetired(work: Work, dest: string, graceMs: number): Promise<void> {
-  const { batches = [] } = (await readContents(work.env, dest)) ?? {};
-  if (findDue(work.env, batches, graceMs).length === 0) return;
-  await removingBackups(work, dest, { graceMs }, ({ remove }) => remove([]));
+export async function deleteRetired(env: Env, dest: string, graceMs: number): Promise<void> {
+  const { batches = [] } = (await readContents(env, dest)) ?? {};
+  if (findDue(env, batches, graceMs).length === 0) return;
+  await removingBackups(new Work(env, {}), dest, { graceMs }, ({ remove }) => remove([]));
 }
 
 /** Deletes the retired backups that are due. Then retires `ids` or, without grace, deletes them. */

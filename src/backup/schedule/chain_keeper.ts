@@ -16,6 +16,7 @@ import type { Expiry } from '../manage/expiry.ts';
 import { mergeBackups } from '../manage/merge.ts';
 import { pruneBackups } from '../manage/prune.ts';
 import { listReaders } from '../manage/readers.ts';
+import { deleteRetired, graceOf } from '../manage/removal.ts';
 import { type JobContext, atSafeTime } from './job.ts';
 import type { Lineage } from './lineage.ts';
 import { findForks, needsNewChain, chooseMerged } from './policy.ts';
@@ -95,6 +96,7 @@ export class ChainKeeper {
 
   /** Merges as `chooseMerged` says, and lets backups in between. Throws as a merge does. */
   async merge(context: JobContext): Promise<void> {
+    await deleteRetired(context.engine.env, this.#target.path, graceOf(this.#settings));
     while (await this.#mutex.run(() => this.#mergeOnce(context)));
   }
 
@@ -122,6 +124,7 @@ export class ChainKeeper {
     const { path } = this.#target;
     const { damaged } = await pruneBackups(engine.env, path, rule, {
       quick: true,
+      graceMs: graceOf(this.#settings),
       bytesPerSecondMax: PRUNE_BYTES_PER_SECOND_MAX,
       isStopped,
     });
@@ -252,7 +255,11 @@ export class ChainKeeper {
       };
       if (ids.length === 0 || (await isRead())) continue;
       try {
-        await mergeBackups(engine.env, path, ids, { isStopped, quick: true });
+        await mergeBackups(engine.env, path, ids, {
+          isStopped,
+          quick: true,
+          graceMs: graceOf(this.#settings),
+        });
       } catch (error) {
         // A restore that has begun meanwhile is no failure.
         if (error instanceof BackupException && (await isRead())) continue;

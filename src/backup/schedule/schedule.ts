@@ -5,9 +5,12 @@
 import { type RegionServer, warnOwner } from '../../engine/index.ts';
 import {
   CorruptionException,
+  DiskFullException,
   FileNotFoundException,
+  FolderLockedException,
   IoException,
   UnusableBucketException,
+  isBucketUrl,
   overriding,
   within,
 } from '../../io/index.ts';
@@ -16,6 +19,7 @@ import type { BackupStatus } from '../../model/index.ts';
 import { BackupException } from '../common/errors.ts';
 import { describeSpared, planExpiry } from '../manage/expiry.ts';
 import { prunedIds } from '../manage/prune_plan.ts';
+import { deleteRetired } from '../manage/removal.ts';
 import { ChainKeeper } from './chain_keeper.ts';
 import { findDamage } from './find_damage.ts';
 import { BACKUP_WARNING, Job } from './job.ts';
@@ -208,6 +212,8 @@ export class BackupSchedule {
     } catch (error) {
       // A flush applies the WAL's limit too, but bulk loads cause none.
       await background.releaseLog();
+      if (error instanceof DiskFullException)
+        await deleteRetired(context.engine.env, this.settings.to, 0);
       throw error;
     } finally {
       // Also after a failure: a prune may free the space that the backup lacked.
@@ -315,6 +321,8 @@ export class BackupSchedule {
   #start(job: Job, work: (context: JobContext) => Promise<void>): void {
     void job.run((context) =>
       work(context).catch((error: unknown) => {
+        // The lock of a bucket outlasts a killed holder for a while. The job runs again later.
+        if (error instanceof FolderLockedException && isBucketUrl(error.path)) return;
         if (DAMAGE.some((kind) => error instanceof kind)) this.#isCheckWanted = true;
         throw error;
       }),

@@ -21,7 +21,13 @@ test('a month at the defaults keeps a week, in few files and at a steady cost', 
       await site.pass(Math.ceil(DAY / CHANGES_A_DAY));
       expect(site.status.warnings).toEqual([]);
     }
-    days.push({ calls, files: (await site.files()).length, tso });
+    const dayCalls = calls;
+    const ids = new Set((await site.backups()).map(({ id }) => id));
+    const names = (await site.files()).map((path) => path.slice(TO.length).split('/')[1]!);
+    const retired = names.filter((name) => !name.startsWith('.') && !ids.has(name)).length;
+    // An hour has at most six merges of 16 backups, with two files each.
+    expect(retired).toBeLessThanOrEqual(6 * 16 * 2);
+    days.push({ calls: dayCalls, files: names.length - retired, tso });
   }
   const callsOfWeek = (from: number) =>
     days.slice(from, from + 7).reduce((sum, day) => sum + day.calls, 0);
