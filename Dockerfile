@@ -4,7 +4,11 @@ WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts
 COPY . .
-RUN npm run build && npm prune --omit=dev --ignore-scripts
+# The SDK for buckets becomes a dependency, so that its locked version survives the prune.
+RUN npm run build \
+  && npm pkg delete devDependencies peerDependencies peerDependenciesMeta \
+  && npm pkg set 'dependencies.@aws-sdk/client-s3=*' \
+  && npm prune --omit=dev --ignore-scripts
 
 FROM node:24-alpine
 WORKDIR /cellar

@@ -12,8 +12,8 @@ const TRACED_FILES = [
   ...CODECS.map(({ file }) => file),
 ];
 
-/** The text of optional.js, which never runs. Tracers follow its import; bundlers do not see it. */
-export const OPTIONAL_IMPORTS = `import('@node-rs/crc32');\n`;
+/** The text of optional.js, which never runs. Tracers follow its imports; bundlers do not see it. */
+export const OPTIONAL_IMPORTS = `import('@node-rs/crc32');\nimport('@aws-sdk/client-s3');\n`;
 
 /**
  * An application may bundle the library as an ES module, which has neither `__filename` nor a

@@ -9,6 +9,7 @@ export const PROGRAM_PARTS = {
   // A server's health check asks whether replication is stalled.
   tools: under(
     'dist/(?:check|rootdir)',
+    'dist/io/bucket/s3_\\w+',
     'dist/migration/(?!shipment|following)\\w+',
     'dist/backup/(?!common|schedule)\\w+',
   ),
@@ -18,7 +19,7 @@ export const PROGRAM_PARTS = {
 export const LIBRARY_PARTS = {
   server: under('dist/(?:server|gateway|budget|shared|text)'),
   client: under('dist/(?:client|wire)'),
-  tools: under('dist/(?:backup|migration|check|rootdir|tasks)'),
+  tools: under('dist/(?:backup|migration|check|rootdir|tasks)', 'dist/io/bucket/s3_\\w+'),
   filters: under('dist/filter'),
   feed: under('dist/feed/(?!leased_pins)\\w+'),
   memory: under('dist/io/sim', 'dist/testing'),

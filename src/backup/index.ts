@@ -27,6 +27,7 @@ export { verifyBackups } from './manage/verify.ts';
 export { branchText, storeText } from './chain/timelines.ts';
 export { restoreBackup, restoreIntoServer } from './restore/restore.ts';
 export type { RestoreOptions, RestoreReport } from './restore/restore_run.ts';
+export { restoreIfMissing } from './restore/if_missing.ts';
 export { planRestore } from './restore/dry_run.ts';
 export { openReadOnly, throwForFolder, viewOfFolder } from './views/read_only.ts';
 export type { ReadOnlyConnection, ReadOnlyOptions } from './views/read_only.ts';

@@ -12,7 +12,10 @@ import { parseAmount } from './named_options.ts';
  * is a number of milliseconds, or a text with a unit: `30s`, `5m`, `12h`, `7d`.
  */
 export interface BackupScheduleOptions {
-  /** The folder of backups, outside the data folder. It is created for the first backup. */
+  /**
+   * The folder of backups, which is outside the data folder and is created for the first backup, or
+   * `s3://bucket/prefix`.
+   */
   readonly to: string;
   /** The interval of incremental backups. Default: one minute. */
   readonly every?: number | string | undefined;
@@ -25,9 +28,21 @@ export interface BackupScheduleOptions {
    * backup is a full one. Default: the size of the store's files, and at least 1 GiB.
    */
   readonly logBytesMax?: number | string | undefined;
+  /**
+   * If the data folder holds no store, `open` first restores the newest backup, if there is one. It
+   * fails if `to` cannot be read, or if a restore would have to ask which backups to use.
+   */
+  readonly restoreIfMissing?: boolean | undefined;
 }
 
-const NAMES: ReadonlySet<string> = new Set(['to', 'every', 'keep', 'closeTimeout', 'logBytesMax']);
+const NAMES: ReadonlySet<string> = new Set([
+  'to',
+  'every',
+  'keep',
+  'closeTimeout',
+  'logBytesMax',
+  'restoreIfMissing',
+]);
 /** The minimums also catch a number that was meant as seconds or days. */
 const EVERY_MS_MIN = 100;
 const KEEP_MS_MIN = 1000;
@@ -37,6 +52,11 @@ const LOG_BYTES_MIN: number = 1 << 20;
 export function parseBackupOption(given: BackupScheduleOptions, fs: FileSystem): ScheduleSettings {
   checkOptionNames(given, NAMES, 'backup');
   const { to, every = '1m', keep = '7d', closeTimeout = '10s', logBytesMax } = given;
+  if (typeof (given.restoreIfMissing ?? false) !== 'boolean') {
+    throw new IllegalArgumentException(
+      `backup.restoreIfMissing must be true or false, not ${shown(given.restoreIfMissing)}`,
+    );
+  }
   return {
     to: parseDestination(to, fs),
     everyMs: parseAtLeast('every', 'ms', every, EVERY_MS_MIN),

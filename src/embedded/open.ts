@@ -1,18 +1,20 @@
 /** The public `open`: the engine, transactions, the change feed and backups on one connection. */
-import { BackupSchedule, warnOfNoSchedule } from '../backup/index.ts';
+import { BackupSchedule, restoreIfMissing, warnOfNoSchedule } from '../backup/index.ts';
 import type { ScheduleSettings } from '../backup/index.ts';
 import { LeasedPins, changesOf, followRows } from '../feed/index.ts';
 import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
 import {
   EmbeddedConnection,
+  SILENT,
   checkUserTable,
   openRegionServer,
   saveProgramOptions,
+  settingsOf,
   transact,
 } from '../engine/index.ts';
 import type { OpenOptions, RegionServer } from '../engine/index.ts';
 import { toTransact } from '../front/index.ts';
-import { FolderLockedException, RealFs } from '../io/index.ts';
+import { FolderLockedException, RealFs, realEnv } from '../io/index.ts';
 import { settingsUnder } from '../manifest/index.ts';
 import { IllegalArgumentException, requireObject } from '../model/index.ts';
 import type {
@@ -202,6 +204,9 @@ export async function openStore(
   requireObject(options, 'Options of open');
   const { transactions, backup, ...engineOptions } = options;
   const schedule = backup === undefined ? null : parseSchedule(dir, backup, engineOptions);
+  if (backup?.restoreIfMissing === true) {
+    await restoreMissing(dir!, schedule!.to, engineOptions).catch(adviseSharing);
+  }
   const engine = await openRegionServer(dir, engineOptions, user === 'tool').catch(adviseSharing);
   try {
     const kept = keptKnobs(engine);
@@ -239,6 +244,14 @@ function parseSchedule(
 ): ScheduleSettings {
   if (dir !== undefined) return parseBackupOption(backup, env?.fs ?? new RealFs());
   throw new IllegalArgumentException('cannot back up a store in memory: give it a data folder');
+}
+
+async function restoreMissing(dir: string, from: string, options: OpenOptions): Promise<void> {
+  const { address, mustExist } = settingsOf(options);
+  // The open itself refuses these paths.
+  if (mustExist || typeof dir !== 'string' || dir === '') return;
+  const { env = realEnv({ workersMax: 0 }), logger = SILENT } = options;
+  await restoreIfMissing(env, from, dir, { address, logger });
 }
 
 function adviseSharing(error: unknown): never {

@@ -1,6 +1,7 @@
 /** Which paths in a data folder are Cellar's: the rules that every sweep and every writer obeys. */
 import {
   isAbsolutePath,
+  isBucketUrl,
   listIfFolder,
   listIfPermitted,
   parentOf,
@@ -53,6 +54,7 @@ export async function refuseManagedPlace(
   path: string,
   action: string,
 ): Promise<void> {
+  refuseBucket(path, action);
   for (let at = await resolvePlace(fs, path); parentOf(at) !== at; at = parentOf(at)) {
     // In lower case, because the disk may ignore case.
     if (!MANAGED.has(at.slice(at.lastIndexOf('/') + 1).toLowerCase())) continue;
@@ -62,6 +64,22 @@ export async function refuseManagedPlace(
       `cannot ${action} ${path}: ${at} is managed by the store in ${store}; choose a folder outside of it`,
     );
   }
+}
+
+/** Throws IllegalArgumentException for the URL of a bucket. `action` completes "cannot …". */
+export function refuseBucket(path: string, action: string): void {
+  if (!isBucketUrl(path)) return;
+  throw new IllegalArgumentException(
+    `cannot ${action} a bucket: this needs a folder; only backups and restores take s3:// URLs`,
+  );
+}
+
+/**
+ * Throws IllegalArgumentException for a data folder that is the URL of a bucket, unless an earlier
+ * release has taken it for a relative path and has made a store there.
+ */
+export async function refuseStoreInBucket(fs: FileSystem, dir: string): Promise<void> {
+  if (isBucketUrl(dir) && (await fs.stat(dir)) === null) refuseBucket(dir, 'keep a store in');
 }
 
 /** The name of a backup's folder. It begins with the backup's time, and so sorts by it. */

@@ -9,6 +9,7 @@ import { IllegalArgumentException, requireObject, shown } from '../model/index.t
 import { checkTransactionKnobs } from '../txn/index.ts';
 import { checkHolderBackup } from './holder_backup.ts';
 import { Membership } from './membership.ts';
+import { refuseStoreInBucket } from '../manifest/index.ts';
 
 /** They describe one open, and a takeover could come at any time. */
 const ONLY_FOR_OPEN = ['address', 'env', 'salvage', 'tsoFloor'] as const;
@@ -44,6 +45,7 @@ export async function openShared(
   const to = backup === undefined ? null : parseBackupOption(backup, env.fs).to;
   const held = to === null ? storeOptions : { ...storeOptions, backup: { ...backup, to } };
   const membership = new Membership(env.fs.absolute!(folder), held, env);
+  await refuseStoreInBucket(env.fs, folder);
   const serverId = await membership.join(timeoutMs);
   const connection = new FolderConnection(membership, serverId, timeoutMs, storeOptions.durability);
   try {

@@ -17,7 +17,7 @@ import {
 import { Work, scanBytes } from '../work/index.ts';
 import type { ReplayReport } from '../backup/index.ts';
 import type { EmbeddedConnection } from '../engine/index.ts';
-import { isAbsolutePath, machineOf } from '../io/index.ts';
+import { isAbsolutePath, isBucketUrl, machineOf } from '../io/index.ts';
 import type { Env } from '../io/index.ts';
 import { IllegalArgumentException, requireText } from '../model/index.ts';
 import type { AsOf, ExplainTarget } from '../model/index.ts';
@@ -169,7 +169,7 @@ export function taskOf(value: unknown): Task {
   }
   for (const name of pathMembers(task!)) {
     const path = task![name];
-    if (typeof path === 'string' && isAbsolutePath(path)) continue;
+    if (typeof path === 'string' && (isAbsolutePath(path) || isBucketUrl(path))) continue;
     throw new IllegalArgumentException(`${name} must be an absolute path on the server's machine`);
   }
   const { tables = null } = task!;
@@ -205,7 +205,10 @@ function pathMembers({ task, hfiles }: Readonly<Record<string, unknown>>): strin
 /** Returns the task with absolute paths, as `taskOf` requires. */
 export function resolvePaths(task: Task): Task {
   const members: Record<string, unknown> = { ...task };
-  for (const name of pathMembers(members)) members[name] = resolve(members[name] as string);
+  for (const name of pathMembers(members)) {
+    const path = members[name] as string;
+    if (!isBucketUrl(path)) members[name] = resolve(path);
+  }
   return members as Task;
 }
 

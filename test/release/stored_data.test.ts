@@ -17,7 +17,8 @@ import {
   verifyExport,
 } from '../../src/index.ts';
 import type { StoreConnection } from '../../src/index.ts';
-import { mergeBackups } from '../../src/backup/index.ts';
+import { mergeBackups, pruneBackups } from '../../src/backup/index.ts';
+import { MemoryBuckets } from '../../src/io/index.ts';
 import { readColumnTypes } from '../../src/model/index.ts';
 import { repair } from '../support/check.ts';
 import { BACKED_UP, BEFORE_DELETE, cellsOf, dataOf, EARLY, LAST, RELEASES } from './fixture.ts';
@@ -157,6 +158,26 @@ describe.each(RELEASES)('written by %s', (release) => {
       await expectWhole('merged');
     },
   );
+
+  test.each(['folder', 'bucket'])('a chain in a %s goes on, and is pruned', async (kind) => {
+    const chain = unpack(release, 'chain-2');
+    const to = kind === 'folder' ? chain : 's3://bucket/copy';
+    const buckets = new MemoryBuckets(machine().clock);
+    for (const name of fs.readdirSync(chain, { recursive: true, encoding: 'utf8' })) {
+      const file = path.join(chain, name);
+      if (fs.statSync(file).isFile())
+        buckets.set(`${to}/${name.replaceAll(path.sep, '/')}`, fs.readFileSync(file));
+    }
+    const env = { ...machine(), buckets: buckets.open };
+    await using db = await open(unpack(release, 'closed'), { env, logSegmentBytes: 65_536 });
+    await db.backups.create(to, { incremental: true });
+    expect((await restoreBackup(env, to, path.join(work, 'new'))).backups).toHaveLength(3);
+    await db.backups.create(to);
+    const { pruned, spared } = await pruneBackups(env, to, { chains: 1 });
+    // Later releases name the data folder in a backup, and the unpacked fixture is a copy of that.
+    const verdicts = [...pruned.map(() => 'pruned'), ...spared.map(({ reason }) => reason)];
+    expect(verdicts).toEqual([['0.1.0', 'bb5429d'].includes(release) ? 'pruned' : 'other-copy']);
+  });
 
   test.each(['killed', 'closed'])('the chains of a %s store go on', async (name) => {
     const db = await openAt(unpack(release, name));

@@ -107,6 +107,16 @@ export class Site {
     );
   }
 
+  /** Counts the target's files that wait for their deletion, with their note, and the others. */
+  async countFiles() {
+    const ids = new Set((await this.backups()).map(({ id }) => id));
+    const names = (await this.files(this.to)).map(
+      (path) => path.slice(this.to.length).split('/')[1]!,
+    );
+    const retired = names.filter((name) => /^(?:\d|\.retired)/.test(name) && !ids.has(name)).length;
+    return { retired, current: names.length - retired };
+  }
+
   /** Returns the paths of the files below a folder. */
   async files(dir = TO): Promise<string[]> {
     if (dir === BUCKET) return [...this.buckets.objects.keys()].sort();

@@ -14,6 +14,7 @@ import type { Backup } from './format.ts';
 import { BackupException } from '../common/errors.ts';
 import { storageOf } from '../storage/index.ts';
 import { listCurrent } from './retired.ts';
+import { sideBySide } from '../../work/index.ts';
 
 /** A folder that should hold a backup and cannot be read as one. */
 export interface BrokenBackup {
@@ -34,6 +35,8 @@ export interface BackupSet {
 type BackupIds = Pick<Backup, 'id' | 'replaces'>;
 
 const LISTINGS_MAX = 5;
+/** In a bucket, each manifest takes a round trip. */
+const READS_AT_ONCE = 8;
 
 /** Reads the manifests of all backups in a folder. Throws FileNotFoundException. */
 export async function listBackups(env: Env, dir: string): Promise<BackupSet> {
@@ -63,23 +66,24 @@ export async function readBackups(
 ): Promise<BackupSet> {
   const backups: Backup[] = [];
   const broken: BrokenBackup[] = [];
-  for (const id of ids) {
-    if (id.startsWith('.')) continue;
+  await sideBySide(ids, READS_AT_ONCE, async (id) => {
+    if (id.startsWith('.')) return;
     try {
       backups.push(await readBackup(env, dir, id));
     } catch (error) {
       if (!(error instanceof StoreException) || error instanceof BucketException) throw error;
       const isMissing = error instanceof FileNotFoundException;
-      if (isMissing && !BACKUP_ID.test(id)) continue;
-      if (await hasVanished(env, dir, id)) continue;
+      if (isMissing && !BACKUP_ID.test(id)) return;
+      if (await hasVanished(env, dir, id)) return;
       broken.push({
         id,
         what: error.message,
         ...(error instanceof IoException && !isMissing && { isUnread: true }),
       });
     }
-  }
+  });
   backups.sort(byEnd);
+  broken.sort((a, b) => (a.id < b.id ? -1 : 1));
   return { dir, backups, broken };
 }
 

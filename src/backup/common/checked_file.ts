@@ -14,6 +14,7 @@ import { loadCrc32 } from '../../codec/index.ts';
 import type { Crc32 } from '../../codec/index.ts';
 import type { Work } from '../../work/index.ts';
 import { FileSink } from './file_sink.ts';
+import { refuseBucket } from '../../manifest/index.ts';
 
 /**
  * Bytes read, checked and written at once. One thread writes what another has just read, from the
@@ -284,6 +285,7 @@ export async function linkSynced(env: Env, from: string, to: string): Promise<vo
 
 /** Throws FileNotFoundException unless the folder is there. */
 export async function requireFolder(env: Env, dir: string): Promise<void> {
+  refuseBucket(dir, 'read');
   const stat = await env.fs.stat(dir);
   if (stat?.isDirectory !== true) throw new FileNotFoundException(`${dir} is not a folder`, dir);
 }

@@ -69,8 +69,14 @@ async function readFacts(
   // Taken before the listing, so that a backup which ends meanwhile does not seem to be missing.
   const records = [...manifest.all('backup')];
   const underWay = new Set(archive.underWay);
-  const ids = await backupIdsIn(env, dest);
+  let ids = await backupIdsIn(env, dest);
   const key = await readKey(env, dest);
+  const listed = new Set([...ids, ...underWay]);
+  if (records.some((record) => locationKey(record) === key && !listed.has(record.id))) {
+    // A schedule's listing of a bucket may be older than a backup by hand.
+    await storageOf(env, dest).list(true);
+    ids = await backupIdsIn(env, dest);
+  }
   const recorded = new Set(records.map(({ id }) => id));
   const newestId = ids.findLast((id) => recorded.has(id)) ?? '';
   const isNew = (id: string): boolean =>

@@ -59,7 +59,8 @@ export class BucketCache {
 
   async #get(bucket: Bucket, key: string): Promise<Uint8Array | null> {
     const etag = (await this.#list(bucket)).get(key)?.etag;
-    if (etag === undefined) return null;
+    // It may be newer than the listing, and must not pass for lost.
+    if (etag === undefined) return bucket.get(key);
     const known = this.#contents.get(key);
     if (known?.etag === etag) return known.bytes;
     const bytes = await bucket.get(key);

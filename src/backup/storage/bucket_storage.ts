@@ -32,8 +32,8 @@ export class BucketStorage implements BackupStorage {
     this.#bucket = bucket;
   }
 
-  async list(): Promise<string[]> {
-    const keys = [...(await this.#bucket.list('')).keys()];
+  async list(isFresh = false): Promise<string[]> {
+    const keys = [...(await this.#bucket.list('', isFresh)).keys()];
     const isListed = (key: string): boolean =>
       key.includes('/') ? key === manifestKey(nameOf(key)) : key.startsWith('.');
     return keys.filter(isListed).map(nameOf).sort();

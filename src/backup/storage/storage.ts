@@ -13,8 +13,11 @@ import type { FileFacts } from '../common/checked_file.ts';
 
 /** Every method throws IoException if the storage fails. That never passes for an absent file. */
 export interface BackupStorage {
-  /** Returns the names of the backups and notes, among others, sorted; null for an absent folder. */
-  list(): Promise<string[] | null>;
+  /**
+   * Returns the names of the backups and notes, among others, sorted; null for an absent folder. In a
+   * schedule they may be an interval old, unless `isFresh`.
+   */
+  list(isFresh?: boolean): Promise<string[] | null>;
   /** Returns whether a backup is there, intact or not. */
   has(id: string): Promise<boolean>;
   /** Returns the size of each file, or null for an absent one. */

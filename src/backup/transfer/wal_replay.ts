@@ -33,7 +33,7 @@ import { logOfPart } from '../chain/part_log.ts';
 import type { BoundedLog } from '../chain/part_log.ts';
 import { BackupException } from '../common/errors.ts';
 import { syncFolders } from '../common/checked_file.ts';
-import { exchangeName, refuseManagedPlace } from '../../manifest/index.ts';
+import { exchangeName, refuseBucket, refuseManagedPlace } from '../../manifest/index.ts';
 import { tableDir } from '../formats/export_manifest.ts';
 import { openReadOnly, throwForFolder } from '../views/read_only.ts';
 import { isVacant } from '../common/store_place.ts';
@@ -174,6 +174,7 @@ export async function withLogSource<T>(
   target: BackupHost | null,
   work: (source: LogSource) => Promise<T>,
 ): Promise<T> {
+  refuseBucket(src, 'read the WAL in');
   if (await holdsBackups(env, src)) {
     return readingBackups(
       env,

@@ -12,7 +12,7 @@ import {
   viewEnv,
 } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { DataLayout, STORE_ENTRIES } from '../../manifest/index.ts';
+import { DataLayout, STORE_ENTRIES, refuseBucket } from '../../manifest/index.ts';
 import { DoNotRetryIOException } from '../../model/index.ts';
 import { BACKUP_MANIFEST } from '../chain/format.ts';
 import { holdsBackups } from '../chain/chains.ts';
@@ -70,6 +70,7 @@ export async function openReadOnly(
   dir: string,
   options: ReadOnlyOptions = {},
 ): Promise<ReadOnlyConnection> {
+  refuseBucket(dir, 'read tables in');
   const view = await openView(env, env.fs.absolute?.(dir) ?? dir, options);
   view.server.queue.admission.stop(new DoNotRetryIOException(`${dir} is opened read only`));
   return view;

@@ -40,7 +40,7 @@ backup in BACKUPS from the log, which the store keeps for it. Writers continue m
 --link makes links to the store's files instead of copies: quick, but what damages one damages both.`;
 
 const RESTORE_HELP = `
-BACKUPS is the folder of \`backup create\`. DIR is a new folder or an existing store; without DIR, the store of --data or --server.
+BACKUPS is the folder or bucket of \`backup create\`. DIR is a new folder or an existing store; without DIR, the store of --data or --server.
 A table that exists there is an error, unless --overwrite is given. --store or --id must name
 the source if it is another store, or if BACKUPS holds backups of several.
   cellar restore /backups restored
@@ -75,7 +75,7 @@ interface CreateFlags extends TargetOptions {
 
 function addCreate(group: Command, context: CliContext): void {
   addTargetOptions(addParallel(addBandwidth(group.command('create <BACKUPS>')), 'files copied'))
-    .description('take a backup into the folder BACKUPS')
+    .description('take a backup into BACKUPS: a folder, or s3://BUCKET/PREFIX')
     .option('--tables <TABLE,...>', 'only these tables; default: all, including later ones')
     .option('--incremental', 'only the commits since the newest backup in BACKUPS')
     .option('--link', 'full only: link store files instead of copying them')
@@ -125,7 +125,7 @@ function listLine(summary: BackupSummary): string {
 function addList(group: Command, context: CliContext): void {
   group
     .command('list <BACKUPS>')
-    .description('list the backups in a folder, the oldest first')
+    .description('list the backups in a folder or bucket, the oldest first')
     .action(async (dest: string, _: unknown, command: Command) => {
       const printer = context.printer(command.optsWithGlobals<GlobalOptions>());
       const { backups, broken } = await listBackups(context.io.env, dest);

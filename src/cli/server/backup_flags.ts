@@ -9,16 +9,18 @@ export interface BackupFlags {
   readonly backupKeep?: string;
   readonly backupCloseTimeout?: string;
   readonly backupLogBytesMax?: string;
+  readonly restoreIfMissing?: boolean;
 }
 
 /** Adds the flags to the command. */
 export function addBackupFlags(serve: Command): void {
   serve
-    .option('--backup <DIR>', 'keep the store backed up in this folder')
+    .option('--backup <DIR>', 'keep the store backed up in this folder, or in s3://BUCKET/PREFIX')
     .option('--backup-every <TIME>', 'interval of incremental backups (default: 1m)')
     .option('--backup-keep <TIME>', 'how far back the store stays restorable (default: 7d)')
     .option('--backup-close-timeout <TIME>', 'how long a stop waits for backups (default: 10s)')
-    .option('--backup-log-bytes-max <BYTES>', 'maximum WAL to keep while backups fail');
+    .option('--backup-log-bytes-max <BYTES>', 'maximum WAL to keep while backups fail')
+    .option('--restore-if-missing', 'if DIR holds no store, start from the newest backup');
 }
 
 /** Returns the option, if it is asked for. Throws UsageError for its settings without a folder. */
@@ -28,8 +30,11 @@ export function backupOptionOf(flags: BackupFlags): Pick<StoreOptions, 'backup'>
     keep: flags.backupKeep,
     closeTimeout: flags.backupCloseTimeout,
     logBytesMax: flags.backupLogBytesMax,
+    restoreIfMissing: flags.restoreIfMissing,
   };
   if (flags.backup !== undefined) return { backup: { to: flags.backup, ...settings } };
   if (Object.values(settings).every((value) => value === undefined)) return {};
-  throw new UsageError('the flags that begin with --backup- need --backup DIR');
+  throw new UsageError(
+    '--restore-if-missing and the flags that begin with --backup- need --backup DIR',
+  );
 }

@@ -5,6 +5,7 @@ import type { ExtensionTarget } from '../../wire/extension/index.ts';
 import type { Limits } from '../options.ts';
 import type { Operation, Session } from '../rpc/session.ts';
 import type { Call, Link, SharedFolder } from './link.ts';
+import { isBucketUrl } from '../../io/index.ts';
 
 export class Invoker {
   readonly session: Session;
@@ -47,7 +48,7 @@ export class Invoker {
 
   /** Returns a path as the other side must get it: a folder's holder has its own working directory. */
   pathOf(given: string): string {
-    return this.folder !== null && typeof given === 'string' && given !== ''
+    return this.folder !== null && typeof given === 'string' && given !== '' && !isBucketUrl(given)
       ? resolve(given)
       : given;
   }

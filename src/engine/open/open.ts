@@ -40,6 +40,7 @@ import {
   putLogStart,
   readManifest,
   requireNamedFiles,
+  refuseStoreInBucket,
 } from '../../manifest/index.ts';
 import { IllegalArgumentException, shown } from '../../model/index.ts';
 import { FRESH_ORACLE, Oracle, inManifest } from '../../tso/index.ts';
@@ -101,6 +102,7 @@ async function lockAndOpen(
 ): Promise<RegionServer> {
   // Resolved once, so that a later chdir cannot move the store.
   const folder = env.fs.absolute?.(dir) ?? dir;
+  await refuseStoreInBucket(env.fs, dir);
   await prepareFolder(env, folder, settings.mustExist);
   const lock = await env.fs.lockFolder(folder, { address: settings.address });
   let claim: FolderClaim | null = null;

@@ -1,8 +1,12 @@
 /** The machine itself: the `Env` of a store in production. */
 import { randomBytes, randomInt } from 'node:crypto';
-import { totalmem } from 'node:os';
+import { mkdtemp } from 'node:fs/promises';
+import { tmpdir, totalmem } from 'node:os';
+import type { OpenBucket } from '../bucket/bucket.ts';
+import { s3Buckets } from '../bucket/s3_bucket.ts';
 import type { Clock, Env, Executor, Random, Timer, Timers } from '../env.ts';
 import { InlineExecutor } from '../inline_executor.ts';
+import { toIoException } from './errors.ts';
 import { RealFs } from './fs.ts';
 import { pause, systemTimers } from './timers.ts';
 import { WorkerPool, expectsWorkers } from '../worker_pool.ts';
@@ -63,6 +67,12 @@ class RealTimers implements Timers {
   }
 }
 
+/** Only this user can read it. */
+const makeTempFolder = (): Promise<string> =>
+  mkdtemp(`${tmpdir()}/cellar-`).catch((error: unknown) => {
+    throw toIoException(error, 'create a temporary folder in', tmpdir());
+  });
+
 /** The options of {@link realEnv}. */
 export interface RealEnvOptions {
   /** Threads for background jobs, started at the first job; 0 runs jobs on the calling thread. By default 2. */
@@ -80,12 +90,15 @@ export function realEnv(options: RealEnvOptions = {}): Env {
   const inline = new InlineExecutor(() => env);
   const executor: Executor =
     workersMax === 0 || !expectsWorkers() ? inline : new WorkerPool(workersMax, undefined, inline);
+  let buckets: OpenBucket | undefined;
   const env: Env = {
     fs: new RealFs(),
     clock: new RealClock(),
     random: new RealRandom(),
     timers: new RealTimers(),
     executor,
+    buckets: (url, signal) => (buckets ??= s3Buckets())(url, signal),
+    newTempFolder: async () => env.fs.absolute!(await makeTempFolder()),
     // Without a limit, Node reports 0, undefined or a huge number, depending on its version.
     memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Infinity),
     loadsNativeCode: true,

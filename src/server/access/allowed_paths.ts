@@ -4,8 +4,9 @@
  * a root and swaps a link in between.
  */
 import { posix } from 'node:path';
+import { absoluteDest } from '../../backup/index.ts';
 import { readHBaseTable } from '../../rootdir/index.ts';
-import { IoException } from '../../io/index.ts';
+import { IoException, isBucketUrl } from '../../io/index.ts';
 import type { FileSystem } from '../../io/index.ts';
 import { IllegalArgumentException, requireArray, requireText } from '../../model/index.ts';
 import type { Task } from '../../tasks/index.ts';
@@ -16,7 +17,7 @@ const isBelow = (path: string, root: string): boolean =>
 
 export class AllowedPaths {
   readonly #fs: FileSystem;
-  /** Real paths. Null: every path may be named, and none may be removed unless `#isTrusted`. */
+  /** Real paths or URLs. Null: every path may be named, and none may be removed unless `#isTrusted`. */
   readonly #roots: readonly string[] | null;
   readonly #isTrusted: boolean;
 
@@ -36,12 +37,16 @@ export class AllowedPaths {
     return new AllowedPaths(fs, null, true);
   }
 
-  /** Throws IllegalArgumentException for a root that is not an existing folder. */
+  /** Throws IllegalArgumentException for a root that is neither an existing folder nor a bucket. */
   static async confined(fs: FileSystem, roots: readonly string[]): Promise<AllowedPaths> {
     requireArray(roots, 'allowedPaths');
     const real: string[] = [];
     for (const root of roots) {
       requireText('An allowed path', root);
+      if (isBucketUrl(root)) {
+        real.push(absoluteDest(fs, root));
+        continue;
+      }
       if (root === '' || (await fs.stat(root))?.isDirectory !== true) {
         throw new IllegalArgumentException(`cannot allow '${root}': it is not an existing folder`);
       }
@@ -124,6 +129,7 @@ export class AllowedPaths {
 
   /** After a link, `..` means one place to the system and another to code that shortens the text. */
   async #targetsOf(given: string): Promise<(string | null)[]> {
+    if (isBucketUrl(given)) return [absoluteDest(this.#fs, given)];
     const path = withSlashes(given);
     const readings = new Set([path, posix.normalize(path)]);
     return Promise.all([...readings].map((reading) => this.#resolve(reading)));

@@ -22,12 +22,10 @@ test('a month at the defaults keeps a week, in few files and at a steady cost', 
       expect(site.status.warnings).toEqual([]);
     }
     const dayCalls = calls;
-    const ids = new Set((await site.backups()).map(({ id }) => id));
-    const names = (await site.files()).map((path) => path.slice(TO.length).split('/')[1]!);
-    const retired = names.filter((name) => !name.startsWith('.') && !ids.has(name)).length;
+    const { current, retired } = await site.countFiles();
     // An hour has at most six merges of 16 backups, with two files each.
     expect(retired).toBeLessThanOrEqual(6 * 16 * 2);
-    days.push({ calls: dayCalls, files: names.length - retired, tso });
+    days.push({ calls: dayCalls, files: current, tso });
   }
   const callsOfWeek = (from: number) =>
     days.slice(from, from + 7).reduce((sum, day) => sum + day.calls, 0);

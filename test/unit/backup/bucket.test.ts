@@ -105,6 +105,20 @@ test('a merge that cannot renew its lock changes nothing, and the lock expires',
     expect(await deleteBackups(env, BUCKET, [ids[0]!], true)).toEqual(ids.toReversed());
   }));
 
+test('a backup by hand during a merge stays in the chain', async () => {
+  const site = await Site.start({ to: BUCKET });
+  let byHand: string | undefined;
+  site.buckets.before = async ({ kind, url }) => {
+    if (kind === 'delete' && url.includes('.lock'))
+      byHand = (await site.db.backups.create(BUCKET, INCREMENTAL)).id;
+    return null;
+  };
+  for (let i = 0; i < 15; i++) await site.put('r').then(() => site.pass());
+  expect(site.status.restorableTso).toBe((await site.backups()).at(-1)!.toTso);
+  await site.put('r').then(() => site.pass());
+  expect((await site.backups()).at(-1)!.parentId).toBe(byHand);
+});
+
 test("another writer's upload is removed after a day, and other objects never", async () => {
   const site = await Site.start({ to: BUCKET });
   const urls = ['20290101T000000000Z-0000/log', '20290101T000000000Z-0000.tar', 'mine/x'].map(

@@ -95,7 +95,7 @@ describe('a working target', () => {
     await site.pass(0);
     expect(await site.kinds()).toMatch(/^(?:fi*){3}$/);
     expect((await site.backups())[0]!.id).not.toBe(first!.id);
-    expect((await site.files()).length).toBeLessThan(25);
+    expect((await site.countFiles()).current).toBeLessThan(25);
     expect(await site.restored({ asOf: tsos[7]! })).toEqual({ r: '7' });
     expect((await verifyBackups(site.machine.env, TO, null)).faults).toEqual([]);
   });

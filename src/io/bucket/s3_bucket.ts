@@ -1,0 +1,190 @@
+/** Buckets of Amazon S3, and of the servers that have its API. */
+import type { Readable } from 'node:stream';
+import type { S3 } from '@aws-sdk/client-s3';
+import { BucketException, UnusableBucketException, untilAborted } from './bucket.ts';
+import type { Bucket, ChunkReader, OpenBucket, Sink, StoredObject } from './bucket.ts';
+import { createClient, requestFailure, statusOf } from './s3_client.ts';
+import type { Call } from './s3_client.ts';
+import { S3Upload } from './s3_upload.ts';
+
+const PROBE_KEY = '.cellar-probe';
+/** A socket gives 64 KiB at a time, which is too little for one write to a file. */
+const CHUNK_BYTES: number = 1 << 20;
+/** Attempts in a row that bring no byte. The SDK does not retry once a reply has begun. */
+const DOWNLOAD_ATTEMPTS_MAX = 3;
+
+/** What the buckets of one environment share. */
+interface Session {
+  readonly stallMs: number;
+  client: Promise<S3> | null;
+  /** The URLs whose server has passed the probe. */
+  readonly probed: Set<string>;
+}
+
+/** Returns the `buckets` of an `Env`. A request is repeated after `stallMs` without a byte. */
+export function s3Buckets(stallMs: number = 20_000): OpenBucket {
+  const session: Session = { stallMs, client: null, probed: new Set() };
+  return (url, signal) => new S3Bucket(session, url, signal);
+}
+
+class S3Bucket implements Bucket {
+  readonly #session: Session;
+  readonly #url: string;
+  readonly #name: string;
+  /** Empty, or with a final slash. */
+  readonly #prefix: string;
+  readonly #signal: AbortSignal | undefined;
+
+  constructor(session: Session, url: string, signal: AbortSignal | undefined) {
+    const [name, ...parts] = `${url}/`.slice('s3://'.length).split('/');
+    this.#session = session;
+    this.#url = url;
+    this.#name = name!;
+    this.#prefix = parts.join('/');
+    this.#signal = signal;
+  }
+
+  async probe(): Promise<void> {
+    if (this.#session.probed.has(this.#url)) return;
+    const isWritten = async (): Promise<boolean> =>
+      (await this.#put(PROBE_KEY, Uint8Array.of(10), true)) !== null;
+    if ((await isWritten()) && (await isWritten())) {
+      await Promise.allSettled([this.delete(PROBE_KEY)]);
+      throw this.#unusable('ignores');
+    }
+    this.#session.probed.add(this.#url);
+  }
+
+  async list(prefix: string): Promise<Map<string, StoredObject>> {
+    const objects = new Map<string, StoredObject>();
+    let ContinuationToken: string | undefined;
+    do {
+      const page = await this.#send('list', prefix, (s3, { Bucket, Key }, options) =>
+        s3.listObjectsV2({ Bucket, Prefix: Key, ContinuationToken }, options),
+      );
+      ContinuationToken = page.IsTruncated === true ? page.NextContinuationToken : undefined;
+      // The SDK takes any page with status 200, such as a web server's, for an empty listing.
+      if (page.IsTruncated !== false && !ContinuationToken) {
+        const message = `failed to list ${this.#url}: the reply is no listing of S3; check AWS_ENDPOINT_URL`;
+        throw new BucketException(message, this.#url);
+      }
+      for (const { Key, Size, LastModified, ETag } of page.Contents ?? []) {
+        const object = { sizeBytes: Size!, modifiedMs: LastModified!.getTime(), etag: ETag! };
+        objects.set(Key!.slice(this.#prefix.length), object);
+      }
+    } while (ContinuationToken !== undefined);
+    return objects;
+  }
+
+  async get(key: string): Promise<Uint8Array | null> {
+    const chunks: Uint8Array[] = [];
+    const keep: ChunkReader = (chunk) => Promise.resolve(void chunks.push(Buffer.from(chunk)));
+    return (await this.download(key, keep)) ? Buffer.concat(chunks) : null;
+  }
+
+  async put(key: string, bytes: Uint8Array, ifAbsent = false): Promise<string | null> {
+    await this.probe();
+    return this.#put(key, bytes, ifAbsent);
+  }
+
+  async download(key: string, use: ChunkReader): Promise<boolean> {
+    const first = await this.#open(key, {});
+    if (first === null) return false;
+    const buf = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, first.sizeBytes || CHUNK_BYTES));
+    let length = 0;
+    for await (const piece of this.#resuming(key, first)) {
+      for (let at = 0; at < piece.length;) {
+        const count = piece.copy(buf, length, at);
+        at += count;
+        length = (length + count) % buf.length;
+        if (length === 0) await use(buf);
+      }
+    }
+    if (length > 0) await use(buf.subarray(0, length));
+    return true;
+  }
+
+  upload(key: string): Sink {
+    return new S3Upload((call) => this.#send('write', key, call));
+  }
+
+  async delete(key: string): Promise<void> {
+    await this.#send('delete', key, (s3, object, options) =>
+      s3.deleteObject(object, options).catch(nullIfAbsent),
+    );
+  }
+
+  #put(key: string, Body: Uint8Array, ifAbsent: boolean): Promise<string | null> {
+    const IfNoneMatch = ifAbsent ? '*' : undefined;
+    return this.#send('write', key, async (s3, object, options) => {
+      try {
+        return (await s3.putObject({ ...object, Body, IfNoneMatch }, options)).ETag ?? '';
+      } catch (error) {
+        if (ifAbsent && statusOf(error) === 412) return null;
+        throw ifAbsent && statusOf(error) === 501 ? this.#unusable('refuses') : error;
+      }
+    });
+  }
+
+  #open(key: string, range: { Range?: string; IfMatch?: string }): Promise<Reply | null> {
+    return this.#send('read', key, async (s3, object, options) => {
+      const reply = await s3.getObject({ ...object, ...range }, options).catch(nullIfAbsent);
+      if (reply === null) return null;
+      return { body: reply.Body as Readable, sizeBytes: reply.ContentLength, etag: reply.ETag! };
+    });
+  }
+
+  /** Yields the bytes of a reply, and asks for the rest whenever its connection breaks. */
+  async *#resuming(key: string, first: Reply): AsyncGenerator<Buffer> {
+    let { body } = first;
+    for (let at = 0, failures = 0; ;) {
+      try {
+        for await (const piece of body as AsyncIterable<Buffer>) {
+          at += piece.length;
+          failures = 0;
+          yield piece;
+        }
+        return;
+      } catch (error) {
+        if (at === first.sizeBytes) return;
+        const range = { Range: `bytes=${at}-`, IfMatch: first.etag };
+        const rest = ++failures < DOWNLOAD_ATTEMPTS_MAX ? await this.#open(key, range) : null;
+        if (rest === null) throw requestFailure(error, 'read', `${this.#url}/${key}`);
+        body = rest.body;
+      }
+    }
+  }
+
+  async #send<T>(action: string, key: string, call: Call<T>): Promise<T> {
+    const [session, abortSignal] = [this.#session, this.#signal];
+    const object = { Bucket: this.#name, Key: this.#prefix + key };
+    try {
+      // The SDK heeds the signal neither between two attempts nor while it seeks credentials.
+      return await untilAborted(abortSignal, async () => {
+        const s3 = await (session.client ??= createClient(this.#url, session.stallMs));
+        return call(s3, object, abortSignal === undefined ? {} : { abortSignal });
+      });
+    } catch (error) {
+      throw requestFailure(error, action, `${this.#url}/${key}`);
+    }
+  }
+
+  #unusable(verb: string): UnusableBucketException {
+    return new UnusableBucketException(
+      `cannot write to ${this.#url}: its server ${verb} conditional writes (If-None-Match), which keep two stores from overwriting each other's files; upgrade it and @aws-sdk/client-s3, or use another server`,
+      this.#url,
+    );
+  }
+}
+
+interface Reply {
+  readonly body: Readable;
+  readonly sizeBytes: number | undefined;
+  readonly etag: string;
+}
+
+/** Status 404 alone proves nothing: it is also that of an absent bucket, or of a wrong endpoint. */
+function nullIfAbsent(error: Error): null {
+  if (error.name === 'NoSuchKey') return null;
+  throw error;
+}
