@@ -21,6 +21,12 @@ const PRIVATE_FIELD = /this\.#[\w$]+(?![\w$(])/;
  * hands `this` to a variable or a function. Those of Object and JSON see only properties.
  */
 const OUTSIDE_STATE = /\.#[\w$]+(?![\w$(])|=\s*this[,;]|(?<!\b(?:Object|JSON)\.\w+)\(this[,)]/;
+/**
+ * A tag marks a type of its own, whose properties may be only a part of it. Its code shows more state
+ * if it uses a private field, passes `this` on with a value, or looks something up by `this`.
+ */
+const FURTHER_STATE =
+  /\.#[\w$]+(?![\w$(])|\.(?:get|has)\(\s*(?:this|self|that|_this)\s*\)|(?<!\b(?:Object|JSON|Reflect)\.\w+|\.call|\.apply|\.bind)\(\s*this\s*(?:,|\)[.[])/;
 
 const isIndex = (key: string, { length }: unknown[]): boolean =>
   String(Number(key) >>> 0) === key && Number(key) < length;
@@ -71,7 +77,7 @@ function isData(value: object): boolean {
   if (Array.isArray(value)) return keys.length === 0 || isIndex(keys.at(-1)!, value);
   const isBare = keys.length === 0;
   const isTagged = tagOf(value) !== 'Object';
-  if (isBare && isTagged) return false;
+  if (isTagged && (isBare || hasFurtherState(value))) return false;
   if (isPlainObject(value)) return true;
   if (isBare && Reflect.ownKeys(value).length > 0) return false;
   const copy = Object.setPrototypeOf(
@@ -92,6 +98,21 @@ function isData(value: object): boolean {
     }
   }
   return true;
+}
+
+/** Returns whether a tagged object has properties that are not enumerable, or code for other state. */
+function hasFurtherState(value: object): boolean {
+  const own = Reflect.ownKeys(value).filter((key) => key !== Symbol.toStringTag);
+  if (own.length > Object.keys(value).length) return true;
+  for (let at = value; !isPlainObject(at);) {
+    at = Object.getPrototypeOf(at) as object;
+    for (const key of Reflect.ownKeys(at)) {
+      const parts: unknown[] = Object.values(Object.getOwnPropertyDescriptor(at, key)!);
+      if (parts.some((one) => typeof one === 'function' && FURTHER_STATE.test(String(one))))
+        return true;
+    }
+  }
+  return false;
 }
 
 /** Returns whether a getter has a value for this object. */
