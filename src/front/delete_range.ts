@@ -1,16 +1,19 @@
-/** The deletion of a range of rows: a scan of their keys, and a batch of deletes for each page. */
+/** The deletion of a range of rows: a scan of their keys, and a commit for each page of a region. */
+import { compareBytes } from '../cell/index.ts';
 import { StoreException } from '../io/index.ts';
 import { IllegalArgumentException, checkOptionNames, shown } from '../model/index.ts';
 import type {
   DeleteRangeOptions,
   DeleteSpec,
   FilterSpec,
+  PortableRegion,
   PortableTable,
   ScanOptions,
+  Scanner,
 } from '../model/index.ts';
 import { toDurability } from '../mutation/index.ts';
 
-const PAGE_ROWS = 500;
+const PAGE_ROWS = 1000;
 const OPTION_NAMES: ReadonlySet<string> = new Set([
   ...['prefix', 'start', 'startInclusive', 'stop', 'stopInclusive'],
   ...['all', 'reversed', 'limit', 'asOf', 'durability'],
@@ -23,11 +26,19 @@ export const FIRST_KEY: FilterSpec = {
   filters: [{ type: 'FirstKeyOnlyFilter' }, { type: 'KeyOnlyFilter' }],
 };
 
-type Rows = Pick<PortableTable, 'scan' | 'batch'>;
+/** The errors with which a commit is refused for its size, before it writes anything. */
+const TOO_LARGE = ['DoNotRetryIOException', 'IllegalArgumentException', 'RequestTooBigException'];
+
+/** The table of a range. */
+interface Rows {
+  readonly table: Pick<PortableTable, 'scan' | 'mutateRows'>;
+  /** Returns its regions. Called only after a commit was refused for spanning several. */
+  readonly regions: () => Promise<readonly Pick<PortableRegion, 'startKey'>[]>;
+}
 
 /** Implements `Table#deleteRange` for every kind of connection. */
 export async function deleteRange(
-  table: Rows,
+  rows: Rows,
   given: DeleteRangeOptions = {},
   extra?: unknown,
 ): Promise<number> {
@@ -66,15 +77,16 @@ export async function deleteRange(
       'asOf only selects the rows of deleteRange, whose later values are deleted too. If you want that, add all: true',
     );
   }
-  return deleteScanned(table, range, durability === undefined ? {} : { durability }, 'deleteRange');
+  return deleteScanned(rows, range, durability === undefined ? {} : { durability }, 'deleteRange');
 }
 
 /**
- * Applies a delete to each row of a scan, and returns their number. Each row is a commit of its own.
- * `check` is called before each page, and throws to stop. An error's message gets the count so far.
+ * Applies a delete to each row of a scan, and returns their number. A commit has up to PAGE_ROWS
+ * rows of one region. `check` is called before each, and throws to stop. An error's message gets
+ * the count so far.
  */
 export async function deleteScanned(
-  table: Rows,
+  { table, regions }: Rows,
   range: ScanOptions,
   spec: DeleteSpec,
   operation: string,
@@ -82,14 +94,26 @@ export async function deleteScanned(
 ): Promise<number> {
   const scanner = table.scan({ ...range, filter: FIRST_KEY, cacheBlocks: false });
   let count = 0;
+  let sizeMax = PAGE_ROWS;
+  let borders: Uint8Array[] = [];
+  const pending: Uint8Array[] = [];
   try {
     for (;;) {
       check?.();
-      const results = await scanner.nextBatch(PAGE_ROWS);
-      if (results.length === 0) return count;
-      const outcomes = await table.batch(results.map(({ row }) => ({ delete: row, spec })));
-      count += outcomes.filter(({ ok }) => ok).length;
-      for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
+      await fill(pending, scanner);
+      if (pending.length === 0) return count;
+      const page = inFirstRegion(pending.slice(0, sizeMax), borders);
+      try {
+        await table.mutateRows(page.map((row) => ({ delete: row, spec })));
+        count += pending.splice(0, page.length).length;
+      } catch (error) {
+        if (page.length === 1 || !(error instanceof StoreException)) throw error;
+        if (error.code === 'WrongRegionException') {
+          borders = (await regions()).map(({ startKey }) => startKey);
+        } else if (!TOO_LARGE.includes(error.code)) throw error;
+        // Each refusal makes the page smaller, so the retries end.
+        if (inFirstRegion(page, borders).length === page.length) sizeMax = page.length >> 1;
+      }
     }
   } catch (error) {
     if (count === 0 || !(error instanceof StoreException)) throw error;
@@ -100,4 +124,24 @@ export async function deleteScanned(
   } finally {
     await scanner.close();
   }
+}
+
+/** Adds keys until there is a full page or the scan ends. A scanner may return fewer than asked. */
+async function fill(rows: Uint8Array[], scanner: Scanner): Promise<void> {
+  while (rows.length < PAGE_ROWS) {
+    const results = await scanner.nextBatch(PAGE_ROWS - rows.length);
+    if (results.length === 0) return;
+    rows.push(...results.map(({ row }) => row));
+  }
+}
+
+/** Returns the rows that share a region with the first. `borders` are the regions' start keys. */
+function inFirstRegion(rows: Uint8Array[], borders: readonly Uint8Array[]): Uint8Array[] {
+  const index = borders.findLastIndex((border) => compareBytes(border, rows[0]!) <= 0);
+  const [start, end] = [borders[index], borders[index + 1]];
+  return rows.filter(
+    (row) =>
+      (start === undefined || compareBytes(row, start) >= 0) &&
+      (end === undefined || compareBytes(row, end) < 0),
+  );
 }

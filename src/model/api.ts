@@ -270,8 +270,8 @@ export interface Table extends PortableTable {
    */
   delete(row: Bytes, spec?: DeleteSpec): Promise<bigint>;
   /**
-   * Deletes the rows of a prefix or range, in bounded memory, and returns their number. It is not
-   * atomic: it scans their keys and deletes each as `delete` does, so repeat it after a failure.
+   * Deletes the rows of a prefix or range, in bounded memory, and returns their number. It scans
+   * their keys and deletes up to 1,000 rows of a region in one commit, so repeat it after a failure.
    * Throws IllegalArgumentException for an empty prefix or a missing bound, unless `all` is true.
    */
   deleteRange(range: DeleteRangeOptions): Promise<number>;

@@ -101,7 +101,7 @@ export function serverTable(
       });
     });
   const reads = serverReads(invoker, name);
-  return {
+  const table: ServerTable = {
     ...reads,
     put: (row, values, options) =>
       write('put', [row, values, options], () => toWrite({ put: row, values, options })),
@@ -111,7 +111,8 @@ export function serverTable(
           throw explained(error);
         },
       ),
-    deleteRange: (...args) => deleteRange({ scan: reads.scan, batch }, ...args),
+    deleteRange: (...args) =>
+      deleteRange({ table, regions: () => invoker.read(['connection'], 'regions', name) }, ...args),
     delete: (row, spec) => write('delete', [row, spec], () => toWrite({ delete: row, spec })),
     increment: (row, amounts, options) =>
       write('increment', [row, amounts, options], () =>
@@ -127,6 +128,7 @@ export function serverTable(
     transact: async (region, work, options) =>
       transactor.run(invoker, toRegionTransact(name, region, work, options), work),
   };
+  return table;
 }
 
 /** The released servers announce no features. They refuse a replace, alone or in a batch, like this. */

@@ -195,7 +195,10 @@ export class HBaseTable implements PortableTable {
   }
 
   deleteRange(...args: [range: DeleteRangeOptions]): Promise<number> {
-    return deleteRange(this, ...args);
+    const { session, locator } = this.#cluster;
+    const regions = (): ReturnType<typeof locator.list> =>
+      session.run('regions', this.#limits, (op) => locator.list(op, this.#table));
+    return deleteRange({ table: this, regions }, ...args);
   }
 
   async increment(row: Bytes, amounts: Amounts, options: IncrementOptions = {}): Promise<Changed> {

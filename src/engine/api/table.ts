@@ -124,7 +124,10 @@ export class EmbeddedTable implements Table {
   }
 
   deleteRange(...args: [range: DeleteRangeOptions]): Promise<number> {
-    return deleteRange(this, ...args);
+    return deleteRange(
+      { table: this, regions: async () => this.#engine.describeRegions(this.name) },
+      ...args,
+    );
   }
 
   /**

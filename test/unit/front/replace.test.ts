@@ -137,17 +137,23 @@ test.each(['mutateRow', 'mutateRows'])(
 test('a failed deleteRange says how far it came, and a repeat does the rest', async () => {
   await using db = await open();
   const table = await tableIn(db);
-  await table.batch(Array.from({ length: 600 }, (_, i) => ({ put: `r${i}`, values: A })));
+  await table.batch(Array.from({ length: 1100 }, (_, i) => ({ put: `r${i}`, values: A })));
   const busy = new RegionTooBusyException('busy');
-  const batch = vi
+  const mutateRows = vi
     .fn()
-    .mockImplementationOnce((list) => table.batch(list))
+    .mockImplementationOnce((list) => table.mutateRows(list))
     .mockRejectedValue(busy);
-  const failing = deleteRange({ scan: (options) => table.scan(options), batch }, { prefix: 'r' });
+  const failing = deleteRange(
+    {
+      table: { scan: (options) => table.scan(options), mutateRows },
+      regions: () => db.regions('t'),
+    },
+    { prefix: 'r' },
+  );
   await expect(failing).rejects.toThrow(RegionTooBusyException);
   await expect(failing).rejects.toMatchObject({
     retryable: true,
-    message: expect.stringContaining('500 row(s)'),
+    message: expect.stringContaining('1000 row(s)'),
   });
   expect([busy.message, await table.deleteRange({ prefix: 'r' })]).toEqual(['busy', 100]);
 });
