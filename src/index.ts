@@ -64,7 +64,8 @@ export {
   codecs,
   orderedKey,
 } from './model/index.ts';
-export { typedTable } from './front/index.ts';
+export { declareTable, typedTable } from './front/index.ts';
+export type { TableDeclaration } from './front/index.ts';
 export type {
   AbortReason,
   Admin,
@@ -152,6 +153,8 @@ export type {
   Operation,
   OperationOutcome,
   OrderedKey,
+  Page,
+  PageOptions,
   PendingTransactions,
   PinDescription,
   PinnedSnapshot,

@@ -21,6 +21,7 @@ const SQL_TYPES: Readonly<Record<ValueType, string>> = {
   float: 'FLOAT',
   double: 'DOUBLE',
   boolean: 'BOOLEAN',
+  date: 'BIGINT',
   hex: 'BYTES',
   binary: 'BYTES',
 };

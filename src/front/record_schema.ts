@@ -3,9 +3,8 @@ import { toUtf8 } from '../cell/index.ts';
 import { testedColumns } from '../filter/index.ts';
 import { isPlainObject } from '../io/index.ts';
 import { copyArgument, withDefault } from '../model/argument_copy.ts';
-import { columnName, familyOfName } from '../model/column_types/attribute.ts';
-import { toValueType } from '../model/column_types/save.ts';
-import type { ValueType } from '../model/column_types/values.ts';
+import { columnName, familyOfName, type RecordTypes } from '../model/column_types/attribute.ts';
+import { boundOfParts, type BoundSides } from '../model/column_types/key_parts.ts';
 import { IllegalArgumentException } from '../model/errors.ts';
 import type {
   Bytes,
@@ -18,13 +17,11 @@ import type {
 } from '../model/requests.ts';
 import type { Result } from '../model/result.ts';
 import { requireArray, requireObject } from '../model/values.ts';
-import { codecs, type Codec } from '../model/records/codecs.ts';
+import { codecs, fieldTypeOf, type Codec } from '../model/records/codecs.ts';
 import type { OrderedKey } from '../model/records/ordered_key.ts';
 import { RowCodec } from '../model/records/row_codec.ts';
 import type { ColumnCodecs, RowOf, TypedOperation, TypedRow } from '../model/records/typed_api.ts';
 
-/** Above the header of every part, so that a prefix with it lies after all keys of that prefix. */
-const AFTER_PARTS: Uint8Array = Uint8Array.of(0xff);
 const DELETE_LISTS = ['columns', 'families', 'versions', 'familyVersions'] as const;
 
 /** Methods throw IllegalArgumentException for an argument, and RangeError for a stored row. */
@@ -33,15 +30,19 @@ export class RecordSchema {
   readonly #codecOf: ReadonlyMap<string, Codec<unknown>>;
   readonly #key: OrderedKey<unknown> | undefined;
   readonly #allColumns: Pick<ReadOptions, 'columns'>;
+  /** Turns a property's name into its column's. */
+  readonly #prefix: string;
 
-  constructor(columns: ColumnCodecs, key: OrderedKey<unknown> | undefined) {
+  /** With `family`, the properties are its qualifiers. Otherwise they are `family:qualifier`. */
+  constructor(columns: ColumnCodecs, key: OrderedKey<unknown> | undefined, family?: string) {
+    this.#prefix = family === undefined ? '' : `${family}:`;
     requireObject(columns, 'The columns of a typed table');
     this.#codecOf = new Map(Object.entries(columns));
-    for (const [column, codec] of this.#codecOf) checkCodec(column, codec);
+    for (const [column, codec] of this.#codecOf) checkCodec(this.#prefix + column, codec);
     if (key !== undefined && typeof key?.prefix !== 'function') {
       throw new IllegalArgumentException('The key of a typed table must come from orderedKey');
     }
-    this.codec = new RowCodec(this.#codecOf);
+    this.codec = new RowCodec(this.#codecOf, this.#prefix);
     this.#key = key;
     this.#allColumns = { columns: this.codec.names };
   }
@@ -65,13 +66,12 @@ export class RecordSchema {
   }
 
   /** Returns the row of a whole key. For first parts, returns a row before or after all of theirs. */
-  bound(parts: unknown, isAfter: boolean): Bytes {
+  bound(parts: unknown, bound: 'start' | 'stop', sides: BoundSides = {}): Bytes {
     const key = this.#key;
     if (key === undefined || (Array.isArray(parts) && parts.length === key.parts.length)) {
       return this.row(parts);
     }
-    const prefix = key.prefix(parts);
-    return isAfter && prefix.length > 0 ? Buffer.concat([prefix, AFTER_PARTS]) : prefix;
+    return boundOfParts(key.prefix(parts), bound, sides);
   }
 
   /** Returns the options with the declared columns and those that their filter tests, unless they name their own. */
@@ -80,19 +80,34 @@ export class RecordSchema {
     const { names } = this.codec;
     const filter = (options as ReadOptions | null)?.filter;
     const columns = filter === undefined ? names : [...names, ...testedColumns(filter)];
-    return withDefault<ReadOptions, 'columns'>(options, 'columns', columns);
+    return this.#qualify(withDefault<ReadOptions, 'columns'>(options, 'columns', columns));
   }
+
+  /** Returns the options with each field's name in their `columns` replaced by its column's. */
+  #qualify<T extends { readonly columns?: readonly unknown[] } | undefined>(options: T): T {
+    const given: unknown = options?.columns;
+    if (this.#prefix === '' || given === this.codec.names || !Array.isArray(given)) return options;
+    const columns = given.map((name: string) =>
+      this.#codecOf.has(name) ? this.#prefix + name : name,
+    );
+    return Object.assign(copyArgument(options!), { columns });
+  }
+
+  /** Returns the sums of a transaction's increment by the names of their properties. */
+  readonly toSums = (sums: Readonly<Record<string, bigint>>): Record<string, bigint> =>
+    Object.fromEntries(
+      Object.entries(sums).map(([column, sum]) => [column.slice(this.#prefix.length), sum]),
+    );
 
   /** Returns the options with their bounds as row keys. */
   withBounds(options: object | undefined): ScanOptions | undefined {
     if (this.#key === undefined || options === undefined || options === null) return options;
     requireObject(options, 'Options');
     const range: { -readonly [N in keyof ScanOptions]: ScanOptions[N] } = copyArgument(options);
-    const { prefix, start, stop, startInclusive = true, stopInclusive = false } = range;
-    const isReversed = range.reversed === true;
+    const { prefix, start, stop } = range;
     if (prefix !== undefined) range.prefix = this.#key.prefix(prefix);
-    if (start !== undefined) range.start = this.bound(start, startInclusive === isReversed);
-    if (stop !== undefined) range.stop = this.bound(stop, stopInclusive !== isReversed);
+    if (start !== undefined) range.start = this.bound(start, 'start', range);
+    if (stop !== undefined) range.stop = this.bound(stop, 'stop', range);
     return range;
   }
 
@@ -117,7 +132,9 @@ export class RecordSchema {
       if (this.#codecOf.get(column) === codecs.long) continue;
       throw new IllegalArgumentException(`Cannot increment ${column}: declare it as codecs.long`);
     }
-    return Object.fromEntries(amounts);
+    return Object.fromEntries(
+      amounts.map(([name, amount]) => [this.#prefix + name, amount as bigint | number]),
+    );
   }
 
   /** Returns the options with the declared columns, unless they name some of them. */
@@ -134,7 +151,7 @@ export class RecordSchema {
       if (list.length === 0) throw new IllegalArgumentException(`No ${name} to delete`);
       if (name === 'columns') this.#requireDeclared(list, 'delete');
     }
-    return spec;
+    return this.#qualify(spec);
   }
 
   #requireDeclared(columns: unknown, operation: string): void {
@@ -176,15 +193,17 @@ export class RecordSchema {
     );
   };
 
-  /** Returns the types that `saveTypes` records. */
-  columnTypes(): Map<string, ValueType> {
-    const found = new Map<string, ValueType>();
-    for (const [column, { columnType }] of this.#codecOf) {
+  /** Returns the types that the table saves. */
+  types(): RecordTypes {
+    const fields = [...this.#codecOf].map(([name, codec]) => {
+      const column = this.#prefix + name;
       const family = familyOfName(column);
-      const name = columnName(family, toUtf8(column.slice(family.length + 1)));
-      if (columnType !== undefined) found.set(name, toValueType(columnType));
-    }
-    return found;
+      return [
+        columnName(family, toUtf8(column.slice(family.length + 1))),
+        fieldTypeOf(codec),
+      ] as const;
+    });
+    return { fields: new Map(fields), key: this.#key?.parts ?? [] };
   }
 }
 

@@ -10,6 +10,7 @@ import type { Result } from '../model/result.ts';
 import type { TransactTable, WideTransaction } from '../model/transactions.ts';
 import { checkOptionNames, requireObject } from '../model/values.ts';
 import type { OrderedKey } from '../model/records/ordered_key.ts';
+import { readPage } from './pages.ts';
 import { RecordSchema } from './record_schema.ts';
 import type {
   ColumnCodecs,
@@ -45,8 +46,8 @@ function viewOf(table: TypedSource, schema: RecordSchema): unknown {
     : tableView(table as Table, schema);
 }
 
-/** `put` and `get` are not async functions, which would cost further promises for each call. */
-function tableView(table: Table, schema: RecordSchema): TypedTable<ColumnCodecs, unknown> {
+/** Returns a typed table. `put` and `get` are not async, which would cost further promises. */
+export function tableView(table: Table, schema: RecordSchema): TypedTable<ColumnCodecs, unknown> {
   const { codec, toValues, toRow } = schema;
   const writable = (): Table => {
     if (table.put !== undefined) return table;
@@ -65,6 +66,8 @@ function tableView(table: Table, schema: RecordSchema): TypedTable<ColumnCodecs,
       (await table.getMany(schema.rows(rows), schema.withColumns(options))).map(toValues),
     exists: async (row, options) => table.exists(schema.row(row), schema.withColumns(options)),
     scan: (options) => new DecodingScan(() => table.scan(schema.scanOptions(options)), toRow),
+    page: async (options) =>
+      readPage((range) => table.scan(range).toArray(), schema.scanOptions(options), toRow),
     count: async (options) => table.count(schema.scanOptions(options)),
     put(row, values, options) {
       try {
@@ -90,13 +93,13 @@ function tableView(table: Table, schema: RecordSchema): TypedTable<ColumnCodecs,
       ),
     async transact(given, work, options) {
       const isRegion = typeof given === 'object' && given !== null && 'region' in given;
-      const target = isRegion ? (given as TransactTarget) : schema.bound(given, false);
+      const target = isRegion ? (given as TransactTarget) : schema.bound(given, 'start');
       // The table refuses work that is no function.
       if (typeof work !== 'function') return writable().transact(target, work, options);
       return writable().transact(target, (tx) => work(transactionView(tx, schema)), options);
     },
     within: (scope: object) => viewOf(tableIn(scope, table.name), schema) as never,
-    saveTypes: async (admin) => saveColumnTypes(admin, table.name, schema.columnTypes()),
+    saveTypes: async (admin) => saveColumnTypes(admin, table.name, new Map(), schema.types()),
   };
 }
 
@@ -120,6 +123,7 @@ function transactionView(
     },
     exists: (row, options) => tx.exists(schema.row(row), schema.withColumns(options)),
     scan: (options) => asScan(scan(options).then((all) => all.map(toRow))),
+    page: (options) => readPage((range) => tx.scan(range), schema.scanOptions(options), toRow),
     count: (options) => scan(options).then((all) => all.length),
     put(row, values, options): unknown {
       tx.put(schema.row(row), codec.encode(values), options);
@@ -130,7 +134,7 @@ function transactionView(
       tx.replace(schema.row(row), schema.replacing(values), schema.replaceOptions(options)),
     delete: (row, spec) => tx.delete(schema.row(row), schema.deleteSpec(spec)),
     increment: (row, amounts, options) =>
-      tx.increment(schema.row(row), schema.amounts(amounts), options) as Promise<never>,
+      tx.increment(schema.row(row), schema.amounts(amounts), options).then(schema.toSums),
   };
 }
 

@@ -33,5 +33,7 @@ export * from './vacuum.ts';
 export * from './backup_status.ts';
 export * from './while_disabled.ts';
 export * from './column_types/attribute.ts';
+export type { BoundSides, KeyPart } from './column_types/key_parts.ts';
+export * from './column_types/key_text.ts';
 export * from './column_types/save.ts';
 export * from './column_types/values.ts';

@@ -14,7 +14,7 @@ export type ReadTask = (
   | { readonly scan: ScanOptions }
   | { readonly count: ScanOptions }
 ) & {
-  /** Sends the table's column types ahead of the results. */
+  /** Sends the column types first. Only command lines up to 0.3.0 ask, and they know no dates. */
   readonly types?: boolean;
 };
 
@@ -50,7 +50,9 @@ export async function readFor(
   const table = connection.table(tableName);
   if ('count' in read) return { rows: await countFor(work, table, read.count) };
   if (read.types === true) {
-    await onItem?.({ results: [], types: [...(await recordedTypes(connection.admin, tableName))] });
+    const saved = [...(await recordedTypes(connection.admin, tableName))];
+    const types = saved.map(([name, type]) => [name, type === 'date' ? 'long' : type] as const);
+    await onItem?.({ results: [], types });
   }
   const send = async (results: readonly Result[]): Promise<boolean> =>
     (await onItem?.({

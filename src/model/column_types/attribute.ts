@@ -1,8 +1,13 @@
 /**
- * The table attribute that records the types of a table's columns. It is a hint for those who show
- * cells: no write is checked. The web console bundles this file, so it uses no Node API.
+ * The table attribute that records the types of a table's columns. The engine checks no write
+ * against it. The web console bundles this file, so it uses no Node API.
  *
  *     CELLAR_TYPES => '{"version":1,"columns":{"HBASE_ROW_KEY":"int","f":"double","f:n":"long"}}'
+ *     CELLAR_TYPES => '{"version":2,"columns":{"d:at":"date"},"fields":{"d:at":"date"},"key":["int"]}'
+ *
+ * `columns` says how cells are shown, and an operator may change it. Version 2 adds the type `date`,
+ * and what a typed table has saved: its codecs in `fields`, and the parts of its key in `key`, which
+ * is empty for a plain key. Types that need none of this stay version 1, which earlier releases read.
  *
  * A name is the row key, a family (the default of its columns) or `family:qualifier`, with the
  * qualifier as `toStringBinary`. Unknown members and unknown types are ignored, and survive a change.
@@ -10,12 +15,38 @@
  * types, but is not changed.
  */
 import { toStringBinary, unescapedBytes } from '../../cell/string_binary.ts';
+import { partFormOf, type KeyPart } from './key_parts.ts';
+import { KeyText } from './key_text.ts';
 import { isValueType, type ValueType } from './values.ts';
 
 /** Stored in tables: these never change. */
 export const TYPES_ATTRIBUTE = 'CELLAR_TYPES';
 export const ROW_KEY_NAME = 'HBASE_ROW_KEY';
-const VERSION = 1;
+const VERSION = 2;
+
+/**
+ * A member of `alterTable`'s spec: the change fails with ConstraintException unless the attribute
+ * has this text, or is absent for ''.
+ */
+export const IF_TYPES = 'IF_CELLAR_TYPES';
+
+/** A saved codec. `custom` is a program's own that names no type. */
+export type FieldType = ValueType | 'msgpack' | 'custom';
+
+/** The codecs of a typed table by canonical name, and its key's parts; none for a plain key. */
+export interface RecordTypes {
+  readonly fields: ReadonlyMap<string, FieldType>;
+  readonly key: readonly KeyPart[];
+}
+
+/** Everything that a table records. */
+export interface SavedTypes {
+  readonly columns: ColumnTypes;
+  /** Empty unless a typed table has saved its codecs. */
+  readonly fields: RecordTypes['fields'];
+  /** Null unless it has saved a key of parts. */
+  readonly key: KeyText | null;
+}
 
 /** Types by canonical name. */
 export type ColumnTypes = ReadonlyMap<string, ValueType>;
@@ -29,6 +60,8 @@ export interface TypesHolder {
 interface Stored {
   readonly version: number;
   readonly columns: Readonly<Record<string, unknown>>;
+  readonly fields?: unknown;
+  readonly key?: unknown;
 }
 
 export const columnName = (family: string, qualifier: Uint8Array): string =>
@@ -53,13 +86,36 @@ export const typeOfColumn = (types: ColumnTypes, name: string): ValueType | unde
 /** Returns the table's types, in the order of their names. Never throws. */
 export function readColumnTypes(table: TypesHolder): ColumnTypes {
   const stored = parse(table);
-  const entries = stored?.version === VERSION ? entriesOf(stored, table) : [];
-  return new Map(entries.filter((entry): entry is [string, ValueType] => isValueType(entry[1])));
+  const isKnown = (type: unknown): boolean =>
+    isValueType(type) && (type !== 'date' || stored?.version === VERSION);
+  const entries = entriesOf(stored?.columns, table);
+  return new Map(entries.filter((entry): entry is [string, ValueType] => isKnown(entry[1])));
 }
+
+/** Returns the table's types, codecs and key; none for null. Never throws. */
+export function readSavedTypes(given: TypesHolder | null): SavedTypes {
+  const table = given ?? { attributes: {}, families: [] };
+  const stored = parse(table);
+  const { fields, key }: Partial<Stored> = stored?.version === VERSION ? stored : {};
+  const isKey =
+    Array.isArray(key) && key.length > 0 && key.every((one) => partFormOf(one) !== null);
+  const known = (type: unknown): FieldType =>
+    isValueType(type) || type === 'msgpack' ? type : 'custom';
+  return {
+    columns: readColumnTypes(table),
+    fields: new Map(entriesOf(fields, table).map(([name, type]) => [name, known(type)])),
+    key: isKey ? new KeyText(key as KeyPart[]) : null,
+  };
+}
+
+/** Returns the type in which a field is shown. */
+export const shownTypeOf = (type: FieldType): ValueType =>
+  type === 'msgpack' || type === 'custom' ? 'binary' : type;
 
 /** Returns whether the table has the attribute in a form that this release cannot read. */
 export const hasUnreadableTypes = (table: TypesHolder): boolean =>
-  table.attributes[TYPES_ATTRIBUTE] !== undefined && parse(table)?.version !== VERSION;
+  table.attributes[TYPES_ATTRIBUTE] !== undefined &&
+  (parse(table) === null || hasLaterTypes(table));
 
 /** Returns whether a later release wrote the attribute, so that a change would lose its content. */
 export const hasLaterTypes = (table: TypesHolder): boolean =>
@@ -67,19 +123,32 @@ export const hasLaterTypes = (table: TypesHolder): boolean =>
 
 /**
  * Returns the attribute's text after the changes, in which null removes a type; null if nothing
- * remains. Names of families that the table lacks are dropped.
+ * remains. `record` adds its fields, and replaces the key if it has one. Names of families that the
+ * table lacks are dropped.
  */
 export function changedTypesText(
   table: TypesHolder,
   changes: Iterable<readonly [name: string, type: ValueType | null]>,
+  record?: RecordTypes,
 ): string | null {
   if (hasLaterTypes(table)) return table.attributes[TYPES_ATTRIBUTE]!;
-  const old = parse(table) ?? { version: VERSION, columns: {} };
-  const columns = new Map(entriesOf(old, table));
-  for (const [name, type] of changes) columns.set(canonicalName(name), type);
-  const kept = entriesOf({ ...old, columns: Object.fromEntries(columns) }, table);
-  if (kept.length === 0 && Object.keys(old).length === 2) return null;
-  return JSON.stringify({ ...old, columns: Object.fromEntries(kept) });
+  const old = parse(table) ?? { version: 1, columns: {} };
+  const merge = (stored: unknown, added: Iterable<readonly [string, unknown]>): object => {
+    const all = new Map(entriesOf(stored, table));
+    for (const [name, type] of added) all.set(canonicalName(name), type);
+    return Object.fromEntries(entriesOf(Object.fromEntries(all), table));
+  };
+  const typed = [...(record?.fields ?? [])].filter(([, type]) => type !== 'custom');
+  const shown = [...typed.map(([name, type]) => [name, shownTypeOf(type)] as const), ...changes];
+  const columns = merge(old.columns, shown);
+  if (record !== undefined) {
+    const fields = merge(old.fields, record.fields);
+    const key = record.key.length > 0 ? record.key : (old.key ?? []);
+    return JSON.stringify({ ...old, version: VERSION, columns, fields, key });
+  }
+  if (Object.keys(columns).length === 0 && Object.keys(old).length === 2) return null;
+  const version = shown.some(([, type]) => type === 'date') ? VERSION : old.version;
+  return JSON.stringify({ ...old, version, columns });
 }
 
 /**
@@ -91,13 +160,17 @@ export function withCurrentTypes(
   renamed: ReadonlyMap<string, string> = new Map(),
 ): Readonly<Record<string, string>> {
   const stored = parse(table);
-  if (stored?.version !== VERSION) return table.attributes;
-  const moved = Object.entries(stored.columns).map(([name, type]) => {
-    const family = familyOfName(name);
-    return [(renamed.get(family) ?? family) + name.slice(family.length), type] as const;
-  });
-  const columns = Object.fromEntries(moved.filter(([name]) => isNameOf(table, name)));
-  return { ...table.attributes, [TYPES_ATTRIBUTE]: JSON.stringify({ ...stored, columns }) };
+  if (stored === null || stored.version > VERSION) return table.attributes;
+  const move = (types: Stored['columns']): object => {
+    const moved = Object.entries(types).map(([name, type]) => {
+      const family = familyOfName(name);
+      return [(renamed.get(family) ?? family) + name.slice(family.length), type] as const;
+    });
+    return Object.fromEntries(moved.filter(([name]) => isNameOf(table, name)));
+  };
+  const fields = isRecord(stored.fields) ? move(stored.fields) : stored.fields;
+  const text = JSON.stringify({ ...stored, columns: move(stored.columns), fields });
+  return { ...table.attributes, [TYPES_ATTRIBUTE]: text };
 }
 
 /** Returns null if the attribute is absent or damaged. */
@@ -111,15 +184,17 @@ function parse({ attributes }: TypesHolder): Stored | null {
   if (!isRecord(value) || typeof value['version'] !== 'number') return null;
   const { version, columns } = value;
   if (version > VERSION) return { version, columns: {} };
-  return version === VERSION && isRecord(columns) ? { ...value, version, columns } : null;
+  return [1, VERSION].includes(version) && isRecord(columns)
+    ? { ...value, version, columns }
+    : null;
 }
 
 const isRecord = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** HBase's own clients drop a family without updating the attribute, so names are checked here. */
-function entriesOf({ columns }: Stored, table: TypesHolder): [string, unknown][] {
-  return Object.entries(columns)
+function entriesOf(types: unknown, table: TypesHolder): [string, unknown][] {
+  return Object.entries(isRecord(types) ? types : {})
     .filter(([name, type]) => type !== null && isNameOf(table, name))
     .map(([name, type]): [string, unknown] => [canonicalName(name), type])
     .sort(([a], [b]) => (a < b ? -1 : 1));

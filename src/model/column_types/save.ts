@@ -1,9 +1,11 @@
 /** Reads and changes the column types that a table records, on any kind of connection. */
-import { Mutex } from '../../io/index.ts';
+import { Mutex, StoreException } from '../../io/index.ts';
 import type { Admin } from '../api.ts';
+import type { TableDescription } from '../descriptors/schema.ts';
 import { IllegalArgumentException, NoSuchColumnFamilyException } from '../errors.ts';
 import { closest, shown } from '../values.ts';
 import {
+  IF_TYPES,
   TYPES_ATTRIBUTE,
   changedTypesText,
   familyOfName,
@@ -11,16 +13,17 @@ import {
   isNameOf,
   readColumnTypes,
   type ColumnTypes,
+  type RecordTypes,
 } from './attribute.ts';
 import { VALUE_TYPES, isValueType, type ValueType } from './values.ts';
 
 /** The methods of an admin that `saveTypes` calls. */
 export type TypesAdmin = Pick<Admin, 'describeTable' | 'alterTable'>;
 
-/**
- * A change reads the attribute and writes all of it, so those of one connection take turns. HBase
- * has no conditional alter: of two connections that change it at once, one may lose its change.
- */
+/** Each retry means that another connection's change has succeeded. */
+const ATTEMPTS_MAX = 100;
+
+/** A change reads the attribute and writes all of it, so those of one connection take turns. */
 const TURNS = new WeakMap<TypesAdmin, Mutex>();
 
 /** Returns the type of this name. Throws IllegalArgumentException. */
@@ -42,33 +45,66 @@ export const recordedTypes = (admin: TypesAdmin, name: string): Promise<ColumnTy
 
 /**
  * Sets the types of these names, or removes them for null, and keeps all others. The table is
- * altered only if a type changes. Throws NoSuchColumnFamilyException, IllegalArgumentException if a
- * later release wrote the attribute, and what `alterTable` throws.
+ * altered only if a type changes. Throws NoSuchColumnFamilyException, and as `alterTypes` does.
  */
 export async function saveColumnTypes(
   admin: TypesAdmin,
   name: string,
   changes: ReadonlyMap<string, ValueType | null>,
+  record?: RecordTypes,
 ): Promise<void> {
-  const turns = TURNS.get(admin) ?? new Mutex();
-  TURNS.set(admin, turns);
-  await turns.run(async () => {
-    const table = await admin.describeTable(name);
-    for (const column of changes.keys()) {
+  await alterTypes(admin, name, async (table) => {
+    const fields = [...(record?.fields ?? [])].filter(([, type]) => type !== 'custom');
+    for (const [column] of [...changes, ...fields]) {
       if (isNameOf(table, column)) continue;
       throw new NoSuchColumnFamilyException(
         `Cannot set the type of ${column}: table ${name} has no family ${familyOfName(column)}; ` +
           `it has ${table.families.map((family) => family.name).join(', ')}`,
       );
     }
-    if (hasLaterTypes(table)) {
-      throw new IllegalArgumentException(
-        `Cannot change the column types of table ${name}: a later release of Cellar wrote them; ` +
-          'upgrade, or remove them with cellar types --clear',
-      );
+    return { [TYPES_ATTRIBUTE]: changedTypesText(table, changes, record) };
+  });
+}
+
+type Attributes = Readonly<Record<string, string | null>>;
+
+/**
+ * Gives a table the attributes that `plan` returns for it, and returns whether that altered it.
+ * `plan` runs again if another connection changes the types first. Throws IllegalArgumentException
+ * if a later release wrote them, and what `plan` and `alterTable` throw.
+ */
+export function alterTypes(
+  admin: TypesAdmin,
+  name: string,
+  plan: (table: TableDescription) => Promise<Attributes>,
+): Promise<boolean> {
+  const turns = TURNS.get(admin) ?? new Mutex();
+  TURNS.set(admin, turns);
+  return turns.run(async () => {
+    let isConditional = true;
+    for (let attempt = 1; ; attempt++) {
+      const table = await admin.describeTable(name);
+      if (hasLaterTypes(table)) {
+        throw new IllegalArgumentException(
+          `Cannot change the column types of table ${name}: a later release of Cellar wrote them; ` +
+            'upgrade, or remove them with cellar types --clear',
+        );
+      }
+      const { attributes } = table;
+      const METADATA = await plan(table);
+      if (Object.entries(METADATA).every(([key, text]) => text === (attributes[key] ?? null)))
+        return false;
+      // Cellar checks the condition atomically. For Apache HBase only the client can check it.
+      const condition = isConditional ? { [IF_TYPES]: attributes[TYPES_ATTRIBUTE] ?? '' } : {};
+      try {
+        await admin.alterTable({ name, METADATA, ...condition });
+        return true;
+      } catch (error) {
+        const code = error instanceof StoreException ? error.code : null;
+        // A server of release 0.3.0 or earlier refuses the condition as an unknown attribute.
+        if (isConditional && code === 'IllegalArgumentException') isConditional = false;
+        else if (code !== 'ConstraintException' || attempt >= ATTEMPTS_MAX) throw error;
+      }
     }
-    const text = changedTypesText(table, changes);
-    if (text === (table.attributes[TYPES_ATTRIBUTE] ?? null)) return;
-    await admin.alterTable({ name, METADATA: { [TYPES_ATTRIBUTE]: text } });
   });
 }

@@ -1,6 +1,7 @@
 /**
  * The types of cell values, with their bytes and their text. Numbers and booleans have the forms of
- * HBase's `Bytes.toBytes`. The web console bundles this file, so it uses no Node API.
+ * HBase's `Bytes.toBytes`, and a date is a long of Unix milliseconds. The web console bundles this
+ * file, so it uses no Node API.
  */
 import {
   asText,
@@ -10,11 +11,12 @@ import {
   toUtf8,
   unescapedBytes,
 } from '../../cell/string_binary.ts';
+import { parseIsoTime } from '../times.ts';
 
 /** A numeric column type, stored as HBase's `Bytes` stores the Java type of that name. */
 export type NumberType = 'short' | 'int' | 'long' | 'float' | 'double';
 /** The type of a column's values, by which the console and the command line display them. */
-export type ValueType = NumberType | 'text' | 'json' | 'boolean' | 'hex' | 'binary';
+export type ValueType = NumberType | 'text' | 'json' | 'boolean' | 'date' | 'hex' | 'binary';
 export type TypedValue = string | bigint | number | boolean;
 
 /** Stored in tables (attribute.ts): these names never change. */
@@ -27,6 +29,7 @@ export const VALUE_TYPES: readonly ValueType[] = [
   'float',
   'double',
   'boolean',
+  'date',
   'hex',
   'binary',
 ];
@@ -53,6 +56,7 @@ export const isFloatType = (name: string): name is 'float' | 'double' =>
 /** Returns the length of each value of a type, or null if it varies. */
 export function sizeOfType(type: ValueType): number | null {
   if (type === 'boolean') return 1;
+  if (type === 'date') return NUMBER_SIZES.long;
   return isNumberType(type) ? NUMBER_SIZES[type] : null;
 }
 
@@ -86,6 +90,7 @@ export function encodeValue(text: string, type: ValueType): Uint8Array {
   if (type === 'binary') return unescapedBytes(text);
   const word = text.trim();
   if (isNumberType(type)) return encodeNumber(word, type);
+  if (type === 'date') return encodeDate(word);
   if (type === 'hex' && /^[\da-f]*$/i.test(word) && word.length % 2 === 0) {
     return Uint8Array.from(word.match(/../g) ?? [], (pair) => parseInt(pair, 16));
   }
@@ -93,6 +98,25 @@ export function encodeValue(text: string, type: ValueType): Uint8Array {
   if (type === 'boolean' && /^(?:false|no|0)$/i.test(word)) return booleanBytes(false);
   throw new RangeError(`'${word.slice(0, 40)}' is not of type ${type}`);
 }
+
+/** As `encodeValue`, but also takes NaN and the infinities, as `valueText` shows them. */
+export function encodeShown(text: string, type: ValueType): Uint8Array {
+  const isSpecial = isFloatType(type) && /^(?:NaN|-?Infinity)$/.test(text);
+  return isSpecial ? numberBytes(Number(text), type) : encodeValue(text, type);
+}
+
+function encodeDate(text: string): Uint8Array {
+  // Years beyond 0 to 9999 have a sign and six digits.
+  const ms = new Date(text).toJSON() === text ? Date.parse(text) : parseIsoTime(text, 'utc');
+  if (ms !== null) return numberBytes(ms, 'long');
+  throw new RangeError(
+    `'${text.slice(0, 40)}' is not a date such as 2024-05-01 or 2024-05-01T12:00:00Z`,
+  );
+}
+
+/** Returns the ISO 8601 of a stored date; null if it is outside the range of a Date. */
+const dateText = (bytes: Uint8Array): string | null =>
+  new Date(Number(decodeNumber(bytes, 'long'))).toJSON();
 
 function encodeNumber(text: string, type: NumberType): Uint8Array {
   if (isFloatType(type)) {
@@ -115,7 +139,7 @@ export function isJson(text: string): boolean {
   }
 }
 
-/** Returns a stored value in its type. Throws RangeError, naming `what`, for a wrong length. */
+/** Returns a stored value in its type. Throws RangeError, naming `what`, if it is of another. */
 export function decodeValue(
   bytes: Uint8Array,
   type: ValueType,
@@ -131,6 +155,11 @@ export function decodeValue(
     throw new RangeError(`${what} has ${bytes.length} bytes, but type ${type} has ${size}`);
   }
   if (type === 'boolean') return bytes[0] !== 0;
+  if (type === 'date') {
+    const text = dateText(bytes);
+    if (text !== null) return text;
+    throw new RangeError(`${what} is outside the range of a date`);
+  }
   const number = decodeNumber(bytes, type)!;
   return type === 'float' ? shortestFloat(Number(number)) : number;
 }
@@ -154,6 +183,7 @@ export function fitsType(bytes: Uint8Array, type: ValueType): boolean {
   const size = sizeOfType(type);
   if (size !== null && bytes.length !== size) return false;
   if (type === 'boolean') return [0, 1, 0xff].includes(bytes[0]!);
+  if (type === 'date') return dateText(bytes) !== null;
   // Ordinary shorts are digits too: 12345 is stored as '09'.
   if (type === 'short') return true;
   const text = asText(bytes);
@@ -173,6 +203,9 @@ export const valueText = (value: TypedValue): string =>
  */
 export function misfitText(bytes: Uint8Array, type: ValueType, shown: string): string {
   const word = shown.trim();
-  const isMisleading = DECIMAL.test(word) || /^(?:true|false|NaN|-?Infinity)$/i.test(word);
+  const isMisleading =
+    (type === 'date' && /^\d/.test(word)) ||
+    DECIMAL.test(word) ||
+    /^(?:true|false|NaN|-?Infinity)$/i.test(word);
   return sizeOfType(type) !== null && isMisleading ? escapeBytes(bytes) : shown;
 }

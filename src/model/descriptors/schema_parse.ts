@@ -13,8 +13,12 @@ import {
   plainText,
   type Attribute,
 } from './attributes.ts';
-import { withCurrentTypes } from '../column_types/attribute.ts';
-import { IllegalArgumentException, InvalidFamilyOperationException } from '../errors.ts';
+import { IF_TYPES, TYPES_ATTRIBUTE, withCurrentTypes } from '../column_types/attribute.ts';
+import {
+  ConstraintException,
+  IllegalArgumentException,
+  InvalidFamilyOperationException,
+} from '../errors.ts';
 import { canonicalTableName, checkFamilyName } from '../names.ts';
 import { checkTable } from './sanity.ts';
 import type { FamilySchema, FamilySpec, TableSchema, TableSpec } from './schema.ts';
@@ -59,6 +63,10 @@ export function alterSchema(
   const name = canonicalTableName(specName(spec, 'table'));
   if (name !== old.name) {
     throw new IllegalArgumentException(`A table cannot be renamed: ${old.name} to ${name}`);
+  }
+  const expected = spec[IF_TYPES];
+  if (expected !== undefined && expected !== (old.attributes[TYPES_ATTRIBUTE] ?? '')) {
+    throw new ConstraintException(`The column types of table ${name} were changed concurrently`);
   }
   let table: TableSchema = { ...old, ...applyTable(old, spec, name, false) };
   for (const family of familySpecs(spec, name)) {
@@ -179,7 +187,7 @@ function isDelete(spec: FamilySpec): boolean {
 function applyTable(old: Described, spec: TableSpec, table: string, isNew: boolean): Described {
   const owner = `table ${table}`;
   return apply(old, spec, owner, (key, value, attributes) => {
-    if (key === 'families') return true;
+    if (key === 'families' || (key === IF_TYPES && !isNew)) return true;
     if (SPLIT_KEYS.includes(key.toUpperCase())) {
       if (isNew) return true;
       throw new IllegalArgumentException(`${key} of ${owner} can only be given at creation`);

@@ -1,6 +1,8 @@
 /** Codecs, which convert the values of a typed table to the bytes of cells and back. */
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
+import type { FieldType } from '../column_types/attribute.ts';
+import { toValueType } from '../column_types/save.ts';
 import { booleanBytes, decodeValue, numberBytes, type ValueType } from '../column_types/values.ts';
 import { IllegalArgumentException } from '../errors.ts';
 import { shown, toValueBytes } from '../values.ts';
@@ -8,7 +10,7 @@ import { decodeMsgpack, encodeJson, encodeMsgpack } from './documents.ts';
 
 /** Converts values of one type to the bytes of a cell, and back. Both throw for what does not fit. */
 export interface Codec<T> {
-  /** The type that `saveTypes` records. Without one, the column is left out. */
+  /** The type in which the console and the command line show and take the values. */
   readonly columnType?: ValueType;
   /** Returns the bytes of a value. Throws if the value is not of this type. */
   encode(value: T): Uint8Array;
@@ -92,7 +94,7 @@ export const codecs: Codecs = {
   ),
   double: fixedSize<number>('double', (value) => typeof value === 'number'),
   boolean: fixedSize<boolean>('boolean', (value) => typeof value === 'boolean'),
-  date: { columnType: 'long', encode: encodeDate, decode: decodeDate },
+  date: { columnType: 'date', encode: encodeDate, decode: decodeDate },
   json: <T>(): Codec<T> => ({
     columnType: 'json',
     encode: encodeJson,
@@ -104,3 +106,9 @@ export const codecs: Codecs = {
     decode: (bytes) => decodeMsgpack(view(bytes)) as T,
   }),
 };
+
+/** Returns the name under which a table saves a codec. Throws IllegalArgumentException. */
+export function fieldTypeOf(codec: Codec<unknown>): FieldType {
+  if (codec.encode === encodeMsgpack) return 'msgpack';
+  return codec.columnType === undefined ? 'custom' : toValueType(codec.columnType);
+}

@@ -1,18 +1,8 @@
-/**
- * Row keys of several parts, whose bytes sort as the parts do. Each part has a form of HBase's
- * `OrderedBytes`: a header byte, then the value. A descending part has all its bits inverted.
- *
- *     type        header  value
- *     int           0x2b  4 bytes, big-endian, with the sign bit inverted
- *     long, date    0x2c  8 bytes likewise; a date is its Unix milliseconds
- *     double        0x31  IEEE 754 with the sign bit inverted, or all bits if it is negative
- *     text          0x34  UTF-8, then a zero byte
- *     bytes         0x38  the rest of the key (BlobCopy)
- *
- * BlobVar, which could stand anywhere in a key, does not sort values of different lengths.
- */
+/** Row keys of several parts as JavaScript values. `column_types/key_parts.ts` has their bytes. */
 import { toStringBinary } from '../../cell/index.ts';
 import { toError } from '../../io/index.ts';
+import { PART_FORMS, encodePart, partFormOf, splitKeyInPlace } from '../column_types/key_parts.ts';
+import type { KeyPart, PartForm } from '../column_types/key_parts.ts';
 import { IllegalArgumentException } from '../errors.ts';
 import { requireArray, shown, toArgumentBytes } from '../values.ts';
 import { codecs, type Codec } from './codecs.ts';
@@ -26,9 +16,6 @@ interface PartValues {
   date: Date;
   bytes: Uint8Array;
 }
-
-/** The type of one part of a key. `desc` reverses its order. */
-export type KeyPart = keyof PartValues | `${Exclude<keyof PartValues, 'bytes'>} desc`;
 
 /** The JavaScript type of the key part `P`. */
 type ValueOf<P> = PartValues[(P extends `${infer Type} desc` ? Type : P) & keyof PartValues];
@@ -52,24 +39,11 @@ export interface OrderedKey<K> {
   decode(row: Uint8Array): K;
 }
 
-/** On disk: the headers never change. `size` is 0 where it varies. */
-const FORMS: Readonly<Record<keyof PartValues, { header: number; size: number }>> = {
-  text: { header: 0x34, size: 0 },
-  int: { header: 0x2b, size: 4 },
-  long: { header: 0x2c, size: 8 },
-  double: { header: 0x31, size: 8 },
-  date: { header: 0x2c, size: 8 },
-  bytes: { header: 0x38, size: 0 },
-};
-const SIGN = 0x80;
 /** Java writes every NaN as this one. */
 const NAN: Uint8Array = Uint8Array.of(0x7f, 0xf8, 0, 0, 0, 0, 0, 0);
 
-interface Part {
-  readonly type: keyof PartValues;
+interface Part extends PartForm {
   readonly codec: Codec<unknown>;
-  /** Each byte is XORed with this: 0xff for a descending part. */
-  readonly mask: number;
 }
 
 /**
@@ -90,7 +64,7 @@ export function orderedKey<P extends readonly [KeyPart, ...KeyPart[]]>(
       throw new IllegalArgumentException(`${what} has ${count} parts, not ${values.length}`);
     }
     try {
-      return Buffer.concat(Array.from(values, (value, i) => encodePart(parts[i]!, value)));
+      return Buffer.concat(Array.from(values, (value, i) => toPart(parts[i]!, value)));
     } catch (cause) {
       const text = `Cannot encode the key ${form}: ${toError(cause).message}`;
       throw new IllegalArgumentException(text, { cause });
@@ -105,7 +79,8 @@ export function orderedKey<P extends readonly [KeyPart, ...KeyPart[]]>(
     decode(row) {
       const bytes = toArgumentBytes(row, 'Row');
       try {
-        return decodeParts(parts, bytes) as never;
+        const values = splitKeyInPlace(parts, Buffer.from(bytes));
+        return values.map((value, i) => parts[i]!.codec.decode(value)) as never;
       } catch (cause) {
         const text = `Row ${toStringBinary(bytes)} is not a key ${form}: ${toError(cause).message}`;
         throw new RangeError(text, { cause });
@@ -115,54 +90,19 @@ export function orderedKey<P extends readonly [KeyPart, ...KeyPart[]]>(
 }
 
 function parsePart(name: KeyPart, isLast: boolean): Part {
-  const type = (typeof name === 'string' ? name.replace(/ desc$/, '') : '') as Part['type'];
-  if (!Object.hasOwn(FORMS, type)) {
+  const form = partFormOf(name);
+  if (form === null) {
     throw new IllegalArgumentException(
-      `A part of a key is one of ${Object.keys(FORMS).join(', ')}, with or without ' desc', not ${shown(name)}`,
+      `A part of a key is one of ${Object.keys(PART_FORMS).join(', ')}, with or without ' desc', not ${shown(name)}`,
     );
   }
-  if (type === 'bytes' && (!isLast || name !== type)) {
+  if (form.type === 'bytes' && (!isLast || name !== form.type)) {
     throw new IllegalArgumentException(
       'Only the last part of a key can be bytes, in ascending order: use hex digits as text',
     );
   }
-  return { type, codec: codecs[type], mask: name === type ? 0 : 0xff };
+  return { ...form, codec: codecs[form.type] };
 }
 
-function encodePart({ type, codec, mask }: Part, value: unknown): Uint8Array {
-  const { header, size } = FORMS[type];
-  const plain = type === 'double' && Number.isNaN(value) ? NAN : codec.encode(value);
-  if (type === 'text' && plain.includes(0)) {
-    throw new IllegalArgumentException('text in a key cannot contain the character U+0000');
-  }
-  const bytes = new Uint8Array(1 + plain.length + (type === 'text' ? 1 : 0));
-  bytes.set(plain, 1);
-  if (type === 'double' && plain[0]! >= SIGN) xor(bytes, 0xff);
-  else if (size > 0) bytes[1]! ^= SIGN;
-  bytes[0] = header;
-  return xor(bytes, mask);
-}
-
-function decodeParts(parts: readonly Part[], row: Uint8Array): unknown[] {
-  let at = 0;
-  const values = parts.map(({ type, codec, mask }, i) => {
-    const { header, size } = FORMS[type];
-    const from = at + 1;
-    const to = type === 'text' ? row.indexOf(mask, from) : size > 0 ? from + size : row.length;
-    if (row[at] !== (header ^ mask) || to < from || to > row.length) {
-      throw new RangeError(`part ${i + 1} is missing or has another type`);
-    }
-    at = type === 'text' ? to + 1 : to;
-    const plain = xor(Buffer.from(row.subarray(from, to)), mask);
-    if (type === 'double' && plain[0]! < SIGN) xor(plain, 0xff);
-    else if (size > 0) plain[0]! ^= SIGN;
-    return codec.decode(plain);
-  });
-  if (at < row.length) throw new RangeError('more bytes follow its last part');
-  return values;
-}
-
-function xor(bytes: Uint8Array, mask: number): Uint8Array {
-  for (let i = 0; i < bytes.length; i++) bytes[i]! ^= mask;
-  return bytes;
-}
+const toPart = (part: Part, value: unknown): Uint8Array =>
+  encodePart(part, part.type === 'double' && Number.isNaN(value) ? NAN : part.codec.encode(value));

@@ -18,7 +18,10 @@ import { InPlaceReader, formOf, plainValueOf } from './in_place.ts';
 import type { Form } from './in_place.ts';
 
 interface PreparedColumn {
+  /** The record's property. */
   readonly name: string;
+  /** `family:qualifier`. */
+  readonly column: string;
   readonly codec: Codec<unknown>;
   readonly form: Form;
   /** As a KeyValue has it: the family's length, the family and the qualifier. */
@@ -35,20 +38,29 @@ export class RowCodec {
   readonly #sorted: readonly PreparedColumn[];
   readonly #byName: ReadonlyMap<string, PreparedColumn>;
 
-  constructor(codecOf: ReadonlyMap<string, Codec<unknown>>) {
-    this.names = prepareColumns([...codecOf.keys()]);
+  /** `prefix` turns a property's name into its column's. */
+  constructor(codecOf: ReadonlyMap<string, Codec<unknown>>, prefix: string) {
+    this.names = prepareColumns([...codecOf.keys()].map((name) => prefix + name));
     this.#sorted = [...codecOf]
       .map(([name, codec]) => {
-        const { family, qualifier } = splitColumn(name);
+        const { family, qualifier } = splitColumn(prefix + name);
         return { name, codec, family: Buffer.from(family), qualifier };
       })
       .sort((a, b) => compareBytes(a.family, b.family) || compareBytes(a.qualifier, b.qualifier))
       .map(({ name, codec, family, qualifier }, rank) => {
         const key = Buffer.concat([Buffer.of(family.length), family, qualifier]);
-        return { name, codec, form: formOf(codec), key: wordsOf(key), keyLength: key.length, rank };
+        return {
+          name,
+          column: prefix + name,
+          codec,
+          form: formOf(codec),
+          key: wordsOf(key),
+          keyLength: key.length,
+          rank,
+        };
       });
     this.#byName = new Map(this.#sorted.map((column) => [column.name, column]));
-    this.#declared = this.names.map((name) => this.#byName.get(name)!);
+    this.#declared = [...codecOf.keys()].map((name) => this.#byName.get(name)!);
   }
 
   /**
@@ -67,14 +79,14 @@ export class RowCodec {
     const values: Record<string, Value> = {};
     for (let rank = 0; rank < sorted.length; rank++) {
       const value = byRank[rank];
-      if (value !== undefined) values[sorted[rank]!.name] = value;
+      if (value !== undefined) values[sorted[rank]!.column] = value;
     }
     return values;
   }
 
   #refuse(name: string): never {
     throw new IllegalArgumentException(
-      `Column ${name} has no codec; these have: ${this.names.join(', ')}`,
+      `Column ${name} has no codec; these have: ${this.#declared.map((one) => one.name).join(', ')}`,
     );
   }
 

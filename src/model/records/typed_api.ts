@@ -35,6 +35,9 @@ export type RowOf<C extends ColumnCodecs> = {
   -readonly [N in keyof C]?: C[N] extends Codec<infer T> ? T : never;
 };
 
+/** The values of a write. One that is undefined counts as left out. */
+type ValuesOf<C extends ColumnCodecs> = { [N in keyof C]?: RowOf<C>[N] | undefined };
+
 /** A scanned row. */
 export interface TypedRow<C extends ColumnCodecs, K = Bytes> {
   /** The parts of the key or, in a table without an `orderedKey`, the key as UTF-8 text. */
@@ -61,6 +64,23 @@ export type WithKeyBounds<Options, K> = Omit<Options, Bound> & {
 /** The options of a typed scan, whose bounds are keys or their first parts. */
 export type TypedScanOptions<K = Bytes> = WithKeyBounds<Omit<ScanOptions, 'batch' | 'raw'>, K>;
 
+/** The options of a page: those of a scan, and a position in its range. */
+export type PageOptions<K = Bytes> = Omit<TypedScanOptions<K>, 'limit'> & {
+  /** The most records on the page. Default 100. */
+  readonly limit?: number | undefined;
+  /** The `next` or `previous` of another page. Without one, the first page is returned. */
+  readonly cursor?: string | null | undefined;
+};
+
+/** Some records in the order of their scan. The cursors need no escaping in a URL. */
+export interface Page<Row> {
+  readonly records: Row[];
+  /** The cursor of the following page; null if no record follows. */
+  readonly next: string | null;
+  /** The cursor of the preceding page; null if no record precedes. */
+  readonly previous: string | null;
+}
+
 /** The amounts of a typed increment, by column. */
 type AmountsOf<C, N extends keyof C> = {
   readonly [M in N]: C[M] extends Codec<bigint> ? bigint | number : never;
@@ -76,8 +96,8 @@ type TypedDeleteSpec<C> = Omit<DeleteSpec, 'columns'> & {
 
 /** An operation of a typed table's batch. */
 export type TypedOperation<C extends ColumnCodecs, K = Bytes> =
-  | { readonly put: K; readonly values: RowOf<C>; readonly options?: PutOptions }
-  | { readonly replace: K; readonly values: RowOf<C>; readonly options?: TypedReplaceOptions }
+  | { readonly put: K; readonly values: ValuesOf<C>; readonly options?: PutOptions }
+  | { readonly replace: K; readonly values: ValuesOf<C>; readonly options?: TypedReplaceOptions }
   | { readonly delete: K; readonly spec?: TypedDeleteSpec<C> }
   | { readonly get: K; readonly options?: ReadOptions }
   | {
@@ -109,6 +129,11 @@ export interface TypedReader<C extends ColumnCodecs, K = Bytes, T = SnapshotTabl
   exists(row: K, options?: ReadOptions): Promise<boolean>;
   /** Returns a scan that yields each row that has one of the declared columns. */
   scan(options?: TypedScanOptions<K>): TypedScan<TypedRow<C, K>>;
+  /**
+   * Returns one page of a scan. No cursor leads outside the range that the options name. Throws
+   * IllegalArgumentException for a malformed cursor.
+   */
+  page(options?: PageOptions<K>): Promise<Page<TypedRow<C, K>>>;
   /** Returns the number of rows that this scan would yield. */
   count(options?: TypedScanOptions<K>): Promise<number>;
 }
@@ -119,11 +144,11 @@ export interface TypedReader<C extends ColumnCodecs, K = Bytes, T = SnapshotTabl
  */
 interface TypedWriter<C extends ColumnCodecs, K, Done> {
   /** Writes the values that are not undefined, and leaves the other columns as they are. */
-  put(row: K, values: RowOf<C>, options?: PutOptions): Done;
+  put(row: K, values: ValuesOf<C>, options?: PutOptions): Done;
   /**
    * Replaces the declared columns as {@link Table.replace} does. Undeclared ones stay as they are.
    */
-  replace(row: K, values: RowOf<C>, options?: TypedReplaceOptions): Done;
+  replace(row: K, values: ValuesOf<C>, options?: TypedReplaceOptions): Done;
   /** Deletes what `spec` names, or else the whole row, with its undeclared columns. */
   delete(row: K, spec?: TypedDeleteSpec<C>): Done;
   /** Adds to columns of `codecs.long` and returns their sums. An absent column counts as 0. */
@@ -134,7 +159,7 @@ interface TypedWriter<C extends ColumnCodecs, K, Done> {
   ): Promise<Record<N, bigint>>;
 }
 
-/** A typed table within a transaction. On Apache HBase, `scan` and `count` are refused. */
+/** A typed table within a transaction. On Apache HBase, `scan`, `page` and `count` are refused. */
 export interface TypedTransaction<C extends ColumnCodecs, K = Bytes, T = GroupTransaction>
   extends TypedReader<C, K, T>, TypedWriter<C, K, void> {
   /** Reads all rows at once. Await them, or use the result as that of any typed scan. */
@@ -180,7 +205,7 @@ export interface TypedTable<C extends ColumnCodecs, K = Bytes, T extends Portabl
    */
   within<S extends TypedSource>(table: S): TypedView<C, K, S>;
   /**
-   * Records the codecs' types in the table, for the console and the command line. It alters the
+   * Records the codecs and key in the table, for the console and the command line. It alters the
    * table only if a type differs. Throws NoSuchColumnFamilyException and what `alterTable` throws.
    */
   saveTypes(admin: TypesAdmin): Promise<void>;

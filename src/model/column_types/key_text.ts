@@ -1,0 +1,108 @@
+/**
+ * Keys of several parts as people read and type them: `[acme, 2024-05-01T00:00:00.000Z, 7]`. A part
+ * may be a JSON string. No such key begins with the byte `[`, so the notation `\xNN` keeps its
+ * meaning beside this one. The web console bundles this file, so it uses no Node API.
+ */
+import { asText, unescapedBytes } from '../../cell/string_binary.ts';
+import { boundOfParts, encodePart, partFormOf, splitKeyInPlace } from './key_parts.ts';
+import type { BoundSides, KeyPart, PartForm } from './key_parts.ts';
+import { decodeValue, encodeShown, valueText, type ValueType } from './values.ts';
+
+/** What a text stands for. All but a row may have only the first parts. */
+export type KeyRole = 'row' | 'prefix' | 'start' | 'stop';
+
+const PART = /\s*("(?:[^"\\]|\\.)*"\s*|[^\s",][^",]*),/gy;
+const NEEDS_QUOTES = /^$|^ | $|[",[\]]/;
+/** Characters that cannot be seen or counted, or that a terminal would obey. */
+const UNSEEN = / (?= )|(?! )[\p{Z}\p{C}\p{Default_Ignorable_Code_Point}\u2800]/gu;
+
+export class KeyText {
+  readonly parts: readonly KeyPart[];
+  /** The type of each part's value. */
+  readonly types: readonly ValueType[];
+  /** The key's types for messages, such as `[text, int]`. */
+  readonly name: string;
+  readonly #forms: readonly PartForm[];
+
+  constructor(parts: readonly KeyPart[]) {
+    this.parts = parts;
+    this.name = `[${parts.join(', ')}]`;
+    this.#forms = parts.map((part) => partFormOf(part)!);
+    this.types = this.#forms.map(({ type }) => (type === 'bytes' ? 'binary' : type));
+  }
+
+  /** Returns the parts in a form that `parse` reads; null if the row is not such a key. */
+  show(row: Uint8Array): string | null {
+    try {
+      const values = splitKeyInPlace(this.#forms, new Uint8Array(row));
+      if (values.some((one, i) => this.types[i] === 'text' && asText(one) === null)) return null;
+      const texts = values.map((one, i) => valueText(decodeValue(one, this.types[i]!)));
+      return `[${texts.map(quote).join(', ')}]`;
+    } catch (error) {
+      if (error instanceof RangeError) return null;
+      throw error;
+    }
+  }
+
+  /** As `show`, but for any other row returns the text of its bytes, `plain`, so that it parses. */
+  showOr(row: Uint8Array, plain: string): string {
+    return this.show(row) ?? plain.replace(/^\[/, '\\x5B');
+  }
+
+  /** Returns whether a text names parts. A prefix needs no brackets unless it could be bytes. */
+  namesParts(text: string, role: KeyRole): boolean {
+    if (text.startsWith('[')) return true;
+    if (role !== 'prefix' || text === '' || text.includes('\\x')) return false;
+    const { header, mask } = this.#forms[0]!;
+    return unescapedBytes(text)[0] !== (header ^ mask);
+  }
+
+  /** Returns the bytes of a text in either notation. Throws RangeError for a wrong part. */
+  parse(text: string, role: KeyRole, sides: BoundSides = {}): Uint8Array {
+    if (!this.namesParts(text, role)) return unescapedBytes(text);
+    try {
+      const words = splitParts(text);
+      const isWhole = words.length === this.parts.length;
+      if (role === 'row' ? !isWhole : words.length > this.parts.length) {
+        throw new RangeError(`it has ${words.length} part(s)`);
+      }
+      const bytes = this.join(words.map((word, i) => encodeShown(word, this.types[i]!)));
+      return isWhole || role === 'row' || role === 'prefix'
+        ? bytes
+        : boundOfParts(bytes, role, sides);
+    } catch (cause) {
+      throw new RangeError(
+        `${text} does not fit the key ${this.name}: ${(cause as Error).message}`,
+        { cause },
+      );
+    }
+  }
+
+  /** Returns the key or prefix of values that are encoded as in cells. Throws RangeError. */
+  join(values: readonly Uint8Array[]): Uint8Array {
+    return Uint8Array.from(values.flatMap((value, i) => [...encodePart(this.#forms[i]!, value)]));
+  }
+}
+
+function quote(text: string): string {
+  // An é of two code points looks like the é of one.
+  const unseen = text.normalize() === text ? UNSEEN : /[^!-~]/gu;
+  if (!NEEDS_QUOTES.test(text) && text.search(unseen) < 0) return text;
+  const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return JSON.stringify(text).replace(unseen, (found) => found.split('').map(escape).join(''));
+}
+
+function splitParts(text: string): string[] {
+  const list = text.startsWith('[') ? /^\[(.*)\]$/s.exec(text.trimEnd())?.[1] : text;
+  if (list === undefined) throw new RangeError('the closing ] is missing');
+  if (list.trim() === '') return [];
+  const found = [...`${list},`.matchAll(PART)];
+  if (found.map(([whole]) => whole).join('') !== `${list},`) {
+    throw new RangeError('write a part that is empty or has a quote as a JSON string');
+  }
+  const words = found.map(([, word]) =>
+    word!.startsWith('"') ? (JSON.parse(word!) as string) : word!.trim(),
+  );
+  if (words.every((word) => word.isWellFormed())) return words;
+  throw new RangeError('a part has half a surrogate pair');
+}
