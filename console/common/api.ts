@@ -62,8 +62,15 @@ export interface Loaded<T> {
   readonly cancel: () => void;
 }
 
-/** Loads a route, again every `everyMs` while the tab is visible, and when `version` changes. */
-export function useApi<T>(path: string, everyMs: number = 0, version: number = 0): Loaded<T> {
+/**
+ * Loads a route, again every `everyMs` while the tab is visible, and when `version` changes. A null
+ * path loads nothing.
+ */
+export function useApi<T>(
+  path: string | null,
+  everyMs: number = 0,
+  version: number = 0,
+): Loaded<T> {
   const [reloads, setReloads] = useState(0);
   const key = `${reloads} ${version} ${path}`;
   const [state, setState] = useState({
@@ -73,6 +80,7 @@ export function useApi<T>(path: string, everyMs: number = 0, version: number = 0
   });
   const running = useRef<AbortController | null>(null);
   useEffect(() => {
+    if (path === null) return undefined;
     const { signal } = (running.current = new AbortController());
     let timer = 0;
     const load = async (): Promise<void> => {
@@ -96,7 +104,7 @@ export function useApi<T>(path: string, everyMs: number = 0, version: number = 0
   return {
     data: state.data,
     error: state.error,
-    isLoading: state.key !== key,
+    isLoading: path !== null && state.key !== key,
     reload: () => setReloads((count) => count + 1),
     cancel: () => {
       running.current?.abort();

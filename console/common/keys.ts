@@ -8,6 +8,7 @@ import {
   toUtf8,
   unescapedBytes,
 } from '../../src/cell/string_binary.ts';
+import type { KeyText } from '../../src/model/column_types/key_text.ts';
 
 /** Spaces that are not alone between other characters, and characters without a glyph of their own. */
 const UNSEEN = /^ | $| {2,}|(?! )[\p{Z}\p{C}\p{Default_Ignorable_Code_Point}\u2800]/gu;
@@ -28,19 +29,29 @@ export function visibleKey(key: string): string {
   return (key.normalize() === key ? key : asBytes(key)).replace(UNSEEN, escapeAll);
 }
 
+/** Returns a row key by its parts if the table has such a key, and otherwise as `visibleKey`. */
+export const visibleRow = (row: string, key: KeyText | null): string =>
+  key?.showOr(unescapedBytes(row), visibleKey(row)) ?? visibleKey(row);
+
 /** Returns a value with what cannot be seen at its ends as `\xNN`. */
 export const visibleValue = (text: string): string => text.replace(UNSEEN_ENDS, escapeAll);
 
-/** Returns how each of these keys is shown: as `visibleKey`, but as bytes where two look alike. */
-export function distinctKeys(keys: readonly string[]): Map<string, string> {
+/** Returns how each of these keys is shown: as `visibleRow`, but as bytes where two look alike. */
+export function distinctKeys(
+  keys: readonly string[],
+  parts: KeyText | null = null,
+): Map<string, string> {
   const looks = keys.map((key) =>
-    visibleKey(key)
+    visibleRow(key, parts)
       .normalize('NFKC')
       .replace(/\P{ASCII}/gu, (one) => LOOKED_LIKE[LOOKALIKES.indexOf(one)] ?? one),
   );
   const counts = new Map<string, number>();
   for (const look of looks) counts.set(look, (counts.get(look) ?? 0) + 1);
   return new Map(
-    keys.map((key, i) => [key, visibleKey(counts.get(looks[i]!) === 1 ? key : asBytes(key))]),
+    keys.map((key, i) => [
+      key,
+      counts.get(looks[i]!) === 1 ? visibleRow(key, parts) : visibleKey(asBytes(key)),
+    ]),
   );
 }

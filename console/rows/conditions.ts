@@ -39,7 +39,7 @@ const isOrder = (operator: Operator): operator is Order => ORDERS.includes(opera
 
 export function operatorsOf(type: ValueType): readonly Operator[] {
   if (type === 'boolean') return ['=', '!='];
-  if (isNumberType(type)) return ['=', '!=', ...ORDERS];
+  if (isNumberType(type) || type === 'date') return ['=', '!=', ...ORDERS];
   if (type === 'hex' || type === 'binary') return ['=', '!=', ...ORDERS, 'starts with'];
   return ['=', '!=', ...ORDERS, 'starts with', 'contains', 'matches'];
 }
@@ -59,6 +59,7 @@ export function filterText(conditions: readonly Condition[], match: 'all' | 'any
 /** Returns what the user should know about how a condition is compared, or null. */
 export function noteOn({ type, operator, value }: Condition): string | null {
   if (!isOrder(operator)) return operator === 'contains' ? 'Case is ignored.' : null;
+  if (type === 'date') return null;
   if (isNumberType(type)) {
     return (
       'Filters compare bytes, in which negative numbers come after positive ones. ' +
@@ -83,9 +84,13 @@ function testText(column: string, [operator, value, comparator = 'binary']: Test
 }
 
 /** Returns alternatives, each of which is a list of tests that must all hold. */
-function rangesOf({ type, operator, value }: Condition): Test[][] {
+function rangesOf({ type, operator, value }: Omit<Condition, 'column'>): Test[][] {
   if (operator !== '=' && operator !== '!=' && !isOrder(operator)) {
     return [[['=', type === 'json' ? value : encodeInput(value, type), COMPARATORS[operator]]]];
+  }
+  if (type === 'date') {
+    const ms = decodeNumber(encodeValue(value, type), 'long');
+    return rangesOf({ type: 'long', operator, value: String(ms) });
   }
   const operand = encodeInput(value, type);
   if (type === 'boolean') {

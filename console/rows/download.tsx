@@ -91,7 +91,7 @@ export function DownloadDialog({
 /** Yields all pages of the view's scan, with whole values, as of one time. Throws ApiError. */
 async function* pagesOf(view: View, signal: AbortSignal): AsyncGenerator<RowsJson> {
   const read = (query: Query): Promise<RowsJson> => {
-    const scan = { ...scanOf(view.parameters), after: '', limit: PAGE_ROWS, ...query };
+    const scan = { ...scanOf(view), after: '', limit: PAGE_ROWS, ...query };
     return call(tablePath(view.table, '/rows', scan), undefined, signal);
   };
   let page = await read({});

@@ -8,10 +8,10 @@ import type { ValueType } from '../../src/model/column_types/values.ts';
 import type { CellJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath } from '../common/api.ts';
 import { plural, size, tsoMs } from '../common/format.ts';
-import { visibleKey } from '../common/keys.ts';
+import { visibleKey, visibleRow } from '../common/keys.ts';
 import { Choice, Dialog, Field } from '../common/widgets.tsx';
 import { encodeInput, inputHint, inputText, typeOfValue } from './values.ts';
-import { readCell } from './view.ts';
+import { parseRow, readCell } from './view.ts';
 import type { Edit, View } from './view.ts';
 
 /** A longer value is not offered for editing, because a part of it must not be written back. */
@@ -41,7 +41,7 @@ function Delete({ view, edit: { row, column }, onDone, onClose }: Props<'delete'
       <p>
         This deletes all versions of{' '}
         {column === undefined ? 'every column' : <code>{visibleKey(column)}</code>} in row{' '}
-        <code>{visibleKey(row)}</code> of table <code>{view.table}</code>.
+        <code>{visibleRow(row, view.key)}</code> of table <code>{view.table}</code>.
       </p>
     </Dialog>
   );
@@ -60,7 +60,8 @@ function typeToKeep(view: View, column: string, cell: CellJson | undefined): Val
 const isBytes = (type: ValueType): boolean => type === 'hex' || type === 'binary';
 
 function Put({ view, edit, onDone, onClose }: Props<'put'>): JSX.Element {
-  const [row, setRow] = useState(visibleKey(edit.row ?? ''));
+  const editedRow = visibleRow(edit.row ?? '', view.key);
+  const [row, setRow] = useState(editedRow);
   const [column, setColumn] = useState(visibleKey(edit.column ?? ''));
   const [found, setFound] = useState(edit.cell);
   const stored = edit.cell?.size === undefined ? edit.cell?.value : undefined;
@@ -71,7 +72,8 @@ function Put({ view, edit, onDone, onClose }: Props<'put'>): JSX.Element {
   const offered = (as: ValueType): string | null =>
     stored !== undefined && fitsType(unescapedBytes(stored), as) ? inputText(stored, as) : null;
   const [text, setText] = useState(() => offered(type) ?? '');
-  const lookUp = (): Promise<CellJson | undefined> => readCell(view, row, column, EDIT_BYTES_MAX);
+  const lookUp = async (): Promise<CellJson | undefined> =>
+    readCell(view, parseRow(row, view.key, 'row'), column, EDIT_BYTES_MAX);
   useEffect(() => {
     let isCurrent = true;
     const show = (cell?: CellJson): void => void (isCurrent && setFound(cell));
@@ -84,6 +86,11 @@ function Put({ view, edit, onDone, onClose }: Props<'put'>): JSX.Element {
     setChosen(next);
   };
   const put = async (): Promise<void> => {
+    const key = parseRow(row, view.key, 'row');
+    const isTyped = view.types.has(canonicalName(column));
+    if (isTyped && view.key?.show(unescapedBytes(key)) === null) {
+      throw new Error(`Give the parts of the row key in brackets: ${view.key.name}`);
+    }
     // The look-up above may be under way still.
     const old = column.includes(':') ? await lookUp() : undefined;
     setFound(old);
@@ -91,13 +98,20 @@ function Put({ view, edit, onDone, onClose }: Props<'put'>): JSX.Element {
     if (chosen === null && as === 'binary' && old !== undefined && DECIMAL.test(text.trim())) {
       throw new Error(`The cell is binary, and ${text} would be text. Choose how to store it.`);
     }
-    await writeCell(view, row, column, text === offered(as) ? stored! : encodeInput(text, as), old);
+    await writeCell(view, key, column, text === offered(as) ? stored! : encodeInput(text, as), old);
     onDone();
-    view.change({ row: row === visibleKey(edit.row ?? '') ? edit.row! : row, column: name });
+    view.change({ row: row === editedRow ? edit.row! : key, column: name });
   };
   return (
     <Dialog title={`Put a cell into ${view.table}`} action="Put" onSubmit={put} onClose={onClose}>
-      <Field label="Row key" name="row" value={row} onInput={setRow} required />
+      <Field
+        label="Row key"
+        name="row"
+        value={row}
+        onInput={setRow}
+        hint={view.key?.name ?? ''}
+        required
+      />
       <Field
         label="Column"
         name="column"

@@ -41,7 +41,14 @@ export function Grid({ view, rows }: { view: View; rows: readonly RowJson[] }): 
   const box = useRef<HTMLDivElement>(null);
   useEffect(() => box.current!.scrollTo({ top: 0 }), [after]);
   const all = useMemo(() => columnsOf(rows), [rows]);
-  const keys = useMemo(() => distinctKeys(rows.map(({ row }) => row)), [rows]);
+  const keys = useMemo(
+    () =>
+      distinctKeys(
+        rows.map(({ row }) => row),
+        view.key,
+      ),
+    [rows, view.key],
+  );
   const columns = all.slice(0, COLUMNS_MAX);
   const layout = {
     columns,

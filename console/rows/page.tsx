@@ -1,10 +1,10 @@
 /** The rows of a table, a page at a time. Pages go by key, so a table's size does not matter. */
 import type { JSX } from 'preact';
 import { useMemo, useRef, useState } from 'preact/hooks';
-import { readColumnTypes } from '../../src/model/column_types/attribute.ts';
+import { readSavedTypes } from '../../src/model/column_types/attribute.ts';
 import type { RowsJson, TableJson } from '../../src/server/http/api/shapes.ts';
 import { tablePath, useApi } from '../common/api.ts';
-import type { Loaded } from '../common/api.ts';
+import type { Loaded, Query } from '../common/api.ts';
 import { duration, plural } from '../common/format.ts';
 import { linkTo, navigate } from '../common/route.ts';
 import type { Parameters } from '../common/route.ts';
@@ -37,24 +37,23 @@ export function Rows(props: Props): JSX.Element {
   const [edit, setEdit] = useState<Edit | null>(null);
   const refresh = (): void => setVersion((last) => last + 1);
   const schema = useApi<TableJson>(tablePath(table), 0, version);
-  const types = useMemo(
-    () => readColumnTypes(schema.data ?? { attributes: {}, families: [] }),
-    [schema.data],
-  );
-  const path = tablePath(table, '/rows', { ...scanOf(parameters), ...GRID_CUT });
+  const { columns: types, key } = useMemo(() => readSavedTypes(schema.data), [schema.data]);
+  // Without the types, a prefix would be read as bytes, and cells shown in guessed formats.
+  const hasTypes = schema.data !== null || schema.error !== null;
+  const { scan = null, error = null } = hasTypes ? tryScan({ parameters, key }) : {};
+  const path = scan && tablePath(table, '/rows', { ...scan, ...GRID_CUT });
   const page = useApi<RowsJson>(path, 0, version);
   const view: View = {
     table,
     parameters,
     types,
+    key,
     formatOf: (column) => formatOf(parameters, types, column),
     version,
     change: (next, replace) => navigate(linkTo('rows', { table, ...parameters, ...next }), replace),
     edit: isAdmin && parameters['as_of'] === undefined ? setEdit : null,
   };
-  // Without the types, cells would first be shown in guessed formats.
-  const hasTypes = schema.data !== null || schema.error !== null;
-  const rows = hasTypes && page.error === null ? page.data?.rows : undefined;
+  const rows = scan !== null && page.error === null ? page.data?.rows : undefined;
   return (
     <>
       <Toolbar {...props} view={view} />
@@ -62,12 +61,12 @@ export function Rows(props: Props): JSX.Element {
         <ScanForm view={view} rows={rows ?? []} onScan={refresh} />
         <AsOfSlider view={view} />
       </div>
-      {parameters['explain'] !== undefined && <Explain view={view} scan={scanOf(parameters)} />}
+      {parameters['explain'] !== undefined && scan !== null && <Explain view={view} scan={scan} />}
       <div class="with-panel">
-        <section class="card results" aria-label="Results" aria-busy={page.isLoading}>
-          <Pager view={view} page={page} />
+        <section class="card results" aria-label="Results" aria-busy={!hasTypes || page.isLoading}>
+          {error === null && <Pager view={view} page={page} />}
           <ChosenFormats view={view} onSaved={isAdmin ? refresh : null} />
-          <Problem error={page.error} />
+          <Problem error={error ?? page.error} />
           {rows?.length === 0 && <Empty>No rows match.</Empty>}
           {rows !== undefined && rows.length > 0 && <Grid view={view} rows={rows} />}
         </section>
@@ -80,6 +79,14 @@ export function Rows(props: Props): JSX.Element {
       )}
     </>
   );
+}
+
+function tryScan(view: Pick<View, 'parameters' | 'key'>): { scan?: Query; error?: Error } {
+  try {
+    return { scan: scanOf(view) };
+  } catch (error) {
+    return { error: error as Error };
+  }
 }
 
 function Toolbar({ view, names, isAdmin }: Props & { view: View }): JSX.Element {

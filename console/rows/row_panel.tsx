@@ -5,7 +5,7 @@ import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
 import { tablePath, useApi } from '../common/api.ts';
 import { Chart } from '../common/chart.tsx';
 import { plural, time } from '../common/format.ts';
-import { distinctKeys, visibleKey } from '../common/keys.ts';
+import { distinctKeys, visibleKey, visibleRow } from '../common/keys.ts';
 import { Empty, List, Problem } from '../common/widgets.tsx';
 import { downloadCell } from './download.tsx';
 import { EDIT_BYTES_MAX } from './edit.tsx';
@@ -53,7 +53,7 @@ export function RowPanel({ view, row }: { view: View; row: string }): JSX.Elemen
       onKeyDown={(event) => event.key === 'Escape' && close()}
     >
       <div class="title">
-        <h2 class="mono">{visibleKey(row)}</h2>
+        <h2 class="mono">{visibleRow(row, view.key)}</h2>
         <span class="push" />
         {view.edit !== null && cells.length > 0 && (
           <button onClick={() => view.edit!({ kind: 'delete', row })}>Delete row</button>

@@ -18,6 +18,7 @@ interface Props {
 
 export function ScanForm({ view, rows, onScan }: Props): JSX.Element {
   const { prefix, start, stop, columns, filter, reversed } = view.parameters;
+  const parts = view.key === null ? '' : '[parts], ';
   const form = useRef<HTMLFormElement>(null);
   const [draft, setDraft] = useState(EMPTY_DRAFT);
   const [isBuilding, setBuilding] = useState(false);
@@ -33,9 +34,14 @@ export function ScanForm({ view, rows, onScan }: Props): JSX.Element {
   return (
     <>
       <form class="scan" ref={form} onSubmit={(event) => scan(submitted(event))} aria-label="Scan">
-        <Field label="Prefix" name="prefix" value={prefix} hint="text or \x00" />
-        <Field label="Start row" name="start" value={start} hint="inclusive" />
-        <Field label="Stop row" name="stop" value={stop} hint="exclusive" />
+        <Field
+          label="Prefix"
+          name="prefix"
+          value={prefix}
+          hint={view.key?.name ?? 'text or \\x00'}
+        />
+        <Field label="Start row" name="start" value={start} hint={`${parts}inclusive`} />
+        <Field label="Stop row" name="stop" value={stop} hint={`${parts}exclusive`} />
         <Field label="Columns" name="columns" value={columns} hint="f, g:q" />
         <Field
           label="Filter"

@@ -107,6 +107,7 @@ export function encodeInput(input: string, type: ValueType): string {
 /** Returns a placeholder for input of a type. */
 export function inputHint(type: ValueType): string {
   if (isNumberType(type)) return `a number, stored in ${sizeOfType(type)} bytes`;
+  if (type === 'date') return '2024-05-01 or 2024-05-01T12:00:00Z';
   if (type === 'boolean') return 'true or false';
   if (type === 'hex') return 'pairs of hexadecimal digits';
   return type === 'json' ? 'JSON' : 'text, with \\xNN for other bytes';

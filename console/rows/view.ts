@@ -1,4 +1,6 @@
 /** The state that the parts of the rows page share. */
+import { toStringBinary } from '../../src/cell/string_binary.ts';
+import type { KeyRole, KeyText } from '../../src/model/column_types/key_text.ts';
 import type { ColumnTypes } from '../../src/model/column_types/attribute.ts';
 import type { CellJson, RowJson } from '../../src/server/http/api/shapes.ts';
 import { call, tablePath } from '../common/api.ts';
@@ -23,6 +25,8 @@ export interface View {
   readonly parameters: Parameters;
   /** The types that the table records. */
   readonly types: ColumnTypes;
+  /** Null unless the table has saved a key of parts. */
+  readonly key: KeyText | null;
   /** Returns the format that the URL chooses for a column, or else the table's type for it. */
   readonly formatOf: (column: string) => Format;
   /** Grows when the rows must be read again. */
@@ -33,9 +37,24 @@ export interface View {
   readonly edit: ((edit: Edit) => void) | null;
 }
 
-/** Returns the scan of the page that the URL describes. */
-export function scanOf(parameters: Parameters): Query {
-  const { prefix, start, stop, after, filter, as_of, reversed, limit = '50' } = parameters;
+/** Returns a typed row, prefix or bound as the API takes it. Throws RangeError for a wrong part. */
+export function parseRow(
+  text: string,
+  key: KeyText | null,
+  role: KeyRole,
+  reversed = false,
+): string {
+  return key?.namesParts(text, role) === true
+    ? toStringBinary(key.parse(text, role, { reversed }))
+    : text;
+}
+
+/** Returns the scan of the page that the URL describes. Throws as `parseRow` does. */
+export function scanOf({ parameters, key }: Pick<View, 'parameters' | 'key'>): Query {
+  const { after, filter, as_of, reversed, limit = '50' } = parameters;
+  const [prefix, start, stop] = (['prefix', 'start', 'stop'] as const).map(
+    (role) => parameters[role] && parseRow(parameters[role], key, role, reversed === 'true'),
+  );
   const column = (parameters['columns'] ?? '').split(',').map((name) => name.trim());
   return { prefix, start, stop, after, filter, as_of, reversed, column, limit };
 }

@@ -5,7 +5,7 @@ import {
   ROW_KEY_NAME,
   TYPES_ATTRIBUTE,
   hasUnreadableTypes,
-  readColumnTypes,
+  readSavedTypes,
 } from '../../src/model/column_types/attribute.ts';
 import { VALUE_TYPES } from '../../src/model/column_types/values.ts';
 import type { ValueType } from '../../src/model/column_types/values.ts';
@@ -27,6 +27,7 @@ export function Types({ schema, onChanged }: Props): JSX.Element {
   const [error, setError] = useState<Error | null>(null);
   const [added, setAdded] = useState<ValueType>('long');
   const [showsFlink, setShowsFlink] = useState(false);
+  const { columns, key } = readSavedTypes(schema);
   const set = async (name: string, type: ValueType | null): Promise<void> => {
     await call(tablePath(schema.name, '/types'), { types: { [name]: type } });
     setError(null);
@@ -52,9 +53,14 @@ export function Types({ schema, onChanged }: Props): JSX.Element {
       {hasUnreadableTypes(schema) && (
         <Problem error={{ message: `The attribute ${TYPES_ATTRIBUTE} cannot be read.` }} />
       )}
+      {key !== null && (
+        <p>
+          The row key has the parts <code>{key.name}</code>.
+        </p>
+      )}
       <List
         label="Column types"
-        items={[...readColumnTypes(schema)]}
+        items={[...columns]}
         empty="The table records no types."
         columns={[
           { title: 'Column or family', class: 'mono', cell: ([name]) => visibleKey(name) },

@@ -4,8 +4,8 @@ import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { open } from '../../../src/embedded/index.ts';
 import { memoryEnv } from '../../../src/io/index.ts';
-import { typedTable } from '../../../src/front/index.ts';
-import { codecs, readColumnTypes } from '../../../src/model/index.ts';
+import { declareTable, typedTable } from '../../../src/front/index.ts';
+import { codecs, orderedKey, readColumnTypes } from '../../../src/model/index.ts';
 import { startServer } from '../../../src/server/index.ts';
 import { button, checkPage, field, firstRow, keys, openPage } from './browser.ts';
 
@@ -339,3 +339,46 @@ test.for([
     await check('types');
   },
 );
+
+test('keys of several parts and dates are shown, and taken in prefixes, bounds and puts', async () => {
+  const { url, store } = await stock();
+  const fields = { euros: codecs.long, expires: codecs.date };
+  const budgets = await declareTable(store, {
+    name: 'budgets',
+    key: orderedKey('text', 'int'),
+    fields,
+  });
+  await budgets.put(['web', 1], { euros: 500n, expires: new Date('2030-12-31') });
+  await budgets.put(['web, two', 2], { euros: 1n });
+  const page = await openPage(`${url}rows?table=budgets&prefix=web`);
+  await keys(page).toEqual(['[web, 1]']);
+  await firstRow(page).toEqual(['500', '2030-12-31T00:00:00.000Z']);
+  expect(await downloadRows(page, 'CSV')).toBe(
+    'row,d:euros,d:expires\n4web\\x00+\\x80\\x00\\x00\\x01,500,2030-12-31T00:00:00.000Z\n',
+  );
+  const scan = async (prefix: string) => {
+    await field(page, 'Prefix').fill(prefix);
+    await button(page, 'Scan').click();
+  };
+  await scan('[web, x]');
+  await page.getByText('does not fit the key [text, int]').waitFor();
+  await scan('4we');
+  await keys(page).toEqual(['[web, 1]', '["web, two", 2]']);
+  await page.goto(`${url}rows?table=budgets&start=[web]&reversed=true`);
+  await keys(page).toEqual(['[web, 1]']);
+  await button(page, 'Put a cell').click();
+  await field(page, 'Row key').fill('ops');
+  await field(page, 'Column').fill('d:expires');
+  await storeAs(page).toBe('date');
+  await field(page, 'Value').fill('1969-07-20');
+  await button(page, 'Put').click();
+  await page.getByText('parts of the row key in brackets').waitFor();
+  await field(page, 'Row key').fill('[ops, -7]');
+  await confirm(page, 'Put');
+  expect(await budgets.get(['ops', -7])).toEqual({ expires: new Date('1969-07-20') });
+  await page.getByRole('heading', { name: '[ops, -7]' }).waitFor();
+  await checkPage(page, 'typed');
+  await button(page, 'Delete row').click();
+  await confirm(page, 'Delete');
+  expect(await budgets.count()).toBe(2);
+});
