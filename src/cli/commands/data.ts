@@ -1,8 +1,7 @@
 /** Commands on data: put, incr, append, get, scan, count, delete. */
 import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../../cell/index.ts';
-import type { CellInput, DeleteSpec, Durability, MutationOptions } from '../../model/index.ts';
-import { splitColumn } from '../../model/index.ts';
+import type { DeleteSpec, Durability, MutationOptions } from '../../model/index.ts';
 import { parseColumn, parseCount, parseInteger } from '../options/arguments.ts';
 import { CellStyle } from '../results/cell_output.ts';
 import { EXIT_OK, UsageError, type CliContext } from '../runtime/context.ts';
@@ -15,10 +14,11 @@ import {
   type ReadFlags,
   type ScanFlags,
 } from '../options/read_options.ts';
+import { TableTypes } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
 import { resultsOf, type Task } from '../../tasks/index.ts';
 import { addTargetOptions, targetCommand, withStore } from '../targets/target.ts';
-import type { TargetOptions } from '../targets/target.ts';
+import type { Target, TargetOptions } from '../targets/target.ts';
 
 export const DURABILITIES: readonly string[] = [
   'USE_DEFAULT',
@@ -29,11 +29,14 @@ export const DURABILITIES: readonly string[] = [
 ];
 
 const BYTES_HELP = `
-Bytes that are not printable are written as \\xNN, as they are shown.`;
+Bytes that are not printable are written as \\xNN, as they are shown. In a typed table, a key of
+several parts is written as '[acme, 2024-05-01, 7]'.`;
 
 const COUNTER_HELP = `
 An absent cell counts as 0. To subtract:
   cellar incr people alice n:visits -- -1`;
+
+type ReadTask = Extract<Task, { readonly task: 'read' }>;
 
 interface WriteFlags extends TargetOptions {
   readonly ts?: bigint;
@@ -83,10 +86,13 @@ function addPut(program: Command, context: CliContext): void {
         command: Command,
       ) => {
         const flags = command.optsWithGlobals<WriteFlags>();
-        const cells = cellsOf([column, value, ...more]);
+        const pairs = pairsOf([column, value, ...more]);
         await withStore(context, flags, async (store, printer) => {
+          const types = await TableTypes.read(context, store, table);
+          const key = types.row(row);
+          const cells = pairs.map((pair) => types.cell(key, ...pair));
           const options = writeOptionsOf(flags);
-          const tso = await store.table(table).put(fromStringBinary(row), cells, options);
+          const tso = await store.table(table).put(key, cells, options);
           const what = cells.length === 1 ? '1 cell' : `${cells.length} cells`;
           printer.either({ table, row, cells: cells.length, tso }, `Put ${what} of row ${row}`);
         });
@@ -94,14 +100,9 @@ function addPut(program: Command, context: CliContext): void {
     );
 }
 
-function cellsOf(words: readonly string[]): CellInput[] {
+function pairsOf(words: readonly string[]): [column: string, value: string][] {
   if (words.length % 2 !== 0) throw new UsageError(`no value for column ${words.at(-1)}`);
-  const cells: CellInput[] = [];
-  for (let i = 0; i < words.length; i += 2) {
-    const { family, qualifier } = splitColumn(parseColumn(words[i]!));
-    cells.push({ family, qualifier, value: fromStringBinary(words[i + 1]!) });
-  }
-  return cells;
+  return Array.from({ length: words.length / 2 }, (_, i) => [words[2 * i]!, words[2 * i + 1]!]);
 }
 
 function addIncrement(program: Command, context: CliContext): void {
@@ -121,9 +122,12 @@ function addIncrement(program: Command, context: CliContext): void {
         const flags = command.optsWithGlobals<WriteFlags>();
         const amounts = { [textColumn(column)]: parseInteger(amount ?? '1') };
         await withStore(context, flags, async (store, printer) => {
+          const types = await TableTypes.read(context, store, table);
+          const key = types.row(row);
+          types.checkUpdate(key, column, 'increment');
           const { result, tso } = await store
             .table(table)
-            .increment(fromStringBinary(row), amounts, writeOptionsOf(flags));
+            .increment(key, amounts, writeOptionsOf(flags));
           const value = result?.int64(column) ?? null;
           printer.either({ table, row, value, tso }, `${value}`);
         });
@@ -148,9 +152,12 @@ function addAppend(program: Command, context: CliContext): void {
         const flags = command.optsWithGlobals<WriteFlags>();
         const values = { [textColumn(column)]: fromStringBinary(text) };
         await withStore(context, flags, async (store, printer) => {
+          const types = await TableTypes.read(context, store, table);
+          const key = types.row(row);
+          types.checkUpdate(key, column, 'append to');
           const { result, tso } = await store
             .table(table)
-            .append(fromStringBinary(row), values, writeOptionsOf(flags));
+            .append(key, values, writeOptionsOf(flags));
           const value = result?.value(column) ?? new Uint8Array(0);
           printer.either({ table, row, value, tso }, printer.bytes(value));
         });
@@ -173,8 +180,12 @@ function addGet(program: Command, context: CliContext): void {
     .action(async (table: string, row: string, columns: string[], _: unknown, command: Command) => {
       const flags = command.optsWithGlobals<ReadFlags & OutputFlags & TargetOptions>();
       const options = readOptionsOf(flags, columns);
-      const task = { task: 'read', table, get: fromStringBinary(row), options } as const;
-      await printRead(context, { ...flags, columns }, task);
+      await printRead(context, { ...flags, columns }, { table, read: 'get' }, (types) => ({
+        task: 'read',
+        table,
+        get: types.row(row),
+        options,
+      }));
     });
 }
 
@@ -182,23 +193,27 @@ function addGet(program: Command, context: CliContext): void {
 async function printRead(
   context: CliContext,
   flags: ScanFlags & OutputFlags & TargetOptions,
-  task: Extract<Task, { readonly task: 'read' }>,
+  { table, read }: { readonly table: string; readonly read: 'get' | 'scan' },
+  buildTask: (types: TableTypes) => ReadTask,
 ): Promise<void> {
   const printer = context.printer(flags);
   const style = new CellStyle(printer, flags.as);
-  const results = resultPrinter(printer, 'get' in task ? 'get' : 'scan', style, flags);
+  const results = resultPrinter(printer, read, style, flags);
   results.begin();
   const shown = { isRead: true };
-  const withTypes = printer.isForPerson && flags.format !== 'csv' && flags.format !== 'jsonl';
+  const prepare = async (target: Target): Promise<ReadTask> => {
+    const types = await TableTypes.read(context, target, table);
+    style.useTypes(types.saved, flags.format);
+    return buildTask(types);
+  };
   const done = await runOrAsk(
     context,
     flags,
-    withTypes ? { ...task, types: true } : task,
+    prepare,
     'reading',
     { mustExist: true },
     async (item) => {
       if (!('results' in item)) return true;
-      if (item.types !== undefined) style.hints = new Map(item.types);
       for (const result of resultsOf(item)) results.print(result);
       shown.isRead = await printer.flushIfFull();
       return shown.isRead;
@@ -208,6 +223,11 @@ async function printRead(
   if (done === null && !shown.isRead) context.exitStatus = EXIT_OK;
   results.end(done?.rows ?? null);
   await printer.flush();
+  if (style.emptyFields.size > 0) {
+    await context.io.stderr.write(
+      `warning: ${[...style.emptyFields].join(', ')} has empty values, which CSV shows like absent ones; --format jsonl keeps them\n`,
+    );
+  }
   const unused = style.unusedNames();
   if (unused.length > 0 && (done?.rows ?? 0) > 0) {
     await context.io.stderr.write(
@@ -230,11 +250,12 @@ function addScan(program: Command, context: CliContext): void {
       const flags = command.optsWithGlobals<
         ScanFlags & OutputFlags & TargetOptions & { batch?: number }
       >();
-      const scan = {
-        ...scanOptionsOf(flags),
-        ...(flags.batch === undefined ? {} : { batch: flags.batch }),
-      };
-      await printRead(context, flags, { task: 'read', table, scan });
+      const batch = flags.batch === undefined ? {} : { batch: flags.batch };
+      await printRead(context, flags, { table, read: 'scan' }, (types) => ({
+        task: 'read',
+        table,
+        scan: { ...scanOptionsOf(flags, types.row), ...batch },
+      }));
     });
 }
 
@@ -243,7 +264,10 @@ function addCount(program: Command, context: CliContext): void {
     addScanOptions(program.command('count <TABLE>').description('count rows')),
   ).action(async (table: string, _: unknown, command: Command) => {
     const flags = command.optsWithGlobals<ScanFlags & TargetOptions>();
-    const task = { task: 'read', table, count: scanOptionsOf(flags) } as const;
+    const task = async (target: Target): Promise<ReadTask> => {
+      const types = await TableTypes.read(context, target, table);
+      return { task: 'read', table, count: scanOptionsOf(flags, types.row) };
+    };
     const done = await runOrAsk(context, flags, task, 'counting');
     if (done === null) return;
     const printer = context.printer(flags);
@@ -267,7 +291,8 @@ function addDelete(program: Command, context: CliContext): void {
       const flags = command.optsWithGlobals<WriteFlags & { oneVersion?: boolean }>();
       const spec = deleteSpecOf(flags, columns);
       await withStore(context, flags, async (store, printer) => {
-        const tso = await store.table(table).delete(fromStringBinary(row), spec);
+        const types = await TableTypes.read(context, store, table);
+        const tso = await store.table(table).delete(types.row(row), spec);
         const what = columns.length === 0 ? '' : `${columns.join(', ')} of `;
         printer.either({ table, row, tso }, `Deleted ${what}row ${row}`);
       });

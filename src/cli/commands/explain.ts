@@ -1,6 +1,6 @@
 /** `cellar explain`: what a get or scan looks at, what it leaves alone, and why; on a folder or the server that has it open. */
 import type { Command } from 'commander';
-import { fromStringBinary, toStringBinary } from '../../cell/index.ts';
+import { toStringBinary } from '../../cell/index.ts';
 import type {
   BlockCounts,
   BlocksRead,
@@ -13,11 +13,13 @@ import type {
   SourceExplanation,
 } from '../../model/index.ts';
 import { addTargetOptions } from '../targets/target.ts';
-import type { TargetOptions } from '../targets/target.ts';
+import type { Target, TargetOptions } from '../targets/target.ts';
 import { UsageError } from '../runtime/context.ts';
 import type { CliContext } from '../runtime/context.ts';
 import { addScanOptions, readOptionsOf, scanOptionsOf } from '../options/read_options.ts';
 import type { ScanFlags } from '../options/read_options.ts';
+import type { Task } from '../../tasks/index.ts';
+import { TableTypes } from '../targets/table_types.ts';
 import { runOrAsk } from '../targets/task.ts';
 
 const HELP = `
@@ -47,8 +49,10 @@ export function addExplainCommand(program: Command, context: CliContext): void {
         command: Command,
       ) => {
         const flags = command.optsWithGlobals<ExplainFlags>();
-        const target = targetOf(row, columns, flags);
-        const task = { task: 'explain', table, target } as const;
+        const task = async (source: Target): Promise<Extract<Task, { task: 'explain' }>> => {
+          const types = await TableTypes.read(context, source, table);
+          return { task: 'explain', table, target: targetOf(row, columns, flags, types) };
+        };
         const explanation = await runOrAsk(context, flags, task, 'Explaining');
         if (explanation === null) return;
         const printer = context.printer(flags);
@@ -62,12 +66,13 @@ function targetOf(
   row: string | undefined,
   columns: readonly string[],
   flags: ExplainFlags,
+  types: TableTypes,
 ): ExplainTarget {
-  if (row === undefined) return { scan: scanOptionsOf(flags) };
+  if (row === undefined) return { scan: scanOptionsOf(flags, types.row) };
   const ofScans = ['start', 'stop', 'prefix', 'reversed', 'limit', 'raw', 'columns'] as const;
   const wrong = ofScans.find((name) => flags[name] !== undefined);
   if (wrong !== undefined) throw new UsageError(`--${wrong} applies to scans: leave the row out`);
-  return { get: fromStringBinary(row), options: readOptionsOf(flags, columns) };
+  return { get: types.row(row), options: readOptionsOf(flags, columns) };
 }
 
 /** An explanation for people. */

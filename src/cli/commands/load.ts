@@ -7,7 +7,7 @@ import {
   NoSuchColumnFamilyException,
   TableNotFoundException,
   VALUE_TYPES,
-  readColumnTypes,
+  readSavedTypes,
   saveColumnTypes,
   whileDisabled,
 } from '../../model/index.ts';
@@ -18,8 +18,9 @@ import { EXIT_FAILED, EXIT_INTERRUPTED, UsageError, type CliContext } from '../r
 import { familiesOf, parseColumns, type FieldRole } from '../load/columns.ts';
 import { LoadFile, checkLines } from '../load/file.ts';
 import { loadLines, type LoadFigures } from '../load/loader.ts';
-import { givenDialect, type Detected, type FileFlags } from '../load/plan.ts';
+import { givenDialect, type Detected, type FileFlags, type LoadContext } from '../load/plan.ts';
 import { loadProgress } from '../load/progress.ts';
+import { Conventions } from '../load/spellings.ts';
 import { planTypes, type LoadedTypes } from '../load/types.ts';
 import { errorText, escapeControls, toJson, type Printer } from '../runtime/output.ts';
 import { parseTypes } from '../options/value_types.ts';
@@ -31,6 +32,10 @@ const LOAD_HELP = `
 The header names the columns, and the first is the row key. Separator, quotes, encoding, line ends
 and title rows are detected. The whole file is checked first: one bad line refuses it, unless
 --max-errors allows more. FILE may be gzip or JSON lines; - is standard input.
+
+  cellar load budgets budgets.csv --typed --key team,purpose
+--typed converts keys and values to the types that the table has saved. It reads what scan wrote as
+CSV or JSON, and a spreadsheet's dates and numbers. An ambiguous value makes its line bad.
 
   cellar load quakes quakes.csv.gz --header --columns HBASE_ROW_KEY,HBASE_TS_KEY,info:place,info:mag
 COLUMNS says what each field is, as for HBase's ImportTsv: HBASE_ROW_KEY (several are joined by
@@ -79,13 +84,14 @@ function addLoadOptions(command: Command): Command {
   const types = byHeader('--types <NAME=TYPE,...>', `store and show as ${VALUE_TYPES.join(', ')}`);
   return command
     .option('--create', 'create the table if it does not exist')
+    .addOption(byHeader('--typed', "convert keys and values to the table's saved types"))
     .addOption(byHeader('--key <NAME,...>', 'columns of the row key; default: the first'))
     .addOption(byHeader('--family <FAMILY>', `default: the table's only one, or ${DEFAULT_FAMILY}`))
     .addOption(
       types.argParser((text, earlier?: Map<string, ValueType>) => parseTypes(text, earlier)),
     )
     .addOption(byHeader('--ts-column <NAME>', 'column with the timestamp of each row'))
-    .addOption(byHeader('--decimal-comma', 'numbers of --types are written as 1.234,5'))
+    .addOption(byHeader('--decimal-comma', 'typed numbers are written as 1.234,5'))
     .addOption(byHeader('--ragged', 'accept lines with fewer fields than the header'))
     .addOption(byHeader('--duplicates', 'accept a row key twice; the later line wins'))
     .option('--columns <COLUMNS>', 'the column or role of each field, in place of a header')
@@ -132,9 +138,17 @@ async function run(
   isChecked: boolean,
 ): Promise<void> {
   const { store, table, file, flags } = target;
-  const known = (await store.admin.tableExists(table))
-    ? (await store.admin.describeTable(table)).families.map((family) => family.name)
+  const schema = (await store.admin.tableExists(table))
+    ? await store.admin.describeTable(table)
     : null;
+  const known = schema?.families.map((family) => family.name) ?? null;
+  const saved = readSavedTypes(schema);
+  if (flags.typed === true && saved.columns.size + saved.fields.size === 0) {
+    const cause = schema === null ? 'does not exist' : 'has no saved types';
+    throw new UsageError(
+      `--typed cannot be used, because table ${table} ${cause}: call declareTable or saveTypes first`,
+    );
+  }
   if (known === null && flags.create !== true) {
     throw new TableNotFoundException(`${table} (give --create to make it)`);
   }
@@ -143,7 +157,11 @@ async function run(
     throw new UsageError(`table ${table} has the families ${known.join(', ')}: give --family`);
   };
   const errorsMax = flags.maxErrors ?? (isChecked ? 0 : Infinity);
-  const filled = isChecked ? await checkLines(file, defaultFamily, errorsMax) : [];
+  const reading = { defaultFamily, saved, conventions: new Conventions() };
+  // A value in the last line may show how one in the first is spelled.
+  if (flags.typed === true) await checkLines(file, reading, Infinity);
+  reading.conventions.isSurveying = false;
+  const filled = isChecked ? await checkLines(file, reading, errorsMax) : [];
   const families = roles === null ? filled : familiesOf(roles);
   if (known === null) {
     const some = families.length > 0 ? families : [flags.family ?? DEFAULT_FAMILY];
@@ -158,7 +176,7 @@ async function run(
   }
   let isRefused = true;
   try {
-    await load(target, defaultFamily, errorsMax);
+    await load(target, reading, errorsMax);
     isRefused = target.context.exitStatus === EXIT_FAILED;
   } finally {
     // The load's own error is the one to report.
@@ -176,7 +194,7 @@ async function recordTypes(
   hadRows: boolean,
 ): Promise<readonly string[]> {
   try {
-    const recorded = readColumnTypes(await admin.describeTable(table));
+    const recorded = readSavedTypes(await admin.describeTable(table));
     const { changes, warnings } = planTypes(recorded, loaded, hadRows);
     if (changes.size > 0) await saveColumnTypes(admin, table, changes);
     return warnings;
@@ -190,11 +208,7 @@ async function dropIfEmpty(store: PortableConnection, table: string): Promise<vo
   await whileDisabled(store.admin, table, () => store.admin.dropTable(table));
 }
 
-async function load(
-  target: LoadTarget,
-  defaultFamily: () => string,
-  errorsMax: number,
-): Promise<void> {
+async function load(target: LoadTarget, reading: LoadContext, errorsMax: number): Promise<void> {
   const { context, store, printer, table, flags } = target;
   const { env, stderr, progressStream } = context.io;
   const beganMs = env.clock.monotonicMs();
@@ -207,7 +221,7 @@ async function load(
   const warn = (warning: string): void => report({ warning, file }, `warning: ${file}: ${warning}`);
   // A user of HBase may be allowed to write a table, but not to read it.
   const hadRows = flags.types === undefined || (await hasRows(store, table).catch(() => true));
-  const { input, plan } = await target.file.read(defaultFamily, warn);
+  const { input, plan } = await target.file.read(reading, warn);
   const progress = loadProgress(input, env.clock, stderr, progressStream);
   let isAsked = false;
   const release = context.io.onInterrupt(() => {
@@ -229,7 +243,7 @@ async function load(
         isStopped: () => isAsked,
       },
     );
-    if (figures.lines > 0 && plan.types !== undefined) {
+    if (figures.lines > 0 && plan.types !== undefined && flags.typed !== true) {
       (await recordTypes(target, plan.types(), hadRows)).forEach(warn);
     }
   } finally {

@@ -7,7 +7,7 @@ import {
   VALUE_TYPES,
   describeLines,
   hasUnreadableTypes,
-  readColumnTypes,
+  readSavedTypes,
   saveColumnTypes,
   splitKeysOf,
   toValueType,
@@ -38,7 +38,8 @@ const TYPES_HELP = `
   cellar types t info:visits=long readings=double info:old=
 A name is a column, a family or ${ROW_KEY_NAME}. An empty type removes one; the others stay.
 The types are ${VALUE_TYPES.join(', ')}.
-They are a hint for the console and for get and scan on a terminal. No write is checked.`;
+They are a hint for the console and for get and scan on a terminal. The codecs and the key that a
+typed table has saved stay as they are, and only --clear removes them.`;
 
 /** Adds the commands to the program. */
 export function addTableCommands(program: Command, context: CliContext): void {
@@ -158,10 +159,12 @@ function addTypes(program: Command, context: CliContext): void {
               '--clear removes it\n',
           );
         }
-        const types = [...readColumnTypes(description)];
+        const { columns, key } = readSavedTypes(description);
+        const types = [...columns];
         const lines = types.map(
           ([name, type]) => `${printer.bytes(fromStringBinary(name))}=${type}`,
         );
+        if (key !== null && printer.isForPerson) lines.unshift(`key ${key.name}`);
         printer.either({ table, types: Object.fromEntries(types) }, lines);
       });
     });

@@ -1,12 +1,19 @@
 /** The input of a load: opens it for a pass in the form that fits, and checks it before the load. */
 import { TextReader, UnreadableFileException } from '../../text/index.ts';
+import { checkRecord, type RecordCheck } from '../options/record_check.ts';
 import type { CliIo } from '../runtime/context.ts';
 import { escapeControls } from '../runtime/output.ts';
 import type { FieldRole } from './columns.ts';
 import { columnsEncoding, planColumns } from './columns_form.ts';
 import { planHeader } from './header_form.ts';
 import { isJsonLines, planJson } from './json_form.ts';
-import type { FileFlags, LoadPlan } from './plan.ts';
+import {
+  loadLine,
+  type FileFlags,
+  type LoadContext,
+  type LoadLine,
+  type LoadPlan,
+} from './plan.ts';
 import { keepStream, openInput, streamInput, type Input } from './source.ts';
 
 export interface LoadFileOptions {
@@ -46,7 +53,7 @@ export class LoadFile {
 
   /** Begins a pass over the file. Throws UnreadableFileException. */
   async read(
-    defaultFamily: () => string,
+    context: LoadContext,
     warn: (message: string) => void,
   ): Promise<{ input: Input; plan: LoadPlan }> {
     const { flags, roles } = this.#options;
@@ -57,16 +64,44 @@ export class LoadFile {
       remedy: 'give --encoding, or save it as UTF-8',
     });
     try {
-      if (roles !== null) return { input, plan: await planColumns(reader, roles, flags, warn) };
-      const sample = await reader.sample();
-      const plan = isJsonLines(sample, this.name)
-        ? planJson(reader, flags, defaultFamily)
-        : await planHeader(reader, sample, flags, defaultFamily);
-      return { input, plan };
+      let plan: LoadPlan;
+      if (roles === null) {
+        const sample = await reader.sample();
+        plan = isJsonLines(sample, this.name)
+          ? planJson(reader, flags, context)
+          : await planHeader(reader, sample, flags, context);
+      } else plan = await planColumns(reader, roles, flags, warn);
+      if (context.saved.fields.size === 0) return { input, plan };
+      return { input, plan: { ...plan, lines: checkRecords(plan, context, flags) } };
     } catch (error) {
       await reader.close();
       throw error;
     }
+  }
+}
+
+/** Yields the lines, with a fault for each that the table's saved codecs could not decode. */
+async function* checkRecords(
+  plan: LoadPlan,
+  { saved }: LoadContext,
+  { typed = false }: FileFlags,
+): AsyncGenerator<LoadLine[]> {
+  const remedy = typed ? '' : "; --typed converts a file to the table's types";
+  for await (const lines of plan.lines) {
+    const given = plan.types?.();
+    const check: RecordCheck = {
+      saved,
+      remedy,
+      encodedAs: (column) => given?.get(column) ?? (typed ? 'binary' : undefined),
+    };
+    yield lines.map((one) =>
+      'fault' in one
+        ? one
+        : loadLine(one.line, () => {
+            checkRecord(one.put.put, one.put.values, check);
+            return one.put;
+          }),
+    );
   }
 }
 
@@ -76,10 +111,10 @@ export class LoadFile {
  */
 export async function checkLines(
   file: LoadFile,
-  defaultFamily: () => string,
+  context: LoadContext,
   errorsMax: number,
 ): Promise<string[]> {
-  const { plan } = await file.read(defaultFamily, () => undefined);
+  const { plan } = await file.read(context, () => undefined);
   const families = new Set<string>();
   const quoted: string[] = [];
   let badCount = 0;

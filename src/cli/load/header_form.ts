@@ -4,20 +4,39 @@ import { UnreadableFileException, detectDialect, isBlank, readRecords } from '..
 import type { TextReader, TextRecord } from '../../text/index.ts';
 import { TOTAL, findHeaderRow } from './header_row.ts';
 import { NamedRows, type NamedFields } from './named_fields.ts';
-import { givenDialect, loadLine, type FileFlags, type LoadLine, type LoadPlan } from './plan.ts';
+import {
+  givenDialect,
+  loadLine,
+  type FileFlags,
+  type LoadContext,
+  type LoadLine,
+  type LoadPlan,
+} from './plan.ts';
+import { isScanHeader } from './typed_fields.ts';
 
 /** Detects the dialect and the header, and returns a pass. Throws UnreadableFileException. */
 export async function planHeader(
   reader: TextReader,
   sample: Buffer,
-  flags: FileFlags,
-  defaultFamily: () => string,
+  given: FileFlags,
+  context: LoadContext,
 ): Promise<LoadPlan> {
+  // The stored bytes in a file of `scan` could mislead the detection.
+  const isScanned =
+    given.typed === true &&
+    isScanHeader(
+      sample
+        .toString()
+        .split(/[\r\n]/, 1)[0]!
+        .split(','),
+    );
+  const flags = isScanned ? { separator: ',', headerLine: 1, ...given } : given;
   const sampled = await detectDialect(sample, reader.name, givenDialect(flags));
   const header = findHeaderRow(sampled, reader.name, flags);
   const names = columnNames(header, reader.name);
-  const rows = new NamedRows(names, reader.name, flags, defaultFamily);
   const { dialect } = sampled;
+  const source = { name: reader.name, names, separator: dialect.separator };
+  const rows = new NamedRows(source, flags, context);
   const isData = (record: TextRecord): boolean =>
     record.line > header.line &&
     !isBlank(record) &&
@@ -31,7 +50,7 @@ export async function planHeader(
       const remedy = `--header-line ${header.line} loads every line below the header`;
       return { line, fault: `'${label}' looks like a row of totals; ${remedy}` };
     }
-    return loadLine(line, () => rows.toPut(nameFields(fields, names, flags), line));
+    return loadLine(line, () => rows.toPut({ fields: nameFields(fields, names, flags) }, line));
   };
   async function* lines(): AsyncGenerator<LoadLine[]> {
     let last: TextRecord[] = [];

@@ -1,8 +1,14 @@
 /** `cellar load` of JSON lines: an object a row, a member a column. */
 import { IllegalArgumentException } from '../../model/index.ts';
 import { UnreadableFileException, readLines, type TextReader } from '../../text/index.ts';
-import { NamedRows, type NamedFields } from './named_fields.ts';
-import { loadLine, type FileFlags, type LoadLine, type LoadPlan } from './plan.ts';
+import { NamedRows, type NamedLine } from './named_fields.ts';
+import {
+  loadLine,
+  type FileFlags,
+  type LoadContext,
+  type LoadLine,
+  type LoadPlan,
+} from './plan.ts';
 
 /** A string, or a character that structures JSON. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},:]/g;
@@ -19,19 +25,20 @@ export function isJsonLines(sample: Buffer, name: string): boolean {
 }
 
 /** Returns a pass over the file. The first member of the first object is the default row key. */
-export function planJson(
-  reader: TextReader,
-  flags: FileFlags,
-  defaultFamily: () => string,
-): LoadPlan {
+export function planJson(reader: TextReader, flags: FileFlags, context: LoadContext): LoadPlan {
   let rows: NamedRows | null = null;
   async function* lines(): AsyncGenerator<LoadLine[]> {
     for await (const batch of readLines(reader)) {
       yield batch.map(({ line, text }) =>
         loadLine(line, () => {
           const members = parseMembers(text);
-          rows ??= new NamedRows([...members.keys()], reader.name, flags, defaultFamily);
-          return rows.toPut(members, line);
+          const named = flags.typed === true ? (asCell(members) ?? members) : members;
+          rows ??= new NamedRows(
+            { name: reader.name, names: [...named.fields.keys()], separator: null },
+            flags,
+            context,
+          );
+          return rows.toPut(named, line);
         }),
       );
     }
@@ -49,11 +56,28 @@ export function planJson(
   };
 }
 
+/** Returns a line of `scan --json` as a row with one cell; null for any other line. */
+function asCell({ fields, literals }: NamedLine): NamedLine | null {
+  if ([...fields.keys()].join() !== 'row,family,qualifier,ts,type,value') return null;
+  const [row = null, family, qualifier, , type, value = null] = fields.values();
+  if (type !== 'Put')
+    throw new IllegalArgumentException(`a ${type} marker cannot be loaded: scan without --raw`);
+  const column = `${family}:${qualifier}`;
+  return {
+    fields: new Map([
+      ['row', row],
+      [column, value],
+    ]),
+    literals: new Set(literals?.has('value') === true ? [column] : []),
+    column,
+  };
+}
+
 /**
  * Returns the members of an object in the order written. Numbers and nested values keep their
  * source text, because JSON.parse would round an id above 2^53.
  */
-function parseMembers(text: string): NamedFields {
+function parseMembers(text: string): NamedLine {
   try {
     JSON.parse(text);
   } catch (error) {
@@ -61,6 +85,7 @@ function parseMembers(text: string): NamedFields {
   }
   if (!text.startsWith('{')) throw new IllegalArgumentException('the line is not a JSON object');
   const members = new Map<string, string | null>();
+  const literals = new Set<string>();
   let depth = 0;
   let from = 1;
   let name: string | null = null;
@@ -71,6 +96,7 @@ function parseMembers(text: string): NamedFields {
       else if (name !== null && members.has(name)) {
         throw new IllegalArgumentException(`member ${name} appears twice`);
       } else if (name !== null) {
+        if (!source.startsWith('"')) literals.add(name);
         members.set(
           name,
           source === 'null' ? null : source.startsWith('"') ? parseString(source) : source,
@@ -81,7 +107,7 @@ function parseMembers(text: string): NamedFields {
     if (token === '{' || token === '[') depth += 1;
     if (token === '}' || token === ']') depth -= 1;
   }
-  return members;
+  return { fields: members, literals };
 }
 
 function parseString(source: string): string {

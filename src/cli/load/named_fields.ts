@@ -1,11 +1,19 @@
 /** Turns fields that have names, from a header or a JSON object, into puts. */
 import { exactText, fromStringBinary } from '../../cell/index.ts';
 import { IllegalArgumentException, checkFamilyName, toRow } from '../../model/index.ts';
-import { ROW_KEY_NAME, columnName, encodeValue, isNumberType } from '../../model/index.ts';
-import type { CellInput, ValueType } from '../../model/index.ts';
+import {
+  ROW_KEY_NAME,
+  columnName,
+  encodeValue,
+  familyOfName,
+  isNumberType,
+} from '../../model/index.ts';
+import type { CellInput, FieldType, ValueType } from '../../model/index.ts';
 import { UnreadableFileException } from '../../text/index.ts';
+import { wouldMisread } from '../options/record_check.ts';
 import { parseTimestamp } from './columns.ts';
-import type { FileFlags, LinePut } from './plan.ts';
+import type { FileFlags, LinePut, LoadContext } from './plan.ts';
+import { TypedFields, type TypedSource } from './typed_fields.ts';
 import type { LoadedTypes } from './types.ts';
 
 /** Row keys that are remembered to find repeats. This bounds the memory of a load. */
@@ -17,7 +25,19 @@ export type NamedFields = ReadonlyMap<string, string | null>;
 interface NamedColumn {
   readonly family: string;
   readonly qualifier: Uint8Array;
+  /** From --types. */
   readonly type: ValueType | undefined;
+  /** From the table, with --typed. */
+  readonly savedType: FieldType | undefined;
+}
+
+/** The fields of a line. */
+export interface NamedLine {
+  readonly fields: NamedFields;
+  /** The names of those that are JSON other than a string. */
+  readonly literals?: ReadonlySet<string>;
+  /** The column of a line that has just one cell of its row. */
+  readonly column?: string;
 }
 
 const isSameName = (a: string, b: string): boolean => a.toLowerCase() === b.trim().toLowerCase();
@@ -27,20 +47,16 @@ export class NamedRows {
   readonly key: readonly string[];
   readonly #tsName: string | undefined;
   readonly #flags: FileFlags;
-  readonly #defaultFamily: () => string;
+  readonly #context: LoadContext;
+  readonly #typed: TypedFields | null;
+  /** The fields that make no cell. */
+  readonly #notCells: readonly (string | undefined)[];
   readonly #columns = new Map<string, NamedColumn>();
   readonly #lineOfKey = new Map<string, number>();
 
-  /**
-   * `names` are those of the header or the first object. `defaultFamily` is called when a name has
-   * no family. Throws UnreadableFileException if a flag names a field that is not among them.
-   */
-  constructor(
-    names: readonly string[],
-    file: string,
-    flags: FileFlags,
-    defaultFamily: () => string,
-  ) {
+  /** Throws UnreadableFileException if a flag names a field that the source lacks. */
+  constructor(source: TypedSource, flags: FileFlags, context: LoadContext) {
+    const { names, name: file } = source;
     const find = (flag: string, wanted: string): string => {
       const found =
         names.find((one) => one === wanted) ?? names.find((one) => isSameName(one, wanted));
@@ -50,15 +66,22 @@ export class NamedRows {
       );
     };
     const { key, tsColumn } = flags;
-    this.key = key?.split(',').map((one) => find('--key', one)) ?? [
-      names.includes('HBASE_ROW_KEY') ? 'HBASE_ROW_KEY' : (names[0] ?? ''),
-    ];
+    this.#typed =
+      flags.typed === true
+        ? new TypedFields(context.saved, context.conventions, source, flags.decimalComma === true)
+        : null;
+    const given = key?.split(',').map((one) => find('--key', one));
+    this.key = this.#typed?.findKey(given) ??
+      given ?? [names.includes('HBASE_ROW_KEY') ? 'HBASE_ROW_KEY' : (names[0] ?? '')];
     this.#tsName =
       tsColumn === undefined
         ? names.find((one) => one === 'HBASE_TS_KEY')
         : find('--ts-column', tsColumn);
     this.#flags = flags;
-    this.#defaultFamily = defaultFamily;
+    this.#context = context;
+    this.#notCells = [...this.key, this.#tsName].filter(
+      (one) => one === undefined || this.#typed?.isField(one) !== true,
+    );
   }
 
   /** The columns that lines have filled so far, as `family:qualifier`. */
@@ -89,43 +112,62 @@ export class NamedRows {
   }
 
   /** Returns the put of a line. Throws IllegalArgumentException, saying what is wrong with it. */
-  toPut(fields: NamedFields, line: number): LinePut {
-    const { skipEmpty, rowSeparator } = this.#flags;
-    const parts = this.key.map((name) =>
-      this.#encode(name, required(fields, name), this.#typeOf(name)),
-    );
-    const row = toRow(
-      Buffer.concat(parts.flatMap((part) => [fromStringBinary(rowSeparator), part]).slice(1)),
-    );
+  toPut({ fields, literals, column = '' }: NamedLine, line: number): LinePut {
+    const row = toRow(this.#row(fields, literals));
     const ts =
       this.#tsName === undefined
         ? this.#flags.ts
         : parseTime(this.#tsName, required(fields, this.#tsName));
-    const names = [...fields.keys()].filter(
-      (one) => one !== this.#tsName && !this.key.includes(one),
-    );
+    const names = [...fields.keys()].filter((one) => !this.#notCells.includes(one));
     // A bad value must not hide the later columns from `checkTypes`.
     for (const name of names) this.#column(name);
     const values: CellInput[] = [];
     for (const name of names) {
       const text = fields.get(name) ?? null;
-      const { family, qualifier, type } = this.#column(name);
-      const hasType = type !== undefined && type !== 'text';
-      if (text === null || (text === '' && (skipEmpty === true || hasType))) continue;
-      values.push({ family, qualifier, value: this.#encode(name, text, type) });
+      const { family, qualifier, type, savedType } = this.#column(name);
+      const keepsEmpty = this.#typed?.keepsEmpty(savedType!) ?? (type ?? 'text') === 'text';
+      if (text === null || (text === '' && (this.#flags.skipEmpty === true || !keepsEmpty)))
+        continue;
+      const value = this.#encode(name, text, type, savedType, literals);
+      values.push({ family, qualifier, value });
     }
     if (values.length === 0) throw new IllegalArgumentException('No value beside the row key');
-    if (this.#flags.duplicates !== true) this.#requireNew(row, ts, line);
+    if (this.#flags.duplicates !== true) this.#requireNew(row, `${ts}${column}`, line);
     return { put: row, values, options: ts === undefined ? {} : { ts } };
   }
 
+  #row(fields: NamedFields, literals: NamedLine['literals']): Uint8Array {
+    const saved = this.#typed?.keyTypes(this.key);
+    const parts = this.key.map((name, i) =>
+      this.#encode(name, required(fields, name), this.#typeOf(name), saved?.[i], literals),
+    );
+    const { key } = this.#context.saved;
+    if (saved === undefined || saved[0] === 'key' || key === null) {
+      const separator = fromStringBinary(this.#flags.rowSeparator);
+      return Buffer.concat(parts.flatMap((part) => [separator, part]).slice(1));
+    }
+    try {
+      for (const [i, type] of key.types.entries()) {
+        const given = this.#typeOf(this.key[i]!) ?? type;
+        if (wouldMisread(parts[i]!, type, given))
+          throw new RangeError(`the key has ${type}, not ${given}`);
+      }
+      return key.join(parts);
+    } catch (cause) {
+      throw new IllegalArgumentException(
+        `column ${this.key.join(' or ')}: ${(cause as Error).message}`,
+        { cause },
+      );
+    }
+  }
+
   /** A first column that is not unique would silently keep one line of many. */
-  #requireNew(row: Uint8Array, ts: bigint | undefined, line: number): void {
-    const identity = `${ts} ${Buffer.from(row).toString('latin1')}`;
+  #requireNew(row: Uint8Array, version: string, line: number): void {
+    const identity = `${version} ${Buffer.from(row).toString('latin1')}`;
     const earlier = this.#lineOfKey.get(identity);
     if (earlier !== undefined) {
       throw new IllegalArgumentException(
-        `row key '${exactText(row).slice(0, 60)}' repeats line ${earlier}: ` +
+        `row key '${(this.#context.saved.key?.show(row) ?? exactText(row)).slice(0, 60)}' repeats line ${earlier}: ` +
           'give another --key, or --duplicates to let the later line win',
       );
     }
@@ -140,21 +182,39 @@ export class NamedRows {
   #column(name: string): NamedColumn {
     const known = this.#columns.get(name);
     if (known !== undefined) return known;
-    const own = this.#flags.family === undefined ? /^([\w-][\w.-]*):(\S.*)$/s.exec(name) : null;
-    const family = own?.[1] ?? this.#flags.family ?? this.#defaultFamily();
-    const qualifier = own?.[2] ?? name;
+    const { family, qualifier } = this.#findColumn(name);
     checkFamilyName(family);
-    const type = this.#typeOf(name, `${family}:${qualifier}`);
-    const column = { family, qualifier: Buffer.from(qualifier), type };
+    const type = this.#typeOf(name, `${family}:${qualifier.toString()}`);
+    const savedType = this.#typed?.typeOf(columnName(family, qualifier));
+    const column = { family, qualifier, type, savedType };
     this.#columns.set(name, column);
     return column;
   }
 
-  #encode(name: string, text: string, type: ValueType = 'text'): Uint8Array {
+  #findColumn(name: string): { family: string; qualifier: Buffer } {
+    const saved = this.#typed?.findColumn(name, this.#flags.family) ?? null;
+    if (saved !== null) {
+      const family = familyOfName(saved);
+      return { family, qualifier: Buffer.from(fromStringBinary(saved.slice(family.length + 1))) };
+    }
+    const own = this.#flags.family === undefined ? /^([\w-][\w.-]*):(\S.*)$/s.exec(name) : null;
+    const family = own?.[1] ?? this.#flags.family ?? this.#context.defaultFamily();
+    return { family, qualifier: Buffer.from(own?.[2] ?? name) };
+  }
+
+  #encode(
+    name: string,
+    text: string,
+    type: ValueType | undefined,
+    savedType: FieldType | 'key' | undefined,
+    literals: NamedLine['literals'],
+  ): Uint8Array {
     // Buffer's pool makes this much faster than the portable encoder, for nearly every field.
-    if (type === 'text') return Buffer.from(text);
-    const isNumber = isNumberType(type);
+    if (type === 'text' || (type ?? savedType) === undefined) return Buffer.from(text);
+    const isNumber = type !== undefined && isNumberType(type);
     try {
+      if (type === undefined)
+        return this.#typed!.encode(name, text, savedType!, literals?.has(name) === true);
       return encodeValue(isNumber ? this.#plainNumber(text.trim(), type) : text, type);
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;

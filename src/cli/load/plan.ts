@@ -1,9 +1,10 @@
 /** What the forms of `cellar load` have in common: their flags, and the lines that they yield. */
 import { fromStringBinary } from '../../cell/index.ts';
 import { IllegalArgumentException, type CellInput } from '../../model/index.ts';
-import type { MutationOptions, ValueType } from '../../model/index.ts';
+import type { MutationOptions, SavedTypes, ValueType } from '../../model/index.ts';
 import type { Dialect } from '../../text/index.ts';
 import { UsageError } from '../runtime/context.ts';
+import type { Conventions } from './spellings.ts';
 import type { LoadedTypes } from './types.ts';
 
 /** The flags that say how a file is read. */
@@ -19,6 +20,7 @@ export interface FileFlags {
   readonly key?: string;
   readonly family?: string;
   readonly types?: ReadonlyMap<string, ValueType>;
+  readonly typed?: boolean;
   readonly tsColumn?: string;
   readonly decimalComma?: boolean;
   readonly ragged?: boolean;
@@ -26,6 +28,14 @@ export interface FileFlags {
   readonly rowSeparator: string;
   readonly skipEmpty?: boolean;
   readonly ts?: bigint;
+}
+
+/** What all passes over a file know about the table, and about the file's spelling. */
+export interface LoadContext {
+  /** Returns the family of a name that has none. */
+  readonly defaultFamily: () => string;
+  readonly saved: SavedTypes;
+  readonly conventions: Conventions;
 }
 
 export interface LinePut {

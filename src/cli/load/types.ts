@@ -1,6 +1,6 @@
 /** The column types that a load records in its table. */
 import { ROW_KEY_NAME, sizeOfType, typeOfColumn } from '../../model/index.ts';
-import type { ColumnTypes, ValueType } from '../../model/index.ts';
+import type { SavedTypes, ValueType } from '../../model/index.ts';
 
 /** The columns that a file fills, and the row key, with their types from --types, if any. */
 export type LoadedTypes = ReadonlyMap<string, ValueType | undefined>;
@@ -10,12 +10,14 @@ export interface TypesPlan {
   readonly warnings: readonly string[];
 }
 
-/** Returns the changes to a table's `recorded` types after a load, and the conflicts to report. */
-export function planTypes(recorded: ColumnTypes, loaded: LoadedTypes, hadRows: boolean): TypesPlan {
+/** Returns the changes to a table's types after a load, and the conflicts to report. */
+export function planTypes(saved: SavedTypes, loaded: LoadedTypes, hadRows: boolean): TypesPlan {
   const changes = new Map<string, ValueType>();
   const warnings: string[] = [];
   for (const [name, type] of loaded) {
-    const old = typeOfColumn(recorded, name);
+    // Each line has been checked against these.
+    if (name === ROW_KEY_NAME ? saved.key !== null : saved.fields.has(name)) continue;
+    const old = typeOfColumn(saved.columns, name);
     if (type === old) continue;
     if (type === undefined) {
       if (sizeOfType(old!) === null) continue;

@@ -1,7 +1,15 @@
 /** Options that get, scan and count share, and what they become. */
 import { Option, type Command } from 'commander';
 import { fromStringBinary } from '../../cell/index.ts';
-import type { AsOf, Column, ReadOptions, ScanOptions, TimeRange } from '../../model/index.ts';
+import type {
+  AsOf,
+  BoundSides,
+  Column,
+  KeyRole,
+  ReadOptions,
+  ScanOptions,
+  TimeRange,
+} from '../../model/index.ts';
 import {
   parseAsOf,
   parseColumn,
@@ -54,7 +62,7 @@ export function addScanOptions(command: Command): Command {
     .option('--start-exclusive', 'exclude the row of --start')
     .option('--stop <ROW>', 'row to stop before')
     .option('--stop-inclusive', 'include the row of --stop')
-    .option('--prefix <BYTES>', 'rows that begin with these bytes')
+    .option('--prefix <BYTES>', 'rows that begin with these bytes, or with these parts of a key')
     .option('--reversed', 'from the last row to the first')
     .option('--limit <N>', 'maximum number of rows', (text: string) => parseCount(text))
     .option('--raw', 'include delete markers and hidden cells');
@@ -73,16 +81,22 @@ export function readOptionsOf(flags: ReadFlags, columns: readonly string[]): Rea
   };
 }
 
-/** Flags as options of a scan. Rows are `toStringBinary`. */
-export function scanOptionsOf(flags: ScanFlags): ScanOptions {
+/** Returns the flags as options of a scan. `parseRow` converts the prefix and the bounds. */
+export function scanOptionsOf(
+  flags: ScanFlags,
+  parseRow: (text: string, role: KeyRole, sides: BoundSides) => Uint8Array,
+): ScanOptions {
+  const sides = {
+    ...(flags.startExclusive === true ? { startInclusive: false } : {}),
+    ...(flags.stopInclusive === true ? { stopInclusive: true } : {}),
+    ...(flags.reversed === true ? { reversed: true } : {}),
+  };
   return {
     ...readOptionsOf(flags, flags.columns ?? []),
-    ...(flags.start === undefined ? {} : { start: fromStringBinary(flags.start) }),
-    ...(flags.startExclusive === true ? { startInclusive: false } : {}),
-    ...(flags.stop === undefined ? {} : { stop: fromStringBinary(flags.stop) }),
-    ...(flags.stopInclusive === true ? { stopInclusive: true } : {}),
-    ...(flags.prefix === undefined ? {} : { prefix: fromStringBinary(flags.prefix) }),
-    ...(flags.reversed === true ? { reversed: true } : {}),
+    ...sides,
+    ...(flags.start === undefined ? {} : { start: parseRow(flags.start, 'start', sides) }),
+    ...(flags.stop === undefined ? {} : { stop: parseRow(flags.stop, 'stop', sides) }),
+    ...(flags.prefix === undefined ? {} : { prefix: parseRow(flags.prefix, 'prefix', sides) }),
     ...(flags.limit === undefined ? {} : { limit: flags.limit }),
     ...(flags.raw === true ? { raw: true } : {}),
   };

@@ -2,7 +2,15 @@
 import { exactText, toStringBinary } from '../../cell/index.ts';
 import { columnName, decodeValue, fitsType, misfitText, typeOfColumn } from '../../model/index.ts';
 import { valueText } from '../../model/index.ts';
-import type { Cell, ColumnTypes, Result, TypedValue, ValueType } from '../../model/index.ts';
+import type {
+  Cell,
+  ColumnTypes,
+  KeyText,
+  Result,
+  SavedTypes,
+  TypedValue,
+  ValueType,
+} from '../../model/index.ts';
 import { JsonInteger, cellJson, twoColumns, type Printer } from '../runtime/output.ts';
 
 export const FORMATS = ['cells', 'table', 'csv', 'jsonl', 'value'] as const;
@@ -12,6 +20,10 @@ export type Format = (typeof FORMATS)[number];
 export class CellStyle {
   /** The table's own types, for output that a person reads. The constructor's types win. */
   hints: ColumnTypes = new Map();
+  /** The fields of a typed table for which `noteEmpty` was called. */
+  readonly emptyFields: Set<string> = new Set();
+  #fields: SavedTypes['fields'] = new Map();
+  #key: KeyText | null = null;
   readonly #printer: Printer;
   readonly #types: ReadonlyMap<string, ValueType>;
   readonly #unused: Set<string>;
@@ -21,6 +33,26 @@ export class CellStyle {
     this.#printer = printer;
     this.#types = types;
     this.#unused = new Set(types.keys());
+  }
+
+  /** Uses a table's types on a terminal. Scripts read a pipe, so there only a typed table's `table` does. */
+  useTypes({ columns, fields, key }: SavedTypes, format: Format = 'cells'): void {
+    this.#fields = fields;
+    if (format === 'csv' || format === 'jsonl') return;
+    if (!this.#printer.isForPerson && !(format === 'table' && fields.size > 0)) return;
+    this.hints = columns;
+    this.#key = key;
+  }
+
+  /** Notes that an empty value was printed like an absent one. */
+  noteEmpty({ family, qualifier }: Cell): void {
+    const name = columnName(family, qualifier);
+    if (this.#fields.has(name)) this.emptyFields.add(name);
+  }
+
+  /** Returns the text of a row key: its parts, or else `plain`, which is the text of its bytes. */
+  row(bytes: Uint8Array, plain: string = this.key(bytes)): string {
+    return this.#key?.showOr(bytes, plain) ?? plain;
   }
 
   /** Returns the names in `types` that no cell has had so far. */
@@ -83,7 +115,7 @@ export function cellPrinter(printer: Printer, read: 'get' | 'scan', style: CellS
     if (printer.json) return cellJson(cell, jsonValue(style.typed(cell)));
     if (read === 'get') return twoColumns(` ${style.column(cell)}`, style.cell(cell));
     const text = `column=${style.column(cell)}, ${style.cell(cell)}`;
-    return twoColumns(` ${style.key(cell.row)}`, text);
+    return twoColumns(` ${style.row(cell.row)}`, text);
   };
   return {
     begin() {

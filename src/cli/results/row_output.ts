@@ -43,8 +43,13 @@ export function rowPrinter(
           printer.line(toJson({ row: reversibleText(key), ...Object.fromEntries(values) }));
         }
       });
-    case 'csv':
-      return pages(PAGE_ROWS, csvPage(printer, text, columns));
+    case 'csv': {
+      const field = (cell: Cell): string => {
+        if (cell.value.length === 0) style.noteEmpty(cell);
+        return text(cell);
+      };
+      return pages(PAGE_ROWS, csvPage(printer, field, columns));
+    }
     case 'table': {
       const table = pages(PAGE_ROWS, (rows) => printTable(printer, style, rows, columns));
       return {
@@ -128,7 +133,10 @@ function printTable(
   };
   const lines = [
     ['ROW', ...columns.map(escapeControls)],
-    ...rows.map(({ key, cells }) => [shown(key), ...columns.map((name) => value(cells.get(name)))]),
+    ...rows.map(({ key, cells }) => [
+      style.row(key, shown(key)),
+      ...columns.map((name) => value(cells.get(name))),
+    ]),
   ];
   const widths = lines[0]!.map((_, i) => Math.max(...lines.map((line) => widthOf(line[i]!))));
   for (const line of lines) {

@@ -48,16 +48,20 @@ const ENGINE_TASKS: Readonly<
   check: ['check', 'use hbck'],
 };
 
-/** Returns the task's result; null after Ctrl-C. Throws what the task and `withTarget` throw. */
+/**
+ * Returns the result of a task, which may be built once the target is open; null after Ctrl-C.
+ * Throws what the task and `withTarget` throw.
+ */
 export function runOrAsk<T extends Task>(
   context: CliContext,
   flags: TargetOptions,
-  task: T,
+  given: T | ((target: Target) => Promise<T>),
   verb: string,
   access?: StoreAccess,
   onItem?: TaskItem,
 ): Promise<TaskResults[T['task']] | null> {
-  const run = (target: Target): Promise<TaskResults[T['task']] | null> => {
+  const run = async (target: Target): Promise<TaskResults[T['task']] | null> => {
+    const task = typeof given === 'function' ? await given(target) : given;
     // A read prints its rows as they come, so there is no room for a bar.
     const progress = task.task === 'read' ? quietProgress(context) : workProgress(context, verb);
     const items = onItem === undefined ? {} : { onItem: (item: Item) => onItem(item, progress) };

@@ -1,0 +1,235 @@
+/** `cellar load --typed`: converts the fields of a file by the types that the table has saved. */
+import { fromStringBinary } from '../../cell/index.ts';
+import {
+  ROW_KEY_NAME,
+  canonicalName,
+  codecs,
+  encodeShown,
+  encodeValue,
+  familyOfName,
+  fitsType,
+  isFloatType,
+  isNumberType,
+  shownTypeOf,
+  sizeOfType,
+  typeOfColumn,
+} from '../../model/index.ts';
+import type { FieldType, NumberType, SavedTypes, ValueType } from '../../model/index.ts';
+import { UnreadableFileException } from '../../text/index.ts';
+import { readDate, readNumber, type Conventions } from './spellings.ts';
+
+/** The file that is read. */
+export interface TypedSource {
+  readonly name: string;
+  /** The names in its header, or of its first object. */
+  readonly names: readonly string[];
+  /** Null for JSON lines. */
+  readonly separator: string | null;
+}
+
+/** Returns whether these are the names that `scan` and the console write. */
+export const isScanHeader = ([key, ...columns]: readonly string[]): boolean =>
+  key === 'row' && columns.every((name) => /^[^:;|\t]+:/.test(name));
+
+const looseName = (name: string): string => name.toLowerCase().replaceAll(/[\s_-]/g, '');
+
+export class TypedFields {
+  /** `scan` wrote the file, so it has `\xNN`, and its numbers may be stored bytes. */
+  readonly isScanned: boolean;
+  readonly #saved: SavedTypes;
+  readonly #conventions: Conventions;
+  readonly #source: TypedSource;
+  readonly #hasDecimalComma: boolean;
+  readonly #nameOfColumn = new Map<string, string>();
+
+  constructor(
+    saved: SavedTypes,
+    conventions: Conventions,
+    source: TypedSource,
+    hasDecimalComma: boolean,
+  ) {
+    this.isScanned = isScanHeader(source.names);
+    this.#saved = saved;
+    this.#conventions = conventions;
+    this.#source = source;
+    this.#hasDecimalComma = hasDecimalComma;
+  }
+
+  /**
+   * Returns the names of the key's fields: those given, or else `row` or the first. Throws
+   * UnreadableFileException unless they are the whole key or all its parts.
+   */
+  findKey(given: readonly string[] | undefined): readonly string[] {
+    const { name, names } = this.#source;
+    const { key } = this.#saved;
+    const whole = names.find((one) => this.#isWholeKey([one]));
+    const found = given ?? [whole ?? names[0] ?? ''];
+    if (given === undefined && this.isField(found[0]!)) {
+      throw new UnreadableFileException(
+        `column ${found[0]} of ${name} is a field: name the key's columns with --key`,
+      );
+    }
+    if (key === null || this.#isWholeKey(found) || found.length === key.parts.length) return found;
+    throw new UnreadableFileException(
+      `the table's key is ${key.name}: name a column for each part with --key; ${name} has ${names.join(', ')}`,
+    );
+  }
+
+  #isWholeKey(names: readonly string[]): boolean {
+    return names.length === 1 && ['row', ROW_KEY_NAME].includes(names[0]!);
+  }
+
+  /** Returns the type of each of the key's fields; `key` for a whole key of parts. */
+  keyTypes(names: readonly string[]): readonly (ValueType | 'key')[] {
+    const { key, columns } = this.#saved;
+    if (key !== null) return this.#isWholeKey(names) ? ['key'] : key.types;
+    if (names.length > 1) return names.map(() => 'text');
+    return [this.isScanned ? 'binary' : (columns.get(ROW_KEY_NAME) ?? 'text')];
+  }
+
+  /** Returns the saved columns that a name may stand for. Case and spaces count only if they must. */
+  #matches(name: string): string[] {
+    const { fields, columns } = this.#saved;
+    const all = [...new Set([...fields.keys(), ...columns.keys()])].filter((one) =>
+      one.includes(':'),
+    );
+    const namesOf = (column: string): string[] => {
+      const text = Buffer.from(fromStringBinary(column)).toString();
+      return [text, text.slice(familyOfName(text).length + 1)];
+    };
+    const exact = all.filter((column) => namesOf(column).includes(name));
+    return exact.length > 0
+      ? exact
+      : all.filter((column) => namesOf(column).map(looseName).includes(looseName(name)));
+  }
+
+  /** Returns whether a name stands for a field of the typed table. */
+  isField(name: string): boolean {
+    return !this.isScanned && this.#matches(name).some((column) => this.#saved.fields.has(column));
+  }
+
+  /**
+   * Returns the canonical name of a field's column; null if the table has no type for it. Throws
+   * UnreadableFileException if the name fits several, or none of a typed table's fields.
+   */
+  findColumn(name: string, family: string | undefined): string | null {
+    if (this.isScanned && name.includes(':')) return canonicalName(name);
+    const found = this.#matches(name).filter(
+      (one) => family === undefined || familyOfName(one) === family,
+    );
+    if (found.length === 1) return this.#claim(found[0]!, name);
+    const { fields } = this.#saved;
+    if (found.length === 0 && (fields.size === 0 || name.includes(':'))) return null;
+    const cause =
+      found.length > 1
+        ? `may be ${found.join(' or ')}`
+        : `is none of the fields ${[...fields.keys()].join(', ')}`;
+    throw new UnreadableFileException(
+      `column '${name}' of ${this.#source.name} ${cause}: rename it, remove it, or name it as family:qualifier`,
+    );
+  }
+
+  /** Two spellings of one field would overwrite each other. */
+  #claim(column: string, name: string): string {
+    const other = this.#nameOfColumn.get(column) ?? name;
+    this.#nameOfColumn.set(column, other);
+    if (other === name) return column;
+    throw new UnreadableFileException(
+      `'${other}' and '${name}' of ${this.#source.name} are both ${column}: rename one`,
+    );
+  }
+
+  /** Returns the type of a column by its canonical name. */
+  typeOf(column: string): FieldType {
+    const { fields, columns } = this.#saved;
+    return fields.get(column) ?? typeOfColumn(columns, column) ?? 'text';
+  }
+
+  /** Returns whether an empty field is a value. CSV has no other way to leave a cell out. */
+  keepsEmpty(type: FieldType): boolean {
+    return this.#source.separator === null && sizeOfType(shownTypeOf(type)) === null;
+  }
+
+  /** Returns the bytes of a field. `isLiteral`: it is JSON other than a string. Throws RangeError. */
+  encode(name: string, text: string, type: FieldType | 'key', isLiteral: boolean): Uint8Array {
+    if (type === 'key') return this.#saved.key!.parse(text, 'row');
+    const shown = shownTypeOf(type);
+    if (sizeOfType(shown) !== null) {
+      if (isLiteral && isNumberType(shown)) return encodeValue(text.replace(/\.0+$/, ''), shown);
+      return this.isScanned && !isLiteral
+        ? this.#fromScan(name, text, shown)
+        : this.#fromWords(name, text.trim(), shown);
+    }
+    if (this.isScanned && !isLiteral)
+      return type === 'hex' ? this.#fromScan(name, text, type) : fromStringBinary(text);
+    if (type === 'custom') {
+      throw new RangeError(`only its program knows its codec; say how it is stored with --types`);
+    }
+    if (type !== 'json' && type !== 'msgpack')
+      return type === 'text' ? Buffer.from(text) : encodeValue(text, type);
+    const source = this.#source.separator === null && !isLiteral ? JSON.stringify(text) : text;
+    const json = encodeValue(source, 'json');
+    return type === 'json' ? json : codecs.msgpack().encode(JSON.parse(source));
+  }
+
+  /** `scan` writes the stored bytes, but `--as`, the console and a person's edit write words. */
+  #fromScan(name: string, text: string, type: ValueType): Uint8Array {
+    const bytes = fromStringBinary(text);
+    // Undoes the escape of a sign that would begin a formula.
+    const word = text
+      .replace(/^\\x2[BD]/, (sign) => Buffer.from(fromStringBinary(sign)).toString())
+      .trim();
+    const mayBeBytes = isNumberType(type)
+      ? bytes.length === sizeOfType(type)
+      : fitsType(bytes, type);
+    if (!mayBeBytes) {
+      this.#conventions.note(name, 'words');
+      return this.#fromWords(name, word, type);
+    }
+    const mayBeWords =
+      type === 'hex'
+        ? /^(?:[\da-f]{2})+$/i.test(word)
+        : isNumberType(type) && (word === 'Infinity' || readNumber(word).size > 0);
+    if (!mayBeWords) {
+      this.#conventions.note(name, 'bytes');
+      return bytes;
+    }
+    // Other values that are bytes settle nothing, because this one may have been edited.
+    if (this.#conventions.isSurveying) return bytes;
+    if (this.#conventions.usedIn(name, 'words').join() === 'words')
+      return this.#fromWords(name, word, type);
+    throw new RangeError(
+      `'${text}' is ambiguous: it may be a value or its stored bytes; give --types ${name}=${type} or --types ${name}=binary` +
+        (isNumberType(type) ? ', or write the number with a leading zero' : ''),
+    );
+  }
+
+  #fromWords(name: string, text: string, type: ValueType): Uint8Array {
+    if (isNumberType(type)) return encodeShown(this.#plainNumber(name, text, type), type);
+    if (type !== 'date') return encodeValue(text, type);
+    // Shorter numbers may be seconds, or the days of a spreadsheet.
+    if (/^\d{13}$/.test(text)) return encodeValue(text, 'long');
+    const usual = /^\d+\.\s?\d+\./.test(text) ? 'dayFirst' : undefined;
+    const iso = this.#conventions.choose(name, text, readDate(text), 'write the year first', usual);
+    return encodeValue(iso ?? text, type);
+  }
+
+  #plainNumber(name: string, text: string, type: NumberType): string {
+    const readings = readNumber(text);
+    if (this.#hasDecimalComma && readings.size > 0) {
+      const plain = readings.get('comma');
+      if (plain !== undefined) return plain;
+      throw new RangeError(`'${text.slice(0, 40)}' is not a number such as 1.234,5`);
+    }
+    // Spreadsheets with a decimal comma choose another separator, or quote such numbers.
+    const hasPoint =
+      [',', null].includes(this.#source.separator) && !(isFloatType(type) && text.includes(','));
+    const other = text.includes(',')
+      ? 'remove the comma'
+      : `--types ${name}=${type} for a decimal point`;
+    const remedy = `give --decimal-comma, or ${other}`;
+    return (
+      this.#conventions.choose(name, text, readings, remedy, hasPoint ? 'point' : undefined) ?? text
+    );
+  }
+}

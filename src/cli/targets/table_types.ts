@@ -1,0 +1,112 @@
+/** The types that a command's table has saved, and the rows and values that are given in them. */
+import { fromStringBinary } from '../../cell/index.ts';
+import type { RemoteConnection } from '../../client/index.ts';
+import { StoreException } from '../../io/index.ts';
+import {
+  columnName,
+  encodeShown,
+  readSavedTypes,
+  shownTypeOf,
+  sizeOfType,
+  splitColumn,
+} from '../../model/index.ts';
+import type { BoundSides, CellInput, KeyRole, SavedTypes, TypesHolder } from '../../model/index.ts';
+import { parseColumn } from '../options/arguments.ts';
+import { checkKey, checkRecord } from '../options/record_check.ts';
+import { UsageError, type CliContext, type TargetConnection } from '../runtime/context.ts';
+import { escapeControls } from '../runtime/output.ts';
+import type { Target } from './target.ts';
+
+/** HBase serves rows without its master, which has the descriptors. */
+const MASTER_TIMEOUT_MS = 5000;
+
+export class TableTypes {
+  readonly saved: SavedTypes;
+  readonly #context: CliContext;
+  /** The reason why the types are unknown for now. */
+  readonly #failure: Error | null;
+
+  constructor(context: CliContext, table: TypesHolder | null, failure: Error | null = null) {
+    this.saved = readSavedTypes(table);
+    this.#context = context;
+    this.#failure = failure;
+  }
+
+  /** Returns no types for a table that cannot be described: the command reports its own failure. */
+  static async read(
+    context: CliContext,
+    source: Target | TargetConnection,
+    table: string,
+  ): Promise<TableTypes> {
+    try {
+      return new TableTypes(context, await describe(source, table));
+    } catch (error) {
+      if (!(error instanceof StoreException)) throw error;
+      return new TableTypes(context, null, error.code === 'TableNotFoundException' ? null : error);
+    }
+  }
+
+  /** Returns the bytes of a row, a prefix or a bound. Throws UsageError for a wrong part. */
+  readonly row = (text: string, role: KeyRole = 'row', sides?: BoundSides): Uint8Array => {
+    const { key } = this.saved;
+    if (this.#failure !== null && /^\[.*\]$/s.test(text)) throw this.#failure;
+    if (key === null) return fromStringBinary(text);
+    if (!key.namesParts(text, role) && text !== '' && !text.includes('\\x')) {
+      const warning = `'${text}' is read as bytes; give the parts of the key in brackets: ${key.name}`;
+      void this.#context.io.stderr.write(`warning: ${escapeControls(warning)}\n`);
+    }
+    try {
+      return key.parse(text, role, sides);
+    } catch (cause) {
+      throw new UsageError((cause as Error).message, { cause });
+    }
+  };
+
+  /**
+   * Returns a cell of `put`. A field's number, boolean or date is encoded, unless it has `\xNN`.
+   * Throws UsageError or IllegalArgumentException if the table's program could not read the cell.
+   */
+  cell(row: Uint8Array, column: string, text: string): CellInput {
+    const { family, qualifier } = splitColumn(parseColumn(column));
+    const type = shownTypeOf(this.saved.fields.get(columnName(family, qualifier)) ?? 'binary');
+    const isBytes = sizeOfType(type) === null || text.includes('\\x');
+    let value: Uint8Array;
+    try {
+      value = isBytes ? fromStringBinary(text) : encodeShown(text, type);
+    } catch (cause) {
+      throw new UsageError(`column ${column}: ${(cause as Error).message}`, { cause });
+    }
+    const cell = { family, qualifier, value };
+    checkRecord(row, [cell], { saved: this.saved, encodedAs: () => 'binary', remedy: '' });
+    return cell;
+  }
+
+  /** Throws as `cell` does if an increment or an append would ruin a field or make a wrong key. */
+  checkUpdate(row: Uint8Array, column: string, operation: 'increment' | 'append to'): void {
+    const { family, qualifier } = splitColumn(column);
+    const type = this.saved.fields.get(columnName(family, qualifier));
+    if (type === undefined) return;
+    const suited = [
+      'binary',
+      'hex',
+      'custom',
+      ...(operation === 'increment' ? ['long', 'date'] : ['text']),
+    ];
+    if (!suited.includes(type))
+      throw new UsageError(`cannot ${operation} ${column}: its type is ${type}`);
+    checkKey(row, this.saved, '');
+  }
+}
+
+async function describe(source: Target | TargetConnection, table: string): Promise<TypesHolder> {
+  if ('admin' in source) {
+    const remote = source as RemoteConnection;
+    const store =
+      remote.kind === 'hbase' ? remote.withOptions({ timeoutMs: MASTER_TIMEOUT_MS }) : source;
+    return store.admin.describeTable(table);
+  }
+  if (source.kind !== 'http') return describe(source.store, table);
+  return (await source.api.get(
+    `/api/tables/${encodeURIComponent(table)}`,
+  )) as unknown as TypesHolder;
+}
