@@ -104,6 +104,7 @@ export interface FeedHost extends Host {
 
 /** The engine as a push or a pull sees it. A push reads the change feed. */
 export interface MigrationHost extends FeedHost {
+  readonly isInMemory: boolean;
   readonly queue: Pick<CommitQueue, 'rowTimes'>;
   readonly archive: Pick<LogArchive, 'hold' | 'settled' | 'feed' | 'needs'>;
 }

@@ -108,6 +108,8 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly lateSyncs: LateSyncs;
   readonly installer: Installer;
   readonly recovery: RecoverySummary;
+  /** The store has no data folder. It may still have a WAL, for its change feed. */
+  readonly isInMemory: boolean;
   /** Transactions of a group that had to start over. */
   transactConflicts = 0;
   /** Memory of the running interactive transactions. */
@@ -135,9 +137,10 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.nonces = deps.nonces;
     this.files = deps.files;
     this.recovery = deps.recovery;
+    this.isInMemory = deps.lock === null;
     this.#lock = deps.lock;
     this.#claim = deps.claim;
-    const lastTso = this.log === null ? 0n : this.readPoint.appliedTso;
+    const lastTso = this.isInMemory ? 0n : this.readPoint.appliedTso;
     this.confirmedClock = new ConfirmedClock(this, lastTso === 0n ? null : physicalMsOf(lastTso));
     this.queue = this.#createQueue();
     this.turns = new Turns(this.env);
@@ -164,7 +167,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       reads: this.reads,
       readPoint: this.readPoint,
       turns: this.turns,
-      publish: this.log === null ? null : (tso) => this.oracle.publish(tso),
+      publish: this.isInMemory ? null : (tso) => this.oracle.publish(tso),
     });
     this.archive = new LogArchive(this);
     this.followers = new Followers(this.env.timers);
@@ -197,7 +200,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       past: this.past,
       logger: this.logger,
       settings: this.settings,
-      isDiskFull: async () => this.log !== null && isDiskFull(this.env.fs, this.layout),
+      isDiskFull: async () => !this.isInMemory && isDiskFull(this.env.fs, this.layout),
       flush: (table) => this.background.flushTable(table),
       freeLogIfFull: () => this.background.freeLogIfFull(),
     });
@@ -309,7 +312,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   }
 
   status(): StoreStatus {
-    return collectStatus(this, this.#lock === null ? null : this.layout.dir);
+    return collectStatus(this, this.isInMemory ? null : this.layout.dir);
   }
 
   /** The store files of a table, or of all. Throws TableNotFoundException. */

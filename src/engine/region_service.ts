@@ -97,7 +97,7 @@ export function createRegionService(engine: RegionServer): RegionService {
     layout,
     settings,
     logger,
-    isInMemory: engine.log === null,
+    isInMemory: engine.isInMemory,
     catalog,
     manifest,
     oracle,

@@ -4,6 +4,7 @@
  */
 import { joinHalves } from '../cell/index.ts';
 import type { FeedHold, FeedHost } from '../engine/index.ts';
+import { selectRows, toChanges } from '../front/index.ts';
 import { interruptible } from '../io/index.ts';
 import {
   IllegalArgumentException,
@@ -45,9 +46,10 @@ const END_WAIT_MS_MIN = 20;
  */
 export function changesOf(
   engine: FeedHost,
-  options: ChangesOptions = {},
+  given: ChangesOptions = {},
   passed: (tso: bigint) => void = () => undefined,
 ): AsyncGenerator<Change, void, void> {
+  const options = toChanges(given);
   return interruptible(options.signal, (signal) => read(engine, options, signal, passed));
 }
 
@@ -59,7 +61,9 @@ async function* read(
 ): AsyncGenerator<Change, void, void> {
   engine.checkOpen();
   if (engine.log === null) {
-    throw new IllegalArgumentException('a store in memory keeps no log: it has no change feed');
+    throw new IllegalArgumentException(
+      'this store in memory has no change feed: open it with enable_feature_binlog',
+    );
   }
   if ((options.from ?? 0n) < 0n || (options.to ?? 0n) < 0n) {
     throw new IllegalArgumentException('a TSO must not be negative');
@@ -194,6 +198,7 @@ class Feed {
 
   async *run(advanced: (tso: bigint) => void): AsyncGenerator<Change, void, void> {
     let pending: LogRecord | null = null;
+    const select = selectRows(this.#options);
     while (!this.#isStopped && this.#next < this.#to) {
       const { version } = this.#engine.followers;
       const durable = this.#durable();
@@ -214,8 +219,10 @@ class Feed {
       yield* this.#gapBefore(record);
       if (record.tso < this.#next) continue;
       const { tso } = record;
-      for await (const change of this.#changesOf(record)) {
+      for await (const whole of this.#changesOf(record)) {
         this.checkHeld();
+        const change = select(whole);
+        if (change === null) continue;
         this.#saidAtMs = this.#engine.env.clock.monotonicMs();
         yield change;
       }

@@ -4,6 +4,7 @@
  * and the operations of an interactive transaction, so that these behave alike everywhere.
  */
 export * from './batch.ts';
+export * from './changes.ts';
 export * from './declare_table.ts';
 export * from './delete_range.ts';
 export * from './loads.ts';

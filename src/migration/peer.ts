@@ -61,7 +61,7 @@ export function checkFollow({ server: engine }: LocalStore, address: string, ran
       '--follow takes no key range: HBase replicates whole tables',
     );
   }
-  if (engine.log === null) {
+  if (engine.isInMemory) {
     throw new MigrationException('a store in memory cannot follow a cluster: serve a data folder');
   }
 }

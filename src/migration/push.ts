@@ -143,10 +143,8 @@ function statusOf({ url, snapshots }: PushState, tables: readonly PushedTable[])
 
 /** Returns the state to resume, or a new one. Throws MigrationException if it has another URL. */
 function stateFor({ server: engine }: LocalStore, url: string): PushState {
-  if (engine.log === null) {
-    throw new MigrationException(
-      'cannot push a store in memory, which has no change feed: use cellar export and import',
-    );
+  if (engine.isInMemory) {
+    throw new MigrationException('cannot push a store in memory: use cellar export and import');
   }
   const saved = readPushState(engine);
   if (saved === null || saved.tables.length === 0) return newPushState(engine, url);

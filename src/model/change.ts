@@ -1,3 +1,5 @@
+import type { Bytes } from './requests.ts';
+
 /** The type of a cell in the change feed: a put, or one of HBase's delete markers. */
 export type ChangeType = 'Put' | 'Delete' | 'DeleteColumn' | 'DeleteFamily' | 'DeleteFamilyVersion';
 
@@ -77,6 +79,10 @@ export interface ChangesOptions {
   readonly to?: bigint;
   /** The tables whose commits are returned. Default: all. */
   readonly tables?: readonly string[];
+  /** One such table. */
+  readonly table?: string;
+  /** Returns only the rows that begin with this. For a key of parts, pass `key.prefix(parts)`. */
+  readonly prefix?: Bytes;
   /** Keeps returning new commits until the feed is closed or `signal` is aborted. */
   readonly follow?: boolean;
   readonly signal?: AbortSignal;

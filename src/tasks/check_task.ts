@@ -67,7 +67,7 @@ export async function checkServer(
   options: WorkOptions,
 ): Promise<CheckLine[]> {
   const { bytesPerSecondMax = BYTES_PER_SECOND_DEFAULT } = options;
-  if (engine.log === null) {
+  if (engine.isInMemory) {
     throw new IllegalArgumentException('cannot check a store in memory: it has no data folder');
   }
   if (typeof bytesPerSecondMax !== 'number' || !(bytesPerSecondMax >= 0)) {

@@ -1,4 +1,5 @@
 /** The change feed of a Cellar server or a shared folder, read by long polls. */
+import { selectRows, toChanges } from '../../front/index.ts';
 import { interruptible } from '../../io/index.ts';
 import type { Change, ChangesOptions } from '../../model/change.ts';
 import type { ReadyFeeds } from '../../wire/extension/index.ts';
@@ -13,8 +14,9 @@ const FOLDER_WAIT_MS = 200;
 /** Returns the changes. The feed of a shared folder goes on when its holder changes. */
 export function changesRemotely(
   invoker: Invoker,
-  { signal, ...options }: ChangesOptions,
+  given: ChangesOptions,
 ): AsyncGenerator<Change, void, void> {
+  const { signal, ...options } = toChanges(given);
   return interruptible(signal, (stopped) => read(invoker, options, stopped));
 }
 
@@ -24,10 +26,13 @@ async function* read(
   signal: AbortSignal,
 ): AsyncGenerator<Change, void, void> {
   const position = new FeedPosition(options.from);
+  // A server of release 0.3.0 or earlier ignores the prefix.
+  const select = selectRows(options);
   for (;;) {
     try {
       for await (const change of poll(invoker, { ...options, ...position.rest }, signal)) {
-        if (position.accept(change)) yield change;
+        const selected = position.accept(change) ? select(change) : null;
+        if (selected !== null) yield selected;
       }
       return;
     } catch (error) {

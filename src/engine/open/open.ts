@@ -19,6 +19,7 @@
 import {
   CorruptionException,
   DiskFullException,
+  RealFs,
   folderlessEnv,
   invariant,
   isUnreadable,
@@ -69,6 +70,10 @@ import type { RecoverySummary } from '../region_server.ts';
 
 /** Where a store in memory keeps its files, in a file system of its own. */
 const MEMORY_FOLDER = '/store';
+/** The defaults that bound the WAL of a store in memory: a segment, the live WAL and the archive. */
+const MEMORY_SEGMENT_BYTES = 1024 * 1024;
+const MEMORY_LOG_BYTES = 16 * MEMORY_SEGMENT_BYTES;
+const MEMORY_ARCHIVE_BYTES = 32 * MEMORY_SEGMENT_BYTES;
 
 /**
  * Opens the store in `dir`, making it if the folder is empty or absent, or a store in memory without one. Throws
@@ -82,7 +87,7 @@ export async function openRegionServer(
 ): Promise<RegionServer> {
   const checked = settingsOf(options);
   const logger = options.logger ?? SILENT;
-  if (dir === undefined) return openInMemory(options.env ?? folderlessEnv(), checked, logger);
+  if (dir === undefined) return openInMemory(options, checked, logger);
   if (typeof dir !== 'string' || dir === '') {
     throw new IllegalArgumentException(`The data folder must be a path, not ${shown(dir)}`);
   }
@@ -123,16 +128,34 @@ async function lockAndOpen(
 const repairAdvice = (dir: string): string =>
   `. Restore the file from a copy, or run 'cellar check --repair --dry-run --data ${dir}' to see what a repair would salvage`;
 
-async function openInMemory(env: Env, settings: Settings, logger: Logger): Promise<RegionServer> {
+/** A store in memory has a WAL, also in memory, only for its change feed. */
+async function openInMemory(
+  options: OpenOptions,
+  given: Settings,
+  logger: Logger,
+): Promise<RegionServer> {
+  const env = options.env ?? folderlessEnv();
+  const hasFeed = given.oracle.enable_feature_binlog === true && !(env.fs instanceof RealFs);
+  const settings = hasFeed ? withBoundedLog(given, options) : given;
   const manifest = Manifest.inMemory(env);
-  const layout = new DataLayout(MEMORY_FOLDER);
+  // Stores that share an `env` must not share a WAL.
+  const layout = new DataLayout(
+    hasFeed ? `${MEMORY_FOLDER}-${manifest.store.storeId}` : MEMORY_FOLDER,
+  );
   const files = await StoreFiles.create({ env, layout, manifest, logger, settings });
   const readPoint = new ReadPoint();
   const oracle = await openOracle({ env, manifest, readPoint, settings, logger, lastTso: 0n });
   const cursor = oracle.cursor();
   readPoint.start(highOf(cursor), lowOf(cursor));
   const recovery = { commits: 0, cells: 0, tookMs: 0, cleanClose: true, notes: [] };
-  return new RegionServer({
+  const engine: { current: RegionServer | null } = { current: null };
+  let log: LogWriter | null = null;
+  if (hasFeed) {
+    const logOptions = { ...logOptionsOf(settings, manifest), archiveDir: layout.archivedWal };
+    const empty = await recoverLog(env, layout.wal, logOptions, () => undefined);
+    log = new LogWriter(env, layout.wal, logOptions, empty, logListener(readPoint, engine));
+  }
+  engine.current = new RegionServer({
     env,
     layout,
     settings,
@@ -143,12 +166,35 @@ async function openInMemory(env: Env, settings: Settings, logger: Logger): Promi
     manifest,
     readPoint,
     oracle,
-    log: null,
+    log,
     catalog: new Catalog(),
     nonces: new Nonces(() => oracle.nowMs()),
     recovery,
   });
+  return engine.current;
 }
+
+const withBoundedLog = (settings: Settings, options: OpenOptions): Settings => ({
+  ...settings,
+  logSegmentBytes: options.logSegmentBytes ?? MEMORY_SEGMENT_BYTES,
+  logBytesMax: options.logBytesMax ?? MEMORY_LOG_BYTES,
+  oracle: {
+    ...settings.oracle,
+    binlog_max_bytes: settings.oracle.binlog_max_bytes || MEMORY_ARCHIVE_BYTES,
+  },
+});
+
+const logListener = (
+  readPoint: ReadPoint,
+  engine: { readonly current: RegionServer | null },
+): LogListener => ({
+  advanced: (readHigh, readLow, durableHigh, durableLow) =>
+    readPoint.advanced(readHigh, readLow, durableHigh, durableLow),
+  failed: (error) => {
+    invariant(engine.current !== null, 'a log fails only in use');
+    engine.current.logFailed(error);
+  },
+});
 
 async function openFolder(
   locked: Omit<Opened, 'manifest' | 'startMs'>,
@@ -200,14 +246,6 @@ async function recover(opened: Opened): Promise<RegionServer> {
   };
   const recovered = await replayLog(opened, logOptions, replay);
   const readPoint = new ReadPoint();
-  const listener: LogListener = {
-    advanced: (readHigh, readLow, durableHigh, durableLow) =>
-      readPoint.advanced(readHigh, readLow, durableHigh, durableLow),
-    failed: (error) => {
-      invariant(engine.current !== null, 'a log fails only in use');
-      engine.current.logFailed(error);
-    },
-  };
   const lastTso = lastStamp(manifest, joinHalves(recovered.lastHigh, recovered.lastLow));
   readPoint.start(highOf(lastTso), lowOf(lastTso));
   // A store that has data and no state of the oracle has lost it: so the state is there before the first commit.
@@ -215,7 +253,7 @@ async function recover(opened: Opened): Promise<RegionServer> {
   const hasPassedRows = recovered.cleanEnd && (manifest.oracle?.cleanCursor ?? 0n) >= lastTso;
   const oracle = await openOracle({ env, manifest, readPoint, settings, logger, lastTso });
   if (!hasPassedRows) await passRecoveredRows(oracle, manifest, catalog);
-  const log = new LogWriter(env, layout.wal, logOptions, recovered, listener);
+  const log = new LogWriter(env, layout.wal, logOptions, recovered, logListener(readPoint, engine));
   const recovery: RecoverySummary = {
     commits: replay.commits,
     cells: replay.cells,
