@@ -1,0 +1,130 @@
+/**
+ * A small issue tracker on typed tables. It runs on `open`, `openShared` and `connect`. Live updates
+ * need a store that was opened with `{ oracle: { enable_feature_binlog: true } }`.
+ *
+ *     const tracker = await openTracker(db);
+ *     const session = await tracker.signIn(await tracker.signUp('ada@example.org', 'Ada'));
+ *     await tracker.report(session, 'web', 'The logo is upside down');
+ *     const { issues, next } = await tracker.list('web', 'open');
+ */
+import { codecs, declareTable, orderedKey } from 'cellardb';
+import type { ServerConnection, SharedConnection, StoreConnection } from 'cellardb';
+
+export type Status = 'open' | 'closed';
+export interface Edit {
+  readonly title?: string;
+  readonly status?: Status;
+}
+type Database = StoreConnection | SharedConnection | ServerConnection;
+
+const { date, int, text } = codecs;
+const SESSION_MS = 3_600_000;
+const issueKey = orderedKey('text', 'int'); // project, number
+
+/** Declares the tables, and returns the tracker's operations. Every process calls it at its start. */
+export async function openTracker(db: Database) {
+  const users = await declareTable(db, { name: 'users', fields: { email: text, name: text } });
+  const sessions = await declareTable(db, { name: 'sessions', fields: { user: text } });
+  const projects = await declareTable(db, { name: 'projects', fields: { issues: codecs.long } });
+  const issues = await declareTable(db, {
+    name: 'issues',
+    key: issueKey,
+    fields: { title: text, status: text, author: text, created: date, version: int },
+  });
+  // The two indexes change only in the transaction that changes their record.
+  const byEmail = await declareTable(db, { name: 'users_by_email', fields: { user: text } });
+  const byStatus = await declareTable(db, {
+    name: 'issues_by_status',
+    key: orderedKey('text', 'text', 'int desc'), // project, status, newest first
+    fields: { title: text },
+  });
+
+  async function requireUser(session: string): Promise<string> {
+    const user = (await sessions.get(session))?.user;
+    if (user === undefined) throw new Error('the session has expired');
+    return user;
+  }
+
+  return {
+    /** Returns the id of a new user. Throws if the address is taken. */
+    async signUp(address: string, name: string): Promise<string> {
+      const [user, email] = [crypto.randomUUID(), address.toLowerCase()];
+      await db.transact(async (tx) => {
+        if (await byEmail.within(tx).exists(email)) throw new Error(`${email} is taken`);
+        byEmail.within(tx).put(email, { user });
+        users.within(tx).put(user, { email, name });
+      });
+      return user;
+    },
+
+    /** Returns a session that lasts `ttlMs`, for a user whom the caller has authenticated. */
+    async signIn(user: string, ttlMs: number = SESSION_MS): Promise<string> {
+      const session = crypto.randomUUID();
+      await sessions.put(session, { user }, { ttl: ttlMs });
+      return session;
+    },
+
+    /** Returns the number of a new issue. */
+    async report(session: string, project: string, title: string): Promise<number> {
+      const author = await requireUser(session);
+      const number = Number((await projects.increment(project, { issues: 1 })).issues);
+      const issue = { title, status: 'open', author, created: new Date(), version: 1 };
+      await db.transact(async (tx) => {
+        issues.within(tx).put([project, number], issue);
+        byStatus.within(tx).put([project, issue.status, number], { title });
+      });
+      return number;
+    },
+
+    /** Returns an issue with its `version`, or null. */
+    read: (project: string, number: number) => issues.get([project, number]),
+
+    /** Changes an issue. Throws if it no longer has the version that the user has seen. */
+    async edit(
+      session: string,
+      project: string,
+      number: number,
+      seen: number,
+      edit: Edit,
+    ): Promise<void> {
+      await requireUser(session);
+      await db.transact(async (tx) => {
+        const old = await issues.within(tx).get([project, number]);
+        if (old?.status === undefined) throw new Error(`there is no issue ${number}`);
+        if (old.version !== seen) throw new Error(`issue ${number} has changed: read it again`);
+        const { title = old.title, status = old.status } = edit;
+        issues.within(tx).put([project, number], { title, status, version: seen + 1 });
+        byStatus.within(tx).delete([project, old.status, number]);
+        byStatus.within(tx).put([project, status, number], { title });
+      });
+    },
+
+    /** Returns a page of issues, newest first. `cursor` may come straight from a URL. */
+    async list(project: string, status: Status, cursor?: string | null, limit: number = 20) {
+      const { records, next, previous } = await byStatus.page({
+        prefix: [project, status],
+        limit,
+        cursor,
+      });
+      const found = records.map(({ row, values }) => ({ number: row[2], title: values.title }));
+      return { issues: found, next, previous };
+    },
+
+    /**
+     * Returns the numbers of the issues that change from now on, until `signal` is aborted. `all`
+     * means that any may have changed, as after a restore.
+     */
+    async watch(project: string, signal: AbortSignal): Promise<AsyncIterable<number | 'all'>> {
+      const from = await db.tso();
+      const prefix = issueKey.prefix([project]);
+      const feed = db.changes({ table: 'issues', prefix, from, follow: true, signal });
+      return (async function* () {
+        for await (const change of feed) {
+          if (change.kind === 'gap') yield 'all';
+          if (change.kind !== 'commit') continue;
+          yield* new Set(change.cells.map(({ row }) => issueKey.decode(row)[1]));
+        }
+      })();
+    },
+  };
+}
