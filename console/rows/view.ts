@@ -38,22 +38,16 @@ export interface View {
 }
 
 /** Returns a typed row, prefix or bound as the API takes it. Throws RangeError for a wrong part. */
-export function parseRow(
-  text: string,
-  key: KeyText | null,
-  role: KeyRole,
-  reversed = false,
-): string {
-  return key?.namesParts(text, role) === true
-    ? toStringBinary(key.parse(text, role, { reversed }))
-    : text;
+export function parseRow(text: string, key: KeyText | null, role: KeyRole): string {
+  return key?.namesParts(text, role) === true ? toStringBinary(key.parse(text, role)) : text;
 }
 
 /** Returns the scan of the page that the URL describes. Throws as `parseRow` does. */
 export function scanOf({ parameters, key }: Pick<View, 'parameters' | 'key'>): Query {
   const { after, filter, as_of, reversed, limit = '50' } = parameters;
+  // In this route, `start` is the lower bound in both directions.
   const [prefix, start, stop] = (['prefix', 'start', 'stop'] as const).map(
-    (role) => parameters[role] && parseRow(parameters[role], key, role, reversed === 'true'),
+    (role) => parameters[role] && parseRow(parameters[role], key, role),
   );
   const column = (parameters['columns'] ?? '').split(',').map((name) => name.trim());
   return { prefix, start, stop, after, filter, as_of, reversed, column, limit };

@@ -365,7 +365,7 @@ test('keys of several parts and dates are shown, and taken in prefixes, bounds a
   await scan('4we');
   await keys(page).toEqual(['[web, 1]', '["web, two", 2]']);
   await page.goto(`${url}rows?table=budgets&start=[web]&reversed=true`);
-  await keys(page).toEqual(['[web, 1]']);
+  await keys(page).toEqual(['["web, two", 2]', '[web, 1]']);
   await button(page, 'Put a cell').click();
   await field(page, 'Row key').fill('ops');
   await field(page, 'Column').fill('d:expires');
