@@ -110,7 +110,7 @@ export class TypedFields {
 
   /**
    * Returns the canonical name of a field's column; null if the table has no type for it. Throws
-   * UnreadableFileException if the name fits several, or none of a typed table's fields.
+   * UnreadableFileException if the name fits several, or may be a misnamed field.
    */
   findColumn(name: string, family: string | undefined): string | null {
     if (this.isScanned && name.includes(':')) return canonicalName(name);
@@ -119,11 +119,13 @@ export class TypedFields {
     );
     if (found.length === 1) return this.#claim(found[0]!, name);
     const { fields } = this.#saved;
-    if (found.length === 0 && (fields.size === 0 || name.includes(':'))) return null;
+    const named = this.#source.names.flatMap((one) => this.#matches(one));
+    const missing = [...fields.keys()].filter((one) => !named.includes(one));
+    if (found.length === 0 && (missing.length === 0 || name.includes(':'))) return null;
     const cause =
       found.length > 1
         ? `may be ${found.join(' or ')}`
-        : `is none of the fields ${[...fields.keys()].join(', ')}`;
+        : `is not a field, and the file lacks ${missing.join(', ')}`;
     throw new UnreadableFileException(
       `column '${name}' of ${this.#source.name} ${cause}: rename it, remove it, or name it as family:qualifier`,
     );

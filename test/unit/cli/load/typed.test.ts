@@ -100,7 +100,7 @@ test.each([
   [column('date', ['30.02.2024']), ':2: column date'],
   [column('date', ['45323']), ':2: column date'],
   [column('json', ['{a']), ':2: column json'],
-  [column('txet', ['a']), 'none of the fields'],
+  [column('txet', ['a']), 'is not a field'],
   ['text,id\na,b', '--key'],
   ['id,text,Text\na,b,c', 'are both d:text'],
   ['row,d:int\na,\\x00\\x00\\x00\\x01\nb,1234', /:3: column d:int: .*ambiguous/],
@@ -118,6 +118,7 @@ test.each([
 test.each([
   ['row,d:int\nr,1234', '--typed --types d:int=int', { int: 1234 }],
   ['row,d:int\nr,1234', '--typed --types d:int=binary', { int: 0x31323334 }],
+  [`id,${Object.keys(fields).join()},remark\nr,a,,,,,,,,,b`, '--typed', { text: 'a' }],
   ['id;double\nr;1.234', '--typed --decimal-comma', { double: 1234 }],
   [
     '{"id":"r","json":"1","double":1.234,"text":""}',
