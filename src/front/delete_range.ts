@@ -31,9 +31,12 @@ const TOO_LARGE = ['DoNotRetryIOException', 'IllegalArgumentException', 'Request
 
 /** The table of a range. */
 interface Rows {
-  readonly table: Pick<PortableTable, 'scan' | 'mutateRows'>;
-  /** Returns its regions. Called only after a commit was refused for spanning several. */
-  readonly regions: () => Promise<readonly Pick<PortableRegion, 'startKey'>[]>;
+  readonly table: Pick<PortableTable, 'scan' | 'mutateRows' | 'batch'>;
+  /**
+   * Returns its regions, after a commit was refused for spanning several. With null, each row is a
+   * commit of its own, as in HBase's shell.
+   */
+  readonly regions: (() => Promise<readonly Pick<PortableRegion, 'startKey'>[]>) | null;
 }
 
 /** Implements `Table#deleteRange` for every kind of connection. */
@@ -102,6 +105,12 @@ export async function deleteScanned(
       check?.();
       await fill(pending, scanner);
       if (pending.length === 0) return count;
+      if (regions === null) {
+        const outcomes = await table.batch(pending.splice(0).map((row) => ({ delete: row, spec })));
+        count += outcomes.filter(({ ok }) => ok).length;
+        for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
+        continue;
+      }
       const page = inFirstRegion(pending.slice(0, sizeMax), borders);
       try {
         await table.mutateRows(page.map((row) => ({ delete: row, spec })));

@@ -98,7 +98,7 @@ function deleteSpec(args: ShellArguments, command: 'delete' | 'deleteall'): Dele
   };
 }
 
-/** As in HBase, this is not atomic. An error says how many rows were done before it. */
+/** As in HBase, each row is a commit of its own. An error says how many rows were done before it. */
 async function deleteRows(
   session: ShellSession,
   table: string,
@@ -110,11 +110,15 @@ async function deleteRows(
     throw new IllegalArgumentException('a hash in place of the row needs ROWPREFIXFILTER');
   }
   const { options } = parseScan(rows, 'deleteall');
-  const { store } = session;
-  const source = { table: store.table(table), regions: () => store.regions(table) };
-  const count = await deleteScanned(source, options, spec, 'deleteall', () => {
-    if (session.isStopped) throw new InterruptedIOException('deleteall was interrupted');
-  });
+  const count = await deleteScanned(
+    { table: session.store.table(table), regions: null },
+    options,
+    spec,
+    'deleteall',
+    () => {
+      if (session.isStopped) throw new InterruptedIOException('deleteall was interrupted');
+    },
+  );
   if (session.printer.json) session.printer.either({ rows: count }, '');
 }
 
