@@ -86,11 +86,7 @@ function Put({ view, edit, onDone, onClose }: Props<'put'>): JSX.Element {
     setChosen(next);
   };
   const put = async (): Promise<void> => {
-    const key = parseRow(row, view.key, 'row');
-    const isTyped = view.types.has(canonicalName(column));
-    if (isTyped && view.key?.show(unescapedBytes(key)) === null) {
-      throw new Error(`Give the parts of the row key in brackets: ${view.key.name}`);
-    }
+    const key = parseRowToWrite(view, row, column);
     // The look-up above may be under way still.
     const old = column.includes(':') ? await lookUp() : undefined;
     setFound(old);
@@ -134,6 +130,13 @@ function Put({ view, edit, onDone, onClose }: Props<'put'>): JSX.Element {
       </p>
     </Dialog>
   );
+}
+
+/** Returns the row as the API takes it. Throws if a typed column would get a key of another form. */
+function parseRowToWrite({ key, types }: View, text: string, column: string): string {
+  const row = parseRow(text, key, 'row');
+  if (!types.has(canonicalName(column)) || key?.show(unescapedBytes(row)) !== null) return row;
+  throw new Error(`Give the parts of the row key in brackets: ${key.name}`);
 }
 
 /** Returns what the user should know before storing a value of this type in place of `cell`. */
