@@ -18,7 +18,7 @@ interface Props {
 
 export function ScanForm({ view, rows, onScan }: Props): JSX.Element {
   const { prefix, start, stop, columns, filter, reversed } = view.parameters;
-  const parts = view.key === null ? '' : '[parts], ';
+  const parts = view.key === null ? '' : '[…] ';
   const form = useRef<HTMLFormElement>(null);
   const [draft, setDraft] = useState(EMPTY_DRAFT);
   const [isBuilding, setBuilding] = useState(false);
