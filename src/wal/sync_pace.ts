@@ -2,9 +2,10 @@
  * Decides from recent timings whether a turn of the log may block the thread, or start early.
  *
  * For a single writer, blocking saves two trips through the event loop (5,000 commits a second
- * instead of 3,500). But a sync on a busy disk was seen to take 179 ms, so a turn blocks only after
- * a run of quick syncs, and only a few times before the event loop runs. A copy, which is a write
- * to the page cache without a sync, is quick unless the operating system throttles writers.
+ * instead of 3,500). But a sync on a busy disk was seen to take 179 ms, so a turn blocks only for a
+ * writer that commits back to back, after a run of quick syncs, and only a few times before the
+ * event loop runs. A copy, which is a write to the page cache without a sync, is quick unless the
+ * operating system throttles writers.
  */
 import type { Clock } from '../io/index.ts';
 
@@ -14,6 +15,10 @@ const SLOW_COPY_MS = 5;
 const COPIES_AFTER_SLOW = 200;
 /** Quick syncs in a row before blocking, after the start and after each slow one. */
 const QUICK_SYNCS_MIN = 8;
+/** A writer that pauses for longer between its commits gains little from blocking. */
+const PAUSE_MS_MAX = 0.3;
+/** Commits in a row without such a pause before blocking: more than one request usually makes. */
+const BACK_TO_BACK_MIN = 8;
 /** Turns taken in microtasks before one goes through the event loop. */
 const MICROTASK_TURNS_MAX = 4;
 /** The same limit for turns without a sync, while they have had only one commit each. */
@@ -33,6 +38,8 @@ const SMOOTHING = 0.125;
 export class SyncPace {
   readonly #mayBlock: boolean;
   #quickCount = 0;
+  #backToBack = 0;
+  #turnEndMs = 0;
   #microtaskTurns = 0;
   /** Consecutive synced turns with at most BURST_MAX writers. */
   #smallTurns = 0;
@@ -57,6 +64,10 @@ export class SyncPace {
   /** Times the first few commits after each sync, which come from the writers that it has released. */
   noteCommit(): void {
     const count = ++this.#commitsSinceTurn;
+    if (count === 1) {
+      const hasPaused = this.#clock.monotonicMs() - this.#turnEndMs > PAUSE_MS_MAX;
+      this.#backToBack = hasPaused ? 0 : this.#backToBack + 1;
+    }
     if (count > EARLY_COMMITS_MIN || this.#writers < SHARED_WRITERS_MAX || !this.#mayBlock) return;
     if (count === 1) this.#firstCommitMs = this.#clock.monotonicMs();
     else if (count === EARLY_COMMITS_MIN) {
@@ -76,6 +87,7 @@ export class SyncPace {
     this.#writers = flown + gathered;
     this.#smallTurns = this.#writers <= BURST_MAX ? this.#smallTurns + 1 : 0;
     this.#commitsSinceTurn = 0;
+    this.#turnEndMs = this.#clock.monotonicMs();
   }
 
   /**
@@ -97,9 +109,11 @@ export class SyncPace {
     return commits > 1 && commits <= BURST_MAX && this.#smallTurns >= QUICK_SYNCS_MIN;
   }
 
-  /** Recent syncs were quick. */
+  /** Recent syncs were quick, and a commit has followed each at once. */
   get mayBlock(): boolean {
-    return this.#mayBlock && this.#quickCount >= QUICK_SYNCS_MIN;
+    return (
+      this.#mayBlock && this.#quickCount >= QUICK_SYNCS_MIN && this.#backToBack >= BACK_TO_BACK_MIN
+    );
   }
 
   noteCopy(elapsedMs: number, commits: number): void {

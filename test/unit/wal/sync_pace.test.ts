@@ -63,3 +63,24 @@ test.each([
   }
   expect([pace.startsEarly(31), pace.startsEarly(32)]).toEqual([false, want]);
 });
+
+test.each([
+  { writer: 'commits back to back', pauses: [0.05], want: 100 },
+  { writer: 'commits every millisecond', pauses: [0.8], want: 0 },
+  { writer: 'commits every 10 ms', pauses: [10], want: 0 },
+  { writer: 'makes three commits for each request', pauses: [10, 0, 0], want: 0 },
+  { writer: 'pauses after each 100 commits', pauses: [10, ...Array(99).fill(0)], want: 92 },
+])('of 100 syncs of a writer that $writer, $want block', ({ pauses, want }) => {
+  let nowMs = 0;
+  let blocked = 0;
+  const pace = new SyncPace(true, { monotonicMs: () => nowMs });
+  for (let i = 0; i < 200; i++) {
+    nowMs += pauses[i % pauses.length];
+    pace.noteCommit();
+    if (i >= 100 && pace.mayBlock) blocked++;
+    nowMs += 0.2;
+    pace.noteSync(0.2);
+    pace.noteTurn(1, 0);
+  }
+  expect(blocked).toBe(want);
+});
