@@ -144,6 +144,8 @@ export interface Timer {
 }
 
 export interface Timers {
+  /** Set if time jumps from timer to timer, as in a simulation. */
+  readonly isVirtual?: boolean;
   /**
    * Runs `task` once after `ms`. It keeps the process alive only if asked to: where a caller's promise depends on it.
    */

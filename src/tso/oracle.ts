@@ -220,7 +220,7 @@ export class Oracle {
     this.#logical++;
     this.high = highOf(this.#physicalMs);
     this.low = lowOf(this.#physicalMs, this.#logical);
-    this.#allocated = true;
+    this.#noteAllocation();
     this.#touched = true;
     this.#promisedMs = this.#physicalMs;
     this.metrics.tso_clock_get_success++;
@@ -420,7 +420,7 @@ export class Oracle {
   #giveRun(count: number): { first: bigint; last: bigint } {
     const first = composeTso(this.#physicalMs, this.#logical + 1);
     this.#logical += count;
-    this.#allocated = true;
+    this.#noteAllocation();
     this.#touched = true;
     this.#promisedMs = this.#physicalMs;
     this.metrics.tso_clock_get_success++;
@@ -541,11 +541,20 @@ export class Oracle {
     this.#refusal = refusal;
   }
 
+  #noteAllocation(): void {
+    this.#allocated = true;
+    if (this.#timer === null) this.#schedule();
+  }
+
+  /** The timer of an idle oracle stops until the next allocation. */
   #schedule(): void {
     if (this.#stopped) return;
     this.#timer = this.#env.timers.after(this.#knobs.tso_service_update_interval_ms, () => {
       this.#onTimer();
-      this.#schedule();
+      this.#timer = null;
+      // Without these ticks, virtual time would race ahead while a simulation waits for real I/O.
+      if (!this.#idle || !this.#initialized || this.#env.timers.isVirtual === true)
+        this.#schedule();
     });
   }
 

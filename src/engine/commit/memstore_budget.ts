@@ -1,6 +1,6 @@
 /** Counts the memstores' memory, asks for flushes when it is short, and makes writers wait. */
 import { COLLECTED_BYTES_MIN, invariant, urgeCollection } from '../../io/index.ts';
-import type { Env, Timers } from '../../io/index.ts';
+import type { Env, Timer, Timers } from '../../io/index.ts';
 import { DoNotRetryIOException, RegionTooBusyException } from '../../model/index.ts';
 import type { MutationBuffer, Region } from '../../region/index.ts';
 import { MemoryWaits } from './memory_waits.ts';
@@ -40,6 +40,8 @@ const COMMIT_SHARE_MAX = 7 / 8;
 const LARGE_SHARE = 1 / 16;
 /** With its framing, such a commit still fits into one WAL record. */
 const OVERSIZED_BYTES_MAX = 768 * 1024 * 1024;
+/** Longer than an idle worker lives, and than V8 remembers its rate of allocation. */
+const IDLE_MS = 20_000;
 
 /** Returns the bytes of memory at which one region is flushed: HBase's flush size. */
 export const flushSizeOf = (limits: Pick<MemstoreLimits, 'serverBytes' | 'regionBytes'>): number =>
@@ -64,6 +66,7 @@ export class MemstoreBudget {
   #relievedAtBytes = 0;
   #checksSinceRelief = RELIEVE_STEPS;
   #isStopped = false;
+  #idleTimer: Timer | null = null;
 
   /** `flushes` is not called before the first write: the flusher itself needs this budget. */
   constructor(env: Pick<Env, 'clock' | 'timers'>, limits: MemstoreLimits, flushes: () => Flushes) {
@@ -102,11 +105,24 @@ export class MemstoreBudget {
     if (heapBytes > 0 || this.#garbageBytes < COLLECTED_BYTES_MIN) return;
     this.#garbageBytes = 0;
     this.#timers.soon(urgeCollection);
+    this.#collectWhenIdle();
+  }
+
+  /** Only in a collection does V8 shrink a heap that writes have grown, and an idle process has none. */
+  #collectWhenIdle(): void {
+    const bytesBefore = this.#heapBytes;
+    this.#idleTimer?.cancel();
+    if (this.#isStopped) return;
+    this.#idleTimer = this.#timers.after(IDLE_MS, () => {
+      if (this.#heapBytes === bytesBefore) urgeCollection();
+      else this.#collectWhenIdle();
+    });
   }
 
   /** Ends every wait without an error, so that the writer asks again and is refused. */
   stop(): void {
     this.#isStopped = true;
+    this.#idleTimer?.cancel();
     this.#waits.wake();
   }
 

@@ -108,6 +108,10 @@ export class SimTimers implements Timers {
     this.after(0, task);
   }
 
+  get isVirtual(): boolean {
+    return true;
+  }
+
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.after(ms, resolve));
   }
