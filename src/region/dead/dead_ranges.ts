@@ -91,6 +91,18 @@ export class DeadRanges {
     this.#evict();
   }
 
+  /** Returns a copy of the ranges that hold for this reader. */
+  copyFor(reader: Viewpoint): DeadRanges {
+    const copy = new DeadRanges();
+    const held = this.#entries.filter((entry) => holdsFor(entry, reader));
+    copy.#replace(
+      0,
+      0,
+      held.map((entry) => ({ ...entry, lastUse: 0 })),
+    );
+    return copy;
+  }
+
   /** Lets writes shorten the span until the returned function is called, once. */
   watch(span: WatchedSpan): () => void {
     this.#watched.push(span);
@@ -103,9 +115,11 @@ export class DeadRanges {
     return this.#watched.length > 0 || (next !== undefined && next.from < afterRow(row));
   }
 
-  /** Takes a column out of all ranges. Call it in the step that writes a cell of the column. */
-  cut(from: Position): void {
-    const to = afterColumn(from);
+  /**
+   * Takes a column out of all ranges. Call it in the step that writes a cell of the column. A later
+   * `to` may be given only while no survey runs.
+   */
+  cut(from: Position, to: Position = afterColumn(from)): void {
     for (const span of this.#watched) {
       if (from < span.from || from >= span.to) continue;
       if (span.reversed) span.from = to;

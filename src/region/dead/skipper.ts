@@ -39,10 +39,12 @@ export const SURVEYING = 3;
 /** The key to go on at, or null to read on. After WAIT: `load`, and make the same call. */
 export type Skip = SeekKey | null | typeof WAIT | typeof SURVEYING;
 
+type KnownDead = Readonly<Pick<DeadCells, 'store' | 'rangesAt' | 'isRetired'>>;
+
 /** What a reader of a family needs in order to skip its dead cells. */
 export interface Skippable {
   /** Absent if the reader does not see the store under its current settings. */
-  readonly dead?: DeadCells | undefined;
+  readonly dead?: KnownDead | undefined;
   /** A transaction's own writes. The ranges do not know them, so no skip passes one. */
   readonly ownWrites?: { cursor(): CellSource } | null | undefined;
   /** False if surveys shall leave the block cache alone. */
@@ -50,7 +52,7 @@ export interface Skippable {
 }
 
 export interface SkipperOptions extends Skippable {
-  readonly dead: DeadCells;
+  readonly dead: KnownDead;
   readonly spec: MatchSpec;
   readonly high: number;
   readonly low: number;
@@ -95,6 +97,8 @@ export class Skipper {
   readonly #cells: Streak = new Streak();
   #survey: Survey | null = null;
   #maySurvey = true;
+  /** The row within which the last `skipColumns` has skipped; null if it has not. */
+  #skippedInRow: Position | null = null;
 
   constructor(options: SkipperOptions) {
     const { dead, high, low, nowMs } = options;
@@ -138,7 +142,12 @@ export class Skipper {
    */
   skipColumns(cell: CellView, deadCells: number, work: Work): Skip {
     const streak = this.#cells;
-    if (deadCells === DEAD_STREAK_MIN) streak.start = null;
+    // A skip leaves the count as it is. A new streak after it would record a range that does not
+    // touch the last one, and reads would hop over ever more ranges.
+    const hasSkipped =
+      this.#skippedInRow !== null && this.#skippedInRow === floorRow(positionOf(cell));
+    this.#skippedInRow = null;
+    if (deadCells === DEAD_STREAK_MIN && !hasSkipped) streak.start = null;
     // The matcher must see the family's markers.
     if (cell.qualifierLength === 0) return null;
     if (streak.start !== null && deadCells < streak.surveyAt && this.#ranges.isEmpty) return null;
@@ -151,7 +160,9 @@ export class Skipper {
       if (state !== null) return state;
     }
     const reached = this.#reach(at, false);
-    return reached === at ? null : seekKeyOf(reached < rowEnd ? reached : rowEnd);
+    if (reached === at) return null;
+    this.#skippedInRow = floorRow(at);
+    return seekKeyOf(reached < rowEnd ? reached : rowEnd);
   }
 
   /** Fetches what the last WAIT wanted. */
