@@ -9,6 +9,15 @@
  * read path can give up cleanly.
  */
 import { NO_BYTES } from './bytes.ts';
+import {
+  ROW_AT,
+  TAGS_LENGTH_SIZE,
+  TIMESTAMP_FROM_KEY_END,
+  rowLengthAt,
+  timestampAt,
+  valueLengthAt,
+} from './key_value.ts';
+import { qualifierAtOf } from './row_edit.ts';
 import type { RowRoom } from './row_room.ts';
 
 export const END = 0;
@@ -107,6 +116,28 @@ export class CellFields implements CellView {
   tagsLength = 0;
   writeHigh = 0;
   writeLow = 0;
+}
+
+/** Points a view at a well-formed KeyValue and returns the view. Its write number stays. */
+export function standOnKeyValue(
+  cell: CellView,
+  block: Uint8Array,
+  at: number,
+  length: number,
+): CellView {
+  cell.block = block;
+  cell.at = at;
+  cell.length = length;
+  cell.rowAt = at + ROW_AT;
+  cell.rowLength = rowLengthAt(block, at);
+  cell.qualifierAt = qualifierAtOf(block, at);
+  cell.timestampAt = timestampAt(block, at);
+  cell.qualifierLength = cell.timestampAt - cell.qualifierAt;
+  cell.valueAt = cell.timestampAt + TIMESTAMP_FROM_KEY_END;
+  cell.valueLength = valueLengthAt(block, at);
+  cell.tagsAt = Math.min(cell.valueAt + cell.valueLength + TAGS_LENGTH_SIZE, at + length);
+  cell.tagsLength = at + length - cell.tagsAt;
+  return cell;
 }
 
 /** `RowRun#nextColumn` stopped within the column, at a delete marker or after many versions. */

@@ -1,5 +1,5 @@
 /** One open store: wires the engine's components together and shuts them down in order. */
-import { quickly } from '../io/index.ts';
+import { paced, quickly } from '../io/index.ts';
 import type { Env, FolderLock, StoreException } from '../io/index.ts';
 import { put, putLogEnd } from '../manifest/index.ts';
 import type { DataLayout, Edit, FolderClaim, Manifest } from '../manifest/index.ts';
@@ -283,7 +283,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     this.checkOpen();
     this.#running++;
     try {
-      return await operation();
+      return await paced(this.env.timers, operation());
     } finally {
       this.#running--;
       if (this.#running === 0) this.#whenIdle?.();
@@ -292,13 +292,13 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
 
   async tso(): Promise<bigint> {
     this.checkOpen();
-    const { first } = await this.oracle.allocate(1);
+    const { first } = await paced(this.env.timers, this.oracle.allocate(1));
     return first;
   }
 
   async sync(): Promise<void> {
     this.checkOpen();
-    await this.syncCommits();
+    await paced(this.env.timers, this.syncCommits());
   }
 
   /** As `sync`, and also allowed while the store closes. */

@@ -3,6 +3,7 @@ import { copyArgument } from '../model/argument_copy.ts';
 import {
   IllegalArgumentException,
   READ_DEFAULT,
+  forExistence,
   normalizeRead,
   normalizeScan,
   requireArray,
@@ -30,10 +31,16 @@ export type ScanRequest = ReadRequest<ScanSpec>;
 
 const PLAIN_READ: ReadRequest = { spec: READ_DEFAULT, asOf: undefined };
 
-/** Returns the request for the options of `get`, `exists` or `getMany`. */
+/** Returns the request for the options of `get` or `getMany`. */
 export function toRead(options: ReadOptions | undefined): ReadRequest {
   if (options === undefined) return PLAIN_READ;
   return { spec: normalizeRead(options), asOf: copyArgument(options.asOf) };
+}
+
+/** Returns the request for the options of `exists`. */
+export function toExists(options: ReadOptions | undefined): ReadRequest {
+  const { spec, asOf } = toRead(options);
+  return { spec: forExistence(spec), asOf };
 }
 
 /** Returns the request for the options of `scan` or `count`. */

@@ -40,6 +40,8 @@ export interface TransactionBackend {
   /** It puts overlapping operations in order itself, so none needs to wait for another here. */
   readonly keepsOrder: boolean;
   get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null>;
+  /** Absent if the backend needs the whole `get`, as for the conditions of its commit. */
+  exists?(row: Uint8Array, spec: ReadSpec): boolean | Promise<boolean>;
   scan(spec: ScanSpec): Promise<Result[]>;
   /** Called at the call of each write. Throws if the table or the region cannot take it. */
   checkWrite(mutation: CallerMutation): void;
@@ -60,12 +62,12 @@ export function transactionTable(
   const read = <T>(
     given: Bytes,
     options: ReadOptions | undefined,
-    map: (result: Result | null) => T,
+    run: (row: Uint8Array, spec: ReadSpec) => T | Promise<T>,
   ): Promise<T> =>
     list.add(false, () => {
       const row = ownRow(given);
       const spec = readable(normalizeRead(options));
-      return () => andThen(backend.get(row, spec), map);
+      return () => run(row, spec);
     });
   const write = (given: Mutation): void => {
     list.checkRunning();
@@ -81,8 +83,13 @@ export function transactionTable(
     });
   return {
     name: backend.name,
-    get: (row, options) => read(row, options, same),
-    exists: (row, options) => read(row, options, isFound),
+    get: (row, options) => read(row, options, (own, spec) => backend.get(own, spec)),
+    exists: (row, options) =>
+      read(
+        row,
+        options,
+        (own, spec) => backend.exists?.(own, spec) ?? andThen(backend.get(own, spec), isFound),
+      ),
     scan: (options) =>
       list.add(false, () => {
         const spec = readable(normalizeScan(options));

@@ -154,6 +154,11 @@ export interface Timers {
   soon(task: () => void): void;
   /** Settles after `ms`; unlike `after` it keeps the process alive meanwhile, as somebody waits for it. */
   sleep(ms: number): Promise<void>;
+  /**
+   * Returns a promise of the event loop's next turn if callers have kept it from running for about
+   * 10 ms, and otherwise null. Simulated timers have no such method.
+   */
+  overdueTurn?(): Promise<void> | null;
 }
 
 /** The classes of errors that a job may throw, by the `code` (or else `name`) of their instances. */

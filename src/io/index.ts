@@ -34,7 +34,7 @@ export { offerBytes } from './descriptor.ts';
 export { connectionsAllowed } from './real/descriptor_limit.ts';
 export { nextTick } from './real/timers.ts';
 export { allocateShared, sharedBytes } from './shared_bytes.ts';
-export { nextTurn } from './next_turn.ts';
+export { nextTurn, paced } from './next_turn.ts';
 export { type Hole, overriding, readingAround } from './unreadable.ts';
 export { within } from './within.ts';
 export * from './work_scope.ts';

@@ -464,3 +464,11 @@ function requireObject(value: unknown, what: string): void {
     throw new IllegalArgumentException(`Options of ${what} must be an object, not ${shown(value)}`);
   }
 }
+
+const FIRST_CELL: ReadSpec = { ...READ_DEFAULT, storeLimit: 1 };
+
+/** Returns a read that finds the same rows, and stops at a family's first live cell if it can. */
+export function forExistence(spec: ReadSpec): ReadSpec {
+  if (spec === READ_DEFAULT) return FIRST_CELL;
+  return spec.filter === null && spec.storeLimit > 1 ? { ...spec, storeLimit: 1 } : spec;
+}

@@ -399,7 +399,7 @@ export class MutationBuffer {
    */
   settle(distinct: boolean): void {
     if (!distinct && this.count > 1 && this.#mayRepeatKey()) {
-      this.#expand();
+      this.expand();
       this.#select(survivorsOf(this.buf, this.at, this.count));
     }
     if (this.#ordered) return;
@@ -427,7 +427,7 @@ export class MutationBuffer {
   }
 
   /** Makes each cell an edit of its own, in the same order. First cells stay where they are. */
-  #expand(): void {
+  expand(): void {
     const { count, size, cellCount } = this;
     const order: number[] = [];
     for (let i = 0; i < count; i++) {

@@ -87,6 +87,8 @@ export class RemoteAttempt {
       name,
       keepsOrder: shape !== null,
       get: (row, spec) => this.#call(table, ['get', row, readOptions({ spec, asOf: undefined })]),
+      exists: (row, spec) =>
+        this.#call(table, ['exists', row, readOptions({ spec, asOf: undefined })]),
       scan: (spec) => this.#call(table, ['scan', scanOptions({ spec, asOf: undefined })]),
       checkWrite: (mutation) => {
         if (shapesVersion === undefined && isReplacement(mutation)) throw lacksReplace();

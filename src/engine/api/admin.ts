@@ -63,16 +63,16 @@ export class EmbeddedAdmin implements Admin {
     return this.#run(() => this.#engine.schema.dropNamespace(name));
   }
 
-  async listNamespaces(): Promise<string[]> {
-    this.#engine.checkOpen();
-    return this.#engine.schema.namespaces();
+  listNamespaces(): Promise<string[]> {
+    return this.#run(async () => this.#engine.schema.namespaces());
   }
 
-  async describeNamespace(name: string): Promise<Record<string, string>> {
-    this.#engine.checkOpen();
-    checkNamespaceName(name);
-    checkNamespaceExists(this.#engine.manifest, name);
-    return { ...this.#engine.manifest.get('namespace', name)?.configuration };
+  describeNamespace(name: string): Promise<Record<string, string>> {
+    return this.#run(async () => {
+      checkNamespaceName(name);
+      checkNamespaceExists(this.#engine.manifest, name);
+      return { ...this.#engine.manifest.get('namespace', name)?.configuration };
+    });
   }
 
   async alterNamespace(name: string, attributes: Readonly<Record<string, string>>): Promise<void> {
@@ -114,9 +114,8 @@ export class EmbeddedAdmin implements Admin {
     return this.#change(table, () => this.#engine.schema.setEnabled(table, false));
   }
 
-  async isEnabled(table: string): Promise<boolean> {
-    this.#engine.checkOpen();
-    return this.#engine.catalog.get(table).enabled;
+  isEnabled(table: string): Promise<boolean> {
+    return this.#run(async () => this.#engine.catalog.get(table).enabled);
   }
 
   truncateTable(table: string, options: TruncateOptions = {}): Promise<void> {
@@ -129,19 +128,21 @@ export class EmbeddedAdmin implements Admin {
     return this.#change(table, () => this.#engine.schema.dropTable(table, options));
   }
 
-  async tableExists(table: string): Promise<boolean> {
-    this.#engine.checkOpen();
-    return !isHiddenTable(table) && this.#engine.catalog.find(table) !== undefined;
+  tableExists(table: string): Promise<boolean> {
+    return this.#run(
+      async () => !isHiddenTable(table) && this.#engine.catalog.find(table) !== undefined,
+    );
   }
 
-  async describeTable(name: string): Promise<TableDescription> {
-    this.#engine.checkOpen();
-    const table = this.#engine.catalog.get(name);
-    return {
-      ...table.schema,
-      enabled: table.enabled,
-      splits: table.regions.map((region) => Uint8Array.from(region.startKey)),
-    };
+  describeTable(name: string): Promise<TableDescription> {
+    return this.#run(async () => {
+      const table = this.#engine.catalog.get(name);
+      return {
+        ...table.schema,
+        enabled: table.enabled,
+        splits: table.regions.map((region) => Uint8Array.from(region.startKey)),
+      };
+    });
   }
 
   flush(name?: string): Promise<void> {
@@ -175,9 +176,8 @@ export class EmbeddedAdmin implements Admin {
     return this.#run(() => this.#engine.snapshots.create(name, tables, options));
   }
 
-  async listSnapshots(options: { pattern?: string } = {}): Promise<SnapshotDescription[]> {
-    this.#engine.checkOpen();
-    return this.#engine.snapshots.list(patternOf(options.pattern));
+  listSnapshots(options: { pattern?: string } = {}): Promise<SnapshotDescription[]> {
+    return this.#run(async () => this.#engine.snapshots.list(patternOf(options.pattern)));
   }
 
   deleteSnapshot(name: string): Promise<void> {
@@ -215,9 +215,8 @@ export class EmbeddedAdmin implements Admin {
     });
   }
 
-  async isSwitchOn(name: RegionSwitch): Promise<boolean> {
-    this.#engine.checkOpen();
-    return this.#engine.splitter.isOn(checkedSwitch(name));
+  isSwitchOn(name: RegionSwitch): Promise<boolean> {
+    return this.#run(async () => this.#engine.splitter.isOn(checkedSwitch(name)));
   }
 
   setSwitch(name: RegionSwitch, on: boolean): Promise<boolean> {
@@ -235,19 +234,20 @@ export class EmbeddedAdmin implements Admin {
     });
   }
 
-  async listTables(options: { namespace?: string; pattern?: string } = {}): Promise<string[]> {
-    this.#engine.checkOpen();
-    checkOptionNames(options, LIST_OPTIONS, 'listTables');
-    const matches = patternOf(options.pattern);
-    const names = [...this.#engine.catalog.tables()].map((table) => table.name);
-    return names
-      .filter((name) => {
-        if (isHiddenTable(name)) return false;
-        const { namespace } = parseTableName(name);
-        return (
-          (options.namespace === undefined || namespace === options.namespace) && matches(name)
-        );
-      })
-      .sort();
+  listTables(options: { namespace?: string; pattern?: string } = {}): Promise<string[]> {
+    return this.#run(async () => {
+      checkOptionNames(options, LIST_OPTIONS, 'listTables');
+      const matches = patternOf(options.pattern);
+      const names = [...this.#engine.catalog.tables()].map((table) => table.name);
+      return names
+        .filter((name) => {
+          if (isHiddenTable(name)) return false;
+          const { namespace } = parseTableName(name);
+          return (
+            (options.namespace === undefined || namespace === options.namespace) && matches(name)
+          );
+        })
+        .sort();
+    });
   }
 }

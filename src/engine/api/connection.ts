@@ -50,12 +50,12 @@ export class EmbeddedConnection implements Connection {
     return this.server.tso();
   }
 
-  async files(table?: string): Promise<FileDescription[]> {
-    return this.server.describeFiles(table);
+  files(table?: string): Promise<FileDescription[]> {
+    return this.server.track(async () => this.server.describeFiles(table));
   }
 
-  async regions(table?: string): Promise<RegionDescription[]> {
-    return this.server.describeRegions(table);
+  regions(table?: string): Promise<RegionDescription[]> {
+    return this.server.track(async () => this.server.describeRegions(table));
   }
 
   snapshot(options: SnapshotOptions = {}): Promise<PinnedSnapshot> {
@@ -67,9 +67,8 @@ export class EmbeddedConnection implements Connection {
     return openSnapshot(this.server, name);
   }
 
-  async listPins(): Promise<PinDescription[]> {
-    this.server.checkOpen();
-    return this.server.pins.list();
+  listPins(): Promise<PinDescription[]> {
+    return this.server.track(async () => this.server.pins.list());
   }
 
   releasePin(name: string): Promise<void> {

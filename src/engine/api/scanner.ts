@@ -1,6 +1,7 @@
 /** A running scan of an embedded store: region after region, page after page. */
 import { END, WAIT, joinHalves } from '../../cell/index.ts';
 import type { PageSource, ScanRequest } from '../../front/index.ts';
+import { paced } from '../../io/index.ts';
 import type { AsOf, Result, ScanSpec } from '../../model/index.ts';
 import { CellBatch } from '../../region/index.ts';
 import type { ResumableScan } from '../read/resumable_scan.ts';
@@ -84,7 +85,7 @@ export class EmbeddedScanner implements PageSource {
       if (state !== WAIT && (batch.size === 0 || batch.isTired))
         await this.#engine.env.timers.sleep(0);
     }
-    return this.#take();
+    return paced(this.#engine.env.timers, this.#take());
   }
 
   async #begin(): Promise<ReadMoment> {

@@ -7,6 +7,7 @@ import {
   checkAndMutateAll,
   deleteRange,
   toCheckedWrite,
+  toExists,
   toRead,
   toRegionTransact,
   toReplace,
@@ -16,8 +17,8 @@ import {
   toScan,
   toWrite,
 } from '../../front/index.ts';
-import type { WriteRequest } from '../../front/index.ts';
-import { toError } from '../../io/index.ts';
+import type { ReadRequest, WriteRequest } from '../../front/index.ts';
+import { paced, toError } from '../../io/index.ts';
 import { requireArray } from '../../model/index.ts';
 import { copyArgument } from '../../model/argument_copy.ts';
 import { batchWith } from '../../model/conveniences.ts';
@@ -52,6 +53,7 @@ import type {
   Values,
 } from '../../model/index.ts';
 import {
+  FSYNC_WAL,
   checkOperation,
   isBlind,
   needsNewest,
@@ -166,7 +168,14 @@ export class EmbeddedTable implements Table {
   }
 
   #answered(commit: CommitOptions): Promise<bigint> {
-    return this.#engine.rows.answered(commit, this.#engine.readPoint.appliedTso);
+    const { rows, readPoint, log } = this.#engine;
+    const answer = rows.answered(commit, readPoint.appliedTso);
+    // The WAL lets the event loop run between its syncs.
+    return log !== null && commit.durability === FSYNC_WAL ? answer : this.#paced(answer);
+  }
+
+  #paced<T>(answer: Promise<T>): Promise<T> {
+    return paced(this.#engine.env.timers, answer);
   }
 
   /** Runs a write, and resolves after the `onHidden` of its puts was called. May throw. */
@@ -176,14 +185,14 @@ export class EmbeddedTable implements Table {
     const isWatched = mutations.some(({ onHidden }) => onHidden !== undefined);
     // A plain put or delete comes here only if it has to wait.
     if (kind === 'single' && isBlind(first) && first.nonce === null && !isWatched) {
-      return this.#byteRows.write(name, first);
+      return this.#paced(this.#byteRows.write(name, first));
     }
     this.#engine.lostPuts.check(name, mutations);
     const answer =
       kind === 'mutateRows'
         ? this.#byteRows.mutateRows(name, mutations, [])
         : this.#byteRows.mutateRow(name, mutations, condition, this.#timing);
-    if (!isWatched) return answer;
+    if (!isWatched) return this.#paced(answer);
     return this.#engine.track(async () => {
       const outcome = await answer;
       if (outcome.tso !== null) await reportHidden(this.#engine, name, mutations, outcome.tso);
@@ -195,7 +204,8 @@ export class EmbeddedTable implements Table {
     try {
       this.#engine.checkOpen();
       const answer = options === undefined ? this.#incrementPlain(row, amounts) : null;
-      return answer ?? this.#write(toWrite({ increment: row, amounts, options })).then(committed);
+      if (answer !== null) return this.#paced(answer);
+      return this.#write(toWrite({ increment: row, amounts, options })).then(committed);
     } catch (error) {
       return rejected(error);
     }
@@ -275,7 +285,7 @@ export class EmbeddedTable implements Table {
     try {
       this.#engine.checkOpen();
       requireArray(operations, 'operations');
-      return runBatch(operations, (this.#batchTarget ??= this.#newBatchTarget()));
+      return this.#paced(runBatch(operations, (this.#batchTarget ??= this.#newBatchTarget())));
     } catch (error) {
       return rejected(error);
     }
@@ -304,11 +314,19 @@ export class EmbeddedTable implements Table {
   }
 
   get(row: Bytes, options?: ReadOptions): Promise<Result | null> {
+    return this.#paced(this.#get(row, options, toRead));
+  }
+
+  #get(
+    row: Bytes,
+    options: ReadOptions | undefined,
+    toRequest: (options: ReadOptions | undefined) => ReadRequest,
+  ): Promise<Result | null> {
     try {
       this.#engine.checkOpen();
       const { reads } = this.#engine;
       const bytes = this.#rows.of(row);
-      const request = toRead(options);
+      const request = toRequest(options);
       const { spec } = request;
       // A wait would outlast the scratch row, and a filter's code may reuse it.
       if (spec.asOf !== null || spec.filter !== null)
@@ -330,11 +348,11 @@ export class EmbeddedTable implements Table {
     this.#engine.checkOpen();
     const own = toRows(rows);
     const read = toRead(options);
-    return Promise.all(own.map((row) => this.#engine.reads.get(this.name, row, read)));
+    return this.#paced(Promise.all(own.map((row) => this.#engine.reads.get(this.name, row, read))));
   }
 
   async exists(row: Bytes, options?: ReadOptions): Promise<boolean> {
-    return (await this.get(row, options)) !== null;
+    return (await this.#paced(this.#get(row, options, toExists))) !== null;
   }
 
   /** `check` is asked within a batch, too, however long it finds nothing; what it throws ends the scan. */
@@ -349,12 +367,12 @@ export class EmbeddedTable implements Table {
   /** `check` as for `scan`. */
   async count(options?: ScanOptions, check?: () => void): Promise<number> {
     this.#engine.checkOpen();
-    return this.#engine.reads.count(this.name, toScan(options), check);
+    return this.#paced(this.#engine.reads.count(this.name, toScan(options), check));
   }
 
   async explain(target: ExplainTarget): Promise<ReadExplanation> {
     this.#engine.checkOpen();
-    return explainRead(this.#engine, this.name, copyArgument(target));
+    return this.#paced(explainRead(this.#engine, this.name, copyArgument(target)));
   }
 }
 

@@ -1,12 +1,15 @@
 /**
  * A transaction's uncommitted writes to one table. Each is kept in byte form for the commit. When
- * a read needs them, their cells go into private memstores, which it merges over the regions'.
+ * a read needs them, their cells go into sorted lists, which it merges over the regions' stores.
  *
  * Cells that take the commit's time get a provisional timestamp there: the millisecond after the
  * time of their row, which lies above the snapshot's delete markers.
  */
 import {
   LATEST,
+  READY,
+  SeekTarget,
+  TYPE_PUT,
   equalBytes,
   highOf,
   joinHalves,
@@ -27,8 +30,15 @@ import {
   withoutScope,
 } from '../../mutation/index.ts';
 import type { CallerMutation, ReplacePlan, Replacement } from '../../mutation/index.ts';
-import { Memstore } from '../../region/index.ts';
-import type { MutationBuffer, ReadMoment } from '../../region/index.ts';
+import { OwnFamily, overlay } from '../../region/index.ts';
+import type {
+  Memstore,
+  MutationBuffer,
+  OverlaidStore,
+  OwnCell,
+  ReadMoment,
+  Region,
+} from '../../region/index.ts';
 import { chooseDurability } from '../commit/commit_options.ts';
 import type { RegionServer } from '../region_server.ts';
 import { RowSet } from '../state/row_set.ts';
@@ -51,6 +61,10 @@ export interface Snapshot {
 interface Write extends OrderedWrite {
   /** The cells that an increment or append builds on, by `columnKey`; null for another write. */
   readonly oldCells: ReadonlyMap<string, OldCell> | null;
+  /** Its index among the writes. */
+  readonly sequence: number;
+  /** Its cells as reads see them; null until a read needs them. */
+  indexed: (OwnCell & { readonly family: OwnFamily })[] | null;
 }
 
 export class OwnWrites {
@@ -61,29 +75,30 @@ export class OwnWrites {
   readonly #snapshot: Snapshot;
   readonly #table: TableState;
   readonly #writes: Write[] = [];
-  readonly #isLoaded: boolean;
-  /** By index of the family; null for one without writes. They hold the first `#indexed` writes. */
-  #memstores: (Memstore | null)[] | null;
+  readonly #loaded: readonly (Memstore | null)[] | null;
+  /** By index of the family. They hold the first `#indexed` writes. */
+  readonly #families: (OwnFamily | undefined)[] = [];
   #indexed = 0;
-  /** The rows of which the memstores may have cells that were taken back. */
-  #outdated: Set<string> | null = null;
+  /** The writes that have changed since they were indexed. */
+  #outdated: Set<Write> | null = null;
+  /** The latest timestamp of an indexed cell, other than a provisional one. */
+  #newestGivenMs = 0;
   /** The first `#grouped` writes, by row. */
   #byRow: Map<string, Write[]> | null = null;
   #grouped = 0;
   /** The rows that were deleted, replaced or read ahead of their time. */
-  #orders: Map<string, RowOrder> | null = null;
+  #orders: Map<string, RowOrder<Write>> | null = null;
   #leastMs = 0;
   /** No row of the snapshot has a later time. */
   readonly #latestMs: number;
   /** The rows' times at their first use, because a provisional timestamp must not change. */
   #rowMs: Map<string, number> | null = null;
 
-  /** `loaded` has cells that were written before, by index of the family. */
+  /** `loaded` has the cells of a transaction that only reads here, by index of the family. */
   constructor(snapshot: Snapshot, table: TableState, loaded: (Memstore | null)[] | null) {
     this.#snapshot = snapshot;
     this.#table = table;
-    this.#memstores = loaded;
-    this.#isLoaded = loaded !== null;
+    this.#loaded = loaded;
     this.#latestMs = snapshot.engine.queue.rowTimes.latestMs;
   }
 
@@ -96,29 +111,38 @@ export class OwnWrites {
     return this.#writesOf(mapKeyOf(row)).map(({ mutation }) => mutation);
   }
 
-  /** As `toMemstores`, for a read of only the row with this `mapKeyOf`. */
-  memstoresOf(key: string): readonly (Memstore | null)[] | null {
-    if (!this.#isLoaded && !this.rows.rows.has(key)) return null;
-    if (this.#outdated?.has(key) !== true) return this.#indexAll();
-    const own: (Memstore | null)[] = [];
-    for (const write of this.#writesOf(key)) this.#index(write, own);
-    return own;
+  /**
+   * Returns the region's stores under the own writes, or null if a read needs none of those. `key`
+   * is the `mapKeyOf` of the only row that is read, or null for a scan.
+   */
+  over(region: Region, key: string | null): OverlaidStore[] | null {
+    const loaded = this.#loaded;
+    if (loaded !== null) return region.stores.map((store, i) => overlay(store, loaded[i]));
+    if (key === null ? this.isEmpty : !this.rows.rows.has(key)) return null;
+    this.#indexAll();
+    return region.stores.map((store, i) => this.#families[i]?.over(region, store) ?? store);
   }
 
-  /** Returns the cells of all writes by index of the family, or null if there are none. */
-  toMemstores(): readonly (Memstore | null)[] | null {
-    if (this.#outdated !== null) {
-      this.#memstores = this.#outdated = null;
-      this.#indexed = 0;
+  /** Returns false if no cell of the row can matter to `noteRead`. */
+  mayHaveCellAhead(row: Uint8Array): boolean {
+    const isWritten = this.rows.rows.has(mapKeyOf(row));
+    if (isWritten) this.#indexAll();
+    let newestMs = isWritten ? this.#newestGivenMs : 0;
+    for (const { memstores, files } of this.#table.regionOf(row).stores) {
+      for (const times of [
+        ...memstores.map(({ stats }) => stats),
+        ...files.map(({ info }) => info),
+      ]) {
+        newestMs = Math.max(newestMs, times.maxTimestampHigh * 2 ** 32 + times.maxTimestampLow);
+      }
     }
-    return this.#indexAll();
+    return this.#isAhead(row, BigInt(newestMs));
   }
 
-  #indexAll(): readonly (Memstore | null)[] | null {
-    while (this.#indexed < this.#writes.length) {
-      this.#index(this.#writes[this.#indexed++]!, (this.#memstores ??= []));
-    }
-    return this.#memstores;
+  #indexAll(): void {
+    for (const write of this.#outdated ?? []) this.#index(write);
+    this.#outdated = null;
+    while (this.#indexed < this.#writes.length) this.#index(this.#writes[this.#indexed++]!);
   }
 
   #writesOf(key: string): Write[] {
@@ -145,7 +169,7 @@ export class OwnWrites {
   addBlind(mutation: CallerMutation): void {
     // The delete of a row has no cells yet, and gets a marker in each family.
     const bytes = mutation.to - mutation.from || mutation.row.length * this.#table.families.length;
-    this.#add({ mutation, oldCells: null, isLate: false, floors: null }, bytes);
+    this.#add(this.#newWrite(mutation, null), bytes);
   }
 
   /** Takes back the earlier writes in the scope of a replace, and adds its delete and its put. */
@@ -153,12 +177,17 @@ export class OwnWrites {
     const { row, scope } = replacement;
     const key = mapKeyOf(row);
     const earlier = this.#writesOf(key);
-    for (const write of earlier) write.mutation = withoutScope(write.mutation, scope);
+    const movesTime = Number(leastTs) > this.#orderOf(row).leastMs;
+    for (const write of earlier) {
+      const { type, from, to } = write.mutation;
+      const rest = (write.mutation = withoutScope(write.mutation, scope));
+      if (movesTime || rest.type !== type || rest.to - rest.from !== to - from)
+        this.#outdate(write);
+    }
     this.#byRow!.set(
       key,
       earlier.filter(({ mutation }) => !isVoid(mutation)),
     );
-    if (earlier.length > 0) this.#outdate(key);
     this.#orderOf(row).addReplace(replacement, Number(leastTs));
     this.#leastMs = Math.max(this.#leastMs, Number(leastTs));
     if (deletion !== null) this.addBlind(deletion);
@@ -177,7 +206,7 @@ export class OwnWrites {
       const column = namedColumn(table, table.familyIndex(cell.family), cell.qualifier);
       oldCells.set(columnKey(cell.family, cell.qualifier), this.#oldCellOf(cell, column));
     }
-    const write = { mutation, oldCells, isLate: false, floors: null };
+    const write = this.#newWrite(mutation, oldCells);
     const values: Uint8Array[] = [];
     this.#withCells(write, (buffer) => {
       for (let i = 0; i < buffer.count; i++) values.push(valueOf(buffer, i));
@@ -232,9 +261,14 @@ export class OwnWrites {
     for (let i = first; isLate && i < buffer.count; i++) (buffer.late ??= new Set()).add(i);
   }
 
+  #newWrite(mutation: CallerMutation, oldCells: Write['oldCells']): Write {
+    const sequence = this.#writes.length;
+    return { mutation, oldCells, isLate: false, floors: null, sequence, indexed: null };
+  }
+
   #add(write: Write, cellBytes: number): void {
     const { mutation } = write;
-    // The cells may be kept twice: in byte form and in a memstore.
+    // The cells may be kept twice: in byte form and for reads.
     this.#snapshot.memory.take(2 * cellBytes + WRITE_OVERHEAD_BYTES);
     this.#writes.push(write);
     this.rows.add(mutation.row);
@@ -245,31 +279,38 @@ export class OwnWrites {
       return;
     }
     const order = this.#orderOf(mutation.row);
-    if (order.addDelete(mutation)) this.#outdate(mapKeyOf(mutation.row));
+    for (const changed of order.addDelete(mutation)) this.#outdate(changed);
     for (const deletion of order.deleteAhead(mutation)) this.addBlind(deletion);
   }
 
-  #outdate(key: string): void {
-    if (this.#indexed > 0) (this.#outdated ??= new Set()).add(key);
+  #outdate(write: Write): void {
+    if (write.indexed !== null) (this.#outdated ??= new Set()).add(write);
   }
 
-  /** Makes the cells of a write readable. */
-  #index(write: Write, memstores: (Memstore | null)[]): void {
-    const { high, low } = this.#snapshot.moment;
+  /** Makes the cells of a write readable, in place of those that it had. */
+  #index(write: Write): void {
+    for (const cell of write.indexed ?? []) cell.family.remove(cell);
+    const provisionalMs = this.#provisionalMsOf(write.mutation.row);
     this.#withCells(write, (buffer) => {
-      buffer.stamp(this.#provisionalMsOf(write.mutation.row));
+      buffer.stamp(provisionalMs);
       buffer.settle(false);
+      buffer.expand();
+      const block = Buffer.from(buffer.buf.subarray(0, buffer.end));
+      write.indexed = [];
       for (let i = 0; i < buffer.count; i++) {
-        const own = (memstores[buffer.family[i]!] ??= new Memstore());
-        own.insert(
-          buffer.buf,
-          buffer.at[i]!,
-          buffer.length[i]!,
-          high,
-          low,
-          buffer.words,
-          buffer.cells[i],
-        );
+        const family = (this.#families[buffer.family[i]!] ??= new OwnFamily(this.#snapshot.moment));
+        const cell = {
+          block,
+          at: buffer.at[i]!,
+          length: buffer.length[i]!,
+          sequence: write.sequence,
+          family,
+        };
+        family.insert(cell);
+        write.indexed.push(cell);
+        const ms = msAt(block, cell.at);
+        if (ms !== provisionalMs + Number(write.isLate))
+          this.#newestGivenMs = Math.max(this.#newestGivenMs, ms);
       }
     });
   }
@@ -302,17 +343,18 @@ export class OwnWrites {
     const lateness = Number(ts) - this.#provisionalMsOf(row);
     if (lateness !== 0 && lateness !== 1) return false;
     const familyIndex = this.#table.familyIndex(family);
-    const writes = this.#writesOf(mapKeyOf(row));
-    for (let i = writes.length - 1; i >= 0; i--) {
-      const { type, cells, from, to } = writes[i]!.mutation;
-      for (let at = from; type !== MUTATE_DELETE && at < to; at += 4 + u32(cells, at)) {
-        const column = columnAt(this.#table, cells, at + 4);
-        if (column.familyIndex !== familyIndex || !equalBytes(column.qualifier, qualifier))
-          continue;
-        const written = u64(cells, timestampAt(cells, at + 4));
-        if (written === LATEST) return writes[i]!.isLate === (lateness === 1);
-        if (written === ts) return false;
-      }
+    const cursor = this.#families[familyIndex]?.cursor();
+    const key = new SeekTarget().toRow(row).toColumn(qualifier);
+    if (cursor?.seek(key.toVersion(highOf(ts), lowOf(ts), TYPE_PUT)) !== READY) return false;
+    const { mutation, isLate } = this.#writes[cursor.current!.sequence]!;
+    const { type, cells, from, to } = mutation;
+    if (type === MUTATE_DELETE || !equalBytes(mutation.row, row)) return false;
+    for (let at = from; at < to; at += 4 + u32(cells, at)) {
+      const column = columnAt(this.#table, cells, at + 4);
+      if (column.familyIndex !== familyIndex || !equalBytes(column.qualifier, qualifier)) continue;
+      const written = u64(cells, timestampAt(cells, at + 4));
+      if (written === LATEST) return isLate === (lateness === 1);
+      if (written === ts) return false;
     }
     return false;
   }
@@ -334,8 +376,8 @@ export class OwnWrites {
     return this.#snapshot.engine.queue.rowTimes.isAhead(this.#table.id, row, Number(ts));
   }
 
-  #orderOf(row: Uint8Array): RowOrder {
-    const orders = (this.#orders ??= new Map<string, RowOrder>());
+  #orderOf(row: Uint8Array): RowOrder<Write> {
+    const orders = (this.#orders ??= new Map<string, RowOrder<Write>>());
     const key = mapKeyOf(row);
     if (!orders.has(key)) orders.set(key, new RowOrder());
     return orders.get(key)!;
@@ -350,8 +392,13 @@ function valueOf({ buf, at }: MutationBuffer, index: number): Uint8Array {
 /** Returns whether a cell has a timestamp above `ms`, without decoding the cells. */
 function hasCellAfter({ packed }: Result, ms: number): boolean {
   for (let at = 0; at < packed.length; at += PACKED_CELL_HEADER + u32(packed, at)) {
-    const stampAt = timestampAt(packed, at + PACKED_CELL_HEADER);
-    if (u32(packed, stampAt) * 2 ** 32 + u32(packed, stampAt + 4) > ms) return true;
+    if (msAt(packed, at + PACKED_CELL_HEADER) > ms) return true;
   }
   return false;
+}
+
+/** Returns the timestamp of the KeyValue at `at`. */
+function msAt(buf: Uint8Array, at: number): number {
+  const stampAt = timestampAt(buf, at);
+  return u32(buf, stampAt) * 2 ** 32 + u32(buf, stampAt + 4);
 }

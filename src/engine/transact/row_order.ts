@@ -26,14 +26,13 @@ export interface OrderedWrite {
 
 const keyOf = ({ family, qualifier }: CellColumn): string => columnKey(family, qualifier);
 
-export class RowOrder {
+export class RowOrder<Write extends OrderedWrite> {
   /** The row's writes must not be earlier, because of the markers of a replace. */
   leastMs = 0;
   /** Deletes that are not in `#deleted` yet. Most rows get no put after them. */
   readonly #deletes: CallerMutation[] = [];
   #deleted: DeletedScope | null = null;
-  #late: Map<string, { readonly column: CellColumn; readonly writes: OrderedWrite[] }> | null =
-    null;
+  #late: Map<string, { readonly column: CellColumn; readonly writes: Write[] }> | null = null;
   #ahead: Map<string, AheadColumn> | null = null;
 
   /** Makes `ts` the minimum timestamp of the column's later writes. */
@@ -49,7 +48,7 @@ export class RowOrder {
   }
 
   /** Sets the time of a put, increment or append. */
-  addPut(write: OrderedWrite): void {
+  addPut(write: Write): void {
     for (const deletion of this.#deletes.splice(0)) {
       (this.#deleted ??= new DeletedScope()).add(deletion);
     }
@@ -65,16 +64,16 @@ export class RowOrder {
     }
   }
 
-  /** Notes a delete, and returns whether it has taken back cells of earlier writes. */
-  addDelete(deletion: CallerMutation): boolean {
+  /** Notes a delete, and returns the earlier writes of which it has taken cells back. */
+  addDelete(deletion: CallerMutation): Iterable<Write> {
     this.#deletes.push(deletion);
     const late = this.#late;
-    if (late === null) return false;
+    if (late === null) return [];
     const scope = new DeletedScope().add(deletion);
     const markers = cellKeysOf(deletion);
     const isOfColumns =
       markers.length > 0 && markers.every(({ code }) => code === TYPE_DELETE_COLUMN);
-    const covered = new Set<OrderedWrite>();
+    const covered = new Set<Write>();
     for (const key of isOfColumns ? markers.map(keyOf) : late.keys()) {
       const entry = late.get(key);
       if (entry === undefined || !scope.covers(entry.column)) continue;
@@ -84,7 +83,7 @@ export class RowOrder {
     for (const write of covered) {
       write.mutation = withoutCells(write.mutation, (cell) => scope.hides(cell));
     }
-    return covered.size > 0;
+    return covered;
   }
 
   /** Returns the further deletes that this one needs for the columns that are ahead. */

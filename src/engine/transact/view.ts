@@ -5,12 +5,13 @@
 import { END, WAIT, mapKeyOf, u32 } from '../../cell/index.ts';
 import { newestOf } from '../../front/index.ts';
 import type { TransactionBackend } from '../../front/index.ts';
-import { andThen } from '../../io/index.ts';
+import { andThen, paced } from '../../io/index.ts';
+import { forExistence } from '../../model/index.ts';
 import type { Column, ReadSpec, Result, ScanSpec } from '../../model/index.ts';
 import { afterOwnWrites, checkCells, checkRow } from '../../mutation/index.ts';
 import type { CallerMutation, RegionBounds, Replacement } from '../../mutation/index.ts';
 import { CellBatch } from '../../region/index.ts';
-import type { Memstore, Region, RegionScanner } from '../../region/index.ts';
+import type { Memstore, OverlaidStore, Region, RegionScanner } from '../../region/index.ts';
 import { prepareScan } from '../read/read_filter.ts';
 import { COUNT_STEP } from '../read/count.ts';
 import { RegionWalk, cutToRegion } from '../read/region_walk.ts';
@@ -71,10 +72,17 @@ export class TransactView implements TransactionBackend {
   }
 
   get(row: Uint8Array, spec: ReadSpec): Result | null | Promise<Result | null> {
-    return andThen(this.#read(row, spec, true), (result) => {
+    const found = andThen(this.#read(row, spec, true), (result) => {
       if (result !== null) this.writes.noteRead(result);
       return result;
     });
+    return paced(this.#snapshot.engine.env.timers, found);
+  }
+
+  exists(row: Uint8Array, spec: ReadSpec): boolean | Promise<boolean> {
+    // A later write must win over every cell that made the row exist, so those ahead are all read.
+    const needed = this.writes.mayHaveCellAhead(row) ? spec : forExistence(spec);
+    return andThen(this.get(row, needed), (result) => result !== null);
   }
 
   #read(row: Uint8Array, spec: ReadSpec, seesOwn: boolean): Result | null | Promise<Result | null> {
@@ -86,11 +94,16 @@ export class TransactView implements TransactionBackend {
     const key = mapKeyOf(row);
     if (!this.read.rows.has(key)) memory.take(2 * row.length + READ_OVERHEAD_BYTES);
     this.read.rows.set(key, row);
-    const region = this.#readable(table.regionOf(row), seesOwn ? writes.memstoresOf(key) : null);
-    return engine.reads.getIn(table, region, row, spec, moment);
+    const region = table.regionOf(row);
+    const readable = this.#readable(region, seesOwn ? writes.over(region, key) : null);
+    return engine.reads.getIn(table, readable, row, spec, moment);
   }
 
-  async scan(given: ScanSpec): Promise<Result[]> {
+  scan(spec: ScanSpec): Promise<Result[]> {
+    return paced(this.#snapshot.engine.env.timers, this.#scan(spec));
+  }
+
+  async #scan(given: ScanSpec): Promise<Result[]> {
     const { table } = this;
     const { engine, moment, memory } = this.#snapshot;
     const prepared = prepareScan(given);
@@ -109,7 +122,7 @@ export class TransactView implements TransactionBackend {
       const rest = { ...spec, from: step.from, to: step.to, limit };
       const scanner = engine.reads.openRegion(
         table,
-        this.#readable(step.region, this.writes.toMemstores()),
+        this.#readable(step.region, this.writes.over(step.region, null)),
         rest,
         moment,
       );
@@ -198,16 +211,10 @@ export class TransactView implements TransactionBackend {
   }
 
   /** Returns the region itself, which has pooled readers, unless own writes must lie over it. */
-  #readable(region: Region, own: readonly (Memstore | null)[] | null): ReadableRegion {
+  #readable(region: Region, stores: readonly OverlaidStore[] | null): ReadableRegion {
     this.#isStale ||= !this.isCurrent;
-    if (own === null) return region;
+    if (stores === null) return region;
     const { encodedName, startKey, endKey, current } = region;
-    const stores: ReadableRegion['stores'] = region.stores.map((store, i) => ({
-      settings: store.settings,
-      dead: store.dead,
-      ownWrites: own[i],
-      sources: (options) => [...(own[i] ? [own[i].cursor()] : []), ...store.sources(options)],
-    }));
     return { encodedName, startKey, endKey, current, stores, readRequests: 0 };
   }
 }

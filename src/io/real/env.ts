@@ -7,7 +7,9 @@ import { s3Buckets } from '../bucket/s3_bucket.ts';
 import type { Clock, Env, Executor, Random, Timer, Timers } from '../env.ts';
 import { InlineExecutor } from '../inline_executor.ts';
 import { toIoException } from './errors.ts';
+import { nextTurn } from '../next_turn.ts';
 import { RealFs } from './fs.ts';
+import { TimeSlice } from './time_slice.ts';
 import { pause, systemTimers } from './timers.ts';
 import { WorkerPool, expectsWorkers } from '../worker_pool.ts';
 
@@ -56,6 +58,13 @@ class RealTimer implements Timer {
 }
 
 class RealTimers implements Timers {
+  // Fake timers freeze `performance.now` and `process.hrtime`, but not the uptime.
+  readonly #slice = new TimeSlice(
+    () => process.uptime() * 1000,
+    () => nextTurn(this),
+  );
+  readonly overdueTurn = (): Promise<void> | null => this.#slice.overdueTurn();
+
   after(ms: number, task: () => void, keepsAlive: boolean = false): Timer {
     return new RealTimer(ms, task, keepsAlive);
   }

@@ -14,8 +14,8 @@
  *    Every other change makes a new `Store`, which has no ranges. The first read after a flush or
  *    compaction therefore surveys again.
  * 4. Readers of history files have separate ranges, for each of their last four read points.
- * 5. A transaction never seeks past a write of its own. Its conflict test skips dead ranges too,
- *    because they hold no later write.
+ * 5. These ranges never lead a transaction past its writes. Its conflict test skips dead ranges
+ *    too, because they hold no later write.
  *
  * Some reads walk all dead cells: raw scans, explanations, reads as of an earlier schema, and time
  * ranges on families with `KEEP_DELETED_CELLS` or `NEW_VERSION_BEHAVIOR`. Filters that a dead row

@@ -2,7 +2,8 @@
  * Walks a store from a position to its next live column, and records what it passed as dead.
  *
  * A survey has cursors and a matcher of its own. Its result therefore does not depend on the filter,
- * columns, time range or uncommitted writes of the read that runs it.
+ * columns or time range of the read that runs it. It sees a transaction's writes only if it records
+ * into that transaction's private ranges (own/own_family.ts).
  */
 import { KeptBytes, READY, TYPE_PUT, WAIT, isLess, joinHalves, u32 } from '../../cell/index.ts';
 import type { CellSource, CellView, SourceState } from '../../cell/index.ts';

@@ -91,7 +91,7 @@ export class PointStore {
     nowMs: number,
   ): boolean {
     const { runs } = this;
-    if (runs === null || !readsNewest(spec)) return false;
+    if (runs === null || !readsNewest(spec, true)) return false;
     const window = this.settings.ttlSeconds === TTL_FOREVER ? null : this.#window;
     window?.setTimes(this.settings, spec.timeRange, false, nowMs);
     runs.merge.begin(spec, readHigh, readLow, nowMs);

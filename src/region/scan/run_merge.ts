@@ -27,8 +27,8 @@ const CELLS_MAX = 4096;
 const NEEDS_MATCHER = 4;
 type RunState = SourceState | typeof NEEDS_MATCHER;
 
-/** Returns whether `RunMerge` can serve a read. */
-export function readsNewest(spec: StoreScanSpec): boolean {
+/** Returns whether `RunMerge` can serve a read. A get may also want only the first cell. */
+export function readsNewest(spec: StoreScanSpec, isGet: boolean = false): boolean {
   const { settings } = spec;
   return (
     spec.filter === null &&
@@ -37,7 +37,7 @@ export function readsNewest(spec: StoreScanSpec): boolean {
     !settings.newVersionBehavior &&
     spec.timeRange.isAllTime &&
     Math.min(spec.versions, settings.versions) === 1 &&
-    spec.storeLimit === STORE_LIMIT_NONE &&
+    (spec.storeLimit === STORE_LIMIT_NONE || (isGet && spec.storeLimit === 1)) &&
     spec.storeOffset === 0
   );
 }
@@ -50,6 +50,7 @@ export class RunMerge {
   #qualifiers: readonly Uint8Array[] | null = null;
   /** Index of the first of `#qualifiers` that the row has not passed. */
   #wanted = 0;
+  #wantsFirstOnly = false;
   #skips = 0;
   #readHigh = 0;
   #readLow = 0;
@@ -60,6 +61,7 @@ export class RunMerge {
   begin(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
     const oldest = oldestUnexpired(spec.settings.ttlSeconds, nowMs);
     this.#qualifiers = spec.qualifiers;
+    this.#wantsFirstOnly = spec.storeLimit === 1;
     this.#whole.begin(spec.qualifiers, readHigh, readLow);
     this.#readHigh = readHigh;
     this.#readLow = readLow;
@@ -91,7 +93,7 @@ export class RunMerge {
    */
   copyTo(batch: CellBatch): boolean {
     const isAlone = this.#count === 1 && this.#skips === 0 && this.#oldestHigh < 0;
-    if (isAlone && this.#whole.copy(this.#runs[0]!, batch)) return true;
+    if (isAlone && !this.#wantsFirstOnly && this.#whole.copy(this.#runs[0]!, batch)) return true;
     const { openBytes, openCells } = batch;
     if (this.#merge(batch) && (this.#count === 0 || this.#copyRest(this.#runs[0]!, batch))) {
       return true;
@@ -100,10 +102,11 @@ export class RunMerge {
     return false;
   }
 
-  /** Merges until at most one run is left. */
+  /** Merges until at most one run is left, or until it has the only cell that is wanted. */
   #merge(batch: CellBatch): boolean {
     const runs = this.#runs;
-    while (this.#count > 1) {
+    const { openCells } = batch;
+    while (this.#count > (this.#wantsFirstOnly ? 0 : 1)) {
       let first = runs[0]!;
       let inColumn = 1;
       for (let i = 1; i < this.#count; i++) {
@@ -114,6 +117,7 @@ export class RunMerge {
         if (order < 0 || compareVersions(run.cell, first.cell) < 0) first = run;
       }
       if (!this.#take(first, batch)) return false;
+      if (this.#wantsFirstOnly && batch.openCells > openCells) this.#count = 0;
       let kept = 0;
       for (let i = 0; i < this.#count; i++) {
         const run = runs[i]!;

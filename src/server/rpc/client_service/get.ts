@@ -2,7 +2,8 @@
 import { END, WAIT } from '../../../cell/index.ts';
 import { oneRowOf } from '../../../engine/index.ts';
 import type { RegionService } from '../../../engine/index.ts';
-import type { ReadSpec, Result } from '../../../model/index.ts';
+import { forExistence } from '../../../model/index.ts';
+import type { Result } from '../../../model/index.ts';
 import { CellBatch } from '../../../region/index.ts';
 import { ProtoReader, ProtoWriter, ResultWriter, readGet } from '../../../wire/index.ts';
 import type { CellsOut, GetMessage } from '../../../wire/index.ts';
@@ -59,15 +60,9 @@ export class Gets {
     if (!isStoreRegion(found)) return readSystemRow(found, get, peer);
     checkRowInRegion(get.row, found, 'Get');
     this.#engine.checkOpen();
-    return this.#engine.reads.getIn(found.table, found.region, get.row, specOf(get));
+    const spec = get.existenceOnly ? forExistence(get.spec) : get.spec;
+    return this.#engine.reads.getIn(found.table, found.region, get.row, spec);
   }
-}
-
-/** Whether a row is there is seen by its first cell. */
-function specOf({ spec, existenceOnly }: GetMessage): ReadSpec {
-  const { filter, storeOffset, storeLimit } = spec;
-  const isEnough = existenceOnly && filter === null && storeOffset === 0 && storeLimit > 1;
-  return isEnough ? { ...spec, storeLimit: 1 } : spec;
 }
 
 /** Writes the fields of a get's Result. */
