@@ -30,7 +30,8 @@ export interface OpenOptions {
   readonly oversizedCommits?: boolean;
   /**
    * Memory of the block cache, taken only as reads need it. Default: an eighth of the memory that
-   * the process may use, at most 1 GiB; 64 MiB for a store without a folder.
+   * the process may use, at most 1 GiB; 64 MiB for a store without a folder. Unless it is set, the
+   * cache keeps only 8 MiB of data until reads miss 16 MiB within a second.
    */
   readonly blockCacheBytes?: number;
   /**
@@ -76,8 +77,8 @@ export interface OpenOptions {
   /** Longest time an ASYNC_WAL or SYNC_WAL commit stays unsynced. Default 200. */
   readonly asyncSyncMs?: number;
   /**
-   * Whether the main thread makes a single writer's syncs, and the short file operations of open and
-   * close, while the disk is fast. Default true.
+   * Whether the main thread makes the syncs of a single writer that commits back to back, and the
+   * short file operations of open and close, while the disk is fast. Default true.
    */
   readonly blockingSync?: boolean;
   /** Lets `getSync` block the thread to read the disk, where it would throw NotInMemoryException. Default false. */
@@ -149,6 +150,8 @@ export interface Settings {
   readonly regionMemstoreBytes: number;
   readonly oversizedCommits: boolean;
   readonly blockCacheBytes: number;
+  /** The cache has its default size on a real machine; see `CacheDemand`. */
+  readonly cachesOnDemand: boolean;
   readonly logBytesMax: number;
   readonly compactionBytesPerSecond: number;
   readonly offPeakHours: OffPeakHours | null;
@@ -191,6 +194,7 @@ export function settingsOf(options: OpenOptions, memoryBytes?: number): Settings
     memstoreBytes,
     regionMemstoreBytes: bytesOf('regionMemstoreBytes', options.regionMemstoreBytes, memstoreBytes),
     oversizedCommits: flagOf('oversizedCommits', options.oversizedCommits, false),
+    cachesOnDemand: options.blockCacheBytes === undefined && memoryBytes !== undefined,
     blockCacheBytes: countOf(
       'blockCacheBytes',
       options.blockCacheBytes,

@@ -158,7 +158,8 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
       timers: this.env.timers,
       random: (below) => this.env.random.int(below),
       memstoreBytes: this.settings.memstoreBytes,
-      mayBlock: this.settings.blockingReads,
+      // A program may count on `getSync` for rows that it has read, and that fit the cache.
+      mayBlock: () => this.settings.blockingReads || this.files.cache.demand?.hasDeclined === true,
     });
     this.rows = new RowWriter({
       env: this.env,

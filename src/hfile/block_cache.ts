@@ -8,7 +8,7 @@
  *     index       index blocks and Bloom chunks; at most INDEX_SHARE are preferred.
  * Room is made from index or inMemory if over its share, else from probation while it is over its own, else from
  * protected, inMemory, index, probation, in this order. Row indexes (rows/row_index.ts) take up
- * to ROW_INDEX_SHARE of the same budget.
+ * to ROW_INDEX_SHARE of the same budget, but only of what index blocks leave of INDEX_SHARE.
  *
  * A full cache admits a data block only at its second miss within a while (`admits`), so reads that
  * do not recur displace nothing and allocate nothing.
@@ -23,6 +23,8 @@
 import { GarbageMeter, invariant } from '../io/index.ts';
 import type { IndexChunk } from './index_chunk.ts';
 import type { BloomChunk } from './bloom.ts';
+import { MODEST_CACHE_BYTES } from './demand/cache_demand.ts';
+import type { CacheDemand } from './demand/cache_demand.ts';
 import { SpareBlocks, memoryOf } from './rows/row_block.ts';
 import type { Memory, RowBlock } from './rows/row_block.ts';
 import { ReadAheadBudget } from './read_ahead.ts';
@@ -195,9 +197,17 @@ export class CacheFile {
     return this.#cache.touch(entry);
   }
 
-  /** Returns whether a data block that was just read should be added. Notes the miss if not. */
-  admits({ offset, sizeBytes }: RowBlock): boolean {
+  /** Returns whether a data block that was just read should be added. `weight` is the read's cost. */
+  admits({ offset, sizeBytes }: RowBlock, weight: number = 1): boolean {
+    if (this.#cache.demand?.wants(weight * sizeBytes, this.#cache.dataBytes) === false)
+      return false;
     return this.#cache.admits(Math.imul((offset | 0) ^ this.#seed, 0x9e3779b1), sizeBytes);
+  }
+
+  /** Returns whether the demand justifies so many more bytes of data blocks. */
+  mayGrowBy(bytes: number): boolean {
+    const cache = this.#cache;
+    return cache.demand?.isHigh !== false || cache.dataBytes + bytes < MODEST_CACHE_BYTES;
   }
 
   /** Returns the block's entry, or null. It counts neither as a use nor as a miss. */
@@ -282,6 +292,8 @@ export class BlockCache {
   readonly readAhead: ReadAheadBudget;
   readonly indexes: RowIndexBudget;
   readonly spares: SpareBlocks;
+  /** Null if the whole budget is used from the start. */
+  readonly demand: CacheDemand | null;
   readonly #budgetBytes: number;
   readonly #probation: List = new List();
   readonly #protected: List = new List();
@@ -300,11 +312,14 @@ export class BlockCache {
   #blockCount = 0;
 
   /** `budgetBytes` 0 keeps nothing: every block is read when it is needed. */
-  constructor(budgetBytes: number = CACHE_SIZE_DEFAULT) {
+  constructor(budgetBytes: number = CACHE_SIZE_DEFAULT, demand: CacheDemand | null = null) {
+    this.demand = demand;
     this.#budgetBytes = budgetBytes;
     this.spares = new SpareBlocks();
     this.#garbage = new GarbageMeter(Math.max(GARBAGE_SHARE * budgetBytes, GARBAGE_BYTES_MIN));
-    this.indexes = new RowIndexBudget(ROW_INDEX_SHARE * budgetBytes, () => this.#makeRoom());
+    const rowIndexBytesMax = (): number =>
+      Math.min(ROW_INDEX_SHARE * budgetBytes, INDEX_SHARE * budgetBytes - this.#index.sizeBytes);
+    this.indexes = new RowIndexBudget(rowIndexBytesMax, () => this.#makeRoom());
     this.readAhead = new ReadAheadBudget(budgetBytes, () => this.#makeRoom());
   }
 
@@ -324,6 +339,11 @@ export class BlockCache {
       this.#inMemory.sizeBytes +
       this.#index.sizeBytes
     );
+  }
+
+  /** The bytes of data blocks, other than those of IN_MEMORY families. */
+  get dataBytes(): number {
+    return this.#probation.sizeBytes + this.#protected.sizeBytes;
   }
 
   /** The part of the budget that blocks, row indexes and read-ahead leave. */
@@ -385,6 +405,7 @@ export class BlockCache {
     list.addFirst(entry);
     file.sizeBytes += entry.sizeBytes;
     this.#blockCount++;
+    if (priority === 'index') this.indexes.shrink();
     this.#makeRoom();
     // A block may be the one that has to go, when only better ones are there.
     return entry.block === null ? null : entry;

@@ -404,7 +404,7 @@ export class HFileCursor implements CellSource {
       block = this.#readNow(request);
       if (block === null) this.#wanted = request;
       if (block === null && kind === 'data' && this.#cacheBlocks && this.#ahead?.isOn !== true) {
-        this.#reader.around?.missed(chunk.entries, index);
+        this.#reader.around?.missed(chunk, index);
       }
     }
     return block as Extract<CachedBlock, { kind: Kind }> | null;

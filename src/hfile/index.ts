@@ -50,3 +50,5 @@ export type { LostRows, Salvaged } from './inspect/salvage.ts';
 export { verifyRange } from './inspect/verify.ts';
 export type { VerifyRange } from './inspect/verify.ts';
 export { murmur } from './hashes.ts';
+export { CacheDemand } from './demand/cache_demand.ts';
+export { WarmingBudget } from './demand/page_warmer.ts';

@@ -7,26 +7,39 @@
  * A data index holds flat keys that lie after the last key of the block before and not after the first of the block;
  * HBase shortens them to keys that no cell has, with LATEST and type 255 and perhaps without family or qualifier.
  */
-import { KEY_OVERHEAD, TYPE_MAXIMUM, u16, u32 } from '../cell/index.ts';
+import {
+  KEY_OVERHEAD,
+  LATEST_HIGH,
+  LATEST_LOW,
+  TIMESTAMP_FROM_KEY_END,
+  TYPE_MAXIMUM,
+  putU16,
+  u16,
+  u32,
+} from '../cell/index.ts';
 import type { SeekKey } from '../cell/index.ts';
 import { BLOCK_HEADER_SIZE, BLOCK_SIZE_MAX } from './block.ts';
 import {
   compareShort,
   compareStart,
   compareVersion,
-  prefixNumber,
+  putFirstVersion,
   sharedLength,
   stampTimestamp,
 } from './data_block.ts';
 import type { FileStamp } from './data_block.ts';
 import { check, ByteReader } from '../codec/index.ts';
 
-/** Entries of any index: where blocks are and the keys that lead to them. */
-export interface IndexEntries {
+/** Where the blocks of an index lie. */
+export interface BlockPlaces {
   readonly count: number;
   /** Offsets in the file; exact, below 2^53. */
-  readonly offsets: Float64Array;
+  readonly offsets: Float64Array | Uint32Array;
   readonly sizes: Uint32Array;
+}
+
+/** Entries of any index: where blocks are and the keys that lead to them. */
+export interface IndexEntries extends BlockPlaces {
   /** All keys; key i is keys[keysAt[i] … keysAt[i] + keyLengths[i]). */
   readonly keys: Uint8Array;
   readonly keysAt: Uint32Array;
@@ -80,13 +93,14 @@ export function readNonRootEntries(data: Uint8Array, fileSize: number): IndexEnt
 }
 
 function emptyEntries(count: number, keys: Uint8Array): IndexEntries {
+  const buffer = new ArrayBuffer(20 * count);
   return {
     count,
-    offsets: new Float64Array(count),
-    sizes: new Uint32Array(count),
+    offsets: new Float64Array(buffer, 0, count),
+    sizes: new Uint32Array(buffer, 8 * count, count),
     keys,
-    keysAt: new Uint32Array(count),
-    keyLengths: new Uint32Array(count),
+    keysAt: new Uint32Array(buffer, 12 * count, count),
+    keyLengths: new Uint32Array(buffer, 16 * count, count),
   };
 }
 
@@ -99,61 +113,122 @@ function checkEntry(entries: IndexEntries, i: number, fileSize: number): void {
   );
 }
 
-const OBJECT_BYTES = 500;
+const OBJECT_BYTES = 700;
+/** A key that ends after its family length of 0 has the row's length, the row and that byte. */
+const CUT_KEY_OVERHEAD = 3;
 
-/** A block of the data index. */
+/**
+ * A block of the data index. Every get needs one, so it is packed to about a third of the size of
+ * its entries: the start that all rows share is kept once, and a key that only separates two rows
+ * is cut before its constant timestamp and type.
+ */
 export class IndexChunk {
   readonly kind = 'index';
   /** Offset in the file. */
   readonly offset: number;
-  readonly entries: IndexEntries;
-  /** Six bytes of each key's row after those that all share; see data_block.ts. */
-  readonly #prefixes: Float64Array;
+  readonly entries: BlockPlaces;
+  readonly sizeBytes: number;
+  /** The `#skip` shared bytes, then the flat keys without them. Key i ends where key i + 1 begins. */
+  readonly #keys: Uint8Array;
+  readonly #keysAt: Uint32Array;
+  /** Four bytes of each key's row after the shared ones, which decide most comparisons. */
+  readonly #prefixes: Int32Array;
   readonly #skip: number;
 
   /**
-   * Takes over the entries. Checks that the keys are well formed and replaces LATEST in them by the stamp's timestamp,
+   * Copies the entries. Checks that the keys are well formed and replaces LATEST in them by the stamp's timestamp,
    * as the cells have it; throws FormatFault.
    */
   constructor(offset: number, entries: IndexEntries, stamp: FileStamp | null) {
-    this.offset = offset;
-    this.entries = entries;
     const { keys, keysAt, keyLengths, count } = entries;
     checkPlaces(entries, offset);
-    for (let i = 0; i < count; i++) checkKey(keys, keysAt[i]!, keyLengths[i]!);
-    if (stamp !== null && stamp.timestamp !== null) {
-      for (let i = 0; i < count; i++) {
-        const typeAt = keysAt[i]! + keyLengths[i]! - 1;
-        // A shortened key has to stay before its block's first cell, which may be of a later time than the stamp.
-        if (keys[typeAt] !== TYPE_MAXIMUM) stampTimestamp(keys, typeAt - 8, stamp);
-      }
-    }
-    const first = count === 0 ? 0 : keysAt[0]!;
-    const last = count === 0 ? 0 : keysAt[count - 1]!;
-    this.#skip =
-      count === 0
-        ? 0
-        : sharedLength(keys, first + 2, u16(keys, first), keys, last + 2, u16(keys, last));
-    this.#prefixes = new Float64Array(count);
+    let skip = count === 0 ? 0 : u16(keys, keysAt[0]!);
+    let keyBytes = 0;
     for (let i = 0; i < count; i++) {
       const at = keysAt[i]!;
-      const length = u16(keys, at) - this.#skip;
-      this.#prefixes[i] = prefixNumber(keys, at + 2 + this.#skip, Math.max(length, 0));
+      checkKey(keys, at, keyLengths[i]!);
+      const typeAt = at + keyLengths[i]! - 1;
+      // A shortened key has to stay before its block's first cell, which may be of a later time than the stamp.
+      if (stamp !== null && stamp.timestamp !== null && keys[typeAt] !== TYPE_MAXIMUM) {
+        stampTimestamp(keys, typeAt - 8, stamp);
+      }
+      skip = sharedLength(keys, keysAt[0]! + 2, skip, keys, at + 2, u16(keys, at));
+      keyBytes += cutLength(keys, at, keyLengths[i]!);
     }
+    const Offsets = offset < 2 ** 32 ? Uint32Array : Float64Array;
+    const sizesAt = Offsets.BYTES_PER_ELEMENT * count;
+    const keysFrom = sizesAt + 12 * count + 4;
+    const buffer = new ArrayBuffer(keysFrom + keyBytes - (count - 1) * skip);
+    const sizes = new Uint32Array(buffer, sizesAt, count);
+    this.offset = offset;
+    this.entries = { count, offsets: new Offsets(buffer, 0, count), sizes };
+    this.sizeBytes = OBJECT_BYTES + buffer.byteLength;
+    this.#prefixes = new Int32Array(buffer, sizesAt + 4 * count, count);
+    this.#keysAt = new Uint32Array(buffer, sizesAt + 8 * count, count + 1);
+    this.#keys = new Uint8Array(buffer, keysFrom);
+    this.#skip = skip;
+    this.#pack(entries);
   }
 
-  get sizeBytes(): number {
-    return OBJECT_BYTES + this.entries.keys.length + 28 * this.entries.count;
+  #pack({ keys, keysAt, keyLengths, count, offsets, sizes }: IndexEntries): void {
+    const packed = this.#keys;
+    const skip = this.#skip;
+    this.entries.offsets.set(offsets);
+    this.entries.sizes.set(sizes);
+    let to = 0;
+    for (; to < skip; to++) packed[to] = keys[keysAt[0]! + 2 + to]!;
+    for (let i = 0; i < count; i++) {
+      const at = keysAt[i]!;
+      const end = at + cutLength(keys, at, keyLengths[i]!);
+      const rowLength = u16(keys, at) - skip;
+      this.#keysAt[i] = to;
+      this.#prefixes[i] = prefixOf(keys, at + 2 + skip, rowLength);
+      putU16(packed, to, rowLength);
+      to += 2;
+      for (let from = at + 2 + skip; from < end; from++) packed[to++] = keys[from]!;
+    }
+    this.#keysAt[count] = to;
+  }
+
+  /** Returns a copy of an entry's flat key. */
+  keyOf(index: number): Uint8Array {
+    const skip = this.#skip;
+    const packed = this.#keys.subarray(this.#keysAt[index], this.#keysAt[index + 1]);
+    const isCut = packed.length === u16(packed, 0) + CUT_KEY_OVERHEAD;
+    const key = new Uint8Array(skip + packed.length + (isCut ? TIMESTAMP_FROM_KEY_END : 0));
+    key.set(packed, skip);
+    key.set(this.#keys.subarray(0, skip), 2);
+    putU16(key, 0, skip + u16(packed, 0));
+    if (isCut) putFirstVersion(key, skip + packed.length);
+    return key;
+  }
+
+  /** Returns whether there is such an entry, and its key separates two rows: it has no family. */
+  separatesRows(index: number): boolean {
+    if (index >= this.entries.count) return false;
+    const at = this.#keysAt[index]!;
+    return this.#keys[at + 2 + u16(this.#keys, at)] === 0;
+  }
+
+  /** Orders the row of an entry's key against another row. */
+  compareRow(index: number, row: Uint8Array, rowAt: number, rowLength: number): number {
+    const keys = this.#keys;
+    const skip = this.#skip;
+    const at = this.#keysAt[index]!;
+    const start = compareStart(row, rowAt, rowLength, keys, 0, skip);
+    if (start !== 0) return -start;
+    return compareShort(keys, at + 2, u16(keys, at), row, rowAt + skip, rowLength - skip);
   }
 
   /** Index of the last entry whose key is not after `key`: the block that may hold the first cell at or after it. -1: before all. */
   search(key: SeekKey): number {
-    const { keys, keysAt, keyLengths, count } = this.entries;
-    if (count === 0) return -1;
+    const { count } = this.entries;
+    const keys = this.#keys;
+    const keysAt = this.#keysAt;
     const skip = this.#skip;
-    const start = compareStart(key.row, key.rowAt, key.rowLength, keys, keysAt[0]! + 2, skip);
+    const start = compareStart(key.row, key.rowAt, key.rowLength, keys, 0, skip);
     if (start !== 0) return start < 0 ? -1 : count - 1;
-    const wanted = prefixNumber(key.row, key.rowAt + skip, key.rowLength - skip);
+    const wanted = prefixOf(key.row, key.rowAt + skip, key.rowLength - skip);
     const prefixes = this.#prefixes;
     let low = 0;
     let high = count;
@@ -163,12 +238,36 @@ export class IndexChunk {
       const isAfter =
         prefix !== wanted
           ? prefix > wanted
-          : compareIndexKey(keys, keysAt[middle]!, keyLengths[middle]!, key) > 0;
+          : compareIndexKey(
+              keys,
+              keysAt[middle]!,
+              keysAt[middle + 1]! - keysAt[middle]!,
+              key,
+              skip,
+            ) > 0;
       if (isAfter) high = middle;
       else low = middle + 1;
     }
     return low - 1;
   }
+}
+
+/** Returns the first four bytes, padded with zeros, as a signed number that sorts as they do. */
+function prefixOf(buf: Uint8Array, at: number, length: number): number {
+  let prefix = 0;
+  for (let i = 0; i < 4; i++) prefix = (prefix << 8) | (i < length ? buf[at + i]! : 0);
+  return prefix ^ (1 << 31);
+}
+
+/** Returns how much of a well-formed key must be kept. */
+function cutLength(keys: Uint8Array, at: number, length: number): number {
+  const stampAt = at + length - TIMESTAMP_FROM_KEY_END;
+  const isFirstOnRow =
+    length === u16(keys, at) + KEY_OVERHEAD &&
+    u32(keys, stampAt) === LATEST_HIGH &&
+    u32(keys, stampAt + 4) === LATEST_LOW &&
+    keys[stampAt + 8] === TYPE_MAXIMUM;
+  return isFirstOnRow ? stampAt - at : length;
 }
 
 /** Blocks are written before the index that names them, in its order; so no descent and no scan can go in circles. */
@@ -189,15 +288,26 @@ function checkKey(keys: Uint8Array, at: number, length: number): void {
   check(rowLength + familyLength + KEY_OVERHEAD <= length, 'an index key has no whole family');
 }
 
-/** Orders a flat key against a place to seek to. A key without family stands before every cell of its row. */
+/**
+ * Orders a flat key against a place to seek to. A key without family stands before every cell of
+ * its row. The flat key lacks the first `skip` bytes of its row, which are those of the other.
+ */
 export function compareIndexKey(
   keys: Uint8Array,
   at: number,
   length: number,
   key: SeekKey,
+  skip: number = 0,
 ): number {
   const rowLength = u16(keys, at);
-  const order = compareShort(keys, at + 2, rowLength, key.row, key.rowAt, key.rowLength);
+  const order = compareShort(
+    keys,
+    at + 2,
+    rowLength,
+    key.row,
+    key.rowAt + skip,
+    key.rowLength - skip,
+  );
   if (order !== 0) return order;
   const familyLength = keys[at + 2 + rowLength]!;
   if (familyLength === 0) return key.qualifier === null ? 0 : -1;

@@ -32,6 +32,7 @@ import { IndexChunk, readRootEntries } from './index_chunk.ts';
 import type { IndexEntries } from './index_chunk.ts';
 import { TRAILER_SIZE, decodeFileInfo, decodeTrailer } from './metadata.ts';
 import type { FileInfo, Trailer } from './metadata.ts';
+import type { WarmingBudget } from './demand/page_warmer.ts';
 
 /** Read from the end of a file at opening: trailer and, in most files, the whole load-on-open section. */
 const TAIL_SIZE = 32 * 1024;
@@ -40,6 +41,8 @@ const LOAD_ON_OPEN_SIZE_MAX = 256 * 1024 * 1024;
 const MID_KEY_SIZE = 16;
 
 export interface HFileReaderOptions {
+  /** Lets gets bring a cold file into the page cache. Default: they read only their blocks. */
+  readonly warming?: WarmingBudget;
   /** From `loadChecksums`; the JavaScript ones by default. */
   readonly checksums?: Checksums;
   /** Loaded codecs to share between files. */

@@ -5,7 +5,7 @@
  * fair share of it, so that a few hot rows take little memory.
  */
 import type { BlockRequest, CacheFile, CachedBlock } from './block_cache.ts';
-import type { IndexEntries } from './index_chunk.ts';
+import type { IndexChunk } from './index_chunk.ts';
 import { holds } from './read_ahead.ts';
 import type { FileRange, ReadRange } from './read_ahead.ts';
 import type { RowBlock } from './rows/row_block.ts';
@@ -20,7 +20,7 @@ interface ReadFile {
   readonly sizeBytes: number;
   readonly trailer: { readonly plainSize: number };
   readonly cached: CacheFile;
-  readonly rows: { addToIndex(block: RowBlock, entries: IndexEntries, entry: number): void };
+  readonly rows: { addToIndex(block: RowBlock, chunk: IndexChunk, entry: number): void };
   readonly readRange: ReadRange;
   readNow(request: BlockRequest, isKept: boolean, range: FileRange): CachedBlock | null;
 }
@@ -54,8 +54,8 @@ export class ReadAround {
   }
 
   /** Counts a data block that was not cached, and begins to read around it if that pays. */
-  missed(entries: IndexEntries, index: number): void {
-    const { offsets, sizes, count } = entries;
+  missed(chunk: IndexChunk, index: number): void {
+    const { offsets, sizes, count } = chunk.entries;
     this.#missedBytes += sizes[index]!;
     if (++this.#misses < MISSES_MIN || !this.hasRoom) return;
     if (this.#missedBytes < MISSED_SHARE_MIN * this.#file.sizeBytes) return;
@@ -67,7 +67,7 @@ export class ReadAround {
     while (last + 1 < count && part(last + 1) === part(index)) last++;
     if (first === last) return;
     const [from, to] = [offsets[first]!, offsets[last]! + sizes[last]!];
-    const done = this.#read(entries, first, last, to - from).finally(() => this.#runs.delete(run));
+    const done = this.#read(chunk, first, last, to - from).finally(() => this.#runs.delete(run));
     const run: RangeRead = { from, to, done };
     this.#runs.add(run);
   }
@@ -76,12 +76,15 @@ export class ReadAround {
   get hasRoom(): boolean {
     const { trailer, cached } = this.#file;
     const lackingBytes = Math.max(trailer.plainSize - cached.sizeBytes, 0);
-    return cached.freeBytes >= lackingBytes + RUNS_MAX * RUN_BYTES;
+    return (
+      cached.freeBytes >= lackingBytes + RUNS_MAX * RUN_BYTES && cached.mayGrowBy(lackingBytes)
+    );
   }
 
   /** A block that cannot be read is left out: the get that needs it reports the error. */
-  async #read(entries: IndexEntries, first: number, last: number, size: number): Promise<void> {
+  async #read(chunk: IndexChunk, first: number, last: number, size: number): Promise<void> {
     const file = this.#file;
+    const { entries } = chunk;
     const range = await file.readRange(Buffer.allocUnsafeSlow(size), entries.offsets[first]!);
     if (range === null) return;
     for (let entry = first; entry <= last; entry++) {
@@ -90,7 +93,7 @@ export class ReadAround {
       if (file.cached.has(offset) || !holds(range, request)) continue;
       const block = file.readNow(request, true, range);
       if (block?.kind !== 'data') continue;
-      file.rows.addToIndex(block, entries, entry);
+      file.rows.addToIndex(block, chunk, entry);
       block.release();
     }
   }

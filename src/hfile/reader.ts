@@ -32,6 +32,7 @@ import type { CellsShape } from './block_decoding.ts';
 import { BloomChunk, decodeBloomMeta } from './bloom.ts';
 import type { BloomMeta } from './bloom.ts';
 import { BloomProbe } from './bloom_probe.ts';
+import { POOLED_READ_WEIGHT } from './demand/cache_demand.ts';
 import { hasIdentity, type HFileIdentity } from './identity.ts';
 import { check, locate } from '../codec/index.ts';
 import type { CompressionName } from '../codec/index.ts';
@@ -40,6 +41,7 @@ import type { BlockSource, CursorOptions } from './cursor.ts';
 import type { FileStamp } from './data_block.ts';
 import { IndexChunk, readNonRootEntries } from './index_chunk.ts';
 import type { IndexEntries } from './index_chunk.ts';
+import { PageWarmer } from './demand/page_warmer.ts';
 import { readProperties } from './properties.ts';
 import type { HFileProperties } from './properties.ts';
 import type { FileRange, ReadRange } from './read_ahead.ts';
@@ -83,6 +85,7 @@ export class HFileReader implements BlockSource {
   readonly cached: CacheFile;
   readonly rows: RowFinder;
   readonly around: ReadAround = new ReadAround(this);
+  readonly #warmer: PageWarmer | undefined;
   readonly #handle: FileHandle;
   readonly context: BlockContext;
   readonly shape: CellsShape;
@@ -119,6 +122,8 @@ export class HFileReader implements BlockSource {
     this.#priority = options.inMemory === true ? 'inMemory' : 'normal';
     this.#onConvertedOften = options.onConvertedOften ?? null;
     this.#isInPlace = !this.shape.hasCompressedTags && (this.stamp?.timestamp ?? null) === null;
+    this.#warmer =
+      options.warming && new PageWarmer(options.warming, this.sizeBytes, this.readRange);
     this.rows = new RowFinder(this);
     this.probe = new BloomProbe({
       properties: this.properties,
@@ -194,6 +199,7 @@ export class HFileReader implements BlockSource {
   /** Takes this file's blocks out of the cache and closes the file. Idempotent. */
   async close(): Promise<void> {
     this.rows.close();
+    this.#warmer?.close();
     if (!this.#isClosed) this.cached.close();
     this.#isClosed = true;
     await this.#handle.close();
@@ -215,11 +221,30 @@ export class HFileReader implements BlockSource {
     if (under === undefined) this.#loading.set(request.offset, loading);
     try {
       const block = await loading;
-      if (isKept && this.#isAdmitted(block)) this.#keep(block);
+      if (isKept && this.#isAdmitted(block, POOLED_READ_WEIGHT)) this.#keep(block);
       return block;
     } finally {
       if (under === undefined) this.#loading.delete(request.offset);
     }
+  }
+
+  /**
+   * As `load`, but a data block that the cache does not take may be lent, as by `readNow`. That
+   * saves two buffers for each read of a file that is too large for the cache.
+   */
+  async borrow(request: BlockRequest): Promise<CachedBlock> {
+    const { kind, offset, sizeOnDisk } = request;
+    const { hasRoom } = this.around;
+    if (!hasRoom) this.#warmer?.noteWait();
+    const fitsSpare = kind === 'data' && this.context.codec === null && sizeOnDisk <= SPARE_BYTES;
+    if (!fitsSpare || hasRoom) return this.load(request);
+    const lent = this.cached.spares.lend();
+    await fill(this.#handle, lent.spare!.bytes.subarray(0, sizeOnDisk), offset);
+    this.#parseData(request, lent.spare!, 0, lent);
+    if (!this.#isAdmitted(lent, POOLED_READ_WEIGHT)) return lent;
+    const block = lent.keep();
+    this.#keep(block);
+    return block;
   }
 
   /** As `load`, blocking the thread. */
@@ -245,6 +270,7 @@ export class HFileReader implements BlockSource {
       const at = range === null ? 0 : offset - range.offset;
       const bytes = memory.bytes.subarray(at, at + sizeOnDisk);
       if (range !== null || this.#handle.readIfQuick!(bytes, offset) === sizeOnDisk) {
+        if (range === null) this.#warmer?.noteQuickRead();
         // Index and Bloom blocks keep their bytes.
         if (lent === null)
           block = this.#parseOwn(request, range === null ? bytes : ownCopyOf(bytes));
@@ -289,8 +315,10 @@ export class HFileReader implements BlockSource {
     fillSync(this.#handle, buf, offset);
   }
 
-  #isAdmitted(block: CachedBlock): boolean {
-    return block.kind !== 'data' || this.#priority === 'inMemory' || this.cached.admits(block);
+  #isAdmitted(block: CachedBlock, weight?: number): boolean {
+    return (
+      block.kind !== 'data' || this.#priority === 'inMemory' || this.cached.admits(block, weight)
+    );
   }
 
   #keep(block: CachedBlock): void {

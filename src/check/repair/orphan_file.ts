@@ -55,12 +55,11 @@ export async function readOrphan(
   const onBlock = (block: BlockCells): Promise<void> => Promise.resolve(cells.add(block, onCell));
   await salvageBlocks(fs, path, { checksums: javascriptChecksums, hasTags, onBlock });
   if (cells.family === null || lastKey === null) return null;
-  const { keys, keysAt } = reader.root.entries;
   const facts = {
     kind: 'store' as const,
     sizeBytes: reader.sizeBytes,
     cellCount: reader.trailer.cellCount,
-    firstRow: rowOfKey(keys.subarray(keysAt[0])),
+    firstRow: rowOfKey(reader.root.keyOf(0)),
     lastRow: rowOfKey(lastKey),
     minTimestamp: cells.minTimestamp,
     maxTimestamp: cells.maxTimestamp,

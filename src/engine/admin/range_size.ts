@@ -1,5 +1,5 @@
 /** Estimates the disk space of a range of rows from the indexes of the store files. */
-import { compareBytes, rowOfKey } from '../../cell/index.ts';
+import { compareBytes } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import type { StoreFile } from '../../region/index.ts';
 import type { TableState } from '../state/table_state.ts';
@@ -36,15 +36,15 @@ async function findOffset(file: StoreFile, row: Uint8Array): Promise<number> {
   if (firstRow === null || lastRow === null || compareBytes(row, firstRow) <= 0) return 0;
   if (compareBytes(row, lastRow) > 0) return sizeBytes;
   const reader = await file.open();
-  let { entries } = reader.root;
+  let chunk = reader.root;
   for (let level = 1; ; level++) {
-    const { keys, keysAt, offsets, sizes } = entries;
-    const found = keysAt.findLastIndex((at) => compareBytes(rowOfKey(keys, at), row) <= 0);
+    const { offsets, sizes } = chunk.entries;
+    const found = sizes.findLastIndex((_, i) => chunk.compareRow(i, row, 0, row.length) <= 0);
     const index = Math.max(0, found);
     const offset = offsets[index]!;
     if (level === reader.indexLevels) return offset;
     const child = await reader.load({ kind: 'index', offset, sizeOnDisk: sizes[index]! });
     invariant(child.kind === 'index', 'an index above the leaves names index blocks');
-    ({ entries } = child);
+    chunk = child;
   }
 }

@@ -18,9 +18,9 @@ async function wholeMiddleRow(region: Region): Promise<Uint8Array | null> {
   // The cursor holds the file: a compaction may replace it meanwhile.
   const cursor = largest.cursor({ cacheBlocks: false });
   try {
-    const root = (await largest.open()).root.entries;
-    if (root.count >= BLOCKS_MIN) {
-      const row = rowOfKey(root.keys, root.keysAt[root.count >> 1]);
+    const { root } = await largest.open();
+    if (root.entries.count >= BLOCKS_MIN) {
+      const row = rowOfKey(root.keyOf(root.entries.count >> 1));
       if (Buffer.compare(row, largest.info.firstRow) !== 0 && region.contains(row)) return row;
     }
     return await scanForMiddle(cursor, largest.info.cellCount / 2);

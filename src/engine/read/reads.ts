@@ -84,7 +84,7 @@ export class Reads {
   readonly #timers: Timers;
   readonly #sleep = (ms: number): Promise<void> => this.#timers.sleep(ms);
   readonly #random: (below: number) => number;
-  readonly #mayBlock: boolean;
+  readonly #mayBlock: () => boolean;
   readonly readers: RowReaders = new RowReaders();
   /** One reader a store serves read-modify-write. */
   readonly #newestReaders = new KeptReaders<Store, NewestReader>(
@@ -103,8 +103,8 @@ export class Reads {
     /** Chance for filters: a number in [0, below). */
     readonly random: (below: number) => number;
     readonly memstoreBytes: number;
-    /** `getSync` reads the disk. */
-    readonly mayBlock: boolean;
+    /** Returns whether `getSync` reads the disk. */
+    readonly mayBlock: () => boolean;
   }) {
     this.scans = new OpenScans(deps.memstoreBytes);
     this.#catalog = deps.catalog;
@@ -201,7 +201,7 @@ export class Reads {
       reader.begin(row, spec, this.filterOf(spec));
       for (;;) {
         const state = reader.read(moment, !isSync);
-        if (state !== WAIT || !isSync || !this.#mayBlock || !reader.loadSync()) return state;
+        if (state !== WAIT || !isSync || !this.#mayBlock() || !reader.loadSync()) return state;
       }
     } catch (error) {
       reader.abandon();

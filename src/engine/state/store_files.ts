@@ -6,7 +6,13 @@ import { readerStampOf } from './file_stamp.ts';
 import { highOf, lowOf, rowOfKey } from '../../cell/index.ts';
 import { Mutex, invariant, listIfFolder, parentOf, removeIfEmpty } from '../../io/index.ts';
 import type { Env } from '../../io/index.ts';
-import { BlockCache, javascriptChecksums, loadChecksums } from '../../hfile/index.ts';
+import {
+  BlockCache,
+  CacheDemand,
+  WarmingBudget,
+  javascriptChecksums,
+  loadChecksums,
+} from '../../hfile/index.ts';
 import { Codecs } from '../../codec/index.ts';
 import type { HFileSummary } from '../../hfile/index.ts';
 import type { DataLayout, FileRecord, Manifest } from '../../manifest/index.ts';
@@ -102,15 +108,23 @@ export class StoreFiles {
     readonly layout: DataLayout;
     readonly manifest: Manifest;
     readonly logger: Logger;
-    readonly settings: { readonly blockCacheBytes: number; readonly blockingReads: boolean };
+    readonly settings: {
+      readonly blockCacheBytes: number;
+      readonly cachesOnDemand: boolean;
+      readonly blockingReads: boolean;
+    };
   }): Promise<StoreFiles> {
     const codecs = new Codecs();
     // A blocking read cannot wait for a package to be imported.
     if (deps.settings.blockingReads) await codecs.loadAll();
+    const warming = new WarmingBudget((deps.env.memoryBytes ?? 0) / 4);
     const context: FileContext = {
       fs: deps.env.fs,
-      cache: new BlockCache(deps.settings.blockCacheBytes),
-      readerOptions: { checksums: { ...javascriptChecksums }, codecs },
+      cache: new BlockCache(
+        deps.settings.blockCacheBytes,
+        deps.settings.cachesOnDemand ? new CacheDemand(deps.env.clock) : null,
+      ),
+      readerOptions: { checksums: { ...javascriptChecksums }, codecs, warming },
     };
     const files = new StoreFiles({ ...deps, context });
     if (deps.settings.blockingReads || deps.manifest.size('file') > 0) await files.#loadChecksums();

@@ -38,8 +38,8 @@ async function* descend(
   descent: Descent,
 ): AsyncGenerator<IndexedBlock[], boolean> {
   const { levels, from, to } = descent;
-  const { count, offsets, sizes, keys, keysAt, keyLengths } = chunk.entries;
-  const keyOf = (i: number): Uint8Array => keys.subarray(keysAt[i], keysAt[i]! + keyLengths[i]!);
+  const { count, offsets, sizes } = chunk.entries;
+  const keyOf = (i: number): Uint8Array => chunk.keyOf(i);
   const blocks: IndexedBlock[] = [];
   let goesOn = true;
   for (let i = 0; i < count && goesOn; i++) {

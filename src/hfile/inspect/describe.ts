@@ -2,8 +2,7 @@
 import { toStringBinary, u32, u64 } from '../../cell/index.ts';
 import { locate } from '../../codec/index.ts';
 import type { BloomMeta } from '../bloom.ts';
-import { readNonRootEntries } from '../index_chunk.ts';
-import type { IndexEntries } from '../index_chunk.ts';
+import { IndexChunk, readNonRootEntries } from '../index_chunk.ts';
 import {
   INFO_AVG_KEY_LEN,
   INFO_AVG_VALUE_LEN,
@@ -129,19 +128,21 @@ export async function describeHFile(
 }
 
 async function describeBlocks(reader: HFileReader): Promise<BlockDescription[]> {
-  let entries: IndexEntries[] = [reader.root.entries];
+  let chunks = [reader.root];
   for (let level = 1; level < reader.indexLevels; level++) {
-    const below: IndexEntries[] = [];
-    for (const { block } of await readBlocks(reader, entries)) {
+    const below: IndexChunk[] = [];
+    for (const { block } of await readBlocks(reader, chunks)) {
       try {
-        below.push(readNonRootEntries(block.data, reader.sizeBytes));
+        below.push(
+          new IndexChunk(block.offset, readNonRootEntries(block.data, reader.sizeBytes), null),
+        );
       } catch (error) {
         throw locate(error, reader.path, block.offset);
       }
     }
-    entries = below;
+    chunks = below;
   }
-  return (await readBlocks(reader, entries)).map(({ block, firstKey }) => ({
+  return (await readBlocks(reader, chunks)).map(({ block, firstKey }) => ({
     magic: block.magic,
     offset: block.offset,
     sizeOnDisk: block.sizeOnDisk,
@@ -152,14 +153,14 @@ async function describeBlocks(reader: HFileReader): Promise<BlockDescription[]> 
 
 async function readBlocks(
   reader: HFileReader,
-  lists: readonly IndexEntries[],
+  chunks: readonly IndexChunk[],
 ): Promise<{ block: Awaited<ReturnType<HFileReader['readPlain']>>; firstKey: string }[]> {
   const found = [];
-  for (const { count, offsets, sizes, keys, keysAt, keyLengths } of lists) {
+  for (const chunk of chunks) {
+    const { count, offsets, sizes } = chunk.entries;
     for (let i = 0; i < count; i++) {
       const block = await reader.readPlain(offsets[i]!, sizes[i]!);
-      const keyAt = keysAt[i]!;
-      found.push({ block, firstKey: toStringBinary(keys.subarray(keyAt, keyAt + keyLengths[i]!)) });
+      found.push({ block, firstKey: toStringBinary(chunk.keyOf(i)) });
     }
   }
   return found;

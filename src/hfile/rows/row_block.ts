@@ -56,7 +56,7 @@ const OBJECT_BYTES = 480;
 /** Holds a block of the default size with any usual last row. */
 export const SPARE_BYTES: number = 20 * 1024;
 const SPARE_ENTRIES = 512;
-const SPARES_MAX = 32;
+const SPARES_MAX = 64;
 
 /** Returns the varint at `at`; -1 if it is not in its shortest form or has more than 28 bits. */
 export function varintAt(bytes: Uint8Array, at: number): number {

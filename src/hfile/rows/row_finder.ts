@@ -6,16 +6,14 @@
  * adds some more blocks to the row index, so that building the index costs about as much as the
  * searches that were made without it.
  */
-import { ROW_LENGTH_SIZE, u16 } from '../../cell/index.ts';
 import type { SeekKey } from '../../cell/index.ts';
 import { invariant } from '../../io/index.ts';
 import type { BlockKind, BlockRequest, CacheFile, CachedBlock } from '../block_cache.ts';
 import type { BloomMeta, KeyHash } from '../bloom.ts';
 import { PROBE_ABSENT, PROBE_WAIT } from '../bloom_probe.ts';
 import type { BloomProbe } from '../bloom_probe.ts';
-import { compareShort } from '../data_block.ts';
 import type { FileStamp } from '../data_block.ts';
-import type { IndexChunk, IndexEntries } from '../index_chunk.ts';
+import type { IndexChunk } from '../index_chunk.ts';
 import type { Trailer } from '../metadata.ts';
 import type { HFileProperties } from '../properties.ts';
 import type { ReadAround } from '../read_around.ts';
@@ -29,6 +27,8 @@ import type { LookupResult, MissingBlock, RowLookup } from './row_lookup.ts';
 
 /** Searches that cost as much as reading and indexing STEP_BYTES of blocks. */
 const SEARCHES_PER_STEP = 64;
+/** If the blocks cannot stay in the cache, a step reads them for the index alone. */
+const SEARCHES_PER_UNCACHED_STEP = 16 * SEARCHES_PER_STEP;
 const STEP_BYTES = 64 * 1024;
 /** Searches between two requests for the memory of a row index. */
 const SEARCHES_PER_REQUEST = 4096;
@@ -45,6 +45,7 @@ export interface SearchedFile {
   readonly cached: CacheFile;
   readonly around: ReadAround;
   load(request: BlockRequest, isKept: boolean): Promise<CachedBlock>;
+  borrow(request: BlockRequest): Promise<CachedBlock>;
   loadSync(request: BlockRequest, isKept: boolean): CachedBlock;
   readNow(request: BlockRequest, isKept: boolean, range: null): CachedBlock | null;
 }
@@ -108,7 +109,7 @@ export class RowFinder {
   async load({ row, rowAt, rowLength }: SeekKey, { missing }: RowLookup): Promise<void> {
     if (missing === null) return this.#reader.probe.loadForRow(row, rowAt, rowLength);
     this.#countMiss(missing);
-    missing.loaded = await this.#reader.load(missing.request, true);
+    missing.loaded = await this.#reader.borrow(missing.request);
   }
 
   /** As `load`, blocking the thread. Returns false if the file cannot do that. */
@@ -120,8 +121,8 @@ export class RowFinder {
   }
 
   /** Adds the block of this entry to the row index, if there is one. */
-  addToIndex(block: RowBlock, entries: IndexEntries, entry: number): void {
-    this.#index?.add(block, this.#reader.cached.handle(block.offset), edgesOf(entries, entry));
+  addToIndex(block: RowBlock, chunk: IndexChunk, entry: number): void {
+    this.#index?.add(block, this.#reader.cached.handle(block.offset), edgesOf(chunk, entry));
   }
 
   /** Releases the row index, unless it is shared. */
@@ -149,7 +150,7 @@ export class RowFinder {
     if (block === null) return NEEDS_BLOCK;
     if (block.kind === 'index') return this.#descend(key, lookup, block, level + 1);
     invariant(block.kind === 'data', 'a search ends in a data block', block.offset);
-    this.addToIndex(block, chunk.entries, entry);
+    this.addToIndex(block, chunk, entry);
     const found = block.search(key);
     if (found === block.entryCount || block.compareRow(found, key) !== 0) return ABSENT;
     lookup.run.start(block, found, this.#stamp);
@@ -165,6 +166,7 @@ export class RowFinder {
       const { request, loaded } = lookup.missing;
       invariant(request.offset === offset, 'a search goes on where it stopped', offset);
       lookup.missing = null;
+      if (loaded?.kind === 'data') lookup.read = loaded;
       if (loaded?.kind === kind) return loaded;
     }
     // A damaged index may name a block of another kind. The read then reports that.
@@ -186,7 +188,7 @@ export class RowFinder {
 
   #countMiss({ chunk, entry, request }: MissingBlock): void {
     this.#reader.cached.countMiss();
-    if (request.kind === 'data') this.#reader.around.missed(chunk.entries, entry);
+    if (request.kind === 'data') this.#reader.around.missed(chunk, entry);
   }
 
   #countSearch(lookup: RowLookup, range: KeyRange): void {
@@ -195,6 +197,7 @@ export class RowFinder {
     if (this.#index === null) {
       if (count % SEARCHES_PER_REQUEST === 0) this.#makeIndex();
     } else if (count % SEARCHES_PER_STEP === 0 && this.#sweep.length > 0) {
+      if (count % SEARCHES_PER_UNCACHED_STEP !== 0 && !this.#reader.around.hasRoom) return;
       lookup.indexing = this.#indexing ??= this.#indexNext(this.#index, this.#sweep, range);
     }
   }
@@ -242,7 +245,7 @@ export class RowFinder {
       const block = await this.#fetch({ kind, offset, sizeOnDisk });
       if (block.kind === 'index') sweep.push({ chunk: block, next: 0 });
       if (block.kind !== 'data') continue;
-      index.add(block, reader.cached.handle(offset), edgesOf(level.chunk.entries, entry));
+      index.add(block, reader.cached.handle(offset), edgesOf(level.chunk, entry));
       bytesLeft -= block.sizeBytes;
       block.release();
       if (bytesLeft <= 0) return;
@@ -269,43 +272,19 @@ export class RowFinder {
 /** Returns whether the block of this entry may have cells of the key's row, or of an earlier one. */
 function reaches(chunk: IndexChunk, entry: number, key: SeekKey): boolean {
   return (
-    entry < chunk.entries.count &&
-    compareEntry(chunk, entry, key.row, key.rowAt, key.rowLength) <= 0
+    entry < chunk.entries.count && chunk.compareRow(entry, key.row, key.rowAt, key.rowLength) <= 0
   );
 }
 
 /** Returns whether the blocks of this entry have no row of the range. */
 function liesOutside(chunk: IndexChunk, entry: number, { info }: KeyRange): boolean {
   const { fromRow, toRow } = info;
-  if (toRow.length > 0 && compareEntry(chunk, entry, toRow, 0, toRow.length) >= 0) return true;
+  if (toRow.length > 0 && chunk.compareRow(entry, toRow, 0, toRow.length) >= 0) return true;
   const next = entry + 1;
-  return next < chunk.entries.count && compareEntry(chunk, next, fromRow, 0, fromRow.length) < 0;
+  return next < chunk.entries.count && chunk.compareRow(next, fromRow, 0, fromRow.length) < 0;
 }
 
-/** Orders the row of an index key against another row. */
-function compareEntry(
-  { entries }: IndexChunk,
-  entry: number,
-  row: Uint8Array,
-  rowAt: number,
-  rowLength: number,
-): number {
-  const at = entries.keysAt[entry]!;
-  return compareShort(
-    entries.keys,
-    at + ROW_LENGTH_SIZE,
-    u16(entries.keys, at),
-    row,
-    rowAt,
-    rowLength,
-  );
-}
-
-/** An index key has no family only if it separates two rows. */
-function edgesOf(entries: IndexEntries, entry: number): BlockEdges {
-  const separates = (index: number): boolean => {
-    const at = entries.keysAt[index];
-    return at !== undefined && entries.keys[at + ROW_LENGTH_SIZE + u16(entries.keys, at)] === 0;
-  };
-  return { startsRow: separates(entry), endsRow: separates(entry + 1) };
-}
+const edgesOf = (chunk: IndexChunk, entry: number): BlockEdges => ({
+  startsRow: chunk.separatesRows(entry),
+  endsRow: chunk.separatesRows(entry + 1),
+});

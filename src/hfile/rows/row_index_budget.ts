@@ -19,13 +19,13 @@ export class RowIndexBudget {
   sizeBytes = 0;
   /** Lookups that an index answered without a search. */
   hits = 0;
-  readonly #bytesMax: number;
+  readonly #bytesMax: () => number;
   readonly #onGrowth: () => void;
   readonly #indexes = new Set<IndexMemory>();
   #lookups = 0;
 
   /** `onGrowth` evicts blocks to make up for a new index. */
-  constructor(bytesMax: number, onGrowth: () => void) {
+  constructor(bytesMax: () => number, onGrowth: () => void) {
     this.#bytesMax = bytesMax;
     this.#onGrowth = onGrowth;
   }
@@ -39,12 +39,12 @@ export class RowIndexBudget {
 
   /** Returns whether an index of this size fits, after dropping idle ones if necessary. */
   admits(sizeBytes: number): boolean {
-    if (sizeBytes > this.#bytesMax) return false;
+    if (sizeBytes > this.#bytesMax()) return false;
     for (const index of this.#indexes) {
-      if (this.sizeBytes + sizeBytes <= this.#bytesMax) break;
+      if (this.sizeBytes + sizeBytes <= this.#bytesMax()) break;
       if (this.#lookups - index.usedAt > IDLE_LOOKUPS) this.drop(index);
     }
-    return this.sizeBytes + sizeBytes <= this.#bytesMax;
+    return this.sizeBytes + sizeBytes <= this.#bytesMax();
   }
 
   /** Adds an index that was just admitted. */
@@ -53,6 +53,13 @@ export class RowIndexBudget {
     this.#indexes.add(index);
     this.sizeBytes += index.sizeBytes;
     this.#onGrowth();
+  }
+
+  /** Drops the least recently used indexes until the rest fit a share that has become smaller. */
+  shrink(): void {
+    while (this.sizeBytes > Math.max(0, this.#bytesMax())) {
+      this.drop([...this.#indexes].reduce((a, b) => (a.usedAt <= b.usedAt ? a : b)));
+    }
   }
 
   /** Idempotent. */

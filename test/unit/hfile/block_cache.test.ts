@@ -115,3 +115,14 @@ test('counts hits, misses and evictions', () => {
     budgetBytes: 10 * SIZE,
   });
 });
+
+test('a row index gives way to index and Bloom blocks, and does not come back', () => {
+  const cache = new BlockCache(100 * SIZE);
+  const file = cache.file();
+  cache.indexes.add({ sizeBytes: 25 * SIZE, usedAt: 0, drop: () => undefined });
+  add(file, 0, 50, 'index');
+  expect(cache.indexes.sizeBytes).toBe(25 * SIZE);
+  add(file, 50, 80, 'index');
+  expect(read(file, 0, 80, 'index')).toBe(80);
+  expect(cache.indexes.admits(25 * SIZE)).toBe(false);
+});

@@ -91,7 +91,10 @@ test.each([
 });
 
 test('a new row index displaces only one that is idle', () => {
-  const budget = new RowIndexBudget(100, () => undefined);
+  const budget = new RowIndexBudget(
+    () => 100,
+    () => undefined,
+  );
   const dropped: string[] = [];
   const indexOf = (name: string) => ({ sizeBytes: 40, usedAt: 0, drop: () => dropped.push(name) });
   const busy = indexOf('busy');

@@ -1,0 +1,83 @@
+/**
+ * Reads a cold file into the operating system's page cache while gets keep waiting for its blocks.
+ * A disk delivers a mebibyte in the time of a few small blocks, and stores that map their files get
+ * this from the kernel. Each file is read at most once, and only as far as its gets have paid for.
+ */
+import type { ReadRange } from '../read_ahead.ts';
+
+const STEP_BYTES = 4 * 1024 * 1024;
+/** Of the order of what Linux reads around a page fault. */
+const BYTES_PER_WAIT = 512 * 1024;
+/** Fewer successive waits are no sign of a cold file. */
+const WAITS_MIN = 64;
+/** Node's thread pool has four threads, which the gets and the WAL need too. */
+const READS_MAX = 2;
+
+/** The limits that the files of one store share. */
+export class WarmingBudget {
+  /** Counts down for the open files, so that they do not displace each other's pages. */
+  bytesLeft: number;
+  reads = 0;
+  /** The target of all reads. Its bytes are never used. */
+  scratch: Uint8Array | null = null;
+
+  constructor(bytesMax: number) {
+    this.bytesLeft = bytesMax;
+  }
+}
+
+/** One for each open file. */
+export class PageWarmer {
+  readonly #budget: WarmingBudget;
+  readonly #read: ReadRange;
+  #sizeBytes: number;
+  #waits = 0;
+  #paidBytes = 0;
+  #readBytes = 0;
+  #isReading = false;
+
+  constructor(budget: WarmingBudget, sizeBytes: number, read: ReadRange) {
+    this.#budget = budget;
+    this.#sizeBytes = sizeBytes;
+    this.#read = read;
+  }
+
+  noteQuickRead(): void {
+    this.#waits = 0;
+  }
+
+  /** Counts a get that waits for a block, and reads on if that is due. */
+  noteWait(): void {
+    if (++this.#waits <= WAITS_MIN) return;
+    this.#paidBytes += BYTES_PER_WAIT;
+    if (!this.#isReading && this.#budget.reads < READS_MAX && this.#isDue) void this.#run();
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#budget.bytesLeft += this.#readBytes;
+    this.#sizeBytes = this.#readBytes = 0;
+  }
+
+  get #isDue(): boolean {
+    return (
+      this.#readBytes < Math.min(this.#paidBytes, this.#sizeBytes) && this.#budget.bytesLeft > 0
+    );
+  }
+
+  async #run(): Promise<void> {
+    const budget = this.#budget;
+    this.#isReading = true;
+    budget.reads++;
+    while (this.#isDue) {
+      const at = this.#readBytes;
+      this.#readBytes += STEP_BYTES;
+      budget.bytesLeft -= STEP_BYTES;
+      // The get that needs an unreadable block reports the error.
+      if ((await this.#read((budget.scratch ??= Buffer.allocUnsafeSlow(STEP_BYTES)), at)) === null)
+        this.close();
+    }
+    if (--budget.reads === 0 && this.#readBytes >= this.#sizeBytes) budget.scratch = null;
+    this.#isReading = false;
+  }
+}
