@@ -54,7 +54,7 @@ export class ApplicationDriver {
 
   /** Returns the turn's sample. Throws if the store fails or a read returns a wrong result. */
   async take(turn: Turn): Promise<Sample> {
-    if (turn.kind === 'settle') return settleProcess(0);
+    if (turn.kind === 'settle') return settleProcess();
     if (turn.kind === 'session') return this.#timeSession(turn.session);
     const store = (this.#store ??= await this.#open('store'));
     if (turn.kind === 'fill') return rate(() => this.#fill(store, turn.filling));

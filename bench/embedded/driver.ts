@@ -4,6 +4,8 @@ import { Random, Values, Zipf, ascendingKey, hashedKey } from '../common/rows.ts
 import type { Layout, Mix, Sample, Turn } from '../run/plan.ts';
 import { settle } from '../run/settle.ts';
 import { CALLERS } from '../run/workloads.ts';
+import { anonymousMebibytes, cpuPercentOf, serve } from './guest.ts';
+import type { GuestCosts } from './guest.ts';
 import { Sink } from './store.ts';
 import type { Store } from './store.ts';
 
@@ -27,6 +29,7 @@ export class Driver {
   #zipf: Zipf | null = null;
   #store: Store;
   #nextRow: number;
+  #served: GuestCosts | null = null;
   /** Of the gets beside the last overwrites, from when each was due. */
   #waitsMs: number[] = [];
 
@@ -55,6 +58,21 @@ export class Driver {
         if (waits.length === 0) throw new Error('gets are timed beside overwrites: select both');
         return { value: waits[Math.floor(0.99 * waits.length)]!, seconds: 0 };
       }
+      case 'serve':
+        this.#served = await serve(turn.ms, () => this.#request());
+        return { value: this.#served.longestDelayMs, seconds: 0 };
+      case 'served':
+        if (this.#served === null) throw new Error('it is measured with guest/delay: select both');
+        return { value: this.#served[turn.cost], seconds: 0 };
+      case 'idle-memory':
+        await sleep(turn.ms);
+        return { value: anonymousMebibytes(), seconds: 0 };
+      case 'idle-cpu':
+        // The timers that became due while the process was stopped run first.
+        await settleProcess();
+        return { value: await cpuPercentOf(() => sleep(turn.ms)), seconds: 0 };
+      case 'drain':
+        return rate(async () => (await this.take({ kind: 'flush' })).value);
       case 'flush':
         await this.#store.flush?.(() => this.#load(0, this.#layout.rows));
         return { value: 0, seconds: 0 };
@@ -64,7 +82,7 @@ export class Driver {
       case 'memory':
         return { value: process.resourceUsage().maxRSS / 1024, seconds: 0 };
       case 'settle':
-        return settleProcess(turn.ms ?? 0);
+        return settleProcess();
       default:
         throw new Error(`an embedded store cannot take a turn of kind ${turn.kind}`);
     }
@@ -127,13 +145,26 @@ export class Driver {
     return count;
   }
 
+  /** Overwrites a random row and reads two. */
+  async #request(): Promise<void> {
+    const read = async (key: Uint8Array): Promise<void> => {
+      if (!(await this.#store.read(key, this.#sink))) throw wrongRead(key);
+    };
+    await Promise.all([
+      this.#store.put(this.#anyKey(), this.#record()),
+      read(this.#anyKey()),
+      read(this.#anyKey()),
+    ]);
+  }
+
+  readonly #anyKey = (): Uint8Array => hashedKey(this.#random.int(this.#layout.rows));
+
   async #overwrite(rows: number): Promise<number> {
-    const anyKey = (): Uint8Array => hashedKey(this.#random.int(this.#layout.rows));
     const waitsMs: number[] = (this.#waitsMs = []);
     let isWriting = true;
     const write = async (): Promise<void> => {
       for (let at = 0; at < rows; at += OVERWRITE_ROWS) {
-        const keys = Array.from({ length: Math.min(OVERWRITE_ROWS, rows - at) }, anyKey);
+        const keys = Array.from({ length: Math.min(OVERWRITE_ROWS, rows - at) }, this.#anyKey);
         await this.#store.putBatch(
           keys,
           keys.map(() => this.#record()),
@@ -143,7 +174,7 @@ export class Driver {
     const read = async (): Promise<void> => {
       for (let due = performance.now(); isWriting; due += GET_EVERY_MS) {
         if (due > performance.now()) await sleep(due - performance.now());
-        const key = anyKey();
+        const key = this.#anyKey();
         if (!(await this.#store.read(key, this.#sink))) throw wrongRead(key);
         waitsMs.push(performance.now() - due);
       }
@@ -175,9 +206,8 @@ export class Driver {
   }
 }
 
-/** Waits for `ms`, and then until this process is idle. */
-export async function settleProcess(ms: number): Promise<Sample> {
-  await sleep(ms);
+/** Waits until this process is idle. */
+export async function settleProcess(): Promise<Sample> {
   await settle(() => (process.cpuUsage().user + process.cpuUsage().system) / 1e6);
   return { value: 0, seconds: 0 };
 }

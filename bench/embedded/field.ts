@@ -10,14 +10,14 @@ import path from 'node:path';
 import { ROOT, peerVersion } from '../common/peers.ts';
 import type { Contestant, Field, Sample, Turn } from '../run/plan.ts';
 import type { Request, Response } from './child.ts';
-import { diskBytesOf, fillPageCache, writtenBytesOf } from './folder.ts';
+import { diskBytesOf, dropPageCache, fillPageCache, writtenBytesOf } from './folder.ts';
 import { MEBIBYTE } from './store.ts';
 import type { StoreOptions } from './store.ts';
 import { PEER_PACKAGES } from './stores/index.ts';
 
 /** The name under which another build of Cellar takes part. */
 export const BASELINE = 'baseline';
-const REQUEST_TIMEOUT_MS = 300_000;
+const REQUEST_TIMEOUT_MS = 900_000;
 const CAN_PAUSE = process.platform !== 'win32';
 
 /** Returns the named stores, with their data below `dir`. Throws if a peer is not installed. */
@@ -30,7 +30,10 @@ export function embeddedField(names: readonly string[], dir: string, baseline?: 
     versions: Object.fromEntries(peers.map((name) => [name, peerVersion(name)])),
     async enter(name, layout) {
       const dist = name === BASELINE ? path.resolve(baseline!) : path.join(ROOT, 'dist');
-      const store = new StoreProcess(name, { dir: mkdtempSync(`${dir}/`), layout, dist });
+      // The other build has the settings of the part's first Cellar.
+      const kind =
+        name === BASELINE ? (names.find((one) => one.startsWith('cellar')) ?? 'cellar') : name;
+      const store = new StoreProcess(name, kind, { dir: mkdtempSync(`${dir}/`), layout, dist });
       await store.start(true);
       return store;
     },
@@ -40,12 +43,14 @@ export function embeddedField(names: readonly string[], dir: string, baseline?: 
 
 class StoreProcess implements Contestant {
   readonly name: string;
+  readonly #kind: string;
   readonly #options: Omit<StoreOptions, 'create'>;
   readonly #kill = (): unknown => this.#child.kill('SIGKILL');
   #child!: ChildProcess;
   #exited!: Promise<unknown>;
 
-  constructor(name: string, options: Omit<StoreOptions, 'create'>) {
+  constructor(name: string, kind: string, options: Omit<StoreOptions, 'create'>) {
+    this.#kind = kind;
     this.name = name;
     this.#options = options;
   }
@@ -54,9 +59,8 @@ class StoreProcess implements Contestant {
     this.#child = fork(path.join(import.meta.dirname, 'child.js'));
     this.#exited = once(this.#child, 'exit').catch(() => undefined);
     process.once('exit', this.#kill);
-    const open = this.name === BASELINE ? 'cellar' : this.name;
     try {
-      await this.#request({ open, options: { ...this.#options, create } });
+      await this.#request({ open: this.#kind, options: { ...this.#options, create } });
     } catch (error) {
       await this.#end();
       throw error;
@@ -71,13 +75,15 @@ class StoreProcess implements Contestant {
     else if (turn.kind === 'written') bytes = writtenBytesOf(this.#child.pid!);
     else if (turn.kind === 'fill-page-cache') await fillPageCache(dir);
     else if (turn.kind === 'restart') await this.#restart();
+    else if (turn.kind === 'cold-restart') await this.#restart(true);
     else return (await this.#request({ turn })).sample!;
     return { value: bytes / MEBIBYTE, seconds: 0 };
   }
 
-  async #restart(): Promise<void> {
+  async #restart(isCold = false): Promise<void> {
     await this.#request({ close: true });
     await this.#end();
+    if (isCold) dropPageCache(this.#options.dir);
     await this.start(false);
   }
 

@@ -42,6 +42,16 @@ const COLUMNS: Readonly<Record<Exclude<Part, 'cliffs'>, readonly Column[]>> = {
     peer('SQLite', 'sqlite'),
     ratio('ratio', 'cellar'),
   ],
+  guest: [
+    figure('Cellar', 'cellar'),
+    peer('classic-level', 'classic-level'),
+    ratio('ratio', 'cellar'),
+  ],
+  large: [
+    figure('Cellar', 'cellar:64'),
+    peer('classic-level', 'classic-level'),
+    ratio('ratio', 'cellar:64'),
+  ],
   outgrown: [
     figure('Cellar', 'cellar:64'),
     figure('with Snappy', 'cellar:snappy'),

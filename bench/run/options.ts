@@ -17,7 +17,7 @@ const storesOf = (part: Part): readonly string[] =>
 
 export const USAGE = `npm run bench -- [options]
 
-  --part a,b      ${PARTS.join(', ')}; default all but memory
+  --part a,b      ${PARTS.join(', ')}; default all but large and memory
   --only a,b      datasets (wide), workloads (ycsb-a) or both (wide/ycsb-a); see --list
   --stores a,b    some of a part's stores; see --list
   --rows X        factor on the number of rows; default 1
@@ -71,7 +71,7 @@ export function parseOptions(args: string[]): Options {
     },
   });
   const parts = (parseList('part', values.part, PARTS) ??
-    PARTS.filter((part) => part !== 'memory')) as Part[];
+    PARTS.filter((part) => part !== 'large' && part !== 'memory')) as Part[];
   const aliases = (id: string): string[] => [id, ...id.split('/')];
   const only = parseList('only', values.only, parts.flatMap(listWorkloads).flatMap(aliases));
   const stores = parseList('stores', values.stores, parts.flatMap(storesOf));

@@ -46,8 +46,12 @@ export type Turn =
   | { readonly kind: 'mix'; readonly mix: Mix; readonly ms: number }
   /** Overwrites random rows beside timed gets. `get-wait` then gives their 99th percentile. */
   | { readonly kind: 'overwrite'; readonly rows: number }
-  /** Waits for background work, which may begin as late as `ms` from now. */
-  | { readonly kind: 'settle'; readonly ms?: number }
+  /** Works at a fixed rate. `served` then gives the other costs of that turn. */
+  | { readonly kind: 'serve'; readonly ms: number }
+  | { readonly kind: 'served'; readonly cost: 'peakMebibytes' | 'cpuPercent' }
+  | { readonly kind: 'idle-memory' | 'idle-cpu'; readonly ms: number }
+  /** `settle` waits for background work. `drain` is a flush whose time counts towards a rate. */
+  | { readonly kind: 'settle' | 'drain' | 'cold-restart' }
   | { readonly kind: 'reopen' | 'close' | 'restart' | 'start' | 'flush' | 'fill-page-cache' }
   | { readonly kind: 'memory' | 'disk' | 'written' | 'get-wait' };
 
@@ -57,7 +61,7 @@ export interface Sample {
   readonly seconds: number;
 }
 
-export type Unit = 'op/s' | 'rows/s' | 'ms' | 'MiB';
+export type Unit = 'op/s' | 'rows/s' | 'ms' | 'MiB' | '% of a core';
 
 export interface Workload {
   readonly id: string;
@@ -65,6 +69,8 @@ export interface Workload {
   readonly unit: Unit;
   /** Later workloads need its rows, so it runs even if it was not selected. */
   readonly loads?: true;
+  /** After a load, background work may begin as late as this. */
+  readonly quietMs?: number;
   /** Turns before the measured ones. Their samples are dropped. */
   readonly warmUp: readonly Turn[];
   readonly turns: readonly Turn[];

@@ -1,4 +1,5 @@
 /** Runs a dataset's workloads, with the contestants taking short turns so that drift hits all alike. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Contestant, Dataset, Field, Sample, Turn, Unit, Workload } from './plan.ts';
 
 /** The result of one workload. */
@@ -79,6 +80,11 @@ async function runWorkload(
   for (const turn of workload.turns) await round((one) => measure(one, turn));
   if (profile !== null) await round(async (one) => one.profile?.(null));
   if (workload.loads) await round((one) => one.take({ kind: 'settle' }));
+  if (workload.quietMs !== undefined) {
+    // Work that a timer starts would otherwise fall into another workload for each contestant.
+    await sleep(workload.quietMs);
+    await round((one) => one.take({ kind: 'settle' }));
+  }
   return Object.fromEntries(Object.entries(samples).filter(([name]) => !(name in failures)));
 }
 

@@ -5,10 +5,12 @@ import type { Dataset, Layout, Mix, Scale, Timing, Turn, Unit, Workload } from '
 export const PARTS = [
   'embedded',
   'applications',
+  'guest',
   'outgrown',
   'cliffs',
   'backups',
   'server',
+  'large',
   'memory',
 ] as const;
 export type Part = (typeof PARTS)[number];
@@ -23,6 +25,7 @@ const CLIFFS: Timing = { warmMs: 1200, turnMs: 250, turns: 4 };
 const OUTGROWN: Timing = { warmMs: 2000, turnMs: 1000, turns: 4 };
 /** With three stores in turn, a workload lasts beyond the default interval of one minute. */
 const BACKUPS: Timing = { warmMs: 2000, turnMs: 2000, turns: 10 };
+const GUEST: Timing = { warmMs: 0, turnMs: 60_000, turns: 1 };
 const LARGE: Timing = { warmMs: 2000, turnMs: 5000, turns: 4 };
 /** Long enough for the JVMs of client and server to compile their hot paths. */
 const JVM_WARM_MS = 8000;
@@ -46,7 +49,9 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
   const base = {
     embedded: EMBEDDED,
     applications: APPLICATIONS,
+    guest: GUEST,
     outgrown: OUTGROWN,
+    large: OUTGROWN,
     cliffs: CLIFFS,
     backups: BACKUPS,
     server: SERVER,
@@ -59,12 +64,20 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
     valueLength,
     regions: 1,
   });
+  const quietly = (planned: Dataset): Dataset => ({
+    ...planned,
+    workloads: planned.workloads.map((one) =>
+      one.loads ? { ...one, quietMs: QUIET_MS * Math.min(1, scale.time) } : one,
+    ),
+  });
+  if (part === 'guest') return [guest(layout(50_000, 1, 1000), timing)];
+  if (part === 'large') return [quietly(grown(layout(12_000_000), timing))];
   if (part === 'applications') return planApplications(timing, scale);
   if (part === 'memory') return [large({ ...layout(50_000_000), regions: 100 }, timing)];
   if (part === 'cliffs') return [cliffs(layout(30_000, 10, 40), timing)];
   if (part === 'backups') return [backedUp({ ...layout(0), rows: 0 }, timing)];
   if (part === 'outgrown') {
-    return [outgrown({ ...layout(1_000_000, 10, 40), isText: true }, timing, scale)];
+    return [quietly(outgrown({ ...layout(1_000_000, 10, 40), isText: true }, timing))];
   }
   if (part === 'server') {
     // A fifth of the embedded tables: HBase alone would take minutes to load those.
@@ -72,24 +85,39 @@ export function planPart(part: Part, scale: Scale): Dataset[] {
       smallServer(layout(100_000), timing, JVM_WARM_MS * scale.time),
       headline('narrow', layout(200_000), timing),
       headline('wide', layout(60_000, 10, 40), timing),
-    ];
+    ].map(quietly);
   }
   return [
     // SQLite is here for its real columns; its two loads of this table would be the longest of the run.
-    { ...headline('narrow', layout(1_000_000), timing), without: ['sqlite', 'sqlite:tuned'] },
-    headline('wide', layout(300_000, 10, 40), timing),
+    {
+      ...headline('narrow', layout(1_000_000), timing, withOwnFlushes),
+      without: ['sqlite', 'sqlite:tuned'],
+    },
+    headline('wide', layout(300_000, 10, 40), timing, withOwnFlushes),
     cached(layout(200_000), timing),
     empty({ ...layout(0), rows: 0 }, timing),
-  ];
+  ].map(quietly);
 }
 
-function headline(id: string, layout: Layout, timing: Timing): Dataset {
+/** Makes a workload pay for the flushes of its own writes, and for none of an earlier workload. */
+function withOwnFlushes(workload: Workload): Workload {
+  const drained: Turn[] = [{ kind: 'drain' }, { kind: 'settle' }];
+  const { warmUp, turns } = workload;
+  return { ...workload, warmUp: [...drained, ...warmUp], turns: [...turns, ...turns, ...drained] };
+}
+
+function headline(
+  id: string,
+  layout: Layout,
+  timing: Timing,
+  updating = (workload: Workload): Workload => workload,
+): Dataset {
   return dataset(id, layout, [
     load(layout),
     mixed('uniform', 'uniform point reads', UNIFORM, timing),
     mixed('ycsb-c', 'YCSB C: Zipf reads', YCSB_C, timing),
-    mixed('ycsb-b', 'YCSB B: 5 % updates', YCSB_B, timing),
-    mixed('ycsb-a', 'YCSB A: 50 % updates', YCSB_A, timing),
+    updating(mixed('ycsb-b', 'YCSB B: 5 % updates', YCSB_B, timing)),
+    updating(mixed('ycsb-a', 'YCSB A: 50 % updates', YCSB_A, timing)),
     mixed('ycsb-e', 'YCSB E: short scans', YCSB_E, timing),
     peakMemory('memory', 'peak resident memory'),
   ]);
@@ -120,21 +148,59 @@ function backedUp(layout: Layout, timing: Timing): Dataset {
   ]);
 }
 
-function outgrown(layout: Layout, timing: Timing, scale: Scale): Dataset {
-  const after = (turn: Turn, workload: Workload): Workload => ({
-    ...workload,
-    warmUp: [turn, ...workload.warmUp],
-  });
-  const fill: Turn = { kind: 'fill-page-cache' };
-  const quiet: Turn = { kind: 'settle', ms: QUIET_MS * scale.time };
+function guest(layout: Layout, { turnMs: ms }: Timing): Dataset {
+  const once = (id: string, title: string, unit: Unit, turn: Turn): Workload =>
+    repeated(id, title, unit, turn, 1);
+  return dataset('guest', layout, [
+    load(layout),
+    once('delay', 'longest delay of the event loop', 'ms', { kind: 'serve', ms }),
+    once('memory', 'peak anonymous memory at work', 'MiB', {
+      kind: 'served',
+      cost: 'peakMebibytes',
+    }),
+    once('cpu', 'processor at work', '% of a core', { kind: 'served', cost: 'cpuPercent' }),
+    once('idle-memory', 'anonymous memory after an idle minute', 'MiB', {
+      kind: 'idle-memory',
+      ms,
+    }),
+    once('idle-cpu', 'processor when idle', '% of a core', { kind: 'idle-cpu', ms: ms / 6 }),
+  ]);
+}
+
+function grown(layout: Layout, timing: Timing): Dataset {
+  const cold: Turn[] = [
+    { kind: 'cold-restart' },
+    { kind: 'mix', mix: UNIFORM, ms: timing.turns * timing.turnMs },
+  ];
+  return dataset('grown', layout, [
+    { ...load(layout), turns: slices('load', layout.rows, 1) },
+    inPageCache(mixed('uniform', 'uniform point reads', UNIFORM, timing)),
+    inPageCache(mixed('missing', 'missing keys', { ...UNIFORM, keys: 'missing' }, timing)),
+    inPageCache(mixed('scans', 'scans of 50 rows', SCANS, timing)),
+    {
+      id: 'cold',
+      title: 'uniform point reads from a cold disk',
+      unit: 'op/s',
+      warmUp: [],
+      turns: [...cold, ...cold],
+    },
+  ]);
+}
+
+const inPageCache = (workload: Workload): Workload => ({
+  ...workload,
+  warmUp: [{ kind: 'fill-page-cache' }, ...workload.warmUp],
+});
+
+function outgrown(layout: Layout, timing: Timing): Dataset {
   const overwrite: Turn = { kind: 'overwrite', rows: layout.rows / 2 };
   return dataset('outgrown', layout, [
     load(layout),
-    after(quiet, repeated('disk', 'bytes on the disk', 'MiB', { kind: 'disk' }, 1)),
+    repeated('disk', 'bytes on the disk', 'MiB', { kind: 'disk' }, 1),
     repeated('written', 'bytes written', 'MiB', { kind: 'written' }, 1),
-    after(fill, mixed('uniform', 'uniform point reads', UNIFORM, timing)),
-    after(fill, mixed('scans', 'scans of 50 rows', SCANS, timing)),
-    after(fill, repeated('overwrite', 'overwrites in batches of 100', 'rows/s', overwrite, 1)),
+    inPageCache(mixed('uniform', 'uniform point reads', UNIFORM, timing)),
+    inPageCache(mixed('scans', 'scans of 50 rows', SCANS, timing)),
+    inPageCache(repeated('overwrite', 'overwrites in batches of 100', 'rows/s', overwrite, 1)),
     repeated('get-wait', '99th percentile of gets beside them', 'ms', { kind: 'get-wait' }, 1),
   ]);
 }

@@ -14,6 +14,8 @@ import { cpuSecondsOf, peakRssBytesOf, startServer } from './processes.ts';
 import type { RunningServer } from './processes.ts';
 
 const SUITE = path.join(ROOT, 'test/interop/hbase-suite');
+const WARM_UP_ROWS = 100_000;
+const WARM_UP_LOADS = 5;
 
 interface Server extends RunningServer {
   /** From the start of the process to its first response to a get. */
@@ -30,9 +32,8 @@ export async function serverField(names: readonly string[], dir: string): Promis
   const client = startJavaClient(dir);
   const servers = new Map<string, Server>();
   try {
-    // The first connection loads the client's classes; no measured server pays for that.
     const spare = await start('cellar', dir, client);
-    await client.send(spare.address, 'disconnect').finally(() => spare.stop());
+    await warmUp(client, spare).finally(() => spare.stop());
   } catch (error) {
     await client.close();
     throw error;
@@ -52,6 +53,15 @@ export async function serverField(names: readonly string[], dir: string): Promis
       await Promise.all([...servers.values()].map((server) => server.stop()));
     },
   };
+}
+
+/** Makes the client load its classes and compile its load, which the first server would pay for. */
+async function warmUp(client: JavaClient, { address }: Server): Promise<void> {
+  for (let i = 0; i < WARM_UP_LOADS; i++) {
+    await client.send(address, 'create', WARM_UP_ROWS, 1, 100);
+    await client.send(address, 'load', 0, WARM_UP_ROWS);
+  }
+  await client.send(address, 'disconnect');
 }
 
 async function start(name: string, dir: string, client: JavaClient): Promise<Server> {

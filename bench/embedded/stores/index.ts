@@ -44,6 +44,12 @@ export const STORES_OF_PART: Readonly<
     sqlite: sqlite([]),
     'sqlite:tuned': sqlite(TUNED_PRAGMAS),
   },
+  guest: { cellar: cellar({}), 'classic-level': level({}) },
+  large: {
+    'cellar:64': cellar(limited(SMALL)),
+    // With `getSync`, its cold reads would wait for the disk one after another.
+    'classic-level:async': level({ open: { cacheSize: SMALL, writeBufferSize: SMALL } }),
+  },
   outgrown: {
     'cellar:64': cellar(limited(SMALL)),
     'cellar:snappy': cellar(limited(SMALL), {
