@@ -285,7 +285,9 @@ export class Maintenance {
     return this.#cleanups.run(async () => {
       if (this.#isStopped(pass)) return;
       const planned = await this.#planWithSpace(pass.trigger);
-      if (planned.waiting.length > 0 || confirmedClock.isSavedAhead) {
+      // An open may leave a compaction, which becomes overdue only if the confirmed time moves on.
+      const mayLeave = pass.trigger === 'open' && planned.ready.some(isCompaction);
+      if (planned.waiting.length > 0 || mayLeave || confirmedClock.isSavedAhead) {
         await confirmedClock.save();
       }
       const chores = planned.ready.filter((chore) => !isCompaction(chore));

@@ -354,6 +354,22 @@ test.each(['closes', 'is killed', 'stays for minutes'])(
   },
 );
 
+test.each([0, 6, 12, 18])(
+  'readers that never close compact within days, if they begin after a week and %i hours',
+  async (hours) => {
+    const tableDefaults = { 'hbase.hregion.majorcompaction.jitter': '0' };
+    const { machine, db, reopen } = await setUp({ tableDefaults });
+    await db.close();
+    machine.clock.advance(7 * DAY + hours * HOUR + 1000);
+    for (let day = 0; day < 3; day++) {
+      await reopen();
+      await machine.kill();
+      machine.clock.advance(DAY);
+    }
+    expect(await cellsOf(await reopen())).toBe(1);
+  },
+);
+
 test.each([1, 2, 3, 4])(
   'a reader with automatic backups blocks no write if its clock is ahead on day %i',
   async (day) => {
