@@ -9,7 +9,6 @@ import type { TimeRangeSpec } from '../../model/index.ts';
 import { CellBatch, PackedCell } from './cell_batch.ts';
 import { PointStore } from './point_store.ts';
 import type { PointStoreDependencies } from './point_store.ts';
-import { ROW_WAIT } from './store_scanner.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 
 const NO_LIMITS = { resultsMax: Infinity, bytesMax: Infinity };
@@ -24,10 +23,6 @@ export class NewestReader {
   readonly #row: KeptBytes = new KeptBytes();
   readonly #target: SeekTarget = new SeekTarget();
   #isReading = false;
-  #isInRow = false;
-  /** The last read took a fast path, which meets no marker. */
-  #isFast = false;
-  #spec: StoreScanSpec | null = null;
 
   /** The sources are closed by this reader. A new one is needed when the store gets other settings or sources. */
   constructor(deps: PointStoreDependencies) {
@@ -50,25 +45,12 @@ export class NewestReader {
     nowMs: number,
   ): SourceState {
     const store = this.#store;
-    const isFresh = !this.#isReading;
-    if (isFresh) this.#begin(row);
-    if (!this.#isInRow) {
-      const spec = this.#specOf(qualifier, timeRange);
-      this.#isFast = isFresh && store.takeNewest(this.#batch, spec, readHigh, readLow, nowMs);
-      if (this.#isFast) return this.#finish();
-      const state = isFresh ? store.find(spec, nowMs) : store.seek();
-      if (state === WAIT) return WAIT;
-      if (state === READY) {
-        store.startRow(spec, readHigh, readLow, nowMs);
-        this.#isInRow = true;
-      }
-    }
-    if (this.#isInRow && store.scanner.readRow(this.#batch) === ROW_WAIT) return WAIT;
-    store.finish();
-    return this.#finish();
-  }
-
-  #finish(): SourceState {
+    const isResumed = this.#isReading;
+    if (!isResumed) this.#begin(row);
+    store.spec = this.#specOf(qualifier, timeRange);
+    const moment = { high: readHigh, low: readLow, nowMs };
+    // The batch has no limits, so the read never pauses.
+    if (store.read(this.#batch, moment, isResumed, true, null) === WAIT) return WAIT;
     this.#isReading = false;
     const batch = this.#batch;
     if (batch.openCells === 0) return END;
@@ -78,7 +60,7 @@ export class NewestReader {
 
   /** After READY: the read met no delete marker, so none stands at or above the cell's timestamp. */
   get isUnmarked(): boolean {
-    return this.#isFast || !this.#store.scanner.metMarker;
+    return !this.#store.metMarker;
   }
 
   /** Fetches what the last WAIT wanted. Rejects with IoException or CorruptionException. */
@@ -98,11 +80,11 @@ export class NewestReader {
 
   /** What to read; that of a counter hit again and again is made once. `qualifier` is never changed by its owner. */
   #specOf(qualifier: Uint8Array, timeRange: TimeRangeSpec): StoreScanSpec {
-    const known = this.#spec;
+    const known = this.#store.spec;
     if (known !== null && known.qualifiers?.[0] === qualifier && known.timeRange === timeRange) {
       return known;
     }
-    this.#spec = {
+    return {
       settings: this.#store.settings,
       qualifiers: [qualifier],
       timeRange,
@@ -112,12 +94,10 @@ export class NewestReader {
       storeLimit: STORE_LIMIT_NONE,
       storeOffset: 0,
     };
-    return this.#spec;
   }
 
   #begin(row: Uint8Array): void {
     this.#isReading = true;
-    this.#isInRow = false;
     this.#row.set(row, 0, row.length);
     this.#target.toRow(this.#row.buf, 0, row.length);
     this.#store.hashRow();

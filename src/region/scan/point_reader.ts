@@ -1,29 +1,18 @@
 /** Reads single rows. One reader serves many reads of a region, so that a read costs little beyond the lookup. */
-import { END, KeptBytes, READY, SeekTarget, WAIT } from '../../cell/index.ts';
-import type { CellView, SourceState } from '../../cell/index.ts';
+import { END, KeptBytes, READY, SeekTarget } from '../../cell/index.ts';
+import type { CellView } from '../../cell/index.ts';
 import type { CellFilter } from '../../filter/index.ts';
 import type { ReadSpec, Result } from '../../model/index.ts';
 import { CellBatch } from './cell_batch.ts';
 import { PointStore } from './point_store.ts';
-import type { PointStoreDependencies } from './point_store.ts';
+import type { PointState, PointStoreDependencies } from './point_store.ts';
 import { isOnDemand, keepsRow } from './row_filter.ts';
 import { selectFamily } from './selection.ts';
 import type { ReadMoment } from './selection.ts';
-import { ROW_PAUSE, ROW_WAIT } from './store_scanner.ts';
 
 /** Small, since a result that is kept keeps its chunk. */
 const CHUNK_SIZE = 8 * 1024;
 const LIMITS = { resultsMax: Infinity, bytesMax: Infinity, examinedMax: 20_000 };
-
-/** The row is long, and the caller may yield to others before it calls `read` again. */
-export const PAUSED = 3;
-export type PointState = SourceState | typeof PAUSED;
-
-/** How far the read of the current store has come. */
-const FRESH = 0;
-const SEEKING = 1;
-const IN_ROW = 2;
-type Stage = typeof FRESH | typeof SEEKING | typeof IN_ROW;
 
 export class PointReader {
   /** After READY: the row's visible cells; null after END. Owned by whoever takes it. */
@@ -40,7 +29,8 @@ export class PointReader {
   /** The filter has seen the row's key. */
   #isKeyPassed = false;
   #storeAt = 0;
-  #stage: Stage = FRESH;
+  /** The read of the current store has met WAIT or PAUSED. */
+  #isResumed = false;
   #indexing: Promise<void> | null = null;
 
   /**
@@ -60,7 +50,7 @@ export class PointReader {
     if (spec !== this.#spec || filter !== this.#filter) this.#select(spec, filter);
     this.result = null;
     this.#isKeyPassed = false;
-    this.#stage = FRESH;
+    this.#isResumed = false;
     this.#storeAt = 0;
     this.#row.set(row, 0, row.length);
     this.#target.toRow(this.#row.buf, 0, row.length);
@@ -77,7 +67,10 @@ export class PointReader {
     const batch = this.#batch;
     const order = this.#order;
     while (this.#storeAt < order.length) {
-      const state = this.#readStore(order[this.#storeAt]!, moment, mayPause);
+      const store = order[this.#storeAt]!;
+      const state = store.read(batch, moment, this.#isResumed, mayPause, this.#passesKey);
+      this.#takeIndexingOf(store);
+      this.#isResumed = state !== READY;
       if (state !== READY) return state;
       if (++this.#storeAt === this.#onDemandFrom && this.#filter !== null) {
         const hasMore = this.#storeAt < order.length;
@@ -90,51 +83,14 @@ export class PointReader {
     return READY;
   }
 
-  /** Returns READY when the store has given its cells, and END if the filter refuses the row's key. */
-  #readStore(store: PointStore, { high, low, nowMs }: ReadMoment, mayPause: boolean): PointState {
-    const spec = store.spec!;
-    const batch = this.#batch;
-    if (this.#stage === FRESH && store.takeNewest(batch, spec, high, low, nowMs)) {
-      this.#takeIndexingOf(store);
-      return READY;
-    }
-    let state: SourceState = READY;
-    if (this.#stage !== IN_ROW) {
-      const found = this.#stage === FRESH ? store.find(spec, nowMs) : store.seek();
-      this.#stage = SEEKING;
-      this.#takeIndexingOf(store);
-      if (found === WAIT) return WAIT;
-      if (found === READY && !this.#passesKey(store.firstCell)) state = END;
-      else if (found === READY) {
-        store.startRow(spec, high, low, nowMs);
-        this.#stage = IN_ROW;
-      }
-    }
-    while (this.#stage === IN_ROW) {
-      const read = store.scanner.readRow(batch);
-      if (read === ROW_WAIT) {
-        // A synchronous get must not fail for a block that only a survey needs.
-        if (mayPause || store.scanner.survey === null) return WAIT;
-        store.scanner.survey.stopSurveys();
-        continue;
-      }
-      if (read !== ROW_PAUSE) break;
-      batch.examined = 0;
-      if (mayPause) return PAUSED;
-    }
-    store.finish();
-    this.#stage = FRESH;
-    return state;
-  }
-
   /** Asks the filter about the row once, as a scan does before it reads one. */
-  #passesKey(first: CellView): boolean {
+  readonly #passesKey = (first: CellView): boolean => {
     const filter = this.#filter;
     if (filter === null || this.#isKeyPassed) return true;
     this.#isKeyPassed = true;
     filter.reset();
     return !filter.filterAllRemaining() && !filter.filterRowKey(first);
-  }
+  };
 
   #takeIndexingOf({ runs }: PointStore): void {
     if (runs === null || runs.indexing === null) return;

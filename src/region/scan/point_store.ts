@@ -20,8 +20,12 @@ import { NEEDS_CURSORS, RowRuns } from './row_runs.ts';
 import type { LendResult, RowRunSources } from './row_runs.ts';
 import { readsNewest } from './run_merge.ts';
 import type { ReadMoment } from './selection.ts';
-import { ROW_WAIT, StoreScanner } from './store_scanner.ts';
+import { ROW_PAUSE, ROW_WAIT, StoreScanner } from './store_scanner.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
+
+/** The row is long, and the caller may yield to others before it calls `read` again. */
+export const PAUSED = 3;
+export type PointState = SourceState | typeof PAUSED;
 
 /** What a point reader reads of a family. */
 export interface PointStoreDependencies extends Skippable {
@@ -56,6 +60,8 @@ export class PointStore {
   readonly #all: CellSource;
   readonly #fileSources: readonly CellSource[];
   #usesCursors = false;
+  #isInRow = false;
+  #usedMatcher = false;
 
   /** `row` and its `start` are the reader's, set for each read. */
   constructor(deps: PointStoreDependencies, row: KeptBytes, start: SeekKey) {
@@ -80,10 +86,54 @@ export class PointStore {
   }
 
   /**
+   * Appends the row's cells to the batch. Returns READY when it is done, and END if `passesKey`
+   * refuses the row. After WAIT or PAUSED, call it again with `isResumed`, or call `abandon`.
+   */
+  read(
+    batch: CellBatch,
+    { high, low, nowMs }: ReadMoment,
+    isResumed: boolean,
+    mayPause: boolean,
+    passesKey: ((first: CellView) => boolean) | null,
+  ): PointState {
+    const { scanner } = this;
+    const spec = this.spec!;
+    this.#usedMatcher = isResumed || !this.#takeNewest(batch, spec, high, low, nowMs);
+    if (!this.#usedMatcher) return READY;
+    let isRefused = false;
+    if (!isResumed || !this.#isInRow) {
+      const found = isResumed ? this.#seek() : this.#find(spec, nowMs);
+      isRefused = found === READY && passesKey?.(this.#firstCell) === false;
+      this.#isInRow = found === READY && !isRefused;
+      if (found === WAIT) return WAIT;
+      if (this.#isInRow) this.#startRow(spec, high, low, nowMs);
+    }
+    while (this.#isInRow) {
+      const read = scanner.readRow(batch);
+      if (read === ROW_WAIT) {
+        // A synchronous get must not fail for a block that only a survey needs.
+        if (mayPause || scanner.survey === null) return WAIT;
+        scanner.survey.stopSurveys();
+        continue;
+      }
+      if (read !== ROW_PAUSE) break;
+      batch.examined = 0;
+      if (mayPause) return PAUSED;
+    }
+    this.#finish();
+    return isRefused ? END : READY;
+  }
+
+  /** Whether the last read met a delete marker. */
+  get metMarker(): boolean {
+    return this.#usedMatcher && this.scanner.metMarker;
+  }
+
+  /**
    * Appends the row's cells to the batch, synchronously. Returns false, with the batch as it was,
    * if the row needs `find`. Throws IoException, CorruptionException and RowTooBigException.
    */
-  takeNewest(
+  #takeNewest(
     batch: CellBatch,
     spec: StoreScanSpec,
     readHigh: number,
@@ -107,7 +157,7 @@ export class PointStore {
     this.#setWindow(spec, moment.nowMs);
     let state = this.#startWith(NEEDS_CURSORS);
     if (state === READY) {
-      this.startRow(spec, moment.high, moment.low, moment.nowMs);
+      this.#startRow(spec, moment.high, moment.low, moment.nowMs);
       if (this.scanner.readRow(matched) === ROW_WAIT) state = WAIT;
     }
     this.abandon();
@@ -115,7 +165,7 @@ export class PointStore {
   }
 
   /** Finds the row's first cell; END if it has none. After WAIT: `load`, then `seek`. After READY: `startRow`. */
-  find(spec: StoreScanSpec, nowMs: number): SourceState {
+  #find(spec: StoreScanSpec, nowMs: number): SourceState {
     const { runs } = this.scanner;
     this.#setWindow(spec, nowMs);
     runs.clear();
@@ -132,23 +182,23 @@ export class PointStore {
     if (lent === WAIT) return WAIT;
     if (lent === READY) return this.scanner.runs.start() ? READY : END;
     this.#usesCursors = true;
-    return this.seek();
+    return this.#seek();
   }
 
   /** The cell that was found. */
-  get firstCell(): CellView {
+  get #firstCell(): CellView {
     return this.#usesCursors ? this.scanner.source.cell : this.scanner.runs.cell;
   }
 
   /** Makes the scanner ready to read the row that was found. */
-  startRow(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
+  #startRow(spec: StoreScanSpec, readHigh: number, readLow: number, nowMs: number): void {
     this.scanner.begin(spec, readHigh, readLow, nowMs);
     if (this.#usesCursors) this.scanner.startRow();
     else this.scanner.startRuns();
   }
 
   /** Goes on with `find`. */
-  seek(): SourceState {
+  #seek(): SourceState {
     const { source, runs } = this.scanner;
     if (!this.#usesCursors) return this.#startWith(this.runs!.lendRest(runs, this.#window));
     const state = source.seek(this.#start);
@@ -157,7 +207,7 @@ export class PointStore {
   }
 
   /** Ends the read of a row that `find` began. */
-  finish(): void {
+  #finish(): void {
     this.scanner.survey?.stopSurveys();
     this.runs?.takeBack();
     // A cursor would keep its blocks alive beside the cache's budget.
@@ -178,7 +228,7 @@ export class PointStore {
   /** Gives up a move that met WAIT. */
   abandon(): void {
     if (this.#all instanceof MergeSource) this.#all.reset();
-    this.finish();
+    this.#finish();
   }
 
   close(): void {
