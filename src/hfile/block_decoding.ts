@@ -13,8 +13,12 @@
  *     ROW_INDEX_V1  plain cells · u32 row count n · n × u32 offset · u32 size of the cells
  */
 import {
+  KEY_AT,
   KEY_OVERHEAD,
+  ROW_AT,
   ROW_LENGTH_MAX,
+  TIMESTAMP_FROM_KEY_END,
+  TIMESTAMP_SIZE,
   copyRange,
   putU16,
   putU32,
@@ -153,8 +157,8 @@ class DeltaDecoder {
     const words = this.#outWords;
     words.setInt32(at, keyLength);
     words.setInt32(at + 4, valueLength);
-    copyRange(out, words, this.#previousAt + 8, out, words, at + 8, common);
-    this.#outAt = at + 8 + common;
+    copyRange(out, words, this.#previousAt + KEY_AT, out, words, at + KEY_AT, common);
+    this.#outAt = at + KEY_AT + common;
   }
 
   #reserve(size: number): void {
@@ -202,7 +206,7 @@ class DeltaDecoder {
     this.#keyPart(keyLength, common);
     this.#diffTimestamp(flags);
     if ((flags & DIFF_SAME_TYPE) !== 0) {
-      this.#out[this.#outAt++] = this.#out[previousAt + 8 + u32(this.#out, previousAt) - 1]!;
+      this.#out[this.#outAt++] = this.#out[previousAt + KEY_AT + u32(this.#out, previousAt) - 1]!;
     } else {
       this.#copy(1);
     }
@@ -214,7 +218,7 @@ class DeltaDecoder {
     const at = this.#outAt - common; // Start of this cell's key.
     const previousAt = this.#previousAt;
     const end = at + keyLength - 9;
-    if (previousAt >= 0 && common >= 2 + u16(this.#out, previousAt + 8)) {
+    if (previousAt >= 0 && common >= 2 + u16(this.#out, previousAt + KEY_AT)) {
       check(this.#outAt <= end, 'a key shares its timestamp');
       this.#copy(end - this.#outAt);
       return;
@@ -235,7 +239,7 @@ class DeltaDecoder {
   /** One family in a block: DIFF states it at its start, FAST_DIFF has it in the first key. */
   #familyOf(previousAt: number): Uint8Array {
     if (previousAt >= 0 && this.#family.length === 0) {
-      const lengthAt = previousAt + 10 + u16(this.#out, previousAt + 8);
+      const lengthAt = previousAt + ROW_AT + u16(this.#out, previousAt + KEY_AT);
       this.#family = this.#out.subarray(lengthAt + 1, lengthAt + 1 + this.#out[lengthAt]!);
     }
     return this.#family;
@@ -257,7 +261,8 @@ class DeltaDecoder {
       low = -low >>> 0;
     }
     if ((flags & DIFF_TIMESTAMP_IS_DIFF) !== 0) {
-      const previousAt = this.#previousAt + 8 + u32(this.#out, this.#previousAt) - 9;
+      const previousAt =
+        this.#previousAt + KEY_AT + u32(this.#out, this.#previousAt) - TIMESTAMP_FROM_KEY_END;
       const previousLow = u32(this.#out, previousAt + 4);
       high = u32(this.#out, previousAt) - high - (previousLow < low ? 1 : 0);
       low = (previousLow - low) >>> 0;
@@ -288,13 +293,14 @@ class DeltaDecoder {
     }
     this.#keyPart(keyLength, common);
     const sameBytes = flags & FAST_SHARED_TIMESTAMP;
-    const previousTimestampAt = previousAt + 8 + u32(this.#out, previousAt) - 9;
+    const previousTimestampAt =
+      previousAt + KEY_AT + u32(this.#out, previousAt) - TIMESTAMP_FROM_KEY_END;
     for (let i = 0; i < sameBytes; i++) {
       this.#out[this.#outAt++] = this.#out[previousTimestampAt + i]!;
     }
     this.#copy(8 - sameBytes);
     if ((flags & FAST_SAME_TYPE) !== 0)
-      this.#out[this.#outAt++] = this.#out[previousTimestampAt + 8]!;
+      this.#out[this.#outAt++] = this.#out[previousTimestampAt + TIMESTAMP_SIZE]!;
     else this.#copy(1);
     if ((flags & FAST_SAME_VALUE) === 0) {
       this.#copy(valueLength);

@@ -3,6 +3,8 @@
  * HBase's encoders write for the same cells.
  */
 import {
+  KEY_AT,
+  TIMESTAMP_SIZE,
   WORD_COPY_MAX,
   copyBytes,
   copyWords,
@@ -205,7 +207,7 @@ export class DataBlockBuilder {
     const previous = this.#previous;
     const buf = previous.buf;
     if (cell.rowLength !== previous.rowLength) {
-      return u16(cell.block, cell.at + 8) >> 8 === u16(buf, 8) >> 8 ? 1 : 0;
+      return u16(cell.block, cell.at + KEY_AT) >> 8 === u16(buf, 8) >> 8 ? 1 : 0;
     }
     let common = 0;
     while (common < cell.rowLength && cell.block[cell.rowAt + common] === buf[10 + common])
@@ -227,7 +229,7 @@ export class DataBlockBuilder {
       if (keyLength === previous.keyLength && common === keyLength - 9) {
         while (
           common < keyLength &&
-          cell.block[cell.at + 8 + common] === previous.buf[8 + common]
+          cell.block[cell.at + KEY_AT + common] === previous.buf[8 + common]
         ) {
           common++;
         }
@@ -236,13 +238,13 @@ export class DataBlockBuilder {
     this.#varint(keyLength - common);
     this.#varint(cell.valueLength);
     this.#varint(common);
-    this.#copy(cell.block, cell.at + 8 + common, keyLength - common + cell.valueLength);
+    this.#copy(cell.block, cell.at + KEY_AT + common, keyLength - common + cell.valueLength);
     this.#afterDelta(cell, keyLength);
   }
 
   /** The key part of DIFF and FAST_DIFF: rest of the row and the qualifier, or the rest of the qualifier. */
   #keyPart(cell: CellView, common: number): void {
-    const keyAt = cell.at + 8;
+    const keyAt = cell.at + KEY_AT;
     if (this.#previous.exists && common >= 2 + cell.rowLength) {
       this.#copy(cell.block, keyAt + common, cell.timestampAt - keyAt - common);
       return;
@@ -266,7 +268,10 @@ export class DataBlockBuilder {
       common = this.#common(cell);
       if (keyLength === previous.keyLength) flags |= DIFF_SAME_KEY_LENGTH;
       if (cell.valueLength === previous.valueLength) flags |= DIFF_SAME_VALUE_LENGTH;
-      if (block[cell.timestampAt + 8] === previous.buf[previous.timestampAt + 8]) {
+      if (
+        block[cell.timestampAt + TIMESTAMP_SIZE] ===
+        previous.buf[previous.timestampAt + TIMESTAMP_SIZE]
+      ) {
         flags |= DIFF_SAME_TYPE;
       }
       // The difference to the previous timestamp, as sign and magnitude.
@@ -296,7 +301,8 @@ export class DataBlockBuilder {
     for (let i = 0; i < timestampLength; i++) {
       this.bytes[this.length++] = i < 4 ? low >>> (8 * i) : high >>> (8 * (i - 4));
     }
-    if ((flags & DIFF_SAME_TYPE) === 0) this.bytes[this.length++] = block[cell.timestampAt + 8]!;
+    if ((flags & DIFF_SAME_TYPE) === 0)
+      this.bytes[this.length++] = block[cell.timestampAt + TIMESTAMP_SIZE]!;
     this.#copy(block, cell.valueAt, cell.valueLength);
     this.#afterDelta(cell, keyLength);
   }
@@ -309,7 +315,7 @@ export class DataBlockBuilder {
       this.#varint(keyLength);
       this.#varint(cell.valueLength);
       this.#varint(0);
-      this.#copy(block, cell.at + 8, keyLength + cell.valueLength);
+      this.#copy(block, cell.at + KEY_AT, keyLength + cell.valueLength);
       this.#afterDelta(cell, keyLength);
       return;
     }
@@ -328,7 +334,10 @@ export class DataBlockBuilder {
       flags |= FAST_SAME_VALUE_LENGTH;
       if (this.#isValueSame(cell)) flags |= FAST_SAME_VALUE;
     }
-    if (block[cell.timestampAt + 8] === previous.buf[previousTimestampAt + 8])
+    if (
+      block[cell.timestampAt + TIMESTAMP_SIZE] ===
+      previous.buf[previousTimestampAt + TIMESTAMP_SIZE]
+    )
       flags |= FAST_SAME_TYPE;
     this.bytes[this.length++] = flags;
     if ((flags & FAST_SAME_KEY_LENGTH) === 0) this.#varint(keyLength);
@@ -336,7 +345,8 @@ export class DataBlockBuilder {
     this.#varint(common);
     this.#keyPart(cell, common);
     this.#copy(block, cell.timestampAt + sameBytes, 8 - sameBytes);
-    if ((flags & FAST_SAME_TYPE) === 0) this.bytes[this.length++] = block[cell.timestampAt + 8]!;
+    if ((flags & FAST_SAME_TYPE) === 0)
+      this.bytes[this.length++] = block[cell.timestampAt + TIMESTAMP_SIZE]!;
     if ((flags & FAST_SAME_VALUE) === 0) this.#copy(block, cell.valueAt, cell.valueLength);
     this.#afterDelta(cell, keyLength);
   }

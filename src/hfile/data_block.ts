@@ -9,6 +9,7 @@ import {
   LATEST_HIGH,
   LATEST_LOW,
   ROW_AT,
+  TIMESTAMP_SIZE,
   putU32,
   u16,
   u32,
@@ -69,11 +70,11 @@ export function sharedLength(
 
 /** Orders the cell at `at` against a place to seek to: negative if the cell is before it, 0 or positive if at or after. */
 export function compareCellToKey(buf: Uint8Array, at: number, key: SeekKey): number {
-  const rowLength = u16(buf, at + 8);
-  const rowOrder = compareShort(buf, at + 10, rowLength, key.row, key.rowAt, key.rowLength);
+  const rowLength = u16(buf, at + KEY_AT);
+  const rowOrder = compareShort(buf, at + ROW_AT, rowLength, key.row, key.rowAt, key.rowLength);
   if (rowOrder !== 0) return rowOrder;
   if (key.qualifier === null) return 1;
-  const qualifierAt = at + 11 + rowLength + buf[at + 10 + rowLength]!;
+  const qualifierAt = at + (ROW_AT + 1) + rowLength + buf[at + ROW_AT + rowLength]!;
   const timestampAt = at + u32(buf, at) - 1;
   const order = compareShort(
     buf,
@@ -92,7 +93,7 @@ export function compareVersion(buf: Uint8Array, timestampAt: number, key: SeekKe
   if (high !== key.timestampHigh) return key.timestampHigh - high;
   const low = u32(buf, timestampAt + 4);
   if (low !== key.timestampLow) return key.timestampLow - low;
-  return key.type - buf[timestampAt + 8]!;
+  return key.type - buf[timestampAt + TIMESTAMP_SIZE]!;
 }
 
 /** As `compareRanges` of cell/bytes.ts, kept here as a small function that is inlined: keys are mostly short. */
@@ -162,12 +163,12 @@ export function checkCells(
     const valueLength = words.getInt32(at + 4);
     const isInside = (keyLength | valueLength) >= 0 && valueLength <= left - keyLength;
     check(isInside, 'a cell reaches past its block');
-    const rowLength = words.getInt16(at + 8);
+    const rowLength = words.getInt16(at + KEY_AT);
     check(rowLength > 0, 'a cell has no row');
     check(rowLength + KEY_OVERHEAD <= keyLength, 'a row is longer than its key');
-    const familyLength = words.getUint8(at + 10 + rowLength);
+    const familyLength = words.getUint8(at + ROW_AT + rowLength);
     check(rowLength + familyLength + KEY_OVERHEAD <= keyLength, 'a family is longer than its key');
-    let next = at + 8 + keyLength + valueLength;
+    let next = at + KEY_AT + keyLength + valueLength;
     if (hasTags) {
       check(end - next >= 2, 'the tags of a cell are cut off');
       const tagsLength = words.getUint16(next);

@@ -12,6 +12,7 @@ import {
   LATEST_HIGH,
   LATEST_LOW,
   TIMESTAMP_FROM_KEY_END,
+  TIMESTAMP_SIZE,
   TYPE_MAXIMUM,
   putU16,
   u16,
@@ -266,7 +267,7 @@ function cutLength(keys: Uint8Array, at: number, length: number): number {
     length === u16(keys, at) + KEY_OVERHEAD &&
     u32(keys, stampAt) === LATEST_HIGH &&
     u32(keys, stampAt + 4) === LATEST_LOW &&
-    keys[stampAt + 8] === TYPE_MAXIMUM;
+    keys[stampAt + TIMESTAMP_SIZE] === TYPE_MAXIMUM;
   return isFirstOnRow ? stampAt - at : length;
 }
 

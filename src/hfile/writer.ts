@@ -9,7 +9,9 @@
 import { invariant } from '../io/index.ts';
 import type { FileHandle, FileSystem } from '../io/index.ts';
 import {
+  KEY_AT,
   KeptKey,
+  TIMESTAMP_SIZE,
   TYPE_DELETE_FAMILY,
   TYPE_DELETE_FAMILY_VERSION,
   copyBytes,
@@ -240,7 +242,7 @@ export class HFileWriter {
       this.#writeInlineBlocks(false);
     }
     if (block.cellCount === 0) {
-      this.#blockFirstKey = copyOf(cell.block, cell.at + 8, keyLength);
+      this.#blockFirstKey = copyOf(cell.block, cell.at + KEY_AT, keyLength);
       this.#firstKey ??= Uint8Array.from(this.#blockFirstKey);
     }
     const startsRow = shared === OTHER_ROW;
@@ -442,7 +444,7 @@ export class HFileWriter {
         if (shared === OTHER_ROW || shared === SAME_ROW) this.#addColumn(bloom, cell);
       } else if (shared === OTHER_ROW) this.#addRow(bloom, cell);
     }
-    const type = cell.block[cell.timestampAt + 8]!;
+    const type = cell.block[cell.timestampAt + TIMESTAMP_SIZE]!;
     if (type !== TYPE_DELETE_FAMILY && type !== TYPE_DELETE_FAMILY_VERSION) return;
     this.#statistics.deleteFamilyCount++;
     this.#deleteFamilyBloom?.addRowOnce(cell.block, cell.rowAt, cell.rowLength);

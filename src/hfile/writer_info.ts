@@ -1,5 +1,13 @@
 /** What a writer counts while cells go by, and the file info it makes of that (keys in properties.ts). */
-import { KEY_AT, TYPE_PUT, joinHalves, putU32, putU64, u32 } from '../cell/index.ts';
+import {
+  KEY_AT,
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  joinHalves,
+  putU32,
+  putU64,
+  u32,
+} from '../cell/index.ts';
 import type { CellView, SortedEdit } from '../cell/index.ts';
 import type { BloomType } from './bloom.ts';
 import type { EncodingName } from './block_decoding.ts';
@@ -70,11 +78,13 @@ export class CellStatistics {
     if (cell.tagsLength > this.tagsLengthMax) this.tagsLengthMax = cell.tagsLength;
     if (cell.length > this.biggestLength) {
       this.biggestLength = cell.length;
-      this.biggestKey = Uint8Array.from(block.subarray(cell.at + 8, cell.at + 8 + keyLength));
+      this.biggestKey = Uint8Array.from(
+        block.subarray(cell.at + KEY_AT, cell.at + KEY_AT + keyLength),
+      );
     }
     const high = u32(block, timestampAt);
     const low = u32(block, timestampAt + 4);
-    const type = block[timestampAt + 8]!;
+    const type = block[timestampAt + TIMESTAMP_SIZE]!;
     if (
       high < this.#timestampMinHigh ||
       (high === this.#timestampMinHigh && low < this.#timestampMinLow)

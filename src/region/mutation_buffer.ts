@@ -262,7 +262,7 @@ export class MutationBuffer {
     this.#copy(source, sourceAt, at, length);
     const stampAt = timestampAt(this.buf, at);
     if (u32(this.buf, stampAt) !== LATEST_HIGH || u32(this.buf, stampAt + 4) !== LATEST_LOW) return;
-    if (this.buf[stampAt + 8] === TYPE_PUT) this.latestPut = true;
+    if (this.buf[stampAt + TIMESTAMP_SIZE] === TYPE_PUT) this.latestPut = true;
     else this.latestMarker = true;
   }
 

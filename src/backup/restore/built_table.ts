@@ -3,7 +3,7 @@
  * new files without dropping any. The files lie in the data folder, but the manifest names them
  * only when the tables are placed. After a crash before that, the next open sweeps them away.
  */
-import { END, READY, WAIT, compareBytes, u16 } from '../../cell/index.ts';
+import { END, READY, WAIT, compareBytes, rowIn } from '../../cell/index.ts';
 import type { CellSource } from '../../cell/index.ts';
 import { BlockCache, HFileReader, HFileWriter, familyFileOptions } from '../../hfile/index.ts';
 import type { HFileSummary } from '../../hfile/index.ts';
@@ -120,7 +120,7 @@ export class BuiltTable {
 
   #regionOf(buf: Uint8Array, at: number): number {
     if (this.#regions.length === 1) return 0;
-    return regionIndexOf(this.#regions, buf.subarray(at + 10, at + 10 + u16(buf, at + 8)));
+    return regionIndexOf(this.#regions, rowIn(buf, at));
   }
 
   /** Writes what was gathered. */

@@ -1,5 +1,13 @@
 /** Reads the rows of a restored status table, as a reader at the restore's TSO would see them. */
-import { READY, TYPE_DELETE_FAMILY, TYPE_PUT, WAIT, compareRanges, u64 } from '../../cell/index.ts';
+import {
+  READY,
+  TIMESTAMP_SIZE,
+  TYPE_DELETE_FAMILY,
+  TYPE_PUT,
+  WAIT,
+  compareRanges,
+  u64,
+} from '../../cell/index.ts';
 import type { CellSource, CellView } from '../../cell/index.ts';
 import type { BuiltTable } from './built_table.ts';
 
@@ -57,7 +65,7 @@ class GatheredRow implements LedgerRow {
   /** Cells of one row come with its marker first, then column by column, the newest first. */
   take({ block, timestampAt, qualifierAt, qualifierLength, valueAt, valueLength }: CellView): void {
     const timestamp = u64(block, timestampAt);
-    const type = block[timestampAt + 8];
+    const type = block[timestampAt + TIMESTAMP_SIZE];
     if (type === TYPE_DELETE_FAMILY) {
       if (timestamp > this.#deletedTo) this.#deletedTo = timestamp;
       return;

@@ -3,7 +3,7 @@
  */
 import { OutcomeUnknownException } from '../../client/index.ts';
 import { UnsupportedFormatException } from '../../codec/index.ts';
-import { TAG_TTL, toStringBinary, u16, u32, u64 } from '../../cell/index.ts';
+import { TAG_TTL, TIMESTAMP_SIZE, toStringBinary, u16, u32, u64 } from '../../cell/index.ts';
 import type {
   CellInput,
   DeleteSpec,
@@ -108,7 +108,7 @@ export class CellWriter {
     const ttl = this.#ttlOf(cell);
     return {
       row: cell.subarray(view.rowAt, view.rowAt + view.rowLength),
-      type: cell[view.timestampAt + 8]!,
+      type: cell[view.timestampAt + TIMESTAMP_SIZE]!,
       input: {
         family: this.#renameFamilies.get(name) ?? name,
         qualifier: cell.subarray(view.qualifierAt, view.timestampAt),

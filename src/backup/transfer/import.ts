@@ -12,7 +12,7 @@
  */
 import { createHash } from 'node:crypto';
 import { inspect } from 'node:util';
-import { TYPE_PUT } from '../../cell/index.ts';
+import { TIMESTAMP_SIZE, TYPE_PUT } from '../../cell/index.ts';
 import type { RemoteConnection } from '../../client/index.ts';
 import { EmbeddedConnection, withoutFaults } from '../../engine/index.ts';
 import { filterMaker, isIncluded } from '../../filter/index.ts';
@@ -511,7 +511,7 @@ class TableImport {
    */
   #refuseOrderedMarker(cell: Uint8Array): void {
     this.#view.setKeyValue(cell, 0, cell.length);
-    if (cell[this.#view.timestampAt + 8] === TYPE_PUT) return;
+    if (cell[this.#view.timestampAt + TIMESTAMP_SIZE] === TYPE_PUT) return;
     const family = this.#familyOf(cell);
     if (!this.#orderedFamilies.includes(family)) return;
     throw new DoNotRetryIOException(

@@ -1,6 +1,6 @@
 /** Keeps deleted cells deleted when a filter leaves out their delete markers. */
 import { isBytes } from '../../io/index.ts';
-import { type CellView, compareRanges } from '../../cell/index.ts';
+import { type CellView, TIMESTAMP_SIZE, compareRanges } from '../../cell/index.ts';
 import { TYPE_DELETE, TYPE_DELETE_COLUMN, TYPE_DELETE_FAMILY, TYPE_PUT } from '../../cell/index.ts';
 import { parseFilter } from '../../filter/index.ts';
 import type { FilterInput } from '../../model/index.ts';
@@ -54,7 +54,7 @@ export class LeftOutMarkers {
   }
 }
 
-const typeOf = ({ block, timestampAt }: CellView): number => block[timestampAt + 8]!;
+const typeOf = ({ block, timestampAt }: CellView): number => block[timestampAt + TIMESTAMP_SIZE]!;
 
 function deletes(marker: CellView, put: CellView): boolean {
   const type = typeOf(marker);

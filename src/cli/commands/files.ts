@@ -1,7 +1,7 @@
 /** Commands on store files: flush, compact, bulkload, hfile dump, and the list of `stats --files`. */
 import path from 'node:path';
 import type { Command } from 'commander';
-import { READY, WAIT, toStringBinary, u64 } from '../../cell/index.ts';
+import { READY, TIMESTAMP_SIZE, WAIT, toStringBinary, u64 } from '../../cell/index.ts';
 import type { CellSource, CellView } from '../../cell/index.ts';
 import { BlockCache, HFileReader, describeHFile, hfileText } from '../../hfile/index.ts';
 import type { BulkLoadResult, FileDescription } from '../../model/index.ts';
@@ -155,7 +155,7 @@ function rawCell(cell: CellView): {
   const text = (at: number, length: number): string =>
     toStringBinary(block.subarray(at, at + length));
   const familyAt = rowAt + rowLength + 1;
-  const type = block[timestampAt + 8]!;
+  const type = block[timestampAt + TIMESTAMP_SIZE]!;
   return {
     row: text(rowAt, rowLength),
     family: text(familyAt, block[familyAt - 1]!),

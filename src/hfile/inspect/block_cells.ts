@@ -1,5 +1,15 @@
 /** The cells of one data block, decoded and checked for form and order. */
-import { type CellView, CellFields, isStoredType, u16, u32, wordsOf } from '../../cell/index.ts';
+import {
+  CellFields,
+  type CellView,
+  KEY_AT,
+  ROW_AT,
+  TIMESTAMP_SIZE,
+  isStoredType,
+  u16,
+  u32,
+  wordsOf,
+} from '../../cell/index.ts';
 import { check } from '../../codec/index.ts';
 import { MAGIC_DATA, MAGIC_ENCODED_DATA, type PlainBlock } from '../block.ts';
 import { type CellsShape, decodeCells } from '../block_decoding.ts';
@@ -81,19 +91,24 @@ export class BlockCells {
     let lastTimestampAt = 0;
     for (let i = 0; i < count; i++) {
       const at = items[i]!;
-      const rowLength = u16(bytes, at + 8);
+      const rowLength = u16(bytes, at + KEY_AT);
       const timestampAt = at + words.getUint32(at) - 1;
-      check(isStoredType(bytes[timestampAt + 8]!), 'a cell has an unknown type');
+      check(isStoredType(bytes[timestampAt + TIMESTAMP_SIZE]!), 'a cell has an unknown type');
       const family = compareShort(
         bytes,
-        at + 10 + rowLength,
+        at + ROW_AT + rowLength,
         familySize,
         bytes,
         familyAt,
         familySize,
       );
       check(family === 0, 'a block has cells of several families');
-      const same = equalWordBytes(words, at + 10, lastAt + 10, Math.min(rowLength, lastRowLength));
+      const same = equalWordBytes(
+        words,
+        at + ROW_AT,
+        lastAt + ROW_AT,
+        Math.min(rowLength, lastRowLength),
+      );
       const from = 10 + same;
       let order = compareShort(
         bytes,
@@ -125,7 +140,7 @@ export class BlockCells {
   }
 
   #keyAt(at: number): Uint8Array {
-    return this.bytes.subarray(at + 8, at + 8 + u32(this.bytes, at));
+    return this.bytes.subarray(at + KEY_AT, at + KEY_AT + u32(this.bytes, at));
   }
 
   /** Returns the cell with this index, valid until the next call. */

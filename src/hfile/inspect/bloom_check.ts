@@ -1,10 +1,12 @@
 /** Checks that the Bloom filters of a file hold every key of its cells. A miss would hide a row. */
 import {
+  type CellView,
+  KEY_AT,
+  ROW_AT,
   TYPE_DELETE_FAMILY,
   TYPE_DELETE_FAMILY_VERSION,
   u16,
   u32,
-  type CellView,
 } from '../../cell/index.ts';
 import { CorruptionException } from '../../io/index.ts';
 import {
@@ -95,8 +97,8 @@ export class BloomCheck {
 
   #chunkOfRow(filter: Filter, { bytes, rows }: BlockCells, index: number): number {
     const at = rows.items[index]!;
-    const length = Math.min(u16(bytes, at + 8), this.#keyLengthMax);
-    return findRowChunk(filter.meta.chunks, bytes, at + 10, length);
+    const length = Math.min(u16(bytes, at + KEY_AT), this.#keyLengthMax);
+    return findRowChunk(filter.meta.chunks, bytes, at + ROW_AT, length);
   }
 
   async #checkLoading(block: BlockCells): Promise<void> {
@@ -142,10 +144,10 @@ export class BloomCheck {
       const at = cells.items[i]!;
       const type = bytes[at + 7 + u32(bytes, at)];
       if (type !== TYPE_DELETE_FAMILY && type !== TYPE_DELETE_FAMILY_VERSION) continue;
-      const length = u16(bytes, at + 8);
-      const chunk = findRowChunk(filter.meta.chunks, bytes, at + 10, length);
+      const length = u16(bytes, at + KEY_AT);
+      const chunk = findRowChunk(filter.meta.chunks, bytes, at + ROW_AT, length);
       if (!filter.isAt(chunk)) await filter.moveTo(chunk);
-      filter.require(bytes, at + 10, length);
+      filter.require(bytes, at + ROW_AT, length);
     }
   }
 }
@@ -159,6 +161,6 @@ function requireRows(
 ): void {
   for (let i = 0; i < rows.length; i++) {
     const at = rows[i]!;
-    filter.require(bytes, at + 10, Math.min(u16(bytes, at + 8), lengthMax));
+    filter.require(bytes, at + ROW_AT, Math.min(u16(bytes, at + KEY_AT), lengthMax));
   }
 }

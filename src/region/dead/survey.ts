@@ -5,7 +5,16 @@
  * columns or time range of the read that runs it. It sees a transaction's writes only if it records
  * into that transaction's private ranges (own/own_family.ts).
  */
-import { KeptBytes, READY, TYPE_PUT, WAIT, isLess, joinHalves, u32 } from '../../cell/index.ts';
+import {
+  KeptBytes,
+  READY,
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  WAIT,
+  isLess,
+  joinHalves,
+  u32,
+} from '../../cell/index.ts';
 import type { CellSource, CellView, SourceState } from '../../cell/index.ts';
 import { ALL_TIME, TTL_FOREVER } from '../../model/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
@@ -176,7 +185,7 @@ export class Survey {
       return true;
     }
     // When a marker expires, or a put that counts towards VERSIONS, older puts come back.
-    return block[at + 8] === TYPE_PUT && !settings.newVersionBehavior;
+    return block[at + TIMESTAMP_SIZE] === TYPE_PUT && !settings.newVersionBehavior;
   }
 
   /** Shows the matcher the next cell, and returns whether it leaves the cell out. */

@@ -14,6 +14,7 @@ import {
   KEY_AT,
   KEY_OVERHEAD,
   ROW_AT,
+  TIMESTAMP_SIZE,
   compareRanges,
   timestampAt,
   u16,
@@ -107,7 +108,7 @@ export class Probe {
     this.qualifierLength = qualifierLength;
     this.timestampHigh = u32(buf, timestampAt);
     this.timestampLow = u32(buf, timestampAt + 4);
-    this.type = buf[timestampAt + 8]!;
+    this.type = buf[timestampAt + TIMESTAMP_SIZE]!;
     this.writeHigh = writeHigh;
     this.writeLow = writeLow;
   }
@@ -217,7 +218,7 @@ export class Probe {
     return (
       sharesBytes(this.timestampHigh, u32(block, stampAt), inTail) &&
       sharesBytes(this.timestampLow, u32(block, stampAt + 4), inTail - 4) &&
-      (inTail <= 8 || this.type === block[stampAt + 8]) &&
+      (inTail <= 8 || this.type === block[stampAt + TIMESTAMP_SIZE]) &&
       sharesBytes(this.writeHigh, writeHighAt(block, at), inTail - 9) &&
       sharesBytes(this.writeLow, u32(block, at - 4), inTail - 13)
     );
@@ -294,7 +295,7 @@ export class Probe {
     if (difference !== 0) return difference;
     difference = u32(block, timestampAt + 4) - this.timestampLow;
     if (difference !== 0) return difference;
-    difference = block[timestampAt + 8]! - this.type;
+    difference = block[timestampAt + TIMESTAMP_SIZE]! - this.type;
     if (difference !== 0) return difference;
     difference = writeHighAt(block, at) - this.writeHigh;
     return difference !== 0 ? difference : u32(block, at - 4) - this.writeLow;

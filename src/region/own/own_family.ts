@@ -5,7 +5,14 @@
  * after deletes, as one that empties a queue does, therefore gets a copy of the ranges, which its
  * surveys extend and its writes cut.
  */
-import { CellFields, READY, TYPE_PUT, joinHalves, standOnKeyValue } from '../../cell/index.ts';
+import {
+  CellFields,
+  READY,
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  joinHalves,
+  standOnKeyValue,
+} from '../../cell/index.ts';
 import type { CellSource, CellView } from '../../cell/index.ts';
 import type { DeadRanges } from '../dead/dead_ranges.ts';
 import { afterRow, positionOf } from '../dead/position.ts';
@@ -106,4 +113,5 @@ export class OwnFamily {
   }
 }
 
-const isPut = ({ block, timestampAt }: CellView): boolean => block[timestampAt + 8] === TYPE_PUT;
+const isPut = ({ block, timestampAt }: CellView): boolean =>
+  block[timestampAt + TIMESTAMP_SIZE] === TYPE_PUT;

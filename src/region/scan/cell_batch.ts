@@ -6,7 +6,17 @@
  * The last row may be open: its cells are still being collected. `clear` forgets the finished results and keeps it.
  */
 import { sharedBytes } from '../../io/index.ts';
-import { CellFields, NO_BYTES, NO_WORDS, copyRange, u16, u32, wordsOf } from '../../cell/index.ts';
+import {
+  CellFields,
+  KEY_AT,
+  NO_BYTES,
+  NO_WORDS,
+  ROW_AT,
+  copyRange,
+  u16,
+  u32,
+  wordsOf,
+} from '../../cell/index.ts';
 import type { CellView, RowRoom } from '../../cell/index.ts';
 import type { RowCells } from '../../filter/index.ts';
 import type { BlockCursor } from '../../hfile/index.ts';
@@ -333,7 +343,7 @@ export class CellBatch {
     const spans = this.#spans;
     const buf = this.#chunks[spans[index * SPAN_FIELDS]!]!.bytes;
     const at = spans[index * SPAN_FIELDS + 1]! + this.#header;
-    return buf.subarray(at + 10, at + 10 + u16(buf, at + 8));
+    return buf.subarray(at + ROW_AT, at + ROW_AT + u16(buf, at + KEY_AT));
   }
 
   /** The bytes of the finished results, in as few pieces as they lie in. They are the caller's. */
@@ -490,13 +500,13 @@ export class PackedCell extends CellFields {
 
   /** Stands on a KeyValue of `length` bytes; the write number is set apart. */
   setKeyValue(buf: Uint8Array, at: number, length: number): void {
-    const keyEnd = at + 8 + u32(buf, at);
+    const keyEnd = at + KEY_AT + u32(buf, at);
     this.block = buf;
     this.words = null;
     this.at = at;
     this.length = length;
-    this.rowAt = at + 10;
-    this.rowLength = u16(buf, at + 8);
+    this.rowAt = at + ROW_AT;
+    this.rowLength = u16(buf, at + KEY_AT);
     const familyAt = this.rowAt + this.rowLength + 1;
     this.timestampAt = keyEnd - 9;
     this.qualifierAt = familyAt + buf[familyAt - 1]!;

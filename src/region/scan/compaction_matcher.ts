@@ -5,7 +5,7 @@
  *
  * Where HBase seeks to the next column this matcher says DROP for each cell on the way, so that every cell dropped is seen.
  */
-import { KeptKey, TYPE_PUT, u32 } from '../../cell/index.ts';
+import { KeptKey, TIMESTAMP_SIZE, TYPE_PUT, u32 } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
 import type { FamilySettings } from '../../model/index.ts';
 import { COLUMN_DELETED, DeleteTracker, NOT_DELETED } from './delete_tracker.ts';
@@ -91,7 +91,7 @@ export class CompactionMatcher {
     }
     const high = u32(cell.block, cell.timestampAt);
     const low = u32(cell.block, cell.timestampAt + 4);
-    const type = cell.block[cell.timestampAt + 8]!;
+    const type = cell.block[cell.timestampAt + TIMESTAMP_SIZE]!;
     const isExpired = this.#isExpired(high, low);
     if (isExpired && this.#minVersions <= 0 && this.#newVersions === null) {
       return this.#dropColumn(cell);

@@ -1,5 +1,5 @@
 /** Cell keys compared: small helpers of the read path, all without allocation. */
-import { compareRanges, sameBytes, u32 } from '../../cell/index.ts';
+import { TIMESTAMP_SIZE, compareRanges, sameBytes, u32 } from '../../cell/index.ts';
 import type { CellView, SeekKey, SeekTarget } from '../../cell/index.ts';
 
 /**
@@ -59,7 +59,7 @@ export function compareCellToKey(cell: CellView, key: SeekKey): number {
   if (order !== 0) return order;
   order = key.timestampLow - u32(cell.block, cell.timestampAt + 4);
   if (order !== 0) return order;
-  order = key.type - cell.block[cell.timestampAt + 8]!;
+  order = key.type - cell.block[cell.timestampAt + TIMESTAMP_SIZE]!;
   return order !== 0 ? order : 1;
 }
 

@@ -18,6 +18,7 @@ import {
   LATEST_LOW,
   READY,
   SeekTarget,
+  TIMESTAMP_SIZE,
   TYPE_MAXIMUM,
   WAIT,
   compareRanges,
@@ -503,7 +504,7 @@ class BoundCell extends CellFields {
     const at = rowLength + qualifierLength;
     putU32(block, at, this.#newest.high);
     putU32(block, at + 4, this.#newest.low);
-    block[at + 8] = TYPE_MAXIMUM;
+    block[at + TIMESTAMP_SIZE] = TYPE_MAXIMUM;
     this.rowLength = rowLength;
     this.qualifierAt = rowLength;
     this.qualifierLength = qualifierLength;

@@ -6,7 +6,15 @@
  * row without delete markers, each column gives its first visible put. A marker, a tag or an
  * expired cell ends the attempt, and the row is left to `StoreMatcher`.
  */
-import { END, READY, SAME_COLUMN, TYPE_PUT, compareRanges, u32 } from '../../cell/index.ts';
+import {
+  END,
+  READY,
+  SAME_COLUMN,
+  TIMESTAMP_SIZE,
+  TYPE_PUT,
+  compareRanges,
+  u32,
+} from '../../cell/index.ts';
 import type { CellView, RowRun, SourceState } from '../../cell/index.ts';
 import { BlockCursor } from '../../hfile/index.ts';
 import { STORE_LIMIT_NONE } from '../../model/index.ts';
@@ -170,7 +178,7 @@ export class RunMerge {
     for (;;) {
       const { cell } = run;
       if (this.#isVisible(cell))
-        return cell.block[cell.timestampAt + 8] === TYPE_PUT ? READY : NEEDS_MATCHER;
+        return cell.block[cell.timestampAt + TIMESTAMP_SIZE] === TYPE_PUT ? READY : NEEDS_MATCHER;
       const state = ++this.#skips > SKIPS_MAX ? NEEDS_MATCHER : run.next();
       if (state !== READY) return state;
     }

@@ -7,6 +7,7 @@
  */
 import {
   KeptBytes,
+  TIMESTAMP_SIZE,
   TYPE_DELETE_FAMILY,
   TYPE_DELETE_FAMILY_VERSION,
   TYPE_PUT,
@@ -166,7 +167,7 @@ export class StoreMatcher {
    */
   takesAlone(cell: CellView): boolean {
     const { block, timestampAt } = cell;
-    if (cell.tagsLength > 0 || block[timestampAt + 8] !== TYPE_PUT) return false;
+    if (cell.tagsLength > 0 || block[timestampAt + TIMESTAMP_SIZE] !== TYPE_PUT) return false;
     if (this.#qualifiers !== null && !isAmong(this.#qualifiers, cell)) return false;
     return (
       this.#oldestHigh < 0 || !this.#isExpired(u32(block, timestampAt), u32(block, timestampAt + 4))
@@ -215,7 +216,7 @@ export class StoreMatcher {
     }
     const high = u32(block, timestampAt);
     const low = u32(block, timestampAt + 4);
-    const type = block[timestampAt + 8]!;
+    const type = block[timestampAt + TIMESTAMP_SIZE]!;
     this.deadCells++;
     if (this.#minVersions <= 0 && this.#newVersions === null && this.#isExpired(high, low)) {
       const isAmongMarkers = type !== TYPE_PUT && cell.qualifierLength === 0;
