@@ -116,6 +116,11 @@ export class SyncPace {
     );
   }
 
+  /** Whether the writers wait for little but the log, so that a copy in this thread speeds them up. */
+  get isBusy(): boolean {
+    return this.#backToBack >= BACK_TO_BACK_MIN || this.#writers > BURST_MAX;
+  }
+
   noteCopy(elapsedMs: number, commits: number): void {
     this.#loneCopies = commits > 1 ? 0 : Math.min(this.#loneCopies + 1, LONE_COPIES_MAX);
     if (elapsedMs > SLOW_COPY_MS) this.#slowCopies = COPIES_AFTER_SLOW;

@@ -511,11 +511,13 @@ export class LogWriter {
     void this.#takeTurn(this.#isQuick(Infinity) ? 'blocking' : this.#backgroundMode());
   };
 
-  /** Returns the mode of a turn that may not block. This thread writes a small batch quickly. */
+  /** Returns the mode of a turn that may not block. Even a write can wait for a stalled disk. */
   #backgroundMode(): TurnMode {
     const { hasFsync, splitAt, length } = this.#gathering;
     const isSmall = splitAt < 0 && length <= BLOCKING_BYTES_MAX;
-    return hasFsync && isSmall && this.#pace.takeCopy() ? 'overlapped' : 'async';
+    return hasFsync && isSmall && this.#pace.isBusy && this.#pace.takeCopy()
+      ? 'overlapped'
+      : 'async';
   }
 
   /**

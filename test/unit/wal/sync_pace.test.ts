@@ -78,6 +78,7 @@ test.each([
     nowMs += pauses[i % pauses.length];
     pace.noteCommit();
     if (i >= 100 && pace.mayBlock) blocked++;
+    if (i >= 100) expect(pace.isBusy).toBe(pace.mayBlock);
     nowMs += 0.2;
     pace.noteSync(0.2);
     pace.noteTurn(1, 0);
