@@ -223,12 +223,14 @@ export class TypedFields {
       if (plain !== undefined) return plain;
       throw new RangeError(`'${text.slice(0, 40)}' is not a number such as 1.234,5`);
     }
-    // Spreadsheets with a decimal comma choose another separator, or quote such numbers.
+    // A comma-separated file usually has a decimal point. That does not settle a float's 1,234, or
+    // an integer's 1.000, which is at least as likely to be a thousand.
     const hasPoint =
-      [',', null].includes(this.#source.separator) && !(isFloatType(type) && text.includes(','));
-    const other = text.includes(',')
-      ? 'remove the comma'
-      : `--types ${name}=${type} for a decimal point`;
+      [',', null].includes(this.#source.separator) && !text.includes(isFloatType(type) ? ',' : '.');
+    const forPoint = isFloatType(type)
+      ? `--types ${name}=${type} for a decimal point`
+      : 'remove the decimals';
+    const other = text.includes(',') ? 'remove the comma' : forPoint;
     const remedy = `give --decimal-comma, or ${other}`;
     return (
       this.#conventions.choose(name, text, readings, remedy, hasPoint ? 'point' : undefined) ?? text

@@ -92,6 +92,7 @@ test.each([
   [column('double', ['1', '1.234']), /:3: column double: .*ambiguous.*--decimal-comma/],
   [column('double', ['1,234'], ','), /:2: column double: .*ambiguous/],
   [column('int', ['1.500'], ','), ':2: column int'],
+  [column('int', ['5', '1.000'], ','), /:3: column int: .*ambiguous/],
   [column('int', ['2147483648']), ':2: column int'],
   [column('long', ['1.23457E+15']), ':2: column long'],
   [column('date', ['01/02/2024', '2024-02-13']), /:2: column date: .*ambiguous/],
