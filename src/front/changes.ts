@@ -18,12 +18,12 @@ export function toChanges(given: ChangesOptions): ChangesOptions {
       `changes ignores the unknown option '${name}'${hint === null ? '' : ` (did you mean '${hint}'?)`}`,
     );
   }
-  const { table, tables, prefix } = given;
+  const { table = null, tables, prefix = null } = given;
   const passed = PASSED_ON.filter((name) => given[name] !== undefined);
   return {
     ...Object.fromEntries(passed.map((name) => [name, given[name]])),
-    ...(table === undefined ? {} : { tables: [table, ...(tables ?? [])] }),
-    ...(prefix === undefined
+    ...(table === null ? {} : { tables: [table, ...(tables ?? [])] }),
+    ...(prefix === null
       ? {}
       : { prefix: Buffer.from(toArgumentBytes(prefix, 'The prefix of changes')) }),
   };

@@ -33,6 +33,7 @@ test.each(['embedded', 'connected'])('%s: a table and a prefix select the rows',
   expect(commits.map(({ cells, before }) => [rowsOf(cells), before])).toEqual([[['a/1'], []]]);
   expect(warn.mock.calls).toEqual([[expect.stringContaining(`'${way}'`), 'CellarWarning']]);
   expect(() => db.changes({ prefix: ['a'] })).toThrow('prefix');
+  expect(await commitsOf(db.changes({ table: null, prefix: null }))).toHaveLength(3);
   expect(store.status().data).toBe(null);
 });
 
