@@ -29,6 +29,7 @@ const SHORT_BYTES_MAX: number = 128 * 1024 * 1024;
 const SHORT_SECONDS_MAX = 2;
 
 export interface MaintenanceDependencies extends SurveySources {
+  readonly isInMemory: boolean;
   readonly recovery: { readonly cleanClose: boolean };
   /** Returns false once the store has failed or has lost its lock. */
   mayWrite(): boolean;
@@ -185,7 +186,7 @@ export class Maintenance {
     await this.#cleanups.settled();
     await this.#compactions.settled();
     // A store in memory ends here.
-    if (this.#deps.log !== null) await this.#runUnasked('close');
+    if (!this.#deps.isInMemory) await this.#runUnasked('close');
   }
 
   async #runUnasked(trigger: Trigger): Promise<void> {
