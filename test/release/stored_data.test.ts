@@ -6,6 +6,7 @@ import fs from 'fs-extra';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import {
   codecs,
+  declareTable,
   listBackups,
   open,
   openShared,
@@ -325,4 +326,14 @@ describe.each(RELEASES.slice(3))('formats since 38d85fbc, written by %s', (relea
       'third f:q@1=x',
     ]);
   });
+});
+
+test.each(RELEASES.slice(4))('a table that %s declared keeps its types', async (release) => {
+  await using db = await openAt(unpack(release, 'declared'));
+  const fields = { at: codecs.date, n: codecs.long, pack: codecs.msgpack() };
+  const declare = (change = {}) =>
+    declareTable(db, { name: 't', key: orderedKey('text', 'int desc'), fields, ...change });
+  await expect(declare({ fields: { at: codecs.long } })).rejects.toThrow('stored as date');
+  await expect(declare({ key: orderedKey('text') })).rejects.toThrow('key is [text, int desc]');
+  expect(await (await declare()).get(['a', 1])).toEqual({ at: new Date(1), n: 3n, pack: [1] });
 });

@@ -10,9 +10,8 @@ import { gzipSync } from 'node:zlib';
 
 const [checkout, archive] = process.argv.slice(2).map((given) => path.resolve(given));
 const library = pathToFileURL(path.join(checkout, 'dist/bundle/library.js'));
-const { codecs, mergeBackups, open, openShared, orderedKey, realEnv, typedTable } = await import(
-  library.href
-);
+const { codecs, declareTable, mergeBackups, open, openShared, orderedKey, realEnv, typedTable } =
+  await import(library.href);
 
 // A fixed date lets the test open the data before history and transactions expire.
 const real = realEnv({ workersMax: 0 });
@@ -166,6 +165,16 @@ for (const row of ['first', 'second']) {
   if (row === 'first') await scheduled.admin.createTable({ name: 't', families: ['f'] });
   await scheduled.table('t').put(row, { 'f:q': 'x' }, { ts: 1 });
   await scheduled.close();
+}
+
+// The rest came after the archive of 38d85fbc: declared tables.
+if (declareTable !== undefined) {
+  const declared = await open(at('declared'), options);
+  const fields = { at: codecs.date, n: codecs.long, pack: codecs.msgpack() };
+  const key = orderedKey('text', 'int desc');
+  const table = await declareTable(declared, { name: 't', key, fields });
+  await table.put(['a', 1], { at: new Date(1), n: 3n, pack: [1] });
+  await declared.close();
 }
 
 for (const name of fs.readdirSync(work)) readTree(name, name === 'store' ? 'closed' : name);
