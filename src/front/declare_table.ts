@@ -89,7 +89,7 @@ export async function declareTable<
     table: TableSchema,
     added: RecordTypes,
   ): Record<string, string | null> => ({
-    [TYPES_ATTRIBUTE]: changedTypesText(table, [], added),
+    [TYPES_ATTRIBUTE]: changedTypesText(table, [], { ...added, isDeclared: true }),
     ...('SPLIT_POLICY' in table.attributes ? {} : splitPolicyFor(types.key)),
     ...(isHBase ? endpointFor(table) : {}),
   });
@@ -101,8 +101,10 @@ export async function declareTable<
   const update = (): Promise<boolean> =>
     alterTypes(db.admin, name, async (table) => {
       checkFamily(table, family);
-      const added = newTypes(name, readSavedTypes(table), types);
-      if (added.fields.size > 0) await checkRows(db.table(name), family, schema);
+      const saved = readSavedTypes(table);
+      const added = newTypes(name, saved, types);
+      if (!saved.isDeclared || added.fields.size > 0)
+        await checkRows(db.table(name), family, schema);
       return attributesFor(table, added);
     });
   // HBase replaces a whole descriptor without a condition, so a concurrent alter may undo this one.
@@ -175,7 +177,7 @@ function newTypes(table: string, saved: SavedTypes, { key, fields }: RecordTypes
   const keyName = (parts: readonly KeyPart[] = []): string =>
     parts.length === 0 ? 'plain' : `[${parts.join(', ')}]`;
   const [was, is] = [keyName(saved.key?.parts), keyName(key)];
-  if ((saved.fields.size > 0 || saved.key !== null) && was !== is) {
+  if ((saved.isDeclared || saved.key !== null) && was !== is) {
     throw new IllegalArgumentException(
       `Cannot declare table ${table}: its key is ${was}, not ${is}. To migrate, declare a table of another name, copy the records, and drop this one`,
     );
@@ -190,7 +192,7 @@ function newTypes(table: string, saved: SavedTypes, { key, fields }: RecordTypes
   return { key, fields: new Map([...fields].filter(([column]) => !saved.fields.has(column))) };
 }
 
-/** Returns whether a column that is shown as `hint` may hold a field. Version 1 saved dates as longs. */
+/** Returns whether a column that is shown as `hint` may hold a field. A long may be a date. */
 function mayHold(hint: ValueType | undefined, type: FieldType): boolean {
   if (hint === undefined || hint === 'hex' || hint === 'binary' || type === 'custom') return true;
   if (sizeOfType(hint) === null) return sizeOfType(shownTypeOf(type)) === null;

@@ -202,7 +202,7 @@ async function printRead(
   results.begin();
   const shown = { isRead: true };
   const prepare = async (target: Target): Promise<ReadTask> => {
-    const types = await TableTypes.read(context, target, table);
+    const types = await TableTypes.read(context, target, table, flags.prefix);
     style.useTypes(types.saved, flags.format);
     return buildTask(types);
   };
@@ -265,7 +265,7 @@ function addCount(program: Command, context: CliContext): void {
   ).action(async (table: string, _: unknown, command: Command) => {
     const flags = command.optsWithGlobals<ScanFlags & TargetOptions>();
     const task = async (target: Target): Promise<ReadTask> => {
-      const types = await TableTypes.read(context, target, table);
+      const types = await TableTypes.read(context, target, table, flags.prefix);
       return { task: 'read', table, count: scanOptionsOf(flags, types.row) };
     };
     const done = await runOrAsk(context, flags, task, 'counting');

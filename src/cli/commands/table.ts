@@ -7,6 +7,7 @@ import {
   VALUE_TYPES,
   describeLines,
   hasUnreadableTypes,
+  readColumnTypes,
   readSavedTypes,
   saveColumnTypes,
   splitKeysOf,
@@ -39,7 +40,7 @@ const TYPES_HELP = `
 A name is a column, a family or ${ROW_KEY_NAME}. An empty type removes one; the others stay.
 The types are ${VALUE_TYPES.join(', ')}.
 They are a hint for the console and for get and scan on a terminal. The codecs and the key that a
-typed table has saved stay as they are, and only --clear removes them.`;
+declared table has saved stay as they are, and only --clear removes them.`;
 
 /** Adds the commands to the program. */
 export function addTableCommands(program: Command, context: CliContext): void {
@@ -159,8 +160,11 @@ function addTypes(program: Command, context: CliContext): void {
               '--clear removes it\n',
           );
         }
-        const { columns, key } = readSavedTypes(description);
-        const types = [...columns];
+        const { columns, key, isDeclared } = readSavedTypes(description);
+        // Scripts expect `long` for a date of `saveTypes`.
+        const types = [
+          ...(printer.isForPerson || isDeclared ? columns : readColumnTypes(description)),
+        ];
         const lines = types.map(
           ([name, type]) => `${printer.bytes(fromStringBinary(name))}=${type}`,
         );

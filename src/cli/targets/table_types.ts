@@ -5,6 +5,7 @@ import { StoreException } from '../../io/index.ts';
 import {
   columnName,
   encodeShown,
+  fitsType,
   readSavedTypes,
   shownTypeOf,
   sizeOfType,
@@ -25,6 +26,7 @@ export class TableTypes {
   readonly #context: CliContext;
   /** The reason why the types are unknown for now. */
   readonly #failure: Error | null;
+  #isPrefixBytes = false;
 
   constructor(context: CliContext, table: TypesHolder | null, failure: Error | null = null) {
     this.saved = readSavedTypes(table);
@@ -32,14 +34,22 @@ export class TableTypes {
     this.#failure = failure;
   }
 
-  /** Returns no types for a table that cannot be described: the command reports its own failure. */
+  /**
+   * Returns no types for a table that cannot be described: the command reports its own failure.
+   * A scan's `prefix` stays bytes if a row begins with them, as one of another form than the key may.
+   */
   static async read(
     context: CliContext,
     source: Target | TargetConnection,
     table: string,
+    prefix: string = '',
   ): Promise<TableTypes> {
     try {
-      return new TableTypes(context, await describe(source, table));
+      const types = new TableTypes(context, await describe(source, table));
+      if (types.saved.key?.namesParts(prefix, 'prefix') === true && !prefix.startsWith('[')) {
+        types.#isPrefixBytes = await hasRows(source, table, prefix);
+      }
+      return types;
     } catch (error) {
       if (!(error instanceof StoreException)) throw error;
       return new TableTypes(context, null, error.code === 'TableNotFoundException' ? null : error);
@@ -51,10 +61,11 @@ export class TableTypes {
     const { key } = this.saved;
     if (this.#failure !== null && /^\[.*\]$/s.test(text)) throw this.#failure;
     if (key === null) return fromStringBinary(text);
-    if (!key.namesParts(text, role) && text !== '' && !text.includes('\\x')) {
-      const warning = `'${text}' is read as bytes; give the parts of the key in brackets: ${key.name}`;
-      void this.#context.io.stderr.write(`warning: ${escapeControls(warning)}\n`);
+    const isBytes = !key.namesParts(text, role) || (role === 'prefix' && this.#isPrefixBytes);
+    if (isBytes && text !== '' && !text.includes('\\x')) {
+      this.#warn(`'${text}' is read as bytes; give the parts of the key in brackets: ${key.name}`);
     }
+    if (isBytes) return fromStringBinary(text);
     try {
       return key.parse(text, role, sides);
     } catch (cause) {
@@ -63,13 +74,15 @@ export class TableTypes {
   };
 
   /**
-   * Returns a cell of `put`. A field's number, boolean or date is encoded, unless it has `\xNN`.
+   * Returns a cell of `put`. A declared number, boolean or date is encoded, unless it has `\xNN`.
    * Throws UsageError or IllegalArgumentException if the table's program could not read the cell.
    */
   cell(row: Uint8Array, column: string, text: string): CellInput {
     const { family, qualifier } = splitColumn(parseColumn(column));
     const type = shownTypeOf(this.saved.fields.get(columnName(family, qualifier)) ?? 'binary');
-    const isBytes = sizeOfType(type) === null || text.includes('\\x');
+    const isWord = sizeOfType(type) !== null && !text.includes('\\x');
+    // Scripts pass the bytes that `scan` printed, such as ABCD for an int, to a table of `saveTypes`.
+    const isBytes = !isWord || !this.saved.isDeclared;
     let value: Uint8Array;
     try {
       value = isBytes ? fromStringBinary(text) : encodeShown(text, type);
@@ -77,8 +90,16 @@ export class TableTypes {
       throw new UsageError(`column ${column}: ${(cause as Error).message}`, { cause });
     }
     const cell = { family, qualifier, value };
-    checkRecord(row, [cell], { saved: this.saved, encodedAs: () => 'binary', remedy: '' });
+    const remedy = isWord && isBytes ? '; write its bytes as \\xNN, or use load --typed' : '';
+    checkRecord(row, [cell], { saved: this.saved, encodedAs: () => 'binary', remedy });
+    if (isWord && isBytes && !fitsType(value, type)) {
+      this.#warn(`column ${column}: '${text}' is stored as text, not as that ${type}${remedy}`);
+    }
     return cell;
+  }
+
+  #warn(message: string): void {
+    void this.#context.io.stderr.write(`warning: ${escapeControls(message)}\n`);
   }
 
   /** Throws as `cell` does if an increment or an append would ruin a field or make a wrong key. */
@@ -109,4 +130,16 @@ async function describe(source: Target | TargetConnection, table: string): Promi
   return (await source.api.get(
     `/api/tables/${encodeURIComponent(table)}`,
   )) as unknown as TypesHolder;
+}
+
+async function hasRows(
+  source: Target | TargetConnection,
+  table: string,
+  prefix: string,
+): Promise<boolean> {
+  if ('admin' in source) return (await source.table(table).count({ prefix, limit: 1 })) > 0;
+  if (source.kind !== 'http') return hasRows(source.store, table, prefix);
+  const path = `/api/tables/${encodeURIComponent(table)}/rows`;
+  const page = await source.api.get(`${path}?limit=1&prefix=${encodeURIComponent(prefix)}`);
+  return (page['rows'] as unknown[]).length > 0;
 }

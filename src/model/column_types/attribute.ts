@@ -3,11 +3,15 @@
  * against it. The web console bundles this file, so it uses no Node API.
  *
  *     CELLAR_TYPES => '{"version":1,"columns":{"HBASE_ROW_KEY":"int","f":"double","f:n":"long"}}'
- *     CELLAR_TYPES => '{"version":2,"columns":{"d:at":"date"},"fields":{"d:at":"date"},"key":["int"]}'
+ *     CELLAR_TYPES => '{"version":1,"columns":{"d:at":"long"},"fields":{"d:at":"date"},"key":["int"]}'
  *
- * `columns` says how cells are shown, and an operator may change it. Version 2 adds the type `date`,
- * and what a typed table has saved: its codecs in `fields`, and the parts of its key in `key`, which
- * is empty for a plain key. Types that need none of this stay version 1, which earlier releases read.
+ * `columns` says how cells are shown, and an operator may change it. A typed table adds its codecs
+ * in `fields`, and the parts of its key in `key`, which is empty for a plain key. `declareTable`
+ * also sets `"declared":true`. Releases up to 0.3.0 keep these members, but change only `columns`,
+ * so an undeclared table's codec counts only while its column agrees with it.
+ *
+ * Version 2 allows `date` in `columns`. Those releases refuse to change it, so it is written only
+ * when an operator chooses that type.
  *
  * A name is the row key, a family (the default of its columns) or `family:qualifier`, with the
  * qualifier as `toStringBinary`. Unknown members and unknown types are ignored, and survive a change.
@@ -37,11 +41,15 @@ export type FieldType = ValueType | 'msgpack' | 'custom';
 export interface RecordTypes {
   readonly fields: ReadonlyMap<string, FieldType>;
   readonly key: readonly KeyPart[];
+  /** They come from `declareTable`, not from `saveTypes`. */
+  readonly isDeclared?: boolean;
 }
 
 /** Everything that a table records. */
 export interface SavedTypes {
+  /** As `readColumnTypes`, but with `date` for the long of a date field. */
   readonly columns: ColumnTypes;
+  readonly isDeclared: boolean;
   /** Empty unless a typed table has saved its codecs. */
   readonly fields: RecordTypes['fields'];
   /** Null unless it has saved a key of parts. */
@@ -62,6 +70,7 @@ interface Stored {
   readonly columns: Readonly<Record<string, unknown>>;
   readonly fields?: unknown;
   readonly key?: unknown;
+  readonly declared?: unknown;
 }
 
 export const columnName = (family: string, qualifier: Uint8Array): string =>
@@ -95,15 +104,24 @@ export function readColumnTypes(table: TypesHolder): ColumnTypes {
 /** Returns the table's types, codecs and key; none for null. Never throws. */
 export function readSavedTypes(given: TypesHolder | null): SavedTypes {
   const table = given ?? { attributes: {}, families: [] };
-  const stored = parse(table);
-  const { fields, key }: Partial<Stored> = stored?.version === VERSION ? stored : {};
+  const { fields, key, declared }: Partial<Stored> = parse(table) ?? {};
   const isKey =
     Array.isArray(key) && key.length > 0 && key.every((one) => partFormOf(one) !== null);
   const known = (type: unknown): FieldType =>
     isValueType(type) || type === 'msgpack' ? type : 'custom';
+  const isDeclared = declared === true;
+  const columns = new Map(readColumnTypes(table));
+  const saved = entriesOf(fields, table).map(([name, type]) => [name, known(type)] as const);
+  for (const [name, type] of saved) {
+    if (type === 'date' && columns.get(name) === 'long') columns.set(name, type);
+  }
+  const current = saved.filter(
+    ([name, type]) => isDeclared || type === 'custom' || columns.get(name) === shownTypeOf(type),
+  );
   return {
-    columns: readColumnTypes(table),
-    fields: new Map(entriesOf(fields, table).map(([name, type]) => [name, known(type)])),
+    columns,
+    isDeclared,
+    fields: new Map(current),
     key: isKey ? new KeyText(key as KeyPart[]) : null,
   };
 }
@@ -123,8 +141,8 @@ export const hasLaterTypes = (table: TypesHolder): boolean =>
 
 /**
  * Returns the attribute's text after the changes, in which null removes a type; null if nothing
- * remains. `record` adds its fields, and replaces the key if it has one. Names of families that the
- * table lacks are dropped.
+ * remains. `record` adds a typed table's types; only a declaration changes the codecs and key of a
+ * declared table. Names of families that the table lacks are dropped.
  */
 export function changedTypesText(
   table: TypesHolder,
@@ -139,12 +157,23 @@ export function changedTypesText(
     return Object.fromEntries(entriesOf(Object.fromEntries(all), table));
   };
   const typed = [...(record?.fields ?? [])].filter(([, type]) => type !== 'custom');
-  const shown = [...typed.map(([name, type]) => [name, shownTypeOf(type)] as const), ...changes];
+  const shown = [
+    ...typed.map(([name, type]) => [name, type === 'date' ? 'long' : shownTypeOf(type)] as const),
+    ...changes,
+  ];
   const columns = merge(old.columns, shown);
-  if (record !== undefined) {
+  if (record?.isDeclared === true) {
+    const fields = merge(
+      old.declared === true ? old.fields : Object.fromEntries(readSavedTypes(table).fields),
+      record.fields,
+    );
+    return JSON.stringify({ ...old, columns, fields, key: record.key, declared: true });
+  }
+  if (record !== undefined && old.declared !== true) {
+    // Typed tables with different keys may share a table, whose rows then have no one form.
+    const isSameKey = JSON.stringify(old.key ?? record.key) === JSON.stringify(record.key);
     const fields = merge(old.fields, record.fields);
-    const key = record.key.length > 0 ? record.key : (old.key ?? []);
-    return JSON.stringify({ ...old, version: VERSION, columns, fields, key });
+    return JSON.stringify({ ...old, columns, fields, key: isSameKey ? record.key : [] });
   }
   if (Object.keys(columns).length === 0 && Object.keys(old).length === 2) return null;
   const version = shown.some(([, type]) => type === 'date') ? VERSION : old.version;

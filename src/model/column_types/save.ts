@@ -11,7 +11,7 @@ import {
   familyOfName,
   hasLaterTypes,
   isNameOf,
-  readColumnTypes,
+  readSavedTypes,
   type ColumnTypes,
   type RecordTypes,
 } from './attribute.ts';
@@ -41,7 +41,10 @@ export function toValueType(name: unknown): ValueType {
  * none: the read itself reports a missing table or a refusal.
  */
 export const recordedTypes = (admin: TypesAdmin, name: string): Promise<ColumnTypes> =>
-  admin.describeTable(name).then(readColumnTypes, () => new Map());
+  admin.describeTable(name).then(
+    (table) => readSavedTypes(table).columns,
+    () => new Map(),
+  );
 
 /**
  * Sets the types of these names, or removes them for null, and keeps all others. The table is

@@ -94,7 +94,7 @@ export const codecs: Codecs = {
   ),
   double: fixedSize<number>('double', (value) => typeof value === 'number'),
   boolean: fixedSize<boolean>('boolean', (value) => typeof value === 'boolean'),
-  date: { columnType: 'date', encode: encodeDate, decode: decodeDate },
+  date: { columnType: 'long', encode: encodeDate, decode: decodeDate },
   json: <T>(): Codec<T> => ({
     columnType: 'json',
     encode: encodeJson,
@@ -110,5 +110,6 @@ export const codecs: Codecs = {
 /** Returns the name under which a table saves a codec. Throws IllegalArgumentException. */
 export function fieldTypeOf(codec: Codec<unknown>): FieldType {
   if (codec.encode === encodeMsgpack) return 'msgpack';
+  if (codec.encode === encodeDate) return 'date';
   return codec.columnType === undefined ? 'custom' : toValueType(codec.columnType);
 }

@@ -6,9 +6,9 @@ import { saveColumnTypes } from '../../../src/model/index.ts';
 const name = 't';
 /** As `saveTypes` of release 0.3.0 wrote it for a date, a msgpack and a long. */
 const VERSION_1 = '{"version":1,"columns":{"f:at":"long","f:m":"binary","f:n":"long"}}';
-const VERSION_2 =
-  '{"version":2,"columns":{"f:at":"date","f:m":"binary","f:n":"long"},' +
-  '"fields":{"f:at":"date","f:m":"msgpack","f:n":"long"},"key":["text","int desc"]}';
+const DECLARED =
+  '{"version":1,"columns":{"f:at":"long","f:m":"binary","f:n":"long"},' +
+  '"fields":{"f:at":"date","f:m":"msgpack","f:n":"long"},"key":["text","int desc"],"declared":true}';
 
 test.each([
   ['text', ['a', 'ab', 'b']],
@@ -33,7 +33,7 @@ test.each([
   }
 });
 
-test('types of version 1 are checked, with the rows, and become version 2', async () => {
+test('types of 0.3.0 are checked, with the rows, and stay readable for it', async () => {
   await using db = await open();
   await db.admin.createTable({ name, families: ['f'], METADATA: { CELLAR_TYPES: VERSION_1 } });
   const key = orderedKey('text', 'int desc');
@@ -49,7 +49,7 @@ test('types of version 1 are checked, with the rows, and become version 2', asyn
   await expect(declare({ key: orderedKey('text') })).rejects.toThrow('rows have other types');
   expect(await saved()).toBe(VERSION_1);
   expect(await (await declare()).get(['a', 1])).toEqual({ n: 3n });
-  expect(await saved()).toBe(VERSION_2);
+  expect(await saved()).toBe(DECLARED);
 });
 
 test("a repeat alters nothing, and an operator's choice of display is not a codec", async () => {
@@ -60,4 +60,15 @@ test("a repeat alters nothing, and an operator's choice of display is not a code
   await declareTable(db, { name, fields: { n: codecs.long } });
   await expect(declareTable(db, { name, fields: { n: codecs.double } })).rejects.toThrow('as long');
   expect(db.status().readPoint).toBe(readPoint);
+});
+
+test('saveTypes does not undo a declaration', async () => {
+  await using db = await open();
+  const declare = (n) => declareTable(db, { name, key: orderedKey('text'), fields: { n } });
+  await declare(codecs.long);
+  await typedTable(db.table(name), { 'd:n': codecs.double }, { key: orderedKey('int') }).saveTypes(
+    db.admin,
+  );
+  await declare(codecs.long);
+  await expect(declare(codecs.double)).rejects.toThrow('stored as long');
 });
