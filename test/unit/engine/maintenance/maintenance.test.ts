@@ -328,7 +328,7 @@ describe('a clock that is briefly 30 days ahead', () => {
     expect(await machine.env.fs.list('/backups')).toEqual(before);
     await machine.elapse(3 * HOUR);
     expect(await machine.env.fs.list('/backups')).not.toContain(
-      before.find((name) => /\d/.test(name)),
+      before.find((name) => /^[^.].*\d/.test(name)),
     );
   });
 });
