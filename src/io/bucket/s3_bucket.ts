@@ -6,6 +6,7 @@ import type { Bucket, ChunkReader, OpenBucket, Sink, StoredObject } from './buck
 import { createClient, requestFailure, statusOf } from './s3_client.ts';
 import type { Call } from './s3_client.ts';
 import { S3Upload } from './s3_upload.ts';
+import type { SpareBuffers } from './s3_upload.ts';
 
 const PROBE_KEY = '.cellar-probe';
 /** A socket gives 64 KiB at a time, which is too little for one write to a file. */
@@ -19,11 +20,12 @@ interface Session {
   client: Promise<S3> | null;
   /** The URLs whose server has passed the probe. */
   readonly probed: Set<string>;
+  readonly spare: SpareBuffers;
 }
 
 /** Returns the `buckets` of an `Env`. A request is repeated after `stallMs` without a byte. */
 export function s3Buckets(stallMs: number = 20_000): OpenBucket {
-  const session: Session = { stallMs, client: null, probed: new Set() };
+  const session: Session = { stallMs, client: null, probed: new Set(), spare: [] };
   return (url, signal) => new S3Bucket(session, url, signal);
 }
 
@@ -90,22 +92,13 @@ class S3Bucket implements Bucket {
   async download(key: string, use: ChunkReader): Promise<boolean> {
     const first = await this.#open(key, {});
     if (first === null) return false;
-    const buf = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, first.sizeBytes || CHUNK_BYTES));
-    let length = 0;
-    for await (const piece of this.#resuming(key, first)) {
-      for (let at = 0; at < piece.length;) {
-        const count = piece.copy(buf, length, at);
-        at += count;
-        length = (length + count) % buf.length;
-        if (length === 0) await use(buf);
-      }
-    }
-    if (length > 0) await use(buf.subarray(0, length));
+    const size = Math.min(CHUNK_BYTES, first.sizeBytes || CHUNK_BYTES);
+    await inChunks(this.#resuming(key, first), size, use);
     return true;
   }
 
   upload(key: string): Sink {
-    return new S3Upload((call) => this.#send('write', key, call));
+    return new S3Upload((call) => this.#send('write', key, call), this.#session.spare);
   }
 
   async delete(key: string): Promise<void> {
@@ -181,6 +174,34 @@ interface Reply {
   readonly body: Readable;
   readonly sizeBytes: number | undefined;
   readonly etag: string;
+}
+
+/** Passes the pieces to `use` in chunks of `size`, and gathers the next chunk meanwhile. */
+async function inChunks(
+  pieces: AsyncIterable<Buffer>,
+  size: number,
+  use: ChunkReader,
+): Promise<void> {
+  let [buf, other] = [Buffer.allocUnsafe(size), Buffer.allocUnsafe(size)];
+  let length = 0;
+  let used = Promise.resolve();
+  try {
+    for await (const piece of pieces) {
+      for (let at = 0; at < piece.length;) {
+        const count = piece.copy(buf, length, at);
+        at += count;
+        length += count;
+        if (length < size) continue;
+        await used;
+        used = use(buf);
+        used.catch(() => undefined); // The next chunk, or the end, awaits it.
+        [buf, other, length] = [other, buf, 0];
+      }
+    }
+  } finally {
+    await used;
+  }
+  if (length > 0) await use(buf.subarray(0, length));
 }
 
 /** Status 404 alone proves nothing: it is also that of an absent bucket, or of a wrong endpoint. */

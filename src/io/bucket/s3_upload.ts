@@ -7,12 +7,16 @@ const PART_BYTES: number = 8 << 20;
 /** Beyond 39 GiB the size doubles after every so many parts, which is enough for 4 TiB. */
 const EQUAL_PARTS = 5000;
 const DOUBLING_PARTS = 550;
-const PARTS_AT_ONCE = 2;
+const PARTS_AT_ONCE = 3;
 
 type Send = <T>(call: Call<T>) => Promise<T>;
 
+/** The buffers of finished uploads. Without reuse, many would wait for the garbage collector. */
+export type SpareBuffers = WeakRef<Buffer>[];
+
 export class S3Upload implements Sink {
   readonly #send: Send;
+  readonly #spare: SpareBuffers;
   readonly #parts: { PartNumber: number; ETag?: string | undefined }[] = [];
   /** The parts that are under way. Each resolves to its buffer, which the next part reuses. */
   readonly #sending: Promise<Buffer>[] = [];
@@ -20,7 +24,8 @@ export class S3Upload implements Sink {
   #length = 0;
   #id: string | undefined;
 
-  constructor(send: Send) {
+  constructor(send: Send, spare: SpareBuffers) {
+    this.#spare = spare;
     this.#send = send;
   }
 
@@ -39,10 +44,10 @@ export class S3Upload implements Sink {
     if (this.#id === undefined) {
       const Body = this.#buf.subarray(0, this.#length);
       await this.#send((s3, object, options) => s3.putObject({ ...object, Body }, options));
-      return;
+      return this.#recycle([this.#buf]);
     }
     await this.#sendPart();
-    await Promise.all(this.#sending);
+    this.#recycle([this.#buf, ...(await Promise.all(this.#sending))]);
     const upload = { UploadId: this.#id, MultipartUpload: { Parts: this.#parts } };
     await this.#send((s3, object, options) =>
       s3.completeMultipartUpload({ ...object, ...upload }, options).catch((error: Error) => {
@@ -73,9 +78,15 @@ export class S3Upload implements Sink {
   /** Most objects are tiny, and need no whole part of memory. */
   #reserve(length: number): void {
     if (length <= this.#buf.length) return;
-    const grown = Buffer.allocUnsafe(Math.min(this.#partBytes, 8 * length));
+    const size = Math.min(this.#partBytes, 8 * length);
+    const spare = size === PART_BYTES ? this.#spare.pop()?.deref() : undefined;
+    const grown = spare ?? Buffer.allocUnsafe(size);
     this.#buf.copy(grown, 0, 0, this.#length);
     this.#buf = grown;
+  }
+
+  #recycle(buffers: readonly Buffer[]): void {
+    for (const buf of buffers) if (buf.length === PART_BYTES) this.#spare.push(new WeakRef(buf));
   }
 
   async #sendPart(): Promise<void> {
