@@ -43,12 +43,17 @@ interface Correction {
 export const CORRECTIONS: readonly Correction[] = [
   {
     result: 'Messages are reworded; error codes are unchanged.',
-    edits: ['/odd_descriptors.test.ts', '/schema_parse.test.ts'].map((file) => ({
-      releases: ['0.1.0'],
-      file,
-      was: 'is no number',
-      now: 'is not a number',
-    })),
+    edits: [
+      { file: '/odd_descriptors.test.ts', was: 'is no number', now: 'is not a number' },
+      { file: '/schema_parse.test.ts', was: 'is no number', now: 'is not a number' },
+      { file: '/server/server.test.ts', was: 'is no address', now: 'is not an address' },
+    ].map((edit) => ({ releases: ['0.1.0'], ...edit })),
+  },
+  {
+    result: 'Backups go to s3:// URLs. Other URLs are still refused.',
+    edits: [
+      { releases: ['38d85fbc'], file: '/schedule/option.test.ts', was: 's3://', now: 'gs://' },
+    ],
   },
   {
     result: 'A scan takes a prefix together with a start or stop.',
