@@ -1,4 +1,10 @@
-/** The change feed, which reads commits from the WAL and reports them as cells or changed rows. */
+/**
+ * The change feed, which reads commits from the WAL and reports them as cells or changed rows.
+ *
+ * Followers sleep until the WAL is synced (engine/state/followers.ts). Those that have caught up
+ * share one reader and its last 4 MiB of records (record_cursor.ts). The followers of a remote
+ * connection share one long poll (client/cellar/feed_waits.ts).
+ */
 export { changesOf } from './change_feed.ts';
 export type {
   Change,
