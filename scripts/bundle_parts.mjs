@@ -19,7 +19,11 @@ export const PROGRAM_PARTS = {
 export const LIBRARY_PARTS = {
   server: under('dist/(?:server|gateway|budget|shared|text)'),
   client: under('dist/(?:client|wire)'),
-  tools: under('dist/(?:backup|migration|check|rootdir|tasks)', 'dist/io/bucket/s3_\\w+'),
+  tools: under(
+    'dist/backup(?!/schedule/settings)',
+    'dist/(?:migration|check|rootdir|tasks)',
+    'dist/io/bucket/s3_\\w+',
+  ),
   filters: under('dist/filter'),
   feed: under('dist/feed/(?!leased_pins)\\w+'),
   memory: under('dist/io/sim', 'dist/testing'),

@@ -50,5 +50,5 @@ export type { LogSource, ReplayOptions, ReplayReport } from './transfer/wal_repl
 export { BackupSchedule } from './schedule/schedule.ts';
 export { BACKUP_WARNING } from './schedule/job.ts';
 export { warnOfNoSchedule } from './schedule/target.ts';
-export { loadSchedule, saveSchedule } from './schedule/settings.ts';
+export { hasHadSchedule, loadSchedule, saveSchedule } from './schedule/settings.ts';
 export type { ScheduleSettings } from './schedule/settings.ts';

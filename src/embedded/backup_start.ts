@@ -1,5 +1,11 @@
 /** Starts the backups that other users of a shared folder count on. */
-import { BackupSchedule, loadSchedule, saveSchedule, warnOfNoSchedule } from '../backup/index.ts';
+import {
+  BackupSchedule,
+  hasHadSchedule,
+  loadSchedule,
+  saveSchedule,
+  warnOfNoSchedule,
+} from '../backup/index.ts';
 import type { ScheduleSettings } from '../backup/index.ts';
 import type { RegionServer } from '../engine/index.ts';
 import { IllegalArgumentException } from '../model/index.ts';
@@ -14,8 +20,9 @@ interface Holder {
  * last holder's backups, unless it has its own, because the other callers still count on them.
  */
 export async function inheritBackups(store: Holder, isTakeover: boolean): Promise<void> {
-  await adopt(store, isTakeover ? loadSchedule(store.server.manifest) : null);
-  if (store.backupSchedule === null) warnOfNoSchedule(store.server);
+  const { manifest } = store.server;
+  await adopt(store, isTakeover ? loadSchedule(manifest) : null);
+  if (store.backupSchedule === null && hasHadSchedule(manifest)) warnOfNoSchedule(store.server);
 }
 
 /**

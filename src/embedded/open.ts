@@ -1,5 +1,10 @@
 /** The public `open`: the engine, transactions, the change feed and backups on one connection. */
-import { BackupSchedule, restoreIfMissing, warnOfNoSchedule } from '../backup/index.ts';
+import {
+  BackupSchedule,
+  hasHadSchedule,
+  restoreIfMissing,
+  warnOfNoSchedule,
+} from '../backup/index.ts';
 import type { ScheduleSettings } from '../backup/index.ts';
 import { LeasedPins, changesOf, followRows } from '../feed/index.ts';
 import type { Change, ChangesOptions, RowChanges, RowFeedOptions } from '../feed/index.ts';
@@ -224,7 +229,7 @@ export async function openStore(
     }
     // Before maintenance commits anything, which would hide that the backups had every commit.
     if (schedule !== null) store.backupSchedule = new BackupSchedule(engine, schedule);
-    else if (user === 'program') warnOfNoSchedule(engine);
+    else if (user === 'program' && hasHadSchedule(engine.manifest)) warnOfNoSchedule(engine);
     if (user !== 'tool') {
       await saveProgramOptions(engine.settings, engine.manifest, engine.logger);
       await engine.maintenance.start();

@@ -11,7 +11,7 @@ import { readMarks } from '../chain/marks.ts';
 import type { Backup } from '../chain/format.ts';
 import { findLostStore, originOf } from '../chain/origin.ts';
 import { BackupException } from '../common/errors.ts';
-import { hasHadSchedule } from '../schedule/target.ts';
+import { hasHadSchedule } from '../schedule/settings.ts';
 
 /** Selects the backups, tables and point in time of a restore. */
 export interface ChoiceOptions {

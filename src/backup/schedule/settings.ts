@@ -1,11 +1,15 @@
 /**
  * The settings of a schedule. The manifest has those of the folder's last holder, so that a process
- * which takes a shared folder over goes on with its backups.
+ * which takes a shared folder over goes on with its backups. Every open uses this module, so it
+ * imports nothing else of `backup`, which the bundles load at its first use.
  */
-import type { Manifest } from '../../manifest/index.ts';
+import { settingsUnder } from '../../manifest/index.ts';
+import type { Manifest, ManifestReader } from '../../manifest/index.ts';
 
 /** On disk: its value is `ScheduleSettings` in JSON. */
 const SETTING = 'backup.schedule';
+/** On disk: a target's path follows (target.ts). */
+export const TARGET_PREFIX = 'backup.target.';
 
 export interface ScheduleSettings {
   /** An absolute path. */
@@ -16,6 +20,10 @@ export interface ScheduleSettings {
   /** Null: in proportion to the store. */
   readonly logBytesMax: number | null;
 }
+
+/** Returns whether the store's automatic backups have ever reached a target. */
+export const hasHadSchedule = (manifest: ManifestReader): boolean =>
+  settingsUnder(manifest, TARGET_PREFIX).size > 0;
 
 /** Returns the settings of the last holder, or null if it took no backups. */
 export function loadSchedule(manifest: Manifest): ScheduleSettings | null {

@@ -9,7 +9,7 @@ import { backupDetail, backupFolder, locationKey, warnOwner } from '../../engine
 import type { BackupHost } from '../../engine/index.ts';
 import { isBucketUrl } from '../../io/index.ts';
 import { settingsUnder } from '../../manifest/index.ts';
-import type { BackupRecord, Manifest, ManifestReader } from '../../manifest/index.ts';
+import type { BackupRecord, Manifest } from '../../manifest/index.ts';
 import { IllegalArgumentException } from '../../model/index.ts';
 import { Work } from '../../work/index.ts';
 import { BACKUP_WARNING } from './job.ts';
@@ -17,8 +17,7 @@ import { storageOf } from '../storage/index.ts';
 import { checkDestination, claimKey, newKey, readKey, requireKey } from '../create/destination.ts';
 import { findRestorable, linkChains } from './policy.ts';
 import type { Chain } from './policy.ts';
-
-const SETTING_PREFIX = 'backup.target.';
+import { TARGET_PREFIX } from './settings.ts';
 
 /** What a check found. */
 export interface Findings {
@@ -49,13 +48,9 @@ export async function checkTarget(engine: BackupHost, to: string): Promise<void>
   if ((await fs.stat(`${to}/manifest/CURRENT`)) !== null) throw refusal('it holds a store');
 }
 
-/** Returns whether the store's automatic backups have ever reached a folder. */
-export const hasHadSchedule = (manifest: ManifestReader): boolean =>
-  settingsUnder(manifest, SETTING_PREFIX).size > 0;
-
 /** Warns the opener of a store that has automatic backups, and now runs without them. */
 export function warnOfNoSchedule({ manifest, logger, layout }: BackupHost): void {
-  const [last] = [...settingsUnder(manifest, SETTING_PREFIX).keys()]
+  const [last] = [...settingsUnder(manifest, TARGET_PREFIX).keys()]
     .flatMap((path) => new Target(manifest, path).restorable() ?? [])
     .sort((a, b) => Number(b.toTso - a.toTso));
   // With a standalone backup, the operator has said that no other will follow.
@@ -74,7 +69,7 @@ export class Target {
   constructor(manifest: Manifest, path: string) {
     this.path = path;
     this.#manifest = manifest;
-    const text = manifest.get('setting', SETTING_PREFIX + path)?.value;
+    const text = manifest.get('setting', TARGET_PREFIX + path)?.value;
     this.#remembered = text === undefined ? null : (JSON.parse(text) as Remembered);
   }
 
@@ -179,6 +174,6 @@ export class Target {
   async #save(remembered: Remembered): Promise<void> {
     // First, so that a save by another job meanwhile builds on this one.
     this.#remembered = remembered;
-    await this.#manifest.saveSetting(SETTING_PREFIX + this.path, JSON.stringify(remembered));
+    await this.#manifest.saveSetting(TARGET_PREFIX + this.path, JSON.stringify(remembered));
   }
 }
