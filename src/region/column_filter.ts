@@ -1,16 +1,16 @@
 /**
- * Asks a file's ROWCOL Bloom filter whether it can hold any of the columns that a read of one row names. A file that has
- * none of them, and no marker of a whole family in the row, has nothing for the read: markers of a column have its key, those of the
- * family that of the empty column.
+ * Checks a file's ROWCOL Bloom filter for the columns that a get names. The get can skip the file
+ * if the row has none of these columns and no family marker there. In the filter, a column marker
+ * has its column's key, and a family marker has the key of the empty qualifier.
  *
- * Where a chunk of the filter is not in memory the answer is PROBE_WAIT; `load` fetches what is missing and finds the answer, which the
- * same question gets then, whatever the cache keeps.
+ * If a chunk of the filter is not in memory, `mayHold` returns PROBE_WAIT. `load` then reads the
+ * chunks and saves the result, so the retry succeeds even if the cache has evicted them.
  */
 import { NO_BYTES, compareRanges } from '../cell/index.ts';
 import { PROBE_ABSENT, PROBE_MAYBE, PROBE_WAIT } from '../hfile/index.ts';
 import type { BloomProbe, ProbeAnswer } from '../hfile/index.ts';
 
-/** Of more columns one is likely to be there, and each question costs. */
+/** A get of more columns skips the filter: each probe takes time, and one is likely to match. */
 const COLUMNS_MAX = 8;
 
 export class ColumnFilter {
@@ -65,7 +65,7 @@ export class ColumnFilter {
     this.#qualifiers = qualifiers;
   }
 
-  /** Instead of `load`: the same question is answered with PROBE_MAYBE. */
+  /** Replaces `load`: the retry of `mayHold` returns PROBE_MAYBE. */
   giveUp(
     row: Uint8Array,
     rowAt: number,

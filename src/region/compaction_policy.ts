@@ -1,21 +1,19 @@
-/**
- * Which files of a store a minor compaction takes (HBase: RatioBasedCompactionPolicy). Pure: sizes in, a choice out.
- */
+/** Selects the files of a minor compaction by their sizes (HBase: RatioBasedCompactionPolicy). */
 
-/** A file as the choice sees it. Candidates come oldest first. */
+/** Candidates are listed oldest first. */
 export interface CompactionCandidate {
   readonly sizeBytes: number;
 }
 
 export interface CompactionRules {
-  /** HBase: hbase.hstore.compaction.min and .max: files a compaction at least and at most. */
+  /** The minimum and maximum number of input files (hbase.hstore.compaction.min and .max). */
   readonly filesMin: number;
   readonly filesMax: number;
   /** A file is taken only if it is not larger than this times all newer ones together (hbase.hstore.compaction.ratio). */
   readonly ratio: number;
   /** Files below this are always taken (hbase.hstore.compaction.min.size). */
   readonly sizeMin: number;
-  /** Files above this are never taken (hbase.hstore.compaction.max.size). */
+  /** The oldest files are skipped while they exceed this (hbase.hstore.compaction.max.size). */
   readonly sizeMax: number;
 }
 
@@ -28,8 +26,9 @@ export const COMPACTION_RULES: CompactionRules = {
 };
 
 /**
- * While a load goes on, what is merged now is merged again a moment later. So only many files of about one size are: a cell is
- * rewritten once each time its store grows some fourfold, where the usual rules do it at less than twofold.
+ * The rules during heavy writes, when a compaction's output would soon be compacted again. They
+ * merge only many files of similar size. A cell is then rewritten each time its store grows about
+ * fourfold, whereas the default rules rewrite it before the store has doubled.
  */
 export const LOAD_RULES: CompactionRules = {
   ...COMPACTION_RULES,

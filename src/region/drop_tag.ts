@@ -1,7 +1,7 @@
 /**
- * The drop TSO of a cell in a merged history file. A history file as a flush or compaction writes it holds cells that left
- * the live files at one moment, which its record names; once such files are merged, each cell carries its own moment in a
- * tag, the last of its tags:
+ * The drop TSO of a cell in a merged history file. The cells that one flush or compaction drops
+ * share one drop TSO, which the manifest records for their history file. When history files are
+ * merged, each cell gets its drop TSO as its last tag:
  *
  *     offset  size  field
  *          0     2  length  9
@@ -14,7 +14,7 @@ import { END, KEY_AT, READY, WAIT, compareRanges, putU16, putU32, u32 } from '..
 import type { CellSource, CellView, SeekKey, SourceState } from '../cell/index.ts';
 import { DROP_TAG_SIZE } from '../mutation/index.ts';
 
-/** Moves of DroppedAfter that begin anew when they are made again. */
+/** The cursor operations of `DroppedAfter`, by which it recognizes a retry after WAIT. */
 const NEXT = 0;
 const SEEK = 1;
 const SEEK_TO_FIRST = 2;
@@ -42,7 +42,7 @@ export class CellCopy implements CellView {
   writeHigh = 0;
   writeLow = 0;
 
-  /** Takes a cell over with a drop tag behind its own tags. */
+  /** Copies a cell and appends a drop tag to its tags. */
   setWithDrop(cell: CellView, dropHigh: number, dropLow: number): void {
     const tagsLength = cell.tagsLength + DROP_TAG_SIZE;
     this.#set(cell, tagsLength);
@@ -53,12 +53,12 @@ export class CellCopy implements CellView {
     putU32(this.block, at + 7, dropLow);
   }
 
-  /** Takes a cell over without its last tag, which is its drop tag. */
+  /** Copies a cell without its last tag, which is the drop tag. */
   setWithoutDrop(cell: CellView): void {
     this.#set(cell, cell.tagsLength - DROP_TAG_SIZE);
   }
 
-  /** Copies the cell, its tags cut or made longer; what is behind its own tags is the caller's to fill. */
+  /** Copies the cell with its tags resized to `tagsLength`. The caller fills any added bytes. */
   #set(cell: CellView, tagsLength: number): void {
     const bare = KEY_AT + u32(cell.block, cell.at) + cell.valueLength;
     const length = bare + (tagsLength === 0 ? 0 : TAGS_LENGTH_SIZE + tagsLength);
@@ -102,9 +102,12 @@ export const dropLowOf = (cell: CellView): number =>
   u32(cell.block, cell.tagsAt + cell.tagsLength - 4);
 
 /**
- * The cells of a merged history file that a reader at this TSO must see, without their drop tags. Every cell is copied:
- * reads of the past are rare, and whoever looks at a cell's tags or length finds them consistent. A move that waits behind hidden
- * cells goes on from there when it is made again: a cache too small for two blocks would never let it pass otherwise.
+ * The cells of a merged history file that a reader at this TSO must see, without their drop tags.
+ * Every cell is copied so that its length and tags stay consistent. Time-travel reads are rare
+ * enough for that cost.
+ *
+ * A seek that returns WAIT while skipping hidden cells resumes from that position when it is
+ * retried. If it started again, it would never finish with a cache too small for two blocks.
  */
 export class DroppedAfter implements CellSource {
   readonly #source: CellSource;
@@ -113,11 +116,13 @@ export class DroppedAfter implements CellSource {
   readonly #singleRows: boolean;
   readonly #copy: CellCopy = new CellCopy();
   #row: Uint8Array = new Uint8Array(0);
-  /** The last move, and whether its source met WAIT behind hidden cells and has loaded since: made again, it goes on there. */
+  /**
+   * The last move, whether WAIT interrupted its skipping, and whether the block was loaded since.
+   */
   #move: number = NEXT;
   #isBehind = false;
   #isLoaded = false;
-  /** A backward move: it had passed the row, and waits for the one before. */
+  /** A backward move found no visible cell in its row, and got WAIT seeking the previous row. */
   #isLeaving = false;
 
   /** With `singleRows` it is read only within the row of its last `seek`, and looks no further. */
@@ -182,7 +187,7 @@ export class DroppedAfter implements CellSource {
     this.#source.close();
   }
 
-  /** Begins a move. True: it is the one that met WAIT behind hidden cells and is made again after the load. */
+  /** Begins a move. Returns true if it is the retry of an interrupted move, after the load. */
   #resumes(move: number): boolean {
     const resumes = this.#isBehind && this.#isLoaded && this.#move === move;
     this.#move = move;
@@ -191,14 +196,14 @@ export class DroppedAfter implements CellSource {
     return resumes;
   }
 
-  /** The source waits, with hidden cells passed: the block that these are in may be gone from the cache. */
+  /** Marks the move as interrupted, so that its retry need not read the skipped blocks again. */
   #waitBehind(): typeof WAIT {
     this.#isBehind = true;
     this.#isLoaded = false;
     return WAIT;
   }
 
-  /** A step may need several loads, and none of them may send the move back to its start. */
+  /** Resumes a forward move. It stays resumable, because one step may need several loads. */
   #goOnForward(): SourceState {
     const state = this.#source.next();
     return state === WAIT ? this.#waitBehind() : this.#forward(state);
@@ -216,7 +221,7 @@ export class DroppedAfter implements CellSource {
     return state;
   }
 
-  /** Passes over hidden cells of a row, and over rows that have no other. */
+  /** Skips hidden cells, and moves to the previous row whenever a row has no visible cell. */
   #backward(first: SourceState): SourceState {
     let state = first;
     while (state === READY) {
@@ -229,14 +234,14 @@ export class DroppedAfter implements CellSource {
     return state;
   }
 
-  /** A backward move goes on where it met WAIT. */
+  /** Resumes a backward move where it got WAIT. */
   #goOnBackward(): SourceState {
     if (this.#isLeaving) return this.#backward(this.#leaveRow());
     const state = this.#passInRow(this.#source.next());
     return state === END ? this.#backward(this.#leaveRow()) : state;
   }
 
-  /** READY on a cell of the row that is shown; END if the row has none. */
+  /** Skips hidden cells within the row. Returns END if the row has no visible cell. */
   #passInRow(first: SourceState): SourceState {
     let state = first;
     while (state === READY && this.#isInRow()) {
@@ -251,7 +256,7 @@ export class DroppedAfter implements CellSource {
     return this.#waitBehind();
   }
 
-  /** To the row before. */
+  /** Seeks to the previous row. */
   #leaveRow(): SourceState {
     const state = this.#source.seekBeforeRow(this.#row, 0, this.#row.length);
     if (state !== WAIT) return state;

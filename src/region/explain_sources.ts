@@ -1,4 +1,4 @@
-/** Memstores and files of a store as an explained read uses them: counted, with why some had nothing for it. */
+/** Counts what an explained read does in each memstore and file, and records why it skips one. */
 import type { CellSource, CellView, NewestTimestamp, SeekKey, SourceState } from '../cell/index.ts';
 import { READY, WAIT } from '../cell/index.ts';
 import type { BlockKind, BlockWatch, CachedBlock } from '../hfile/index.ts';
@@ -50,13 +50,13 @@ export class SourceTally implements BlockWatch {
     counts.fromDiskBytes += sizeOnDisk;
   }
 
-  /** The source, its moves counted. */
+  /** Wraps a source so that its seeks and steps are counted. */
   counted(source: CellSource): CellSource {
     return new CountedSource(source, this);
   }
 
   seeked(state: SourceState): SourceState {
-    // A move that waits is made again; one that was not made, as the file was ruled out, is none.
+    // A seek that returns WAIT is counted at its retry. A file that was ruled out did not seek.
     if (state !== WAIT && this.ruledOut === null) this.#seeks++;
     return state;
   }

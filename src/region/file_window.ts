@@ -1,10 +1,12 @@
 /**
- * Which store files a read of one store can leave closed, by what the manifest says of each: its rows, the times of its
- * cells, their least write number. HBase: StoreFileReader#passesTimerangeFilter, passesKeyRangeFilter.
+ * Decides which store files a read can skip without opening them, from each file's key range, time
+ * range and minimum write number in the manifest. HBase: StoreFileReader#passesTimerangeFilter,
+ * passesKeyRangeFilter.
  *
- * A file's least time is 0 if a marker in it reaches down to there, so no file is passed over whose markers hide something
- * that the read would show; markers of one version have the time of what they hide. What the TTL of the family has
- * expired counts as absent, markers too, unless MIN_VERSIONS keeps some or the read is raw.
+ * A file with a column or family marker has the minimum timestamp 0, and a version marker has the
+ * timestamp of the put that it hides. A read therefore never skips a marker that it needs. Cells
+ * past the family's TTL count as absent, markers included, unless MIN_VERSIONS is set or the read
+ * is raw.
  */
 import { NO_BYTES, compareBytes } from '../cell/index.ts';
 import { ALL_TIME } from '../model/index.ts';
@@ -25,9 +27,9 @@ export class FileWindow {
   #readHigh = 0xffffffff;
   #readLow = 0xffffffff;
 
-  /** Times that the read shows. `nowMs` judges TTL. */
+  /** Sets the read's time range, and the TTL cutoff as of `nowMs`. */
   setTimes(settings: FamilySettings, timeRange: TimeRangeSpec, raw: boolean, nowMs: number): void {
-    // Each version that is there counts for NEW_VERSION_BEHAVIOR, whatever its time.
+    // With NEW_VERSION_BEHAVIOR, versions outside the time range count towards VERSIONS too.
     this.#range = settings.newVersionBehavior ? ALL_TIME : timeRange;
     this.#oldestHigh = -1;
     if (raw || settings.minVersions > 0) return;
@@ -44,13 +46,13 @@ export class FileWindow {
     this.#readLow = readLow;
   }
 
-  /** Whether the rows that are read lie within those that count of a file. */
+  /** Returns whether the read's rows lie within the part of the file that belongs to the region. */
   liesWithin({ fromRow, toRow }: StoreFileInfo): boolean {
     if (compareBytes(this.#from, fromRow) < 0) return false;
     return toRow.length === 0 || (this.#to.length > 0 && compareBytes(this.#to, toRow) <= 0);
   }
 
-  /** Not null only if no cell of the file has a time that the read shows. */
+  /** Returns why the file's timestamps rule it out, or null if they do not. */
   refusesTimes(file: StoreFileInfo): SourceRuledOut | null {
     const { maxTimestampHigh: maxHigh, maxTimestampLow: maxLow } = file;
     const isExpired =

@@ -18,7 +18,7 @@ export interface HistoryInput {
   readonly stamp: FileStamp | null;
   readonly fromRow: Uint8Array;
   readonly toRow: Uint8Array;
-  /** The drop TSO of all its cells, in halves; of none if the cells have their own. */
+  /** The drop TSO of all its cells, in halves. Ignored if `dropsByCell` is set. */
   readonly dropHigh: number;
   readonly dropLow: number;
   readonly dropsByCell: boolean;
@@ -31,7 +31,7 @@ export interface HistoryMergeInput {
   readonly files: readonly HistoryInput[];
   /** It must not exist. */
   readonly outputPath: string;
-  /** No read asks for a moment below this TSO (in halves): cells dropped at or before it go. */
+  /** The oldest readable TSO, in halves. Cells dropped at or before it are discarded. */
   readonly oldestHigh: number;
   readonly oldestLow: number;
   readonly nowMs: number;
@@ -40,7 +40,7 @@ export interface HistoryMergeInput {
 export interface HistoryMergeOutput {
   /** Null when no cell is needed any more. */
   readonly file: HFileSummary | null;
-  /** Greatest drop TSO of the cells that went, in halves; 0, 0 if none did. */
+  /** The greatest drop TSO of the discarded cells, in halves; 0 if there were none. */
   readonly goneHigh: number;
   readonly goneLow: number;
 }

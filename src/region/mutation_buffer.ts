@@ -2,9 +2,9 @@
  * The cells of one commit on their way into the WAL and the memstores: row edits (cell/row_edit.ts),
  * one after another in one buffer, each with the index of its family.
  *
- * Timestamps: a cell that asked for LATEST is written with 2^63-1 and stamped in the commit step (`stamp`), with the
- * commit's time or with its floor, the newest timestamp that the operation has read, if that is later
- * (HBase: HRegion#reckonDeltas, `Math.max(now, cell.getTimestamp())`).
+ * A cell at LATEST is encoded with the timestamp 2^63-1. During the commit, `stamp` replaces that
+ * with the commit's time or, if it is later, the edit's *floor*. The floor is a minimum timestamp,
+ * such as that of the cell that an increment has read (HBase: HRegion#reckonDeltas).
  */
 import { invariant } from '../io/index.ts';
 import {
@@ -50,7 +50,7 @@ const INITIAL_SIZE = 1024;
 export const POOLED_SIZE_MAX: number = 256 * 1024;
 const TTL_TAG_SIZE = 2 + 2 + 1 + 8;
 
-/** What was visible of the rows before the commit: KeyValues by family, ascending, for the log alone. */
+/** The rows' visible cells before the commit, as KeyValues in family order. Only for the WAL. */
 export interface OldCells {
   readonly family: readonly number[];
   readonly cells: readonly Uint8Array[];
@@ -77,11 +77,13 @@ export class MutationBuffer {
   /** Some cell waits for the commit's timestamp: a put, or a marker. */
   latestPut = false;
   latestMarker = false;
-  /** Some marker stands just before the commit's timestamp (`addStaged`). */
+  /** Some marker takes the millisecond before the commit's timestamp (`addStaged`). */
   hasBefore = false;
-  /** The commit's timestamp must not be earlier, because of the markers of a replace; 0 for none. */
+  /** The minimum commit timestamp that the markers of a replace require; 0 for none. */
   leastMs = 0;
-  /** The edits that follow a marker of their transaction, and so take the millisecond after its own. */
+  /**
+   * The edits that follow a marker in their transaction. They get the commit's timestamp plus 1.
+   */
   late: Set<number> | null = null;
   /** The edits whose TTL is that of the cell before them, and was not given by the caller. */
   inheritedTtls: Set<number> | null = null;
@@ -93,7 +95,7 @@ export class MutationBuffer {
   #greatestAt = 0;
   #greatestLength = 0;
   #sharedSize = 0;
-  /** What the last KeyValue was copied from, and from the second of it on its words. */
+  /** The source buffer of the last copy. Its DataView is created at the second copy from it. */
   #source: Uint8Array | null = null;
   #sourceWords: DataView | null = null;
 
@@ -267,8 +269,9 @@ export class MutationBuffer {
   }
 
   /**
-   * As `addKeyValue`, for a cell of a transaction: timestamp 2^63-2 stands for the millisecond before the commit's. Such a
-   * commit takes the first stamp of a millisecond, so that the marker covers everything older.
+   * As `addKeyValue`, for a cell of a transaction, where the timestamp 2^63-2 means the millisecond
+   * before the commit's. Such a commit takes the first TSO of a millisecond, so that the marker
+   * covers all earlier commits.
    */
   addStaged(familyIndex: number, source: Uint8Array, sourceAt: number, length: number): void {
     const at = this.end;
@@ -351,7 +354,7 @@ export class MutationBuffer {
         if (buf[at + 2] !== TAG_TTL) continue;
         const ttlMs = u64(buf, at + 3);
         const left = ttlMs - BigInt(ms - (ttlMs > storeMs - nowMs ? nowMs : storeMs));
-        // Mutations take a TTL of 0 for none.
+        // Keep at least 1 ms, because a TTL of 0 means no TTL.
         if (ttlMs > 0n) putU64(buf, at + 3, left > 0n ? left : 1n);
       }
     }
@@ -394,8 +397,8 @@ export class MutationBuffer {
   }
 
   /**
-   * Brings the cells in order of family and drops those whose full key comes again later in the commit: the later
-   * replaces the earlier before it is logged. After `stamp`. `distinct` says that the caller knows no key repeats.
+   * Sorts the edits by family and, of cells with the same full key, keeps only the last. Call it
+   * after `stamp` and before logging. Pass `distinct` if no key can repeat.
    */
   settle(distinct: boolean): void {
     if (!distinct && this.count > 1 && this.#mayRepeatKey()) {

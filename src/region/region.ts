@@ -16,7 +16,7 @@ export class Region {
   /** Empty: no end. */
   readonly endKey: Uint8Array;
   readonly locks: RowLocks = new RowLocks();
-  /** The newest commit since it was opened, or the moment of the split or merge that made it; in halves. */
+  /** The TSO, in halves, of the latest commit since it was opened, or of its split or merge. */
   newestHigh = 0;
   newestLow = 0;
   /** Reads and commits since it was opened: its load. */
@@ -55,7 +55,9 @@ export class Region {
     return this.#current.formerStores;
   }
 
-  /** Cells came with this TSO otherwise than through memory, where later ones may be already. */
+  /**
+   * Raises the newest TSO for cells that arrived in files. The memstores may have later commits.
+   */
   loadedAt(high: number, low: number): void {
     if (high < this.newestHigh || (high === this.newestHigh && low < this.newestLow)) return;
     this.newestHigh = high;

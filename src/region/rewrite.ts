@@ -1,7 +1,7 @@
 /**
- * Rewrites cells of one store into a store file: a flush (of frozen memstores) or a compaction (of files). What HBase's
- * rules keep goes into the store file; what they drop, with its write number, into a history file beside it, so that
- * reads as of before the switch still find it. Runs on a worker: everything it needs is in its input.
+ * Rewrites the cells of one store into a store file: a flush (of frozen memstores) or a compaction
+ * (of files). Cells that HBase's rules drop go into a history file, with their write numbers, for
+ * reads as of an earlier TSO. It runs on a worker, so its input is self-contained.
  */
 import { READY, WAIT, highOf, lowOf } from '../cell/index.ts';
 import type { CellSource, RowRun, RunSink } from '../cell/index.ts';
@@ -48,19 +48,19 @@ export interface RewriteInput {
   readonly files: readonly RewriteFile[];
   /** Where the new files go; they must not exist. */
   readonly outputPath: string;
-  /** Null: nothing that is dropped is kept. */
+  /** Null to discard the dropped cells. */
   readonly historyPath: string | null;
-  /** Cells above this write number pass through and count for nothing. */
+  /** Cells above this write number neither count as versions nor hide other cells. */
   readonly readHigh: number;
   readonly readLow: number;
-  /** Judges TTL. */
+  /** The time at which TTLs are evaluated. */
   readonly nowMs: number;
   readonly purgeDeletesAfterMs: number;
   readonly hasTags: boolean;
   readonly isSynced: boolean;
-  /** As StoreFiles has them: the machine's own checksums, but in a simulation. */
+  /** Whether to use the native CRC-32C. False in simulations. */
   readonly nativeChecksums: boolean;
-  /** Bytes of cells a second at most; 0: as fast as it goes. */
+  /** The write rate limit; 0 for none. */
   readonly bytesPerSecondMax: number;
   /** See `CompactionSpec`. */
   readonly keptMarkersHigh?: number;
@@ -83,7 +83,10 @@ export function rewriteJob(input: RewriteInput): Job<RewriteInput, RewriteOutput
   return { module: import.meta.url, name: 'rewrite', run: rewrite, input };
 }
 
-/** Several rewrites as one job: a worker gets its next job only when the main thread has a turn, which under load takes longer than a small file. */
+/**
+ * Returns several rewrites as one job. A worker gets its next job only when the main thread's event
+ * loop turns, and under load that takes longer than writing a small file.
+ */
 export function rewriteEachJob(
   inputs: readonly RewriteInput[],
 ): Job<readonly RewriteInput[], RewriteOutput[]> {
@@ -98,7 +101,7 @@ export function rewriteEachJob(
   };
 }
 
-/** One after the other. Removes what it wrote when one fails. */
+/** Runs the rewrites in sequence. If one fails, it removes the output of all. */
 export async function rewriteEach(
   inputs: readonly RewriteInput[],
   env: Env,
@@ -151,7 +154,7 @@ export async function rewrite(input: RewriteInput, env: Env): Promise<RewriteOut
   }
 }
 
-/** Names each field: a spread would give every job's spec another shape, and V8 new code. */
+/** Lists each field, because a spread would give every spec a new hidden class in V8. */
 function specOf(input: RewriteInput, readers: readonly HFileReader[]): CompactionSpec {
   const earliest = earliestPutOf(readers);
   return {
@@ -301,7 +304,7 @@ class Output {
   }
 }
 
-/** Holds back a writer that is faster than it may be. */
+/** Enforces the rate limit, reports progress and checks for cancellation. */
 class Pace {
   readonly #env: Env;
   readonly #bytesPerSecondMax: number;

@@ -1,15 +1,15 @@
 /**
- * Exclusive row locks for read-modify-write. A lock is recorded only while its holder has to wait for the disk between
- * reading and applying; what reads and applies in one synchronous step needs none, and a blind write only has to know
- * that nobody else holds the row. So the common case costs one look at an empty map.
+ * Exclusive row locks for read-modify-write. An operation takes a lock only if it has to wait for
+ * the disk between its read and its write. A synchronous one needs none, and a blind write only
+ * checks that the row is free. The common case therefore costs one check of an empty map.
  *
- * Locks are granted in the order of asking. A write asks for all its rows in one step, so no two wait for each other.
+ * Locks are granted in FIFO order. A write requests all its rows at once, which rules out deadlock.
  */
 import { mapKeyOf } from '../cell/index.ts';
 import { invariant } from '../io/index.ts';
 
 export class RowLocks {
-  /** Rows held, each with those who wait for it, first come first. */
+  /** The locked rows, each with its queue of waiters. */
   readonly #held = new Map<string, (() => void)[]>();
 
   get heldCount(): number {

@@ -14,27 +14,26 @@ import type { SourceTally, StoreTally } from './explain_sources.ts';
 import { FileWindow } from './file_window.ts';
 import type { StoreFile } from './store_file.ts';
 
-/** Cells that left the live files at `drop`. */
+/** A file of cells that a flush or compaction dropped. */
 export interface HistoryFile {
   readonly file: StoreFile;
-  /** The TSO of the switch, in halves; of a merged file the greatest of its cells'. */
+  /** The TSO at which the cells were dropped, in halves; in a merged file, the greatest one. */
   readonly dropHigh: number;
   readonly dropLow: number;
-  /** A merged file: each cell says when it left, in a tag. */
+  /** True for a merged file, in which each cell has its drop TSO in a tag. */
   readonly dropsByCell: boolean;
 }
 
-/** What a reader wants of the sources. */
 export interface SourceWishes {
-  /** Sees the store as a reader at this TSO did, in halves. */
+  /** The read point, in halves. */
   readonly high: number;
   readonly low: number;
   /** The sources serve seeks to single rows only. */
   readonly points: boolean;
   readonly cacheBlocks: boolean;
-  /** Rules files out: for scans at once, for points at each seek; absent: none. */
+  /** Rules files out: once for a scan, and at each seek with `points`. Default: all are read. */
   readonly window?: FileWindow;
-  /** Told what is used, for explanations. */
+  /** Collects the counters of an explained read. */
   readonly tally?: StoreTally | null;
   /** For points: the row's hashes, set before each seek, for the filters of all files. */
   readonly hash?: KeyHash | null;

@@ -1,6 +1,7 @@
 /**
- * A store file as readers use it: opened when the first of them needs it (opening a store reads the manifest, not the
- * data), ruled out without opening by key range, time range or Bloom filter, kept on the disk while a reader holds it.
+ * A store file as readers use it. It is opened on first use, so opening a store reads only the
+ * manifest. Reads skip it by key range, time range or Bloom filter. It stays on disk while a reader
+ * holds it.
  */
 import { CellFields, END, READY, WAIT, compareRanges, equalBytes, isLess } from '../cell/index.ts';
 import type {
@@ -42,12 +43,12 @@ import { rowRangeOf } from './row_range_source.ts';
 import { identityOf } from './store_file_info.ts';
 import type { StoreFileInfo } from './store_file_info.ts';
 
-/** What files of one engine share. */
+/** The dependencies that all files of an engine share. */
 export interface FileContext {
   readonly fs: FileSystem;
   readonly cache: BlockCache;
   readonly readerOptions: HFileReaderOptions;
-  /** Called when a file begins to say that it `wantsRewrite`. */
+  /** Called when a file's `wantsRewrite` becomes true. */
   onRewriteWanted?: () => void;
 }
 
@@ -72,9 +73,11 @@ export class StoreFile {
   #reader: HFileReader | null = null;
   #opening: Promise<HFileReader> | null = null;
   #holders = 0;
-  /** Set when the file has left its store: what to do once nobody holds it. */
+  /**
+   * Set when the file is removed from its store. It runs when the last holder releases the file.
+   */
   #retire: (() => void) | null = null;
-  /** That was done: it may be off the disk, and is not read again. */
+  /** `#retire` has run. The file may be deleted, and must not be read again. */
   #isGone = false;
 
   constructor(info: StoreFileInfo, context: FileContext) {
@@ -96,7 +99,10 @@ export class StoreFile {
     return this.#reader !== null;
   }
 
-  /** A cursor over the file's rows of this region. It holds the file until it is closed. Who names a `window` keeps to its rows. */
+  /**
+   * Returns a cursor over the file's rows of this region. It holds the file until it is closed. A
+   * caller that passes a `window` must not read outside the window's rows.
+   */
   cursor(
     options: CursorOptions = {},
     tally: SourceTally | null = null,
@@ -109,8 +115,9 @@ export class StoreFile {
   }
 
   /**
-   * A cursor for reads of single rows: a seek to a row that the file cannot hold, or for times that it does not have
-   * (`window`, set before each seek), answers END without reading. `hash` is that of the row sought.
+   * Returns a cursor for gets. Its `seek` returns END without reading a data block if the key
+   * range, the `window` or a Bloom filter rules the file out. The caller sets `window` and `hash`
+   * for the row before each seek.
    */
   pointCursor(
     options: CursorOptions = {},
@@ -161,7 +168,7 @@ export class StoreFile {
     return this.#reader;
   }
 
-  /** For who holds a cursor. Rejects with RetiredFileException if that came too late. */
+  /** Opens the file for a holder. Rejects with RetiredFileException if it is already retired. */
   async open(): Promise<HFileReader> {
     this.#checkPresent();
     return (this.#opening ??= this.#open());
@@ -208,11 +215,11 @@ export class StoreFile {
     } catch (error) {
       if (this.#reader !== null) return this.#reader;
       this.noteFailure(error);
-      // The next reader tries again: what failed may have been the machine, not the file.
+      // Let the next reader retry, because the error may be transient.
       this.#opening = null;
       throw error;
     }
-    // `openSync` may have overtaken this call.
+    // `openSync` may have opened the file in the meantime.
     const reader = (this.#reader ??= opened);
     if (reader !== opened) await opened.close();
     return reader;
@@ -278,10 +285,10 @@ class LazySource implements CellSource {
   cell: CellView;
   cursor: HFileCursor | null = null;
   probe: BloomProbe | null = null;
-  /** Told what is used of the file, for explanations. */
+  /** Collects the counters of an explained read. */
   readonly tally: SourceTally | null;
   #isClosed = false;
-  /** A cursor serves one count. */
+  /** Computed once, because a cursor is used for only one `RowCount`. */
   #showsAllPuts: boolean | null = null;
 
   constructor(file: StoreFile, options: CursorOptions, tally: SourceTally | null) {
@@ -392,7 +399,7 @@ function showsAllPuts(count: RowCount, { info, reader }: StoreFile): boolean {
   return wanted === null || own?.every((one) => wanted.some((q) => equalBytes(q, one))) === true;
 }
 
-/** Answers seeks to rows; asks key range and Bloom filter before the index. */
+/** A cursor for gets, which checks the key range and the Bloom filter before the block index. */
 class PointSource extends LazySource {
   readonly #hash: KeyHash | null;
   readonly #window: FileWindow | null;
@@ -435,7 +442,7 @@ class PointSource extends LazySource {
     return this.cursor!.seek(key);
   }
 
-  /** READY: go on. */
+  /** Probes the ROWCOL Bloom filter. Returns READY if the file may have a wanted column. */
   #askColumns({ qualifiers }: FileWindow, key: SeekKey): SourceState {
     const { row, rowAt, rowLength } = key;
     this.#columns ??= new ColumnFilter(this.probe!);

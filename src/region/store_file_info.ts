@@ -15,12 +15,12 @@ export interface StoreFileInfo {
   /** Null when the file is empty. */
   readonly firstRow: Uint8Array | null;
   readonly lastRow: Uint8Array | null;
-  /** Of its cells; the least is 0 if a marker reaches down to there. In halves, the greatest inclusive. */
+  /** The inclusive time range, in halves. It starts at 0 if there is a column or family marker. */
   readonly minTimestampHigh: number;
   readonly minTimestampLow: number;
   readonly maxTimestampHigh: number;
   readonly maxTimestampLow: number;
-  /** Least write number of its cells, in halves: a read as of before sees nothing of it. */
+  /** The minimum write number, in halves. A read at an earlier TSO can skip the file. */
   readonly minWriteHigh: number;
   readonly minWriteLow: number;
   /** Greatest one, in halves; absent: not known. */
@@ -28,14 +28,14 @@ export interface StoreFileInfo {
   readonly maxWriteLow?: number;
   readonly stamp: FileStamp | null;
   readonly inMemory: boolean;
-  /** What a split or merge left: a range of a file that belonged to another region. */
+  /** The file is a row range of another region's file, left by a split or merge. */
   readonly isReference: boolean;
   /** Only these rows belong to the region; empty bounds are open. */
   readonly fromRow: Uint8Array;
   readonly toRow: Uint8Array;
 }
 
-/** Returns what tells the file from another one under its name. */
+/** Returns the properties by which a different file under the same name is detected. */
 export function identityOf(info: StoreFileInfo): HFileIdentity {
   const { stamp, maxWriteHigh = 0, maxWriteLow = 0 } = info;
   const isWhole = !info.isReference && info.fromRow.length + info.toRow.length === 0;

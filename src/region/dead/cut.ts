@@ -1,4 +1,4 @@
-/** The write path's part in keeping dead ranges true. */
+/** Invalidates dead ranges on the write path. */
 import { KEY_AT, ROW_AT, u16 } from '../../cell/index.ts';
 import type { MutationBuffer } from '../mutation_buffer.ts';
 import type { Region } from '../region.ts';

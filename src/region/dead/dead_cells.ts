@@ -29,7 +29,7 @@ import type { Memstore } from '../memstore/index.ts';
 import { DeadRanges } from './dead_ranges.ts';
 import { floorRow, seekKeyOf, startOfRow } from './position.ts';
 
-/** Read points in the history that have ranges at a time. */
+/** The number of historical read points whose ranges are kept. */
 const PAST_MAX = 4;
 
 /** The part of a `Store` that surveys use. */
@@ -51,7 +51,7 @@ export class DeadCells {
   readonly present: DeadRanges = new DeadRanges();
   /** Set when the store is replaced. Its files may then be gone, so no survey begins. */
   isRetired = false;
-  /** Each read point in the history sees other cells, and no later commit. */
+  /** Ranges by historical read point. Each sees different cells, and commits do not affect it. */
   #past: { readonly high: number; readonly low: number; readonly ranges: DeadRanges }[] = [];
 
   constructor(store: SurveyedStore) {

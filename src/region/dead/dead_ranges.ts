@@ -10,10 +10,10 @@ import type { Position } from './position.ts';
 /** The memory of one set of ranges: about 3,000 of them with short keys. */
 export const RANGES_BYTES_MAX: number = 512 * 1024;
 const RANGE_OVERHEAD_BYTES = 144;
-/** More ranges than these that touch are merged whatever their ages. */
+/** A longer chain of adjacent ranges is merged, whatever their TSOs. */
 const CHAIN_MAX = 24;
 
-/** A read point, and the time that judges TTL. */
+/** A read point, and the time at which TTLs are evaluated. */
 export interface Viewpoint {
   readonly tso: bigint;
   readonly nowMs: number;
@@ -26,15 +26,15 @@ export interface Span {
 }
 
 /**
- * It is dead for every reader whose read point and time are at least its own. No memstore has a
- * cell in it with a write number above `tso`.
+ * A range is dead for every reader whose read point and time are at least `tso` and `nowMs`. No
+ * memstore has a cell in it with a write number above `tso`.
  */
 export interface DeadRange extends Readonly<Span>, Viewpoint {
   /** An estimate of its cells. */
   readonly cells: number;
 }
 
-/** The span that a running survey has still to prove. A write moves its far end nearer. */
+/** The span that a running survey has yet to check. A write into it truncates it. */
 export interface WatchedSpan extends Span {
   readonly reversed: boolean;
 }

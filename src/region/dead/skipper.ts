@@ -1,7 +1,7 @@
 /**
- * Leads one read of a store past dead rows and columns. The store scanner asks it only while it
- * finds nothing alive. It answers from the store's dead ranges, and runs a survey first if the read
- * has walked far without their help.
+ * Lets one read of a store skip dead rows and columns. The store scanner calls it only while it
+ * finds no live cell. It takes seek targets from the store's dead ranges, and first runs a survey
+ * if the read has stepped over many dead cells that no range covers.
  */
 import { NEWEST, NO_BYTES, READY, WAIT, joinHalves } from '../../cell/index.ts';
 import type { CellSource, CellView, SeekKey } from '../../cell/index.ts';
@@ -33,10 +33,10 @@ import type { SurveyOptions } from './survey.ts';
  */
 export const DEAD_STREAK_MIN: number = CHECKED ? 1 : 16;
 
-/** A survey has paused, and the same call goes on with it. */
+/** A survey has paused. Repeat the call to resume it. */
 export const SURVEYING = 3;
 
-/** The key to go on at, or null to read on. After WAIT: `load`, and make the same call. */
+/** The key to seek to, or null for no seek. After WAIT, call `load` and retry. */
 export type Skip = SeekKey | null | typeof WAIT | typeof SURVEYING;
 
 type KnownDead = Readonly<Pick<DeadCells, 'store' | 'rangesAt' | 'isRetired'>>;
@@ -77,10 +77,10 @@ export function ignoresDeadCells({ raw, tally, timeRange, settings }: MatchSpec)
 
 /** The rows, or cells of a row, that a read has walked since it found something alive. */
 class Streak {
-  /** Where the next survey begins, and the length at which it does. */
+  /** Where the next survey starts, and the streak length that triggers it. */
   start: Position | null = null;
   surveyAt = 0;
-  /** Doubles with each survey in vain, as among live rows that lack the wanted columns. */
+  /** Doubles after each survey that finds little, as among live rows without the wanted columns. */
   patience: number = DEAD_STREAK_MIN;
 
   begin(start: Position, length: number): void {
@@ -107,14 +107,14 @@ export class Skipper {
     this.#ranges = dead.rangesAt(high, low);
   }
 
-  /** Whether a WAIT was this skipper's. */
+  /** Whether a survey is running. If so, the last WAIT came from it. */
   get isSurveying(): boolean {
     return this.#survey !== null;
   }
 
   /**
-   * Returns the row at which a scan goes on or, if it is reversed, before which. It stands on the
-   * first cell of a row that it has not read, after `deadRows` rows with nothing alive.
+   * Returns the row that a scan should seek to or, if it is reversed, seek before. `cell` is the
+   * first cell of an unread row that follows `deadRows` dead rows.
    */
   skipRows(cell: CellView, deadRows: number, rows: ScannedRows, work: Work): Skip {
     const { reversed } = rows;
@@ -137,8 +137,8 @@ export class Skipper {
   }
 
   /**
-   * Returns a later column of the row, or the start of the next row. The read stands on a cell that
-   * it has not judged, after `deadCells` dead ones, at least DEAD_STREAK_MIN.
+   * Returns a seek target: a later column of the row, or the start of the next row. `cell` has not
+   * been matched yet, and follows `deadCells` dead cells, at least DEAD_STREAK_MIN.
    */
   skipColumns(cell: CellView, deadCells: number, work: Work): Skip {
     const streak = this.#cells;

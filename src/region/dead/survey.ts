@@ -174,7 +174,9 @@ export class Survey {
     return true;
   }
 
-  /** Returns whether every later reader judges the cell, and what it hides, as this one does. */
+  /**
+   * Returns whether the cell, and those it hides, stay dead for later readers if they are dead now.
+   */
   #isStable(cell: CellView): boolean {
     const { reader, settings } = this.#options;
     const { block, timestampAt: at, writeHigh, writeLow } = cell;
@@ -244,7 +246,7 @@ export class Survey {
     }
   }
 
-  /** Records up to the last dead cell's column, and `isColumnOver` includes that column. */
+  /** Records the range up to the last dead cell's column, inclusive if `isColumnOver`. */
   #recordProgress(isColumnOver: boolean): void {
     const { reversed } = this.#span;
     const { buf, length } = reversed ? this.#deadRow : this.#row;

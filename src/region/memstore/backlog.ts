@@ -8,22 +8,23 @@ import { invariant } from '../../io/index.ts';
 import { blockOf, keyValueAt } from './slabs.ts';
 import type { SortedIndex } from './sorted_index.ts';
 
-/** Fewer seldom meet in a leaf. */
+/** Fewer rows are not sorted, because they seldom share a leaf. */
 const SORTED_MIN = 128;
-/** What is sorted is one double a row: so many bytes of its row, then its place among so many. */
+/** A row's sort key is one double: ORDER_BYTES of its row key, then its index below COUNT_MAX. */
 const ORDER_BYTES = 4;
 const COUNT_MAX = 2 ** 20;
-/** Rows that share more are left as they came. */
+/** The longest common prefix that is skipped. Rows that share much more stay in arrival order. */
 const SHARED_MAX = 64;
 
 export class Backlog {
-  /** Rows that wait. */
   count = 0;
   /** Set when a cursor seeks; for its owner to clear. */
   wasRead = false;
   readonly #index: SortedIndex;
   readonly #blocks: readonly Uint8Array[];
-  /** Refs in the order in which they are indexed, from `#at` on; and those that have come since. */
+  /**
+   * `#ordered` is being indexed, from `#at` on. `#arrived` has the refs added since it was sorted.
+   */
   #ordered: number[] = [];
   #at = 0;
   #arrived: number[] = [];
@@ -67,7 +68,7 @@ export class Backlog {
   }
 }
 
-/** The refs by the first bytes in which their rows differ, else as they are. */
+/** Returns the refs stably sorted by the ORDER_BYTES that follow their rows' common prefix. */
 function nearlySorted(blocks: readonly Uint8Array[], refs: readonly number[]): number[] {
   const from = sharedRowLength(blocks, refs);
   const keys = new Float64Array(refs.length);
@@ -82,11 +83,11 @@ function nearlySorted(blocks: readonly Uint8Array[], refs: readonly number[]): n
     keys[i] = key * COUNT_MAX + i;
   }
   keys.sort();
-  // The lower bits of an integer below 2^53, exactly.
+  // `&` is exact on the low bits of any integer below 2^53.
   return refs.map((_, i) => refs[keys[i]! & (COUNT_MAX - 1)]!);
 }
 
-/** Bytes with which all the rows begin. */
+/** Returns the length of the rows' common prefix, at most SHARED_MAX. */
 function sharedRowLength(blocks: readonly Uint8Array[], refs: readonly number[]): number {
   const first = blockOf(blocks, refs[0]!);
   const firstAt = keyValueAt(refs[0]!) + ROW_AT;

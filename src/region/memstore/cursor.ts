@@ -70,7 +70,7 @@ export class MemstoreCursor implements CellSource {
   #isConfined = false;
   #row: number = NO_REF;
   #ref: number = NO_REF;
-  /** In links: the head of the current column, as of this version of the rows. */
+  /** With IN_LINKS: the head of the current column, valid while `#version` is `Rows#version`. */
   #head: number = NO_REF;
   #version = 0;
 
@@ -229,7 +229,6 @@ export class MemstoreCursor implements CellSource {
     return !this.hasMarkers;
   }
 
-  /** Nothing to fetch: memory is always there. */
   load(): Promise<void> {
     return Promise.resolve();
   }

@@ -21,7 +21,7 @@ const EDIT_REF_AT = 8;
 const DISTANCE_AT = 12;
 /** The refs of successive stubs differ by this. */
 export const STUB_REFS: number = CELL_HEADER_SIZE >> REF_ALIGNMENT_BITS;
-/** Room to move a ref to the next even or odd one. */
+/** Padding for rounding a ref up to an even or odd one. */
 const PARITY_SIZE = 4;
 
 type Blocks = readonly Uint8Array[];
@@ -34,7 +34,7 @@ export function editSizeOf(length: number, cells: number): number {
   return PARITY_SIZE + slabSizeOf(length) + stubsSize;
 }
 
-/** Returns the ref of an edit in room that begins at the ref `place`. */
+/** Returns the ref of an edit whose allocation begins at `place`: the next even ref. */
 export const editRefAt = (place: number): number => (place + 1) & ~1;
 
 /** Returns the ref of the second cell of an edit of `length` bytes. */

@@ -38,7 +38,7 @@ export interface MemstoreImage {
   readonly stats: MemstoreStats;
 }
 
-/** Opens a cursor over an image, in any thread. It answers as one over the memstore would, and never WAIT. */
+/** Opens a cursor over an image, in any thread. Like a memstore cursor, it never returns WAIT. */
 export function imageCursor(image: MemstoreImage): ImageCursor {
   return new ImageCursor(image);
 }
@@ -47,13 +47,13 @@ export class ImageCursor implements CellSource {
   readonly #blocks: Uint8Array[] = [];
   readonly #words: DataView[] = [];
   readonly cell: SlabCell = new SlabCell(this.#blocks, this.#words);
-  /** As the owner has them: a worker has a collector of its own. */
+  /** See `weightOf`. A worker needs its own, because it has its own garbage collector. */
   readonly #weights: ArrayBuffer[] = [];
   readonly #refs: Int32Array;
   readonly #probe: Probe = new Probe();
   readonly #edit: SortedEdit = new SortedEdit();
   #at = -1;
-  /** Keeps what `touchCells` answers. */
+  /** Stores the result of `touchCells`, so that its reads are not optimized away. */
   #touched = 0;
 
   constructor(image: MemstoreImage) {

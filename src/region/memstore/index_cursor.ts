@@ -54,7 +54,8 @@ export class IndexCursor {
     const { probe } = this;
     const leaf = this.#leaf;
     if (probe.compare(this.#blocks, this.#ref, 0) <= 0) return this.#ref;
-    // A leaf may only be searched for keys between its fences; the current entry shows the lower.
+    // A leaf may be searched only for keys between its fences. The probe is after the current
+    // entry, so only the upper fence needs a check.
     const isBeyond = leaf.highRef !== NO_REF && probe.compare(this.#blocks, leaf.highRef, 0) >= 0;
     return isBeyond ? this.seek() : this.#stand(leaf, this.#index.findInLeaf(leaf, this.#at + 1));
   }

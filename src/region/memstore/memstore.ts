@@ -50,7 +50,9 @@ import type { MemstoreStats } from './stats.ts';
 
 /** The most that a cell takes in a slab beside its KeyValue: headers and alignment. */
 const RESERVE_OVERHEAD = 35;
-/** A native copy into shared memory may go byte by byte, so words win for longer than elsewhere. */
+/**
+ * A native copy into shared memory may go byte by byte, so a word loop is faster up to this size.
+ */
 const SHARED_WORD_COPY_MAX = 4096;
 /** About what the ordered index will take for a row of the backlog. */
 const INDEXED_SIZE = 16;
@@ -221,7 +223,7 @@ export class Memstore {
   #linkLater(edit: number, buf: Uint8Array, editAt: number, length: number): void {
     const { slabs, rows, order } = this.#parts;
     const { probe } = order;
-    // While the qualifiers of a new row ascend, no place has to be searched.
+    // While the qualifiers of a new row ascend, each cell is appended without a search.
     let extendsRow = edit === this.#lastRow;
     let stub = firstStubOf(edit, length);
     for (let at = laterCellsAt(buf, editAt); at < editAt + length; at = laterCellEnd(buf, at)) {

@@ -1,13 +1,16 @@
 /**
- * A B+tree node of sorted refs: a leaf of the index (its entries are cells) or an inner node (its entries are children, each
- * under a key that no cell of the child precedes; the first child also takes everything before).
+ * A B+tree node of sorted refs. A leaf's entries are cells. An inner node's entries are children,
+ * each under a lower bound of its keys. The first child also takes all smaller keys.
  *
  * Invariants
- * - `prefixes[i]` are the six symbols of entry i's key behind `skip`; entries ascend, so prefixes do not descend.
- * - Fences: every key that is ever searched for or inserted here lies in [lowRef, highRef) as far as they are set. With
- *   both set, `skip` is at most what the two share, so that any key that gets here shares it (`checked` false).
- * - Without both (the nodes at the edges) `skip` is learned: what all keys of the node share. A key must be checked against
- *   one of them (`checked` true) and, if it does not share it, lowers `skip` when it is inserted.
+ * - `prefixes[i]` holds the six symbols (probe.ts) of entry i's key after the first `skip`. The
+ *   entries are sorted, so the prefixes are too.
+ * - Every key that is searched for or inserted here lies within the fences [lowRef, highRef), where
+ *   they are set. If both are, `skip` is at most the length of their common prefix, so every such
+ *   key has the skipped symbols, and `checked` is false.
+ * - A node at an edge of the tree lacks a fence. Its `skip` comes from the common prefix of its
+ *   current keys, and `checked` is true: a search compares the skipped symbols first, and inserting
+ *   a key that differs in them lowers `skip`.
  */
 import type { Probe } from './probe.ts';
 import type { NodeArrays, NodePool } from './node_pool.ts';
@@ -15,7 +18,7 @@ import { NO_REF } from './slabs.ts';
 
 /** Entries of a full node. From 256 to 1024 speed is alike; fewer cost more memory. */
 export const NODE_CAPACITY_DEFAULT = 512;
-/** Estimated bytes of a node's objects, beside its arrays; its place among its parent's children included. */
+/** The estimated bytes of a node without its arrays, including its slot in the parent. */
 export const NODE_OVERHEAD = 500;
 
 export class IndexNode {
@@ -74,7 +77,7 @@ export class IndexNode {
     this.version++;
   }
 
-  /** Takes another skip and computes the prefixes anew; `scratch` is overwritten. */
+  /** Changes `skip` and recomputes the prefixes. Overwrites `scratch`. */
   setSkip(skip: number, blocks: readonly Uint8Array[], scratch: Probe): void {
     const { prefixes, refs, count } = this;
     this.skip = skip;

@@ -1,6 +1,7 @@
 /**
- * Arrays for nodes, carved in units of 128 entries from buffers of 32 units and used again. A buffer for each node would be
- * simpler, but each new one counts as pressure on the garbage collector, whose pauses grow with the number of them.
+ * Allocates and recycles the arrays of B+tree nodes, in units of 128 entries from buffers of 32
+ * units. One buffer for each node would be simpler, but every new buffer adds GC pressure, and GC
+ * pauses grow with their number.
  */
 
 const ENTRY_SIZE = 12;
@@ -12,7 +13,7 @@ const UNITS_FIRST = 8;
 /** Buffers looked at for a gap before a new one is made. */
 const LOOK_MAX = 64;
 
-/** A buffer of units; bit i of `free` says that unit i is. */
+/** A buffer of units. Bit i of `free` is set if unit i is free. */
 interface Region {
   readonly buffer: ArrayBuffer;
   free: number;
@@ -37,7 +38,10 @@ export class NodePool {
   readonly #withGaps: Region[] = [];
   #lookAt = 0;
 
-  /** Arrays for `capacity` entries; their contents are arbitrary. Whole units are pooled; an idle store needs none. */
+  /**
+   * Returns uninitialized arrays for `capacity` entries. Only multiples of a unit come from the
+   * pool, so a nearly empty store allocates no pool buffer.
+   */
   take(capacity: number): NodeArrays {
     const units = capacity / UNIT_ENTRIES;
     if (!Number.isInteger(units) || units > UNITS) {
@@ -61,7 +65,9 @@ export class NodePool {
     if (!region.listed) this.#list(region);
   }
 
-  /** A region with a gap of so many units: one of some that are looked at in turn, else a new one. */
+  /**
+   * Returns a buffer with `units` consecutive free units, by next fit or else by allocating one.
+   */
   #regionWith(units: number): Region {
     const list = this.#withGaps;
     for (let looks = 0; looks < Math.min(LOOK_MAX, list.length); looks++) {
@@ -109,7 +115,7 @@ function arraysIn(
   return { prefixes, refs, capacity, region, unit };
 }
 
-/** Bits of the units at which a gap of so many starts. */
+/** Returns a mask of the positions at which `units` consecutive units are free. */
 function gapsOf(free: number, units: number): number {
   let gaps = free;
   for (let i = 1; i < units; i++) gaps &= free >>> i;

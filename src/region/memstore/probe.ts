@@ -1,14 +1,15 @@
 /**
  * The order of cells in a memstore, and the key that a search compares with stored ones.
  *
- * A full key is also a string of *symbols* whose plain order from left to right is the order of cells:
+ * A full key can be read as a string of *symbols* whose lexicographic order is the cell order:
  *
  *     each byte of the row + 1 · 0 · each byte of the qualifier + 1 · 0 ·
  *     256 - each of the 8 bytes of the timestamp · 256 - type · 256 - each of the 8 bytes of the write number
  *
- * The 0 ends a row before any longer row that starts with it; timestamps, types and write numbers descend. Six symbols of
- * base 257 are an exact double (257^6 < 2^53): the *prefix* that the index keeps beside each ref, taken behind the
- * symbols that all keys of a node share. Equal families are taken for granted: a store holds one.
+ * The 0 sorts a row before any longer row that starts with it. Timestamps, types and write numbers
+ * sort in descending order. Six symbols in base 257 fit a double exactly (257^6 < 2^53). The index
+ * keeps such a *prefix* with each ref, taken after the symbols that all keys of the node share. The
+ * family is left out, because a store has only one.
  */
 import {
   KEY_AT,
@@ -30,7 +31,7 @@ const BASE = 257;
 const BASE_2 = 66049;
 const BASE_3 = 16974593;
 const EMPTY = new Uint8Array(0);
-/** From here on a native comparison beats a loop. */
+/** From this length on, a native comparison is faster than a loop. */
 const NATIVE_MIN = 64;
 
 /** A full key to search with: a caller's seek key, or that of a stored cell. Owns no bytes. */
@@ -47,7 +48,7 @@ export class Probe {
   writeHigh = 0;
   writeLow = 0;
 
-  /** The place before every cell that is at or after `key`, whatever its write number. */
+  /** Sets the probe to `key` with the maximum write number, which sorts before all equal keys. */
   setSeek(key: SeekKey): void {
     const qualifier = key.qualifier;
     if (qualifier === null) {
@@ -67,7 +68,9 @@ export class Probe {
     this.writeLow = 0xffffffff;
   }
 
-  /** The place before every cell of the row: the empty qualifier with everything that descends at its greatest. */
+  /**
+   * Sets the probe before all cells of the row: empty qualifier, all descending fields at maximum.
+   */
   setRowStart(row: Uint8Array, rowAt: number, rowLength: number): void {
     this.row = row;
     this.rowAt = rowAt;
@@ -113,7 +116,7 @@ export class Probe {
     this.writeLow = writeLow;
   }
 
-  /** Symbols `from` … `from + 5` as one number; symbols behind the end count as 0. */
+  /** Returns symbols `from` … `from + 5` as one number. Symbols past the key's end count as 0. */
   prefix(from: number): number {
     if (from + PREFIX_LENGTH > this.rowLength) return this.#prefixBeyondRow(from);
     const row = this.row;
@@ -123,7 +126,7 @@ export class Probe {
     return upper * BASE_3 + lower;
   }
 
-  /** The same where the six reach over the row's end. */
+  /** As `prefix`, when the symbols extend past the row key. */
   #prefixBeyondRow(from: number): number {
     const { row, rowAt, rowLength, qualifier, qualifierLength } = this;
     const end = from + PREFIX_LENGTH;
@@ -141,7 +144,7 @@ export class Probe {
     return prefix;
   }
 
-  /** Symbol `index` of the key; 0 behind its end. */
+  /** Returns symbol `index` of the key, or 0 past its end. */
   symbol(index: number): number {
     if (index < this.rowLength) return this.row[this.rowAt + index]! + 1;
     const inQualifier = index - this.rowLength - 1;
@@ -158,7 +161,7 @@ export class Probe {
     return 0;
   }
 
-  /** Count of symbols, endings included. */
+  /** Returns the number of symbols, including the two terminators. */
   symbolCount(): number {
     return this.rowLength + this.qualifierLength + 19;
   }
@@ -176,7 +179,10 @@ export class Probe {
     return i;
   }
 
-  /** Whether the first `count` symbols equal those of a stored cell. False, too, where a long row would have to be compared. */
+  /**
+   * Returns whether the first `count` symbols equal those of a stored cell. Also returns false,
+   * without comparing, if they include more than NATIVE_MIN bytes of the row.
+   */
   sharesStart(blocks: readonly Uint8Array[], ref: number, count: number): boolean {
     const { row, rowAt, rowLength } = this;
     const edit = editOf(blocks, ref);
@@ -196,7 +202,7 @@ export class Probe {
     return this.#sharesInRow(ref, block, at, storedAt, count - rowLength - 1);
   }
 
-  /** The same in an equal row, for so many symbols of qualifier, timestamp, type and write number. */
+  /** Continues `sharesStart` for the `count` symbols that follow equal rows. */
   #sharesInRow(
     ref: number,
     block: Uint8Array,
@@ -247,7 +253,7 @@ export class Probe {
     return this.#compareInRow(ref, block, at, storedQualifierAt(blocks, ref, block, at), known);
   }
 
-  /** Goes on in an equal row; `known` bytes of the qualifier are equal, and all of it if more than there are. */
+  /** Continues `compare` after equal rows. The next `known` symbols are known to be equal. */
   #compareInRow(
     ref: number,
     block: Uint8Array,
@@ -307,7 +313,9 @@ export function writeHighAt(block: Uint8Array, at: number): number {
   return (u32(block, at - WRITE_NUMBER_SIZE) & ~TAGS_FLAG) >>> 0;
 }
 
-/** Whether the upper `count` bytes of two 32-bit numbers are equal: all four of more, none of less than 1. */
+/**
+ * Returns whether the top `count` bytes of two 32-bit numbers are equal. Clamps `count` to 0 … 4.
+ */
 function sharesBytes(a: number, b: number, count: number): boolean {
   return count <= 0 || (count >= 4 ? a === b : (a ^ b) >>> (32 - 8 * count) === 0);
 }

@@ -38,7 +38,7 @@ export const ROW_HEADER_SIZE = 12;
 export const ROW_WIDE = 1;
 /** The row has a delete marker or a cell with tags. */
 export const ROW_MIXED = 2;
-/** About as many links are followed in the time of two searches of the B+tree. */
+/** Following this many links takes about as long as two searches of the B+tree. */
 export const WALK_MAX_DEFAULT = 64;
 
 /** Fields by their distance from a ref, which counts in units of 4 bytes. */
@@ -142,7 +142,7 @@ export class Rows {
     return this.#insertWide(ref);
   }
 
-  /** Returns false, with nothing changed, if the place is too far or the key is already there. */
+  /** Returns false, with nothing changed, if the search exceeds `walkMax` or the key exists. */
   #link(row: number, ref: number, probe: Probe): boolean {
     const words = this.#words;
     const last = this.#lastHead;

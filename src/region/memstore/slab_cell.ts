@@ -23,7 +23,7 @@ import { REF_OFFSET_BITS, TAGS_FLAG, blockOf, keyValueAt } from './slabs.ts';
 export class SlabCell extends CellFields {
   readonly #blocks: readonly Uint8Array[];
   readonly #blockWords: readonly DataView[];
-  /** Where the later cell of an edit becomes a KeyValue. */
+  /** The buffer in which a later cell of an edit is expanded to a KeyValue. */
   #own: Uint8Array = NO_BYTES;
   #ownWords: DataView = NO_WORDS;
 
@@ -82,7 +82,7 @@ export class SlabCell extends CellFields {
   }
 }
 
-/** Writes a stored cell without tags as a KeyValue. Returns false if the room refuses it. */
+/** Writes a stored cell without tags as a KeyValue. Returns false if `RowRoom#add` rejects it. */
 export function copyCell(
   blocks: readonly Uint8Array[],
   blockWords: readonly DataView[],

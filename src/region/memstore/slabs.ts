@@ -27,9 +27,9 @@ export const CELL_HEADER_SIZE = 16;
 export const WRITE_NUMBER_SIZE = 8;
 /** In the upper half of the write number: tags follow the value. */
 export const TAGS_FLAG = 0x80000000;
-/** No cell has this ref: the first slab starts behind it. */
+/** No cell has this ref, because the first bytes of the first slab stay unused. */
 export const NO_REF = 0;
-/** Bytes of a slab that one number covers, and the size of all slabs but the first few and the large. */
+/** The bytes that one slab number addresses, and the size to which regular slabs grow. */
 export const SLAB_SIZE = 2097152;
 export const SLAB_COUNT_MAX = 8192;
 
@@ -44,19 +44,20 @@ export function slabSizeOf(length: number): number {
   return (CELL_HEADER_SIZE + length + ALIGNMENT - 1) & -ALIGNMENT;
 }
 
-/** Smaller slabs, which may be very many, are weighed together. */
+/** Smaller slabs can be very many, so they share one `weightOf` buffer. */
 const WEIGHED_SIZE_MIN = 65536;
 
 /**
- * Has the collector feel the bytes of slabs, of which V8 takes no account since they are shared: without it a load of 1 GB was seen to
- * hold 900 MB of memstores that had long been flushed. A resizable buffer counts in full, and the system gives it memory only
- * when somebody writes to it. Whoever refers to the slabs keeps their weight.
+ * Returns a ballast buffer that makes V8's garbage collector account for this many bytes of slabs.
+ * V8 does not count shared memory, so without ballast, writing 1 GB can leave 900 MB of flushed
+ * memstores uncollected. A resizable buffer counts in full, but takes no physical memory until it
+ * is written. Keep the ballast for as long as the slabs are referenced.
  */
 export function weightOf(byteLength: number): ArrayBuffer {
   return new ArrayBuffer(byteLength, { maxByteLength: byteLength });
 }
 
-/** The views by slab number over slabs in the order they were made; used by the owner and by readers of an image. */
+/** Appends the views of a slab, one for each slab number. Add slabs in the order of allocation. */
 export function addBlocks(blocks: Uint8Array[], words: DataView[], slab: ArrayBufferLike): void {
   for (let at = 0; at < slab.byteLength; at += SLAB_SIZE) {
     const block = new Uint8Array(slab, at);
@@ -116,7 +117,7 @@ export class Slabs {
     return (number << REF_OFFSET_BITS) | ((at % SLAB_SIZE) >>> REF_ALIGNMENT_BITS);
   }
 
-  /** Opens a slab with room for `size` bytes and gives up the fuller of the two open ones. */
+  /** Opens a slab with `size` free bytes, which replaces the fuller of the two open ones. */
   #open(size: number): OpenSlab {
     const used = this.blocks.length === 0 ? ALIGNMENT : 0; // Keeps NO_REF free.
     let slabSize = size + used;
@@ -124,7 +125,8 @@ export class Slabs {
     if (slabSize < LARGE_SIZE) {
       while (nextSize < slabSize) nextSize *= 2;
       slabSize = nextSize;
-      // The free end counts against the limit: with slabs that double, flushes came when a third of the memory was unused.
+      // Grow slowly, because unused slab space counts against the memstore limit. If every slab
+      // doubled, a flush could start with a third of the memory unused.
       if (this.bytes >= 4 * nextSize) nextSize = Math.min(nextSize * 2, SLAB_SIZE);
     }
     const number = this.blocks.length;
@@ -144,17 +146,18 @@ export class Slabs {
   }
 }
 
-/** Cells read ahead at a time; a power of two. */
+/** The number of cells prefetched at a time; a power of two. */
 export const TOUCH_COUNT = 16;
-/** In refs: cells nearer than 1 KiB are brought by the processor itself. */
+/** 1 KiB, in refs. The hardware prefetcher covers cells that are closer together. */
 const TOUCH_DISTANCE_MIN = 256;
 /** Bytes of a line of the processor's cache. */
 const LINE_SIZE = 64;
 
 /**
- * Reads bytes of the cells at `from` … `from + TOUCH_COUNT` of `refs`, as far as there are so many, so that their cache misses
- * overlap: where cells came in at random, a walk takes a third less time. Where neighbours lie together, nothing is done. The
- * caller keeps the answer, or the reads would be optimized away.
+ * Prefetches up to TOUCH_COUNT cells, starting at `refs[from]`, so that their CPU cache misses
+ * overlap. This saves a third of the time of a scan over randomly inserted cells. It does nothing
+ * if the first two are close in memory. The caller must store the result, or the reads would be
+ * optimized away.
  */
 export function touchCells(
   blocks: readonly Uint8Array[],
@@ -169,7 +172,7 @@ export function touchCells(
     const ref = refs[i]!;
     const block = blockOf(blocks, ref);
     const at = keyValueAt(ref);
-    // The key and the start of the value; behind the slab's end there is nothing.
+    // Touch the key and the start of the value. The second read may lie past the slab's end.
     sum += block[at]! + (block[at + LINE_SIZE] ?? 0);
   }
   return sum & 0xff;

@@ -11,7 +11,7 @@ import { NodePool } from './node_pool.ts';
 import { NO_REF } from './slabs.ts';
 
 const CAPACITY_MIN = 16;
-/** A node that may skip this many symbols more than it does is given new prefixes when it splits. */
+/** A split recomputes a node's prefixes for a larger `skip` only if it gains this many symbols. */
 const SKIP_GAIN_MIN = 2;
 
 export class SortedIndex {
@@ -27,15 +27,16 @@ export class SortedIndex {
   #root: IndexNode;
   #depth = 0;
   readonly #blocks: readonly Uint8Array[];
-  /** Entries of a full node, and of a half. */
   readonly #capacityMax: number;
   readonly #capacityHalf: number;
   readonly #scratch: Probe = new Probe();
-  /** The last insert went to the end of the last leaf, which is `leaf` then: the next may do so too. */
+  /**
+   * The last insert appended to the last leaf, which is `leaf`, so the next tries `#append` first.
+   */
   #appending = false;
   /**
-   * Where the last insert went that was searched for, and whether the one before it went there, too: the next may be yet
-   * another version of that column.
+   * The position of the last insert that searched, and whether the one before had the same
+   * position. Successive versions of a column do, so the next insert tries `#insertAgain` first.
    */
   #lastLeaf: IndexNode;
   #lastAt = 0;
@@ -72,7 +73,7 @@ export class SortedIndex {
     let depth = 0;
     let index = this.#search(node, 0);
     while (node.children !== null) {
-      // An equal key stands under that very child, any other in the one before.
+      // A key equal to a separator is in that entry's child. Any other is in the previous child.
       if (!this.exact && index > 0) index--;
       this.#pathNodes[depth] = node;
       this.#pathAt[depth] = index;
@@ -91,7 +92,6 @@ export class SortedIndex {
     return index < from ? from : index;
   }
 
-  /** The last leaf. */
   lastLeaf(): IndexNode {
     let node = this.#root;
     while (node.children !== null) node = node.children[node.count - 1]!;
@@ -145,7 +145,9 @@ export class SortedIndex {
     return true;
   }
 
-  /** Adds a key at the place of the last one, before that, if it belongs there and there is room. */
+  /**
+   * Inserts just before the last inserted key. Returns false if it does not belong or fit there.
+   */
   #insertAgain(ref: number): boolean {
     const leaf = this.#lastLeaf;
     const at = this.#lastAt;
@@ -154,7 +156,7 @@ export class SortedIndex {
     const { probe } = this;
     if (probe.compare(this.#blocks, refs[at]!, 0) >= 0) return false;
     if (at > 0) {
-      // Between two keys that share the skip every key does.
+      // A key between two entries has their common prefix, so `skip` needs no check.
       if (probe.compare(this.#blocks, refs[at - 1]!, 0) <= 0) return false;
     } else if (leaf.previous !== null || !probe.sharesStart(this.#blocks, refs[0]!, skip)) {
       return false;
@@ -196,7 +198,7 @@ export class SortedIndex {
     return this.#searchEqual(node, low + 1, prefix, known);
   }
 
-  /** Goes on among entries of one prefix, comparing keys. */
+  /** Continues the search among entries with equal prefixes, by comparing full keys. */
   #searchEqual(node: IndexNode, from: number, prefix: number, known: number): number {
     const { prefixes, refs, count } = node;
     let low = from;
@@ -253,14 +255,14 @@ export class SortedIndex {
     if (child !== null) node.children?.splice(index, 0, child);
   }
 
-  /** Fine steps near the end keep the unused part of nodes small. */
+  /** Grows in smaller steps above half the maximum, so that nodes waste little space. */
   #grownCapacity(capacity: number): number {
     const half = this.#capacityHalf;
     const next = capacity < half ? Math.min(capacity * 4, half) : capacity + Math.ceil(half / 2);
     return Math.min(next, this.#capacityMax);
   }
 
-  /** Makes the node's skip what the new key shares too, and gives that key's prefix. */
+  /** Lowers the node's `skip` to symbols that the new key shares, and returns that key's prefix. */
   #lowerSkip(node: IndexNode, ref: number): number {
     const key = this.#storedProbe(ref);
     let skip = node.skip;
@@ -277,7 +279,10 @@ export class SortedIndex {
     return this.probe;
   }
 
-  /** Splits a full node in two, or continues the last one, and adds the entry to the half it belongs to. */
+  /**
+   * Splits a full node in half and adds the entry. An append to the rightmost node leaves that node
+   * full and starts a new one.
+   */
   #addBySplit(
     level: number,
     node: IndexNode,
@@ -304,7 +309,7 @@ export class SortedIndex {
     return this.probe.prefix(node.skip);
   }
 
-  /** Moves the entries from `middle` on to a new node behind `node`. */
+  /** Moves the entries from `middle` on to a new right sibling, and returns it. */
   #splitAt(node: IndexNode, middle: number, separator: number): IndexNode {
     const children = node.children === null ? null : node.children.splice(middle);
     const right = new IndexNode(this.#pool.take(this.#capacityHalf), children);
@@ -341,7 +346,8 @@ export class SortedIndex {
     } else if (node.count > 0) {
       skip = this.#sharedOf(node.refs[0]!, node.refs[node.count - 1]!);
     } else {
-      // Continued with its first key, which is its lower fence: that may be skipped whole until a second key comes.
+      // An append started this node. Its only key will be its lower fence, so the whole key can be
+      // skipped until a second one is inserted.
       this.#scratch.setStored(blocks, node.lowRef);
       skip = this.#scratch.symbolCount();
     }
@@ -355,7 +361,10 @@ export class SortedIndex {
     return this.#skipOf(key, key.shared(this.#scratch, key.symbolCount()));
   }
 
-  /** How much to skip when so much is shared: where rows differ, whole prefixes within the row are taken quickest. */
+  /**
+   * Returns the `skip` for keys with `shared` common symbols. If their rows differ, it keeps the
+   * whole prefix within the row key where possible, which is the fast path of `Probe#prefix`.
+   */
   #skipOf(key: Probe, shared: number): number {
     const { rowLength } = key;
     if (shared >= rowLength) return shared;
@@ -381,7 +390,10 @@ export class SortedIndex {
     this.#add(level - 1, parent, index, separator, this.#prefixIn(parent, separator), right);
   }
 
-  /** Cells may have come in before the first key of an edge node, and the next entry's key may be such: entry 0 follows. */
+  /**
+   * Resets entry 0 of a leftmost inner node to its child's first key. The child may have received
+   * smaller keys, so the separator of its split could otherwise sort before entry 0.
+   */
   #lowerFirst(node: IndexNode, ref: number): void {
     node.refs[0] = ref;
     const skip = Math.min(node.skip, this.#sharedOf(ref, node.refs[node.count - 1]!));

@@ -3,8 +3,8 @@ import { TYPE_PUT } from '../../cell/index.ts';
 import type { Probe } from './probe.ts';
 
 /**
- * 64-bit numbers are two unsigned halves. While `cellCount` is 0 the least are all ones and the greatest 0. A value is a
- * plain object: it may be cloned into a worker.
+ * 64-bit numbers are two unsigned halves. While `cellCount` is 0, the minimums are all ones and the
+ * maximums are 0. It is a plain object, so that it can be cloned into a worker.
  */
 export interface MemstoreStats {
   cellCount: number;

@@ -64,7 +64,7 @@ export class OwnFamily {
     const cell = standOnKeyValue(this.#view, own.block, own.at, own.length);
     this.#cells.remove(own);
     const from = positionOf(cell);
-    // Without a marker of the family, any column of the row may be alive again.
+    // Removing a family marker may revive any column of the row.
     const to = cell.qualifierLength === 0 && !isPut(cell) ? afterRow(from) : undefined;
     for (const region of this.#regions.values()) region.own?.cut(from, to);
   }

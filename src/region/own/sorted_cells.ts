@@ -1,5 +1,5 @@
 /**
- * A transaction's cells of one family in key order. Unlike a memstore, the list can give a cell up.
+ * A transaction's cells of one family in key order. Unlike a memstore, it supports removal.
  * Of the cells with one key, cursors show only that of the latest write.
  */
 import { CellFields, END, READY, rowStart, standOnKeyValue } from '../../cell/index.ts';

@@ -1,9 +1,10 @@
 /**
- * What a scanner hands out in one step: cells copied as packed cells (model/result.ts) into chunks, row after row.
- * A row's cells lie in one chunk. Chunks belong to the results made from them; the batch goes on in the same chunk behind
- * them, so bytes handed out never change, unless their taker calls `rewind`.
+ * The output buffer of one scanner step. Cells are copied into chunks, row after row, and a result
+ * never spans chunks. Results point into their chunk. The batch only appends to it, so returned
+ * bytes never change unless the caller calls `rewind`.
  *
- * The last row may be open: its cells are still being collected. `clear` forgets the finished results and keeps it.
+ * The last row may be *open*: its cells are still being collected. `clear` drops the finished
+ * results and keeps the open row.
  */
 import { sharedBytes } from '../../io/index.ts';
 import {
@@ -24,16 +25,15 @@ import { PACKED_CELL_HEADER, Result, RowTooBigException } from '../../model/inde
 
 const CHUNK_SIZE_MIN = 4 * 1024;
 const CHUNK_SIZE_DEFAULT = 64 * 1024;
-/** A chunk that is used again may grow until a whole page fits. */
+/** The maximum chunk size after `rewind`, large enough for a whole page of results. */
 const CHUNK_SIZE_REUSED = 256 * 1024;
 /** HBase's default of hbase.table.max.rowsize; a table may have less. */
 const ROW_BYTES_MAX: number = 1024 * 1024 * 1024;
 const NO_LIMIT: number = Infinity;
 const SPAN_FIELDS = 5;
 
-/** When a scanner stops filling a batch. Reached limits never lose cells: the next step goes on behind them. */
+/** The limits of one scanner step. The next step resumes where this one stopped. */
 export interface BatchLimits {
-  /** Results at most. */
   readonly resultsMax: number;
   /** Bytes of packed cells after which no further result is begun. */
   readonly bytesMax: number;
@@ -44,24 +44,25 @@ export interface BatchLimits {
   /** A row may be cut in parts where `bytesMax` is reached. */
   readonly partsAllowed?: boolean;
   /**
-   * A row is cut as soon as a limit within it is reached and it has another cell, seen or not, as HBase does: what is flagged
-   * as partial may be all that is seen of the row. Default: only before a cell that is seen.
+   * Cuts a row at a limit as soon as any further cell follows, as HBase does, even if that cell is
+   * not returned. A result marked partial may then be the row's last. By default, a row is cut only
+   * before a cell that is returned.
    */
   readonly cutsEarly?: boolean;
-  /** Whole rows at most; of a row in parts the last counts. Default: no limit. */
+  /** A row that is cut into parts counts at its last part. Default: no limit. */
   readonly rowsMax?: number;
 }
 
 /**
- * How cells lie in a batch: packed (model/result.ts), or as a cell block of the wire has them, u32 length · KeyValue, without tags
- * or with. Results are made of packed ones only.
+ * The encoding of a batch's cells: packed (model/result.ts), or as in an RPC cell block (u32 length
+ * · KeyValue), without or with tags. A `Result` needs the packed layout.
  */
 export type CellLayout = 'packed' | 'block' | 'taggedBlock';
 
 /** Bytes before a cell of a block: its length. */
 const BLOCK_CELL_HEADER = 4;
 
-/** Three views of the same bytes, since it costs to make one of another. */
+/** Three views of the same bytes, cached because deriving one from another is slow. */
 interface Chunk {
   readonly bytes: Uint8Array;
   readonly words: DataView;
@@ -81,7 +82,7 @@ export class CellBatch {
   examined = 0;
   /** Cells of the open row. */
   openCells = 0;
-  /** Rows among the finished results; a row in parts counts with its last. */
+  /** The complete rows among the finished results. A row in parts counts at its last part. */
   rows = 0;
   /** A result of more bytes is refused with RowTooBigException: the table's hbase.table.max.rowsize. */
   rowBytesMax: number = NO_LIMIT;
@@ -95,7 +96,7 @@ export class CellBatch {
   #openFrom = 0;
   /** The chunks that finished results lie in. */
   #chunks: Chunk[] = [];
-  /** Of `#chunk` among them; -1 while it has no finished result. */
+  /** The index of `#chunk` in `#chunks`; -1 while it has no finished result. */
   #chunkIndex = -1;
   /** SPAN_FIELDS numbers a result: index of its chunk, from, to, cells, partial. */
   readonly #spans: number[] = [];
@@ -106,9 +107,9 @@ export class CellBatch {
   #cellsMax = NO_LIMIT;
   #examinedMax = NO_LIMIT;
   #partsAllowed = false;
-  /** Set by `begin`: the reader of the row asks `cut` before each further cell. */
+  /** See `BatchLimits`. If set, the scanner calls `cut` before each further cell. */
   cutsEarly = false;
-  /** The open row has parts among the finished results, or had before these were forgotten. */
+  /** Part of the open row was already emitted as a partial result, perhaps before a `clear`. */
   hasParts = false;
   #rowsMax = NO_LIMIT;
 
@@ -120,7 +121,7 @@ export class CellBatch {
     this.#dropsTags = layout === 'block';
   }
 
-  /** Sets what the coming step may collect. `cellsMax`: cells a result at most. */
+  /** Sets the limits of the next step. `cellsMax` limits the cells of one result. */
   begin(limits: BatchLimits, cellsMax: number): void {
     this.#resultsMax = limits.resultsMax;
     this.#bytesMax = limits.bytesMax;
@@ -148,7 +149,10 @@ export class CellBatch {
     return this.examined >= this.#examinedMax;
   }
 
-  /** Copies a cell to the open row. True when that finished a part before it which makes the batch full. `words`: null if the cell's may not be its block's. */
+  /**
+   * Copies a cell to the open row, after cutting the row if a limit requires it. Returns true if
+   * that cut filled the batch. Pass null for `words` if `cell.words` may not view `cell.block`.
+   */
   append(cell: CellView, words: DataView | null | undefined = cell.words): boolean {
     const cut = this.openCells > 0 && this.#mustCut();
     if (cut) this.closeRow(true);
@@ -180,7 +184,7 @@ export class CellBatch {
     );
   }
 
-  /** Adds a cell's header and room for its `length` bytes, and returns the offset of that. */
+  /** Writes a cell's header, reserves `length` bytes after it, and returns their offset. */
   #beginCell(cell: CellView, length: number): number {
     const header = this.#header;
     const need = header + length;
@@ -197,7 +201,10 @@ export class CellBatch {
     return at + header;
   }
 
-  /** Points `room` at the free bytes after the open row, at least `bytesMin` of them. `setOpenRow` keeps what is written there. */
+  /**
+   * Points `room` at the free bytes after the open row, at least `bytesMin` of them. After writing
+   * there, call `setOpenRow` to add the cells to the row.
+   */
   lendRoom(room: RowRoom, bytesMin: number): void {
     if (this.#at + bytesMin > this.#chunkSize) this.#grow(bytesMin);
     room.bytes = this.#chunk.bytes;
@@ -213,20 +220,23 @@ export class CellBatch {
     return this.openCells > 0 && this.#mustCut();
   }
 
-  /** Takes the open row back to an earlier extent. */
+  /** Sets the size of the open row, to roll cells back or to add those written after `lendRoom`. */
   setOpenRow(bytes: number, cells: number): void {
     this.#at = this.#openFrom + bytes;
     this.openCells = cells;
   }
 
-  /** The open row goes on: cuts it if it must be. True when that makes the batch full. */
+  /**
+   * Emits the open row as a partial result if it is at a limit. Returns true if that fills the
+   * batch.
+   */
   cut(): boolean {
     if (this.openCells === 0 || !this.#mustCut()) return false;
     this.closeRow(true);
     return this.isFull;
   }
 
-  /** The row has no cells but those of its parts. */
+  /** Ends a row whose cells were all emitted in partial results. */
   endRow(): void {
     this.hasParts = false;
     this.rows++;
@@ -274,7 +284,7 @@ export class CellBatch {
       memory,
       words,
     );
-    // A chunk made for one large row is that row's alone: a reader that is kept shall not keep it.
+    // Release an oversized chunk, or a pooled reader would keep it alive after the result is gone.
     if (this.#chunkSize > this.#chunkSizeMax) {
       this.#chunk = NO_CHUNK;
       this.#chunkIndex = -1;
@@ -346,7 +356,7 @@ export class CellBatch {
     return buf.subarray(at + ROW_AT, at + ROW_AT + u16(buf, at + KEY_AT));
   }
 
-  /** The bytes of the finished results, in as few pieces as they lie in. They are the caller's. */
+  /** Returns views of the finished results' bytes, with adjacent results joined into one view. */
   pieces(): Uint8Array[] {
     const spans = this.#spans;
     const pieces: Uint8Array[] = [];
@@ -380,7 +390,10 @@ export class CellBatch {
     this.#chunkIndex = -1;
   }
 
-  /** Nobody refers to what was handed out any more: its room is used again, unless cells have come since. */
+  /**
+   * Reuses the chunk from its start, if the batch is empty. The caller must hold no reference to
+   * earlier results.
+   */
   rewind(): void {
     this.#chunkSizeMax = CHUNK_SIZE_REUSED;
     if (this.size === 0 && this.openCells === 0) this.#at = this.#openFrom = 0;
@@ -401,7 +414,7 @@ export class CellBatch {
    */
   takeRoomOf(other: CellBatch): void {
     if (this.size + this.openCells + other.size + other.openCells > 0) return;
-    // A chunk made for one large row must go when that row goes.
+    // An oversized chunk must be freed together with the row that it was allocated for.
     if (other.#chunkSize > this.#chunkSizeMax) return;
     if (other.#chunkSize - other.#at <= this.#chunkSize - this.#at) return;
     this.#chunk = other.#chunk;
@@ -418,7 +431,7 @@ export class CellBatch {
     this.hasParts = false;
   }
 
-  /** The open row for `filterRowCells`. The packed cells are this batch's. */
+  /** Returns a view through which `filterRowCells` edits the open row in place. */
   openRow(): RowCells {
     const { openCells } = this;
     return new OpenRow(this.#chunk.bytes, this.#openFrom, openCells, this.#header, (end, count) => {
@@ -449,7 +462,9 @@ export class CellBatch {
     }
   }
 
-  /** HBase counts a cell as a block has it, whatever the layout is here. */
+  /**
+   * Enforces `rowBytesMax`. As in HBase, cells count with the header that a cell block gives them.
+   */
   #checkOpenRow(): void {
     const size = this.openBytes - this.openCells * (this.#header - BLOCK_CELL_HEADER);
     if (size > this.rowBytesMax) this.#refuseOpenRow(this.rowBytesMax);
@@ -463,12 +478,15 @@ export class CellBatch {
     );
   }
 
-  /** A new chunk, to which the open row moves. Throws RowTooBigException, and lets go of that row. */
+  /**
+   * Moves the open row to a new chunk. Drops the row and throws RowTooBigException if it is too
+   * big.
+   */
   #grow(need: number): void {
     const open = this.#at - this.#openFrom;
     if (open + need > ROW_BYTES_MAX) this.#refuseOpenRow(ROW_BYTES_MAX);
     this.#checkOpenRow();
-    // A step that says how many results it wants mostly gets them, each about as large as those before.
+    // A step with a result limit usually reaches it, so allocate for the rest at the average size.
     const resultBytes = this.size === 0 ? need : Math.ceil(this.bytes / this.size);
     const expected =
       this.#resultsMax === NO_LIMIT ? 0 : resultBytes * (this.#resultsMax - this.size);
@@ -498,7 +516,7 @@ export class PackedCell extends CellFields {
     this.words = words;
   }
 
-  /** Stands on a KeyValue of `length` bytes; the write number is set apart. */
+  /** Points the view at a KeyValue of `length` bytes. Leaves the write number unchanged. */
   setKeyValue(buf: Uint8Array, at: number, length: number): void {
     const keyEnd = at + KEY_AT + u32(buf, at);
     this.block = buf;

@@ -3,7 +3,8 @@
  * drops (for the history file). HBase: MinorCompactionScanQueryMatcher (flush too), MajorCompactionScanQueryMatcher,
  * IncludeAllCompactionQueryMatcher (NEW_VERSION_BEHAVIOR: only a major compaction drops anything).
  *
- * Where HBase seeks to the next column this matcher says DROP for each cell on the way, so that every cell dropped is seen.
+ * Where HBase seeks to the next column, this matcher rejects each cell in turn, so that all of them
+ * reach the history file.
  */
 import { KeptKey, TIMESTAMP_SIZE, TYPE_PUT, u32 } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
@@ -18,10 +19,13 @@ export type CompactionKind = 'flush' | 'minor' | 'major';
 export interface CompactionSpec {
   readonly settings: FamilySettings;
   readonly kind: CompactionKind;
-  /** The smallest read point: cells above it neither count as versions nor, if they are markers, hide or go. */
+  /**
+   * The smallest read point. Puts above it do not count as versions, and markers above it neither
+   * hide cells nor are purged.
+   */
   readonly readHigh: number;
   readonly readLow: number;
-  /** Judges TTL. */
+  /** The time at which TTLs are evaluated. */
   readonly nowMs: number;
   /** The smallest timestamp of a put in the files: kept markers below it have nothing left to hide. */
   readonly earliestPutHigh: number;
@@ -50,7 +54,9 @@ export class CompactionMatcher {
   /** The first key of the current column. */
   readonly #column: KeptKey = new KeptKey();
   #count = 0;
-  /** The rest of the column goes. Never set in the empty column, where the family's markers stand. */
+  /**
+   * The rest of the column is dropped. Never set for the empty qualifier, which has family markers.
+   */
   #dropsColumn = false;
   #lastHigh = 0;
   #lastLow = 0;
@@ -86,7 +92,8 @@ export class CompactionMatcher {
     if (this.#newVersions !== null && this.#spec.kind !== 'major') return true;
     this.#enter(cell);
     if (this.#dropsColumn) {
-      // What was written later may be alive although VERSIONS older ones were, where each moment counts for itself.
+      // NEW_VERSION_BEHAVIOR counts versions in write order, so a cell above the read point may be
+      // live although earlier writes have filled VERSIONS.
       return this.#newVersions !== null && this.#isAboveReadPoint(cell);
     }
     const high = u32(cell.block, cell.timestampAt);
@@ -115,7 +122,7 @@ export class CompactionMatcher {
       }
     } else {
       if (isRecent) return true;
-      // With KEEP_DELETED_CELLS cells go by versions and TTL only: a marker that is kept hides nothing.
+      // With KEEP_DELETED_CELLS, only VERSIONS and TTL drop cells, so the marker is not tracked.
       if (!this.#keepsDeleted(isExpired)) this.#remember(cell, type, high, low);
       if (this.#spec.kind !== 'major' || this.#isTooYoung(high, low)) return true;
       if (cell.writeHigh >= (this.#spec.keptMarkersHigh ?? Infinity)) {
@@ -144,7 +151,7 @@ export class CompactionMatcher {
     this.#newVersions?.nextColumn();
   }
 
-  /** The cell goes, and the rest of its column with it. */
+  /** Drops the cell and, unless its qualifier is empty, the rest of its column. */
   #dropColumn(cell: CellView): false {
     this.#dropsColumn = cell.qualifierLength > 0;
     return false;
@@ -179,7 +186,10 @@ export class CompactionMatcher {
     return cell.writeHigh > readHigh || (cell.writeHigh === readHigh && cell.writeLow > readLow);
   }
 
-  /** HBase: ScanWildcardColumnTracker#checkVersions. Markers do not count, but go where the puts above them fill VERSIONS. */
+  /**
+   * HBase: ScanWildcardColumnTracker#checkVersions. Markers do not count as versions, but are
+   * dropped once the puts before them exceed VERSIONS.
+   */
   #counts(cell: CellView, type: number, high: number, low: number, isExpired: boolean): boolean {
     if (high === this.#lastHigh && low === this.#lastLow && type === this.#lastType) return false;
     if (type === TYPE_PUT) this.#count++;

@@ -10,7 +10,7 @@ import {
   TYPE_DELETE_FAMILY_VERSION,
 } from '../../cell/index.ts';
 
-/** What `hides` answers. */
+/** The results of `hides`. */
 export const NOT_DELETED = 0;
 /** This cell is hidden; the next of the column may not be. */
 export const VERSION_DELETED = 1;

@@ -1,12 +1,12 @@
 /**
- * What became of the cells that a read of one store looked at, counted for `table.explain`. A read that is not explained has
- * no tally, and asks for none but by a null check where cells are dropped.
+ * Counts, for `table.explain`, why the cells that a read examined in one store were returned or
+ * hidden. Other reads have no `CellTally`, and pay only for null checks.
  */
 import { KeptBytes } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
 import type { CellCounts, HintCounts } from '../../model/index.ts';
 
-/** Why a cell is not returned: places in `CellTally#hidden`. */
+/** The reasons why a cell is not returned, as indexes into `CellTally#hidden`. */
 export const HIDDEN_MARKER = 0;
 export const HIDDEN_VERSIONS = 1;
 export const HIDDEN_TTL = 2;
@@ -34,29 +34,34 @@ export class CellTally {
   markers = 0;
   hintsGiven = 0;
   hintsFollowed = 0;
-  /** Seeks that a merge has put off, and those of them that it had to make after all. */
+  /** The lazy seeks that a merge deferred, and those of them that it later had to perform. */
   seeksPostponed = 0;
   seeksMade = 0;
   /** The family was read only for rows that the filter had passed. */
   onDemand = false;
   readonly #hidden: number[] = new Array<number>(REASONS).fill(0);
-  /** Why the last cell was the last that is wanted of its column or row. */
+  /** The reason under which `passOver` counts the rest of the current column or row. */
   #cause: HiddenReason = HIDDEN_VERSIONS;
   /** The column of the last cell that was judged. */
   readonly #column: KeptBytes = new KeptBytes();
 
-  /** A cell is not returned; those that follow in its column, if they are stepped over, for the same reason. */
+  /**
+   * Counts a hidden cell. Cells skipped after it in its column are counted under the same reason.
+   */
   hide(reason: HiddenReason): void {
     this.#hidden[reason]!++;
     this.#cause = reason;
   }
 
-  /** The cell is kept; those stepped over behind it go for this reason. */
+  /** Sets the reason for the cells that are skipped after a kept cell. */
   because(reason: HiddenReason): void {
     this.#cause = reason;
   }
 
-  /** A cell is about to be judged. If it is kept as the last of its column, VERSIONS is why, unless something else is said. */
+  /**
+   * Notes the column of the cell that is matched next. Cells skipped after it in that column count
+   * as excess versions, unless `hide` or `because` sets another reason.
+   */
   stand(cell: CellView): void {
     this.#cause = HIDDEN_VERSIONS;
     this.#column.set(cell.block, cell.qualifierAt, cell.qualifierLength);
@@ -79,7 +84,9 @@ export class CellTally {
     return this.seeksPostponed - this.seeksMade;
   }
 
-  /** `returned`: cells of the family in the results. What else was kept went with its row. */
+  /**
+   * `returned` is the family's cell count in the results. Other kept cells count as filtered out.
+   */
   counts(returned: number): CellCounts {
     const hidden = this.#hidden;
     const { markers } = this;

@@ -1,10 +1,10 @@
-/** Cell keys compared: small helpers of the read path, all without allocation. */
+/** Key comparisons for the read path. None of them allocates. */
 import { TIMESTAMP_SIZE, compareRanges, sameBytes, u32 } from '../../cell/index.ts';
 import type { CellView, SeekKey, SeekTarget } from '../../cell/index.ts';
 
 /**
- * Orders two cells of one row of a store: qualifier, timestamp (falling), type (falling), write number (falling).
- * Negative: `a` comes first.
+ * Compares two cells of one row by qualifier, and then in descending order of timestamp, type and
+ * write number. The result is negative if `a` comes first.
  */
 export function compareInRow(a: CellView, b: CellView): number {
   return compareQualifiers(a, b) || compareVersions(a, b);
@@ -26,7 +26,7 @@ export function compareQualifiers(a: CellView, b: CellView): number {
 
 /** As `compareInRow`, for two cells of one column. */
 export function compareVersions(a: CellView, b: CellView): number {
-  // Timestamp and type are 9 bytes that fall together.
+  // Timestamp and type are 9 adjacent bytes, and both sort in descending order.
   for (let i = 0; i < 9; i++) {
     const order = b.block[b.timestampAt + i]! - a.block[a.timestampAt + i]!;
     if (order !== 0) return order;
@@ -34,7 +34,9 @@ export function compareVersions(a: CellView, b: CellView): number {
   return a.writeHigh === b.writeHigh ? b.writeLow - a.writeLow : b.writeHigh - a.writeHigh;
 }
 
-/** Orders a cell against a place to seek to. Negative: the cell lies before it. */
+/**
+ * Compares a cell with a seek key. The result is negative if the cell is before it, and never 0.
+ */
 export function compareCellToKey(cell: CellView, key: SeekKey): number {
   let order = compareRanges(
     cell.block,

@@ -9,7 +9,7 @@ import { sameRowAs } from './keys.ts';
 import { ROW_DONE, ROW_END_OF_SCAN, ROW_PAUSE, ROW_WAIT } from './store_scanner.ts';
 import type { RowState, StoreScanner } from './store_scanner.ts';
 
-/** Of a store that stands nowhere. */
+/** The state of a store whose source is not positioned. */
 const NEVER_SOUGHT = -1;
 
 export class LazyStores {
@@ -62,7 +62,7 @@ export class LazyStores {
     for (const store of this.#stores) store.close();
   }
 
-  /** To the row, or to the first behind it. */
+  /** Moves the store's source to the first row at or after `#row`. */
   #seek(store: StoreScanner): SourceState {
     const at = this.#storeAt;
     const state = this.#states[at]!;

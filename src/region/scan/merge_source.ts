@@ -1,14 +1,15 @@
 /**
- * Several sources of one store read as one. The sources stand in a small array in key order, the current one in front;
- * a move of the front shifts it to its new place, which is mostly the old one. Many sources cost a binary search.
+ * A merging iterator over the sources of one store. They are kept in an array sorted by their
+ * current cells. When the front source moves, it is shifted to its new position, which is usually
+ * still the front. Beyond the first few, that position is found by binary search.
  *
- * A step that meets WAIT stops where it is: sources that have moved stay moved, the one that waits keeps its place, and
- * the same move made again goes on from there. Between the WAIT and that move `cell` means nothing (after `next` it is
- * unchanged).
+ * A move that returns WAIT keeps its progress, and a retry of the same move resumes at the source
+ * that waited. Until then `cell` is invalid, except that `next` leaves it unchanged.
  *
- * Lazy seeks (HBase: KeyValueHeap#requestSeek): a source that knows its newest timestamp is not moved to a column at once.
- * It is taken to stand on a cell of that column with that timestamp, the first that it could have; only when this comes
- * to the front is it really moved. Where a newer file has the column, older ones are never asked for it.
+ * Lazy seeks (HBase: KeyValueHeap#requestSeek): a source that knows its newest timestamp does not
+ * seek to a column at once. It is sorted by a fake cell with that column and timestamp, a lower
+ * bound of its real position, and seeks only when that cell reaches the front. If a newer file has
+ * the column, older files are not read for it.
  */
 import {
   CellFields,
@@ -39,22 +40,25 @@ import type { CellTally } from './explain_cells.ts';
 import { compareCellToKey, compareInRow, compareRows, lesserRow, sameRowAs } from './keys.ts';
 import { NO_PREFIX, RowPrefixes } from './row_prefixes.ts';
 
-/** A front that moves mostly stays among so many; of more sources (the runs of a large transaction) the rest is searched. */
+/**
+ * The positions that are searched linearly for a source that has moved. A binary search covers the
+ * rest, as with the many runs of a large transaction.
+ */
 const NEAR = 8;
-/** Comparisons of different rows with equal numbers after which their numbers are taken anew. */
+/** Row prefixes are recomputed after failing this many times to tell two rows apart. */
 const TIES_MAX = 64;
 
 /** What the merge keeps of one source. */
 class Slot {
   readonly source: CellSource;
-  /** The source's cell, at hand without a call. */
+  /** Caches `source.cell`. */
   cell: CellView;
-  /** Among equal keys and write numbers the smaller one, the newer source, comes first. */
+  /** Breaks ties between equal keys and write numbers. Newer sources have smaller ages and win. */
   readonly age: number;
-  /** Where it stands until it is really moved, with `isLazy`: `cell` is this then. */
+  /** The fake cell of a lazy seek. While `isLazy` is set, `cell` points to it. */
   readonly bound: BoundCell | null;
   isLazy = false;
-  /** The row of `cell` as a number, while it is among several. */
+  /** The row prefix of `cell` (row_prefixes.ts). Maintained only while several sources are live. */
   prefix: number = NO_PREFIX;
   /** Reversed only: it has no row before the one asked for. */
   exhausted = false;
@@ -84,29 +88,31 @@ export class MergeSource implements CellSource {
   readonly #order: Slot[];
   #live = 0;
   readonly #prefixes: RowPrefixes = new RowPrefixes();
-  /** Starts at the limit, so that a short scan learns its rows' common start at the first tie. */
+  /**
+   * Starts at the limit, so that a short scan computes its rows' common prefix at the first tie.
+   */
   #ties: number = TIES_MAX;
   readonly #reversed: boolean;
-  /** Counts seeks that are put off, for explanations. */
+  /** Counts lazy seeks for an explained read. */
   readonly #tally: CellTally | null;
-  /** A move is done but for the front, which is lazy and met WAIT. */
+  /** The last move is complete except for the front's lazy seek, which returned WAIT. */
   #isAnswering = false;
-  /** Some slot may be lazy: one was since the last seek. */
+  /** A lazy seek may be pending in some slot. */
   #hasPutOff = false;
-  /** Progress of the step under way: slots below it are done. */
+  /** The index of the slot at which a seek resumes after WAIT. */
   #step = 0;
   #waiting: CellSource | null = null;
-  /** The first so many of `#order` stand in the row of the last `openRow`. */
+  /** The number of leading slots of `#order` that are in the row of the last `openRow`. */
   #rowSlots = 0;
   /** Made by the first `countRows`. */
   #secondRow: SeekTarget | null = null;
-  /** Reversed: the row being read, and whether slots stand relative to it. */
+  /** Reversed only: the current row, and whether the slots are positioned for it. */
   readonly #row: KeptBytes = new KeptBytes();
   #inRow = false;
 
   /**
-   * `sources` are newest first; the merge closes them. A reversed merge is moved by `seekBeforeRow` and
-   * `seekToLastRow` only, and reads one row at a time: behind its last cell `next` and `reseek` answer END.
+   * `sources` are newest first, and the merge closes them. A reversed merge changes rows only by
+   * `seekBeforeRow` and `seekToLastRow`. Its `next` and `reseek` return END at the end of a row.
    */
   constructor(
     sources: readonly CellSource[],
@@ -144,7 +150,7 @@ export class MergeSource implements CellSource {
     return this.#answer();
   }
 
-  /** What comes behind the current cell may be a source whose seek was put off: `next` would have to make it. */
+  /** Whether the second source has a lazy seek pending, which `next` might force. */
   get isNextPutOff(): boolean {
     return this.#live > 1 && this.#order[1]!.isLazy;
   }
@@ -228,7 +234,7 @@ export class MergeSource implements CellSource {
 
   passRow(): SourceState {
     const order = this.#order;
-    // From the last to the front: each finds its place among those that have left the row.
+    // Go backwards, so that each slot is sorted in among slots that have already left the row.
     for (let at = this.#rowSlots - 1; at >= 0; at--) {
       const slot = order[at]!;
       if (slot.source.passRow!() === END) this.#drop(at);
@@ -267,7 +273,7 @@ export class MergeSource implements CellSource {
 
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
     invariant(this.#reversed, 'only a reversed merge moves to earlier rows');
-    // A source that stands on a row before both is where this move would put it.
+    // Unless the target is after the current row, sources parked before the target need no seek.
     const keeps =
       this.#inRow && compareRanges(row, rowAt, rowLength, this.#row.buf, 0, this.#row.length) <= 0;
     for (; this.#step < this.#slots.length; this.#step++) {
@@ -306,7 +312,7 @@ export class MergeSource implements CellSource {
     this.#live = 0;
   }
 
-  /** Forgets a step that met WAIT and is not made again: another move may follow. */
+  /** Abandons a move that returned WAIT, so that a different move may follow. */
   reset(): void {
     this.#step = 0;
     this.#isAnswering = false;
@@ -332,7 +338,7 @@ export class MergeSource implements CellSource {
     return READY;
   }
 
-  /** A front that is lazy is really moved, until one is in front that is not. */
+  /** Performs lazy seeks until the front source is on a real cell. */
   #answerPutOff(): SourceState {
     this.#isAnswering = false;
     while (this.#live > 0) {
@@ -366,7 +372,7 @@ export class MergeSource implements CellSource {
     return READY;
   }
 
-  /** The slot at `from` has moved forward: it changes places with those that now come before it. */
+  /** Restores the order after the slot at index `from` has moved forward. */
   #settle(slot: Slot, from: number): void {
     const order = this.#order;
     const far = from + NEAR;
@@ -405,7 +411,9 @@ export class MergeSource implements CellSource {
     return order < 0 || (order === 0 && a.age < b.age);
   }
 
-  /** It comes behind the first few, which have moved up: its place is found by halves. */
+  /**
+   * Continues `#settle` past index `far` by binary search. Returns the index freed for the slot.
+   */
   #settleFar(slot: Slot, far: number): number {
     const order = this.#order;
     let low = far + 1;
@@ -472,7 +480,7 @@ export class MergeSource implements CellSource {
 const isKnown = (newest: NewestTimestamp | null | undefined): newest is NewestTimestamp =>
   newest !== null && newest !== undefined;
 
-/** The key is that of a column, before all of its versions. */
+/** Returns whether the key lies at the start of a column, before all its versions. */
 const isColumnStart = (key: SeekKey): boolean =>
   key.qualifier !== null && key.timestampHigh === LATEST_HIGH && key.timestampLow === LATEST_LOW;
 
@@ -481,7 +489,7 @@ const BOUND_OVERHEAD = 2 + 1 + 9;
 
 /** The first cell that a source can have in a column, by its newest timestamp. */
 class BoundCell extends CellFields {
-  /** The same as a place to seek to. */
+  /** The target of the deferred seek: the start of the column. */
   readonly key: SeekTarget = new SeekTarget();
   readonly #newest: NewestTimestamp;
 

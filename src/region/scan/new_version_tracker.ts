@@ -3,9 +3,9 @@
  * at which it was not yet deleted, so that deleting a newer version never brings back one that was beyond the limit.
  * HBase: NewVersionBehaviorTracker. (Other than there, family markers hide cells of the empty qualifier too.)
  *
- * The life of a column is cut at each marker that covers a range (family, column) into epochs, ordered by write number; the last
- * epoch lasts until now. An epoch is cut again at each version marker into segments. A put lives from its own write
- * number on: it is counted in each segment it lives through, and is masked where VERSIONS newer puts live already.
+ * Family and column markers divide a column's history, in order of write number, into *epochs*. The
+ * last epoch is open-ended. Version markers divide an epoch into *segments*. A put is counted in
+ * each segment in which it is live, and is hidden if one of them already has VERSIONS newer puts.
  */
 import {
   TYPE_DELETE_COLUMN,
@@ -23,7 +23,10 @@ interface VersionDelete {
   readonly writeLow: number;
 }
 
-/** The puts alive just before the write number that ends it, as pairs of write numbers; those of one commit count once. */
+/**
+ * A segment ends at its write number. `puts` has the distinct write numbers, as pairs of halves, of
+ * the puts that are live just before that.
+ */
 interface Segment {
   readonly writeHigh: number;
   readonly writeLow: number;
@@ -78,8 +81,8 @@ export class NewVersionTracker {
   }
 
   /**
-   * Whether the put of the current column is hidden: deleted, beyond VERSIONS, or a duplicate. Must be asked for every put,
-   * in key order: it counts.
+   * Returns whether a put of the current column is deleted, beyond VERSIONS or a duplicate. It also
+   * counts the put, so call it for every put, in key order.
    */
   hides(high: number, low: number, writeHigh: number, writeLow: number): boolean {
     const isDuplicate = high === this.#lastHigh && low === this.#lastLow;

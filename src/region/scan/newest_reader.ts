@@ -78,7 +78,7 @@ export class NewestReader {
     this.#store.close();
   }
 
-  /** What to read; that of a counter hit again and again is made once. `qualifier` is never changed by its owner. */
+  /** Returns the spec, reusing the last one for a hot counter. Callers never modify `qualifier`. */
   #specOf(qualifier: Uint8Array, timeRange: TimeRangeSpec): StoreScanSpec {
     const known = this.#store.spec;
     if (known !== null && known.qualifiers?.[0] === qualifier && known.timeRange === timeRange) {

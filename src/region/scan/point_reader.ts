@@ -10,7 +10,7 @@ import { isOnDemand, keepsRow } from './row_filter.ts';
 import { selectFamily } from './selection.ts';
 import type { ReadMoment } from './selection.ts';
 
-/** Small, since a result that is kept keeps its chunk. */
+/** Small, because a retained result keeps its whole chunk alive. */
 const CHUNK_SIZE = 8 * 1024;
 const LIMITS = { resultsMax: Infinity, bytesMax: Infinity, examinedMax: 20_000 };
 
@@ -43,8 +43,8 @@ export class PointReader {
   }
 
   /**
-   * Begins a read. `filter` is a fresh one
-   * of the spec. Without a filter, a spec that was read last time is not looked at again.
+   * Begins a read. `filter` is a new instance of the spec's filter. The selection of families is
+   * reused if spec and filter are those of the last read.
    */
   begin(row: Uint8Array, spec: ReadSpec, filter: CellFilter | null = null): void {
     if (spec !== this.#spec || filter !== this.#filter) this.#select(spec, filter);
@@ -103,7 +103,7 @@ export class PointReader {
     this.#batch.rowBytesMax = bytesMax;
   }
 
-  /** Gives `result` and forgets it: a reader that is kept shall not keep a row. */
+  /** Returns `result` and clears it, so that a pooled reader does not keep the row alive. */
   takeResult(): Result | null {
     const { result } = this;
     this.result = null;

@@ -32,7 +32,7 @@ export interface PointStoreDependencies extends Skippable {
   readonly settings: FamilySettings;
   /** Newest first. */
   readonly sources: readonly CellSource[];
-  /** What the sources were made with: set for each read. */
+  /** The window that the sources were opened with. Each read updates it. */
   readonly window?: FileWindow;
   readonly tally?: CellTally | null;
   /** Set for a pooled reader. */
@@ -49,7 +49,7 @@ export class PointStore {
   readonly settings: FamilySettings;
   readonly scanner: StoreScanner;
   readonly tally: CellTally | null;
-  /** What the reader's spec reads of it. */
+  /** The part of the reader's spec that applies to this family. */
   spec: StoreScanSpec | null = null;
   /** Null unless rows can be looked up by their hash. */
   readonly runs: RowRuns | null;
@@ -185,7 +185,6 @@ export class PointStore {
     return this.#seek();
   }
 
-  /** The cell that was found. */
   get #firstCell(): CellView {
     return this.#usesCursors ? this.scanner.source.cell : this.scanner.runs.cell;
   }
@@ -197,7 +196,7 @@ export class PointStore {
     else this.scanner.startRuns();
   }
 
-  /** Goes on with `find`. */
+  /** Resumes `#find`. */
   #seek(): SourceState {
     const { source, runs } = this.scanner;
     if (!this.#usesCursors) return this.#startWith(this.runs!.lendRest(runs, this.#window));

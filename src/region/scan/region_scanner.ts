@@ -38,7 +38,7 @@ export interface RegionScanOptions {
   /** Cells with a write number at or below this are seen; all ones for READ_UNCOMMITTED. */
   readonly readHigh: number;
   readonly readLow: number;
-  /** Judges TTL. */
+  /** The time at which TTLs are evaluated. */
   readonly nowMs: number;
   readonly filter: CellFilter | null;
 }
@@ -68,10 +68,10 @@ export class RegionScanner {
   readonly #row: KeptBytes = new KeptBytes();
   readonly #start: SeekTarget = new SeekTarget();
   #stage: Stage = SEEK_FIRST;
-  /** The store that the stage has come to. */
+  /** The index of the store at which the current stage resumes. */
   #storeAt = 0;
   #rowsLeft: number;
-  /** The filter has been told that a row is over. */
+  /** The filter's `reset` was called after the last row. */
   #isReset = false;
   /** The last row was returned, not dropped. */
   #followsResult = false;
@@ -145,8 +145,8 @@ export class RegionScanner {
   }
 
   /**
-   * Whether there may be another row behind those that were read: false only if that is known to be the end. Between rows, it
-   * looks at what comes next.
+   * Returns false if the scan is known to have no more rows. Between rows, it advances the stores
+   * to find out.
    */
   hasMore(): boolean {
     if (this.#stage !== SEEK_ROW) return this.#stage !== ENDED;
@@ -163,8 +163,8 @@ export class RegionScanner {
   }
 
   /**
-   * Between two rows, before the filter is asked whether it wants more: what counted within the row does not end the scan.
-   * HBase: RegionScannerImpl#nextRaw.
+   * Resets the filter once between rows. This must precede `filterAllRemaining`, so that the state
+   * of one row does not end the scan. HBase: RegionScannerImpl#nextRaw.
    */
   #resetFilter(): void {
     if (this.#isReset) return;
@@ -172,7 +172,7 @@ export class RegionScanner {
     this.#filter?.reset();
   }
 
-  /** False between two rows: a scanner opened after `currentRow` returns the same rest. */
+  /** False between rows, where a new scanner that starts after `currentRow` could take over. */
   get isInRow(): boolean {
     return this.#stage === IN_ROW || this.#stage === IN_LAZY;
   }
@@ -234,7 +234,8 @@ export class RegionScanner {
     const first = this.#firstStore();
     const hasRow = first !== null && !this.#isPastEnd(first.source.cell);
     if (!hasRow || this.isFilterDone()) {
-      // After a result HBase asks the filter first; otherwise it offers it this row, which is refused.
+      // Count as HBase does. After a result, it checks first whether the filter is done. Otherwise
+      // it passes this row to the filter, which rejects it.
       if (hasRow && !this.#followsResult) this.rowsFiltered++;
       this.#stage = ENDED;
       return;
@@ -321,7 +322,8 @@ export class RegionScanner {
       const state = store.readRow(batch);
       if (state === ROW_DONE) continue;
       if (state === ROW_END_OF_SCAN) {
-        // Of this family: the others go on until the filter is asked there. HBase: StoreScanner, DONE_SCAN.
+        // Only this family ends. The others check the filter themselves. HBase: StoreScanner,
+        // DONE_SCAN.
         store.end();
         continue;
       }
@@ -362,7 +364,7 @@ export class RegionScanner {
     this.#countRow();
   }
 
-  /** The row's parts were all of it. */
+  /** Ends a row whose cells were all emitted in partial results. */
   #endRow(batch: CellBatch): void {
     batch.endRow();
     this.#countRow();

@@ -30,7 +30,7 @@ export class RowCounter {
   readonly #start: SeekKey;
   readonly #end: SeekKey | null;
   readonly #otherRow: SeekTarget = new SeekTarget();
-  /** It only measures the work of a step. */
+  /** Holds no cells. It only counts the cells that a step examines. */
   readonly #work: CellBatch = new CellBatch();
   /** The row that the matcher is judging, and the family that it has come to; -1 between rows. */
   readonly #row: KeptBytes = new KeptBytes();

@@ -4,7 +4,9 @@ import type { FamilySettings, ReadSpec } from '../../model/index.ts';
 import type { CellBatch } from './cell_batch.ts';
 import type { CellTally } from './explain_cells.ts';
 
-/** Returns whether a family is read only for rows that the filter has passed, and tells its tally so. */
+/**
+ * Returns whether a family is read only for rows that pass the filter, and notes that in `tally`.
+ */
 export function isOnDemand(
   spec: ReadSpec,
   filter: CellFilter | null,

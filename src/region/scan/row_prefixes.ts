@@ -1,25 +1,27 @@
 /**
- * Rows of sources that are merged as numbers: six bytes of each behind those that all share, which mostly order them without a
- * look at their bytes. What the rows share is learned from the first and the last of them, and again when a row does not share
- * it or when numbers are equal too often.
+ * Abbreviated row keys for the merging iterator. A row's *prefix* is a number made of the six bytes
+ * after the start that all current rows share, and it decides most comparisons. The shared start is
+ * computed from the first and the last row, and again when a row lacks it or prefixes tie too
+ * often.
  */
 import { KeptBytes, sameBytes, u16, u32 } from '../../cell/index.ts';
 import type { CellView } from '../../cell/index.ts';
 
-/** The number of a row that does not share the start: its bytes decide. */
+/** The prefix of a row that lacks the shared start. Such a row is compared by its bytes. */
 export const NO_PREFIX = -0.5;
-/** Bytes that a number holds. */
 const PREFIX_LENGTH = 6;
-/** So many of them lie within what is shared, so that the rows to come share the rest. */
+/**
+ * The shared start is shortened by this many bytes, so that later rows are likely to have it too.
+ */
 const SLACK = 3;
 
 export class RowPrefixes {
-  /** The start that rows share; its length counts. */
+  /** The shared start of the rows. */
   readonly #start: KeptBytes = new KeptBytes();
-  /** Its whole words. A DataView would cost a short scan more than its comparisons do. */
+  /** `#start` as 32-bit words. Creating a DataView would cost a short scan more than it saves. */
   readonly #startWords: number[] = [];
 
-  /** Numbers of two rows that differ are ordered as the rows are, unless one is NO_PREFIX. */
+  /** Returns the row's prefix. Unequal prefixes sort as their rows do, unless one is NO_PREFIX. */
   of(cell: CellView): number {
     const { words, rowAt, rowLength } = cell;
     const skip = this.#start.length;
@@ -31,7 +33,7 @@ export class RowPrefixes {
     }
     for (; at < skip; at++)
       if (words.getUint8(rowAt + at) !== this.#start.buf[at]) return NO_PREFIX;
-    // Behind a row stand ten bytes of its key at least: what is read of them is masked.
+    // At least ten key bytes follow the row, so reading past its end is safe. They are masked out.
     const high = words.getUint16(rowAt + skip);
     const low = words.getUint32(rowAt + skip + 2);
     if (left >= PREFIX_LENGTH) return high * 2 ** 32 + low;
@@ -39,7 +41,7 @@ export class RowPrefixes {
     return high * 2 ** 32 + ((low & (-1 << (8 * (PREFIX_LENGTH - left)))) >>> 0);
   }
 
-  /** Whether two rows whose numbers are equal, and not NO_PREFIX, are equal too. */
+  /** Returns whether two rows with the same prefix, other than NO_PREFIX, are equal. */
   sameRest(a: CellView, b: CellView): boolean {
     const known = this.#start.length + PREFIX_LENGTH;
     const { rowLength } = a;
@@ -60,7 +62,9 @@ export class RowPrefixes {
     return value;
   }
 
-  /** Learns anew what all rows from the first to the last share: numbers given before are void. */
+  /**
+   * Recomputes the shared start of the rows from `first` to `last`. Invalidates earlier prefixes.
+   */
   learn(first: CellView, last: CellView): void {
     const max = Math.min(first.rowLength, last.rowLength);
     let shared = 0;

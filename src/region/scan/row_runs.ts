@@ -44,7 +44,9 @@ export interface RowRunSources {
   readonly files: readonly StoreFile[];
   /** Of the row that is read. */
   readonly hash: KeyHash;
-  /** Free ones, shared by all stores of an engine, so that only the last get keeps blocks alive. */
+  /**
+   * The free list. All stores of an engine share it, so that only the last get keeps blocks alive.
+   */
   readonly lookups: RowLookup[];
 }
 
@@ -60,10 +62,12 @@ export class RowRuns {
   /** By file: the newest timestamp and, once known, the qualifiers of it and all older files. */
   readonly #newestFrom: number[] = [];
   readonly #qualifiersFrom: (readonly Uint8Array[] | null)[];
-  /** The next file to ask, and the lookups that hold a run. */
+  /** The index of the next file to search, and the number of lookups that hold a run. */
   #fileAt = 0;
   #used = 0;
-  /** Taken from the free ones by `lend`: `#used` that hold a run, and the one that searches. */
+  /**
+   * The lookups that `lend` took from the free list: `#used` with a run, and one for the search.
+   */
   readonly #lent: RowLookup[] = [];
   #failures = 0;
 

@@ -2,9 +2,9 @@
  * The fast path of gets and scans: merges the runs of cells that a store's sources have of one
  * row, a column at a time.
  *
- * It serves reads of the newest version at any time. There, HBase's rules come down to one: of a
- * row without delete markers, each column gives its first visible put. A marker, a tag or an
- * expired cell ends the attempt, and the row is left to `StoreMatcher`.
+ * It serves reads of the newest version without a time range. In a row without delete markers,
+ * HBase's rules then reduce to returning each column's first visible put. At a marker, a tag or an
+ * expired cell, it leaves the row to `StoreMatcher`.
  */
 import {
   END,
@@ -24,7 +24,7 @@ import type { StoreScanSpec } from './store_matcher.ts';
 import { oldestUnexpired } from './time_checks.ts';
 import { WholeRows } from './whole_rows.ts';
 
-/** One bit for each in a small integer. */
+/** `#merge` keeps one bit for each run in a V8 small integer. */
 const RUNS_MAX = 30;
 /** A seek is cheaper than stepping over more unwanted columns or invisible cells than these. */
 const SKIPS_MAX = 64;

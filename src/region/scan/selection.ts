@@ -24,7 +24,7 @@ export function selectFamily(spec: ReadSpec, family: string): FamilyReadSpec | n
   return { family, qualifiers: null, timeRange };
 }
 
-/** The moment that a read sees, in halves; `nowMs` judges TTL. */
+/** The read point, in halves, and the time at which TTLs are evaluated. */
 export interface ReadMoment {
   readonly high: number;
   readonly low: number;

@@ -50,13 +50,15 @@ export const MATCH_SKIP = 3;
 /** To the next wanted column: see `nextColumn`. */
 export const MATCH_NEXT_COLUMN = 4;
 export const MATCH_NEXT_ROW = 5;
-/** To where the filter says. */
+/** Seek to the filter's hint. */
 export const MATCH_HINT = 6;
 /** The filter wants nothing more: the scan ends. */
 export const MATCH_DONE = 7;
-/** As MATCH_SKIP, and so will the column's puts be down to the end of the time range. */
+/**
+ * The cell is newer than the time range. The column's other puts above the range may be skipped.
+ */
 export const MATCH_TOO_NEW = 8;
-/** To the column after the empty one, whose remaining puts are dead and markers redundant. */
+/** Skip the rest of the empty qualifier, whose puts are dead and whose markers are redundant. */
 export const MATCH_PAST_MARKERS = 9;
 export type Match =
   | typeof MATCH_PAST_MARKERS
@@ -85,10 +87,10 @@ export interface MatchSpec {
 }
 
 export interface StoreScanSpec extends MatchSpec {
-  /** Cells at most of one row after `storeOffset` skipped ones. */
+  /** The maximum number of cells of one row, after skipping `storeOffset` cells. */
   readonly storeLimit: number;
   readonly storeOffset: number;
-  /** The reader asks `StoreScanner#hasShownCell` instead. It needs a `storeLimit`. */
+  /** No cell is copied, and the reader checks `StoreScanner#hasShownCell`. Needs a `storeLimit`. */
   readonly copiesNothing?: boolean;
 }
 
@@ -102,7 +104,7 @@ export class StoreMatcher {
   #tally: CellTally | null = null;
   #seesPastMarkers = false;
   #minVersions = 0;
-  /** Versions before the filter is asked, and after it. */
+  /** The version limits that apply before and after the filter. */
   #versionsMax = 1;
   #versionsAfterFilter = 1;
   #oldestHigh = -1;
@@ -128,10 +130,10 @@ export class StoreMatcher {
   #lastLow = 0;
   #lastType = -1;
 
-  /** A put that stands alone in its row may be all there is to decide: see `takesAlone`. */
+  /** Whether the read may use the fast path for rows of one cell, `takesAlone`. */
   isPlain = false;
 
-  /** Sets what to read. May be called again, for another read. `nowMs` judges TTL. */
+  /** Begins a read, with TTLs evaluated at `nowMs`. The matcher is reusable. */
   begin(spec: MatchSpec, nowMs: number): void {
     const { settings, versions, filter } = spec;
     this.#qualifiers = spec.qualifiers;
@@ -162,8 +164,8 @@ export class StoreMatcher {
   }
 
   /**
-   * With `isPlain`: a row whose only cell this is gives it, as `match` would say. False says nothing. Markers, tags and what
-   * has expired are left to `match`.
+   * Returns true if `match` would include this cell as the only one of its row. Returns false if
+   * `match` must decide, as for markers, tags and expired cells. Requires `isPlain`.
    */
   takesAlone(cell: CellView): boolean {
     const { block, timestampAt } = cell;
@@ -193,12 +195,11 @@ export class StoreMatcher {
     this.#resetColumn();
   }
 
-  /** The next wanted column, for MATCH_NEXT_COLUMN: null for the one behind the current column. */
+  /** The target of MATCH_NEXT_COLUMN: the next wanted qualifier, or null if all are wanted. */
   get nextColumn(): Uint8Array | null {
     return this.#qualifiers === null ? null : this.#qualifiers[this.#wanted]!;
   }
 
-  /** The times that are read. */
   get timeRange(): TimeRangeSpec {
     return this.#range;
   }
@@ -256,7 +257,7 @@ export class StoreMatcher {
       if (order !== 0) {
         this.#tally?.hide(HIDDEN_TIME_RANGE);
         if (order < 0) return this.#leaveColumn(cell);
-        // With NEW_VERSION_BEHAVIOR each version counts, whatever its time.
+        // With NEW_VERSION_BEHAVIOR, versions outside the time range count towards VERSIONS too.
         return this.#newVersions === null ? MATCH_TOO_NEW : MATCH_SKIP;
       }
     }
@@ -264,8 +265,8 @@ export class StoreMatcher {
   }
 
   /**
-   * Notes the column of the cell. False if nobody asked for it: then `#wanted` is the next one asked for. The empty column
-   * is always looked at, since the family's markers stand there.
+   * Tracks the cell's column. Returns false if the read does not want it, and `#wanted` is then the
+   * next wanted column. The empty qualifier always passes, because family markers have it.
    */
   #enterColumn(cell: CellView): boolean {
     const { block, qualifierAt, qualifierLength } = cell;
@@ -324,7 +325,7 @@ export class StoreMatcher {
   #remember(cell: CellView, type: number, high: number, low: number): Match {
     if (this.#tally !== null) this.#tally.markers++;
     else if (!this.#deletes.isEmpty) {
-      // A row or column that was deleted again and again costs two markers, not all of them.
+      // Seek at the first redundant marker, so that repeated deletes cost a read only two markers.
       if (cell.qualifierLength === 0) {
         if (this.#deletes.isUnderFamily(high, low)) return MATCH_PAST_MARKERS;
       } else if (this.#deletes.hides(high, low) === COLUMN_DELETED) return this.#leaveColumn(cell);

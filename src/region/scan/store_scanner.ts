@@ -4,8 +4,8 @@
  * A row that lies whole in memory is read from its runs (`RunSource`), or copied from them without the
  * matcher if the read is plain (`RunMerge`). The source then leaves the row in one move.
  *
- * A move that meets WAIT is remembered and made again by the next call; its target is kept in bytes of our own, since the
- * cell that named it may be gone by then. HBase: StoreScanner.
+ * A move that returns WAIT is retried by the next call. Its target is copied, because the cell that
+ * it came from may be invalid by then. HBase: StoreScanner.
  */
 import {
   END,
@@ -45,7 +45,7 @@ import {
 } from './store_matcher.ts';
 import type { StoreScanSpec } from './store_matcher.ts';
 
-/** What `readRow` answers. */
+/** The results of `readRow`. */
 export const ROW_DONE = 0;
 export const ROW_WAIT = 1;
 /** The batch is full; the row goes on. */
@@ -57,7 +57,7 @@ export type RowState =
 
 /** How far `next` is tried before a seek: a seek costs as much as about this many steps. */
 const STEPS_MAX = 8;
-/** The same where a seek over a few cells is cheap: most columns have but one version. */
+/** STEPS_MAX for sources in which a short seek is cheap. Most columns have only one version. */
 const STEPS_NEAR = 1;
 
 const RUN_FAILURES_MAX = 3;
@@ -70,7 +70,7 @@ const TO_TARGET = 2;
 const TO_NEXT_ROW = 3;
 /** The cell is the last of its row: one step leaves the row. */
 const OFF_ROW = 4;
-/** Only in runs: as TO_TARGET behind the column, without a target. */
+/** Only in runs: moves to the next column without a seek target. */
 const OFF_COLUMN = 5;
 /** The row has just begun, and its runs have not been asked for. */
 const OPEN = 6;
@@ -83,7 +83,9 @@ type Move =
   | typeof OFF_COLUMN
   | typeof OPEN;
 
-/** One row at a time: the next row is asked for by a seek, so the row just read need not be left cell by cell. */
+/**
+ * Reversed and point reads seek to each row, so they need not step past the rest of the last one.
+ */
 export type RowOrder = 'forward' | 'reversed' | 'point';
 
 export class StoreScanner {
@@ -96,7 +98,7 @@ export class StoreScanner {
   readonly #matcher: StoreMatcher = new StoreMatcher();
   readonly #order: RowOrder;
   #filter: CellFilter | null = null;
-  /** The filter, if it says what it costs. */
+  /** The filter, if it reports its work through `takeWork`. */
   #costly: CellFilter | null = null;
   #tally: CellTally | null = null;
   #storeLimitEnd = 0;
@@ -175,8 +177,9 @@ export class StoreScanner {
   }
 
   /**
-   * Instead of `startRow` and `readRow`: copies the row, if it is a single put that is seen and asks for no decision, into
-   * `batch`. False: nothing was done. The source stands on the row's first cell.
+   * The fast path for a row that is a single visible put: copies it into `batch`, in place of
+   * `startRow` and `readRow`. The source must be on the row's first cell. Returns false, with
+   * nothing changed, for any other row.
    */
   takeAlone(batch: CellBatch): boolean {
     if (!this.#isPlain) return false;
@@ -194,7 +197,10 @@ export class StoreScanner {
     return true;
   }
 
-  /** As `advance`, behind `takeAlone` in the same turn: nothing can have been written in between. WAIT: see `advance`. */
+  /**
+   * As `advance`, but only synchronously after `takeAlone`, so that no write can have extended the
+   * row. After WAIT, continue with `advance`.
+   */
   leaveAlone(): SourceState {
     const state = this.source.next();
     if (state === WAIT) return WAIT;
@@ -231,7 +237,7 @@ export class StoreScanner {
   #copyRuns(batch: CellBatch): boolean {
     const copier = this.#copier;
     if (copier === null) return false;
-    // Where row after row needs the matcher, few are tried.
+    // After several successive rows have needed the matcher, try the fast path only occasionally.
     const attempt = this.#runAttempts++;
     if (attempt >= RUN_FAILURES_MAX && attempt % RUN_RETRY_ROWS !== 0) return false;
     const { openBytes, openCells } = batch;
@@ -309,7 +315,7 @@ export class StoreScanner {
     return this.state;
   }
 
-  /** Stands on the next row to come, after the row that was read or skipped. READY and END: see `state`. */
+  /** Moves past the row that was read or skipped. Returns the new `state`, or WAIT. */
   advance(): SourceState {
     if (!this.#inRow) return this.state;
     const state = this.#order === 'forward' ? this.#finishRow() : this.#toEarlierRow();
@@ -332,7 +338,9 @@ export class StoreScanner {
     return state;
   }
 
-  /** Sets a move past dead columns if there are some. Returns END if the cell is to be judged. */
+  /**
+   * Schedules a seek past dead columns. Returns END if there is none, and the cell must be matched.
+   */
   #skipDeadColumns(cell: CellView, work: Work): SourceState {
     const skip = this.#dead.skipper?.skipColumns(cell, this.#matcher.deadCells, work) ?? null;
     if (skip === null) return END;
@@ -343,7 +351,7 @@ export class StoreScanner {
     return READY;
   }
 
-  /** What the last WAIT was for, if not the source: a survey of dead cells. */
+  /** The skipper while its survey runs, else null. If set, the last WAIT came from the survey. */
   get survey(): Skipper | null {
     return this.#dead.survey;
   }
@@ -401,8 +409,8 @@ export class StoreScanner {
       if (this.#costly !== null) batch.examined += this.#costly.takeWork!();
       if (match <= MATCH_INCLUDE_NEXT_ROW) {
         this.#countInRow++;
-        // The move is set first: its target is read from the cell's own bytes. Behind the last cell that is wanted the
-        // row is left at once: the filter is not asked about the others.
+        // Set the move first, because its target is read from the cell's bytes. At the store limit,
+        // leave the row at once, so that the filter does not see the remaining cells.
         this.#setMove(this.#countInRow < this.#storeLimitEnd ? match : MATCH_NEXT_ROW, cell);
         const isWanted =
           this.#countInRow > this.#storeOffset && this.#countInRow <= this.#storeLimitEnd;
@@ -441,7 +449,7 @@ export class StoreScanner {
 
   #keep(cell: CellView, batch: CellBatch): boolean {
     if (this.#filter === null) return batch.append(cell);
-    // A user's filter may make a cell of other bytes out of this one's fields.
+    // A user's filter may copy this cell's fields but replace `block`, which leaves `words` stale.
     const shown = this.#filter.transformCell(cell);
     return batch.append(shown, shown === cell ? cell.words : null);
   }
@@ -459,7 +467,9 @@ export class StoreScanner {
     return this.#rowOver();
   }
 
-  /** HBase asks the filter once more when it sees the next row's cell, still before the filter is told that the row is over. */
+  /**
+   * As in HBase, checks `filterAllRemaining` once more at the row's end, before the filter's reset.
+   */
   #rowOver(): RowState {
     const isCut = this.#countInRow >= this.#storeLimitEnd;
     return !isCut && this.#filter?.filterAllRemaining() === true ? ROW_END_OF_SCAN : ROW_DONE;
@@ -494,7 +504,7 @@ export class StoreScanner {
   /** One seek passes the versions above the time range, unless a marker among them could hide those within. */
   #passNewer(cell: CellView): void {
     const { maxHigh, maxLow } = this.#matcher.timeRange;
-    // To a merge a place at LATEST is the start of its column.
+    // `MergeSource` would take a seek key at LATEST for the start of the column.
     if (maxHigh === LATEST_HIGH || this.source.hidesNothingOlder?.() !== true) {
       this.#move = NEXT;
       return;
@@ -560,7 +570,7 @@ export class StoreScanner {
       return;
     }
     if (this.#order === 'forward') {
-      this.#move = NEXT; // A hint backwards is no hint.
+      this.#move = NEXT; // Ignore a hint that points backwards.
       return;
     }
     this.#leaveRow();
@@ -572,8 +582,8 @@ export class StoreScanner {
   }
 
   #seekHint(hint: SeekKey, cell: CellView): void {
-    // From the empty column no hint is followed within its row: a marker of the family may stand below its cells, as in
-    // `#leaveColumn`. (HBase follows it, and what the marker hides comes back.)
+    // At the empty qualifier, ignore hints within the row, because a family marker may still follow
+    // (see `#leaveColumn`). HBase follows such a hint, and returns the deleted cells.
     const staysInRow = cell.qualifierLength === 0 && this.#isHere(hint);
     if (staysInRow || compareCellToKey(cell, hint) >= 0) {
       this.#move = NEXT;
@@ -604,7 +614,7 @@ export class StoreScanner {
     if (this.#move === NEXT) return source.next();
     const stepsMax = source.seeksNear === true ? STEPS_NEAR : STEPS_MAX;
     while (this.#steps < stepsMax) {
-      // Older versions in files that were put off: the seek leaves them where they are.
+      // A step could force the lazy seek of an older file, which a reseek can avoid.
       if (this.#merge !== null && this.#merge.isNextPutOff) break;
       const state = source.next();
       if (state !== READY) return state;
@@ -615,11 +625,11 @@ export class StoreScanner {
     return source.reseek(this.#target);
   }
 
-  /** Forward: leaves the row as far as that is still to do. */
+  /** Moves a forward scan past the rest of the current row. */
   #finishRow(): SourceState {
     if (this.#move === OFF_ROW) {
       const state = this.source.next();
-      // While it waited for bytes the row may have been written to.
+      // A write may have extended the row while the scanner waited for a block.
       if (state !== READY || !this.#isInRow(this.source.cell)) return state;
     }
     for (;;) {

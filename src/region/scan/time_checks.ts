@@ -1,4 +1,4 @@
-/** What time does to cells: TTL of the family, TTL of a cell, time ranges. Timestamps are two unsigned halves. */
+/** Checks of family TTL, cell TTL and time ranges. Timestamps are two unsigned halves. */
 import type { CellView } from '../../cell/index.ts';
 import { TTL_FOREVER } from '../../model/index.ts';
 import type { TimeRangeSpec } from '../../model/index.ts';

@@ -13,7 +13,7 @@ import type { CellBatch } from './cell_batch.ts';
 /** After this many successive failures, one row in RETRY_ROWS is tried. */
 const FAILURES_MAX = 2;
 const RETRY_ROWS = 32;
-/** No more of a chunk than this is left unused for the sake of the next row. */
+/** The most free space that is requested for a row, which bounds the waste at a chunk's end. */
 const RESERVED_BYTES_MAX = 2048;
 
 export class WholeRows {
