@@ -37,7 +37,9 @@ const CHECKSUM_TYPE_AT = 24;
 const BYTES_PER_CHECKSUM_AT = 25;
 const DATA_SIZE_AT = 29;
 
-/** No block that HBase or we write comes near; what claims more is damaged. Cells are at most 10 MiB by default. */
+/**
+ * A larger size means corruption. Real blocks are far smaller: cells are at most 10 MiB by default.
+ */
 export const BLOCK_SIZE_MAX: number = 256 * 1024 * 1024;
 
 /** On disk. */
@@ -214,8 +216,8 @@ export interface BlockSizes {
 }
 
 /**
- * Where finished blocks go: bytes in file order, handed out by `take`. One growing buffer; a block's plain data is put
- * together elsewhere and copied or compressed into it.
+ * Buffers finished blocks in file order until `take`. The caller builds a block's plain data, and
+ * `add` copies or compresses it into one growing buffer.
  */
 export class BlockOutput {
   readonly #checksums: Checksums;
@@ -223,7 +225,7 @@ export class BlockOutput {
   readonly #previous: Map<string, number> = new Map();
   #buf: Buffer;
   #length = 0;
-  /** Bytes handed out before. */
+  /** The bytes that `take` has returned so far. */
   #takenSize = 0;
 
   constructor(checksums: Checksums, codec: Codec | null, capacity: number) {

@@ -33,7 +33,6 @@ import type { IndexMemory } from './rows/row_index_budget.ts';
 
 export type CachedBlock = RowBlock | IndexChunk | BloomChunk;
 
-/** What kind of block stands at a place that an index names. */
 export type BlockKind = CachedBlock['kind'];
 
 /** A block that a caller needs and that is not in memory. */
@@ -48,28 +47,32 @@ export type CachePriority = 'normal' | 'inMemory' | 'index';
 
 export const CACHE_SIZE_DEFAULT: number = 64 * 1024 * 1024;
 const PROTECTED_SHARE = 0.6;
-/** Probation keeps this much whatever the others want, or no new block would live to be read again. */
+/** The minimum share of probation. Without it, new blocks would be evicted before a second read. */
 const PROBATION_SHARE = 0.1;
 /**
- * A protected block not read while this many times the cache's blocks were added is no longer hot: else a set that is no
- * longer read would hold its share for ever against one read round and round, which probation is too small to keep.
+ * A protected block is stale if it was not read during this many insertions for each cached block.
+ * Otherwise an old working set would stay protected forever, and keep out a new one that is read
+ * cyclically and does not fit into probation.
  */
 const STALE_FACTOR = 16;
 const IN_MEMORY_SHARE = 0.25;
 /** Every get needs index and Bloom blocks, and few need the same data block. */
 const INDEX_SHARE = 0.85;
 const ROW_INDEX_SHARE = 1 / 4;
-/** Misses are remembered for half as many small blocks as the cache holds. */
+/** The table of recent misses has one slot for this many bytes of budget: two small blocks. */
 const BYTES_PER_MISS = 8192;
 const MISSES_MAX = 1 << 18;
-/** Evicted blocks that may wait for a collection, beside the budget. */
+/** Evicted blocks may take this share on top of the budget until they are garbage collected. */
 const GARBAGE_SHARE = 1 / 4;
 const GARBAGE_BYTES_MIN = 16 * 1024 * 1024;
 const SLAB_BYTES_MAX = 256 * 1024;
-/** Of a file's cached bytes. The objects that its blocks save make up for the unused end of a slab. */
+/**
+ * A new slab's size as a share of its file's cached bytes. At this size, the buffer objects that it
+ * saves outweigh its unused end.
+ */
 const SLAB_SHARE = 1 / 16;
 const SLAB_BLOCKS_MIN = 4;
-/** Larger blocks would leave more of a slab unused than their objects save. */
+/** Larger blocks get their own buffers: in a slab they would waste more space than they save. */
 const SHARING_BYTES_MAX = 16 * 1024;
 
 export interface BlockCacheMetrics {
@@ -82,7 +85,7 @@ export interface BlockCacheMetrics {
   readonly budgetBytes: number;
 }
 
-/** A block's place in the cache, for who asks for it again and again. */
+/** A reference to a cache entry, which saves repeated lookups of the same block. */
 export interface BlockHandle {
   /** Null once it has left the cache. */
   readonly block: CachedBlock | null;
@@ -147,25 +150,25 @@ class List {
   }
 }
 
-/** What looks for blocks of one file. */
+/** Looks up the cached blocks of one file. */
 export interface BlockLookup {
   readonly readAhead?: ReadAheadBudget;
   get(offset: number): CachedBlock | undefined;
 }
 
-/** Where a reader gets the place for its blocks. */
+/** Provides a reader's `CacheFile`. */
 export interface CacheSource {
   file(): CacheFile;
 }
 
-/** The blocks of one file. Made by `BlockCache#file`, and closed once by each who got it. */
+/** The cached blocks of one file. Each caller of `BlockCache#file` must close it once. */
 export class CacheFile {
   readonly readAhead: ReadAheadBudget;
   readonly indexes: RowIndexBudget;
   readonly spares: SpareBlocks;
   /** A row index of the whole file, which all users share. It is dropped with the blocks. */
   rowIndex: IndexMemory | null = null;
-  /** Of its blocks in the cache. */
+  /** The size of its cached blocks. */
   sizeBytes = 0;
   readonly #cache: BlockCache;
   readonly #entries: Map<number, Entry> = new Map();
@@ -225,7 +228,7 @@ export class CacheFile {
     this.#cache.touch(entry);
   }
 
-  /** Whether the block is there; counts as nothing. */
+  /** Returns whether the block is cached, without counting a hit or a miss. */
   has(offset: number): boolean {
     return this.#entries.has(offset);
   }
@@ -237,7 +240,9 @@ export class CacheFile {
     if (entry !== null) this.#entries.set(block.offset, entry);
   }
 
-  /** As `add` of a copy, which it returns; releases `lent`. The cache must have room to spare. */
+  /**
+   * Caches and returns a copy of `lent`, and releases `lent`. The cache must have spare capacity.
+   */
   addToSlab(lent: RowBlock, priority: CachePriority): RowBlock {
     const { copyBytes, offset } = lent;
     const slab = this.#entries.has(offset) ? null : this.#slabFor(copyBytes);
@@ -301,7 +306,7 @@ export class BlockCache {
   readonly #index: List = new List();
   readonly #named = new Map<string, CacheFile>();
   readonly #garbage: GarbageMeter;
-  /** Hashes of blocks that were not admitted, each in one place. */
+  /** A direct-mapped table of the hashes of blocks that were not admitted. */
   #missed: Int32Array | null = null;
   /** For CacheFile only. */
   fileCount = 0;
@@ -323,7 +328,7 @@ export class BlockCache {
     this.readAhead = new ReadAheadBudget(budgetBytes, () => this.#makeRoom());
   }
 
-  /** Returns a place for the blocks of one file. Users of one `name` share it. */
+  /** Returns the cache of one file. Callers that pass the same `name` share it. */
   file(name: string | null = null): CacheFile {
     if (name === null) return new CacheFile(this, () => undefined);
     const file =
@@ -386,7 +391,7 @@ export class BlockCache {
   }
 
   admits(hash: number, sizeBytes: number): boolean {
-    // What has just gone may have left up to its own size free.
+    // Require space for two blocks, because even a full cache has up to one free after an eviction.
     if (this.freeBytes >= 2 * sizeBytes) return true;
     if (sizeBytes > this.#budgetBytes) return false;
     const count = Math.min(Math.ceil(this.#budgetBytes / BYTES_PER_MISS), MISSES_MAX);
@@ -407,13 +412,13 @@ export class BlockCache {
     this.#blockCount++;
     if (priority === 'index') this.indexes.shrink();
     this.#makeRoom();
-    // A block may be the one that has to go, when only better ones are there.
+    // The new block is itself evicted if all others have a higher priority.
     return entry.block === null ? null : entry;
   }
 
   drop(entry: Entry): void {
     entry.list.remove(entry);
-    // Handles keep no block in memory.
+    // Clear the references, so that a `BlockHandle` does not keep the block alive.
     entry.block = entry.slab = null;
     entry.file.sizeBytes -= entry.sizeBytes;
     this.#blockCount--;

@@ -213,7 +213,7 @@ class DeltaDecoder {
     this.#copy(valueLength);
   }
 
-  /** What stands between the shared bytes and the timestamp: rest of row and family, or only of the qualifier. */
+  /** Decodes the key from the end of the shared prefix up to the timestamp. */
   #keyPart(keyLength: number, common: number): void {
     const at = this.#outAt - common; // Start of this cell's key.
     const previousAt = this.#previousAt;

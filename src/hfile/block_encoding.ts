@@ -129,7 +129,7 @@ export class DataBlockBuilder {
     this.cellCount++;
   }
 
-  /** Completes the block: after it `bytes[0 … length)` is what the block's frame takes. */
+  /** Completes the block. `bytes[0, length)` is then ready for `BlockOutput#add`. */
   finish(): void {
     if (this.#encoding === 'NONE') return;
     putU16(this.bytes, 0, ENCODING_IDS[this.#encoding]);

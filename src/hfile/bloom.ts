@@ -158,7 +158,7 @@ export class KeyHash {
     this.first = hashBytes(hashType, buf, at, length, 0);
   }
 
-  /** Whether these are the hashes of so long a key in a filter of this type. */
+  /** Returns whether the hashes were computed with this hash type, for a key of this length. */
   fits(hashType: number, length: number): boolean {
     return hashType === this.#type && length === this.#length;
   }
@@ -180,7 +180,7 @@ export class BloomChunk {
   /** Offset in the file. */
   readonly offset: number;
   readonly #bits: Uint8Array;
-  /** The usual sizes are powers of two: a remainder is a mask then, else 0. */
+  /** Replaces the modulo if the bit count is a power of two, as it usually is; otherwise 0. */
   readonly #mask: number;
 
   /** Takes over `bits`. Throws FormatFault if there are none. */
@@ -212,8 +212,9 @@ export class BloomChunk {
 }
 
 /**
- * `mightContain` of 2^n = `mask` + 1 bits. The first bits of absent keys are like thrown coins, which processors guess badly:
- * three are looked at in one go, so that their cache misses overlap and a wrong guess is rare.
+ * `mightContain` for a chunk of `mask` + 1 bits, a power of two. An absent key's bits are random,
+ * so a branch on each is often mispredicted. Testing three at once makes the branch predictable and
+ * overlaps their cache misses.
  */
 function isInBits(
   bits: Uint8Array,
@@ -241,7 +242,7 @@ function isInBits(
   return true;
 }
 
-/** Of 32 bits, without a branch. */
+/** Returns the absolute value of an int32, without a branch. */
 function absolute(value: number): number {
   const low = value | 0;
   const sign = low >> 31;
@@ -258,7 +259,7 @@ export function addToBits(
   length: number,
 ): void {
   const bitCount = bits.length * 8;
-  // Chunks are mostly as long as a power of two: the remainder is a mask then, a tenth of a division's time.
+  // The bit count is usually a power of two. A mask then replaces the modulo, ten times faster.
   const mask = (bitCount & (bitCount - 1)) === 0 ? bitCount - 1 : 0;
   const h1 = hashBytes(hashType, buf, at, length, 0);
   const h2 = hashBytes(hashType, buf, at, length, h1);

@@ -1,7 +1,7 @@
 /**
- * Asking the Bloom filters of a file. Synchronous when the chunk is in memory; else the answer is PROBE_WAIT, and after
- * `await load…` of the same key the question is asked again. (After a load the answer comes from the chunk it loaded, whatever
- * the cache did with it.)
+ * Probes the Bloom filters of a file, synchronously. If a chunk is not in memory, a probe returns
+ * PROBE_WAIT, and the caller awaits `load…` for the same key and retries. The retry uses the loaded
+ * chunk even if the cache has not kept it.
  */
 import type { BlockLookup, BlockRequest, CachedBlock } from './block_cache.ts';
 import { KeyHash, columnKeySize, findColumnChunk, findRowChunk, putColumnKey } from './bloom.ts';
@@ -27,12 +27,12 @@ interface ProbeDependencies {
 }
 
 export class BloomProbe {
-  /** The general filter has a key for each column: it can tell more of a column than of its row. */
+  /** The general filter is ROWCOL, so it can rule out columns but not whole rows. */
   readonly knowsColumns: boolean;
   /** The file has markers of whole families, or may have. */
   readonly hasFamilyMarkers: boolean;
   readonly #deps: ProbeDependencies;
-  /** The chunk that was loaded last, so that asking again after a load always gets an answer. */
+  /** The last loaded chunk, held for the retry in case the cache does not keep it. */
   #loaded: CachedBlock | null = null;
   /** The column key that is being asked for. */
   #columnKey: Uint8Array = new Uint8Array(256);
@@ -75,7 +75,9 @@ export class BloomProbe {
     return true;
   }
 
-  /** Whether the file may hold a cell of the column. Delete-family markers of the row are another question. */
+  /**
+   * Returns whether the file may hold a cell of the column. Family markers need their own probe.
+   */
   mightContainColumn(
     row: Uint8Array,
     rowAt: number,
@@ -148,7 +150,7 @@ export class BloomProbe {
     const offset = bloom.chunks.offsets[chunk]!;
     const loaded = this.#loaded;
     const isLoaded = loaded !== null && loaded.offset === offset;
-    // Used once: from then on it is the cache that decides what stays in memory.
+    // Release the chunk after one use, so that it does not stay in memory outside the cache.
     if (isLoaded) this.#loaded = null;
     const { cached, readNow } = this.#deps;
     const block = isLoaded ? loaded : (cached.get(offset) ?? readNow?.(requestFor(bloom, chunk)));

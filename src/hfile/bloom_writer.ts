@@ -17,7 +17,10 @@ export interface BloomWriterOptions {
   readonly comparator: string;
 }
 
-/** Halvings for which a chunk's length leaves room (HBase: io.storefile.bloom.max.fold). */
+/**
+ * A chunk's size is rounded so that it can be halved this often (HBase:
+ * io.storefile.bloom.max.fold).
+ */
 const FOLDS_MAX = 7;
 const META_FIXED_SIZE = 40;
 

@@ -1,4 +1,6 @@
-/** Checksums of blocks. One object is made by whoever opens readers and writers, and is shared by them. */
+/**
+ * Block checksums. Readers and writers share one `Checksums` object, which their caller provides.
+ */
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { crc32c, putU32, u32 } from '../cell/index.ts';
 import { FormatFault } from '../codec/index.ts';
@@ -31,8 +33,8 @@ interface NativeCrc {
 let loading: Promise<Checksums> | null = null;
 
 /**
- * The fastest checksums this machine has: `@node-rs/crc32` (3.5 GB/s against 0.8) where its prebuilt binary loads.
- * That package is optional, so that it cannot be loaded is an expected outcome and not an error.
+ * Returns the fastest available checksums: `@node-rs/crc32` (3.5 GB/s against 0.8) if its prebuilt
+ * binary loads. The package is optional, so a failure to load it is not an error.
  */
 export const loadChecksums = (): Promise<Checksums> => (loading ??= load());
 
@@ -55,7 +57,7 @@ export function checksumsSize(type: number, dataSize: number, bytesPerChecksum: 
   return type === CHECKSUM_NONE ? 0 : 4 * Math.ceil(dataSize / bytesPerChecksum);
 }
 
-/** Writes the CRC-32C checksums of `buf[at … end)` behind it and gives the offset after them. */
+/** Writes the CRC-32C checksums of `buf[at, end)` at `end`, and returns the offset after them. */
 export function putChecksums(
   checksums: Checksums,
   buf: Uint8Array,

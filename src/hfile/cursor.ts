@@ -4,10 +4,9 @@
  * `#at` stands on a cell of the current block. `#path[l]` and `#pathAt[l]` say which entry of which
  * index block of each level led there, so that the next block is found without a search.
  *
- * A block comes from the cache, from what was read ahead, or from a read that needs no wait. If none
- * has it, the move notes it in `#wanted`, leaves everything else as it was and answers WAIT. What
- * `load` brings is held until the move has been made, whatever the cache does with it: so every load
- * is progress.
+ * A block comes from the cache, the read-ahead buffer or a quick synchronous read. Otherwise the
+ * move records it in `#wanted` and returns WAIT without changing the position. The cursor holds
+ * loaded blocks until the move completes, so it makes progress even if the cache evicts them.
  */
 import { END, READY, WAIT, rowStart } from '../cell/index.ts';
 import type { CellSource, CellView, RunSink, SeekKey, SourceState } from '../cell/index.ts';
@@ -47,7 +46,7 @@ export interface CursorOptions {
 export class HFileCursor implements CellSource {
   readonly cell: CellView;
   readonly #at: BlockCursor = new BlockCursor();
-  /** Searches and reads runs, since neither may disturb `cell`. */
+  /** A second cursor for searches and row runs, which must not change `cell`. */
   readonly #scout: BlockCursor = new BlockCursor();
   readonly #reader: BlockSource;
   readonly #cacheBlocks: boolean;
@@ -55,7 +54,7 @@ export class HFileCursor implements CellSource {
   readonly #levels: number;
   readonly #path: IndexChunk[];
   readonly #pathAt: number[];
-  /** The path being looked for; takes the place of `#path` when its data block is there. */
+  /** The path of the move in progress. It replaces `#path` once its data block is in memory. */
   readonly #nextPath: IndexChunk[];
   readonly #nextPathAt: number[];
   #block: RowBlock | null = null;
@@ -328,7 +327,7 @@ export class HFileCursor implements CellSource {
   #find(key: SeekKey): RowBlock | null {
     let chunk = this.#reader.root;
     for (let level = 0; ; level++) {
-      // An index key may lie after the wanted one and still be the first of its block.
+      // A key before the first index key belongs to the first block.
       const index = Math.max(chunk.search(key), 0);
       this.#nextPath[level] = chunk;
       this.#nextPathAt[level] = index;
@@ -392,7 +391,7 @@ export class HFileCursor implements CellSource {
     index: number,
   ): Extract<CachedBlock, { kind: Kind }> | null {
     const offset = chunk.entries.offsets[index]!;
-    // What the cursor has comes first: taking it from the cache would count as a second use.
+    // Check the cursor's own blocks first, because a cache lookup would count as a second use.
     let block: CachedBlock | null | undefined =
       this.#block?.offset === offset
         ? this.#block

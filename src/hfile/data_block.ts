@@ -19,26 +19,29 @@ import { check, isVlongNegative, vlongHigh, vlongLow, vlongSize } from '../codec
 import type { CellsShape, PlainCells } from './block_decoding.ts';
 
 /**
- * What stands for all cells of a file whose own numbers do not count (bulk load, staged transactions). The halves are
- * unsigned. Without a timestamp the cells keep theirs.
+ * Overrides the write number of all cells of a bulk-loaded or staged file and, if `timestamp` is
+ * set, their LATEST timestamps. The halves are unsigned.
  */
 export interface FileStamp {
   readonly writeHigh: number;
   readonly writeLow: number;
   /** Takes the place of LATEST. */
   readonly timestamp: { readonly high: number; readonly low: number } | null;
-  /** Cells at 2^63-2 mean that very time. Default: they are staged markers, and mean the millisecond before `timestamp`. */
+  /**
+   * Leaves the timestamp 2^63-2 as it is. By default it denotes a staged marker, and becomes the
+   * millisecond before `timestamp`.
+   */
   readonly keepsBefore?: boolean;
 }
 
-/** First byte of a vlong that eight follow, as those of every TSO since 1978 do. */
+/** The first byte of a vlong with eight more bytes, which every TSO since 1978 needs. */
 export const VLONG_OF_EIGHT = 0x88;
 export const VLONG_OF_EIGHT_SIZE = 9;
 
-/** The row-and-qualifier prefix that a number holds. */
+/** The number of whole bytes that fit a double exactly. */
 const PREFIX_LENGTH = 6;
 
-/** Up to six bytes at `at` as a number, padded with zeros: of the `length` bytes there. */
+/** Returns the first six of the `length` bytes at `at` as a number, padded with zeros. */
 export function prefixNumber(buf: Uint8Array, at: number, length: number): number {
   if (length >= PREFIX_LENGTH) return u16(buf, at) * 2 ** 32 + u32(buf, at + 2);
   let value = 0;
@@ -68,7 +71,7 @@ export function sharedLength(
   return shared;
 }
 
-/** Orders the cell at `at` against a place to seek to: negative if the cell is before it, 0 or positive if at or after. */
+/** Compares the cell at `at` with a seek key. The result is negative if the cell is before it. */
 export function compareCellToKey(buf: Uint8Array, at: number, key: SeekKey): number {
   const rowLength = u16(buf, at + KEY_AT);
   const rowOrder = compareShort(buf, at + ROW_AT, rowLength, key.row, key.rowAt, key.rowLength);
@@ -128,7 +131,9 @@ export class OffsetList {
   }
 }
 
-/** Orders the start of `a` against the `skip` shared bytes at `bAt`; an `a` that ends within them is before. */
+/**
+ * Compares the start of `a` with the `skip` bytes at `bAt`. A shorter `a` that matches sorts first.
+ */
 export function compareStart(
   a: Uint8Array,
   aAt: number,
@@ -205,7 +210,7 @@ export function placeCell(cell: CellFields, words: DataView, at: number, shape: 
   cell.valueLength = words.getInt32(at + 4);
   const valueEnd = keyEnd + cell.valueLength;
   cell.tagsLength = shape.hasTags ? words.getUint16(valueEnd) : 0;
-  // In a file every cell has a tags length; the cells of the engine have it only before tags.
+  // In a file with tags, every cell has a tags length. A `CellView` has one only if it has tags.
   cell.tagsAt = cell.tagsLength > 0 ? valueEnd + 2 : valueEnd;
   cell.length = cell.tagsAt + cell.tagsLength - at;
   const end = shape.hasTags ? valueEnd + 2 + cell.tagsLength : valueEnd;
@@ -227,7 +232,9 @@ export function areTagsWhole(
   return at === tagsEnd;
 }
 
-/** Puts the stamp's time in the place of LATEST, and the millisecond before it in that of 2^63-2 (staged markers). */
+/**
+ * Replaces LATEST with the given timestamp, and 2^63-2 (staged markers) with one millisecond less.
+ */
 export function replaceLatest(bytes: Uint8Array, at: number, high: number, low: number): void {
   if (u32(bytes, at) !== LATEST_HIGH) return;
   const wanted = u32(bytes, at + 4);
@@ -240,7 +247,7 @@ export function replaceLatest(bytes: Uint8Array, at: number, high: number, low: 
   }
 }
 
-/** Gives the timestamp at `at` of a file what it stands for by the file's stamp. */
+/** Applies the file's stamp to the timestamp at `at`, in place. */
 export function stampTimestamp(bytes: Uint8Array, at: number, stamp: FileStamp): void {
   const { timestamp, keepsBefore } = stamp;
   if (timestamp === null || (keepsBefore === true && u32(bytes, at + 4) !== LATEST_LOW)) return;

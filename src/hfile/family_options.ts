@@ -6,11 +6,13 @@ import { ROW_BLOCK_BYTES } from './rows/row_block.ts';
 import type { HFileWriterOptions } from './writer.ts';
 
 /**
- * A get that misses the cache reads one index and one Bloom chunk of a file. HBase's have 128 KiB,
- * of which a cache that is small for its store keeps too few.
+ * A get that misses the cache reads one index chunk and one Bloom chunk of a file. At HBase's 128
+ * KiB, a small cache would hold too few of them.
  */
 const CHUNK_BYTES = 8 * 1024;
-/** With Snappy, each doubling saves a twentieth of the disk and doubles the decoding of a get that misses. */
+/**
+ * With Snappy, doubling this saves 5% of disk space, and doubles what a cache miss decompresses.
+ */
 const COMPRESSED_BLOCK_BYTES = 8 * 1024;
 
 type FileOptions = Omit<HFileWriterOptions, 'createdMs'>;

@@ -1,4 +1,4 @@
-/** Tells a store file from another intact one that lies under its name. */
+/** Detects a store file that was replaced by a different, intact file of the same name. */
 import { equalBytes, rowOfKey, u16 } from '../cell/index.ts';
 
 /** What the manifest knows of a file. Null: not known. */

@@ -115,7 +115,7 @@ function checkEntry(entries: IndexEntries, i: number, fileSize: number): void {
 }
 
 const OBJECT_BYTES = 700;
-/** A key that ends after its family length of 0 has the row's length, the row and that byte. */
+/** The bytes of a truncated key besides its row: the row length and a family length of 0. */
 const CUT_KEY_OVERHEAD = 3;
 
 /**
@@ -271,7 +271,9 @@ function cutLength(keys: Uint8Array, at: number, length: number): number {
   return isFirstOnRow ? stampAt - at : length;
 }
 
-/** Blocks are written before the index that names them, in its order; so no descent and no scan can go in circles. */
+/**
+ * Checks that the blocks are in file order and precede their index block, which rules out cycles.
+ */
 function checkPlaces(entries: IndexEntries, indexOffset: number): void {
   let end = 0;
   for (let i = 0; i < entries.count; i++) {
@@ -290,8 +292,8 @@ function checkKey(keys: Uint8Array, at: number, length: number): void {
 }
 
 /**
- * Orders a flat key against a place to seek to. A key without family stands before every cell of
- * its row. The flat key lacks the first `skip` bytes of its row, which are those of the other.
+ * Compares a flat key with a seek key. A key without a family sorts before every cell of its row.
+ * The flat key omits the first `skip` bytes of its row, which must equal those of the seek key.
  */
 export function compareIndexKey(
   keys: Uint8Array,

@@ -1,6 +1,7 @@
 /**
- * The data index while a file is being written (HBase: HFileBlockIndex.BlockIndexWriter; formats in index_chunk.ts). Leaves
- * are written between data blocks as they fill up; what leads to them is kept until the end and split into levels then.
+ * Builds the data index (HBase: HFileBlockIndex.BlockIndexWriter; formats in index_chunk.ts). Full
+ * leaves are written between data blocks. The entries that point to the leaves stay in memory, and
+ * are split into levels at the end.
  */
 import { invariant } from '../io/index.ts';
 import { copyBytes, putU16, putU32, u16 } from '../cell/index.ts';
@@ -29,7 +30,7 @@ export class IndexEntryList {
   readonly keys: Uint8Array[] = [];
   readonly offsets: number[] = [];
   readonly sizes: number[] = [];
-  /** Leaf entries under this and the entries before, for the middle key. */
+  /** The cumulative number of leaf entries up to and including each entry, for the mid-key. */
   readonly leafEntryCounts: number[] = [];
   #keysSize = 0;
   #rootSize = 0;
@@ -127,7 +128,10 @@ export class IndexWriter {
     this.#leaf.add(key, offset, sizeOnDisk);
   }
 
-  /** Writes the leaf if it is full, or at the end if there are others; gives its plain size with header, 0 if none was. */
+  /**
+   * Writes the leaf if it is full or, when closing, if it is not the only one. Returns its plain
+   * size with header, or 0 if nothing was written.
+   */
   writeLeaf(isClosing: boolean): number {
     const leaf = this.#leaf;
     if (leaf.count === 0) return 0;
@@ -211,8 +215,8 @@ function midKeyOf(top: IndexEntryList): Uint8Array {
 const VERSION_SIZE = 9;
 
 /**
- * Returns a flat key that no cell has: `left` before `at`, there the smallest byte that sorts after
- * the part of `left` that ends at `leftEnd`, then `zeros` zero bytes.
+ * Returns a separator key: the first `at` bytes of `left`, its next byte plus 1 (or 0 if `at` is
+ * `leftEnd`), `zeros` zero bytes, and the timestamp and type that sort first.
  */
 function keyAfter(left: Uint8Array, at: number, leftEnd: number, zeros: number): Buffer {
   const versionAt = at + 1 + zeros;

@@ -50,7 +50,7 @@ export interface Trailer {
   readonly compressionId: number;
 }
 
-/** Fields of FileTrailerProto, in order of `TRAILER_FIELDS`. On disk. */
+/** Field numbers of FileTrailerProto; 1 to 10 are in `trailerOf`. On disk. */
 const FIELD_COMPARATOR = 11;
 const FIELD_COMPRESSION = 12;
 const FIELD_ENCRYPTION_KEY = 13;
@@ -155,7 +155,7 @@ function skipField(reader: ByteReader, wireType: number): void {
   }
 }
 
-/** The TRAILER_SIZE bytes of a trailer; `comparator` is not taken from it. */
+/** Returns the TRAILER_SIZE bytes of a trailer. The comparator is always COMPARATOR_WRITTEN. */
 export function encodeTrailer(trailer: Omit<Trailer, 'comparator'>): Uint8Array {
   const buf = Buffer.alloc(TRAILER_SIZE);
   const message = Buffer.alloc(512);

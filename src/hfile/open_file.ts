@@ -47,7 +47,7 @@ export interface HFileReaderOptions {
   readonly checksums?: Checksums;
   /** Loaded codecs to share between files. */
   readonly codecs?: Codecs;
-  /** Write number, and timestamp in place of LATEST, that stand for those in the file. */
+  /** Overrides the file's write numbers and LATEST timestamps. */
   readonly stamp?: FileStamp | null;
   /** The family is IN_MEMORY. */
   readonly inMemory?: boolean;
@@ -101,7 +101,7 @@ export function readPartsSync(file: SizedFile, options: HFileReaderOptions): Par
   return decodeParts(file, { trailer, compression, codec, section }, options);
 }
 
-/** The tail may hold data blocks, whose bad sector must not keep the whole file closed. */
+/** Falls back to the trailer alone, so that a bad sector in a data block does not fail the open. */
 async function readTail({ handle, sizeBytes }: SizedFile): Promise<Buffer> {
   const read = (size: number): Promise<Buffer> =>
     readFully(handle, Math.max(0, sizeBytes - size), Math.min(sizeBytes, size));
@@ -253,7 +253,7 @@ function readRoot(
   const reader = new ByteReader(block.data);
   const entries = readRootEntries(reader, trailer.dataIndexCount, sizeBytes);
   const rest = reader.end - reader.at;
-  // Files of one level have no mid-key; other writers may leave it out of the rest too.
+  // A single-level index has no mid-key, and other writers may omit it from deeper ones too.
   check(
     rest === 0 || (rest === MID_KEY_SIZE && trailer.dataIndexLevels > 1),
     'the root index has a wrong count',

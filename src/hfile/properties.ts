@@ -134,7 +134,7 @@ function bloomTypeOf(name: string | null): BloomType {
   }
 }
 
-/** The old form, a TimeRangeTracker in protobuf, has at least the 4 bytes `PBUF`: read as not stated. */
+/** Returns null for a value that is not two longs, such as a TimeRangeTracker in protobuf. */
 function timeRangeOf(value: Uint8Array | undefined): HFileProperties['timeRange'] {
   if (value === undefined || value.length !== 16) return null;
   return {

@@ -1,14 +1,14 @@
 /**
- * The bytes that a cursor reads ahead of a scan. A short scan reads block by block. A longer one
- * reads as much again as it has passed, and at the full size it has the next range read while it
- * works on this one. A block is checked only when the scan gets to it.
+ * Read-ahead for scans. A short scan reads block by block. A longer one reads ahead by as many
+ * bytes as it has scanned, and at the maximum size it prefetches the next range in the background.
+ * A block is verified only when the scan reaches it.
  */
 import { wholeBlocksSize } from './block.ts';
 import type { Memory } from './rows/row_block.ts';
 
 /** Bytes read at once when a scan runs through a file whose blocks are not in memory. */
 export const READ_AHEAD_DEFAULT: number = 256 * 1024;
-/** Bytes passed in a row before a scan reads ahead. */
+/** Read-ahead starts after this many bytes of sequential reading. */
 const PASSED_MIN = 32 * 1024;
 /** Scans may read this much ahead even beside a cache that is tiny or turned off. */
 const BUDGET_BYTES_MIN = 4 * 1024 * 1024;
@@ -38,8 +38,8 @@ export class ReadAhead {
   #passedBytes: number;
   #range: FileRange | null = null;
   /**
-   * The range before `#range`. Reading into it again spares a compaction its full collections. Only
-   * sequential cursors keep it: a user's scanner may stay idle for long.
+   * The previous range. Reusing its buffer saves a compaction from major garbage collections. Only
+   * sequential cursors keep it, because a user's scanner may stay idle for long.
    */
   #spent: FileRange | null = null;
   #coming: { readonly offset: number; readonly range: Promise<FileRange | null> } | null = null;
@@ -80,7 +80,7 @@ export class ReadAhead {
   async load(request: BlockExtent, isInUse: (memory: Memory) => boolean): Promise<boolean> {
     const { offset, sizeOnDisk } = request;
     const size = Math.min(this.#passedBytes, this.#bytesMax);
-    // A block that is wanted although it was read is damaged.
+    // If the current range already has the block, it failed to parse. Its own read reports why.
     if (!this.isOn || size < 2 * sizeOnDisk || this.rangeOf(request) !== null) return false;
     if (!this.#reserve(size === this.#bytesMax ? 2 * size : size)) {
       // The scan goes on block by block, and asks again after `PASSED_MIN`.
@@ -133,7 +133,7 @@ export class ReadAheadBudget {
     this.#onGrowth = onGrowth;
   }
 
-  /** The part of `sizeBytes` that the cache makes up for. */
+  /** The part of `sizeBytes` that counts against the cache's budget. */
   get chargedBytes(): number {
     return Math.min(this.sizeBytes, this.#shareBytes);
   }

@@ -1,8 +1,8 @@
 /**
- * Fills the cache many blocks to a read, which small blocks that are read one by one take long to
- * do. A get's miss, or a scan's that must wait, also reads its neighbours, as an operating system
- * does around a page fault. The file must have room in the cache, and reads must have missed in a
- * fair share of it, so that a few hot rows take little memory.
+ * Warms the cache with large reads, because reading small blocks one by one is slow. When a get
+ * misses, or a scan has to wait, the neighbouring blocks are read too, as an operating system does
+ * around a page fault. The whole file must fit into the cache, and the misses must add up to
+ * MISSED_SHARE_MIN of it, so that a few hot rows take little memory.
  */
 import type { BlockRequest, CacheFile, CachedBlock } from './block_cache.ts';
 import type { IndexChunk } from './index_chunk.ts';
@@ -72,7 +72,9 @@ export class ReadAround {
     this.#runs.add(run);
   }
 
-  /** Whether the cache has room for what it lacks of the file, and for the runs under way. */
+  /**
+   * Whether the cache has capacity for the uncached rest of the file and for the reads in flight.
+   */
   get hasRoom(): boolean {
     const { trailer, cached } = this.#file;
     const lackingBytes = Math.max(trailer.plainSize - cached.sizeBytes, 0);

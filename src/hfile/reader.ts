@@ -89,7 +89,7 @@ export class HFileReader implements BlockSource {
   readonly #handle: FileHandle;
   readonly context: BlockContext;
   readonly shape: CellsShape;
-  /** Of its data blocks. */
+  /** The cache priority of its data blocks. */
   readonly #priority: CachePriority;
   readonly #loading: Map<number, Promise<CachedBlock>> = new Map();
   /** Whether blocks of our own layout can be read as they are stored. */
@@ -271,7 +271,7 @@ export class HFileReader implements BlockSource {
       const bytes = memory.bytes.subarray(at, at + sizeOnDisk);
       if (range !== null || this.#handle.readIfQuick!(bytes, offset) === sizeOnDisk) {
         if (range === null) this.#warmer?.noteQuickRead();
-        // Index and Bloom blocks keep their bytes.
+        // A Bloom chunk retains the buffer that it is parsed from, so copy out of a shared range.
         if (lent === null)
           block = this.#parseOwn(request, range === null ? bytes : ownCopyOf(bytes));
         else block = this.#parseData(request, memory, at, lent);
@@ -299,7 +299,7 @@ export class HFileReader implements BlockSource {
       () => null,
     );
 
-  /** Reads and checks one whole block and gives its plain data, whatever its kind, past the cache: for tools. */
+  /** Reads, verifies and decompresses a block of any kind, bypassing the cache. For tools. */
   async readPlain(offset: number, sizeOnDisk: number): Promise<PlainBlock> {
     const buf = await readFully(this.#handle, offset, sizeOnDisk);
     return openBlock(this.context, buf, 0, buf.length, offset);

@@ -1,4 +1,4 @@
-/** A file's blocks as its cursors and Bloom filters see them, each use told to whoever watches: for explanations of reads. */
+/** Reports each block that a file's cursors and Bloom probes use, for explained reads. */
 import type { BlockRequest, CachedBlock } from './block_cache.ts';
 import { BloomProbe } from './bloom_probe.ts';
 import { HFileCursor } from './cursor.ts';
@@ -7,14 +7,13 @@ import type { IndexChunk } from './index_chunk.ts';
 import type { FileStamp } from './data_block.ts';
 import type { HFileReader } from './reader.ts';
 
-/** Told of blocks. A move that is made again after a wait tells of the same blocks again. */
+/** Receives the block accesses. A move that is retried after WAIT reports its blocks again. */
 export interface BlockWatch {
   fromCache(block: CachedBlock): void;
-  /** `sizeOnDisk` bytes. */
   fromDisk(block: CachedBlock, sizeOnDisk: number): void;
 }
 
-/** An open file whose blocks are watched. Its cursors and answers are those of the reader itself. */
+/** Wraps a reader and reports its block accesses. Cursors and probes return the same results. */
 export class WatchedFile implements BlockSource {
   readonly path: string;
   readonly root: IndexChunk;

@@ -1,10 +1,11 @@
 /**
- * Writes an HFile of version 3: cells in order, one after the other. Without `rowBlocks` the bytes are those of HBase's
- * writer for the same cells and settings, but for the text of compressed blocks (HBase: HFileWriterImpl, StoreFileWriter).
+ * Writes an HFile of version 3 from cells in key order. Without `rowBlocks`, the bytes equal those
+ * of HBase's writer for the same cells and settings, except for the compressor's output (HBase:
+ * HFileWriterImpl, StoreFileWriter).
  *
- * `append` is synchronous and fills a buffer; when it answers true the caller awaits `drain` before the next cell. The
- * file is synced in steps while it grows, so that its last sync is short and none holds up the log's for long; the next cells
- * come meanwhile.
+ * `append` is synchronous and fills a buffer. When it returns true, the caller awaits `drain`
+ * before the next cell. The file is synced incrementally in the background, so that the final sync
+ * is short and no sync delays the WAL's for long.
  */
 import { invariant } from '../io/index.ts';
 import type { FileHandle, FileSystem } from '../io/index.ts';
@@ -53,7 +54,11 @@ const INDEX_ENTRIES_MIN_DEFAULT = 16;
 const BLOOM_CHUNK_BYTES_DEFAULT: number = 128 * 1024;
 const BLOOM_ERROR_RATE_DEFAULT = 0.01;
 const SYNC_STEP_BYTES_DEFAULT: number = 1024 * 1024;
-/** A cell that is overwritten at one timestamp has any number of equal keys in the history. A seek never names a stored type, so it finds the first. */
+/**
+ * A block is split even between equal keys at this size, because overwrites at one timestamp leave
+ * any number of them in a history file. A seek still finds the first, since a seek key never has
+ * the type of a stored cell.
+ */
 const SAME_KEYS_BYTES_MAX: number = 32 * 1024 * 1024;
 const ROW_CUT_FACTOR = 4;
 
@@ -72,7 +77,7 @@ export interface HFileWriterOptions {
   readonly bloomType?: BloomType;
   /** Of ROWPREFIX_FIXED_LENGTH. */
   readonly bloomPrefixLength?: number;
-  /** Cells may have tags. Without it a cell with tags is a broken promise. */
+  /** Whether cells may have tags. If not, appending a cell with tags throws InvariantError. */
   readonly hasTags?: boolean;
   /** Write numbers are kept. Default true. */
   readonly hasWriteNumbers?: boolean;
@@ -95,7 +100,7 @@ export interface HFileWriterOptions {
   readonly codecs?: Codecs;
 }
 
-/** What was written. The keys are flat keys of their own. */
+/** Describes a finished file. The keys are copies, in flat form. */
 export interface HFileSummary {
   readonly path: string;
   readonly sizeBytes: number;
@@ -107,10 +112,10 @@ export interface HFileSummary {
   /** Null in a file without cells. */
   readonly firstKey: Uint8Array | null;
   readonly lastKey: Uint8Array | null;
-  /** Of the cells as they are; 0 in a file without cells. */
+  /** The range of the cells' actual timestamps; 0 in a file without cells. */
   readonly timestampMin: bigint;
   readonly timestampMax: bigint;
-  /** As TIMERANGE states it: from 0 if a marker reaches down to there. */
+  /** The start of TIMERANGE: `timestampMin`, or 0 if there is a column or family marker. */
   readonly timeRangeMin: bigint;
   readonly writeMin: bigint;
   readonly writeMax: bigint;
@@ -155,7 +160,9 @@ export class HFileWriter {
   #plainSize = 0;
   #writtenSize = 0;
   #syncedSize = 0;
-  /** The sync under way while the next cells come; null: none. Its failure is thrown by whoever waits for it next. */
+  /**
+   * The last background sync, or null. If it fails, a later `drain` or `finish` throws its error.
+   */
   #syncing: Promise<void> | null = null;
   #isClosed = false;
 
@@ -198,7 +205,8 @@ export class HFileWriter {
     const errorRate = Math.fround(options.bloomErrorRate ?? BLOOM_ERROR_RATE_DEFAULT);
     const bloomOptions = {
       chunkBytes: options.bloomChunkBytes ?? BLOOM_CHUNK_BYTES_DEFAULT,
-      // HBase asks a ROWCOL filter twice, for the column and the row's markers: each gets half of the error. In float, as Java.
+      // HBase probes a ROWCOL filter twice, for the column and for family markers, so each probe
+      // gets half the error rate. The rounding to float matches Java.
       errorRate: isByColumn ? Math.fround(1 - Math.sqrt(1 - errorRate)) : errorRate,
       comparator: isByColumn ? BLOOM_CELL_COMPARATOR : '',
     };
@@ -259,7 +267,7 @@ export class HFileWriter {
   #isBlockFull(shared: Shared): boolean {
     const block = this.#block;
     const sizeMax = this.#blockSizeBytes;
-    // Cells of equal keys are kept in one block, as HBase does, while readers can take it.
+    // As in HBase, cells with equal keys stay in one block, but only up to SAME_KEYS_BYTES_MAX.
     if (block.cellCount === 0 || (shared === SAME_KEY && block.plainSize < SAME_KEYS_BYTES_MAX)) {
       return false;
     }
@@ -321,7 +329,10 @@ export class HFileWriter {
     return count <= ENTRY_CELLS_MAX && size <= (ROW_CUT_FACTOR - 1) * this.#blockSizeBytes;
   }
 
-  /** As `append` of each cell of an edit that it `takesEdit`. The edit is all that the file gets of its row. */
+  /**
+   * As `append` of each cell of an edit that `takesEdit` accepted. The row must have no other
+   * cells.
+   */
   appendEdit(first: CellView, edit: SortedEdit): boolean {
     const isDue = this.append(first);
     (this.#block as RowBlockBuilder).appendRest(first, edit);
@@ -345,7 +356,7 @@ export class HFileWriter {
     if (this.#writtenSize - this.#syncedSize < this.#syncStepBytes) return;
     await this.#syncing;
     this.#syncing = this.#handle.sync();
-    // It may fail before anybody waits for it; who does gets the error.
+    // Prevent an unhandled rejection. The next `await` of the sync still throws the error.
     this.#syncing.catch(() => undefined);
     this.#syncedSize = this.#writtenSize;
   }

@@ -1,4 +1,4 @@
-/** What a writer counts while cells go by, and the file info it makes of that (keys in properties.ts). */
+/** The statistics that a writer collects, and the file info built from them (properties.ts). */
 import {
   KEY_AT,
   TIMESTAMP_SIZE,

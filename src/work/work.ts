@@ -36,7 +36,10 @@ export class Work {
     this.#startMs = env.clock.monotonicMs();
   }
 
-  /** A buffer for the time being: fresh memory costs more than to fill it. All of one run have one size. */
+  /**
+   * Returns a pooled buffer, because allocating one takes longer than filling it. Return it with
+   * `giveBuffer`. All calls on one `Work` must pass the same size.
+   */
   takeBuffer(sizeBytes: number): Uint8Array {
     return this.#buffers.pop() ?? Buffer.allocUnsafeSlow(sizeBytes);
   }

@@ -7,9 +7,11 @@ import type { Clock } from '../../io/index.ts';
 /** Data blocks are cached up to this size whatever the rate of reads. */
 export const MODEST_CACHE_BYTES: number = 8 * 1024 * 1024;
 const WINDOW_MS = 1000;
-/** Misses of more bytes within a window open the whole budget, for good. */
+/** If more bytes than this miss within one window, the cache uses its whole budget from then on. */
 const MISSED_BYTES_MAX = 16 * 1024 * 1024;
-/** A read through the thread pool costs at least so many from the page cache. */
+/**
+ * A read through the thread pool costs at least this many synchronous reads from the page cache.
+ */
 export const POOLED_READ_WEIGHT = 4;
 
 export class CacheDemand {

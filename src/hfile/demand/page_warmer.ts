@@ -1,7 +1,7 @@
 /**
  * Reads a cold file into the operating system's page cache while gets keep waiting for its blocks.
- * A disk delivers a mebibyte in the time of a few small blocks, and stores that map their files get
- * this from the kernel. Each file is read at most once, and only as far as its gets have paid for.
+ * A disk reads a mebibyte in the time of a few small blocks, and stores that use mmap get this
+ * read-ahead from the kernel. Each file is read at most once, by BYTES_PER_WAIT for each wait.
  */
 import type { ReadRange } from '../read_ahead.ts';
 
@@ -15,7 +15,10 @@ const READS_MAX = 2;
 
 /** The limits that the files of one store share. */
 export class WarmingBudget {
-  /** Counts down for the open files, so that they do not displace each other's pages. */
+  /**
+   * The bytes that may still be warmed. The limit keeps open files from evicting each other's
+   * pages.
+   */
   bytesLeft: number;
   reads = 0;
   /** The target of all reads. Its bytes are never used. */

@@ -26,7 +26,7 @@ export function compareFlatKeys(a: Uint8Array, b: Uint8Array): number {
   );
 }
 
-/** Orders by qualifier, then by timestamp and type, which are nine bytes that fall together. */
+/** Orders by qualifier, then in descending order of the nine bytes of timestamp and type. */
 function compareInRow(
   a: Uint8Array,
   aQualifierAt: number,
@@ -42,7 +42,7 @@ function compareInRow(
   );
 }
 
-/** Returns the bytes in the equal words at the start of two ranges: sorted rows share a prefix. */
+/** Returns the length of two ranges' common prefix, rounded down to whole 32-bit words. */
 function equalWordBytes(words: DataView, aAt: number, bAt: number, length: number): number {
   let i = 0;
   while (i + 4 <= length && words.getInt32(aAt + i, true) === words.getInt32(bAt + i, true)) i += 4;

@@ -21,7 +21,7 @@ import { hashBytes } from '../hashes.ts';
 import type { HFileReader } from '../reader.ts';
 import type { BlockCells } from './block_cells.ts';
 
-/** One filter, with the chunk that the keys have come to. */
+/** A Bloom filter and its currently loaded chunk. */
 class Filter {
   readonly meta: BloomMeta;
   readonly #reader: HFileReader;
@@ -79,8 +79,8 @@ export class BloomCheck {
   }
 
   /**
-   * Checks the keys of one block; blocks come in order. Returns null if it is done, as it is when
-   * the loaded chunk covers the block. Throws, or rejects with, CorruptionException.
+   * Checks the keys of one block. Pass the blocks in order. Returns null if it finished
+   * synchronously, without loading a chunk. Throws, or rejects with, CorruptionException.
    */
   check(block: BlockCells): Promise<void> | null {
     const general = this.#general;

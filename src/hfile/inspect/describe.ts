@@ -1,4 +1,6 @@
-/** An HFile in words, for `cellar hfile dump`: what HBase's HFilePrettyPrinter tells, and where the blocks are. */
+/**
+ * Describes an HFile for `cellar hfile dump`, like HBase's HFilePrettyPrinter, with block offsets.
+ */
 import { toStringBinary, u32, u64 } from '../../cell/index.ts';
 import { locate } from '../../codec/index.ts';
 import type { BloomMeta } from '../bloom.ts';
@@ -166,7 +168,7 @@ async function readBlocks(
   return found;
 }
 
-/** The description as lines of text, each ended. */
+/** Returns the description as newline-terminated lines. */
 export function hfileText(description: HFileDescription): string {
   const lines: string[] = [`${description.path}: ${description.sizeBytes} bytes`];
   const section = (title: string, values: object | null): void => {

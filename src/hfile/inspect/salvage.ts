@@ -1,7 +1,6 @@
 /**
- * Reads what is left of a damaged HFile: every data block that is whole, and the rows between them
- * that are lost. With a whole index the blocks are found through it. Without one the file is
- * searched for block headers.
+ * Reads the intact data blocks of a damaged HFile, and reports the row ranges lost between them. It
+ * finds the blocks through the index if that is intact, and otherwise by searching for headers.
  */
 import { NO_BYTES, u16, u32 } from '../../cell/index.ts';
 import { COMPRESSION_IDS, Codecs, FormatFault } from '../../codec/index.ts';
@@ -40,14 +39,14 @@ export interface SalvageOptions {
   readonly checksums: Checksums;
   /** What the manifest says; used only if the file's own metadata is lost. */
   readonly hasTags: boolean;
-  /** Takes each whole block, in order. */
+  /** Receives each intact block, in order. */
   readonly onBlock: (cells: BlockCells) => Promise<void>;
 }
 
 /** Returns the least row after this one. */
 export const rowAfter = (row: Uint8Array): Uint8Array => Buffer.concat([row, Uint8Array.of(0)]);
 
-/** Hands over the whole blocks of a file and returns what is lost. Throws IoException. */
+/** Passes the intact blocks to `onBlock`, and returns the lost rows. Throws IoException. */
 export async function salvageBlocks(
   fs: FileSystem,
   path: string,
@@ -147,7 +146,7 @@ class BlockSearch {
       const stored = await unlessDamaged(this.#blockAt(at, size));
       const isData = stored?.toString('latin1', 0, DATA_MAGIC.length) === DATA_MAGIC;
       const cells = isData ? await this.#decode(stored, at) : null;
-      // A block out of order is a block inside the value of a cell.
+      // Ignore a block that is out of order: it is the content of some cell's value.
       if (cells !== null && (lastKey === null || compareFlatKeys(lastKey, cells.firstKey) <= 0)) {
         if (isInGap) lose(rowAfter(rowOfKey(cells.firstKey)));
         isInGap = false;
@@ -157,7 +156,7 @@ class BlockSearch {
       } else if (stored === null || isData) isInGap = true;
       at = stored === null ? await this.#nextDataMagic(at + 1, size) : at + stored.length;
     }
-    // Whether anything followed the last block is for the caller to tell, by the count of cells.
+    // Always report the tail as lost. The caller can tell from the cell count whether it is.
     lose(NO_BYTES);
     return { cellCount, lost, hasIndex: false };
   }

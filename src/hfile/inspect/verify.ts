@@ -13,8 +13,8 @@ import { BloomCheck } from './bloom_check.ts';
 import { type IndexedBlock, indexedBlocks } from './data_index.ts';
 
 /**
- * Bytes read at once. The read blocks the worker, so that they are still in its core's cache when
- * they are checked; the operating system reads ahead.
+ * The size of one read. Reads are synchronous, so that the bytes are still in the worker's CPU
+ * cache when they are checked. The operating system reads ahead.
  */
 const RUN_BYTES: number = 288 * 1024;
 

@@ -45,7 +45,7 @@ import type { RowBlock } from './row_block.ts';
 const VERSIONS_MAX = 32;
 const VALUE_ALONG_MAX = 128;
 const BUFFER_BYTES_MIN = 256;
-/** A cursor at rest keeps no larger buffer. */
+/** `rest` releases a buffer that is larger than this. */
 const BUFFER_BYTES_KEPT = 4096;
 
 /** The write number of all cells of a stamped file. */
@@ -82,7 +82,7 @@ export class BlockCursor implements RowRun {
     const cellAt = block.cellAt(entry);
     const keyLength = varintAt(bytes, cellAt + 1);
     const valueLength = varintAt(bytes, cellAt + 1 + varintSize(keyLength));
-    // A short value comes along with the end of the key for less than a copy of its own costs.
+    // Copy a short value together with the key, which is cheaper than a second copy.
     const alongBytes = valueLength <= VALUE_ALONG_MAX ? valueLength : 0;
     const end = KEY_AT + keyLength + alongBytes;
     if (end > this.#bytes.length) this.#grow(end, 0);
@@ -161,7 +161,7 @@ export class BlockCursor implements RowRun {
     this.#finishCell(block, keyLength, valueLength, at);
   }
 
-  /** Moves timestamp and type, of which the next cell repeats the most. */
+  /** Moves timestamp and type to the end of a key of another length, which shares most of them. */
   #moveVersion(from: number, to: number): void {
     const words = this.#words;
     const high = words.getInt32(from);
@@ -212,7 +212,7 @@ export class BlockCursor implements RowRun {
       tagsLength = varintAt(block.bytes, at);
       at += varintSize(tagsLength) + tagsLength;
     }
-    // The cells of the engine have a tags length only before tags.
+    // A `CellView` has a tags length only if it has tags.
     cell.tagsAt = keyEnd + valueLength + (tagsLength > 0 ? TAGS_LENGTH_SIZE : 0);
     cell.tagsLength = tagsLength;
     cell.length = cell.tagsAt + tagsLength;
@@ -270,7 +270,7 @@ export class BlockCursor implements RowRun {
     this.cell.words = this.#words = wordsOf(bytes);
   }
 
-  /** Stands where `other` stands. */
+  /** Moves to the position of `other`. */
   follow(other: BlockCursor): void {
     const { cell } = this;
     const { valueAt, valueLength } = other.cell;

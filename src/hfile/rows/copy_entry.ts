@@ -18,8 +18,9 @@ import { varintAt, varintSize } from './row_block.ts';
 import type { RowBlock } from './row_block.ts';
 
 /**
- * Writes the later cells in `block[from, end)`, which has write numbers. The entry's `first` cell
- * was written to the room last. Returns false if the room refuses a cell, or a write number is no TSO.
+ * Decodes the later cells in `block[from, end)` into `room`, whose last cell must be the entry's
+ * `first`. The block must have write numbers. Returns false if `RowRoom#add` rejects a cell, or if
+ * a write number is shorter than a TSO's eight bytes.
  */
 export function copyLaterCells(
   block: RowBlock,

@@ -43,7 +43,7 @@ export const ENTRY_CELLS_MAX = 64;
 
 /** Flags of an entry: it has the row of the entry before it. */
 const CONTINUES = 1;
-/** It is all that the block has of its row, and has one put without tags in each column. */
+/** The entry is its row's only one in the block, and has one put without tags in each column. */
 const PLAIN = 2;
 const FLAG_BITS = 2;
 /** An entry is noted in two words; see `#entries`. */
@@ -77,7 +77,7 @@ function longVarintAt(bytes: Uint8Array, at: number): number {
 export const varintSize = (value: number): number =>
   value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : 4;
 
-/** A buffer with its words. */
+/** A buffer and a DataView of it. */
 export interface Memory {
   readonly bytes: Uint8Array;
   readonly words: DataView;
@@ -102,9 +102,9 @@ export class RowBlock {
   family: Uint8Array = NO_BYTES;
   /** For each entry, and for the end of the last: offset « FLAG_BITS | flags, and offset of the row's length. */
   #entries: DataView;
-  /** Where they begin. In a lent block, at 0. */
+  /** The offset of the first entry in `#entries`; 0 in a lent block. */
   #entriesAt = 0;
-  /** Of a lent block: where it goes back to, and a buffer that it may be read into. */
+  /** Only for lent blocks: the pool that `release` returns it to, and a buffer to read it into. */
   readonly #lender: SpareBlocks | null;
   readonly spare: Memory | null;
   /** From `SpareBlocks#lend` until `release`. */
@@ -175,8 +175,9 @@ export class RowBlock {
   }
 
   /**
-   * Makes this lent block the cells in `memory[from, end)`, and checks them, so that cursors need
-   * not. `family` is kept if it is theirs. Returns false unless they are well formed and of this layout.
+   * Points this lent block at the cells in `memory[from, end)`, and validates them so that cursors
+   * need not. The `family` array is reused if it matches. Returns false unless the cells are well
+   * formed and of this layout.
    */
   fill({ bytes, words }: Memory, from: number, end: number, shape: CellsShape): boolean {
     invariant(this.isLent, 'only a lent block is filled');
@@ -317,7 +318,10 @@ export class RowBlock {
     return copy;
   }
 
-  /** Gives a lent block back; it is not used afterwards. One that is never released is collected. */
+  /**
+   * Returns a lent block to its pool. Do not use it afterwards. An unreleased one is garbage
+   * collected.
+   */
   release(): void {
     if (this.#lender === null) return;
     // A second release would lend the block to two readers.
@@ -346,20 +350,22 @@ export class SpareBlocks {
     if (this.#free.length < SPARES_MAX) this.#free.push(block);
   }
 
-  /** SPARE_BYTES for a compressed block, within one synchronous call. */
+  /** A scratch buffer of SPARE_BYTES for a compressed block, valid within one synchronous call. */
   get stored(): Memory {
     return (this.#stored ??= memoryOf(Buffer.allocUnsafeSlow(SPARE_BYTES)));
   }
 }
 
-/** A later cell of a row may have the flags 0 too, but it shares bytes. */
+/**
+ * Returns whether the cell has a full key. A later cell may have flags 0 too, but shares key bytes.
+ */
 function isFresh(bytes: Uint8Array, at: number): boolean {
   if (bytes[at] !== 0) return false;
   const valueLengthAt = at + 1 + varintSize(varintAt(bytes, at + 1));
   return bytes[valueLengthAt + varintSize(varintAt(bytes, valueLengthAt))] === 0;
 }
 
-/** Compares two rows that their lengths precede. Neighbouring rows differ near their ends. */
+/** Compares two length-prefixed rows from the end, where neighbouring rows usually differ. */
 function isSameRow(a: Uint8Array, aAt: number, b: Uint8Array, bAt: number): boolean {
   const length = u16(a, aAt);
   if (length !== u16(b, bAt)) return false;

@@ -139,7 +139,7 @@ export class RowBlockBuilder {
     this.cellCount += count - 1;
   }
 
-  /** Completes the block: after it `bytes[0, length)` is what the block's frame takes. */
+  /** Completes the block. `bytes[0, length)` is then ready for `BlockOutput#add`. */
   finish(): void {
     putU16(this.bytes, 0, ENCODING_IDS.FAST_DIFF);
     putU32(this.bytes, 2, this.plainSize);

@@ -27,7 +27,9 @@ import type { LookupResult, MissingBlock, RowLookup } from './row_lookup.ts';
 
 /** Searches that cost as much as reading and indexing STEP_BYTES of blocks. */
 const SEARCHES_PER_STEP = 64;
-/** If the blocks cannot stay in the cache, a step reads them for the index alone. */
+/**
+ * Steps are rarer if the file does not fit into the cache, because only the index gains from them.
+ */
 const SEARCHES_PER_UNCACHED_STEP = 16 * SEARCHES_PER_STEP;
 const STEP_BYTES = 64 * 1024;
 /** Searches between two requests for the memory of a row index. */

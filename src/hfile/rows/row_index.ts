@@ -27,10 +27,10 @@ const TAG_BITS = 12;
 const TAG_MASK = (1 << TAG_BITS) - 1;
 const BLOCKS_MAX = 2 ** (31 - TAG_BITS);
 const EDGE = -1;
-/** An absent row costs 3.6 slots at this load, mostly in one line of the processor's cache. */
+/** At this load factor, a miss probes 3.6 slots on average, mostly within one CPU cache line. */
 const LOAD = 0.6;
 const SLOT_BYTES = 8;
-/** Only rows that were made to collide come this far. They are left out, and found by search. */
+/** Only deliberately colliding rows need more probes. They are left out, and found by search. */
 const PROBES_MAX = 512;
 /** A block's entries in `#numbers` and `#handles`, roughly. */
 const BLOCK_BYTES = 64;
@@ -104,7 +104,10 @@ export class RowIndex implements IndexMemory {
     return this.#numbers.has(offset);
   }
 
-  /** Adds the rows of a whole block, unless they are in. `handle` is the block's in the cache, if it is there. */
+  /**
+   * Adds the rows of a block, or only updates `handle` if it was added before. `handle` is the
+   * block's cache entry, or null if it is not cached.
+   */
   add(block: RowBlock, handle: BlockHandle | null, edges: BlockEdges): void {
     const known = this.#numbers.get(block.offset);
     if (known !== undefined) this.#handles[known] = handle;
@@ -138,8 +141,8 @@ export class RowIndex implements IndexMemory {
   }
 
   /**
-   * Returns the hash of each entry's row. It also reads their slots, in a loop without a branch on
-   * them, so that the processor waits for all of them at once.
+   * Returns the hash of each entry's row. It also prefetches their slots in a branch-free loop, so
+   * that the CPU cache misses overlap.
    */
   #hashRows(block: RowBlock): Int32Array {
     const { bytes, words, entryCount } = block;

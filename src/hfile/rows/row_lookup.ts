@@ -20,7 +20,9 @@ export interface MissingBlock {
   readonly level: number;
   readonly entry: number;
   readonly request: BlockRequest;
-  /** It is held here, so that every load is progress whatever the cache keeps. */
+  /**
+   * Holds the loaded block, so that the search makes progress even if the cache does not keep it.
+   */
   loaded: CachedBlock | null;
 }
 
