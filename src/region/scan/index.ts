@@ -1,3 +1,12 @@
+/**
+ * Gets and scans of one region, and HBase's rules for the cells that reads and compactions keep.
+ *
+ * A scan (region_scanner.ts) has a `StoreScanner` for each family, which takes row runs from its
+ * merged cursors (`CellSource#openRow`). A get (point_reader.ts) hashes its row once and looks it
+ * up in each memstore and file (row_runs.ts). After loading a block, it resumes at that file and
+ * keeps the runs of newer sources. It falls back to cursors if the row spans blocks, or if a ROWCOL
+ * Bloom filter may save the load. Both copy the visible cells into a `CellBatch`.
+ */
 export { MergeSource, mergeOf } from './merge_source.ts';
 export { CellBatch, PackedCell } from './cell_batch.ts';
 export type { BatchLimits, CellLayout } from './cell_batch.ts';
