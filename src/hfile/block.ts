@@ -101,7 +101,7 @@ export interface BlockContext {
 
 /**
  * Checks and decompresses the block that stands at `at` of `buf` and at `offset` of the file; it must end at or before
- * `end`. A compressed block may be decompressed into `room`. Throws CorruptionException.
+ * `end`. A compressed block may be decompressed into `scratch`. Throws CorruptionException.
  */
 export function openBlock(
   context: BlockContext,
@@ -109,10 +109,10 @@ export function openBlock(
   at: number,
   end: number,
   offset: number,
-  room?: Uint8Array,
+  scratch?: Uint8Array,
 ): PlainBlock {
   try {
-    return open(context, buf, at, end, offset, room);
+    return open(context, buf, at, end, offset, scratch);
   } catch (error) {
     throw locate(error, context.path, offset);
   }
@@ -159,13 +159,13 @@ function open(
   at: number,
   end: number,
   offset: number,
-  room?: Uint8Array,
+  scratch?: Uint8Array,
 ): PlainBlock {
   const magic = checkFrame(context.checksums, buf, at, end);
   const plainSize = u32(buf, at + PLAIN_SIZE_AT);
   const dataEnd = at + u32(buf, at + DATA_SIZE_AT);
   const stored = buf.subarray(at + BLOCK_HEADER_SIZE, dataEnd);
-  const into = room !== undefined && plainSize <= room.length ? room : undefined;
+  const into = scratch !== undefined && plainSize <= scratch.length ? scratch : undefined;
   const plain = context.codec?.decompress(stored, plainSize, into) ?? stored;
   check(plain.length === plainSize, 'a block has another length than its header says');
   const sizeOnDisk = BLOCK_HEADER_SIZE + u32(buf, at + STORED_SIZE_AT);

@@ -56,7 +56,7 @@ export class BloomProbe {
     const length = this.#rowKeyLength(rowLength);
     if (length < 0) return PROBE_MAYBE;
     const chunk = findRowChunk(bloom.chunks, row, rowAt, length);
-    return this.#ask(bloom, chunk, row, rowAt, length, hash);
+    return this.#probe(bloom, chunk, row, rowAt, length, hash);
   }
 
   async loadForRow(row: Uint8Array, rowAt: number, rowLength: number): Promise<void> {
@@ -91,7 +91,7 @@ export class BloomProbe {
     if (bloom === null) return PROBE_MAYBE;
     const length = this.#putKey(row, rowAt, rowLength, qualifier, qualifierAt, qualifierLength);
     const chunk = findColumnChunk(bloom.chunks, this.#columnKey, length);
-    return this.#ask(bloom, chunk, this.#columnKey, 0, length);
+    return this.#probe(bloom, chunk, this.#columnKey, 0, length);
   }
 
   async loadForColumn(
@@ -138,7 +138,7 @@ export class BloomProbe {
     );
   }
 
-  #ask(
+  #probe(
     bloom: BloomMeta,
     chunk: number,
     key: Uint8Array,

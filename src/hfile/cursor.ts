@@ -47,7 +47,7 @@ export class HFileCursor implements CellSource {
   readonly cell: CellView;
   readonly #at: BlockCursor = new BlockCursor();
   /** A second cursor for searches and row runs, which must not change `cell`. */
-  readonly #scout: BlockCursor = new BlockCursor();
+  readonly #searcher: BlockCursor = new BlockCursor();
   readonly #reader: BlockSource;
   readonly #cacheBlocks: boolean;
   readonly #ahead: ReadAhead | null;
@@ -92,9 +92,9 @@ export class HFileCursor implements CellSource {
     if (this.#reader.root.entries.count === 0) return END;
     const block = this.#find(key);
     if (block === null) return WAIT;
-    if (this.#scout.seek(block, key, 0, this.#reader.stamp)) {
+    if (this.#searcher.seek(block, key, 0, this.#reader.stamp)) {
       this.#enter(block);
-      return this.#followScout();
+      return this.#followSearcher();
     }
     // The block has only cells before the key, so the next one begins with the wanted cell.
     const after = this.#blockAfter();
@@ -125,15 +125,15 @@ export class HFileCursor implements CellSource {
     const block = this.#block;
     if (block === null) return this.#seek(key);
     const at = this.#at;
-    const scout = this.#scout;
+    const searcher = this.#searcher;
     const order = block.compareRow(at.entry, key);
     if (order > 0 || (order === 0 && at.compareInRow(key) >= 0)) return READY;
     if (order === 0 && !block.continuesRow(at.entry + 1)) {
-      scout.follow(at);
-      return scout.advanceInRow(key) ? this.#followScout() : this.#seek(key);
+      searcher.follow(at);
+      return searcher.advanceInRow(key) ? this.#followSearcher() : this.#seek(key);
     }
-    const isFound = scout.seek(block, key, at.entry, this.#reader.stamp);
-    return isFound ? this.#followScout() : this.#seek(key);
+    const isFound = searcher.seek(block, key, at.entry, this.#reader.stamp);
+    return isFound ? this.#followSearcher() : this.#seek(key);
   }
 
   endsRow(): boolean {
@@ -148,8 +148,8 @@ export class HFileCursor implements CellSource {
       const after = (this.#upcoming = this.#nextBlock());
       if (after === null ? this.#wanted !== null : after.continues(block)) return false;
     }
-    this.#scout.follow(this.#at);
-    return sink.add(this.#scout);
+    this.#searcher.follow(this.#at);
+    return sink.add(this.#searcher);
   }
 
   passRow(): SourceState {
@@ -253,7 +253,7 @@ export class HFileCursor implements CellSource {
     this.#leave(null);
     this.#ahead?.rest();
     this.#at.rest();
-    this.#scout.rest();
+    this.#searcher.rest();
   }
 
   #start(block: RowBlock, entry: number): SourceState {
@@ -262,8 +262,8 @@ export class HFileCursor implements CellSource {
     return READY;
   }
 
-  #followScout(): SourceState {
-    this.#at.follow(this.#scout);
+  #followSearcher(): SourceState {
+    this.#at.follow(this.#searcher);
     this.#at.fillValue();
     return READY;
   }

@@ -32,7 +32,7 @@ import type { FileStamp } from './data_block.ts';
 import { check, ByteReader } from '../codec/index.ts';
 
 /** Where the blocks of an index lie. */
-export interface BlockPlaces {
+export interface BlockExtents {
   readonly count: number;
   /** Offsets in the file; exact, below 2^53. */
   readonly offsets: Float64Array | Uint32Array;
@@ -40,7 +40,7 @@ export interface BlockPlaces {
 }
 
 /** Entries of any index: where blocks are and the keys that lead to them. */
-export interface IndexEntries extends BlockPlaces {
+export interface IndexEntries extends BlockExtents {
   /** All keys; key i is keys[keysAt[i] … keysAt[i] + keyLengths[i]). */
   readonly keys: Uint8Array;
   readonly keysAt: Uint32Array;
@@ -127,7 +127,7 @@ export class IndexChunk {
   readonly kind = 'index';
   /** Offset in the file. */
   readonly offset: number;
-  readonly entries: BlockPlaces;
+  readonly entries: BlockExtents;
   readonly sizeBytes: number;
   /** The `#skip` shared bytes, then the flat keys without them. Key i ends where key i + 1 begins. */
   readonly #keys: Uint8Array;
@@ -142,7 +142,7 @@ export class IndexChunk {
    */
   constructor(offset: number, entries: IndexEntries, stamp: FileStamp | null) {
     const { keys, keysAt, keyLengths, count } = entries;
-    checkPlaces(entries, offset);
+    checkExtents(entries, offset);
     let skip = count === 0 ? 0 : u16(keys, keysAt[0]!);
     let keyBytes = 0;
     for (let i = 0; i < count; i++) {
@@ -274,7 +274,7 @@ function cutLength(keys: Uint8Array, at: number, length: number): number {
 /**
  * Checks that the blocks are in file order and precede their index block, which rules out cycles.
  */
-function checkPlaces(entries: IndexEntries, indexOffset: number): void {
+function checkExtents(entries: IndexEntries, indexOffset: number): void {
   let end = 0;
   for (let i = 0; i < entries.count; i++) {
     check(entries.offsets[i]! >= end, 'the entries of an index are out of order');

@@ -41,8 +41,8 @@ export class ReadAhead {
    * The previous range. Reusing its buffer saves a compaction from major garbage collections. Only
    * sequential cursors keep it, because a user's scanner may stay idle for long.
    */
-  #spent: FileRange | null = null;
-  #coming: { readonly offset: number; readonly range: Promise<FileRange | null> } | null = null;
+  #previous: FileRange | null = null;
+  #prefetch: { readonly offset: number; readonly range: Promise<FileRange | null> } | null = null;
 
   /** With `isSequential` it reads the full size from the first block on, outside the budget. */
   constructor(read: ReadRange, bytesMax: number, isSequential: boolean, budget?: ReadAheadBudget) {
@@ -87,27 +87,27 @@ export class ReadAhead {
       this.jumped();
       return false;
     }
-    const coming = this.#coming;
-    this.#coming = null;
-    let range = coming !== null && coming.offset <= offset ? await coming.range : null;
+    const prefetch = this.#prefetch;
+    this.#prefetch = null;
+    let range = prefetch !== null && prefetch.offset <= offset ? await prefetch.range : null;
     if (range === null || !holds(range, request)) {
       range = await this.#read(Buffer.allocUnsafeSlow(size), offset);
     }
-    const spent = this.#spent;
-    if (this.#isSequential) this.#spent = this.#range;
+    const previous = this.#previous;
+    if (this.#isSequential) this.#previous = this.#range;
     this.#range = range;
     if (range === null) return false;
     if (range.bytes.length === this.#bytesMax) {
       const next = range.offset + wholeBlocksSize(range.bytes);
-      const isFree = spent?.bytes.length === size && !isInUse(spent);
-      const buf = isFree ? spent.bytes : Buffer.allocUnsafeSlow(size);
-      this.#coming = { offset: next, range: this.#read(buf, next) };
+      const isFree = previous?.bytes.length === size && !isInUse(previous);
+      const buf = isFree ? previous.bytes : Buffer.allocUnsafeSlow(size);
+      this.#prefetch = { offset: next, range: this.#read(buf, next) };
     }
     return holds(range, request);
   }
 
   rest(): void {
-    this.#range = this.#spent = this.#coming = null;
+    this.#range = this.#previous = this.#prefetch = null;
     if (this.#reservedBytes > 0) this.#reserve(0);
   }
 

@@ -216,15 +216,15 @@ export class HFileReader implements BlockSource {
       const block = this.cached.handle(request.offset)?.block;
       if (block?.kind === 'data') return block;
     }
-    const under = this.#loading.get(request.offset);
-    const loading = under ?? this.#read(request);
-    if (under === undefined) this.#loading.set(request.offset, loading);
+    const inFlight = this.#loading.get(request.offset);
+    const loading = inFlight ?? this.#read(request);
+    if (inFlight === undefined) this.#loading.set(request.offset, loading);
     try {
       const block = await loading;
       if (isKept && this.#isAdmitted(block, POOLED_READ_WEIGHT)) this.#keep(block);
       return block;
     } finally {
-      if (under === undefined) this.#loading.delete(request.offset);
+      if (inFlight === undefined) this.#loading.delete(request.offset);
     }
   }
 
@@ -384,9 +384,9 @@ export class HFileReader implements BlockSource {
     this.#onConvertedOften = null;
   }
 
-  #open(request: BlockRequest, buf: Uint8Array, at: number, room?: Uint8Array): PlainBlock {
+  #open(request: BlockRequest, buf: Uint8Array, at: number, scratch?: Uint8Array): PlainBlock {
     const { offset, sizeOnDisk } = request;
-    const block = openBlock(this.context, buf, at, at + sizeOnDisk, offset, room);
+    const block = openBlock(this.context, buf, at, at + sizeOnDisk, offset, scratch);
     if (block.sizeOnDisk === sizeOnDisk) return block;
     throw new CorruptionException(
       'a block has another size than its index says',

@@ -18,7 +18,7 @@ export class ColumnFilter {
   /** The row and columns that `load` has found the answer for. */
   #row: Uint8Array | null = null;
   #qualifiers: readonly Uint8Array[] | null = null;
-  #answer: ProbeAnswer = PROBE_MAYBE;
+  #savedResult: ProbeAnswer = PROBE_MAYBE;
 
   constructor(probe: BloomProbe) {
     this.#probe = probe;
@@ -39,7 +39,7 @@ export class ColumnFilter {
       this.#qualifiers === qualifiers &&
       compareRanges(known, 0, known.length, row, rowAt, rowLength) === 0
     ) {
-      return this.#answer;
+      return this.#savedResult;
     }
     const probe = this.#probe;
     let answer: ProbeAnswer = probe.hasFamilyMarkers
@@ -60,7 +60,7 @@ export class ColumnFilter {
     qualifiers: readonly Uint8Array[],
   ): Promise<void> {
     const kept = Uint8Array.prototype.slice.call(row, rowAt, rowAt + rowLength);
-    this.#answer = await this.#ask(kept, qualifiers);
+    this.#savedResult = await this.#probeWithLoads(kept, qualifiers);
     this.#row = kept;
     this.#qualifiers = qualifiers;
   }
@@ -72,12 +72,12 @@ export class ColumnFilter {
     rowLength: number,
     qualifiers: readonly Uint8Array[],
   ): void {
-    this.#answer = PROBE_MAYBE;
+    this.#savedResult = PROBE_MAYBE;
     this.#row = Uint8Array.prototype.slice.call(row, rowAt, rowAt + rowLength);
     this.#qualifiers = qualifiers;
   }
 
-  async #ask(row: Uint8Array, qualifiers: readonly Uint8Array[]): Promise<ProbeAnswer> {
+  async #probeWithLoads(row: Uint8Array, qualifiers: readonly Uint8Array[]): Promise<ProbeAnswer> {
     const probe = this.#probe;
     const length = row.length;
     let answer: ProbeAnswer = PROBE_ABSENT;

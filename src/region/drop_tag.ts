@@ -120,10 +120,10 @@ export class DroppedAfter implements CellSource {
    * The last move, whether WAIT interrupted its skipping, and whether the block was loaded since.
    */
   #move: number = NEXT;
-  #isBehind = false;
+  #isInterrupted = false;
   #isLoaded = false;
   /** A backward move found no visible cell in its row, and got WAIT seeking the previous row. */
-  #isLeaving = false;
+  #isSeekingPreviousRow = false;
 
   /** With `singleRows` it is read only within the row of its last `seek`, and looks no further. */
   constructor(source: CellSource, high: number, low: number, singleRows: boolean = false) {
@@ -138,7 +138,7 @@ export class DroppedAfter implements CellSource {
   }
 
   seek(key: SeekKey): SourceState {
-    if (this.#resumes(SEEK)) return this.#goOnForward();
+    if (this.#resumes(SEEK)) return this.#resumeForward();
     const { row, rowAt, rowLength } = key;
     if (this.#singleRows)
       this.#row = Uint8Array.prototype.slice.call(row, rowAt, rowAt + rowLength);
@@ -147,7 +147,7 @@ export class DroppedAfter implements CellSource {
 
   seekToFirst(): SourceState {
     return this.#resumes(SEEK_TO_FIRST)
-      ? this.#goOnForward()
+      ? this.#resumeForward()
       : this.#forward(this.#source.seekToFirst());
   }
 
@@ -163,13 +163,13 @@ export class DroppedAfter implements CellSource {
 
   seekBeforeRow(row: Uint8Array, rowAt: number, rowLength: number): SourceState {
     return this.#resumes(SEEK_BEFORE_ROW)
-      ? this.#goOnBackward()
+      ? this.#resumeBackward()
       : this.#backward(this.#source.seekBeforeRow(row, rowAt, rowLength));
   }
 
   seekToLastRow(): SourceState {
     return this.#resumes(SEEK_TO_LAST_ROW)
-      ? this.#goOnBackward()
+      ? this.#resumeBackward()
       : this.#backward(this.#source.seekToLastRow());
   }
 
@@ -189,24 +189,24 @@ export class DroppedAfter implements CellSource {
 
   /** Begins a move. Returns true if it is the retry of an interrupted move, after the load. */
   #resumes(move: number): boolean {
-    const resumes = this.#isBehind && this.#isLoaded && this.#move === move;
+    const resumes = this.#isInterrupted && this.#isLoaded && this.#move === move;
     this.#move = move;
-    this.#isBehind = false;
+    this.#isInterrupted = false;
     this.#isLoaded = false;
     return resumes;
   }
 
   /** Marks the move as interrupted, so that its retry need not read the skipped blocks again. */
-  #waitBehind(): typeof WAIT {
-    this.#isBehind = true;
+  #interrupt(): typeof WAIT {
+    this.#isInterrupted = true;
     this.#isLoaded = false;
     return WAIT;
   }
 
   /** Resumes a forward move. It stays resumable, because one step may need several loads. */
-  #goOnForward(): SourceState {
+  #resumeForward(): SourceState {
     const state = this.#source.next();
-    return state === WAIT ? this.#waitBehind() : this.#forward(state);
+    return state === WAIT ? this.#interrupt() : this.#forward(state);
   }
 
   /** Passes over hidden cells. */
@@ -215,7 +215,7 @@ export class DroppedAfter implements CellSource {
     while (state === READY && !isDroppedAfter(this.#source.cell, this.#high, this.#low)) {
       if (this.#singleRows && !this.#isInRow()) return END;
       state = this.#source.next();
-      if (state === WAIT) return this.#waitBehind();
+      if (state === WAIT) return this.#interrupt();
     }
     if (state === READY) this.#copy.setWithoutDrop(this.#source.cell);
     return state;
@@ -227,22 +227,22 @@ export class DroppedAfter implements CellSource {
     while (state === READY) {
       const { block, rowAt, rowLength } = this.#source.cell;
       this.#row = Uint8Array.prototype.slice.call(block, rowAt, rowAt + rowLength);
-      state = this.#passInRow(READY);
+      state = this.#skipHiddenInRow(READY);
       if (state !== END) return state;
-      state = this.#leaveRow();
+      state = this.#seekPreviousRow();
     }
     return state;
   }
 
   /** Resumes a backward move where it got WAIT. */
-  #goOnBackward(): SourceState {
-    if (this.#isLeaving) return this.#backward(this.#leaveRow());
-    const state = this.#passInRow(this.#source.next());
-    return state === END ? this.#backward(this.#leaveRow()) : state;
+  #resumeBackward(): SourceState {
+    if (this.#isSeekingPreviousRow) return this.#backward(this.#seekPreviousRow());
+    const state = this.#skipHiddenInRow(this.#source.next());
+    return state === END ? this.#backward(this.#seekPreviousRow()) : state;
   }
 
   /** Skips hidden cells within the row. Returns END if the row has no visible cell. */
-  #passInRow(first: SourceState): SourceState {
+  #skipHiddenInRow(first: SourceState): SourceState {
     let state = first;
     while (state === READY && this.#isInRow()) {
       if (isDroppedAfter(this.#source.cell, this.#high, this.#low)) {
@@ -252,16 +252,16 @@ export class DroppedAfter implements CellSource {
       state = this.#source.next();
     }
     if (state !== WAIT) return END;
-    this.#isLeaving = false;
-    return this.#waitBehind();
+    this.#isSeekingPreviousRow = false;
+    return this.#interrupt();
   }
 
   /** Seeks to the previous row. */
-  #leaveRow(): SourceState {
+  #seekPreviousRow(): SourceState {
     const state = this.#source.seekBeforeRow(this.#row, 0, this.#row.length);
     if (state !== WAIT) return state;
-    this.#isLeaving = true;
-    return this.#waitBehind();
+    this.#isSeekingPreviousRow = true;
+    return this.#interrupt();
   }
 
   #isInRow(): boolean {

@@ -19,7 +19,7 @@ const noBlocks = (): Counts => ({
 export class SourceTally implements BlockWatch {
   ruledOut: SourceRuledOut | null = null;
   opened = false;
-  readonly #place: Pick<SourceExplanation, 'kind' | 'path' | 'cells' | 'sizeBytes'>;
+  readonly #description: Pick<SourceExplanation, 'kind' | 'path' | 'cells' | 'sizeBytes'>;
   #seeks = 0;
   #steps = 0;
   /** Offsets of blocks that were counted: each counts once. */
@@ -30,8 +30,8 @@ export class SourceTally implements BlockWatch {
     bloom: noBlocks(),
   };
 
-  constructor(place: Pick<SourceExplanation, 'kind' | 'path' | 'cells' | 'sizeBytes'>) {
-    this.#place = place;
+  constructor(description: Pick<SourceExplanation, 'kind' | 'path' | 'cells' | 'sizeBytes'>) {
+    this.#description = description;
   }
 
   fromCache(block: CachedBlock): void {
@@ -68,7 +68,7 @@ export class SourceTally implements BlockWatch {
 
   explanation(): SourceExplanation {
     return {
-      ...this.#place,
+      ...this.#description,
       ruledOut: this.ruledOut,
       opened: this.opened,
       seeks: this.#seeks,
@@ -153,8 +153,8 @@ export class StoreTally {
     return this.#add({ kind, path, cells: cellCount, sizeBytes });
   }
 
-  #add(place: Pick<SourceExplanation, 'kind' | 'path' | 'cells' | 'sizeBytes'>): SourceTally {
-    const tally = new SourceTally(place);
+  #add(description: Pick<SourceExplanation, 'kind' | 'path' | 'cells' | 'sizeBytes'>): SourceTally {
+    const tally = new SourceTally(description);
     this.sources.push(tally);
     return tally;
   }

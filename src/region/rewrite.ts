@@ -191,10 +191,10 @@ interface Copy {
 
 async function copyCells(copy: Copy): Promise<number> {
   const { env, input, matcher, source, output, history } = copy;
-  const pace = new Pace(env, input);
+  const limiter = new RateLimiter(env, input);
   const drain = async (target: Output): Promise<void> => {
     await target.drain();
-    await pace.keep(target.drainedBytes);
+    await limiter.throttle(target.drainedBytes);
   };
   const row = input.memstores.length === 0 && matcher.keepsPlainRows ? new SoleRun() : null;
   const image = source instanceof ImageCursor && matcher.keepsPlainRows ? source : null;
@@ -305,7 +305,7 @@ class Output {
 }
 
 /** Enforces the rate limit, reports progress and checks for cancellation. */
-class Pace {
+class RateLimiter {
   readonly #env: Env;
   readonly #bytesPerSecondMax: number;
   readonly #startMs: number;
@@ -319,7 +319,7 @@ class Pace {
     this.#startMs = env.clock.monotonicMs();
   }
 
-  async keep(bytes: number): Promise<void> {
+  async throttle(bytes: number): Promise<void> {
     this.#bytes += bytes;
     this.#control?.report(this.#bytes);
     if (this.#bytesPerSecondMax === 0) return;

@@ -120,8 +120,8 @@ export class Store {
   }
 
   /** Fresh cursors, the newest first. The caller closes them. */
-  sources(wishes: SourceWishes): CellSource[] {
-    const { points, cacheBlocks, window, hash = null, tally = null } = wishes;
+  sources(options: SourceWishes): CellSource[] {
+    const { points, cacheBlocks, window, hash = null, tally = null } = options;
     const sources: CellSource[] = [this.memstore.cursor()];
     for (const memstore of this.frozen) sources.push(memstore.cursor());
     if (tally !== null) {
@@ -130,20 +130,20 @@ export class Store {
         sources[i + 1] = tally.memstore(sources[i + 1]!, frozen, 'frozen');
       });
     }
-    const options = { cacheBlocks };
+    const cursorOptions = { cacheBlocks };
     const open = (file: StoreFile, kind: 'store' | 'history'): CellSource | null => {
-      const told = tally === null ? null : tally.file(file.info, kind);
-      if (points) return counted(file.pointCursor(options, window, hash, told), told);
+      const counters = tally === null ? null : tally.file(file.info, kind);
+      if (points) return counted(file.pointCursor(cursorOptions, window, hash, counters), counters);
       const refused = window === undefined ? null : window.refuses(file.info);
-      if (refused === null) return counted(file.cursor(options, told, window), told);
-      if (told !== null) told.ruledOut = refused;
+      if (refused === null) return counted(file.cursor(cursorOptions, counters, window), counters);
+      if (counters !== null) counters.ruledOut = refused;
       return null;
     };
     for (const file of this.files) {
       const source = open(file, 'store');
       if (source !== null) sources.push(source);
     }
-    const { high, low } = wishes;
+    const { high, low } = options;
     for (const history of this.history) {
       const { file, dropsByCell } = history;
       if (!isDroppedAfter(history, high, low)) {

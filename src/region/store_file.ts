@@ -78,7 +78,7 @@ export class StoreFile {
    */
   #retire: (() => void) | null = null;
   /** `#retire` has run. The file may be deleted, and must not be read again. */
-  #isGone = false;
+  #isRetired = false;
 
   constructor(info: StoreFileInfo, context: FileContext) {
     this.info = info;
@@ -191,7 +191,7 @@ export class StoreFile {
 
   #checkPresent(): void {
     const { path } = this.info;
-    if (this.#isGone)
+    if (this.#isRetired)
       throw new RetiredFileException(`${path} has left its region: try again`, path);
   }
 
@@ -238,18 +238,18 @@ export class StoreFile {
   released(): void {
     this.#holders--;
     invariant(this.#holders >= 0, 'a store file is released as often as it is held', this.info.id);
-    this.#goIfFree();
+    this.#retireIfUnused();
   }
 
   /** The file has left its store: `done` runs once, when nobody holds it any more, perhaps at once. */
   retire(done: () => void): void {
     this.#retire = done;
-    this.#goIfFree();
+    this.#retireIfUnused();
   }
 
-  #goIfFree(): void {
-    if (this.#holders > 0 || this.#retire === null || this.#isGone) return;
-    this.#isGone = true;
+  #retireIfUnused(): void {
+    if (this.#holders > 0 || this.#retire === null || this.#isRetired) return;
+    this.#isRetired = true;
     this.#reader = null;
     this.#retire();
   }
@@ -424,26 +424,26 @@ class PointSource extends LazySource {
     this.#waitsForBloom = false;
     this.#waitsForColumns = false;
     const { row, rowAt, rowLength } = key;
-    if (!this.file.mayHoldRow(row, rowAt, rowLength)) return this.#refuse('key range');
+    if (!this.file.mayHoldRow(row, rowAt, rowLength)) return this.#ruleOut('key range');
     const refused = this.#window === null ? null : this.#window.refusesTimes(this.file.info);
-    if (refused !== null) return this.#refuse(refused);
+    if (refused !== null) return this.#ruleOut(refused);
     if (!this.attach()) return WAIT;
     const answer = this.probe!.mightContainRow(row, rowAt, rowLength, this.#hash);
-    if (answer === PROBE_ABSENT) return this.#refuse('row Bloom filter');
+    if (answer === PROBE_ABSENT) return this.#ruleOut('row Bloom filter');
     if (answer === PROBE_WAIT) {
       this.#waitsForBloom = true;
       this.#key = key;
       return WAIT;
     }
     if (this.probe!.knowsColumns && this.#window !== null) {
-      const refusedColumns = this.#askColumns(this.#window, key);
+      const refusedColumns = this.#probeColumns(this.#window, key);
       if (refusedColumns !== READY) return refusedColumns;
     }
     return this.cursor!.seek(key);
   }
 
   /** Probes the ROWCOL Bloom filter. Returns READY if the file may have a wanted column. */
-  #askColumns({ qualifiers }: FileWindow, key: SeekKey): SourceState {
+  #probeColumns({ qualifiers }: FileWindow, key: SeekKey): SourceState {
     const { row, rowAt, rowLength } = key;
     this.#columns ??= new ColumnFilter(this.probe!);
     const answer = this.#columns.mayHold(row, rowAt, rowLength, qualifiers);
@@ -453,7 +453,7 @@ class PointSource extends LazySource {
       return WAIT;
     }
     if (answer !== PROBE_ABSENT) return READY;
-    return this.#refuse('column Bloom filter');
+    return this.#ruleOut('column Bloom filter');
   }
 
   override async load(): Promise<void> {
@@ -479,7 +479,7 @@ class PointSource extends LazySource {
     this.cursor?.rest();
   }
 
-  #refuse(why: SourceRuledOut): SourceState {
+  #ruleOut(why: SourceRuledOut): SourceState {
     if (this.tally !== null) this.tally.ruledOut = why;
     return END;
   }

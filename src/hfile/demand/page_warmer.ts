@@ -35,7 +35,7 @@ export class PageWarmer {
   readonly #read: ReadRange;
   #sizeBytes: number;
   #waits = 0;
-  #paidBytes = 0;
+  #allowedBytes = 0;
   #readBytes = 0;
   #isReading = false;
 
@@ -52,7 +52,7 @@ export class PageWarmer {
   /** Counts a get that waits for a block, and reads on if that is due. */
   noteWait(): void {
     if (++this.#waits <= WAITS_MIN) return;
-    this.#paidBytes += BYTES_PER_WAIT;
+    this.#allowedBytes += BYTES_PER_WAIT;
     if (!this.#isReading && this.#budget.reads < READS_MAX && this.#isDue) void this.#run();
   }
 
@@ -64,7 +64,7 @@ export class PageWarmer {
 
   get #isDue(): boolean {
     return (
-      this.#readBytes < Math.min(this.#paidBytes, this.#sizeBytes) && this.#budget.bytesLeft > 0
+      this.#readBytes < Math.min(this.#allowedBytes, this.#sizeBytes) && this.#budget.bytesLeft > 0
     );
   }
 

@@ -43,7 +43,7 @@ import type { RowBlock } from './row_block.ts';
 
 /** A seek is cheaper than stepping over more versions than these. */
 const VERSIONS_MAX = 32;
-const VALUE_ALONG_MAX = 128;
+const EAGER_VALUE_MAX = 128;
 const BUFFER_BYTES_MIN = 256;
 /** `rest` releases a buffer that is larger than this. */
 const BUFFER_BYTES_KEPT = 4096;
@@ -83,8 +83,8 @@ export class BlockCursor implements RowRun {
     const keyLength = varintAt(bytes, cellAt + 1);
     const valueLength = varintAt(bytes, cellAt + 1 + varintSize(keyLength));
     // Copy a short value together with the key, which is cheaper than a second copy.
-    const alongBytes = valueLength <= VALUE_ALONG_MAX ? valueLength : 0;
-    const end = KEY_AT + keyLength + alongBytes;
+    const eagerBytes = valueLength <= EAGER_VALUE_MAX ? valueLength : 0;
+    const end = KEY_AT + keyLength + eagerBytes;
     if (end > this.#bytes.length) this.#grow(end, 0);
     const to = this.#bytes;
     let at = block.rowLengthAt(entry);
@@ -94,7 +94,7 @@ export class BlockCursor implements RowRun {
     at += ROW_LENGTH_SIZE + rowLength + (entry === 0 ? family.length : 0);
     const qualifierAt = ROW_AT + rowLength + family.length;
     copyRange(bytes, words, at, to, this.#words, qualifierAt, end - qualifierAt);
-    this.#hasValue = alongBytes === valueLength;
+    this.#hasValue = eagerBytes === valueLength;
     cell.rowAt = ROW_AT;
     cell.rowLength = rowLength;
     cell.qualifierAt = qualifierAt;

@@ -81,11 +81,11 @@ class Streak {
   start: Position | null = null;
   surveyAt = 0;
   /** Doubles after each survey that finds little, as among live rows without the wanted columns. */
-  patience: number = DEAD_STREAK_MIN;
+  threshold: number = DEAD_STREAK_MIN;
 
   begin(start: Position, length: number): void {
     this.start = start;
-    this.surveyAt = length + this.patience - 1;
+    this.surveyAt = length + this.threshold - 1;
   }
 }
 
@@ -222,8 +222,8 @@ export class Skipper {
     }
     survey.close();
     this.#survey = streak.start = null;
-    const wasInVain = survey.recorded < DEAD_STREAK_MIN / 2;
-    streak.patience = wasInVain ? 2 * streak.patience : DEAD_STREAK_MIN;
+    const foundLittle = survey.recorded < DEAD_STREAK_MIN / 2;
+    streak.threshold = foundLittle ? 2 * streak.threshold : DEAD_STREAK_MIN;
     return null;
   }
 

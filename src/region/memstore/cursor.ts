@@ -65,7 +65,7 @@ export class MemstoreCursor implements CellSource {
   #wide: IndexCursor | null = null;
   /** Made at the first `openRow`. */
   #run: MemstoreCursor | null = null;
-  #place = FRESH;
+  #state = FRESH;
   /** Set by `seekRow`: the end of the row is the end of the source. */
   #isConfined = false;
   #row: number = NO_REF;
@@ -154,8 +154,8 @@ export class MemstoreCursor implements CellSource {
   }
 
   reseek(key: SeekKey): SourceState {
-    if (this.#place === AT_END) return END;
-    if (this.#place === FRESH) return this.seek(key);
+    if (this.#state === AT_END) return END;
+    if (this.#state === FRESH) return this.seek(key);
     const { block, rowAt, rowLength } = this.cell;
     const byRow = compareRanges(key.row, key.rowAt, key.rowLength, block, rowAt, rowLength);
     if (byRow <= 0) return byRow < 0 || key.qualifier === null ? READY : this.#seekInRow(key);
@@ -234,7 +234,7 @@ export class MemstoreCursor implements CellSource {
   }
 
   close(): void {
-    this.#place = AT_END;
+    this.#state = AT_END;
   }
 
   #beginSeek(): IndexCursor {
@@ -246,7 +246,7 @@ export class MemstoreCursor implements CellSource {
   /** Stands on the first cell of a row; NO_REF is the end. */
   #enter(row: number): SourceState {
     if (row === NO_REF) {
-      this.#place = AT_END;
+      this.#state = AT_END;
       return END;
     }
     this.#row = row;
@@ -256,7 +256,7 @@ export class MemstoreCursor implements CellSource {
       probe.setRowStart(probe.row, probe.rowAt, probe.rowLength);
       return this.#stand(this.#wide!.seek());
     }
-    this.#place = IN_LINKS;
+    this.#state = IN_LINKS;
     this.#version = this.#rows.version;
     return this.#stand((this.#head = firstCellOf(this.#words, row)));
   }
@@ -280,7 +280,7 @@ export class MemstoreCursor implements CellSource {
         return rows.ref === NO_REF ? this.#nextRow() : this.#stand(rows.ref);
       }
       rows.widen(this.#row);
-      this.#findAgain();
+      this.#reposition();
     }
     const wide = this.#wide!;
     wide.refresh();
@@ -290,14 +290,14 @@ export class MemstoreCursor implements CellSource {
 
   /** Brings the position up to date. Returns false if it is in the B+tree of wide rows. */
   #isInLinks(): boolean {
-    if (this.#place === IN_LINKS && this.#version === this.#rows.version) return true;
-    if (this.#place !== IN_TREE) this.#findAgain();
-    return this.#place === IN_LINKS;
+    if (this.#state === IN_LINKS && this.#version === this.#rows.version) return true;
+    if (this.#state !== IN_TREE) this.#reposition();
+    return this.#state === IN_LINKS;
   }
 
   /** Finds the current cell after its column may have got a new head, or its row was widened. */
-  #findAgain(): void {
-    invariant(this.#place === IN_LINKS, 'move of a cursor that stands on no cell');
+  #reposition(): void {
+    invariant(this.#state === IN_LINKS, 'move of a cursor that stands on no cell');
     const rows = this.#rows;
     const row = this.#row;
     if ((flagsOf(this.#words, row) & ROW_WIDE) === 0) {
@@ -313,7 +313,7 @@ export class MemstoreCursor implements CellSource {
   }
 
   #enterTree(): IndexCursor {
-    this.#place = IN_TREE;
+    this.#state = IN_TREE;
     return (this.#wide ??= new IndexCursor(this.#rows.wide!, this.#blocks));
   }
 

@@ -23,7 +23,7 @@ import {
   blockOf,
   keyValueAt,
   touchCells,
-  weightOf,
+  allocateBallast,
 } from './slabs.ts';
 import type { MemstoreStats } from './stats.ts';
 
@@ -47,8 +47,8 @@ export class ImageCursor implements CellSource {
   readonly #blocks: Uint8Array[] = [];
   readonly #words: DataView[] = [];
   readonly cell: SlabCell = new SlabCell(this.#blocks, this.#words);
-  /** See `weightOf`. A worker needs its own, because it has its own garbage collector. */
-  readonly #weights: ArrayBuffer[] = [];
+  /** See `allocateBallast`. A worker needs its own, because it has its own garbage collector. */
+  readonly #ballast: ArrayBuffer[] = [];
   readonly #refs: Int32Array;
   readonly #probe: Probe = new Probe();
   readonly #edit: SortedEdit = new SortedEdit();
@@ -58,7 +58,7 @@ export class ImageCursor implements CellSource {
 
   constructor(image: MemstoreImage) {
     for (const slab of image.slabs) addBlocks(this.#blocks, this.#words, slab);
-    this.#weights.push(...image.slabs.map(({ byteLength }) => weightOf(byteLength)));
+    this.#ballast.push(...image.slabs.map(({ byteLength }) => allocateBallast(byteLength)));
     this.#refs = listCells(image, this.#blocks, this.#words);
   }
 

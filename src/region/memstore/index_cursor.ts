@@ -94,10 +94,10 @@ export class IndexCursor {
 
   /** Finds the current entry again if its leaf has changed. May overwrite the probe. */
   refresh(): void {
-    if (this.#leaf.version !== this.#version) this.#findAgain();
+    if (this.#leaf.version !== this.#version) this.#reposition();
   }
 
-  #findAgain(): void {
+  #reposition(): void {
     const leaf = this.#leaf;
     if (this.#at < leaf.count && leaf.refs[this.#at] === this.#ref) {
       this.#version = leaf.version;

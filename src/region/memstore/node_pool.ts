@@ -14,7 +14,7 @@ const UNITS_FIRST = 8;
 const LOOK_MAX = 64;
 
 /** A buffer of units. Bit i of `free` is set if unit i is free. */
-interface Region {
+interface Arena {
   readonly buffer: ArrayBuffer;
   free: number;
   /** Whether it is in the list of those with gaps. */
@@ -27,7 +27,7 @@ export interface NodeArrays {
   readonly refs: Int32Array;
   readonly capacity: number;
   /** Null: these have a buffer of their own. */
-  readonly region: Region | null;
+  readonly arena: Arena | null;
   readonly unit: number;
 }
 
@@ -35,7 +35,7 @@ export interface NodeArrays {
 export class NodePool {
   /** Bytes allocated: what nodes use, and gaps. */
   bytes = 0;
-  readonly #withGaps: Region[] = [];
+  readonly #withGaps: Arena[] = [];
   #lookAt = 0;
 
   /**
@@ -48,51 +48,51 @@ export class NodePool {
       this.bytes += capacity * ENTRY_SIZE;
       return arraysIn(new ArrayBuffer(capacity * ENTRY_SIZE), 0, capacity, null, 0);
     }
-    const region = this.#regionWith(units);
-    const unit = lowestBit(gapsOf(region.free, units));
-    region.free &= ~maskOf(unit, units);
-    return arraysIn(region.buffer, unit * UNIT_SIZE, capacity, region, unit);
+    const arena = this.#findArena(units);
+    const unit = lowestBit(gapsOf(arena.free, units));
+    arena.free &= ~maskOf(unit, units);
+    return arraysIn(arena.buffer, unit * UNIT_SIZE, capacity, arena, unit);
   }
 
   /** Takes arrays back that no node uses any more. */
   give(arrays: NodeArrays): void {
-    const { region, capacity, unit } = arrays;
-    if (region === null) {
+    const { arena, capacity, unit } = arrays;
+    if (arena === null) {
       this.bytes -= capacity * ENTRY_SIZE; // The collector frees it.
       return;
     }
-    region.free |= maskOf(unit, capacity / UNIT_ENTRIES);
-    if (!region.listed) this.#list(region);
+    arena.free |= maskOf(unit, capacity / UNIT_ENTRIES);
+    if (!arena.listed) this.#list(arena);
   }
 
   /**
-   * Returns a buffer with `units` consecutive free units, by next fit or else by allocating one.
+   * Returns an arena with `units` consecutive free units, by next fit or else by allocating one.
    */
-  #regionWith(units: number): Region {
+  #findArena(units: number): Arena {
     const list = this.#withGaps;
     for (let looks = 0; looks < Math.min(LOOK_MAX, list.length); looks++) {
       if (this.#lookAt >= list.length) this.#lookAt = 0;
-      const region = list[this.#lookAt]!;
-      if (gapsOf(region.free, units) !== 0) return region;
-      if (region.free === 0) this.#unlist(this.#lookAt);
+      const arena = list[this.#lookAt]!;
+      if (gapsOf(arena.free, units) !== 0) return arena;
+      if (arena.free === 0) this.#unlist(this.#lookAt);
       else this.#lookAt++;
     }
-    return this.#newRegion(units);
+    return this.#newArena(units);
   }
 
   /** The first buffers are small: a store of a few hundred cells does not need 32 units. */
-  #newRegion(least: number): Region {
+  #newArena(least: number): Arena {
     const units = this.bytes < UNITS * UNIT_SIZE ? Math.max(least, UNITS_FIRST) : UNITS;
     const buffer = new ArrayBuffer(units * UNIT_SIZE);
     this.bytes += buffer.byteLength;
-    const region: Region = { buffer, free: maskOf(0, units), listed: false };
-    this.#list(region);
-    return region;
+    const arena: Arena = { buffer, free: maskOf(0, units), listed: false };
+    this.#list(arena);
+    return arena;
   }
 
-  #list(region: Region): void {
-    region.listed = true;
-    this.#withGaps.push(region);
+  #list(arena: Arena): void {
+    arena.listed = true;
+    this.#withGaps.push(arena);
   }
 
   #unlist(index: number): void {
@@ -107,12 +107,12 @@ function arraysIn(
   buffer: ArrayBuffer,
   at: number,
   capacity: number,
-  region: Region | null,
+  arena: Arena | null,
   unit: number,
 ): NodeArrays {
   const prefixes = new Float64Array(buffer, at, capacity);
   const refs = new Int32Array(buffer, at + capacity * PREFIX_SIZE, capacity);
-  return { prefixes, refs, capacity, region, unit };
+  return { prefixes, refs, capacity, arena, unit };
 }
 
 /** Returns a mask of the positions at which `units` consecutive units are free. */

@@ -44,8 +44,8 @@ export function slabSizeOf(length: number): number {
   return (CELL_HEADER_SIZE + length + ALIGNMENT - 1) & -ALIGNMENT;
 }
 
-/** Smaller slabs can be very many, so they share one `weightOf` buffer. */
-const WEIGHED_SIZE_MIN = 65536;
+/** Smaller slabs can be very many, so they share one `allocateBallast` buffer. */
+const BALLAST_SIZE_MIN = 65536;
 
 /**
  * Returns a ballast buffer that makes V8's garbage collector account for this many bytes of slabs.
@@ -53,7 +53,7 @@ const WEIGHED_SIZE_MIN = 65536;
  * memstores uncollected. A resizable buffer counts in full, but takes no physical memory until it
  * is written. Keep the ballast for as long as the slabs are referenced.
  */
-export function weightOf(byteLength: number): ArrayBuffer {
+export function allocateBallast(byteLength: number): ArrayBuffer {
   return new ArrayBuffer(byteLength, { maxByteLength: byteLength });
 }
 
@@ -79,8 +79,8 @@ export class Slabs {
   readonly blocks: Uint8Array[] = [];
   readonly words: DataView[] = [];
   readonly buffers: ArrayBufferLike[] = [];
-  readonly #weights: ArrayBuffer[] = [];
-  #unweighedBytes = 0;
+  readonly #ballast: ArrayBuffer[] = [];
+  #uncountedBytes = 0;
   /** Bytes of all slabs. */
   bytes = 0;
   #older: OpenSlab = { number: 0, used: 0, size: 0 };
@@ -92,7 +92,7 @@ export class Slabs {
    * False if the limit of slabs or the machine's memory forbids it; then nothing has changed.
    */
   reserve(size: number): boolean {
-    if (roomOf(this.#older) >= size || roomOf(this.#newer) >= size) return true;
+    if (freeBytesOf(this.#older) >= size || freeBytesOf(this.#newer) >= size) return true;
     if (this.blocks.length + Math.ceil((size + ALIGNMENT) / SLAB_SIZE) > SLAB_COUNT_MAX)
       return false;
     try {
@@ -107,9 +107,9 @@ export class Slabs {
   /** Gives the ref of `size` fresh bytes (from `slabSizeOf`). Allocates a slab if none has room. */
   place(size: number): number {
     let slab = this.#older;
-    if (roomOf(slab) < size) {
+    if (freeBytesOf(slab) < size) {
       slab = this.#newer;
-      if (roomOf(slab) < size) slab = this.#open(size);
+      if (freeBytesOf(slab) < size) slab = this.#open(size);
     }
     const at = slab.used;
     slab.used = at + size;
@@ -133,14 +133,14 @@ export class Slabs {
     const count = Math.ceil(slabSize / SLAB_SIZE);
     invariant(number + count <= SLAB_COUNT_MAX, 'memstore has no slab numbers left', number, count);
     const buffer = allocateShared(slabSize);
-    const unweighed = this.#unweighedBytes + slabSize;
-    if (unweighed >= WEIGHED_SIZE_MIN) this.#weights.push(weightOf(unweighed));
-    this.#unweighedBytes = unweighed < WEIGHED_SIZE_MIN ? unweighed : 0;
+    const uncounted = this.#uncountedBytes + slabSize;
+    if (uncounted >= BALLAST_SIZE_MIN) this.#ballast.push(allocateBallast(uncounted));
+    this.#uncountedBytes = uncounted < BALLAST_SIZE_MIN ? uncounted : 0;
     addBlocks(this.blocks, this.words, buffer);
     this.buffers.push(buffer);
     this.bytes += slabSize;
     this.#nextSize = nextSize;
-    if (roomOf(this.#newer) > roomOf(this.#older)) this.#older = this.#newer;
+    if (freeBytesOf(this.#newer) > freeBytesOf(this.#older)) this.#older = this.#newer;
     this.#newer = { number, used, size: slabSize };
     return this.#newer;
   }
@@ -178,7 +178,7 @@ export function touchCells(
   return sum & 0xff;
 }
 
-function roomOf(slab: OpenSlab): number {
+function freeBytesOf(slab: OpenSlab): number {
   return slab.size - slab.used;
 }
 

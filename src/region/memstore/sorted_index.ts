@@ -36,7 +36,7 @@ export class SortedIndex {
   #appending = false;
   /**
    * The position of the last insert that searched, and whether the one before had the same
-   * position. Successive versions of a column do, so the next insert tries `#insertAgain` first.
+   * position. Successive versions of a column do, so the next insert tries `#insertBeforeLast`.
    */
   #lastLeaf: IndexNode;
   #lastAt = 0;
@@ -117,7 +117,7 @@ export class SortedIndex {
    */
   insert(ref: number): number {
     if (this.#appending && this.#append(ref)) return NO_REF;
-    if (this.#isRepeating && this.#insertAgain(ref)) return NO_REF;
+    if (this.#isRepeating && this.#insertBeforeLast(ref)) return NO_REF;
     this.find();
     const leaf = this.leaf;
     this.#appending = leaf.next === null && this.at === leaf.count;
@@ -148,7 +148,7 @@ export class SortedIndex {
   /**
    * Inserts just before the last inserted key. Returns false if it does not belong or fit there.
    */
-  #insertAgain(ref: number): boolean {
+  #insertBeforeLast(ref: number): boolean {
     const leaf = this.#lastLeaf;
     const at = this.#lastAt;
     const { count, refs, skip } = leaf;
@@ -268,7 +268,7 @@ export class SortedIndex {
     let skip = node.skip;
     if (node.count > 0) {
       this.#scratch.setStored(this.#blocks, node.refs[0]!);
-      skip = this.#skipOf(key, key.shared(this.#scratch, node.skip));
+      skip = this.#chooseSkip(key, key.shared(this.#scratch, node.skip));
     }
     if (skip !== node.skip) node.setSkip(skip, this.#blocks, this.#scratch);
     return key.prefix(skip);
@@ -329,22 +329,22 @@ export class SortedIndex {
       if (node.next !== null) node.next.previous = right;
       node.next = right;
     }
-    this.#refit(node);
-    this.#refit(right);
+    this.#updateSkip(node);
+    this.#updateSkip(right);
     this.#nodeCount++;
     return right;
   }
 
   /** Chooses the skip of a node whose fences have changed. */
-  #refit(node: IndexNode): void {
+  #updateSkip(node: IndexNode): void {
     const blocks = this.#blocks;
     const fenced = node.lowRef !== NO_REF && node.highRef !== NO_REF;
     node.checked = !fenced;
     let skip: number;
     if (fenced) {
-      skip = this.#sharedOf(node.lowRef, node.highRef);
+      skip = this.#skipBetween(node.lowRef, node.highRef);
     } else if (node.count > 0) {
-      skip = this.#sharedOf(node.refs[0]!, node.refs[node.count - 1]!);
+      skip = this.#skipBetween(node.refs[0]!, node.refs[node.count - 1]!);
     } else {
       // An append started this node. Its only key will be its lower fence, so the whole key can be
       // skipped until a second one is inserted.
@@ -355,17 +355,17 @@ export class SortedIndex {
       node.setSkip(skip, blocks, this.#scratch);
   }
 
-  #sharedOf(first: number, last: number): number {
+  #skipBetween(first: number, last: number): number {
     this.#scratch.setStored(this.#blocks, last);
     const key = this.#storedProbe(first);
-    return this.#skipOf(key, key.shared(this.#scratch, key.symbolCount()));
+    return this.#chooseSkip(key, key.shared(this.#scratch, key.symbolCount()));
   }
 
   /**
    * Returns the `skip` for keys with `shared` common symbols. If their rows differ, it keeps the
    * whole prefix within the row key where possible, which is the fast path of `Probe#prefix`.
    */
-  #skipOf(key: Probe, shared: number): number {
+  #chooseSkip(key: Probe, shared: number): number {
     const { rowLength } = key;
     if (shared >= rowLength) return shared;
     return Math.min(shared, Math.max(0, rowLength - PREFIX_LENGTH));
@@ -386,7 +386,7 @@ export class SortedIndex {
     }
     const parent = this.#pathNodes[level - 1]!;
     const index = this.#pathAt[level - 1]! + 1;
-    if (index === 1 && parent.lowRef === NO_REF) this.#lowerFirst(parent, left.refs[0]!);
+    if (index === 1 && parent.lowRef === NO_REF) this.#lowerFirstKey(parent, left.refs[0]!);
     this.#add(level - 1, parent, index, separator, this.#prefixIn(parent, separator), right);
   }
 
@@ -394,9 +394,9 @@ export class SortedIndex {
    * Resets entry 0 of a leftmost inner node to its child's first key. The child may have received
    * smaller keys, so the separator of its split could otherwise sort before entry 0.
    */
-  #lowerFirst(node: IndexNode, ref: number): void {
+  #lowerFirstKey(node: IndexNode, ref: number): void {
     node.refs[0] = ref;
-    const skip = Math.min(node.skip, this.#sharedOf(ref, node.refs[node.count - 1]!));
+    const skip = Math.min(node.skip, this.#skipBetween(ref, node.refs[node.count - 1]!));
     if (skip < node.skip) node.setSkip(skip, this.#blocks, this.#scratch);
     else node.prefixes[0] = this.#storedProbe(ref).prefix(skip);
   }

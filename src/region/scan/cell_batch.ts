@@ -205,7 +205,7 @@ export class CellBatch {
    * Points `room` at the free bytes after the open row, at least `bytesMin` of them. After writing
    * there, call `setOpenRow` to add the cells to the row.
    */
-  lendRoom(room: RowRoom, bytesMin: number): void {
+  exposeFreeSpace(room: RowRoom, bytesMin: number): void {
     if (this.#at + bytesMin > this.#chunkSize) this.#grow(bytesMin);
     room.bytes = this.#chunk.bytes;
     room.words = this.#chunk.words;
@@ -220,7 +220,7 @@ export class CellBatch {
     return this.openCells > 0 && this.#mustCut();
   }
 
-  /** Sets the size of the open row, to roll cells back or to add those written after `lendRoom`. */
+  /** Resizes the open row, to roll cells back or add those written after `exposeFreeSpace`. */
   setOpenRow(bytes: number, cells: number): void {
     this.#at = this.#openFrom + bytes;
     this.openCells = cells;
@@ -311,7 +311,7 @@ export class CellBatch {
   }
 
   /** The open row's cells: a view, valid until it is dropped. */
-  openPiece(): Uint8Array {
+  openRowView(): Uint8Array {
     return this.#chunk.bytes.subarray(this.#openFrom, this.#at);
   }
 
@@ -497,7 +497,7 @@ export class CellBatch {
       Math.min((open + need) * (open > 0 ? 2 : 1), ROW_BYTES_MAX),
     );
     const bytes = sharedBytes(Buffer.allocUnsafeSlow(size));
-    if (open > 0) bytes.set(this.openPiece());
+    if (open > 0) bytes.set(this.openRowView());
     this.#chunk = { bytes, words: wordsOf(bytes), memory: bytes.buffer };
     this.#chunkSize = size;
     this.#chunkIndex = -1;
@@ -582,10 +582,10 @@ class OpenRow implements RowCells {
     for (let i = 0; i < starts.length; i++) {
       if (!keeps(this.cellAt(i))) continue;
       const from = starts[i]!;
-      const behind = starts[i + 1] ?? this.#end;
-      if (to < from) this.#buf.copyWithin(to, from, behind);
+      const cellEnd = starts[i + 1] ?? this.#end;
+      if (to < from) this.#buf.copyWithin(to, from, cellEnd);
       starts[count++] = to;
-      to += behind - from;
+      to += cellEnd - from;
     }
     starts.length = count;
     this.#end = to;
@@ -595,11 +595,11 @@ class OpenRow implements RowCells {
   remove(index: number): void {
     const starts = this.#starts;
     const from = starts[index]!;
-    const behind = index + 1 < starts.length ? starts[index + 1]! : this.#end;
-    this.#buf.copyWithin(from, behind, this.#end);
-    this.#end -= behind - from;
+    const cellEnd = index + 1 < starts.length ? starts[index + 1]! : this.#end;
+    this.#buf.copyWithin(from, cellEnd, this.#end);
+    this.#end -= cellEnd - from;
     starts.splice(index, 1);
-    for (let i = index; i < starts.length; i++) starts[i] = starts[i]! - (behind - from);
+    for (let i = index; i < starts.length; i++) starts[i] = starts[i]! - (cellEnd - from);
     this.#changed(this.#end, starts.length);
   }
 }

@@ -54,15 +54,15 @@ export class CellTally {
   }
 
   /** Sets the reason for the cells that are skipped after a kept cell. */
-  because(reason: HiddenReason): void {
+  setSkipReason(reason: HiddenReason): void {
     this.#cause = reason;
   }
 
   /**
    * Notes the column of the cell that is matched next. Cells skipped after it in that column count
-   * as excess versions, unless `hide` or `because` sets another reason.
+   * as excess versions, unless `hide` or `setSkipReason` sets another reason.
    */
-  stand(cell: CellView): void {
+  beginCell(cell: CellView): void {
     this.#cause = HIDDEN_VERSIONS;
     this.#column.set(cell.block, cell.qualifierAt, cell.qualifierLength);
   }

@@ -11,9 +11,9 @@ export const newBatchLike = (batch: CellBatch): CellBatch => new CellBatch(0, ba
 
 /** Throws InvariantError unless the open row of `fast`, from byte `from` on, is that of `matched`. */
 export function checkFastRead(fast: CellBatch, from: number, matched: CellBatch): void {
-  const cells = fast.openPiece().subarray(from);
+  const cells = fast.openRowView().subarray(from);
   invariant(
-    compareBytes(cells, matched.openPiece()) === 0,
+    compareBytes(cells, matched.openRowView()) === 0,
     'a fast read gives the bytes that the matcher gives',
     cells.length,
     matched.openBytes,

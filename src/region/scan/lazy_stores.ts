@@ -10,11 +10,11 @@ import { ROW_DONE, ROW_END_OF_SCAN, ROW_PAUSE, ROW_WAIT } from './store_scanner.
 import type { RowState, StoreScanner } from './store_scanner.ts';
 
 /** The state of a store whose source is not positioned. */
-const NEVER_SOUGHT = -1;
+const UNPOSITIONED = -1;
 
 export class LazyStores {
   readonly #stores: readonly StoreScanner[];
-  readonly #states: (SourceState | typeof NEVER_SOUGHT)[];
+  readonly #states: (SourceState | typeof UNPOSITIONED)[];
   readonly #row: KeptBytes;
   readonly #target: SeekTarget = new SeekTarget();
   #storeAt = 0;
@@ -24,7 +24,7 @@ export class LazyStores {
   /** In byte order of the families. `row` is the region scanner's: the row to read. */
   constructor(stores: readonly StoreScanner[], row: KeptBytes) {
     this.#stores = stores;
-    this.#states = stores.map(() => NEVER_SOUGHT);
+    this.#states = stores.map(() => UNPOSITIONED);
     this.#row = row;
   }
 
@@ -71,7 +71,7 @@ export class LazyStores {
     this.#target.toRow(this.#row.buf, 0, this.#row.length);
     const { source } = store;
     const moved = state === READY ? source.reseek(this.#target) : source.seek(this.#target);
-    this.#states[at] = moved === WAIT ? NEVER_SOUGHT : moved;
+    this.#states[at] = moved === WAIT ? UNPOSITIONED : moved;
     return moved;
   }
 

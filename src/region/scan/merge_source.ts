@@ -44,7 +44,7 @@ import { NO_PREFIX, RowPrefixes } from './row_prefixes.ts';
  * The positions that are searched linearly for a source that has moved. A binary search covers the
  * rest, as with the many runs of a large transaction.
  */
-const NEAR = 8;
+const LINEAR_SEARCH_MAX = 8;
 /** Row prefixes are recomputed after failing this many times to tell two rows apart. */
 const TIES_MAX = 64;
 
@@ -96,9 +96,9 @@ export class MergeSource implements CellSource {
   /** Counts lazy seeks for an explained read. */
   readonly #tally: CellTally | null;
   /** The last move is complete except for the front's lazy seek, which returned WAIT. */
-  #isAnswering = false;
+  #isResolving = false;
   /** A lazy seek may be pending in some slot. */
-  #hasPutOff = false;
+  #hasLazySeeks = false;
   /** The index of the slot at which a seek resumes after WAIT. */
   #step = 0;
   #waiting: CellSource | null = null;
@@ -135,7 +135,7 @@ export class MergeSource implements CellSource {
       if (state === READY) this.#insert(slot);
     }
     this.#step = 0;
-    return this.#answer();
+    return this.#finishMove();
   }
 
   seekToFirst(): SourceState {
@@ -147,11 +147,11 @@ export class MergeSource implements CellSource {
       if (state === READY) this.#insert(slot);
     }
     this.#step = 0;
-    return this.#answer();
+    return this.#finishMove();
   }
 
   /** Whether the second source has a lazy seek pending, which `next` might force. */
-  get isNextPutOff(): boolean {
+  get isNextLazy(): boolean {
     return this.#live > 1 && this.#order[1]!.isLazy;
   }
 
@@ -160,34 +160,34 @@ export class MergeSource implements CellSource {
   }
 
   next(): SourceState {
-    if (this.#isAnswering) return this.#answer();
+    if (this.#isResolving) return this.#finishMove();
     const front = this.#order[0]!;
     const state = front.source.next();
     if (state === READY) {
       front.cell = front.source.cell;
-      if (this.#live > 1) this.#settle(front, 0);
-      return this.#inRow ? this.#answerInRow() : this.#answer();
+      if (this.#live > 1) this.#reorder(front, 0);
+      return this.#inRow ? this.#finishMoveInRow() : this.#finishMove();
     }
     if (state === WAIT) {
       this.#waiting = front.source;
       return WAIT;
     }
     this.#drop(0);
-    return this.#inRow ? this.#answerInRow() : this.#answer();
+    return this.#inRow ? this.#finishMoveInRow() : this.#finishMove();
   }
 
   reseek(key: SeekKey): SourceState {
-    const mayWait = !this.#reversed && isColumnStart(key);
+    const mayDefer = !this.#reversed && isColumnStart(key);
     while (this.#live > 0) {
       const front = this.#order[0]!;
       if (compareCellToKey(front.cell, key) >= 0) break;
-      if (mayWait && front.bound !== null && this.#live > 1) {
+      if (mayDefer && front.bound !== null && this.#live > 1) {
         front.bound.set(key);
         front.cell = front.bound;
         front.isLazy = true;
-        this.#hasPutOff = true;
+        this.#hasLazySeeks = true;
         if (this.#tally !== null) this.#tally.seeksPostponed++;
-        this.#settle(front, 0);
+        this.#reorder(front, 0);
         continue;
       }
       front.isLazy = false;
@@ -199,10 +199,10 @@ export class MergeSource implements CellSource {
       if (state === END) this.#drop(0);
       else {
         front.cell = front.source.cell;
-        if (this.#live > 1) this.#settle(front, 0);
+        if (this.#live > 1) this.#reorder(front, 0);
       }
     }
-    return this.#inRow ? this.#answerInRow() : this.#answer();
+    return this.#inRow ? this.#finishMoveInRow() : this.#finishMove();
   }
 
   endsRow(): boolean {
@@ -240,12 +240,12 @@ export class MergeSource implements CellSource {
       if (slot.source.passRow!() === END) this.#drop(at);
       else {
         slot.cell = slot.source.cell;
-        if (this.#live > 1) this.#settle(slot, at);
+        if (this.#live > 1) this.#reorder(slot, at);
       }
     }
     // A postponed seek is to a column of the row that was read, so none is left here.
-    this.#hasPutOff = false;
-    return this.#answer();
+    this.#hasLazySeeks = false;
+    return this.#finishMove();
   }
 
   countRows(count: RowCount, end: SeekKey | null): SourceState {
@@ -257,9 +257,9 @@ export class MergeSource implements CellSource {
     if (front.source.countRows?.(count, own) === END) this.#drop(0);
     else {
       front.cell = front.source.cell;
-      if (second !== null) this.#settle(front, 0);
+      if (second !== null) this.#reorder(front, 0);
     }
-    return this.#answer();
+    return this.#finishMove();
   }
 
   #sameRow(a: Slot, b: Slot): boolean {
@@ -315,14 +315,14 @@ export class MergeSource implements CellSource {
   /** Abandons a move that returned WAIT, so that a different move may follow. */
   reset(): void {
     this.#step = 0;
-    this.#isAnswering = false;
+    this.#isResolving = false;
     this.#inRow = false;
   }
 
   #begin(): void {
-    this.#isAnswering = false;
+    this.#isResolving = false;
     this.#inRow = false;
-    this.#hasPutOff = false;
+    this.#hasLazySeeks = false;
     if (this.#step === 0) this.#live = 0;
   }
 
@@ -331,16 +331,16 @@ export class MergeSource implements CellSource {
     return WAIT;
   }
 
-  #answer(): SourceState {
-    if (this.#hasPutOff) return this.#answerPutOff();
+  #finishMove(): SourceState {
+    if (this.#hasLazySeeks) return this.#resolveLazySeeks();
     if (this.#live === 0) return END;
     this.cell = this.#order[0]!.cell;
     return READY;
   }
 
   /** Performs lazy seeks until the front source is on a real cell. */
-  #answerPutOff(): SourceState {
-    this.#isAnswering = false;
+  #resolveLazySeeks(): SourceState {
+    this.#isResolving = false;
     while (this.#live > 0) {
       const front = this.#order[0]!;
       if (!front.isLazy) {
@@ -349,7 +349,7 @@ export class MergeSource implements CellSource {
       }
       const state = front.source.reseek(front.bound!.key);
       if (state === WAIT) {
-        this.#isAnswering = true;
+        this.#isResolving = true;
         this.#waiting = front.source;
         return WAIT;
       }
@@ -358,13 +358,13 @@ export class MergeSource implements CellSource {
       if (state === END) this.#drop(0);
       else {
         front.cell = front.source.cell;
-        if (this.#live > 1) this.#settle(front, 0);
+        if (this.#live > 1) this.#reorder(front, 0);
       }
     }
     return END;
   }
 
-  #answerInRow(): SourceState {
+  #finishMoveInRow(): SourceState {
     if (this.#live === 0) return END;
     const cell = this.#order[0]!.cell;
     if (!sameRowAs(cell, this.#row.buf, 0, this.#row.length)) return END;
@@ -373,9 +373,9 @@ export class MergeSource implements CellSource {
   }
 
   /** Restores the order after the slot at index `from` has moved forward. */
-  #settle(slot: Slot, from: number): void {
+  #reorder(slot: Slot, from: number): void {
     const order = this.#order;
-    const far = from + NEAR;
+    const far = from + LINEAR_SEARCH_MAX;
     const near = Math.min(this.#live - 1, far);
     slot.prefix = this.#prefixes.of(slot.cell);
     let at = from;
@@ -383,7 +383,7 @@ export class MergeSource implements CellSource {
       order[at] = order[at + 1]!;
       at++;
     }
-    if (at === far) at = this.#settleFar(slot, far);
+    if (at === far) at = this.#reorderFar(slot, far);
     order[at] = slot;
     if (slot.prefix === NO_PREFIX || this.#ties > TIES_MAX) this.#learnPrefixes();
   }
@@ -412,9 +412,9 @@ export class MergeSource implements CellSource {
   }
 
   /**
-   * Continues `#settle` past index `far` by binary search. Returns the index freed for the slot.
+   * Continues `#reorder` past index `far` by binary search. Returns the index freed for the slot.
    */
-  #settleFar(slot: Slot, far: number): number {
+  #reorderFar(slot: Slot, far: number): number {
     const order = this.#order;
     let low = far + 1;
     let high = this.#live;
@@ -473,7 +473,7 @@ export class MergeSource implements CellSource {
       slot.parked = slot.exhausted || compareRows(slot.cell, greatest) !== 0;
       if (!slot.parked) this.#insert(slot);
     }
-    return this.#answer();
+    return this.#finishMove();
   }
 }
 

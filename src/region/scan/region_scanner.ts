@@ -264,15 +264,15 @@ export class RegionScanner {
     let state: SourceState = READY;
     const hasEnd = this.#spec.to.length > 0;
     while (store.state === READY && !(hasEnd && this.#isPastEnd(source.cell))) {
-      const isAlone = store.takeAlone(batch);
-      if (!isAlone && !store.takeRuns(batch)) break;
+      const isSingleCell = store.takeSingleCellRow(batch);
+      if (!isSingleCell && !store.takeRuns(batch)) break;
       count++;
       batch.examined++;
       batch.closeRow(false);
       this.#countRow();
       if (this.#stage === ENDED || batch.isFull) break;
-      if (!isAlone) continue;
-      state = store.leaveAlone();
+      if (!isSingleCell) continue;
+      state = store.leaveSingleCellRow();
       if (state === WAIT) this.#waiting = store;
       if (state !== READY) break;
     }

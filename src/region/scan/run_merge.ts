@@ -100,8 +100,9 @@ export class RunMerge {
    * false, with the batch as it was, if the row needs the slow path. Throws RowTooBigException.
    */
   copyTo(batch: CellBatch): boolean {
-    const isAlone = this.#count === 1 && this.#skips === 0 && this.#oldestHigh < 0;
-    if (isAlone && !this.#wantsFirstOnly && this.#whole.copy(this.#runs[0]!, batch)) return true;
+    const isSingleRun = this.#count === 1 && this.#skips === 0 && this.#oldestHigh < 0;
+    if (isSingleRun && !this.#wantsFirstOnly && this.#whole.copy(this.#runs[0]!, batch))
+      return true;
     const { openBytes, openCells } = batch;
     if (this.#merge(batch) && (this.#count === 0 || this.#copyRest(this.#runs[0]!, batch))) {
       return true;

@@ -130,7 +130,7 @@ export class StoreMatcher {
   #lastLow = 0;
   #lastType = -1;
 
-  /** Whether the read may use the fast path for rows of one cell, `takesAlone`. */
+  /** Whether the read may use the fast path for rows of one cell, `includesSingleCell`. */
   isPlain = false;
 
   /** Begins a read, with TTLs evaluated at `nowMs`. The matcher is reusable. */
@@ -167,7 +167,7 @@ export class StoreMatcher {
    * Returns true if `match` would include this cell as the only one of its row. Returns false if
    * `match` must decide, as for markers, tags and expired cells. Requires `isPlain`.
    */
-  takesAlone(cell: CellView): boolean {
+  includesSingleCell(cell: CellView): boolean {
     const { block, timestampAt } = cell;
     if (cell.tagsLength > 0 || block[timestampAt + TIMESTAMP_SIZE] !== TYPE_PUT) return false;
     if (this.#qualifiers !== null && !isAmong(this.#qualifiers, cell)) return false;
@@ -400,7 +400,7 @@ export class StoreMatcher {
     const answer = filter.filterCell(cell);
     if (this.#tally !== null) {
       if (answer >= FILTER_SKIP) this.#tally.hide(HIDDEN_FILTER);
-      else if (answer !== FILTER_INCLUDE) this.#tally.because(HIDDEN_FILTER);
+      else if (answer !== FILTER_INCLUDE) this.#tally.setSkipReason(HIDDEN_FILTER);
     }
     switch (answer) {
       case FILTER_INCLUDE:

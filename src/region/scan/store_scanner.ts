@@ -99,7 +99,7 @@ export class StoreScanner {
   readonly #order: RowOrder;
   #filter: CellFilter | null = null;
   /** The filter, if it reports its work through `takeWork`. */
-  #costly: CellFilter | null = null;
+  #meteredFilter: CellFilter | null = null;
   #tally: CellTally | null = null;
   #storeLimitEnd = 0;
   #storeOffset = 0;
@@ -121,7 +121,7 @@ export class StoreScanner {
   readonly #targetRow: KeptBytes = new KeptBytes();
   /** Reversed: the filter's hint names an earlier row, which `#targetRow` holds. */
   #hasEarlierRow = false;
-  /** Rows of one cell may be taken by `takeAlone`. */
+  /** Rows of one cell may be taken by `takeSingleCellRow`. */
   #isPlain = false;
   /** Set if the read is plain enough for `#copyRuns`. */
   #copier: RunMerge | null = null;
@@ -144,7 +144,7 @@ export class StoreScanner {
     this.#matcher.begin(spec, nowMs);
     this.#dead.begin(spec, readHigh, readLow, nowMs);
     this.#filter = spec.filter;
-    this.#costly = spec.filter?.takeWork === undefined ? null : spec.filter;
+    this.#meteredFilter = spec.filter?.takeWork === undefined ? null : spec.filter;
     this.#tally = spec.tally ?? null;
     this.#storeOffset = spec.storeOffset;
     this.#copies = spec.copiesNothing !== true;
@@ -181,11 +181,11 @@ export class StoreScanner {
    * `startRow` and `readRow`. The source must be on the row's first cell. Returns false, with
    * nothing changed, for any other row.
    */
-  takeAlone(batch: CellBatch): boolean {
+  takeSingleCellRow(batch: CellBatch): boolean {
     if (!this.#isPlain) return false;
     const { source } = this;
     const { cell } = source;
-    if (!this.#isSeen(cell) || !this.#matcher.takesAlone(cell)) return false;
+    if (!this.#isVisible(cell) || !this.#matcher.includesSingleCell(cell)) return false;
     if (source.endsRow?.() !== true) return false;
     batch.examined++;
     batch.append(cell);
@@ -198,10 +198,10 @@ export class StoreScanner {
   }
 
   /**
-   * As `advance`, but only synchronously after `takeAlone`, so that no write can have extended the
-   * row. After WAIT, continue with `advance`.
+   * As `advance`, but only synchronously after `takeSingleCellRow`, so that no write can have
+   * extended the row. After WAIT, continue with `advance`.
    */
-  leaveAlone(): SourceState {
+  leaveSingleCellRow(): SourceState {
     const state = this.source.next();
     if (state === WAIT) return WAIT;
     this.#inRow = false;
@@ -255,7 +255,7 @@ export class StoreScanner {
     return true;
   }
 
-  #isSeen({ writeHigh, writeLow }: CellView): boolean {
+  #isVisible({ writeHigh, writeLow }: CellView): boolean {
     return (
       writeHigh < this.#readHigh || (writeHigh === this.#readHigh && writeLow <= this.#readLow)
     );
@@ -291,7 +291,7 @@ export class StoreScanner {
     this.#inRow = true;
     this.#inRuns = false;
     if (this.#tally !== null) {
-      this.#tally.stand(this.source.cell);
+      this.#tally.beginCell(this.source.cell);
       this.#tally.hide(HIDDEN_FILTER);
     }
     this.#leaveRow();
@@ -346,7 +346,7 @@ export class StoreScanner {
     if (skip === null) return END;
     if (skip === WAIT) return WAIT;
     if (skip === SURVEYING) return READY;
-    if (this.#isHere(skip)) this.#seekHint(skip, cell);
+    if (this.#isKeyInRow(skip)) this.#seekHint(skip, cell);
     else this.#leaveRow();
     return READY;
   }
@@ -384,7 +384,8 @@ export class StoreScanner {
     for (;;) {
       if (this.#inRuns && !this.#moveInRuns()) return this.#leaveRuns();
       if (this.#move !== STAY) {
-        if (this.#move === TO_NEXT_ROW && this.#order !== 'forward') return this.#rowOver();
+        if (this.#move === TO_NEXT_ROW && this.#order !== 'forward')
+          return this.#checkFilterAtRowEnd();
         const state = this.#makeMove();
         if (state === WAIT) return ROW_WAIT;
         if (state === END || !this.#isInRow(this.source.cell)) return this.#rowDone(state);
@@ -393,7 +394,7 @@ export class StoreScanner {
       if (batch.isTired) return ROW_PAUSE;
       batch.examined++;
       const cell = this.#inRuns ? this.runs.cell : this.source.cell;
-      if (!this.#isSeen(cell)) {
+      if (!this.#isVisible(cell)) {
         this.#move = NEXT;
         tally?.hide(HIDDEN_READ_POINT);
         continue;
@@ -404,9 +405,9 @@ export class StoreScanner {
         if (state === WAIT) return ROW_WAIT;
         if (state === READY) continue;
       }
-      if (tally !== null) tally.stand(cell);
+      if (tally !== null) tally.beginCell(cell);
       const match = this.#matcher.match(cell);
-      if (this.#costly !== null) batch.examined += this.#costly.takeWork!();
+      if (this.#meteredFilter !== null) batch.examined += this.#meteredFilter.takeWork!();
       if (match <= MATCH_INCLUDE_NEXT_ROW) {
         this.#countInRow++;
         // Set the move first, because its target is read from the cell's bytes. At the store limit,
@@ -425,7 +426,7 @@ export class StoreScanner {
   #moveInRuns(): boolean {
     const { runs } = this;
     const move = this.#move;
-    if (move === TO_TARGET && !this.#isHere(this.#target)) {
+    if (move === TO_TARGET && !this.#isKeyInRow(this.#target)) {
       this.#inRuns = false;
       return true;
     }
@@ -444,7 +445,7 @@ export class StoreScanner {
   #countKept(tally: CellTally, isWanted: boolean): void {
     if (!isWanted) tally.hide(HIDDEN_STORE_LIMIT);
     else tally.kept++;
-    if (this.#countInRow >= this.#storeLimitEnd) tally.because(HIDDEN_STORE_LIMIT);
+    if (this.#countInRow >= this.#storeLimitEnd) tally.setSkipReason(HIDDEN_STORE_LIMIT);
   }
 
   #keep(cell: CellView, batch: CellBatch): boolean {
@@ -464,13 +465,13 @@ export class StoreScanner {
       this.#inRow = false;
       this.#move = STAY;
     }
-    return this.#rowOver();
+    return this.#checkFilterAtRowEnd();
   }
 
   /**
    * As in HBase, checks `filterAllRemaining` once more at the row's end, before the filter's reset.
    */
-  #rowOver(): RowState {
+  #checkFilterAtRowEnd(): RowState {
     const isCut = this.#countInRow >= this.#storeLimitEnd;
     return !isCut && this.#filter?.filterAllRemaining() === true ? ROW_END_OF_SCAN : ROW_DONE;
   }
@@ -584,7 +585,7 @@ export class StoreScanner {
   #seekHint(hint: SeekKey, cell: CellView): void {
     // At the empty qualifier, ignore hints within the row, because a family marker may still follow
     // (see `#leaveColumn`). HBase follows such a hint, and returns the deleted cells.
-    const staysInRow = cell.qualifierLength === 0 && this.#isHere(hint);
+    const staysInRow = cell.qualifierLength === 0 && this.#isKeyInRow(hint);
     if (staysInRow || compareCellToKey(cell, hint) >= 0) {
       this.#move = NEXT;
       return;
@@ -598,13 +599,13 @@ export class StoreScanner {
       target.timestampHigh = hint.timestampHigh;
       target.timestampLow = hint.timestampLow;
       target.type = hint.type;
-      this.#isMidRow = !this.#isHere(hint);
+      this.#isMidRow = !this.#isKeyInRow(hint);
     }
     this.#move = TO_TARGET;
     this.#steps = STEPS_MAX;
   }
 
-  #isHere({ row, rowAt, rowLength }: SeekKey): boolean {
+  #isKeyInRow({ row, rowAt, rowLength }: SeekKey): boolean {
     const { buf, length } = this.#row;
     return compareRanges(row, rowAt, rowLength, buf, 0, length) === 0;
   }
@@ -615,7 +616,7 @@ export class StoreScanner {
     const stepsMax = source.seeksNear === true ? STEPS_NEAR : STEPS_MAX;
     while (this.#steps < stepsMax) {
       // A step could force the lazy seek of an older file, which a reseek can avoid.
-      if (this.#merge !== null && this.#merge.isNextPutOff) break;
+      if (this.#merge !== null && this.#merge.isNextLazy) break;
       const state = source.next();
       if (state !== READY) return state;
       this.#steps++;

@@ -40,7 +40,7 @@ export class WholeRows {
     const attempt = this.#failures++;
     if (attempt >= FAILURES_MAX && attempt % RETRY_ROWS !== 0) return false;
     const room = this.#room;
-    batch.lendRoom(room, this.#expectedBytes);
+    batch.exposeFreeSpace(room, this.#expectedBytes);
     const from = room.at;
     const isCopied =
       run.copyRow?.(room) === true && (qualifiers === null || hasOnly(room, from, qualifiers));
