@@ -161,7 +161,7 @@ export interface Settings {
   readonly historyRetentionMs: number;
   /** Null: in proportion to the table. */
   readonly historyBytesMax: number | null;
-  /** The two above as far as the caller gave them: the store's own values fill in the rest. */
+  /** The two values above as the caller gave them. The store's saved values fill the gaps. */
   readonly givenHistory: Readonly<
     Record<'historyRetentionMs' | 'historyBytesMax', number | undefined>
   >;
@@ -172,7 +172,7 @@ export interface Settings {
   readonly blockingSync: boolean;
   readonly blockingReads: boolean;
   readonly salvage: boolean;
-  /** Null: a lost state is an error. */
+  /** If null, a lost oracle state is an error. */
   readonly tsoFloor: bigint | null;
   readonly mustExist: boolean;
   readonly oracle: Partial<TsoKnobs>;

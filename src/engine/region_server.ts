@@ -87,7 +87,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly nonces: Nonces;
   readonly queue: CommitQueue;
   readonly turns: Turns;
-  /** The number of the durability in `settings`. */
+  /** `settings.durability` as a number. */
   readonly durability: number;
   readonly rows: RowWriter;
   readonly schema: SchemaChanges;
@@ -110,7 +110,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   readonly recovery: RecoverySummary;
   /** The store has no data folder. It may still have a WAL, for its change feed. */
   readonly isInMemory: boolean;
-  /** Transactions of a group that had to start over. */
+  /** Counts the interactive transactions' write conflicts. */
   transactConflicts = 0;
   /** Memory of the running interactive transactions. */
   transactBytes = 0;
@@ -253,7 +253,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     return stopped instanceof StoreClosedException ? null : stopped;
   }
 
-  /** The log has failed, or a commit broke in its step: reads go on at the last read point. */
+  /** Stops writes after a WAL or commit failure. Reads continue at the last read point. */
   logFailed(error: StoreException): void {
     this.logger.error({ err: error }, 'no more writes until the next open');
     this.queue.admission.stop(error);
@@ -262,8 +262,8 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
   }
 
   /**
-   * The next open may find the change of schema that failed, or not: what is acknowledged from now on could be lost with
-   * a family or table that is gone then. What was committed before is acknowledged as usual.
+   * Stops new writes. A failed schema change may or may not be durable, so a later write could be
+   * lost with its table or family at the next open. Earlier commits are acknowledged as usual.
    */
   manifestFailed(error: StoreException): void {
     this.logger.error({ err: error }, 'no more writes until the next open');
@@ -391,7 +391,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     try {
       await this.log?.close();
       const end = this.log?.endPlace ?? null;
-      // The next open then knows how far the log goes, and misses even a whole last segment.
+      // With the WAL's end recorded, the next open detects even the loss of a whole last segment.
       if (end !== null) logEdits.push(putLogEnd(end), ...flushedEdits);
     } finally {
       await this.#closeOracle(logEdits);
@@ -416,7 +416,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     try {
       await this.manifest.commit(unsaved);
     } catch (error) {
-      // The log is whole without it.
+      // The WAL is valid without this record.
       this.logger.warn({ err: error }, 'failed to record the end of the WAL in the manifest');
     }
   }
@@ -425,7 +425,7 @@ export class RegionServer implements TransactionHost, BackupHost, MigrationHost 
     try {
       await this.log?.close();
     } catch (error) {
-      // A displaced holder may not write the log's end, and has been told so.
+      // A process that lost the lock may not write the WAL's end. That loss was already reported.
       if (this.#lock?.isLost?.() !== true) throw error;
     }
   }

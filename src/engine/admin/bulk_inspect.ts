@@ -1,6 +1,6 @@
 /**
- * Looks through a file that is to be loaded, on a worker: every block is read and checked, every cell must be of the family,
- * of a known type and in order. Says which part of it lies in which region.
+ * Validates a file for a bulk load, on a worker. Every block is read and checked. Every cell must
+ * belong to the family, have a known type and be in order. The result divides the file by region.
  */
 import {
   LATEST_HIGH,
@@ -32,9 +32,9 @@ export interface InspectInput {
   /** The family has NEW_VERSION_BEHAVIOR. */
   readonly isOrderedByWrites: boolean;
   readonly family: Uint8Array;
-  /** Of the table's regions, in order; the first is empty. */
+  /** The start keys of the table's regions, in order. The first is empty. */
   readonly startKeys: readonly Uint8Array[];
-  /** Milliseconds: cells of LATEST get this or more. In halves. */
+  /** The halves of the time in milliseconds. LATEST_TIMESTAMP cells get at least this time. */
   readonly nowHigh: number;
   readonly nowLow: number;
 }
@@ -52,16 +52,19 @@ export interface Inspection {
   readonly fault: string | null;
   readonly sizeBytes: number;
   readonly cellCount: number;
-  /** Of the cells with a timestamp of their own, from 0 if a marker reaches down to there; null if there are none. */
+  /**
+   * The range of explicit timestamps, or null if there are none. A column or family delete marker
+   * extends it down to 0.
+   */
   readonly minTimestamp: bigint | null;
   readonly maxTimestamp: bigint | null;
-  /** Some cells ask for LATEST. */
+  /** Some cells have LATEST_TIMESTAMP. */
   readonly hasLatest: boolean;
   readonly hasTags: boolean;
   readonly parts: readonly FilePart[];
 }
 
-/** The inspection as a job for the executor. Rejects with CorruptionException and what the file system says. */
+/** Returns the inspection as an executor job, which throws CorruptionException and I/O errors. */
 export function inspectJob(input: InspectInput): Job<InspectInput, Inspection> {
   return {
     module: import.meta.url,
@@ -72,7 +75,7 @@ export function inspectJob(input: InspectInput): Job<InspectInput, Inspection> {
   };
 }
 
-/** The job of a worker. */
+/** The job's entry point on the worker. */
 export async function inspect(input: InspectInput, env: Env): Promise<Inspection> {
   const reader = await HFileReader.open(env.fs, input.path, new BlockCache(1 << 20));
   try {
@@ -98,7 +101,7 @@ async function walk(source: CellSource, inspector: Inspector): Promise<string | 
   return null;
 }
 
-/** The part under way. */
+/** A `FilePart` whose last row is not known yet. */
 interface OpenPart {
   readonly regionIndex: number;
   readonly firstRow: Uint8Array;
@@ -107,11 +110,11 @@ interface OpenPart {
 
 class Inspector {
   readonly #input: InspectInput;
-  /** Key of the cell before: row, qualifier, timestamp and type, one after the other. */
+  /** The previous cell's row, qualifier, timestamp and type, concatenated. */
   #last: Buffer = Buffer.alloc(1024);
   #lastRowLength = 0;
   #lastQualifierLength = 0;
-  /** A cell of LATEST came before in the column of the cell before. */
+  /** The current column began with a LATEST_TIMESTAMP cell. */
   #isAfterLatest = false;
   #cellCount = 0;
   #ownTimestamps = 0;
@@ -128,7 +131,7 @@ class Inspector {
     this.#input = input;
   }
 
-  /** What is wrong with the cell; null if nothing is. */
+  /** Checks and counts the cell. Returns why it is invalid, or null. */
   add(cell: CellView): string | null {
     const { block, timestampAt } = cell;
     if (!this.#isOfFamily(cell)) return this.#fault(cell, `is of family ${familyText(cell)}`);
@@ -178,7 +181,7 @@ class Inspector {
     return compareRanges(cell.block, at + 1, family.length, family, 0, family.length) === 0;
   }
 
-  /** Checks the cell against the one before, and opens the part of a region that it is the first of. */
+  /** Returns why the cell is out of order, or null. Starts a part at each region's first cell. */
   #place(cell: CellView, isLatest: boolean, high: number, low: number): string | null {
     const { block, rowAt, rowLength, qualifierAt, qualifierLength, timestampAt } = cell;
     const last = this.#last;
@@ -197,7 +200,7 @@ class Inspector {
       this.#isAfterLatest = isLatest;
       return null;
     }
-    // Timestamp and type are 9 bytes that fall together.
+    // Timestamp and type both sort descending, so their 9 bytes are compared at once.
     order = compareRanges(block, timestampAt, 9, last, lastRow + lastQualifier, 9);
     if (order > 0) return 'is before the one before it';
     const { nowHigh, nowLow } = this.#input;

@@ -1,9 +1,10 @@
 /**
- * Bulk load: HFiles from outside become store files. Each is brought into the data folder under a name of its own, synced, and
- * looked through there; then one commit makes all of them live: its TSO is the write number of all their cells, and its
- * time the timestamp of those that ask for LATEST (FileStamp). What fails before that commit leaves nothing behind.
+ * Bulk load turns external HFiles into store files. Each is copied or linked into the data folder
+ * under a new name, synced and validated there. One commit then makes all of them live. Its TSO is
+ * the write number of all their cells, and its time replaces LATEST_TIMESTAMP (`FileStamp`). A
+ * failure before that commit leaves no files behind.
  *
- * A file whose rows lie in several regions is kept once: each region has a record of its part.
+ * A file that spans several regions is stored once, and each region has a record of its part.
  */
 import { END, WAIT, greater, lesser } from '../../cell/index.ts';
 import { BlockCache, HFileReader, copyRows } from '../../hfile/index.ts';
@@ -48,21 +49,21 @@ export interface BulkLoadDependencies {
   readonly archive: LogArchive;
 }
 
-/** A load starts over so often when the table gets other regions or families before its commit. */
+/** A load is retried if the table's regions or families change before its commit. */
 const ATTEMPTS_MAX = 5;
 
 class TableChanged extends DoNotRetryIOException {}
 
 export interface LoadOptions {
-  /** The files leave the place they were in. */
+  /** Removes the source files after the load. */
   readonly move: boolean;
-  /** Where they are: the store's own file system, or the machine's for a store in memory. */
+  /** The sources' file system: the store's own, or the machine's for a store in memory. */
   readonly from: FileSystem;
-  /** Throws for rows that must not be loaded; null: all may. */
+  /** Throws if a file's row range must not be loaded. Null allows all rows. */
   readonly within: ((firstRow: Uint8Array, lastRow: Uint8Array) => void) | null;
 }
 
-/** One that lies in the data folder. */
+/** A source file that has been imported into the data folder. */
 interface Brought extends ForeignFile {
   readonly target: string;
   readonly inspection: Inspection;
@@ -102,7 +103,7 @@ export class BulkLoad {
     return this.#load(tableName, await inSequenceOrder(options.from, files), options);
   }
 
-  /** `sources` come oldest first: of cells with one key, that of the last file counts. */
+  /** `sources` are ordered oldest first: among cells with the same key, the last file's wins. */
   async #load(
     tableName: string,
     sources: readonly ForeignFile[],
@@ -118,7 +119,10 @@ export class BulkLoad {
     }
   }
 
-  /** Moved away, they would be missed by the records that name them. Clients stage theirs below `tmp`. */
+  /**
+   * Refuses to move the store's own files, which it still needs. Files in `tmp` are allowed,
+   * because clients stage their loads there.
+   */
   async #refuseOwn(sources: readonly ForeignFile[]): Promise<void> {
     const { env, layout } = this.#deps;
     if ((await env.fs.stat(layout.dir)) === null) return;
@@ -144,7 +148,7 @@ export class BulkLoad {
     const seen = table.current;
     const targets: string[] = [];
     const brought: Brought[] = [];
-    // Files that no record names yet: kept from removal, and removed in the end if the commit was not made.
+    // Releasing the hold deletes the imported files, unless the commit has recorded them.
     let release = async (): Promise<void> => undefined;
     try {
       for (const source of sources) {
@@ -200,7 +204,7 @@ export class BulkLoad {
     return sources;
   }
 
-  /** The file's path in the data folder, its content on the disk; null if it has no cells. */
+  /** Imports the file into the data folder and syncs it. Returns its path, or null if empty. */
   async #bring(
     table: TableState,
     source: ForeignFile,
@@ -241,7 +245,7 @@ export class BulkLoad {
     }
   }
 
-  /** A second name for the file; false where the file system cannot give it, or not surely. */
+  /** Hard-links and syncs the file. Returns false if the file system fails at either. */
   async #link(from: string, to: string): Promise<boolean> {
     const { fs } = this.#deps.env;
     try {
@@ -343,7 +347,7 @@ export class BulkLoad {
       familyId: table.families[table.familyIndex(file.family)]!.id,
       path: layout.relative(file.target),
       kind: 'store',
-      // Of a part its share, so that compactions judge it by what they would read.
+      // Prorated, so that compaction selection sees only the bytes that it would read.
       sizeBytes: Math.round((sizeBytes * part.cellCount) / cellCount),
       cellCount: part.cellCount,
       firstRow: part.firstRow,
@@ -363,7 +367,7 @@ export class BulkLoad {
     }));
   }
 
-  /** They are in the data folder, durably: what stays of the sources does no harm. */
+  /** The load is durable by now, so a failure to remove a source is only logged. */
   async #removeSources(from: FileSystem, brought: readonly Brought[]): Promise<void> {
     const { logger } = this.#deps;
     try {
@@ -384,7 +388,7 @@ async function copyAll(input: FileHandle, output: FileHandle): Promise<void> {
     if (count === 0) break;
     await output.write(buf.subarray(0, count), at);
     at += count;
-    // In steps, so that no sync of the log has to wait for all of it.
+    // Sync each chunk, so that no WAL sync has to wait for the whole file.
     await output.sync();
   }
 }

@@ -11,7 +11,7 @@ import { backupDetail } from '../install/log_archive.ts';
 
 const PREFIX = 'table.source/';
 
-/** The names of two tables that have had cells in common. */
+/** A lineage edge: `copy` was made from `source`. */
 export type Descent = readonly [copy: string, source: string];
 
 const settingOf = (descent: Descent): string => PREFIX + descent.join('/');
@@ -22,7 +22,7 @@ function readDescents(manifest: ManifestReader): Descent[] {
   );
 }
 
-/** Returns the edits that record those of the descents that are new. */
+/** Returns the edits that record the edges that the manifest lacks. */
 export function recordDescents(manifest: ManifestReader, descents: readonly Descent[]): Edit[] {
   const names = descents.filter(([copy, source]) => copy !== source).map(settingOf);
   return [...new Set(names)]
@@ -48,8 +48,8 @@ export function recordCopies(manifest: ManifestReader, descents: readonly Descen
 }
 
 /**
- * Returns the descents that files show: a clone's files lie in its source's folder until they are
- * compacted. Earlier releases recorded no descents.
+ * Infers lineage from paths, because earlier releases recorded none: a clone's files stay in its
+ * source's folder until they are compacted.
  */
 export function descentsOfFiles(manifest: ManifestReader): Descent[] {
   const owners = new Map([...manifest.all('table')].map(({ id, name }) => [id, name]));

@@ -1,9 +1,9 @@
-/** What the normalizer does to a table: pure (HBase: SimpleRegionNormalizer). */
+/** Plans the normalizer's splits and merges (HBase: SimpleRegionNormalizer). */
 
 export interface NormalizerWishes {
   readonly canSplit: boolean;
   readonly canMerge: boolean;
-  /** 0: not given. The size counts first. */
+  /** 0 means unset. `targetSizeBytes` takes precedence. */
   readonly targetCount: number;
   readonly targetSizeBytes: number;
 }

@@ -5,8 +5,8 @@ import type { StoreFile } from '../../region/index.ts';
 import type { TableState } from '../state/table_state.ts';
 
 /**
- * Returns the bytes that the rows from `from` to before `to` take in the table's store files, to a
- * block of each file. Memstores and history do not count. Throws what reading a file throws.
+ * Returns the bytes that the rows in [from, to) take in the table's store files, accurate to one
+ * block per file. Memstores and history do not count. Throws if a file cannot be read.
  */
 export async function measureRange(
   table: TableState,

@@ -27,7 +27,7 @@ import type { SchemaChanges } from './schema_changes.ts';
 import { rowsOf } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
 
-/** Cells left in memory that are shared out within some milliseconds; more are flushed again first. */
+/** An install redistributes this much memstore data in milliseconds. More is flushed first. */
 const REST_BYTES_MAX: number = 2 * 1024 * 1024;
 const FLUSHES_MAX = 5;
 
@@ -41,7 +41,6 @@ export interface RegionChangeDependencies {
   readonly installer: Installer;
 }
 
-/** Borders of a new region. */
 interface Borders {
   readonly startKey: Uint8Array;
   readonly endKey: Uint8Array;
@@ -57,8 +56,8 @@ export class RegionChanges {
   }
 
   /**
-   * Splits the region at `row`, which is within it and not its start key. Throws DoNotRetryIOException; also if the region
-   * was changed meanwhile.
+   * Splits the region at `row` and returns the daughters. Throws DoNotRetryIOException if `row` is
+   * its start key or outside it, or if the region was modified concurrently.
    */
   async split(table: TableState, region: Region, row: Uint8Array): Promise<readonly Region[]> {
     checkSplitRow(region, row);
@@ -96,8 +95,9 @@ export class RegionChanges {
   }
 
   /**
-   * Replay skips what a store has in files by one TSO, so both regions must have come equally far: they are flushed together,
-   * and no flush of one alone may come in between. In the last try the table's writers wait.
+   * WAL replay uses one flushed TSO per store, so that TSO must hold for both regions. They are
+   * flushed together, and the merge retries if one is flushed alone before the install. The last
+   * attempt blocks the table's writers.
    */
   async #mergeFlushed(table: TableState, left: Region, right: Region): Promise<Region> {
     const { background } = this.#deps;
@@ -128,9 +128,9 @@ export class RegionChanges {
   }
 
   /**
-   * Empties a region: one without files takes its place. Reads of the table as of before are SnapshotTooOld from then on.
-   * Writes that come while it is done are kept. Throws DoNotRetryIOException if the region was changed meanwhile, or if a
-   * snapshot pins a moment of the table.
+   * Replaces a region by an empty one. Reads of the table as of earlier TSOs then throw
+   * SnapshotTooOld. Concurrent writes are kept. Throws DoNotRetryIOException if the region was
+   * modified concurrently, or if a snapshot pins the table's history.
    */
   async truncate(table: TableState, region: Region): Promise<void> {
     const { background, past, installer } = this.#deps;
@@ -139,7 +139,7 @@ export class RegionChanges {
       // Replay skips what has been flushed, so the log cannot bring the rows back.
       await background.flusher.flush(table, region);
       past.floors.checkNotPinned(table);
-      // The rows go without delete markers, so readers of the log must be told first, durably.
+      // No delete markers are written, so a control record must notify the WAL's readers first.
       await installer.commitControl({ kind: 'truncateRegion', table: table.name }, () => []);
     };
     const made = await this.#replace(table, [region], [region], { prepare, isEmptied: true });
@@ -188,7 +188,7 @@ export class RegionChanges {
   ): RegionRecord {
     const { manifest, env, readPoint } = this.#deps;
     const newest = Math.max(...old.map(({ id }) => manifest.get('region', id)?.regionIdMs ?? 0));
-    // A region's name is its start key and this: it must not be its parent's again.
+    // The name derives from the start key and this id, and must differ from the parent's.
     const regionIdMs = Math.max(env.clock.nowMs(), newest + 1);
     return {
       id: manifest.takeId('region'),
@@ -268,7 +268,7 @@ export function checkSplitRow(region: Region, row: Uint8Array): void {
   }
 }
 
-/** The refusal of a change whose region was replaced while it waited. */
+/** Returns the error for a change whose region was replaced while it waited. */
 export function changedMeanwhile(table: TableState, region: Region): DoNotRetryIOException {
   return new DoNotRetryIOException(
     `Region ${region.encodedName} of table ${table.name} was modified concurrently, or the table was disabled`,
@@ -276,8 +276,8 @@ export function changedMeanwhile(table: TableState, region: Region): DoNotRetryI
 }
 
 /**
- * For each family: everything at or below the later of the two flushed TSOs is in files in both regions, so that this TSO
- * holds for both of them together.
+ * Returns whether, for each family, the later of the two flushed TSOs holds for both regions:
+ * neither has a cell at or below it in memory.
  */
 function areEvenlyFlushed(left: Region, right: Region): boolean {
   return left.stores.every((store, i) => {
@@ -297,14 +297,14 @@ function familyIdsOf(manifest: Manifest, table: TableState): Set<number> {
   return new Set(schemas.flatMap(({ familyIds }) => Object.values(familyIds)));
 }
 
-/** What of an old region's file belongs to a new region; null for nothing. */
+/** Returns the part of an old region's file that belongs to a new region, or null. */
 function partOf(
   file: FileRecord,
   old: Region,
   made: RegionRecord,
 ): Pick<FileRecord, 'reference' | 'sizeBytes' | 'cellCount'> | null {
   const { firstRow, lastRow, sizeBytes, cellCount } = file;
-  // The file counted for these rows; some of them may lie outside the new region.
+  // The old region used these rows of the file. Some may lie outside the new region.
   const { fromRow, toRow } = rowsOf(file, old);
   const least = firstRow !== null && compareBytes(firstRow, fromRow) > 0 ? firstRow : fromRow;
   const isBelow = made.endKey.length > 0 && compareBytes(least, made.endKey) >= 0;
@@ -329,7 +329,7 @@ function partOf(
   const isCut = compareBytes(from, fromRow) !== 0 || compareBytes(to, toRow) !== 0;
   return {
     reference: { fileId: file.id, fromRow: from, toRow: to },
-    // Nobody has counted: a half, as HBase takes it.
+    // The true share is unknown. Assume half, as HBase does.
     sizeBytes: isCut ? Math.ceil(sizeBytes / 2) : sizeBytes,
     cellCount: isCut ? Math.ceil(cellCount / 2) : cellCount,
   };

@@ -1,4 +1,4 @@
-/** What `connection.regions` tells of regions. */
+/** Builds the result of `connection.regions`. */
 import { regionName } from '../../manifest/index.ts';
 import type { Manifest } from '../../manifest/index.ts';
 import type { RegionDescription } from '../../model/index.ts';

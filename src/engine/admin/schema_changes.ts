@@ -90,7 +90,7 @@ export class SchemaChanges {
   readonly #deps: SchemaDependencies;
   readonly #defaults: TableDefaults;
   readonly #mutex = new Mutex();
-  /** Runs behind the table's write barrier. */
+  /** Runs with the table's write barrier closed. */
   dropGuard: DropGuard = () => Promise.resolve();
 
   constructor(deps: SchemaDependencies) {
@@ -258,7 +258,7 @@ export class SchemaChanges {
     }
   }
 
-  /** A drop frees no space while its history is kept, so a full disk ends what no snapshot pins. */
+  /** A drop frees no space while it keeps history, so a full disk discards unpinned history. */
   async #giveUpHistoryIfFull(kept: Set<TableState>): Promise<void> {
     const { past, logger, isDiskFull } = this.#deps;
     if (kept.size === 0 || !(await isDiskFull())) return;
@@ -269,7 +269,7 @@ export class SchemaChanges {
     }
   }
 
-  /** Gives the table the descriptor that `next` computes from the one it has at its turn. */
+  /** Alters the table to the descriptor that `next` computes, once earlier DDL has finished. */
   redescribe(
     name: string,
     next: (old: TableSchema) => TableSchema,

@@ -63,7 +63,7 @@ const SIZES = [
 type Described = TableSchema | FamilySchema;
 
 interface Fault {
-  /** Without this key of this table or family the fault is gone. */
+  /** The table or family from which removing `key` fixes the violation. */
   readonly owner: Described;
   readonly key: string;
   readonly message: string;

@@ -1,13 +1,16 @@
-/** The row at which a region falls into two of about the same size: the middle of its largest file (HBase: StoreUtils#getSplitPoint). */
+/** Finds a region's split point in its largest file (HBase: StoreUtils#getSplitPoint). */
 import { READY, WAIT, compareRanges, rowOfKey } from '../../cell/index.ts';
 import type { CellSource, END } from '../../cell/index.ts';
 import { SPLIT_KEY_LENGTH_MAX } from '../../model/index.ts';
 import type { Region, StoreFile } from '../../region/index.ts';
 
-/** Files with fewer blocks than this are looked through cell by cell: their index knows too few keys. */
+/** A file with fewer root index entries is scanned, because its index is too coarse. */
 const BLOCKS_MIN = 4;
 
-/** A copy of the middle row, as far as a split key may be long; null if all rows of the file are one, or there is no file. */
+/**
+ * Returns a copy of the largest file's middle row, truncated to the maximum length of a split key.
+ * Returns null if there is no file, or it has only one row.
+ */
 export async function middleRow(region: Region): Promise<Uint8Array | null> {
   return (await wholeMiddleRow(region))?.subarray(0, SPLIT_KEY_LENGTH_MAX) ?? null;
 }

@@ -1,11 +1,11 @@
 /**
- * When a region is split by itself, and where: HBase's policies, named in a table's SPLIT_POLICY, or in its configuration
- * as HBase has it. The prefix policies also cut the keys of splits by hand, so that no group of rows is torn apart.
+ * HBase's split policies, chosen by a table's SPLIT_POLICY. They decide when and where a region
+ * splits. The prefix policies also truncate manual split keys, to keep groups of rows together.
  */
 import { DoNotRetryIOException } from '../../model/index.ts';
 import type { TableSchema } from '../../model/index.ts';
 
-/** HBase: hbase.regionserver.regionSplitLimit and the like do not bind us; this does in IncreasingToUpperBound. */
+/** Above this region count, IncreasingToUpperBoundRegionSplitPolicy uses the maximum file size. */
 const REGIONS_OF_CUBE_MAX = 100;
 const PREFIX_LENGTH_NAMES: readonly string[] = [
   'KeyPrefixRegionSplitPolicy.prefix_length',
@@ -92,7 +92,7 @@ function prefixLengthOf(schema: TableSchema): number {
     const length = Number(settingOf(schema, name) ?? 'none');
     if (Number.isSafeInteger(length) && length > 0) return length;
   }
-  // HBase falls back to splits anywhere, and tears the groups apart that the policy was chosen for.
+  // HBase falls back to splitting at any row, which separates the rows that share a prefix.
   throw new DoNotRetryIOException(
     `${PREFIX_LENGTH_NAMES[0]} of table ${schema.name} must be a positive number`,
   );

@@ -1,7 +1,7 @@
 /**
- * Splits and merges: who asks for them. By hand, checked as HBase checks them; by itself, when a region has grown beyond
- * what its table's policy allows; and the normalizer, which merges small neighbours and splits large regions when asked to.
- * Switches of the whole store live in the manifest, those of a table in its descriptor.
+ * Starts splits and merges. Manual ones are checked as in HBase. A region splits automatically when
+ * it outgrows its table's policy. On request, the normalizer merges small neighbours and splits
+ * large regions. Store-wide switches are in the manifest, and a table's in its descriptor.
  */
 import { toStringBinary } from '../../cell/index.ts';
 import type { Manifest } from '../../manifest/index.ts';
@@ -43,7 +43,7 @@ export class Splitter {
   #running: Promise<void> | null = null;
   #isStopped = false;
   failures = 0;
-  /** Regions too large that a prefix policy does not let be split. */
+  /** Counts the automatic splits that found no valid split point. */
   unsplittable = 0;
 
   constructor(deps: SplitterDependencies) {
@@ -56,14 +56,14 @@ export class Splitter {
     return value === undefined ? SWITCH_DEFAULTS[name] : value === 'true';
   }
 
-  /** Answers what it was. */
+  /** Sets a switch durably and returns its previous value. */
   async turn(name: RegionSwitch, on: boolean): Promise<boolean> {
     const was = this.isOn(name);
     await this.#deps.manifest.saveSetting(settingName(name), String(on));
     return was;
   }
 
-  /** Splits a region by hand. `row` null: in the middle. Throws DoNotRetryIOException. */
+  /** Splits a region at `row`, or for null in the middle. Throws DoNotRetryIOException. */
   async split(table: TableState, region: Region, row: Uint8Array | null): Promise<void> {
     this.#checkAllowed('split', table);
     const policy = policyOf(table);
@@ -141,7 +141,7 @@ export class Splitter {
     await this.#deps.background.compactor.compactReferences(table, region);
   }
 
-  /** A region has new files: splits it in the background if it is too large. */
+  /** Splits the region in the background if it is too large. */
   consider(table: TableState, region: Region): void {
     if (this.#isStopped || this.#running !== null || !this.#isTooLarge(table, region)) return;
     this.#running = this.#splitLarge(table, region)
@@ -157,7 +157,7 @@ export class Splitter {
       });
   }
 
-  /** What came while a split was running. */
+  /** Checks all regions, because `consider` ignores calls while a split is running. */
   #considerAll(): void {
     for (const table of this.#deps.catalog.tables()) {
       for (const region of table.regions) {
@@ -173,7 +173,7 @@ export class Splitter {
     const size = sizeOf(region);
     if (size < (this.#refused.get(region) ?? 0) * GROWTH_BEFORE_RETRY) return false;
     const { memstoreFlushSizeBytes, maxFileSizeBytes } = table.settings;
-    // Below the least that any policy asks for, its settings need not be read.
+    // No policy splits below this size, so skip parsing the policy.
     if (size <= Math.min(2 * memstoreFlushSizeBytes, maxFileSizeBytes)) return false;
     const policy = policyOf(table);
     return !policy.isDisabled && size > policy.sizeMax(table.regions.length);
@@ -193,7 +193,7 @@ export class Splitter {
     await this.#deps.regionChanges.split(table, region, row);
   }
 
-  /** One pass over these tables, or over those that ask for it (NORMALIZATION_ENABLED). */
+  /** Runs one pass of the normalizer over these tables. */
   async normalize(tables: readonly TableState[]): Promise<NormalizeResult> {
     const result = { splits: 0, merges: 0 };
     if (!this.isOn('normalizer')) return result;
@@ -236,7 +236,7 @@ export class Splitter {
     }
   }
 
-  /** Starts no more; waits for the one under way. */
+  /** Stops automatic splits and waits for the running one. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#deps.background.onNewFiles = null;
@@ -256,14 +256,14 @@ const isAllowed = (what: 'split' | 'merge', { schema }: TableState): boolean =>
 const numberOf = ({ schema }: TableState, attribute: string): number =>
   Number(schema.attributes[attribute] ?? 0);
 
-/** Bytes of its store files. */
+/** Returns the size of the region's store files. */
 export function sizeOf(region: Region): number {
   let bytes = 0;
   for (const store of region.stores) for (const { info } of store.files) bytes += info.sizeBytes;
   return bytes;
 }
 
-/** Whether some of its files are also other regions'. */
+/** Returns whether the region still has references to a parent's files. */
 export function hasReferences(region: Region): boolean {
   return region.stores.some(({ files }) => files.some(({ info }) => info.isReference));
 }

@@ -91,7 +91,7 @@ function collectCounters(sources: StatusSources): StoreStatus['counters'] {
     split_failures: sources.splitter.failures,
     transact_conflicts: sources.transactConflicts,
     block_cache_bytes: files.cache.sizeBytes,
-    // Released names: they count the files' row indexes.
+    // These count the files' row indexes. The names are kept for compatibility.
     row_cache_hits: files.cache.indexes.hits,
     row_cache_bytes: files.cache.indexes.sizeBytes,
     block_cache_hits: cache.hits,

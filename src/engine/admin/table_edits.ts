@@ -45,7 +45,7 @@ export function buildCreateEdits(
   tso: bigint,
 ): Edit[] {
   const { tableId, familyIds } = ids ?? takeTableIds(manifest, schema);
-  // Clients tell a table from an earlier one by its regions' names, so those must not come again.
+  // Clients recognize a recreated table by its region names, so those must not repeat.
   let regionIdMs = clock.nowMs();
   for (const earlier of manifest.all('table')) {
     if (earlier.name !== schema.name) continue;

@@ -1,10 +1,11 @@
 /**
  * Snapshots of tables, and tables made of them.
  *
- * A snapshot at T is a set of file records of its own, which name the physical files of the tables' regions at T: what was in
- * memory is frozen in one step and flushed, and the switch that makes those files live also records the snapshot, as one
- * commit. A physical file stays where it is as long as any record names it, so compactions, splits and drops go on as if
- * there were no snapshot. A clone is a table of a new id with records of the same files; its cells keep their write numbers.
+ * A snapshot has its own manifest records for the physical files of the tables at one TSO. The
+ * memstores are frozen atomically and flushed, and the commit that installs the flushed files also
+ * records the snapshot. A physical file stays in place while any record names it, so compactions,
+ * splits and drops can ignore snapshots. A clone is a table with a new id and records of the same
+ * files. Its cells keep their write numbers.
  */
 import type { Env } from '../../io/index.ts';
 import { markClones, put, remove } from '../../manifest/index.ts';
@@ -82,7 +83,8 @@ export class TableSnapshots {
       return this.#buildEdits(name, taken, attributes);
     });
     await capture.release();
-    // A clone or a restored table has another id, and so knows nothing of these rows' times.
+    // Row timestamps may run ahead of the clock, and are tracked by table id. A clone or a restored
+    // table has a new id, so wait until the clock has passed them.
     await this.#deps.queue.rowTimes.pass();
   }
 
@@ -229,7 +231,7 @@ export class TableSnapshots {
     };
   }
 
-  /** The snapshot's files as those of a new table, whose regions have the same borders. */
+  /** Returns records of the snapshot's files for a new table with the same region bounds. */
   #recordsFor(
     kept: SnapshotTable,
     table: TableRecord,
@@ -248,7 +250,7 @@ export class TableSnapshots {
         tableId: table.id,
         regionId: regions[i]!.id,
         familyId: familyIds.get(file.familyId)!,
-        // The log of the new table is all above these files.
+        // All WAL records of the new table are newer than these files.
         maxFlushedTso: null,
         addedTso: tso,
       })),

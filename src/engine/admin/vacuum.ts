@@ -101,7 +101,7 @@ export class Vacuum {
     const table = tables[0]!;
     const { isShortOfSpace } = await this.#plan(tables);
     const transactions = await this.eraseTransactions();
-    // The compaction ends the sharing of files, from which these are known.
+    // Lineage is inferred from shared files, so record it before the compaction rewrites them.
     const descents = recordDescents(manifest, descentsOfFiles(manifest));
     if (isShortOfSpace) await this.#saveSpace(tables);
     if (descents.length > 0) await this.#withSpace(tables, () => manifest.commit(descents));

@@ -25,12 +25,12 @@ export interface HolderDependencies {
   readonly log: LogWriter | null;
 }
 
-/** What a vacuum has worked on and left behind. */
+/** The goals and leftovers of a vacuum. */
 export interface VacuumFacts {
   readonly table: TableState;
-  /** The history up to this TSO was to go. */
+  /** The vacuum tried to delete the history up to this TSO. */
   readonly horizon: bigint;
-  /** The WAL segments below this number were to go. */
+  /** The vacuum tried to release the WAL segments below this number. */
   readonly firstSegment: number;
   /** Old files that are still on the disk, although the manifest does not name them. */
   readonly unremoved: readonly string[];

@@ -1,8 +1,8 @@
-/** Works out what a vacuum removes, what replaces it and how it finds the room. It does no I/O. */
+/** Plans which files a vacuum removes, and whether disk space is short. It does no I/O. */
 import type { FileRecord } from '../../manifest/index.ts';
 import type { VacuumHolder } from '../../model/index.ts';
 
-/** Room that a vacuum leaves to the WAL and to the flushes of writers. */
+/** Disk space that a vacuum leaves free for the WAL and for flushes. */
 const SPARE_BYTES: number = 256 * 1024 * 1024;
 
 export interface PlanFacts {
@@ -12,11 +12,11 @@ export interface PlanFacts {
   readonly dropped: readonly FileRecord[];
   readonly isCompactionEnabled: boolean;
   readonly walSegments: number;
-  /** Infinity if the disk does not say. */
+  /** Infinity if unknown. */
   readonly freeBytes: number;
 }
 
-/** Files that go, unless a holder keeps them. */
+/** Files to be deleted, unless a holder keeps them. */
 export interface VacuumRemoval {
   readonly what: 'store files' | 'history files' | 'files of dropped tables' | 'WAL segments';
   readonly files: number;

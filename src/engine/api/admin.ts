@@ -49,7 +49,7 @@ export class EmbeddedAdmin implements Admin {
     return this.#engine.track(change);
   }
 
-  /** As `#run`, for a change of a table that must be one of the users' own. */
+  /** As `#run`, but throws TableNotFoundException for a system table. */
   async #change<T>(table: string, change: () => Promise<T>): Promise<T> {
     if (isHiddenTable(table)) throw new TableNotFoundException(`Table '${table}' was not found`);
     return this.#run(change);

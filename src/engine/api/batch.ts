@@ -29,7 +29,7 @@ export interface BatchTarget {
    * and returns the commit's options. Otherwise returns null. Throws what is wrong with it.
    */
   readonly writeNow: (operation: Operation) => CommitOptions | null;
-  /** The timing of the table's writes, in which a batch sets the millisecond that they share. */
+  /** The timing of the table's writes. A batch sets `batchMs`, its shared timestamp. */
   readonly timing: Timing;
   /** Runs a write alone. May throw. */
   readonly write: (request: WriteRequest) => Promise<OperationAnswer>;

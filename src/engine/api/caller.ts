@@ -69,7 +69,7 @@ export class Caller {
     }
   }
 
-  /** Runs a transaction whose work the client does. Throws as `Connection#transact` does. */
+  /** Runs a transaction that a remote client drives. Throws as `Connection#transact` does. */
   transact(
     request: TransactRequest,
     client: TransactClient,

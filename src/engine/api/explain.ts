@@ -1,6 +1,6 @@
 /**
- * Runs a read for what it tells about itself: which regions, memstores and files it looked at and which it could leave alone,
- * which blocks it used, what became of the cells. The read is the ordinary one; its results are counted and dropped.
+ * Explains a read: which regions, memstores and files it read or skipped, which blocks it used, and
+ * why cells were hidden. The ordinary read runs, and its results are counted and discarded.
  */
 import { checkExplainTarget } from '../../front/index.ts';
 import { END, WAIT, compareBytes, joinHalves } from '../../cell/index.ts';
@@ -31,7 +31,7 @@ import type { RegionServer } from '../region_server.ts';
 import { openPointReader, pointStoreOf } from '../read/point_readers.ts';
 import { RegionWalk } from '../read/region_walk.ts';
 
-/** One region while it is read: the tallies of its stores, and what came of it. */
+/** The counters of one region's read. */
 class RegionTally implements ScanTally {
   readonly region: ReadableRegion;
   readonly #stores: Map<string, StoreTally> = new Map();
@@ -44,7 +44,7 @@ class RegionTally implements ScanTally {
     this.region = region;
   }
 
-  /** The family's tally. A family that the read leaves out is never asked for its cells and does not appear. */
+  /** Returns the family's counters. Families that the read skips are left out of the report. */
   store(family: string): StoreTally {
     const known = this.#stores.get(family);
     if (known !== undefined) return known;
@@ -81,7 +81,7 @@ class RegionTally implements ScanTally {
   }
 }
 
-/** Explains a read of a table. Throws what the read would throw, and IllegalArgumentException for no read at all. */
+/** Explains a read. Throws as the read does, and IllegalArgumentException for a bad target. */
 export async function explainRead(
   engine: RegionServer,
   tableName: string,

@@ -24,7 +24,7 @@ export class EmbeddedScanner implements PageSource {
   readonly #batch: CellBatch = new CellBatch();
   #moment: ReadMoment | null = null;
   #table: ReadableTable | null = null;
-  /** Keeps what it sees until the end. */
+  /** Pins the history that the scan reads, until it closes. */
   #hold: PastHold | null = null;
   /** Regions still to come, in the direction of the scan. */
   #walk: RegionWalk | null = null;
@@ -33,7 +33,7 @@ export class EmbeddedScanner implements PageSource {
   #rowsLeft: number;
   #isClosed = false;
 
-  /** `check` is asked step by step; what it throws ends the scan. */
+  /** `check` is called before each step, and may throw to end the scan. */
   constructor(
     engine: RegionServer,
     tableName: string,
@@ -57,7 +57,8 @@ export class EmbeddedScanner implements PageSource {
   async asOf(): Promise<bigint> {
     const seen = joinHalves(this.#moment!.high, this.#moment!.low);
     if (this.#spec.asOf !== null) return seen;
-    // In an idle store the last commit may be older than the history, and than its cells' TTLs.
+    // In an idle store, the last commit may predate the history retention and the expiry of cells.
+    // Prefer a fresh TSO, if nothing has been committed since.
     const now = await this.#engine.tso().catch(() => seen);
     return this.#engine.readPoint.appliedTso === seen ? now : seen;
   }

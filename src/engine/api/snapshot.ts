@@ -1,4 +1,4 @@
-/** A pinned moment of an embedded store, and read-only tables as of it. */
+/** Pinned snapshots of an embedded store, and their read-only tables. */
 import { withDefault } from '../../model/argument_copy.ts';
 import {
   DoNotRetryIOException,
@@ -31,8 +31,8 @@ import type { RegionServer } from '../region_server.ts';
 const OPTION_NAMES: ReadonlySet<string> = new Set(['name', 'owner', 'leaseMs']);
 
 /**
- * Returns a fresh stamp or, if a wrong clock or a full disk prevents one, the oracle's cursor: no
- * commit of this process can come at or below it either. Exports depend on this.
+ * Returns a fresh TSO or, if a wrong clock or a full disk prevents one, the oracle's cursor. Later
+ * commits of this process are above either. Exports depend on this.
  */
 async function takeMoment(engine: RegionServer): Promise<bigint> {
   try {
@@ -44,8 +44,8 @@ async function takeMoment(engine: RegionServer): Promise<bigint> {
 }
 
 /**
- * Pins this moment: everything acknowledged so far is in it. A named one is made of commits that are on the disk. Throws
- * SnapshotExistsException, IllegalArgumentException.
+ * Pins a snapshot that includes every acknowledged commit. For a named one, those commits are
+ * synced first. Throws SnapshotExistsException and IllegalArgumentException.
  */
 export async function pinSnapshot(
   engine: RegionServer,
@@ -67,9 +67,9 @@ export async function pinSnapshot(
   const tso = name === undefined ? await takeMoment(engine) : await engine.tso();
   const hold = engine.pins.holdSnapshot(tso, holder, leaseMs ?? LEASE_MS);
   try {
-    // What was given a smaller stamp is acknowledged, or not at all, before the snapshot is.
+    // Wait until every commit with a smaller TSO is visible or has failed.
     await engine.reads.reached(tso);
-    // A drop that could not keep the past was just under way: the next moment is behind it.
+    // A concurrent drop has discarded the history at this TSO. Retry with a later one.
     if (tso < engine.past.floors.highest()) {
       hold.release();
       return await pinSnapshot(engine, options);
@@ -123,13 +123,13 @@ class EmbeddedSnapshot implements PinnedSnapshot {
     if (this.name !== null && isPinned) await pins.release(this.name);
   }
 
-  /** Lets go of one without a name; a named one stays pinned. */
+  /** Releases an unnamed snapshot. A named one stays pinned. */
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.name === null) await this.release();
   }
 }
 
-/** A table that is read as of one moment unless a read names another. */
+/** A table whose reads default to the snapshot's TSO. */
 class TableAsOf implements SnapshotTable {
   readonly #table: Table;
   readonly #asOf: bigint;

@@ -328,7 +328,7 @@ export class EmbeddedTable implements Table {
       const bytes = this.#rows.of(row);
       const request = toRequest(options);
       const { spec } = request;
-      // A wait would outlast the scratch row, and a filter's code may reuse it.
+      // Copy the row: the scratch buffer may be reused during a wait, or by a filter's code.
       if (spec.asOf !== null || spec.filter !== null)
         return reads.get(this.name, ownRow(row), request);
       const table = reads.table(this.name, spec);
@@ -355,7 +355,7 @@ export class EmbeddedTable implements Table {
     return (await this.#paced(this.#get(row, options, toExists))) !== null;
   }
 
-  /** `check` is asked within a batch, too, however long it finds nothing; what it throws ends the scan. */
+  /** `check` is called at each step, even while no row matches, and may throw to end the scan. */
   scan(options?: ScanOptions, check?: () => void): Scanner {
     const request = toScan(options);
     return new PagedScanner(

@@ -1,10 +1,10 @@
-/** What a store's descriptor says of its compactions (HBase: CompactionConfiguration), over the server's own rules. */
+/** Reads compaction settings from descriptors (HBase: CompactionConfiguration). */
 import type { FamilySchema, TableSchema } from '../../model/index.ts';
 import type { CompactionRules } from '../../region/index.ts';
 
 const PREFIX = 'hbase.hstore.compaction.';
 
-/** A family's word comes before its table's, and that before the server's. What is no number is passed over. */
+/** Returns `rules`, overridden by the table and then the family. Invalid values are ignored. */
 export function compactionRulesOf(
   table: TableSchema,
   familyName: string,

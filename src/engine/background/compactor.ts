@@ -35,12 +35,16 @@ import { DUE_FLAG, PLANNED_FLAG } from '../state/store_files.ts';
 import type { FilePlace } from '../state/store_files.ts';
 import type { TableState } from '../state/table_state.ts';
 
-/** More files than this in a store, and the newest are merged whatever their sizes (HBase: blockingStoreFiles is 16). */
+/**
+ * A store with this many files is compacted even if no selection meets the size ratio (HBase:
+ * blockingStoreFiles is 16).
+ */
 const FILES_FORCED = 12;
 const FILES_FORCED_IN_LOAD = 24;
 /**
- * Memory that fills up is taken for a load, which is over when it has not for so long. Long enough for writers that compactions
- * have slowed to a third: else they would never be taken for a load, and stay slowed.
+ * Full memstores signal a heavy write load, which counts as over once they have not filled for this
+ * long. The time must cover writers that compactions have slowed to a third of their speed.
+ * Otherwise those would never get LOAD_RULES, and would stay slow.
  */
 const LOAD_MS = 5000;
 const POLL_MS = 100;
@@ -62,12 +66,12 @@ export interface CompactorDependencies extends FileSwitchDependencies {
   readonly env: Env;
   readonly logger: Logger;
   readonly nowMs: () => number;
-  /** False: only what is asked for is compacted. */
+  /** If false, only requested compactions run. */
   readonly isAutomatic: boolean;
   readonly concurrencyMax: number;
-  /** 0: as fast as it goes. */
+  /** 0 means unlimited. */
   readonly bytesPerSecondMax: number;
-  /** A region has new files, and perhaps new history. */
+  /** Called when a compaction has given a region new files, and perhaps new history. */
   readonly compacted?: (table: TableState, region: Region) => void;
   readonly rules?: CompactionRules;
   readonly offPeakHours: OffPeakHours | null;
@@ -88,12 +92,12 @@ const placesOf = (table: TableState, region: Region): FilePlace[] =>
 export class Compactor {
   readonly #deps: CompactorDependencies;
   readonly #rules: CompactionRules;
-  /** Stores that wait for their turn. */
+  /** Stores queued for compaction. */
   readonly #waiting = new Map<string, FilePlace>();
   readonly #running = new Map<string, Promise<void>>();
   /** Runs out LOAD_MS after memory was last full. */
   #loadTimer: Timer | null = null;
-  /** Regions that the usual rules are asked about after the load. */
+  /** Regions to check again under the normal rules when the write load ends. */
   readonly #putOff = new Map<Region, TableState>();
   /** Files that a compaction could not read. Minor compactions go around them. */
   readonly #damaged = new WeakSet<StoreFile>();
@@ -118,7 +122,7 @@ export class Compactor {
     return this.#waiting.size;
   }
 
-  /** A flush begins because memory is full. */
+  /** Starts or extends a period of write load. Call it when memory pressure triggers a flush. */
   memoryFilled(): void {
     this.#loadTimer?.cancel();
     this.#loadTimer = this.#deps.env.timers.after(LOAD_MS, () => {
@@ -128,7 +132,7 @@ export class Compactor {
     });
   }
 
-  /** Asks the rules about the region's stores and lines up what they choose. */
+  /** Queues the region's stores that need a compaction. */
   consider(table: TableState, region: Region): void {
     for (const place of placesOf(table, region)) {
       if (this.#chooseUnasked(place) !== null) this.#waiting.set(keyOf(place), place);
@@ -182,7 +186,7 @@ export class Compactor {
     files: readonly StoreFile[],
     defaults: CompactionRules,
   ): readonly StoreFile[] | null {
-    // What a split left is rewritten first of all, with everything else.
+    // References left by a split take priority, and are rewritten with all the other files.
     if (files.some(({ info }) => info.isReference)) return files;
     const oldestFirst = files.toReversed();
     const sizes = oldestFirst.map((file) => file.info);
@@ -202,7 +206,7 @@ export class Compactor {
 
   #rulesNow({ regions }: TableState): CompactionRules {
     const { offPeakHours, nowMs } = this.#deps;
-    // Regions share the memory, so the more there are, the smaller is what counts as a fresh flush.
+    // Regions share the memstore budget, so more regions mean smaller flushed files.
     const rules = { ...this.#rules, sizeMin: this.#rules.sizeMin / regions.length };
     if (offPeakHours === null) return rules;
     const hour = new Date(nowMs()).getHours();
@@ -381,7 +385,7 @@ export class Compactor {
       return;
     }
     this.compactions++;
-    // One compaction may not take all that a load has left.
+    // A write load may have left more files than one compaction takes.
     if (
       !isMajor &&
       planned === undefined &&
@@ -436,7 +440,7 @@ export class Compactor {
     if (this.#deps.isAutomatic) this.consider(place.table, place.region);
   }
 
-  /** Starts no more; waits for those under way. */
+  /** Stops scheduling compactions and waits for the running ones. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#loadTimer?.cancel();

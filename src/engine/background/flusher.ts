@@ -30,7 +30,7 @@ export interface FlusherDependencies extends FileSwitchDependencies {
   readonly nowMs: () => number;
   /** Waits until everything logged so far is on the disk. */
   readonly syncLog: () => Promise<void>;
-  /** A region has new files: the log may go, files may want compacting. */
+  /** Called after a region's flush, to release the WAL and consider compactions. */
   readonly flushed: (table: TableState, region: Region) => void;
 }
 
@@ -59,7 +59,7 @@ interface FrozenRegions {
   readonly flushedTso: bigint;
 }
 
-/** A flush whose cells were all dropped without a trace has written nothing that needs a sync. */
+/** Describes a flush for its install. One that wrote no file counts as synced. */
 function switchOf(
   { place, memstores, flushedTso }: Frozen,
   output: RewriteOutput,
@@ -70,7 +70,7 @@ function switchOf(
   return { place, output, flush, inputs: [], isSynced: isSynced || isEmpty, flags: [], level: 0 };
 }
 
-/** As `Promise.all`, but rejects only when none is under way any more. */
+/** As `Promise.all`, but waits for all promises to settle before it rejects. */
 async function allOf<T>(works: readonly Promise<T>[]): Promise<T[]> {
   await Promise.allSettled(works);
   return Promise.all(works);
@@ -81,7 +81,7 @@ const regionsOf = (places: readonly RegionPlace[]): Region[] => places.map(({ re
 export class Flusher {
   readonly #deps: FlusherDependencies;
   readonly #running = new Map<Region, Promise<void>>();
-  /** Regions whose flush has failed, until it is tried again: a full disk is not asked at each write. */
+  /** Regions that wait to retry a failed flush, so that not every write retries a full disk. */
   readonly #resting = new Set<Region>();
   #isStopped = false;
   #lastFailure: Error | null = null;
@@ -101,15 +101,15 @@ export class Flusher {
     return this.#running.size;
   }
 
-  /** A flush is under way, or its next try is: a request would do nothing. */
+  /** Returns whether a flush is running or waiting to retry, so that `request` would do nothing. */
   isFlushing(region: Region): boolean {
     return this.#running.has(region) || this.#resting.has(region);
   }
 
-  /** Flushes the region; joins a flush under way, and then flushes what came after it was begun. Rejects with what failed. */
+  /** Waits for the region's running flush, then flushes the remaining cells. Throws on failure. */
   async flush(table: TableState, region: Region): Promise<void> {
     const running = this.#running.get(region);
-    if (running !== undefined) await running.catch(() => undefined); // Its own caller hears of it.
+    if (running !== undefined) await running.catch(() => undefined); // Its caller gets the error.
     const again = this.#running.get(region);
     return again ?? this.#start(table, region);
   }
@@ -117,14 +117,14 @@ export class Flusher {
   /** As `flush`, in the background: failures are logged and tried again. */
   request(table: TableState, region: Region): void {
     if (this.#isStopped || this.isFlushing(region)) return;
-    // The region rests before those who wait for memory are woken and ask again.
+    // Start the backoff before stalled writers wake up and request another flush.
     const flush = this.#flush(table, region).catch((error: unknown) =>
       this.#retryLater(table, region, error),
     );
     void this.#run([region], flush);
   }
 
-  /** As `request`, for several regions in one switch: many that hold little would spend their time on syncs. */
+  /** As `request`, with one install for all regions: syncs dominate the cost of small flushes. */
   requestTogether(places: readonly RegionPlace[]): void {
     const free = places.filter(({ region }) => !this.isFlushing(region));
     if (this.#isStopped || free.length === 0) return;
@@ -159,7 +159,8 @@ export class Flusher {
       for (const region of regions) {
         if (this.#running.get(region) === flush) this.#running.delete(region);
       }
-      // Writers that filled the memory again while this ran have asked in vain: now the region can be flushed anew.
+      // Flush requests for these regions were ignored while this ran. Wake stalled writers, so that
+      // they ask again.
       this.#deps.queue.released(0);
     });
     for (const region of regions) this.#running.set(region, flush);
@@ -218,7 +219,7 @@ export class Flusher {
     return frozen;
   }
 
-  /** In two halves side by side. Rejects when none is being written any more. */
+  /** Writes the stores in two parallel jobs. Waits for both before it throws. */
   async #writeAll(parts: readonly Frozen[]): Promise<StoreSwitch[]> {
     const middle = Math.ceil(parts.length / 2);
     const halves = [parts.slice(0, middle), parts.slice(middle)].filter((half) => half.length > 0);
@@ -295,7 +296,7 @@ export class Flusher {
     };
   }
 
-  /** Starts no more; waits for those under way. */
+  /** Stops accepting background flushes and waits for the running ones. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.allSettled(this.#running.values());

@@ -40,10 +40,10 @@ import {
 } from './history_retention.ts';
 import type { KeptHistory, RetentionDependencies } from './history_retention.ts';
 
-/** With so many times as many files as a store may have, they are merged whatever their sizes. */
+/** Above this multiple of `historyFilesMax`, files are merged regardless of the size ratio. */
 const FORCED_FACTOR = 2;
 const MEBIBYTE = 1024 * 1024;
-/** Sizes near each other are merged, so that a cell is rewritten a few times only; large files stay as they are. */
+/** Merges files of similar size, to bound write amplification. Large files are left alone. */
 const MERGE_RULES: CompactionRules = {
   filesMin: 3,
   filesMax: 32,
@@ -73,7 +73,7 @@ export class History {
     this.#deps = deps;
   }
 
-  /** A store has new history: a pass now, if it has collected many files. */
+  /** Starts a pass if one of the region's stores has too many history files. */
   consider(region: Region): void {
     const { settings, confirmedClock, logger } = this.#deps;
     if (this.#isStopped || this.#pass !== null) return;
@@ -114,7 +114,7 @@ export class History {
   }
 
   async #inTurn(work: () => Promise<void>): Promise<void> {
-    while (this.#pass !== null) await this.#pass.catch(() => undefined); // Its own caller hears of it.
+    while (this.#pass !== null) await this.#pass.catch(() => undefined); // Its caller gets it.
     const pass = work().finally(() => (this.#pass = null));
     this.#pass = pass;
     await pass;
@@ -125,7 +125,7 @@ export class History {
     const retention = new HistoryRetention(this.#deps, nowMs);
     const expired = pins.expired(nowMs);
     if (expired.length > 0) await manifest.commit(expired);
-    // The same for the whole pass: what one step leaves is what the next one counts on.
+    // One horizon serves the whole pass, because each step relies on the deletions before it.
     const disposable = past.floors.disposable(nowMs);
     const forgotten = retention.spareLog(disposable);
     for (const dropped of past.dropped) {
@@ -304,7 +304,7 @@ export class History {
           await files.withPinned(place.region.current, () => this.#merge(place, chosen, retention));
         } catch (error) {
           if (!isDamage(error)) throw error;
-          // The other stores go on. The damaged file leaves with its retention.
+          // Continue with the other stores. The damaged file is deleted when it expires.
           this.failures++;
           this.#deps.logger.error({ err: error }, 'failed to merge history files');
           break;
@@ -389,7 +389,7 @@ export class History {
     return edits;
   }
 
-  /** Figures for status and metrics. */
+  /** Returns the history's statistics, for status and metrics. */
   status(): HistoryStatus {
     const { catalog, past, pins } = this.#deps;
     const tables: TableHistory[] = [];
@@ -424,10 +424,10 @@ export class History {
     };
   }
 
-  /** Starts no more; waits for the pass under way. */
+  /** Stops automatic passes and waits for the running one. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await this.#pass?.catch(() => undefined); // Its own caller hears of it.
+    await this.#pass?.catch(() => undefined); // Its caller gets the error.
   }
 }
 

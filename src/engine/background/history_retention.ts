@@ -1,4 +1,4 @@
-/** Decides which history may go at a given time, and who holds the rest. It changes nothing. */
+/** Decides which history may be deleted at a given time, and what holds the rest. Read-only. */
 import { joinHalves, lesser } from '../../cell/index.ts';
 import { type Manifest, droppedIdKey } from '../../manifest/index.ts';
 import type { HistoryFile, Store } from '../../region/index.ts';
@@ -79,7 +79,7 @@ export class HistoryRetention {
     const expired = past.floors.disposable(this.#nowMs);
     const disposable = this.spare(table, expired);
     const disposableForSpace = this.spareFeed(table, past.floors.disposableForSpace(this.#nowMs));
-    // Otherwise one compaction that nobody asked for would evict all earlier history.
+    // Exempt the history of maintenance, or one of its compactions would evict all earlier history.
     const counts = (entry: HistoryFile): boolean =>
       dropOf(entry) <= expired || !isPlanned(manifest, entry);
     let excess = sizeOf(placed.filter(counts)) - this.#bytesMaxOf(table);

@@ -1,6 +1,6 @@
 /**
- * Background work of an open store: flushes when memory or log ask for them, compactions after flushes, and giving log
- * segments free that nothing needs any more.
+ * Schedules the background work of an open store: flushes when memstores or the WAL grow too large,
+ * compactions after flushes, and the recycling of WAL segments.
  */
 import { DiskFullException, type Env } from '../../io/index.ts';
 import type { DataLayout, Manifest } from '../../manifest/index.ts';
@@ -35,12 +35,18 @@ const FLUSHES_MAX = 2;
 const COMPACTIONS_MAX = 1;
 /** HBase: hbase.server.compactchecker.interval is 10 s. */
 const COMPACTION_CHECK_MS = 10_000;
-/** A region is not flushed for memory while it holds less than this share of the limit, others being flushed already. */
+/** A region below this share of the memstore budget is too small to flush alone. */
 const SHARE_MIN = 1 / 16;
-/** Nor while it holds less than this, as long as all memstores hold less than that: the flush under way may be enough. */
+/**
+ * A second concurrent flush needs a region of this share, because the first may free enough. Once
+ * all memstores together exceed URGENT_SHARE, SHARE_MIN suffices.
+ */
 const BESIDE_SHARE_MIN = 1 / 4;
 const URGENT_SHARE = 0.65;
-/** Regions that hold less than SHARE_MIN are flushed together: so many at most, until they give this share of the limit free. */
+/**
+ * Regions below SHARE_MIN are flushed in a batch, which takes up to TOGETHER_MAX regions and is
+ * complete once it frees TOGETHER_SHARE of the budget.
+ */
 const TOGETHER_MAX = 128;
 const TOGETHER_SHARE = 1 / 3;
 /** Regions that one drop may flush out of the disk reserve, which later drops need too. */
@@ -75,7 +81,7 @@ export class Background {
   #releasing: Promise<void> | null = null;
   #isClosing = false;
   #isStopped = false;
-  /** Regions that are flushed for a client which looks at their files afterwards. */
+  /** Regions whose compaction check is delayed after their flush. See `flushTableOnly`. */
   readonly #restsAfterFlush = new Set<Region>();
   /** Regions that maintenance is flushing. It plans their compactions itself. */
   readonly #maintained = new Set<Region>();
@@ -128,12 +134,12 @@ export class Background {
     return this.#isStopped;
   }
 
-  /** Files are being written: the log's syncs may take long. */
+  /** Whether a flush or compaction is running, which can slow down WAL syncs. */
   get isBusy(): boolean {
     return this.flusher.runningCount > 0 || this.compactor.runningCount > 0;
   }
 
-  /** Memory is short, or a region is large: flushes the regions that hold most. */
+  /** Flushes the largest memstores. Called when memory is short or a region is over its limit. */
   relieve(): void {
     if (this.#isStopped || this.flusher.runningCount >= FLUSHES_MAX) return;
     const largest = this.#largest();
@@ -149,7 +155,7 @@ export class Background {
     else this.#flushSmall();
   }
 
-  /** No region holds much: the fullest are flushed together, until that gives a fair share of the memory free. */
+  /** Flushes the largest of many small regions in one batch. */
   #flushSmall(): void {
     const fullest = [...this.#unflushed()]
       .map((place) => ({ place, bytes: activeHeapBytes(place.region) }))
@@ -189,7 +195,7 @@ export class Background {
     }
   }
 
-  /** The region has new files: they may want compacting. */
+  /** Queues the compactions that the region needs, if they are automatic. */
   consider(table: TableState, region: Region): void {
     if (this.#deps.settings.autoCompact) this.compactor.consider(table, region);
   }
@@ -211,7 +217,10 @@ export class Background {
     );
   }
 
-  /** Gives log segments free whose cells are all in files; flushes the region that holds a log that is too long. */
+  /**
+   * Releases the WAL segments whose cells are all flushed. If the WAL is still too long, flushes
+   * the region with the oldest unflushed cell. Does nothing while a release is running.
+   */
   async releaseLog(): Promise<void> {
     const { log } = this.#deps;
     if (log === null || this.#releasing !== null) return;
@@ -219,7 +228,7 @@ export class Background {
     await this.#releasing;
   }
 
-  /** As `releaseLog`, after a release under way: one that began before a flush ended keeps too much. */
+  /** As `releaseLog`, but waits out a running release, which may have missed the last flush. */
   async releaseLogAgain(): Promise<void> {
     while (this.#releasing !== null) await this.#releasing.catch(() => undefined);
     await this.releaseLog();
@@ -245,7 +254,7 @@ export class Background {
     const { readPoint, nonces, manifest, settings, archive } = this.#deps;
     const oldest = this.#oldestUnflushed();
     const { high, low } = this.#logNeededFrom(oldest);
-    // The log keeps what is above: only what is in files, and so on the disk, may leave it.
+    // Recovery reads nonces from the WAL, so save them before their segments are released.
     const durable = joinHalves(readPoint.durableHigh, readPoint.durableLow);
     const edits = nonces.checkpoint([...manifest.all('nonces')], durable);
     if (edits.length > 0) await manifest.commit(edits);
@@ -317,8 +326,8 @@ export class Background {
   }
 
   /**
-   * As `flushTable`, for HBase's clients: whether the new files want compacting is looked at a while later, as by HBase's
-   * CompactionChecker, so that who asked for the flush finds its files.
+   * As `flushTable`, for HBase's clients. The compaction check is delayed, as with HBase's
+   * CompactionChecker, so that the client still finds the flushed files.
    */
   async flushTableOnly(table: TableState): Promise<void> {
     const own = table.regions.filter((region) => !this.#restsAfterFlush.has(region));
@@ -340,7 +349,7 @@ export class Background {
     return this.#eachRegion(table, (region) => this.compactor.compact(table, region, isMajor));
   }
 
-  /** Regions that come to be meanwhile have their turn, too. */
+  /** Runs `work` on each region, including those that splits and merges create meanwhile. */
   async #eachRegion(table: TableState, work: (region: Region) => Promise<void>): Promise<void> {
     const done = new Set<Region>();
     for (;;) {
@@ -351,7 +360,7 @@ export class Background {
         if (table.regions.includes(region)) await work(region);
       }
     }
-    // Who asked sees what the switches left: a raw scan below them would still see what they dropped.
+    // Wait until the installs are visible, or the caller's next raw scan would see dropped cells.
     await this.#deps.readPoint.whenAllApplied();
   }
 
@@ -376,7 +385,7 @@ export class Background {
     }
   }
 
-  /** Starts nothing more, waits for what runs. */
+  /** Stops scheduling work and waits for the running jobs. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.flusher.stop();
@@ -387,9 +396,9 @@ export class Background {
 }
 
 /**
- * Files of the size of a flush are always compacted, larger ones as the ratio says (HBase: hbase.hstore.compaction.min.size is
- * by default the flush size). Were HBase's own 128 MiB taken where a flush makes a tenth of it, each compaction would rewrite
- * all that came before.
+ * Returns rules under which files up to the flush size skip the ratio test (HBase:
+ * hbase.hstore.compaction.min.size defaults to the flush size). With HBase's 128 MiB and flushes a
+ * tenth of that size, each compaction would rewrite all earlier files.
  */
 function rulesOf({ memstoreBytes, regionMemstoreBytes }: Settings): CompactionRules {
   const flushBytes = flushSizeOf({ serverBytes: memstoreBytes, regionBytes: regionMemstoreBytes });

@@ -20,7 +20,7 @@ export interface SizedSegment {
 export interface FeedHold {
   /** Moves the reader's position up. */
   advance(tso: bigint): void;
-  /** Returns whether the size limit has taken records that the reader has yet to read. */
+  /** Returns whether the size limit has evicted records that the reader has yet to read. */
   isLost(): boolean;
   /** Idempotent. */
   release(): void;
@@ -45,7 +45,7 @@ export class FeedRetention {
     this.#deps = deps;
   }
 
-  /** The size limit has taken the feed below this TSO since the store was opened. */
+  /** The size limit has evicted the feed below this TSO since the store was opened. */
   get lostBelow(): bigint {
     return this.#lostBelow;
   }
@@ -134,8 +134,8 @@ export class FeedRetention {
 }
 
 /**
- * Returns the first TSO of the newest segments that fit into so many bytes, or 0 if all do. `next`
- * is the segment that follows them.
+ * Returns the first TSO of the newest segments that fit into `bytesMax`, or 0 if all do. `next` is
+ * the segment that follows them.
  */
 export function firstWithin(
   segments: readonly SizedSegment[],

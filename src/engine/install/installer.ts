@@ -49,7 +49,7 @@ export interface Install {
   readonly syncsLate?: boolean;
   /** The change frees disk space, or leads to one that does: it may spend the disk reserve. */
   readonly freesSpace?: boolean;
-  /** Runs behind the write barrier, before the install is queued. It may flush the tables. */
+  /** Runs with the write barrier closed, before the install is queued. It may flush the tables. */
   readonly prepare?: () => Promise<void>;
   /**
    * Computes the change from the current versions, which the manifest matches at that time.
@@ -114,7 +114,7 @@ export class Installer {
         if (install.freesSpace !== true) return this.#commit(install);
         return withReserve(this.#deps.env.fs, this.#deps.layout, () => this.#commit(install));
       });
-      // A caller that has been told of a schema change must read with it.
+      // Once a schema change has returned, the caller's reads must see it.
       if (install.changes === 'table' && install.control !== undefined) {
         await this.#deps.readPoint.whenAllApplied();
       }
@@ -218,7 +218,7 @@ export class Installer {
     }
   }
 
-  /** Returns what the plan has to wait for, or null if it may run in this step. */
+  /** Returns a promise that the plan must wait for, or null if it may run now. */
   #obstacle({ tables, control }: Install, body: Uint8Array | null): Promise<void> | null {
     for (const unrecorded of this.#unrecorded) {
       if (intersect(unrecorded.tables, tables)) return this.#record(unrecorded);

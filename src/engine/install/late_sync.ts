@@ -1,15 +1,16 @@
 /**
- * Store files that are not synced at close (HBASE-5954 names the switch; here the attribute STORE_FILE_SYNC => 'false' of a
- * table or family). A flush of such a store is live as soon as its file is written; the file is synced behind its back, and
- * until that is done the log still counts as the only copy:
+ * Syncs flushed files in the background, for tables and families with STORE_FILE_SYNC => 'false'
+ * (compare HBASE-5954). Such a file is live as soon as it is written. Until it is synced, the WAL
+ * counts as the only durable copy:
  *
- *     at the switch     the manifest names the file, with a setting `unsynced.<file id>`; `flushed` stays as it was
- *     after the sync    the setting goes and `flushed` is set, in one commit; now the log may go, too
- *     at the next open  files that still have the setting are forgotten: the log is replayed over what was before them
+ *     at the install    the manifest gets the file and a setting `unsynced.<file id>`;
+ *                       `flushed` is unchanged
+ *     after the sync    one commit removes the setting and sets `flushed`, which frees the WAL
+ *     at the next open  files that still have the setting are dropped, and the WAL is replayed
  *
- * So nothing is lost that the log holds, whatever the power does; what skipped the log lives as long as the unsynced file.
- * Files of compactions are always synced: those that they replace go. A sync that fails ends writing (design: a failed
- * sync is never tried again), and the log keeps everything.
+ * A power failure therefore loses no logged cell, but SKIP_WAL cells are lost with an unsynced
+ * file. Compaction outputs are always synced, because their inputs are deleted. A failed sync is
+ * never retried: it stops all writes, and the WAL is kept.
  */
 import type { Env } from '../../io/index.ts';
 import { KeyedMutex, StoreException, isError } from '../../io/index.ts';
@@ -27,8 +28,8 @@ export const markUnsynced = (files: readonly FileRecord[]): Edit[] =>
   files.map(({ id }) => put('setting', { name: settingOf(id), value: '' }));
 
 /**
- * Forgets the files that a crash found unsynced; the log holds what they held. Before any file is attached; the sweep
- * removes them.
+ * Removes from the manifest the files that were unsynced at a crash. The WAL has their cells. Call
+ * it before any file is loaded. The orphan sweep then takes them out of the data folder.
  */
 export async function forgetUnsynced(manifest: Manifest, logger: Logger): Promise<void> {
   const ids = Array.from(settingsUnder(manifest, UNSYNCED_PREFIX).keys(), Number);
@@ -74,7 +75,7 @@ export class LateSyncs {
     readonly env: Env;
     readonly manifest: Manifest;
     readonly layout: DataLayout;
-    /** A store file could not be synced: no more writes. */
+    /** Called when a sync fails, to stop all writes. */
     readonly failed: (error: StoreException) => void;
   }) {
     this.#env = deps.env;
@@ -83,7 +84,7 @@ export class LateSyncs {
     this.#failed = deps.failed;
   }
 
-  /** Syncs files, which the manifest names and has marked, in the background. In the step in which they become live. */
+  /** Syncs files in the background. Call it synchronously with the install that marks them. */
   begin(place: FilePlace, files: readonly FileRecord[], flushedTso: bigint): void {
     const minWrite = files.reduce<bigint>(
       (least, { minWriteNumber }) => (minWriteNumber < least ? minWriteNumber : least),
@@ -94,7 +95,7 @@ export class LateSyncs {
     void this.#syncs.run(place.table, () => this.#run(pending));
   }
 
-  /** Where the log is still needed from; null: nowhere. */
+  /** Returns the oldest TSO for which an unsynced file needs the WAL, or null. */
   oldest(): { readonly high: number; readonly low: number } | null {
     let oldest: { high: number; low: number } | null = null;
     for (const { minWrite } of this.#pending) {
@@ -105,13 +106,13 @@ export class LateSyncs {
     return oldest;
   }
 
-  /** Waits until every file of the table, or of all, that was live at the call is synced. Rejects if one could not be. */
+  /** Waits for the pending syncs of the table, or of all tables. Throws if any sync has failed. */
   async settled(table?: TableState): Promise<void> {
     await this.#syncs.settled(table);
     if (this.#failure !== null) throw this.#failure;
   }
 
-  /** Waits for what is under way, whatever comes of it. */
+  /** Waits for the pending syncs, and ignores failures. */
   stop(): Promise<void> {
     return this.#syncs.settled();
   }
@@ -132,7 +133,7 @@ export class LateSyncs {
 
   async #sync(path: string): Promise<void> {
     const { fs } = this.#env;
-    // One that a drop, with its history at an end, has removed meanwhile needs no sync.
+    // The file may have been deleted since, by a drop that kept no history.
     if ((await fs.stat(path)) === null) return;
     const handle = await fs.open(path, 'write');
     try {

@@ -1,8 +1,8 @@
 /**
- * Who needs the log's records beyond what recovery needs: backup chains, holds of the manifest (feeds, replicas), readers of
- * this process, and the setting of `cellar wal archive`. While somebody does, released segments go into the archive, and what
- * the log does not carry, the files of bulk loads and clones, is named once more by records of their own, so that it is
- * still there when a backup takes the commits of that time.
+ * Keeps the WAL beyond recovery's needs: for backup chains, manifest holds (feeds, replicas),
+ * readers in this process, and `cellar wal archive`. While any of them needs it, released segments
+ * move to the archive. Bulk loads and clones bypass the WAL, so their files get extra manifest
+ * records, which keep them on disk until a backup has copied those commits.
  *
  *     setting                value
  *     log.archive.from       TSO in decimal digits: the log above it is kept until the setting goes
@@ -24,7 +24,7 @@ import type { StoreFiles } from '../state/store_files.ts';
 import { FeedRetention, firstTsoOf, firstWithin } from './feed_retention.ts';
 import type { SizedSegment } from './feed_retention.ts';
 
-/** Name of the setting that keeps the log whoever needs it. */
+/** The setting that keeps the WAL even if no reader needs it. */
 export const ARCHIVE_SETTING = 'log.archive.from';
 
 const RELEASED_SETTING = 'log.archive.released';
@@ -33,7 +33,7 @@ const LIMIT_PREFIX = 'log.archive.limit.';
 /** The default limit is the size of the store, beyond which a full backup is cheaper, or this. */
 const LIMIT_BYTES_MIN: number = 1 << 30;
 
-/** Of a record that names a file once more for the archive. */
+/** Marks an extra file record that keeps the file for the archive. */
 export const ARCHIVED_FLAG = 'archived';
 
 /** Names the change feed among the needs. */
@@ -41,14 +41,14 @@ export const FEED_OWNER = 'change feed';
 
 const NO_SEGMENTS: ArchiveOutline = { sizes: new Map(), oldest: [] };
 
-/** Somebody who needs the log above a TSO. */
+/** A consumer that needs the WAL above a TSO. */
 export interface LogNeed {
   readonly tso: bigint;
   readonly owner: string;
 }
 
 export interface ArchiveHold {
-  /** Moves the need up. */
+  /** Raises the TSO above which the WAL is kept. */
   advance(tso: bigint): void;
   /** Idempotent. */
   release(): void;
@@ -67,7 +67,7 @@ export class LogArchive {
   /** The ids of the backups that this process is taking. */
   readonly underWay: Set<string> = new Set();
   readonly #holds = new Set<{ tso: bigint; owner: string }>();
-  /** Releases and passes take turns: each goes by who needed the log, and by what was archived, when it began. */
+  /** Serializes releases and prunes: each acts on the needs and segments it saw at its start. */
   readonly #mutex = new Mutex();
 
   constructor(deps: {
@@ -99,7 +99,7 @@ export class LogArchive {
     };
   }
 
-  /** Everybody who needs it. */
+  /** Returns all consumers that need the WAL. */
   needs(nowMs: number = this.#clock.confirmedMs()): LogNeed[] {
     const needs: LogNeed[] = [...this.#holds].map(({ tso, owner }) => ({ tso, owner }));
     needs.push(...this.#feedNeeds(nowMs));
@@ -127,7 +127,7 @@ export class LogArchive {
     return needed === null || needed === 0n ? needed : needed - 1n;
   }
 
-  /** Records above this TSO are needed; null: nobody needs more than recovery does. */
+  /** Returns the TSO above which records are needed, or null if only recovery needs the WAL. */
   neededAbove(nowMs?: number): bigint | null {
     return leastOf(this.needs(nowMs));
   }
@@ -217,8 +217,8 @@ export class LogArchive {
   }
 
   /**
-   * Records that name the files of these once more, if somebody will want them: for the commit that makes the files a
-   * table's without writing their cells to the log.
+   * Returns extra records that keep these files for the archive, or none if it has no consumer. A
+   * commit that adds files to a table without logging their cells must include them.
    */
   copiesOf(records: readonly FileRecord[]): FileRecord[] {
     if (!this.isWanted) return [];
@@ -231,19 +231,22 @@ export class LogArchive {
     }));
   }
 
-  /** Removes what nobody needs any more: segments, then records of files. Gives the count of segments. */
+  /** Removes unneeded segments, then unneeded file records. Returns the number of segments. */
   prune(nowMs?: number): Promise<number> {
     return this.#mutex.run(() => this.#prune(nowMs));
   }
 
-  /** Gives up the log's segments below this TSO: into the archive, if somebody needs them. */
+  /** Releases the WAL segments below this TSO, into the archive if it has a consumer. */
   async release(high: number, low: number): Promise<void> {
     await this.#mutex.run(async () =>
       this.#log?.releaseBelow(high, low, { archive: this.isWanted }),
     );
   }
 
-  /** Waits for what began without knowing of the holds that there are now: behind it, they hold what is still there. */
+  /**
+   * Waits for the releases and prunes under way, which may have missed a new hold. Afterwards the
+   * hold protects every segment that it covers and that still exists.
+   */
   async settled(): Promise<void> {
     await this.#mutex.settled();
   }
@@ -280,7 +283,7 @@ export class LogArchive {
     return removed;
   }
 
-  /** Marks the backups of such chains as standalone, so that only a full backup can follow. */
+  /** Marks the backups of chains over their limit as standalone, so only a full one can follow. */
   async #endChainsOverLimit(): Promise<void> {
     for (const [key, value] of settingsUnder(this.#manifest, LIMIT_PREFIX)) {
       const records = (): BackupRecord[] =>
@@ -294,7 +297,7 @@ export class LogArchive {
     }
   }
 
-  /** Returns whether the archive's segments and loaded files above `tso` fit into so many bytes. */
+  /** Returns whether the archived segments and loaded files above `tso` fit into `bytesMax`. */
   async #fitsAbove(tso: bigint, bytesMax: number): Promise<boolean> {
     const loadedBytes = this.#sumFiles(
       ({ flags, addedTso }) => addedTso > tso && flags.includes(ARCHIVED_FLAG),
@@ -323,7 +326,7 @@ function leastOf(needs: readonly LogNeed[]): bigint | null {
   return least;
 }
 
-/** What the manifest keeps of a registered backup beside its fields. */
+/** The JSON in the `detail` field of a backup's manifest record. */
 export interface BackupDetail {
   /** Tables made later belong to the chain, too. */
   readonly all: boolean;
@@ -336,7 +339,7 @@ export function packBackupDetail(detail: BackupDetail): Uint8Array {
   return Buffer.from(JSON.stringify(detail), 'utf8');
 }
 
-/** An unreadable detail is one of all tables: that keeps most. */
+/** Parses the detail. An unreadable one counts as covering all tables, which retains the most. */
 export function backupDetail(record: BackupRecord): BackupDetail {
   try {
     const text = Buffer.from(record.detail).toString('utf8');
@@ -353,9 +356,12 @@ const asStandalone = (record: BackupRecord): BackupRecord => ({
   detail: packBackupDetail({ ...backupDetail(record), standalone: true }),
 });
 
-/** The newest backup of each chain, unless a newer chain at the same place has all its tables. */
+/**
+ * Returns the WAL need of each chain's newest backup. A chain has none if a newer one at the same
+ * destination covers all its tables.
+ */
 function backupNeeds(records: readonly BackupRecord[]): LogNeed[] {
-  // An incremental one that is under way still needs what its parent needs.
+  // A running incremental backup still needs the WAL from its parent on.
   const live = records.filter(
     ({ state, kind }) => state === 'complete' || (state === 'running' && kind === 'full'),
   );
@@ -377,7 +383,7 @@ export function backupFolder({ location }: Pick<BackupRecord, 'location'>): stri
   return location.slice(0, location.lastIndexOf('#'));
 }
 
-/** The part of a backup's location that stays when its folder is moved or named otherwise: what follows the last '#'. */
+/** Returns the part of a location after the last '#', which survives a move of the folder. */
 export function locationKey({ location }: Pick<BackupRecord, 'location'>): string {
   return location.slice(location.lastIndexOf('#') + 1);
 }

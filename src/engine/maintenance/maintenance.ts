@@ -59,7 +59,7 @@ export class Maintenance {
   readonly #cleanups = new Mutex();
   readonly #compactions = new Mutex();
   readonly #openedMs: number;
-  /** Later commits took their TSOs from the wall clock. Null during `atSafeTime`. */
+  /** A commit above this TSO means that the process has written. Null during `atSafeTime`. */
   #quietTso: bigint | null;
   #timer: Timer | null = null;
   #isCompacting = false;
@@ -233,7 +233,7 @@ export class Maintenance {
     const { offPeakHours: hours, compactionBytesPerSecond: rate } = settings;
     const wallMs = oracle.nowMs();
     const doubt = confirmedClock.doubt();
-    // Like a prune by hand, a request vouches for the clock, unless that was seen to jump.
+    // A manual request trusts the clock, as a manual prune does, unless it was seen to jump.
     const isVouched = trigger === 'request' && doubt !== 'jump';
     const confirmedMs = isVouched ? wallMs : Math.min(wallMs, confirmedClock.confirmedMs());
     const isHarmless = this.#hasCommitted() || (doubt === 'start' && trigger !== 'timer');
@@ -258,7 +258,7 @@ export class Maintenance {
     const survey = surveyStore(this.#deps, now);
     const ledger = this.#deps.catalog.find(hiddenName(LEDGER_TABLE));
     if (ledger !== undefined && this.sweepLabels !== null) {
-      // Only a scan finds the expired labels. Short programs share one a day.
+      // Finding expired labels takes a scan, so only the timer does it more than once a day.
       const sweptMs = Math.max(this.#log.labelsMs, physicalMsOf(ledger.createdTso));
       const untilMs = trigger === 'timer' ? now.confirmedMs : sweptMs + DAY_MS;
       survey.retained.push({ kind: 'labels', target: '', bytes: 0, untilMs, heldBy: null });
@@ -274,7 +274,7 @@ export class Maintenance {
     return this.#plan(trigger);
   }
 
-  /** Leaves the writers room for the WAL's next segment. */
+  /** Measures the free disk space, less a reserve for the WAL's next segment. */
   async #measureSpace(): Promise<void> {
     const { env, layout, settings } = this.#deps;
     const bytes = (await env.fs.freeBytes?.(layout.dir).catch(() => null)) ?? Infinity;
@@ -286,7 +286,7 @@ export class Maintenance {
     return this.#cleanups.run(async () => {
       if (this.#isStopped(pass)) return;
       const planned = await this.#planWithSpace(pass.trigger);
-      // An open may leave a compaction, which becomes overdue only if the confirmed time moves on.
+      // An open may defer a compaction, which becomes overdue only if the confirmed time advances.
       const mayLeave = pass.trigger === 'open' && planned.ready.some(isCompaction);
       if (planned.waiting.length > 0 || mayLeave || confirmedClock.isSavedAhead) {
         await confirmedClock.save();
@@ -296,7 +296,7 @@ export class Maintenance {
     });
   }
 
-  /** One call does all chores of a kind. */
+  /** Runs the chores in one batch per kind. */
   async #cleanUpAll(pass: Pass, chores: readonly Chore[], planned: Planned): Promise<void> {
     for (const kind of new Set(chores.map((chore) => chore.kind))) {
       const group = chores.filter((chore) => chore.kind === kind);
@@ -365,7 +365,7 @@ export class Maintenance {
     const state = { failures: this.#log.failures, freeBytes: this.#freeBytes };
     if (findObstacle(chore, state, now, now.bytesMax) !== null) return false;
     const isMajor = chore.kind === 'compact';
-    // A writer's last merge judges TTLs as its flushes and other minor compactions do.
+    // A merge at close after writes expires cells by the store's time, as the flushes did.
     const followsWrites = !isMajor && pass.endsWrites === true;
     report(0);
     await this.#markLog();
@@ -383,7 +383,10 @@ export class Maintenance {
     return isDone;
   }
 
-  /** An open removes unfinished files only if the WAL shows that the last process was cut short. */
+  /**
+   * Makes sure that this process has written a WAL record. Otherwise a crash would look like a
+   * clean close, and the next open would not remove unfinished files.
+   */
   async #markLog(): Promise<void> {
     const { log, installer } = this.#deps;
     if (log === null || log.metrics.records > 0) return;

@@ -73,7 +73,7 @@ export interface Occasion {
   readonly trigger: 'open' | 'timer' | 'close' | 'request';
   readonly wallMs: number;
   readonly confirmedMs: number;
-  /** The confirmed time, or the last commit's if later: reads never go back behind that. */
+  /** The confirmed time or, if later, the last commit's: the read clock is never before that. */
   readonly historyMs: number;
   /** False while a commit could take its TSO from a wrong clock. */
   readonly mayCommit: boolean;

@@ -140,7 +140,8 @@ function findHolder(
   records: readonly FileRecord[],
 ): string | null {
   if (store.files.some(({ damage }) => damage !== null)) return 'the repair of a damaged file';
-  // The cluster keeps the delete markers, and would hide puts that are visible here without them.
+  // A manifest hold belongs to a push. Its target cluster keeps the delete markers, and would hide
+  // puts that are visible here once the markers are purged.
   const [push] = isHiddenTable(table.name) ? [] : manifest.all('hold');
   if (push !== undefined) return push.owner;
   // The feed reads a large transaction from its files.
@@ -155,7 +156,7 @@ function surveyLog({ log, background, readPoint }: SurveySources): RetainedState
   const unusedBytes = log.spareBytes + background.releasableLogBytes();
   const bytes = unusedBytes + log.aheadBytes;
   if (bytes === 0) return [];
-  // Spares pay off only while segments fill quickly. Any write brings the next segment back.
+  // Spare segments pay off only while segments fill quickly. Any write preallocates the next again.
   const usedTso =
     unusedBytes > 0 ? joinHalves(current.firstHigh, current.firstLow) : readPoint.appliedTso;
   const untilMs = physicalMsOf(usedTso) + HOUR_MS;

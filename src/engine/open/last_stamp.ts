@@ -1,4 +1,4 @@
-/** How far the store's stamps go: what the oracle must not give again. */
+/** Finds the last TSO and row timestamp in a store, above which the oracle must resume. */
 import { joinHalves } from '../../cell/index.ts';
 import type { Manifest } from '../../manifest/index.ts';
 import { composeTso } from '../../tso/index.ts';
@@ -28,7 +28,7 @@ export function lastStamp(manifest: Manifest, logged: bigint): bigint {
   return last;
 }
 
-/** Moves the oracle past the time that any row can have had before a crash, after the WAL's replay. */
+/** Advances the oracle past every row timestamp assigned before a crash. Call it after replay. */
 export async function passRecoveredRows(
   oracle: Oracle,
   manifest: Manifest,

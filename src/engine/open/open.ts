@@ -224,7 +224,7 @@ interface Opened {
   readonly startMs: number;
 }
 
-/** Makes the engine of an open manifest: files, log and oracle as a crash or a clean end left them. */
+/** Builds the engine from an open manifest: loads files, replays the WAL and starts the oracle. */
 async function recover(opened: Opened): Promise<RegionServer> {
   const { env, dir, settings, logger, lock, manifest, startMs } = opened;
   const layout = new DataLayout(dir);
@@ -248,7 +248,7 @@ async function recover(opened: Opened): Promise<RegionServer> {
   const readPoint = new ReadPoint();
   const lastTso = lastStamp(manifest, joinHalves(recovered.lastHigh, recovered.lastLow));
   readPoint.start(highOf(lastTso), lowOf(lastTso));
-  // A store that has data and no state of the oracle has lost it: so the state is there before the first commit.
+  // Data without an oracle state means that the state was lost, so save it before the first commit.
   if (manifest.oracle === null && lastTso === 0n) await inManifest(manifest).save(FRESH_ORACLE);
   const hasPassedRows = recovered.cleanEnd && (manifest.oracle?.cleanCursor ?? 0n) >= lastTso;
   const oracle = await openOracle({ env, manifest, readPoint, settings, logger, lastTso });
@@ -340,7 +340,7 @@ async function replayLog(
   const options = { ...logOptions, salvage: settings.salvage, ...bounds };
   const { wal } = new DataLayout(dir);
   const recovered = await recoverLog(env, wal, options, (record) => replay.record(record));
-  // What salvage has given up is not missed again.
+  // Record the loss, so that the next open does not report it again.
   if (recovered.lost.length > 0) await manifest.commit(acceptLogLoss(manifest));
   return recovered;
 }

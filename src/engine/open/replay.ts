@@ -29,7 +29,7 @@ export class LogReplay {
     this.#nonces = nonces;
   }
 
-  /** Throws CorruptionException for cells of a table or family that never was. */
+  /** Replays one record. Throws CorruptionException if its table or family never existed. */
   record(record: LogRecord): void {
     if (record.kind !== KIND_COMMIT) return;
     this.commits++;
@@ -74,7 +74,7 @@ export class LogReplay {
   }
 
   #skipGroup(record: LogRecord): void {
-    // Every cell is looked at all the same: damage is told wherever it is.
+    // Decode the skipped cells anyway, so that corruption is reported wherever it is.
     while (record.nextEdit());
   }
 

@@ -1,6 +1,6 @@
 /**
- * Clears away what an earlier run left unfinished. Only names that Cellar generates are touched,
- * and a whole store file is never deleted on the manifest's word alone.
+ * Cleans up an earlier run's unfinished files. Only names that Cellar generates are touched. A
+ * complete store file is never deleted merely because the manifest does not name it.
  */
 import { TRAILER_MAGIC, TRAILER_SIZE } from '../../hfile/index.ts';
 import { IoException, listIfFolder, removeIfEmpty } from '../../io/index.ts';
@@ -40,9 +40,9 @@ export async function sweepStoreFiles(
   { fs, layout, manifest, logger }: SweepDependencies,
   recordedBefore: ReadonlySet<string>,
 ): Promise<void> {
-  // Base names are random and unique. Paths may be spelt otherwise by a disk that folds names.
+  // Compare base names, which are unique: a case-insensitive disk may spell paths differently.
   const recorded = recordedNames(manifest);
-  // A file that has come back waits in its place for the next repair.
+  // A lost file that has been put back stays in place for the next repair.
   for (const { path } of lostFiles(manifest)) recorded.add(baseName(path));
   let removed = 0;
   for await (const path of storeFilePaths(fs, layout)) {

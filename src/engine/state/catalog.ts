@@ -41,7 +41,7 @@ export class Catalog {
     this.#tables.delete(key);
   }
 
-  /** Of the users' tables. */
+  /** The number of user tables. */
   get tableCount(): number {
     let count = 0;
     for (const { name } of this.#tables.values()) if (!isHiddenTable(name)) count++;
@@ -53,7 +53,7 @@ export class Catalog {
     return this.#tables.values();
   }
 
-  /** As `tables`, without the store's own. */
+  /** As `tables`, without the hidden system tables. */
   userTables(): TableState[] {
     return [...this.#tables.values()].filter(({ name }) => !isHiddenTable(name));
   }
@@ -104,10 +104,10 @@ export class Catalog {
   }
 }
 
-/** A table of the store's own is found only by who asks for it by this name, which no user can give a table. */
+/** Returns the lookup name of a system table. No user table can have such a name. */
 export const hiddenName = (name: string): string => `\0${name}`;
 
-/** Returns the name. Throws TableNotFoundException if it names a table of the store's own. */
+/** Returns the name. Throws TableNotFoundException if it names a system table. */
 export function checkUserTable(name: string): string {
   if (isHiddenTable(name)) throw new TableNotFoundException(`Table '${name}' was not found`);
   return name;

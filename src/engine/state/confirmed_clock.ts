@@ -20,7 +20,7 @@ const HOUR_MS = 3_600_000;
 /** A smaller step counts as drift. */
 const JUMP_MS_MIN = 5000;
 const USUAL_PAUSE_MS: number = 36 * HOUR_MS;
-/** A program that runs weekly or monthly shows that by pauses of like length. */
+/** A pause up to this long is usual if the last one was similar, as for a monthly program. */
 const HABIT_MS_MAX: number = 32 * 24 * HOUR_MS;
 const PAUSE_GROWTH_MAX = 1.5;
 
@@ -74,7 +74,7 @@ export class ConfirmedClock {
     this.#isPauseUsual = this.#pauseMs <= Math.max(USUAL_PAUSE_MS, habitMs);
   }
 
-  /** Returns the latest time that is known to have come. It is never after the wall clock. */
+  /** Returns the latest confirmed time. It is never after the wall clock. */
   confirmedMs(): number {
     const wallMs = this.#oracle.nowMs();
     const monotonicMs = this.#clock.monotonicMs();
@@ -89,8 +89,8 @@ export class ConfirmedClock {
   }
 
   /**
-   * As `confirmedMs`, for a retention that is too short for the usual waits: neither is longer than
-   * `waitMs`. `seenMs` are further wall times that earlier processes saw.
+   * As `confirmedMs`, for a short retention: the ten minutes and the hour that confirm a time are
+   * each capped at `waitMs`. `seenMs` are further wall times that earlier processes saw.
    */
   confirmedWithin(waitMs: number, seenMs: readonly number[]): number {
     const confirmedMs = this.confirmedMs();

@@ -1,9 +1,9 @@
-/** From the stamp in a file's record to the one that its reader goes by. */
+/** Converts the write number and timestamp that a load assigned to a file for its reader. */
 import { BEFORE_LOW, LATEST_HIGH, highOf, joinHalves, lowOf } from '../../cell/index.ts';
 import type { FileStamp } from '../../hfile/index.ts';
 import type { FileRecord } from '../../manifest/index.ts';
 
-/** Null for a file whose cells have their own numbers. */
+/** Returns null for a file whose cells carry their own write numbers. */
 export function readerStampOf(
   record: Pick<FileRecord, 'stamp' | 'maxTimestamp'>,
 ): FileStamp | null {
@@ -13,7 +13,8 @@ export function readerStampOf(
     writeHigh: highOf(writeNumber),
     writeLow: lowOf(writeNumber),
     timestamp: timestamp === null ? null : { high: highOf(timestamp), low: lowOf(timestamp) },
-    // A record has the times as they are read: those of a staged file end at its commit's.
+    // The record has the timestamps as readers see them, so a staged file's maximum is never this
+    // placeholder. If it is, the cell really has that timestamp.
     keepsBefore: record.maxTimestamp === joinHalves(LATEST_HIGH, BEFORE_LOW),
   };
 }

@@ -1,8 +1,8 @@
 /**
- * How far back reads may go. The retention promises a time; what it does not promise any more is not read, even if it is
- * still there, unless a pin or a hold keeps it. Below a *floor* history has been deleted: floors are settings of the
- * manifest, written in the commit that takes the deleted files' records away, one for each table and one for the whole
- * store (dropped tables, whose own records are gone).
+ * Decides how far back reads may go. History older than the retention is refused even if it is
+ * still on disk, unless a pin or a hold keeps it. A floor is a GC horizon: history below it has
+ * been deleted. Floors are manifest settings, written in the commit that removes the deleted files'
+ * records. Each table has one, and a store-wide one covers dropped tables whose records are gone.
  *
  *     setting              value
  *     history.floor        TSO in decimal digits: of the whole store
@@ -25,7 +25,7 @@ export class HistoryFloor {
   readonly #pins: Pins;
   readonly #nowMs: () => number;
   readonly #retentionMs: number;
-  /** By setting. Never below what the manifest says; raised before its commit. */
+  /** By setting name. A floor is raised here before it is committed to the manifest. */
   readonly #floors = new Map<string, bigint>();
 
   constructor(deps: {
@@ -46,7 +46,9 @@ export class HistoryFloor {
     }
   }
 
-  /** The oldest moment that the retention's time promises: never above the read point, which is always readable. */
+  /**
+   * Returns the oldest TSO in the retention, capped at the read point, which is always readable.
+   */
   #promised(nowMs: number = this.#nowMs()): bigint {
     const oldestMs = Math.max(0, nowMs - this.#retentionMs);
     const promised = tsoFrom(oldestMs);
@@ -55,9 +57,9 @@ export class HistoryFloor {
     return promised < readPoint ? promised : readPoint;
   }
 
-  /** What was dropped at or before this TSO may go: no reader may ask for it. */
+  /** Returns the TSO up to which history may be deleted, because no reader may ask for it. */
   disposable(confirmedMs?: number): bigint {
-    // The store's time never goes back behind a commit, even if the clock was wrong then.
+    // The store's time is never before its last commit, even if the clock was wrong then.
     const committedMs = physicalMsOf(this.#readPoint.appliedTso);
     const promised = this.#promised(
       confirmedMs === undefined ? undefined : Math.max(confirmedMs, committedMs),
@@ -66,7 +68,7 @@ export class HistoryFloor {
     return need !== null && need.tso < promised ? need.tso : promised;
   }
 
-  /** What was dropped at or before this TSO may go where space is short: pins and holds alone keep it. */
+  /** As `disposable` when space is short: only pins and holds count, not the retention. */
   disposableForSpace(confirmedMs?: number): bigint {
     const { high, low } = this.#readPoint;
     const readPoint = joinHalves(high, low);
@@ -74,7 +76,7 @@ export class HistoryFloor {
     return need !== null && need.tso < readPoint ? need.tso : readPoint;
   }
 
-  /** The table's floor, or with null the store's; also one whose commit is under way. */
+  /** Returns the table's floor, or for null the store's. It may not be committed yet. */
   of(tableId: number | null): bigint {
     return this.#floors.get(floorSetting(tableId)) ?? 0n;
   }
@@ -88,7 +90,7 @@ export class HistoryFloor {
 
   /** Throws SnapshotTooOld if a read as of `tso` would miss something. */
   check(tableId: number | null, tso: bigint, tableName: string): void {
-    // The store's floor is about tables that are gone with their records: a table that is there has its own.
+    // The store's floor covers only tables whose records are gone. Other tables have their own.
     if (tso >= this.#promised() && tso >= this.of(tableId)) return;
     const earliest = this.earliest(tableId);
     if (tso >= earliest) return;
@@ -101,8 +103,8 @@ export class HistoryFloor {
   }
 
   /**
-   * Throws DoNotRetryIOException if a snapshot pins a moment of the table, whose past somebody is about to give up. To be asked in
-   * the step that raises the floor; `cause` is why the past cannot be kept.
+   * Throws DoNotRetryIOException if a snapshot pins the table's history, which the caller is about
+   * to delete. Call it synchronously with `raise`. `cause` is why the history cannot be kept.
    */
   checkNotPinned(table: { name: string; createdTso: bigint }, cause?: unknown): void {
     const pin = this.#pins.promisedFrom(table.createdTso);
@@ -113,19 +115,19 @@ export class HistoryFloor {
     );
   }
 
-  /** Returns whether a snapshot pins a moment of the table. */
+  /** Returns whether a snapshot pins a TSO at which the table existed. */
   isPinned(table: { createdTso: bigint }): boolean {
     return this.#pins.promisedFrom(table.createdTso) !== null;
   }
 
-  /** The greatest floor: as of moments at or above it nothing has been given up. */
+  /** Returns the highest floor. All history at or above it is intact. */
   highest(): bigint {
     let highest = 0n;
     for (const floor of this.#floors.values()) if (floor > highest) highest = floor;
     return highest;
   }
 
-  /** Refuses reads below `tso` from now on; the edit, which the caller commits, makes that last. */
+  /** Refuses reads below `tso` from now on. Returns the edit that makes this durable. */
   raise(tableId: number | null, tso: bigint): Edit {
     const name = floorSetting(tableId);
     const floor = this.#floors.get(name) ?? 0n;

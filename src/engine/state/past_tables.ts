@@ -1,7 +1,7 @@
 /**
- * Tables as they were: reads as of a moment find the table that had the name then, with the descriptor it had and the
- * families it had. A table that was dropped or truncated stays here, whole, until nobody may read it any more; a family
- * that was dropped stays with its regions (`Region#formerStores`).
+ * Resolves tables for time-travel reads. A read as of a TSO finds the table that had the name then,
+ * with the descriptor and families of that time. A dropped or truncated table stays here until its
+ * history expires. A dropped family stays with its regions (`Region#formerStores`).
  */
 import { compareBytes } from '../../cell/index.ts';
 import type { CellSource } from '../../cell/index.ts';
@@ -30,7 +30,7 @@ export interface ReadableFamily extends Skippable {
   sources(wishes: SourceWishes): CellSource[];
 }
 
-/** A region as a reader sees it: a Region, or one as it was. */
+/** A region as a reader sees it: a `Region` or a `PastRegion`. */
 export interface ReadableRegion {
   readonly encodedName: string;
   readonly startKey: Uint8Array;
@@ -40,11 +40,11 @@ export interface ReadableRegion {
   readonly current: RegionVersion;
 }
 
-/** A table as a reader sees it: a TableState, or one as it was. */
+/** A table as a reader sees it: a `TableState` or a `PastTable`. */
 export interface ReadableTable {
   readonly id: number;
   readonly name: string;
-  /** Limits of reads are those of now, also for the past. */
+  /** The current limits, which apply to time-travel reads too. */
   readonly settings: Pick<TableSettings, 'maxRowSizeBytes'>;
   readonly regions: readonly ReadableRegion[];
   regionOf(row: Uint8Array): ReadableRegion;
@@ -63,7 +63,7 @@ export class PastTables {
   readonly #catalog: Catalog;
   readonly #manifest: Manifest;
   #dropped: readonly DroppedTable[] = [];
-  /** Views made before, by the TSO of their descriptor. */
+  /** Cached views, by the TSO of their descriptor. */
   readonly #views = new WeakMap<TableState, Map<bigint, PastTable>>();
 
   constructor(deps: {
@@ -89,7 +89,7 @@ export class PastTables {
     this.#dropped = [...this.#dropped, { table, droppedTso }];
   }
 
-  /** The retention has passed. */
+  /** Removes a dropped table whose history has been deleted. */
   forget(table: TableState): void {
     this.#dropped = this.#dropped.filter((kept) => kept.table !== table);
   }
@@ -119,7 +119,7 @@ export class PastTables {
     throw new TableNotFoundException(`Table '${name}' was not found as of TSO ${tsoText(tso)}`);
   }
 
-  /** Names of the tables that there were at `tso`, the store's own among them, sorted. Throws SnapshotTooOld. */
+  /** Returns the sorted table names at `tso`, including system tables. Throws SnapshotTooOld. */
   namesAt(tso: bigint): string[] {
     this.floors.check(null, tso, '*');
     const dropped = this.#dropped.filter(({ droppedTso }) => droppedTso > tso);
@@ -149,7 +149,10 @@ export class PastTables {
     return view;
   }
 
-  /** Table and region as a reader at `tso` sees them, who found them before the table was altered perhaps. */
+  /**
+   * Returns the table and region as of `tso`. The table may have been altered since the reader
+   * looked them up.
+   */
   seenAt(
     table: ReadableTable,
     region: ReadableRegion,
@@ -162,7 +165,7 @@ export class PastTables {
     return { table: new PastTable(table, families), region: new PastRegion(region, families) };
   }
 
-  /** The first one for a reader that saw the table come to be. */
+  /** Returns the descriptor in effect at `tso`, or the oldest one if all are newer. */
   #descriptor(table: ReadableTable, tso: bigint): SchemaVersion {
     const record = this.#manifest.get('table', table.id);
     invariant(record !== undefined, `table ${table.name} has a record`);
@@ -193,7 +196,7 @@ class PastTable implements ReadableTable {
     return this.#table.settings;
   }
 
-  /** Those that the table has now: they hold what was in others before a split. */
+  /** The table's current regions, which took over the data of split and merged ones. */
   get regions(): readonly PastRegion[] {
     if (this.#tableRegions !== this.#table.regions) {
       this.#tableRegions = this.#table.regions;
@@ -259,7 +262,7 @@ function pastFamily(region: Region, { id, settings }: FamilyState): ReadableFami
   return { settings, sources };
 }
 
-/** Edits that take away every record of a table. */
+/** Returns the edits that remove every record of a table. */
 export function recordsOfTable(manifest: Manifest, tableId: number): Edit[] {
   const edits: Edit[] = [remove('table', tableId), remove('setting', floorSetting(tableId))];
   const schemas = manifest.get('table', tableId)?.schemas ?? [];

@@ -1,9 +1,9 @@
 /**
- * Who keeps the past readable: snapshots of a moment (`connection.snapshot()`), running scans, and holds that other parts
- * put into the manifest. Nothing that was dropped after the oldest of these goes, whatever the rules of the retention.
+ * Tracks the readers that need history: snapshots (`connection.snapshot()`), running scans, and
+ * holds in the manifest. Cells dropped after the oldest of these are kept, whatever the retention.
  *
- * What lives in memory has a lease, so that a forgotten one cannot hold space for ever; a named pin is a record of the
- * manifest, lives until it is released or its lease ends, and survives reopening.
+ * In-memory holds have a lease, so that a forgotten one cannot hold space forever. A named pin is a
+ * manifest record: it survives reopening, and lasts until it is released or its lease ends.
  */
 import { put, remove } from '../../manifest/index.ts';
 import type { Edit, Manifest, SnapshotRecord } from '../../manifest/index.ts';
@@ -14,7 +14,7 @@ import {
 } from '../../model/index.ts';
 import type { PinDescription } from '../../model/index.ts';
 
-/** Lease of what lives in memory, unless another is asked for. */
+/** The default lease of an in-memory hold. */
 export const LEASE_MS: number = 60 * 60 * 1000;
 
 /** A hold in memory. */
@@ -29,7 +29,7 @@ export class PastHold {
   constructor(deps: {
     readonly tso: bigint;
     readonly owner: string;
-    /** A user's, not that of a scan or a transaction. */
+    /** True for a user's snapshot, false for a scan or a transaction. */
     readonly isSnapshot: boolean;
     readonly leaseMs: number;
     readonly nowMs: number;
@@ -52,7 +52,7 @@ export class PastHold {
     return nowMs <= this.#untilMs && this.#holds.has(this);
   }
 
-  /** It is in use: the lease starts again, unless it has ended. */
+  /** Restarts the lease, unless it has ended. */
   renew(nowMs: number): void {
     if (this.isLive(nowMs)) this.#untilMs = nowMs + this.#leaseMs;
   }
@@ -63,7 +63,7 @@ export class PastHold {
   }
 }
 
-/** The oldest moment that somebody needs, and who. */
+/** The oldest TSO that must stay readable, and its holder. */
 export interface OldestNeed {
   readonly tso: bigint;
   readonly owner: string;
@@ -73,7 +73,7 @@ export interface OldestNeed {
 export interface HistoryNeed extends OldestNeed {
   /** False for a scan or a transaction, which ends by itself. */
   readonly isPromised: boolean;
-  /** Of a named pin. */
+  /** Set only for a named pin. */
   readonly name?: string;
 }
 
@@ -92,7 +92,7 @@ export class Pins {
     return this.#hold(tso, owner, leaseMs, false);
   }
 
-  /** As `hold`, for a snapshot that a user has asked for: nothing gives up what it sees. */
+  /** As `hold`, for a user's snapshot. Changes that would delete its history are refused. */
   holdSnapshot(tso: bigint, owner: string, leaseMs: number): PastHold {
     return this.#hold(tso, owner, leaseMs, true);
   }
@@ -119,7 +119,10 @@ export class Pins {
     return oldest;
   }
 
-  /** A snapshot, or a hold of the manifest, of this moment or a later one: scans and transactions do not count. Null: none. */
+  /**
+   * Returns a snapshot or manifest hold at or after `tso`, or null. Scans and transactions do not
+   * count.
+   */
   promisedFrom(tso: bigint): OldestNeed | null {
     for (const need of this.#needs()) if (need.isPromised && need.tso >= tso) return need;
     return null;
@@ -155,7 +158,7 @@ export class Pins {
     }
   }
 
-  /** Pins that live in the manifest, by name. */
+  /** Returns the unexpired named pins, sorted by name. */
   list(): PinDescription[] {
     const nowMs = this.#nowMs();
     const pins = [...this.#manifest.all('snapshot')].filter((record) => isLivePin(record, nowMs));
@@ -171,7 +174,10 @@ export class Pins {
     return describePin(record);
   }
 
-  /** Throws IllegalArgumentException, SnapshotExistsException: pins and snapshots of tables share their names. */
+  /**
+   * Throws IllegalArgumentException if the name is empty, and SnapshotExistsException if a pin or a
+   * table snapshot has it.
+   */
   checkFree(name: string): void {
     if (name === '') throw new IllegalArgumentException('the name of a snapshot must not be empty');
     const record = this.#manifest.get('snapshot', name);
@@ -180,7 +186,7 @@ export class Pins {
     throw new SnapshotExistsException(`Snapshot ${name} already exists`);
   }
 
-  /** Makes a hold a named pin, durably. `leaseMs` null: until it is released. */
+  /** Creates a named pin, durably. With a null `leaseMs` it lasts until it is released. */
   async name(
     name: string,
     tso: bigint,
@@ -223,7 +229,7 @@ export class Pins {
     await this.#manifest.commit([remove('snapshot', name)]);
   }
 
-  /** Edits that take away named pins whose lease has ended. */
+  /** Returns the edits that remove named pins whose lease has ended. */
   expired(nowMs: number): Edit[] {
     return [...this.#manifest.all('snapshot')]
       .filter((record) => record.kind === 'pin' && !isLivePin(record, nowMs))

@@ -1,12 +1,13 @@
 /**
- * What may be seen, and who waits for it.
+ * Tracks which commits are visible, and wakes the callers that wait for them.
  *
- * The read point is the largest TSO such that every commit at or below it has the durability it asked for; a commit is
- * acknowledged when the read point has passed it. The durable point is the largest TSO at or below the read point such
- * that every logged commit at or below it is on the disk (docs/architecture.md, "Design decisions").
+ * The read point is the largest TSO such that every commit at or below it has the durability it
+ * asked for. A commit is acknowledged when the read point has passed it. The durable point is the
+ * largest TSO at or below the read point such that every logged commit at or below it is on disk
+ * (docs/architecture.md, "Design decisions").
  *
- * Invariants: durable <= read <= applied, each only grows; waiters stand in the order of their TSO. A hold (a change of
- * schema between taking its TSO and its manifest record) keeps the read point below itself.
+ * Invariants: durable <= read <= applied, and each only grows. Waiters are sorted by TSO. A hold
+ * keeps the read point below its TSO, as a schema change needs until its manifest commit.
  */
 import { invariant } from '../../io/index.ts';
 import { isLess } from '../../cell/index.ts';
@@ -61,14 +62,14 @@ export class ReadPoint {
     this.appliedLow = low;
   }
 
-  /** The newest TSO applied. Joined through memory: joining halves by arithmetic makes four bigints of it. */
+  /** The newest TSO applied. A DataView joins the halves: arithmetic allocates four bigints. */
   get appliedTso(): bigint {
     this.#joined.setUint32(0, this.appliedHigh);
     this.#joined.setUint32(4, this.appliedLow);
     return this.#joined.getBigUint64(0);
   }
 
-  /** Progress of the log, in order. */
+  /** Records the WAL's progress. */
   advanced(readHigh: number, readLow: number, durableHigh: number, durableLow: number): void {
     if (isLess(this.#logHigh, this.#logLow, readHigh, readLow)) {
       this.#logHigh = readHigh;
@@ -93,7 +94,7 @@ export class ReadPoint {
     };
   }
 
-  /** No commit will become visible any more: everyone who waits gets the error. */
+  /** Rejects all waiters, present and future: no further commit will become visible. */
   fail(error: Error): void {
     if (this.#failure !== null) return;
     this.#failure = error;
@@ -107,7 +108,7 @@ export class ReadPoint {
     return !isLess(this.high, this.low, high, low);
   }
 
-  /** Settles with `value` once the read point has passed the TSO, which is not below that of an earlier waiter. */
+  /** Resolves with `value` once the read point has passed the TSO. Call it in TSO order. */
   whenPassed<T>(high: number, low: number, value: T): Promise<T> {
     if (this.hasPassed(high, low)) return Promise.resolve(value);
     if (this.#failure !== null) return Promise.reject(this.#failure);
@@ -151,7 +152,7 @@ export class ReadPoint {
       head++;
       waiter.passed(waiter.value);
     }
-    // The array is cut only when half of it is spent, so that a wake costs what it wakes.
+    // Trim the array only when half of it is consumed, for a constant amortized cost per waiter.
     if (head === waiters.length) {
       this.#waiters = [];
       head = 0;

@@ -1,4 +1,4 @@
-/** Rows and ranges of rows: those that a transaction has read, has written or has lost on. */
+/** Sets of rows and ranges that a transaction has read, written or had a conflict on. */
 import { compareBytes, mapKeyOf } from '../../cell/index.ts';
 import type { SortedRows } from './sorted_rows.ts';
 import type { TableState } from './table_state.ts';
@@ -11,7 +11,7 @@ export interface RowRange {
 
 /** The rows that a scan has passed. */
 export interface ScannedRange extends RowRange {
-  /** Names the range that the scan asked for, of which a limit may have left a part unread. */
+  /** Identifies the requested range. A scan with a limit may have read only a part of it. */
   readonly key: string;
   /** If set, the conflict test counts only these rows of the range. */
   readonly only?: SortedRows;

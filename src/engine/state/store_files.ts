@@ -1,6 +1,6 @@
 /**
- * The store files of an open store: made from the manifest's records, named, placed, and removed from the disk once they
- * have left their store and nobody reads them any more.
+ * Manages the store files of an open store. It builds them from manifest records, chooses paths for
+ * new ones, and deletes obsolete ones once their last reader is done.
  */
 import { readerStampOf } from './file_stamp.ts';
 import { highOf, lowOf, rowOfKey } from '../../cell/index.ts';
@@ -25,13 +25,13 @@ import type { FamilyState } from './table_version.ts';
 
 const NO_KEY: Uint8Array = new Uint8Array(0);
 
-/** Of a history file whose cells carry their drop TSOs. */
+/** Marks a history file whose cells carry their own drop TSOs. */
 export const MERGED_FLAG = 'merged';
 
-/** Of a file that other regions have a part in, too: only the rows within the region's borders count. */
+/** Marks a file shared with other regions: only the rows within the region's bounds count. */
 export const PART_FLAG = 'part';
 
-/** Of a history file that maintenance wrote. Within its retention, it does not count for the limit. */
+/** Marks history that maintenance wrote. It is exempt from the size limit until it expires. */
 export const PLANNED_FLAG = 'planned';
 
 /** Followed by the time at which a file's first cell TTL or marker expires, or by `Infinity`. */
@@ -81,10 +81,9 @@ export class StoreFiles {
   /** Folders that are known to be on the disk. */
   readonly #folders = new Set<string>();
   readonly #folderRemovals = new Mutex();
-  /** Removals under way. */
   readonly #removals = new Set<Promise<void>>();
   readonly #open = new Set<StoreFile>();
-  /** How many store files and holds need a physical file, by its path. */
+  /** The reference count of each physical file, by path. Store files and holds count. */
   readonly #users = new Map<string, number>();
   #loadingChecksums: Promise<void> | null = null;
 
@@ -142,7 +141,7 @@ export class StoreFiles {
     }));
   }
 
-  /** Sets who is called when reads show that a file `wantsRewrite`. It is called within a read. */
+  /** Sets the listener that is called, within a read, when a file `wantsRewrite`. */
   set onRewriteWanted(listener: () => void) {
     this.#context.onRewriteWanted = listener;
   }
@@ -170,7 +169,7 @@ export class StoreFiles {
     return { files, history };
   }
 
-  /** What the manifest says of the table's files, newest first for each store. */
+  /** Describes the table's files from the manifest, newest first for each store. */
   describe(table: TableState): FileDescription[] {
     return table.regions.flatMap((region) => {
       const records = liveRecords(this.#manifest, region.id);
@@ -222,7 +221,7 @@ export class StoreFiles {
     this.#users.set(path, (this.#users.get(path) ?? 0) + 1);
   }
 
-  /** True if that was the last user and no record of the manifest names the file. */
+  /** Drops a reference. Returns true if it was the last and no manifest record names the file. */
   #unuse(path: string): boolean {
     const users = (this.#users.get(path) ?? 0) - 1;
     invariant(users >= 0, 'a file is given up as often as it is used', users);
@@ -255,8 +254,8 @@ export class StoreFiles {
   }
 
   /**
-   * Keeps these files on the disk, whoever lets go of them, until the release; then those that nothing names go. Paths as
-   * in the manifest's records.
+   * Keeps these files on disk until the returned function is called, which deletes those that are
+   * unreferenced by then. Paths are relative, as in the manifest.
    */
   hold(paths: readonly string[]): () => Promise<void> {
     const held = paths.map((path) => this.#layout.resolve(path));
@@ -278,7 +277,7 @@ export class StoreFiles {
     });
   }
 
-  /** Paths of a new store file and of the history file beside it; their folder is made, durably. */
+  /** Returns paths for a new store file and its history file. Creates their folder durably. */
   async place(where: FilePlace): Promise<{ path: string; historyPath: string }> {
     const { table, region, family } = where;
     const folder = this.#layout.family(table.name, region.encodedName, family.settings.name);
@@ -320,7 +319,7 @@ export class StoreFiles {
     });
   }
 
-  /** Syncs a folder or, if it went with its table, the nearest one above it. */
+  /** Syncs a folder or, if it was removed with its table, its nearest existing ancestor. */
   async syncNearest(folder: string): Promise<void> {
     const { fs } = this.#env;
     let at = folder;
@@ -351,12 +350,12 @@ export class StoreFiles {
     };
   }
 
-  /** Removes files that were written and that nothing will name: what they were for has gone meanwhile. */
+  /** Deletes output files that will never be installed. */
   async discard(paths: readonly string[]): Promise<void> {
     for (const path of paths) await this.#env.fs.remove(path);
   }
 
-  /** The file has left its store and the manifest: it goes from the disk when nobody reads it any more. */
+  /** Deletes a file that has left its store and the manifest, once its last reader is done. */
   retire(file: StoreFile): void {
     file.retire(() => {
       const removal = this.#remove(file);
@@ -374,7 +373,7 @@ export class StoreFiles {
       // A file that came back after a power cut would stay in lost+found for good.
       await this.syncFolderOf(file.info.path);
     } catch (error) {
-      // What stays is set aside after the next crash.
+      // Recovery after the next crash moves the leftover file to lost+found.
       this.#logger.warn(
         { err: error, path: file.info.path },
         'a retired file could not be removed',
